@@ -12,6 +12,10 @@ add_compile_options(-Wall -Wextra -Wconversion -fno-omit-frame-pointer)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # With -fPIC g++ otherwise inlines no function that another library could replace. Nothing replaces ours.
   add_compile_options(-fno-semantic-interposition)
+  if(CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
+    # g++ clears and copies structs of some hundred bytes with `rep stos` and `rep movs`, which take long to start.
+    add_compile_options(-mstringop-strategy=libcall)
+  endif()
   # g++ 12 reports these inside std::string, std::optional (GCC bug 80635) and boost::container code that is correct;
   # AddressSanitizer and clang-tidy check the same.
   add_compile_options(-Wno-restrict -Wno-stringop-overflow -Wno-stringop-overread -Wno-array-bounds -Wno-maybe-uninitialized)

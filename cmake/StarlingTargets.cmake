@@ -79,6 +79,8 @@ function(starling_test name)
   _starling_find_deps(${arg_DEPS})
   add_executable(${name} ${arg_SOURCES})
   target_link_libraries(${name} PRIVATE doctest_main lib::doctest ${arg_DEPS})
+  # Tests take longer to compile than to run. The libraries under test keep -O2.
+  target_compile_options(${name} PRIVATE $<$<CONFIG:Release>:-O1>)
   add_test(NAME ${name} COMMAND ${name})
   set_tests_properties(${name} PROPERTIES LABELS ${arg_LABEL} TIMEOUT 900)
   if(arg_LABEL STREQUAL "unit")

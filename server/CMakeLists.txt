@@ -3,66 +3,73 @@ starling_library(starling_replica SIMULATED
   SOURCES
     replica/base/bytes_json.cc
     replica/base/deadline_clocks.cc
-    replica/memtable/cells.cc
-    replica/replication/channels.cc
+    replica/base/text_format.cc
     replica/checkpoint/backup_page.cc
     replica/checkpoint/checkpoint.cc
     replica/checkpoint/checkpoint_row.cc
     replica/checkpoint/checkpoint_sweep.cc
-    replica/replication/seal_promises.cc
-    replica/replication/sealed_origins.cc
-    replica/objects/commands.cc
+    replica/checkpoint/derived_rows.cc
+    replica/checkpoint/key_page.cc
+    replica/checkpoint/object_lines.cc
+    replica/checkpoint/object_records.cc
+    replica/checkpoint/object_rows.cc
+    replica/checkpoint/snapshot_job.cc
+    replica/checkpoint/state_check.cc
+    replica/checkpoint/state_comparison.cc
+    replica/checkpoint/state_copy.cc
+    replica/checkpoint/state_job.cc
+    replica/checkpoint/stored_base.cc
+    replica/checkpoint/tombstone_gc.cc
     replica/conflicts/conflict.cc
     replica/conflicts/conflict_finder.cc
     replica/conflicts/conflict_journal.cc
     replica/conflicts/conflict_report.cc
-    replica/objects/object.cc
-    replica/objects/counted_register.cc
-    replica/objects/consumer_group.cc
-    replica/state_machine/tracked_keys.cc
-    replica/state_machine/watched_keys.cc
+    replica/memtable/bloom_filter.cc
+    replica/memtable/cells.cc
     replica/memtable/counts.cc
-    replica/checkpoint/object_lines.cc
-    replica/checkpoint/object_records.cc
-    replica/checkpoint/object_rows.cc
-    replica/checkpoint/key_page.cc
-    replica/checkpoint/snapshot_job.cc
     replica/memtable/deadlines.cc
     replica/memtable/field_deadlines.cc
-    replica/checkpoint/derived_rows.cc
-    replica/state_machine/expiry.cc
-    replica/explain.cc
-    replica/state_machine/group.cc
-    replica/state_machine/group_admission.cc
-    replica/state_machine/group_apply.cc
-    replica/state_machine/group_checkpoints.cc
-    replica/state_machine/group_recovery.cc
+    replica/memtable/generation.cc
+    replica/memtable/key_lists.cc
+    replica/memtable/memtable.cc
+    replica/memtable/memtable_backwards.cc
+    replica/memtable/memtable_changes.cc
+    replica/memtable/memtable_checkpoints.cc
+    replica/memtable/memtable_conflicts.cc
+    replica/memtable/memtable_counts.cc
+    replica/memtable/memtable_eviction.cc
+    replica/memtable/memtable_expiry.cc
+    replica/memtable/memtable_key_count.cc
+    replica/memtable/memtable_kills.cc
+    replica/memtable/memtable_lists.cc
+    replica/memtable/memtable_packed.cc
+    replica/memtable/memtable_positions.cc
+    replica/memtable/memtable_scores.cc
+    replica/memtable/memtable_strings.cc
+    replica/memtable/memtable_walk.cc
     replica/memtable/object_table.cc
+    replica/memtable/object_walk.cc
     replica/memtable/packed_object.cc
-    replica/state_machine/group_conflicts.cc
-    replica/state_machine/group_turns.cc
-    replica/state_machine/hold_buffer.cc
+    replica/memtable/position_index.cc
+    replica/memtable/score_index.cc
+    replica/memtable/visibility.cc
+    replica/objects/commands.cc
+    replica/objects/consumer_group.cc
+    replica/objects/counted_register.cc
     replica/objects/hyperloglog.cc
     replica/objects/keyspace.cc
     replica/objects/list.cc
     replica/objects/list_changes.cc
-    replica/state_machine/log_index.cc
+    replica/objects/object.cc
+    replica/objects/pending_ops.cc
+    replica/objects/restore.cc
+    replica/objects/score_order.cc
+    replica/objects/set_elements.cc
+    replica/objects/stream.cc
+    replica/objects/transaction.cc
+    replica/objects/transaction_order.cc
+    replica/replication/channels.cc
     replica/replication/members.cc
-    replica/memtable/key_lists.cc
-    replica/memtable/object_walk.cc
-    replica/memtable/position_index.cc
-    replica/state_machine/record.cc
-    replica/checkpoint/tombstone_gc.cc
-    replica/checkpoint/stored_base.cc
-    replica/replica.cc
-    replica/digest_rounds.cc
-    replica/filter_walk.cc
-    replica/snapshot_pages.cc
-    replica/replica_requests.cc
-    replica/salvage_session.cc
-    replica/state_damage.cc
-    replica/replica_status.cc
-    replica/state_transfer.cc
     replica/replication/replicator.cc
     replica/replication/replicator_links.cc
     replica/replication/replicator_members.cc
@@ -71,48 +78,41 @@ starling_library(starling_replica SIMULATED
     replica/replication/replicator_push.cc
     replica/replication/replicator_seals.cc
     replica/replication/salvage.cc
-    replica/memtable/score_index.cc
-    replica/objects/set_elements.cc
-    replica/objects/stream.cc
-    replica/memtable/visibility.cc
-    replica/checkpoint/state_check.cc
-    replica/checkpoint/state_comparison.cc
-    replica/checkpoint/state_copy.cc
-    replica/memtable/generation.cc
-    replica/memtable/bloom_filter.cc
-    replica/memtable/memtable.cc
-    replica/memtable/memtable_backwards.cc
-    replica/memtable/memtable_changes.cc
-    replica/memtable/memtable_checkpoints.cc
-    replica/memtable/memtable_conflicts.cc
-    replica/memtable/memtable_counts.cc
-    replica/memtable/memtable_eviction.cc
-    replica/memtable/memtable_lists.cc
-    replica/memtable/memtable_positions.cc
-    replica/memtable/memtable_scores.cc
-    replica/memtable/memtable_expiry.cc
-    replica/memtable/memtable_key_count.cc
-    replica/memtable/memtable_kills.cc
-    replica/memtable/memtable_packed.cc
-    replica/memtable/memtable_strings.cc
-    replica/memtable/memtable_walk.cc
-    replica/objects/restore.cc
-    replica/objects/score_order.cc
-    replica/objects/pending_ops.cc
-    replica/objects/transaction.cc
-    replica/objects/transaction_order.cc
-    replica/waiting_requests.cc
-    replica/base/text_format.cc
-    replica/checkpoint/state_job.cc
+    replica/replication/seal_promises.cc
+    replica/replication/sealed_origins.cc
+    replica/state_machine/expiry.cc
+    replica/state_machine/group.cc
+    replica/state_machine/group_admission.cc
+    replica/state_machine/group_apply.cc
+    replica/state_machine/group_checkpoints.cc
+    replica/state_machine/group_conflicts.cc
+    replica/state_machine/group_recovery.cc
+    replica/state_machine/group_turns.cc
+    replica/state_machine/hold_buffer.cc
+    replica/state_machine/log_index.cc
+    replica/state_machine/record.cc
+    replica/state_machine/tracked_keys.cc
+    replica/state_machine/watched_keys.cc
     replica/checkpoint_scheduler.cc
     replica/command_runner.cc
+    replica/digest_rounds.cc
+    replica/explain.cc
+    replica/filter_walk.cc
     replica/log_truncation.cc
     replica/pending_effects.cc
     replica/readiness.cc
     replica/recovery.cc
+    replica/replica.cc
+    replica/replica_requests.cc
+    replica/replica_status.cc
+    replica/salvage_session.cc
+    replica/snapshot_pages.cc
     replica/snapshot_queue.cc
+    replica/state_damage.cc
     replica/state_lender.cc
+    replica/state_transfer.cc
     replica/traced_writes.cc
+    replica/waiting_requests.cc
   DEPS starling_crdt starling_storage starling_messages lib::zstd)
 
 # Replies in Redis's protocol.
@@ -159,99 +159,99 @@ starling_library(starling_resp SIMULATED
     resp/access/user_changes.cc
     resp/access/user_store.cc
     resp/access/users.cc
-    resp/call.cc
-    resp/table/command_categories.cc
-    resp/table/command_keys.cc
-    resp/table/key_flags.cc
-    resp/table/command_notes.cc
-    resp/table/command_table.cc
     resp/commands/bitmaps.cc
     resp/commands/client.cc
     resp/commands/cluster.cc
     resp/commands/command_info.cc
     resp/commands/config.cc
-    resp/commands/crdt.cc
     resp/commands/connection.cc
+    resp/commands/consumer_groups.cc
+    resp/commands/crdt.cc
     resp/commands/dump.cc
     resp/commands/geo.cc
+    resp/commands/group_claims.cc
+    resp/commands/group_info.cc
+    resp/commands/group_reading.cc
     resp/commands/hash_deadlines.cc
     resp/commands/hashes.cc
     resp/commands/help.cc
     resp/commands/hyperloglogs.cc
     resp/commands/info.cc
-    resp/commands/latency.cc
-    resp/commands/lists.cc
     resp/commands/key_copies.cc
     resp/commands/key_inspection.cc
     resp/commands/keys.cc
+    resp/commands/latency.cc
+    resp/commands/lists.cc
+    resp/commands/named_group.cc
     resp/commands/pubsub.cc
     resp/commands/refused.cc
     resp/commands/scripting.cc
     resp/commands/server.cc
     resp/commands/sets.cc
+    resp/commands/sort.cc
     resp/commands/sorted_set_algebra.cc
-    resp/commands/streams.cc
-    resp/commands/consumer_groups.cc
-    resp/commands/group_claims.cc
-    resp/commands/group_info.cc
-    resp/commands/group_reading.cc
-    resp/commands/named_group.cc
     resp/commands/sorted_set_ranges.cc
     resp/commands/sorted_sets.cc
-    resp/commands/sort.cc
+    resp/commands/streams.cc
     resp/commands/strings.cc
     resp/commands/tracking.cc
     resp/commands/transactions.cc
-    resp/cluster_nodes.cc
     resp/commands/users.cc
-    resp/values/dump.cc
-    resp/values/elements.cc
-    resp/values/expire_time.cc
-    resp/scripting/function_dump.cc
-    resp/scripting/functions.cc
-    resp/values/geo_grid.cc
-    resp/values/glob.cc
-    resp/values/internal_texts.cc
-    resp/protocol/json_reply.cc
+    resp/events/key_events.cc
     resp/events/monitors.cc
-    resp/session/native_commands.cc
     resp/events/near_caches.cc
-    resp/values/pop_options.cc
     resp/events/pubsub.cc
-    resp/values/redis_dump.cc
-    resp/redis_parameters.cc
-    resp/session/refusals.cc
-    resp/table/registry.cc
-    resp/key_slot.cc
-    resp/load_shedder.cc
+    resp/protocol/json_reply.cc
     resp/protocol/lookahead.cc
     resp/protocol/request_parser.cc
-    resp/table/request_problems.cc
-    resp/session/rows_ahead.cc
-    resp/values/scored.cc
+    resp/protocol/text.cc
+    resp/scripting/function_dump.cc
+    resp/scripting/functions.cc
     resp/scripting/script_host.cc
     resp/scripting/script_output.cc
     resp/scripting/scripts.cc
-    resp/server.cc
+    resp/session/native_commands.cc
+    resp/session/refusals.cc
+    resp/session/rows_ahead.cc
     resp/session/session.cc
     resp/session/session_data.cc
     resp/session/session_rights.cc
     resp/session/session_scripts.cc
+    resp/session/session_token.cc
     resp/session/session_traces.cc
     resp/session/session_turns.cc
+    resp/session/take_or_wait.cc
+    resp/session/waiters.cc
+    resp/table/command_categories.cc
+    resp/table/command_keys.cc
+    resp/table/command_notes.cc
+    resp/table/command_table.cc
+    resp/table/key_flags.cc
+    resp/table/registry.cc
+    resp/table/request_problems.cc
+    resp/values/dump.cc
+    resp/values/elements.cc
+    resp/values/expire_time.cc
+    resp/values/geo_grid.cc
+    resp/values/glob.cc
+    resp/values/internal_texts.cc
+    resp/values/pop_options.cc
+    resp/values/redis_dump.cc
+    resp/values/scored.cc
     resp/values/set_algebra.cc
-    resp/session/session_token.cc
-    resp/settings.cc
-    resp/slow_log.cc
-    resp/latency_histogram.cc
-    resp/statistics.cc
     resp/values/stream_ids.cc
     resp/values/stream_reading.cc
     resp/values/stream_replies.cc
-    resp/protocol/text.cc
-    resp/session/take_or_wait.cc
-    resp/session/waiters.cc
-    resp/events/key_events.cc
+    resp/call.cc
+    resp/cluster_nodes.cc
+    resp/key_slot.cc
+    resp/latency_histogram.cc
+    resp/load_shedder.cc
+    resp/redis_parameters.cc
+    resp/server.cc
+    resp/settings.cc
+    resp/slow_log.cc
+    resp/statistics.cc
   DEPS starling_crdt starling_replica starling_replies starling_scripts starling_rdb starling_trace_context lib::json)
 
 # The threads of long commands.

@@ -24,7 +24,7 @@ HyperLogLog random_value() {
   return counted(first, first + number(0, 1) * number(0, 40) + number(0, 1) * number(0, 300));
 }
 
-HyperLogLog joined(HyperLogLog a, const HyperLogLog& b) {
+HyperLogLog merged_counts(HyperLogLog a, const HyperLogLog& b) {
   a.join(b);
   return a;
 }
@@ -55,8 +55,8 @@ TEST_CASE("the estimate is that of Redis 7.0.15 for the same elements") {
 }
 
 TEST_CASE("registers are a lattice") {
-  check_join_laws("HyperLogLog", random_value, joined);
-  CHECK(joined(counted(0, 500), counted(300, 900)) == counted(0, 900));
+  check_join_laws("HyperLogLog", random_value, merged_counts);
+  CHECK(merged_counts(counted(0, 500), counted(300, 900)) == counted(0, 900));
 }
 
 TEST_CASE("a value comes back from its cells and from Redis's form, small or large") {
