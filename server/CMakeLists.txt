@@ -230,12 +230,14 @@ starling_library(starling_resp SIMULATED
     resp/table/registry.cc
     resp/table/request_problems.cc
     resp/values/dump.cc
+    resp/values/element_scan.cc
     resp/values/elements.cc
     resp/values/expire_time.cc
     resp/values/geo_grid.cc
     resp/values/glob.cc
     resp/values/internal_texts.cc
     resp/values/pop_options.cc
+    resp/values/random_elements.cc
     resp/values/redis_dump.cc
     resp/values/scored.cc
     resp/values/set_algebra.cc

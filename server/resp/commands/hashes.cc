@@ -8,7 +8,9 @@
 #include "crdt/string.h"
 #include "server/replica/objects/counted_register.h"
 #include "server/resp/commands/families.h"
+#include "server/resp/values/element_scan.h"
 #include "server/resp/values/elements.h"
+#include "server/resp/values/random_elements.h"
 
 namespace starling::resp {
 namespace {

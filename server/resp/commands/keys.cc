@@ -11,8 +11,9 @@
 #include "server/resp/commands/families.h"
 #include "server/resp/server.h"
 #include "server/resp/values/each_key.h"
-#include "server/resp/values/elements.h"
+#include "server/resp/values/element_scan.h"
 #include "server/resp/values/expire_time.h"
+#include "server/resp/values/glob.h"
 #include "server/resp/values/internal_texts.h"
 
 namespace starling::resp {

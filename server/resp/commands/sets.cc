@@ -11,7 +11,9 @@
 #include "crdt/string.h"
 #include "server/replica/objects/set_elements.h"
 #include "server/resp/commands/families.h"
+#include "server/resp/values/element_scan.h"
 #include "server/resp/values/elements.h"
+#include "server/resp/values/random_elements.h"
 #include "server/resp/values/set_algebra.h"
 
 namespace starling::resp {

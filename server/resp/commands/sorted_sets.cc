@@ -10,8 +10,10 @@
 #include "server/replica/objects/counted_register.h"
 #include "server/resp/commands/families.h"
 #include "server/resp/session/take_or_wait.h"
+#include "server/resp/values/element_scan.h"
 #include "server/resp/values/elements.h"
 #include "server/resp/values/pop_options.h"
+#include "server/resp/values/random_elements.h"
 #include "server/resp/values/scored.h"
 #include "server/resp/values/set_algebra.h"
 

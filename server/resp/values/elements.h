@@ -1,5 +1,4 @@
-// Visits the elements of a collection in hash order: for whole reads, SCAN cursors and random
-// choices (decision 0005).
+// Visits the elements of a collection, in hash order (decision 0005) or in the order of Redis.
 #pragma once
 
 #include <array>
@@ -15,7 +14,6 @@
 #include "crdt/origin_totals.h"
 #include "server/replica/objects/object.h"
 #include "server/resp/call.h"
-#include "server/resp/values/glob.h"
 
 namespace starling::resp {
 
@@ -37,6 +35,13 @@ struct Places {
   std::uint32_t first = 0;
   std::uint32_t last = std::numeric_limits<std::uint32_t>::max();
 };
+
+// The kinds of the two cells of an element. An element of a set has no increments.
+[[nodiscard]] CellKind register_kind(ObjectType type);
+[[nodiscard]] std::optional<CellKind> totals_kind(ObjectType type);
+// Visits the cells of one kind that have a value.
+void for_each_cell(const replica::Object& object, CellKind kind, Places places,
+                   const replica::MemTable::Visit& visit);
 
 // Visits all visible elements in hash order. That includes a field or member that was only
 // incremented and so has no register.
@@ -76,54 +81,5 @@ class RedisOrder {
   std::size_t size_ = 0;
   std::array<ReplyWriter::Part, most_in_order> parts_;  // the first `size_` are set
 };
-
-// -- cursors --
-
-// Reads a cursor. If it is invalid, answers the error and returns nullopt.
-[[nodiscard]] std::optional<std::uint64_t> scan_cursor(const Call& call, std::size_t argument);
-// False if the pattern is too long. The error is answered then.
-[[nodiscard]] bool pattern_fits(const Call& call, std::string_view pattern);
-
-// Runs SSCAN, HSCAN or ZSCAN. `reply` writes the parts of one element.
-void scan_elements(Call& call, ObjectType type, std::size_t parts,
-                   const std::function<void(const Element&)>& reply);
-
-// -- random elements --
-
-// Chooses elements at random, each with the same probability.
-class Chooser {
- public:
-  Chooser(Call& call, const replica::Object& object, ObjectType type)
-      : call_(call), object_(object), type_(type), size_(object.size(type)) {}
-
-  // nullopt if the collection is empty.
-  [[nodiscard]] std::optional<std::string> one();
-  // `count` different elements, or all if there are fewer.
-  [[nodiscard]] std::vector<std::string> different(std::uint64_t count);
-  // `count` elements, possibly with repetitions; nullopt if they are too many for a reply.
-  [[nodiscard]] std::optional<std::vector<std::string>> any(std::uint64_t count);
-
- private:
-  [[nodiscard]] std::uint64_t below(std::uint64_t bound);
-  [[nodiscard]] std::string pick();
-
-  Call& call_;
-  const replica::Object& object_;
-  ObjectType type_;
-  std::int64_t size_;
-};
-
-// The COUNT of SRANDMEMBER, HRANDFIELD and ZRANDMEMBER. A negative one allows repetitions. If it is
-// no number, or too large for any reply, answers the error and returns nullopt before anything is
-// allocated.
-[[nodiscard]] std::optional<std::int64_t> random_count(const Call& call, std::size_t argument);
-// Chooses as COUNT says. If the reply would be too large, answers the error and returns nullopt.
-[[nodiscard]] std::optional<std::vector<std::string>> choose(Call& call,
-                                                             const replica::Object& object,
-                                                             ObjectType type, std::int64_t count);
-// HRANDFIELD and ZRANDMEMBER. `with` is WITHVALUES or WITHSCORES; `reply` writes the value or
-// score.
-void random_pairs(Call& call, ObjectType type, std::string_view with,
-                  const std::function<void(const replica::Object&, std::string_view)>& reply);
 
 }  // namespace starling::resp
