@@ -11,24 +11,33 @@
 #include "server/resp/session/session.h"
 
 namespace starling::resp {
+namespace {
+
+// Counts a key that a read-only command has looked up.
+void count_look(const Call& call, const replica::Object& object) {
+  if (call.facts.has(flag::readonly)) {
+    KeyspaceLooks& looks = call.server.statistics().looks;
+    ++(object.exists() ? looks.hits : looks.misses);
+    if (!object.exists() && call.server.key_events().wants('m')) {
+      call.session.queue_event({object.key(), "keymiss", 'm'});
+    }
+  }
+}
+
+}  // namespace
 
 replica::Object Call::object(std::string_view key) const {
   replica::Object object(*tx, ObjectKey{db, key});
-  if (facts.has(flag::readonly)) {
-    KeyspaceLooks& looks = server.statistics().looks;
-    ++(object.exists() ? looks.hits : looks.misses);
-    if (!object.exists() && server.key_events().wants('m')) {
-      session.queue_event({object.key(), "keymiss", 'm'});
-    }
-  }
+  count_look(*this, object);
   return object;
 }
 
 std::optional<replica::Object> Call::object(std::string_view key, ObjectType wanted) {
-  replica::Object object = this->object(key);
-  if (!object.is(wanted)) {
+  std::optional<replica::Object> object(std::in_place, *tx, ObjectKey{db, key});
+  count_look(*this, *object);
+  if (!object->is(wanted)) {
     wrong_type();
-    return std::nullopt;
+    object.reset();
   }
   return object;
 }
@@ -84,18 +93,6 @@ std::string upper_case(std::string_view text) {
   std::string out(text);
   std::ranges::transform(out, out.begin(), [](unsigned char c) { return std::toupper(c); });
   return out;
-}
-
-bool is_word(std::string_view argument, std::string_view upper_case_word) {
-  if (argument.size() != upper_case_word.size()) {
-    return false;
-  }
-  for (std::size_t i = 0; i < argument.size(); ++i) {
-    if (std::toupper(static_cast<unsigned char>(argument[i])) != upper_case_word[i]) {
-      return false;
-    }
-  }
-  return true;
 }
 
 std::string lower(std::string_view text) {

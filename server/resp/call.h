@@ -1,6 +1,7 @@
 // One call of a command: its arguments, its reply, and the transaction in which it runs.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <span>
@@ -73,7 +74,11 @@ struct Binding {
 
 [[nodiscard]] std::string upper_case(std::string_view text);
 // Compares without regard to case, as Redis does for option words.
-[[nodiscard]] bool is_word(std::string_view argument, std::string_view upper_case_word);
+[[nodiscard]] inline bool is_word(std::string_view argument, std::string_view upper_case_word) {
+  return std::ranges::equal(argument, upper_case_word, [](char said, char wanted) {
+    return (said >= 'a' && said <= 'z' ? said - 'a' + 'A' : said) == wanted;
+  });
+}
 [[nodiscard]] std::string lower(std::string_view text);  // of ASCII
 
 // Parses a score like Redis: decimal, hexadecimal, exponents, "inf"; no NaN, no spaces.

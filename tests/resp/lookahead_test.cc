@@ -39,6 +39,7 @@ TEST_CASE("a list has no names to search for, so one look at it is enough") {
   const std::string pop = "*2\r\n$4\r\nrpop\r\n$1\r\nl\r\n";
   const std::string get = "*2\r\n$3\r\nGET\r\n$1\r\na\r\n";
   CHECK(look_ahead(push).asked.front().element.empty());
+  CHECK(look_ahead("*3\r\n$4\r\nXDEL\r\n$1\r\nx\r\n$1\r\n1\r\n").asked.front().element.empty());
   CHECK(keys_ahead(push + pop + push + get + pop) == std::vector<std::string>{"l", "a", "l"});
   CHECK(look_ahead(push + pop + push + get + pop).requests == 5);
 }

@@ -102,6 +102,8 @@ TEST_CASE("what is not the protocol breaks the stream, in Redis's words") {
   CHECK(broken_by("*1\r\n$\r\n") == "Protocol error: invalid bulk length");
   CHECK(broken_by("*1\r\n$536870913\r\n") == "Protocol error: invalid bulk length");
   CHECK(broken_by("*1\r\n$18446744073709551616\r\n") == "Protocol error: invalid bulk length");
+  CHECK(broken_by("*1\r\n$04\r\nPING\r\n") == "Protocol error: invalid bulk length");
+  CHECK(broken_by("*01\r\n$4\r\nPING\r\n") == "Protocol error: invalid multibulk length");
   CHECK(broken_by("*1\r\nx4\r\nPING\r\n") == "Protocol error: expected '$', got 'x'");
   CHECK(broken_by("*1\r\n*1\r\n") == "Protocol error: expected '$', got '*'");
   CHECK(broken_by("*1\r\n\r\n") == "Protocol error: expected '$', got '\r'");

@@ -1,71 +1,42 @@
 #include "server/resp/protocol/lookahead.h"
 
 #include <cstddef>
-#include <optional>
 
 #include "server/resp/protocol/short_line.h"
 
 namespace starling::resp {
-namespace {
-
-class Glance {
- public:
-  explicit Glance(std::string_view bytes) : rest_(bytes) {}
-
-  [[nodiscard]] std::string_view rest() const { return rest_; }
-
-  std::optional<std::size_t> number(char kind) { return take_short_line(rest_, kind); }
-
-  std::optional<std::string_view> word() {
-    const auto size = number('$');
-    if (!size || rest_.size() < *size + 2) {
-      return std::nullopt;
-    }
-    const std::string_view word = rest_.substr(0, *size);
-    rest_.remove_prefix(*size + 2);
-    return word;
-  }
-
- private:
-  std::string_view rest_;
-};
-
-}  // namespace
 
 Ahead look_ahead(std::string_view bytes) {
   Ahead ahead;
-  Glance glance(bytes);
-  while (ahead.requests < lookahead) {
-    const auto words = glance.number('*');
-    if (!words) {
+  ShortLines in(bytes);
+  for (; ahead.requests < lookahead; ++ahead.requests) {
+    std::size_t words = 0;
+    std::string_view name;
+    replica::Replica::PrefetchHint asked;
+    if (!in.number('*', words) || (words > 0 && !in.word(name)) ||
+        (words > 1 && !in.word(asked.key))) {
       return ahead;
     }
-    bool last_word =
-        false;  // the last word names the element: commands of sorted sets have a score before it
-    bool has_names = true;  // false for lists: their elements are found by position, not by name
-    replica::Replica::PrefetchHint asked;
-    for (std::size_t i = 0; i < *words; ++i) {
-      const auto word = glance.word();
-      if (!word) {
+    const char family = name.empty() ? '\0' : static_cast<char>(name.front() | 0x20);
+    // Elements of lists and streams are found by position, not by name.
+    const bool has_names = family != 'l' && family != 'r' && family != 'x';
+    // Commands of sorted sets have a score before the element.
+    const std::size_t element = !has_names ? 0 : family == 'z' ? words - 1 : 2;
+    for (std::size_t i = 2; i < words; ++i) {
+      std::string_view word;
+      if (!in.word(word)) {
         return ahead;
       }
-      if (i == 0) {
-        const char family = word->empty() ? '\0' : static_cast<char>(word->front() | 0x20);
-        last_word = family == 'z';
-        has_names = family != 'l' && family != 'r';
-      } else if (i == 1) {
-        asked.key = *word;
-      } else if (has_names && (i == 2 || last_word)) {
-        asked.element = *word;
+      if (i == element) {
+        asked.element = word;
       }
     }
-    ++ahead.requests;
-    const bool again = !ahead.asked.empty() && !has_names && ahead.asked.back().key == asked.key;
-    if (*words > 1 && !again) {
+    const bool again = !has_names && !ahead.asked.empty() && ahead.asked.back().key == asked.key;
+    if (words > 1 && !again) {
       ahead.asked.push_back(asked);
     }
   }
-  ahead.rest = glance.rest();
+  ahead.rest = in.rest();
   return ahead;
 }
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <span>
 #include <utility>
 
 #include "server/resp/protocol/short_line.h"
@@ -130,6 +131,33 @@ bool split_words(std::string_view line, std::deque<std::string>& words) {
 }
 
 RequestParser::Status RequestParser::next(std::string_view bytes) {
+  return state_ == State::start && read_whole(bytes) ? Status::request : read_in_steps(bytes);
+}
+
+// Nearly every request is an array that has arrived as a whole and keeps to all limits. Returns
+// false for any other one.
+bool RequestParser::read_whole(std::string_view bytes) {
+  constexpr std::size_t shortest_word = 6;  // "$0\r\n\r\n"
+  ShortLines in(bytes);
+  std::size_t count = 0;
+  if (!in.number('*', count) || count == 0 || count > limits_.arguments ||
+      count * shortest_word > in.rest().size()) {
+    return false;
+  }
+  if (arguments_.size() != count) {
+    arguments_.resize(count);
+  }
+  const std::size_t longest = std::min(limits_.argument, limits_.bulk);
+  for (std::string_view& argument : std::span(arguments_.data(), count)) {
+    if (!in.word(argument) || argument.size() > longest) {
+      return false;
+    }
+  }
+  consumed_ = bytes.size() - in.rest().size();
+  return consumed_ <= limits_.request;
+}
+
+RequestParser::Status RequestParser::read_in_steps(std::string_view bytes) {
   std::size_t begin = 0;
   for (;;) {
     const Status status = read(bytes.substr(begin));
@@ -217,10 +245,10 @@ std::string RequestParser::bad_length(std::string_view what, std::optional<std::
 }
 
 std::optional<RequestParser::Status> RequestParser::read_count(std::string_view request) {
-  std::string_view rest = request;
-  if (const auto count = take_short_line(rest, '*'); count && *count <= limits_.arguments) {
-    at_ = request.size() - rest.size();
-    missing_ = *count;
+  ShortLines in(request);
+  if (std::size_t count = 0; in.number('*', count) && count <= limits_.arguments) {
+    at_ = request.size() - in.rest().size();
+    missing_ = count;
     state_ = State::length_line;
     return std::nullopt;
   }
@@ -238,10 +266,10 @@ std::optional<RequestParser::Status> RequestParser::read_count(std::string_view 
 }
 
 std::optional<RequestParser::Status> RequestParser::read_length(std::string_view request) {
-  std::string_view rest = request.substr(at_);
-  if (const auto size = take_short_line(rest, '$'); size && *size <= limits_.bulk) {
-    at_ = request.size() - rest.size();
-    begin_argument(*size);
+  ShortLines in(request.substr(at_));
+  if (std::size_t size = 0; in.number('$', size) && size <= limits_.bulk) {
+    at_ = request.size() - in.rest().size();
+    begin_argument(size);
     return std::nullopt;
   }
   std::string_view line;

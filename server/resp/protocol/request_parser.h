@@ -20,8 +20,8 @@ using Arguments = SmallVector<std::string_view, 8>;
 // their tests know them.
 //
 // The caller owns the bytes. It passes everything received and not yet consumed, drops `consumed()`
-// bytes after each call, and calls again with more. The parser remembers its position and reads no
-// byte twice.
+// bytes after each call, and calls again with more. The parser remembers its position, so a request
+// that arrives in many pieces costs no more than others.
 class RequestParser {
  public:
   struct Limits {
@@ -74,6 +74,8 @@ class RequestParser {
     std::size_t size;
   };
 
+  bool read_whole(std::string_view bytes);
+  Status read_in_steps(std::string_view bytes);
   Status read(std::string_view request);
   Status read_inline(std::string_view request);
   Status read_array(std::string_view request);

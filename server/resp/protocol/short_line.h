@@ -1,33 +1,58 @@
-// Parses lines like "$12\r\n", which are most of a request's framing.
+// Parses lines like "$12\r\n", which are most of a request's framing, and the words behind them.
 #pragma once
 
 #include <cstddef>
-#include <optional>
 #include <string_view>
 
 namespace starling::resp {
 
-// Removes such a line from the front of `bytes` and returns its number. Returns nullopt and removes
-// nothing if the line is incomplete, is of another kind or has more than seven digits.
-inline std::optional<std::size_t> take_short_line(std::string_view& bytes, char kind) {
-  constexpr std::size_t most_digits = 7;
-  if (bytes.empty() || bytes[0] != kind) {
-    return std::nullopt;
-  }
-  std::size_t value = 0;
-  for (std::size_t i = 1; i <= most_digits + 1 && i + 1 < bytes.size(); ++i) {
-    const char c = bytes[i];
-    if (c == '\r' && i > 1) {
-      const bool leading_zero = bytes[1] == '0' && i > 2;
-      bytes.remove_prefix(leading_zero ? 0 : i + 2);
-      return leading_zero ? std::nullopt : std::optional(value);
+// Reads the usual forms from the front of some bytes. Its functions return false if the bytes are
+// incomplete or have another form; the reader is of no use after that. They return no optional,
+// because g++ 12 then needs twice as many instructions.
+class ShortLines {
+ public:
+  explicit ShortLines(std::string_view bytes)
+      : at_(bytes.data()), end_(bytes.data() + bytes.size()) {}
+
+  [[nodiscard]] std::string_view rest() const { return {at_, left()}; }
+
+  // A line of this kind with up to seven digits and no leading zero.
+  [[nodiscard, gnu::always_inline]] bool number(char kind, std::size_t& value) {
+    constexpr std::size_t shortest = 4;
+    constexpr std::size_t least_of_seven_digits = 1'000'000;
+    if (left() < shortest || at_[0] != kind || digit(at_[1]) > 9) {
+      return false;
     }
-    if (c < '0' || c > '9') {
-      return std::nullopt;
+    value = digit(at_[1]);
+    for (at_ += 2; *at_ != '\r'; ++at_) {
+      if (digit(*at_) > 9 || value == 0 || value >= least_of_seven_digits || left() < 3) {
+        return false;
+      }
+      value = 10 * value + digit(*at_);
     }
-    value = 10 * value + static_cast<std::size_t>(c - '0');
+    at_ += 2;
+    return true;
   }
-  return std::nullopt;
-}
+
+  // A word like "$5\r\napple\r\n".
+  [[nodiscard, gnu::always_inline]] bool word(std::string_view& text) {
+    std::size_t size = 0;
+    if (!number('$', size) || left() < size + 2) {
+      return false;
+    }
+    text = {at_, size};
+    at_ += size + 2;
+    return true;
+  }
+
+ private:
+  [[nodiscard]] std::size_t left() const { return static_cast<std::size_t>(end_ - at_); }
+  [[nodiscard]] static std::size_t digit(char c) {
+    return static_cast<unsigned char>(c) - std::size_t{'0'};
+  }
+
+  const char* at_;
+  const char* end_;
+};
 
 }  // namespace starling::resp

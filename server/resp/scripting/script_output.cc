@@ -47,7 +47,7 @@ void ScriptOutput::log(bool warns, std::string_view line) {
   }
 }
 
-void ScriptOutput::send_lines(bool runs_again) {
+void ScriptOutput::take_lines(bool runs_again) {
   monitored_bytes_ = 0;
   const auto monitored = std::exchange(monitored_, {});
   const auto logged = std::exchange(logged_, {});
@@ -64,7 +64,7 @@ void ScriptOutput::send_lines(bool runs_again) {
   server_.script_log().leave_out(unlogged);
 }
 
-void ScriptOutput::send_messages(bool kept) {
+void ScriptOutput::take_messages(bool kept) {
   message_bytes_ = 0;
   for (const Message& message : std::exchange(messages_, {})) {
     if (kept) {

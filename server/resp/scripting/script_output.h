@@ -49,15 +49,26 @@ class ScriptOutput {
   void log(bool warns, std::string_view line);
 
   // A script has ended. If it runs again, its lines are discarded.
-  void send_lines(bool runs_again);
+  void send_lines(bool runs_again) {
+    if (!monitored_.empty() || !logged_.empty()) {
+      take_lines(runs_again);
+    }
+  }
   // Messages are published only if the writes of the request are kept.
-  void send_messages(bool kept);
+  void send_messages(bool kept) {
+    if (!messages_.empty()) {
+      take_messages(kept);
+    }
+  }
 
  private:
   struct LogLine {
     bool warns;
     std::string text;
   };
+
+  void take_lines(bool runs_again);
+  void take_messages(bool kept);
 
   Server& server_;
   std::vector<Message> messages_;

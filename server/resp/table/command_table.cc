@@ -66,11 +66,11 @@ constexpr std::size_t slot_count = 1024;  // so sparse that most searches read o
 constexpr std::uint8_t free_slot = 0xff;
 static_assert(std::size(commands) < free_slot);
 
-// FNV-1a, 32 bits.
+// FNV-1a, 32 bits, without the bit that tells upper from lower case.
 constexpr std::size_t home_slot(std::string_view name) {
   std::uint32_t hash = 2166136261U;
   for (const char c : name) {
-    hash = (hash ^ static_cast<std::uint8_t>(lowered(c))) * 16777619U;
+    hash = (hash ^ static_cast<std::uint8_t>(c | 0x20)) * 16777619U;
   }
   return (hash ^ (hash >> 16U)) % slot_count;
 }
