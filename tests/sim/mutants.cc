@@ -105,8 +105,8 @@ constexpr std::array all = {
            "0008"},
     Mutant{"part_drops_op", "each part of a long command lacks its last operation", "", 50},
     Mutant{"loser_blamed", "the conflict journal names the first value as the winner", "", 50},
-    Mutant{"journal_rows_lost", "journal lines of a failed checkpoint are not written again", "",
-           200},
+    Mutant{"journal_rows_lost", "journal lines of a failed checkpoint are not written again",
+           "conflict_in_failed_checkpoint", 0},
     Mutant{"replay_notes_nothing", "replay notes no conflicts", "", 200},
     Mutant{"flush_decides_nothing", "FLUSHALL does not decide open conflicts first",
            "flush_of_undecided", 0},
@@ -240,7 +240,8 @@ bool shipping_code_passes(std::uint64_t seeds, std::uint64_t jobs) {
 
 struct Fate {
   bool dead = false;
-  std::string checker;  // the checker that found it; empty if another part did
+  std::string checker;     // the checker that found it; empty if another part did
+  std::uint64_t seed = 0;  // the seed that found it; 0: a scenario did
 };
 
 // A crash does not count as found: a checker must name the violation.
@@ -252,7 +253,9 @@ Fate print_fate(const Mutant& mutant, const WorkerReport& report) {
     const std::size_t by = line.rfind('|');
     std::printf("%-20s dies by %s: %s\n", name.c_str(), line.substr(0, bar).c_str(),
                 line.substr(bar + 1, by - bar - 1).c_str());
-    return {true, line.substr(by + 1)};
+    constexpr std::string_view by_seed = "seed ";
+    return {true, line.substr(by + 1),
+            line.starts_with(by_seed) ? std::stoull(line.substr(by_seed.size())) : 0};
   }
   std::printf("%-20s SURVIVES %s%s\n", name.c_str(),
               mutant.scenario.empty() ? (std::to_string(mutant.seeds) + " seeds").c_str()
@@ -280,11 +283,9 @@ void switch_on(std::string_view name) { active = name; }
 
 bool hunt_mutants(std::string_view only, std::uint64_t jobs) {
   std::vector<Mutant> hunted;
-  std::uint64_t seeds = 0;
   for (const Mutant& mutant : all) {
     if (only.empty() || mutant.name == only) {
       hunted.push_back(mutant);
-      seeds = std::max(seeds, mutant.seeds);
     }
   }
   const auto reports = run_in_processes(hunted.size(), jobs, [&](std::size_t part, std::FILE* out) {
@@ -292,10 +293,12 @@ bool hunt_mutants(std::string_view only, std::uint64_t jobs) {
   });
   std::size_t killed = 0;
   std::set<std::string> found_by;
+  std::uint64_t seeds = 0;  // up to the last one that has found a mutant
   for (std::size_t i = 0; i < hunted.size(); ++i) {
     const Fate fate = print_fate(hunted[i], reports[i]);
     killed += fate.dead ? 1 : 0;
     found_by.insert(fate.checker);
+    seeds = std::max(seeds, fate.seed);
   }
   const bool complete = !only.empty() || all_checkers_spoke(found_by);
   const bool passes = shipping_code_passes(seeds, jobs);

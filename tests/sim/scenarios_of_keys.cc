@@ -116,6 +116,28 @@ void conflicts_are_noted(Stage& stage) {
   check("after a crash");
 }
 
+// The checkpoint that had the line of a conflict fails. A later one must write the line, because
+// the log before it is not replayed.
+void conflict_in_failed_checkpoint(Stage& stage) {
+  const NodeIndex other = stage.node();
+  const NodeIndex node =
+      stage.node([](replica::Config& config) { config.checkpoint_age = std::chrono::seconds(1); });
+  stage.settle();
+  stage.isolate(node);
+  stage.cluster().disk(node).leave_no_room_for_checkpoints(true);
+  stage.set(other, "k", "one");
+  stage.set(node, "k", "another");
+  stage.heal();
+  stage.run(30 * second);
+  stage.expect(stage.view(node).checkpoint_failures > 0, "R5.2", "no checkpoint has failed");
+  stage.cluster().disk(node).leave_no_room_for_checkpoints(false);
+  stage.checkpoint(node);
+  stage.kill(node);
+  stage.start(node);
+  stage.settle();
+  expect_conflicts(stage, node, 1, "after a failed checkpoint and a crash");
+}
+
 // A flush removes an undecided key. Its conflict must still be listed.
 void flush_of_undecided(Stage& stage) {
   TwoSides two(stage);
@@ -358,6 +380,9 @@ constexpr std::array rows_of_keys = {
     Scenario{"expiry_of_two_types", "expiry deletes all types under the key", expiry_of_two_types},
     Scenario{"conflicts_are_noted", "a lost value is in the journals of both nodes, once",
              conflicts_are_noted},
+    Scenario{"conflict_in_failed_checkpoint",
+             "the journal keeps a line whose first checkpoint has failed",
+             conflict_in_failed_checkpoint},
     Scenario{"flush_of_undecided",
              "FLUSHALL after a conflict on a key on disk: the journal keeps the line",
              flush_of_undecided},
