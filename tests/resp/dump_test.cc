@@ -74,6 +74,23 @@ TEST_CASE("what Redis 7, Redis 8 and Valkey 9 dump is restored here") {
   }
 }
 
+// Redis 8.8 has delivered 1-1 and 2-1 to c; then XNACK has released 2-1, and XDEL has deleted 1-1.
+TEST_CASE("a stream of Redis is restored with its groups, and an array is refused by its name") {
+  TestServer redis;
+  const std::string stream = from_hex(
+      "1b01100000000000000001000000000000000128280000000f00010101010101816602000103010001000181"
+      "780204010201010100018179020401ff01020102010101020101670201020200000000000000010000000000"
+      "00000146a796aea2010000010000000000000002000000000000000100000000000000000101016346a796ae"
+      "a201000046a796aea20100000100000000000000010000000000000001010000000000000002000000000000"
+      "0001406440640000000e00a4d0bc0e511a37f5");
+  CHECK(redis.ask(Words{"RESTORE", "s", "0", stream}) == "OK");
+  CHECK(redis.ask("XPENDING s g") == "[2, '1-1', '2-1', [['', '1'], ['c', '1']]]");
+  CHECK(redis
+            .ask(Words{"RESTORE", "a", "0",
+                       from_hex("1c0100000101000000000000000e005e17f7b92ee56201")})
+            .contains("value of the type array"));
+}
+
 TEST_CASE("a damaged dump of Redis is refused, whichever bit was changed") {
   const std::string dump =
       from_hex("111717000000040081610283312e350481620283696e6604ff0a00cbfa382510d6d632");

@@ -3,5 +3,6 @@ starling_library(starling_rdb SIMULATED
   SOURCES
     input.cc
     packed_values.cc
+    payload.cc
     stream_value.cc
     value.cc)

@@ -7,6 +7,7 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace starling::rdb {
@@ -29,6 +30,12 @@ struct Part {
   // Commands of Redis that restore the rest of a stream: its last ID and its consumer groups.
   std::vector<std::vector<std::string>> commands{};
 };
+
+// The consumer that gets the pending entries which XNACK has released. XPENDING of Redis shows them
+// under this name, too.
+inline constexpr std::string_view no_consumer;
+// The kind of data that is left out of a stream with XADD IDMP.
+inline constexpr std::string_view memory_of_producers = "memory of the producers of a stream";
 
 inline constexpr std::size_t part_bytes = 256u << 10;  // approximate; one item may be larger
 inline constexpr std::size_t part_items = 10'000;

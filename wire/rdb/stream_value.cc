@@ -57,7 +57,7 @@ void ValueReader::stream(std::uint8_t type) {
   part_.commands.push_back(std::move(state));
   groups(type);
   pass_on();
-  if (type == stream_4) {
+  if (type >= stream_4) {
     producers();
   }
 }
@@ -69,7 +69,7 @@ void ValueReader::groups(std::uint8_t type) {
 }
 
 // The entries that a group has delivered stand there with time and count, and again, by their IDs
-// alone, under the consumer that has them.
+// alone, under the consumer that has them. Entries that XNACK has released follow the consumers.
 void ValueReader::group(std::uint8_t type) {
   const std::string name = in_.string();
   const std::string last_id = stream_id();
@@ -89,10 +89,7 @@ void ValueReader::group(std::uint8_t type) {
     const std::uint64_t at_ms = in_.little<8>();
     deliveries[id] = {at_ms, in_.length()};
   }
-  for (std::uint64_t consumers = in_.length(); consumers > 0 && good(); --consumers) {
-    const std::string consumer = in_.string();
-    (void)in_.bytes(type == stream_3 || type == stream_4 ? 16 : 8);  // when it was last here
-    part_.commands.push_back({"XGROUP", "CREATECONSUMER", part_.key, name, consumer});
+  const auto claim = [&](const std::string& consumer) {
     for (std::uint64_t left = in_.length(); left > 0 && good(); --left) {
       const std::string id = in_.bytes(16);
       const Delivery& delivery = deliveries[id];
@@ -101,6 +98,15 @@ void ValueReader::group(std::uint8_t type) {
                                 std::to_string(delivery.count), "FORCE", "JUSTID"});
       pass_on_if_large();
     }
+  };
+  for (std::uint64_t consumers = in_.length(); consumers > 0 && good(); --consumers) {
+    const std::string consumer = in_.string();
+    (void)in_.bytes(type >= stream_3 ? 16 : 8);  // when it was last here
+    part_.commands.push_back({"XGROUP", "CREATECONSUMER", part_.key, name, consumer});
+    claim(consumer);
+  }
+  if (type == stream_5) {
+    claim(std::string(no_consumer));
   }
 }
 
@@ -110,7 +116,7 @@ void ValueReader::producers() {
   (void)in_.length();
   const std::uint64_t producers = in_.length();
   if (producers > 0 && wanted_) {
-    leave_out_("memory of the producers of a stream", part_.key);
+    leave_out_(std::string(memory_of_producers), part_.key);
   }
   for (std::uint64_t i = 0; i < producers && good(); ++i) {
     (void)in_.string();

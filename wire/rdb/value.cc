@@ -107,8 +107,11 @@ bool ValueReader::read(std::uint8_t type, Part head, bool wanted) {
           part_.key + "\")");
       break;
     default:
-      if (origin_ == Origin::redis && type == stream_4) {
+      if (origin_ == Origin::redis && (type == stream_4 || type == stream_5)) {
         stream(type);
+      } else if (origin_ == Origin::redis && type == sparse_array) {
+        leave_out("value of the type array");
+        skip_array();
       } else if (origin_ == Origin::redis && type >= hash_with_deadlines_of_preview &&
                  type <= listpack_with_deadlines) {
         const bool is_packed =
@@ -143,6 +146,29 @@ void ValueReader::skip_module_values() {
         break;
       default:
         in_.fail("there is no such value of a module");
+    }
+  }
+}
+
+// The number of elements, perhaps the index for ARINSERT, and then index, tag and value of each.
+void ValueReader::skip_array() {
+  std::uint64_t left = in_.length();
+  if (in_.length() != 0) {
+    (void)in_.length();
+  }
+  for (; left > 0 && in_.good(); --left) {
+    (void)in_.length();
+    switch (in_.length()) {
+      case 0:  // a long string
+      case 3:  // a short one
+        (void)in_.string();
+        break;
+      case 1:  // an integer
+      case 2:  // a double
+        (void)in_.little<8>();
+        break;
+      default:
+        in_.fail("an element of an array is damaged (of the key \"" + part_.key + "\")");
     }
   }
 }

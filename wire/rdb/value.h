@@ -58,6 +58,7 @@ class ValueReader {
   void add_packed(const std::string& bytes, Unpack unpack);
   void packed(Type type, Unpack unpack);
   void nodes_of_list(bool has_forms);
+  void skip_array();
   void stream(std::uint8_t type);
   void groups(std::uint8_t type);
   void group(std::uint8_t type);

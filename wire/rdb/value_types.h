@@ -32,7 +32,9 @@ enum ValueType : std::uint8_t {
   listpack_with_deadlines_of_preview = 23,
   hash_with_deadlines = 24,
   listpack_with_deadlines = 25,
-  stream_4 = 26,
+  stream_4 = 26,  // with the IDs that producers have sent
+  stream_5 = 27,  // with pending entries that no consumer owns
+  sparse_array = 28,
 };
 
 }  // namespace starling::rdb

@@ -13,6 +13,7 @@
 
 #include "crdt/mv_register.h"
 #include "crdt/sorted_set.h"
+#include "server/replica/objects/consumer_group.h"
 #include "server/replica/objects/counted_register.h"
 #include "server/replica/objects/list.h"
 #include "server/replica/objects/stream.h"
@@ -20,6 +21,7 @@
 #include "server/resp/protocol/text.h"
 #include "server/resp/server.h"
 #include "server/resp/values/elements.h"
+#include "server/resp/values/redis_dump.h"
 
 namespace starling::resp {
 
@@ -194,6 +196,32 @@ void write_dumped(Object& target, const Dumped& dumped) {
   }
 }
 
+bool names_fit(const DumpedGroup& group) {
+  const auto fits = [](const std::string& name) { return name.size() <= max_element_bytes; };
+  return fits(group.name) && std::ranges::all_of(group.consumers, fits);
+}
+
+// Call it when the entries of the stream are written.
+void write_groups(Object& target, const std::vector<DumpedGroup>& groups) {
+  for (const DumpedGroup& dumped : groups) {
+    replica::ConsumerGroup group(target, dumped.name);
+    group.create(dumped.last, dumped.entries_read);
+    for (const std::string& consumer : dumped.consumers) {
+      group.see_consumer(consumer);
+    }
+    for (const auto& [id, entry] : dumped.pending) {
+      group.keep(id, entry);
+    }
+  }
+}
+
+void refuse_dump(const Call& call) {
+  const std::string kind = foreign_kind_of_redis_dump(call[3]);
+  call.reply.error(kind.empty() ? "ERR Bad data format"
+                                : "ERR Bad data format: the payload holds a " + kind +
+                                      ", which Starling does not have; leave this key out");
+}
+
 void restore(Call& call) {
   const auto options = restore_options(call);
   if (!options) {
@@ -219,8 +247,10 @@ void restore(Call& call) {
                              dumped->type == ObjectType::string ||
                              dumped->type == ObjectType::stream;
                     });
-  if (!fits) {
-    call.reply.error("ERR Bad data format");
+  const auto groups = fits && dumped->type == ObjectType::stream ? groups_of_redis_dump(call[3])
+                                                                 : std::vector<DumpedGroup>();
+  if (!fits || !std::ranges::all_of(groups, names_fit)) {
+    refuse_dump(call);
     return;
   }
   const std::int64_t deadline =
@@ -229,6 +259,7 @@ void restore(Call& call) {
     target.erase();  // it has expired already
   } else {
     write_dumped(target, *dumped);
+    write_groups(target, groups);
     if (*ttl > 0) {
       target.expire_at(deadline);
     }

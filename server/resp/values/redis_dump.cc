@@ -12,32 +12,16 @@
 #include "crdt/stream.h"
 #include "server/resp/values/dump.h"
 #include "server/resp/values/elements.h"
-#include "wire/rdb/value.h"
+#include "wire/rdb/payload.h"
 
 namespace starling::resp {
 namespace {
 
-constexpr std::size_t footer_bytes = 10;  // version u16 and checksum u64, both little endian
-
-std::uint64_t little_endian(std::string_view bytes) {
-  std::uint64_t value = 0;
-  for (std::size_t i = bytes.size(); i > 0; --i) {
-    value = value << 8 | static_cast<std::uint8_t>(bytes[i - 1]);
-  }
-  return value;
-}
-
-// All parts of the value as one. KeyDB writes a field of metadata behind it, which is not read.
-std::optional<rdb::Part> read_payload(std::string_view value, std::uint64_t version) {
-  const rdb::ReadBytes read = [&value](char* to, std::size_t size) {
-    const std::size_t got = value.copy(to, size);
-    value.remove_prefix(got);
-    return got;
-  };
-  rdb::Input in(read);
+// All parts of the value as one.
+std::optional<rdb::Part> whole_value(std::string_view payload) {
   std::optional<rdb::Part> whole;
-  rdb::ValueReader reader(
-      in, rdb::origin_of(version), 0,
+  const bool is_good = rdb::read_payload(
+      payload, {},
       [&whole](rdb::Part part) {
         if (!whole) {
           whole = std::move(part);
@@ -53,9 +37,7 @@ std::optional<rdb::Part> read_payload(std::string_view value, std::uint64_t vers
         return true;
       },
       [](const std::string&, const std::string&) {});
-  const std::uint8_t type = in.byte();
-  (void)reader.read(type, {}, true);
-  return in.good() ? std::move(whole) : std::nullopt;
+  return is_good ? std::move(whole) : std::nullopt;
 }
 
 std::optional<double> score_of(std::string_view text) {
@@ -100,7 +82,7 @@ std::optional<std::string> elements(const rdb::Part& part, ObjectType type, std:
   return dump.finish();
 }
 
-// The first command of the last part is XSETID with the state: see wire/rdb/value.cc.
+// The first command of the last part is XSETID with the state: see wire/rdb/stream_value.cc.
 std::optional<std::string> stream(const rdb::Part& part) {
   const auto found = std::ranges::find_if(
       part.commands, [](const std::vector<std::string>& words) { return words[0] == "XSETID"; });
@@ -138,19 +120,58 @@ std::optional<std::string> stream(const rdb::Part& part) {
   return dump.finish();
 }
 
+template <typename Number>
+Number number_in_command(std::string_view word) {
+  Number number = 0;
+  std::from_chars(word.data(), word.data() + word.size(), number);
+  return number;
+}
+
+// The commands have the words that wire/rdb/stream_value.cc gives them.
+void add_to_groups(const std::vector<std::string>& words, std::vector<DumpedGroup>& groups) {
+  const auto id_at = [&](std::size_t i) { return parse_stream_id(words[i]).value_or(StreamId()); };
+  if (words[0] == "XCLAIM") {
+    groups.back().pending.emplace_back(
+        id_at(5), PendingEntry{words[3], number_in_command<std::uint64_t>(words[7]),
+                               number_in_command<std::uint64_t>(words[9])});
+  } else if (words[0] == "XGROUP" && words[1] == "CREATE") {
+    groups.push_back({.name = words[3],
+                      .last = id_at(4),
+                      .entries_read = words.size() > 7 ? number_in_command<std::int64_t>(words[7])
+                                                       : StreamGroup::unknown});
+  } else if (words[0] == "XGROUP") {
+    groups.back().consumers.push_back(words[4]);
+  }
+}
+
 }  // namespace
 
+std::vector<DumpedGroup> groups_of_redis_dump(std::string_view bytes) {
+  std::vector<DumpedGroup> groups;
+  const auto take = [&groups](const rdb::Part& part) {
+    for (const std::vector<std::string>& words : part.commands) {
+      add_to_groups(words, groups);
+    }
+    return true;
+  };
+  const bool is_good =
+      rdb::has_right_checksum(bytes) &&
+      rdb::read_payload(bytes, {}, take, [](const std::string&, const std::string&) {});
+  return is_good ? std::move(groups) : std::vector<DumpedGroup>();
+}
+
+std::string foreign_kind_of_redis_dump(std::string_view bytes) {
+  std::string foreign;
+  const bool is_good =
+      rdb::has_right_checksum(bytes) &&
+      rdb::read_payload(
+          bytes, {}, [](const rdb::Part&) { return false; },
+          [&foreign](const std::string& kind, const std::string&) { foreign = kind; });
+  return is_good && foreign != rdb::memory_of_producers ? foreign : std::string();
+}
+
 std::optional<std::string> translate_redis_dump(std::string_view bytes) {
-  if (bytes.size() <= footer_bytes) {
-    return std::nullopt;
-  }
-  const std::string_view value = bytes.substr(0, bytes.size() - footer_bytes);
-  rdb::Crc64 crc;
-  crc.add(bytes.substr(0, bytes.size() - 8));
-  if (little_endian(bytes.substr(bytes.size() - 8)) != crc.value()) {
-    return std::nullopt;
-  }
-  const auto part = read_payload(value, little_endian(bytes.substr(value.size(), 2)));
+  const auto part = rdb::has_right_checksum(bytes) ? whole_value(bytes) : std::nullopt;
   if (!part) {
     return std::nullopt;
   }
