@@ -36,8 +36,10 @@ starling_library(starling_migration
     migration/byte_source.cc
     migration/change.cc
     migration/command_parser.cc
+    migration/early_expiries.cc
     migration/key_holders.cc
     migration/live_source.cc
+    migration/plain_changes.cc
     migration/rdb_reader.cc
     migration/redis_cluster.cc
     migration/redis_connection.cc
@@ -45,7 +47,9 @@ starling_library(starling_migration
     migration/redis_stream_source.cc
     migration/redis_url.cc
     migration/replica.cc
+    migration/slot_imports.cc
     migration/spool.cc
+    migration/stream_trim.cc
   DEPS starling_rdb starling_tls lib::zlib lib::zstd)
 
 # kvctl without main, so that its table, parser and readers can be tested.
@@ -98,6 +102,10 @@ starling_library(starling_cli
     cli/redis_command.cc
     cli/redis_door.cc
     cli/doctor.cc
+    cli/change_effects.cc
+    cli/function_libraries.cc
+    cli/node_streams.cc
+    cli/postponed_deadlines.cc
   DEPS starling_client starling_migration starling_tls starling_trace_context lib::cli11 lib::edit lib::json lib::fmt)
 target_compile_definitions(starling_cli PRIVATE STARLING_VERSION="${PROJECT_VERSION}")
 

@@ -1,5 +1,6 @@
 #include "client/cli/aof_import.h"
 
+#include <algorithm>
 #include <chrono>
 #include <expected>
 #include <filesystem>
@@ -105,12 +106,13 @@ class AofImport {
     if (first.starts_with("REDIS") || first.starts_with("VALKEY")) {
       auto dump = migration::read_rdb(
           [&](char* to, std::size_t size) { return source.read(to, size); },
-          {.now_ms = unix_ms(), .may_continue = true},
+          // Later commands may extend a deadline, and complete the slots of an import.
+          {.now_ms = 0,
+           .may_continue = true,
+           .importing = [](const migration::SlotImportEvent&) {}},
           [&](RedisPart part) {
             progress.show(source.position(), loader_.keys());
-            if (const auto db = options_.selection.target(part.db); db && part.first) {
-              applier_.know(*db, part.key);
-            }
+            applier_.know(part);
             return intake_.take(std::move(part));
           });
       if (auto failure = loader_.finish()) {
@@ -120,6 +122,7 @@ class AofImport {
         return wrong(dump.error());
       }
       left_out_.add(dump->left_out);
+      applier_.libraries().load(dump->libraries);
       parser.feed(dump->unread);
     }
     std::vector<char> buffer(256u << 10);
@@ -148,7 +151,16 @@ class AofImport {
     return applier_.flush(true) ? std::nullopt : applier_.failure();
   }
 
-  int summary(const Globals& globals) {
+  // Call it behind the last file, or with the failure that has ended the import.
+  int finish(const Globals& globals, const std::optional<Failure>& failure) {
+    const auto expired = applier_.restore_deadlines();
+    if (failure || !expired) {
+      return fail(globals, failure ? *failure : expired.error());
+    }
+    if (*expired > 0) {
+      left_out_.note("key whose time is over", "", *expired);
+    }
+    const std::uint64_t keys = loader_.keys() - loader_.refused_keys() + applier_.new_keys();
     left_out_.add(intake_.left_out());
     left_out_.add(loader_.left_out());
     left_out_.add(applier_.left_out());
@@ -156,7 +168,7 @@ class AofImport {
       fmt::print(stderr, "repeated {} changes\n", applier_.changes());
     }
     return report(globals, {.done = options_.loader.is_dry ? "would import" : "imported",
-                            .keys = loader_.keys() - loader_.refused_keys() + applier_.new_keys(),
+                            .keys = keys - std::min(keys, *expired),
                             .left_out = left_out_});
   }
 
@@ -186,10 +198,7 @@ int import_append_only_file(Session& session, const Invocation& call, const std:
     return fail(session.globals(), options.error());
   }
   AofImport import(session, *options);
-  if (const auto failure = import.load(path, source)) {
-    return fail(session.globals(), *failure);
-  }
-  return import.summary(session.globals());
+  return import.finish(session.globals(), import.load(path, source));
 }
 
 int import_append_only_folder(Session& session, const Invocation& call, const std::string& path) {
@@ -213,12 +222,11 @@ int import_append_only_folder(Session& session, const Invocation& call, const st
     sources.push_back(std::move(*source));
   }
   AofImport import(session, *options);
-  for (std::size_t i = 0; i < sources.size(); ++i) {
-    if (const auto failure = import.load((*files)[i], sources[i])) {
-      return fail(globals, *failure);
-    }
+  std::optional<Failure> failure;
+  for (std::size_t i = 0; i < sources.size() && !failure; ++i) {
+    failure = import.load((*files)[i], sources[i]);
   }
-  return import.summary(globals);
+  return import.finish(globals, failure);
 }
 
 }  // namespace starling::cli

@@ -1,7 +1,6 @@
 #include "client/cli/change_applier.h"
 
 #include <algorithm>
-#include <cctype>
 #include <functional>
 #include <iterator>
 #include <limits>
@@ -11,9 +10,12 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "client/cli/change_effects.h"
 #include "client/cli/follow_notes.h"
 #include "client/cli/terminal.h"
 #include "client/migration/glob.h"
+#include "client/migration/plain_changes.h"
+#include "client/migration/slot_imports.h"
 
 namespace starling::cli {
 namespace {
@@ -40,13 +42,21 @@ std::uint64_t hash_of(std::uint8_t db, const std::string& key) {
   return std::hash<std::string>()(key) + db * 0x9E3779B97F4A7C15u;
 }
 
+// True for GEOSEARCHSTORE … BYPOLYGON of Valkey, whose result only the source can tell.
+bool needs_source(const std::vector<std::string>& words) {
+  return words.front() == "GEOSEARCHSTORE" && words.size() > 3 &&
+         std::any_of(words.begin() + 3, words.end(),
+                     [](const std::string& word) { return migration::is_word(word, "BYPOLYGON"); });
+}
+
 }  // namespace
 
 ChangeApplier::ChangeApplier(Session& session, const Selection& selection, Options options)
     : session_(session),
       selection_(selection),
       options_(std::move(options)),
-      client_(patient_client(session, options_.retry_for)) {}
+      client_(patient_client(session, options_.retry_for)),
+      libraries_(session, selection, options_.is_dry) {}
 
 // ---------------------------------------------------------------- the mark
 
@@ -80,9 +90,16 @@ void ChangeApplier::begin(ChangeMark at) {
   at_ = std::move(at);
 }
 
-void ChangeApplier::know(std::uint8_t db, const std::string& key) {
-  known_.insert(hash_of(db, key));
-  filled_.insert(db);
+void ChangeApplier::know(migration::RedisPart& part) {
+  const auto db = selection_.target(part.db);
+  if (db && part.first) {
+    known_.insert(hash_of(*db, part.key));
+    filled_.insert(*db);
+  }
+  if (!db || !selection_.wants(part.db, part.key)) {
+    return;
+  }
+  options_.replaces ? postponed_.postpone(*db, part) : expiries_.note(part);
 }
 
 bool ChangeApplier::forget_mark() {
@@ -115,7 +132,9 @@ std::vector<Command> ChangeApplier::request(const Units& units) const {
   for (const Unit& unit : units) {
     commands.insert(commands.end(), unit.commands.begin(), unit.commands.end());
   }
-  if (!options_.mark_key.empty()) {
+  if (!is_resumable_) {
+    commands.push_back({.code = CommandCode::del, .db = follow_notes_db, .key = options_.mark_key});
+  } else if (!options_.mark_key.empty()) {
     const ChangeMark& at = units.back().after;
     std::string text =
         fmt::format("{} {} {} {},", at.stream, at.offset, at.db, fmt::join(filled_, ","));
@@ -146,8 +165,8 @@ bool ChangeApplier::save_mark() {
 // ---------------------------------------------------------------- changes
 
 bool ChangeApplier::take(std::vector<std::string> words, std::uint64_t end) {
-  at_.offset = end + 1;
-  switch (migration::kind_of_change(words.front())) {
+  change_offset_ = std::exchange(at_.offset, end + 1);
+  switch (migration::kind_of_change(words)) {
     case ChangeKind::select:
       at_.db = static_cast<std::uint32_t>(std::strtoul(words.back().c_str(), nullptr, 10));
       break;
@@ -161,6 +180,10 @@ bool ChangeApplier::take(std::vector<std::string> words, std::uint64_t end) {
       return empty(at_.db);
     case ChangeKind::flush_all:
       return empty(std::nullopt);
+    case ChangeKind::flush_slots:
+      return empty_slots(words, false);
+    case ChangeKind::trim_slots:
+      return empty_slots(words, true);
     case ChangeKind::swap:
       failure_ = import_failure("import: the source has swapped two databases (SWAPDB)",
                                 "run the same command again with --fresh, for a new full copy");
@@ -169,51 +192,107 @@ bool ChangeApplier::take(std::vector<std::string> words, std::uint64_t end) {
       left_out_.note("script, which a server before Redis 5 passes on instead of its effects", "");
       break;
     case ChangeKind::definition:
-      left_out_.note("function or script", "");
+      libraries_.apply(words);
       break;
     case ChangeKind::nothing:
       break;
     case ChangeKind::data:
-      add(std::move(words));
+      add(std::move(words), true);
       break;
   }
+  return end_change();
+}
+
+bool ChangeApplier::replay(std::uint32_t db, std::vector<std::string> words) {
+  change_offset_ = at_.offset;
+  const std::uint32_t selected = std::exchange(at_.db, db);
+  add(std::move(words), false);
+  at_.db = selected;
+  return end_change();
+}
+
+bool ChangeApplier::end_change() {
   if (!is_in_multi_) {
     end_unit();
   }
   return !failure_ && (units_.size() < most_changes && bytes_ < most_bytes ? true : flush(false));
 }
 
-void ChangeApplier::add(std::vector<std::string> words) {
-  std::ranges::transform(words.front(), words.front().begin(),
-                         [](unsigned char byte) { return static_cast<char>(std::toupper(byte)); });
-  const auto new_keys = options_.filter ? options_.filter(words) : std::vector<std::string>();
+void ChangeApplier::add(std::vector<std::string> words, bool is_filtered) {
+  words.front() = migration::upper_case(words.front());
+  const std::string key = words.size() > 1 ? words[1] : "";
+  auto plain = migration::plain_changes(std::move(words));
+  if (!plain.left_out.empty() && place_of({.db = at_.db}, key)) {
+    left_out_.note(std::string(plain.left_out), key);
+  }
+  bool counts = false;
+  for (std::vector<std::string>& change : plain.changes) {
+    counts = add_plain(std::move(change), is_filtered) || counts;
+  }
+  changes_ += counts ? 1 : 0;
+}
+
+// Returns false if the change concerns no key that the import takes.
+bool ChangeApplier::add_plain(std::vector<std::string> words, bool is_filtered) {
+  const auto new_keys = is_filtered && options_.filter ? options_.filter(at_.db, words)
+                                                       : std::vector<migration::KeyName>();
+  for (const auto& [db, key] : new_keys) {
+    if (const auto place = place_of({.db = db}, key)) {
+      send_delete(*place, key);
+    }
+  }
   if (words.empty()) {
-    return;
+    return false;
   }
   auto uses = migration::uses_of_change(words, at_.db);
   if (std::ranges::none_of(uses, [&](const KeyUse& use) {
         return use.kind != KeyUse::Kind::reads && place_of(use, words[use.word]);
       })) {
-    return;
+    note_unreachable(words, uses);
+    return false;
   }
-  ++changes_;
-  for (const std::string& key : new_keys) {
-    if (const auto place = place_of({.db = at_.db}, key)) {
-      send_delete(*place, key);
-    }
+  if (const auto kind = migration::foreign_kind_of_change(words.front()); !kind.empty()) {
+    left_out_.note(std::string(kind), words[uses.front().word]);
+    return true;
   }
-  if (!std::ranges::all_of(uses,
-                           [&](const KeyUse& use) { return is_ready(use, words[use.word]); })) {
+  if (needs_source(words) && !options_.read) {
+    left_out_.note("GEOSEARCHSTORE BYPOLYGON, whose result only a running source can tell",
+                   words[1]);
+  }
+  if (needs_source(words) || !std::ranges::all_of(uses, [&](const KeyUse& use) {
+        return is_ready(use, words[use.word]);
+      })) {
     if (!keep_ready_keys(words, uses)) {
       for (const KeyUse& use : uses) {
         read_anew(use, words[use.word]);
       }
-      return;
+      return true;
     }
     uses = migration::uses_of_change(words, at_.db);
   }
-  if (!uses.empty()) {
+  // The last key first: RENAME must not lose its source if the destination cannot be read.
+  const bool is_read = expiries_.revives(words, uses, unix_ms()) &&
+                       std::all_of(uses.rbegin(), uses.rend(), [&](const KeyUse& use) {
+                         return read_after_expiry(use, words[use.word]);
+                       });
+  if (!is_read && !uses.empty()) {
     send(std::move(words), uses);
+  }
+  return true;
+}
+
+// Names a change in a database that Redis clients do not have here.
+void ChangeApplier::note_unreachable(const std::vector<std::string>& words,
+                                     const std::vector<KeyUse>& uses) {
+  for (const KeyUse& use : uses) {
+    if (use.kind != KeyUse::Kind::reads && selection_.wants(use.db, words[use.word])) {
+      left_out_.note(
+          fmt::format("change in database {0}, which is not there; --db {0}:0 brings it to "
+                      "database 0",
+                      use.db),
+          words[use.word]);
+      return;
+    }
   }
 }
 
@@ -275,23 +354,82 @@ void ChangeApplier::send(std::vector<std::string> words, const std::vector<KeyUs
     }
   }
   const std::uint8_t last_place = *place_of(uses.back(), words[uses.back().word]);
-  if (words.front() == "MOVE") {
-    send_delete(last_place, words[1]);  // it was not there, but a client may have written it here
-    words[2] = std::to_string(last_place);
-  } else if (words.front() == "COPY") {
+  const std::string& last_key = words[uses.back().word];
+  if (uses.size() == 2 && (uses.front().kind == KeyUse::Kind::moves || words.front() == "COPY")) {
+    const std::uint8_t first_place = *selection_.target(at_.db);
+    if (first_place != last_place || words[1] != last_key) {
+      send_delete(last_place, last_key);  // also if the source of the value was left out
+    }
+    postponed_.copy(first_place, words[1], last_place, last_key);
+  }
+  if (words.front().starts_with("RESTORE")) {  // or RESTORE-ASKING, when a slot moves
+    send_restore(at_.db, std::move(words));
+  } else if (needs_values(words)) {
+    send_effects(words);
+  } else {
+    queue(at_.db, std::move(words));
+  }
+}
+
+// `db` and the words have the databases of the source.
+void ChangeApplier::queue(std::uint32_t db, std::vector<std::string> words) {
+  const std::uint8_t place = *selection_.target(db);
+  const auto uses = migration::uses_of_change(words, db);
+  options_.replaces ? postponed_.postpone(place, words) : expiries_.note(words, uses, unix_ms());
+  if (uses.size() == 2 && (words.front() == "MOVE" || words.front() == "COPY")) {
+    const std::string target = std::to_string(*selection_.target(uses.back().db));
     words.resize(3);
-    words.insert(words.end(), {"DB", std::to_string(last_place), "REPLACE"});
-  } else if (words.front().starts_with("RESTORE")) {
-    words.front() = "RESTORE";  // or RESTORE-ASKING, when the slot of a cluster moves
-    if (std::ranges::find(words, "REPLACE") == words.end()) {
-      words.emplace_back("REPLACE");  // the old master may delete the key only later
+    if (words.front() == "MOVE") {
+      words[2] = target;
+    } else {
+      words.insert(words.end(), {"DB", target, "REPLACE"});
     }
   }
   bytes_ += size_of(words);
-  unit_.commands.push_back({.code = CommandCode::redis,
-                            .db = *selection_.target(at_.db),
-                            .key = {},
-                            .args = std::move(words)});
+  unit_.commands.push_back(
+      {.code = CommandCode::redis, .db = place, .key = {}, .args = std::move(words)});
+}
+
+// The payload may be larger than a node takes, and may hold data that has to be named.
+void ChangeApplier::send_restore(std::uint32_t db, std::vector<std::string> words) {
+  if (auto commands = migration::commands_of_restore(words, unix_ms(), left_out_)) {
+    for (std::vector<std::string>& command : *commands) {
+      queue(db, std::move(command));
+    }
+    return;
+  }
+  send_delete(*selection_.target(db), words[1]);  // the old master may delete the key only later
+  words.front() = "RESTORE";
+  queue(db, std::move(words));
+}
+
+void ChangeApplier::send_effects(const std::vector<std::string>& words) {
+  // The node needs all earlier changes, and their mark has to stand before this one.
+  const std::uint64_t behind = std::exchange(at_.offset, change_offset_);
+  end_unit();
+  const bool is_flushed = flush(true);
+  at_.offset = behind;
+  if (!is_flushed || options_.is_dry) {
+    return;
+  }
+  auto effects = effects_of_change(words, [this](std::vector<std::string> question) {
+    return client_.call<FromRedis<starling::RedisReply>>({.code = CommandCode::redis_read,
+                                                          .db = *selection_.target(at_.db),
+                                                          .key = {},
+                                                          .args = std::move(question)});
+  });
+  if (effects) {
+    for (std::vector<std::string>& effect : *effects) {
+      queue(at_.db, std::move(effect));
+    }
+  } else if (is_about_data(effects.error()) && !options_.is_strict) {
+    left_out_.note(
+        fmt::format("{}, refused by the node: {}", words.front(), effects.error().message),
+        words[migration::keys_of_change(words).front()]);
+  } else {
+    (void)fail(effects.error(),
+               {{.commands = {{.code = CommandCode::redis, .args = words}}, .after = at_}});
+  }
 }
 
 void ChangeApplier::send_delete(std::uint8_t db, const std::string& key) {
@@ -313,6 +451,7 @@ void ChangeApplier::read_anew(const KeyUse& use, const std::string& key) {
     return;
   }
   know_key(*place, key);
+  expiries_.forget({use.db, key});
   Ahead ahead{.db = *place, .since = at_.offset - 1, .until = unknown_value};
   if (is_gone) {
     send_delete(*place, key);
@@ -340,9 +479,41 @@ void ChangeApplier::read_anew(const KeyUse& use, const std::string& key) {
   }
   std::vector<std::string> words{"RESTORE", key};
   std::ranges::move((*value)->restore, std::back_inserter(words));
-  bytes_ += size_of(words);
-  unit_.commands.push_back(
-      {.code = CommandCode::redis, .db = *place, .key = {}, .args = std::move(words)});
+  send_restore(use.db, std::move(words));
+}
+
+// Unlike other reads, this one needs no option. So a user without the rights for it goes on:
+// then the result is false.
+bool ChangeApplier::read_after_expiry(const KeyUse& use, const std::string& key) {
+  const bool had_failed = failure_.has_value();
+  read_anew(use, key);
+  if (!had_failed && failure_ && failure_->what.contains("NOPERM")) {
+    failure_.reset();
+    left_out_.note(
+        "key that may have expired here before its new deadline arrived; to read it again, the "
+        "user needs the rights +select +dump +pttl +multi +exec",
+        key);
+    return false;
+  }
+  return true;
+}
+
+bool ChangeApplier::read_doubtful_keys() {
+  for (const auto& [db, key] : expiries_.take_doubtful()) {
+    (void)read_after_expiry({.db = db}, key);
+  }
+  return end_change() && flush(true);
+}
+
+std::expected<std::uint64_t, Failure> ChangeApplier::restore_deadlines() {
+  const auto expired = options_.is_dry ? Result<std::uint64_t>(0) : postponed_.restore(client_);
+  if (expired) {
+    return *expired;
+  }
+  Failure failure = describe(expired.error(), "import", session_.where());
+  add_advice(failure, expired.error(),
+             "run the same command again: until then some keys have a deadline that is too late");
+  return std::unexpected(std::move(failure));
 }
 
 void ChangeApplier::know_key(std::uint8_t db, const std::string& key) {
@@ -372,6 +543,7 @@ migration::LeftOut ChangeApplier::left_out() const {
     }
   }
   migration::LeftOut all = left_out_;
+  all.add(libraries_.left_out());
   for (const std::string& key : unknown) {
     all.note("key whose value depends on keys that are left out", key);
   }
@@ -401,6 +573,36 @@ bool ChangeApplier::flush(bool waits) {
   return waits ? settle() : true;
 }
 
+Result<Reply> ChangeApplier::execute(const Units& units) {
+  auto reply = client_.execute(request(units));
+  if (reply) {
+    note_replies(units, *reply);
+  }
+  return reply;
+}
+
+// Names the changes that took effect at the source, and found no key here.
+void ChangeApplier::note_replies(const Units& units, const Reply& reply) {
+  auto value = reply.values.begin();
+  for (const Unit& unit : units) {
+    for (auto command = unit.commands.begin();
+         command != unit.commands.end() && value != reply.values.end(); ++command, ++value) {
+      const std::vector<std::string>& words = command->args;
+      if (has_answer(*command, *value, "COPY", ":0\r\n")) {
+        left_out_.note("copy of a key that is not here", words[2]);
+      } else if (has_answer(*command, *value, "PEXPIREAT", ":0\r\n") && words.size() == 3 &&
+                 migration::integer_in(words[2]) > unix_ms()) {
+        left_out_.note("deadline of a key that is not here: it was left out, or expired here first",
+                       words[1]);
+      } else if (has_answer(*command, *value, "XCLAIM", "*0\r\n") &&
+                 words[words.size() - 2] !=
+                     "LASTID") {  // with it the source has dropped the entry, too
+        left_out_.note(migration::pending_without_entry, words[1]);
+      }
+    }
+  }
+}
+
 // Waits for the batch under way.
 bool ChangeApplier::settle() {
   if (!reply_.valid()) {
@@ -412,7 +614,9 @@ bool ChangeApplier::settle() {
   if (!reply && (options_.is_strict || !is_about_data(reply.error()))) {
     return fail(reply.error(), units);
   }
-  if (!reply && !apply_apart(std::move(units))) {
+  if (reply) {
+    note_replies(units, *reply);
+  } else if (!apply_apart(std::move(units))) {
     return false;
   }
   applied_ = units_.empty() && unit_.commands.empty() ? std::max(end, at_.offset - 1) : end;
@@ -439,7 +643,7 @@ bool ChangeApplier::apply_apart(Units units) {
   const Units halves[] = {Units(std::move_iterator(units.begin()), std::move_iterator(middle)),
                           Units(std::move_iterator(middle), std::move_iterator(units.end()))};
   for (const Units& half : halves) {
-    const auto reply = client_.execute(request(half));
+    const auto reply = execute(half);
     if (!reply && !is_about_data(reply.error())) {
       return fail(reply.error(), half);
     }
@@ -460,7 +664,7 @@ bool ChangeApplier::apply_alone(Unit unit) {
                 .after = unit.after};
     unit.commands.erase(middle, unit.commands.end());
     for (Unit* const half : {&unit, &second}) {
-      const auto reply = client_.execute(request({*half}));
+      const auto reply = execute({*half});
       if (!reply && !is_about_data(reply.error())) {
         return fail(reply.error(), {*half});
       }
@@ -470,7 +674,7 @@ bool ChangeApplier::apply_alone(Unit unit) {
     }
     return true;
   }
-  const auto reply = client_.execute(request({unit}));  // again, for the reason
+  const auto reply = execute({unit});  // again, for the reason
   if (!reply && !is_about_data(reply.error())) {
     return fail(reply.error(), {unit});
   }
@@ -488,7 +692,21 @@ bool ChangeApplier::apply_alone(Unit unit) {
 
 // ---------------------------------------------------------------- FLUSHALL
 
-bool ChangeApplier::empty(std::optional<std::uint32_t> db) {
+// Keys that have moved to another master are deleted only if they came from this one.
+bool ChangeApplier::empty_slots(const std::vector<std::string>& words, bool have_moved) {
+  migration::SlotSet slots = migration::flushed_slots(words);
+  if (have_moved && options_.trimmed_slots) {
+    slots = options_.trimmed_slots(slots);
+  }
+  if (slots.none()) {
+    return end_change();
+  }
+  return empty(std::nullopt, [&](std::uint8_t db, const std::string& key) {
+    return slots[migration::slot_of(key)] && (!have_moved || known_.contains(hash_of(db, key)));
+  });
+}
+
+bool ChangeApplier::empty(std::optional<std::uint32_t> db, const Choice& is_chosen) {
   end_unit();
   if (!flush(true)) {
     return false;
@@ -498,17 +716,24 @@ bool ChangeApplier::empty(std::optional<std::uint32_t> db) {
     if (!selection_.wants(one) || !target) {
       continue;
     }
-    if (!delete_keys(*target, [&](const std::string& key) {
+    if (!is_chosen) {
+      expiries_.forget_database(one);
+    }
+    if (!options_.is_dry && !delete_keys(*target, [&](const std::string& key) {
+          if (is_chosen && !is_chosen(*target, key)) {
+            return false;
+          }
           std::vector<std::string> change{"DEL", key};  // a master of a cluster has only its slots
           if (options_.filter) {
-            (void)options_.filter(change);
+            (void)options_.filter(one, change);
           }
           return !change.empty() && !is_ahead(*target, key);
         })) {
       return false;
     }
     std::erase_if(ahead_, [&](const auto& key) {
-      return key.second.db == *target && key.second.until == unknown_value;
+      return key.second.db == *target && key.second.until == unknown_value &&
+             (!is_chosen || is_chosen(*target, key.second.key));
     });
   }
   ++changes_;

@@ -16,10 +16,14 @@
 
 #include <starling/client.h>
 
+#include "client/cli/function_libraries.h"
 #include "client/cli/import_options.h"
 #include "client/cli/key_loader.h"
 #include "client/cli/output.h"
+#include "client/cli/postponed_deadlines.h"
 #include "client/migration/change.h"
+#include "client/migration/early_expiries.h"
+#include "client/migration/redis_cluster.h"
 #include "client/migration/redis_part.h"
 
 namespace starling::cli {
@@ -39,8 +43,8 @@ struct ValueOfSource {
 };
 
 // Increments stay increments, so they add up with those of other clients. A batch of changes is one
-// atomic entry, and never ends within a MULTI. There is one batch under way at a time, since the
-// order of changes matters.
+// atomic entry, and ends within a MULTI only before a change that needs values of the node. There
+// is one batch under way at a time, since the order of changes matters.
 class ChangeApplier {
  public:
   struct Options {
@@ -52,7 +56,11 @@ class ChangeApplier {
     std::string mark_key{};
     // Removes the words of a change, or its keys, that do not count. Returns keys to delete first.
     // May be empty.
-    std::function<std::vector<std::string>(std::vector<std::string>& words)> filter{};
+    std::function<std::vector<migration::KeyName>(std::uint32_t db,
+                                                  std::vector<std::string>& words)>
+        filter{};
+    // Of the slots that have left the server, returns those whose keys to delete. Empty: all.
+    std::function<migration::SlotSet(const migration::SlotSet& slots)> trimmed_slots{};
     // Reads a key from the source, for a change whose result depends on keys that are left out.
     // nullopt: another master of the cluster has the key now. If there is no source, such a key is
     // left out, and named.
@@ -72,25 +80,37 @@ class ChangeApplier {
   bool forget_mark();
   // True if the import has written keys into databases here, and all of them are empty now.
   [[nodiscard]] std::expected<bool, Error> is_emptied();
-  // The source has this key, whose whole value the node got before the changes.
-  void know(std::uint8_t db, const std::string& key);
+  // The source has this part, which the node gets before the changes. With `replaces` its deadlines
+  // are postponed.
+  void know(migration::RedisPart& part);
+  FunctionLibraries& libraries() { return libraries_; }
   // Call the first one before a new full copy, and the second one after it, to delete the keys that
   // the source had and has no more. Keys that only clients of the node have written stay.
   void forget_keys() {
     missing_.merge(known_);
     known_.clear();
     ahead_.clear();
+    expiries_ = {};
   }
   bool delete_missing_keys();
 
   // `end`: the offset behind the change. False if the applier has failed.
   bool take(std::vector<std::string> words, std::uint64_t end);
+  // Takes a change that the server has sent earlier. The filter does not see it.
+  bool replay(std::uint32_t db, std::vector<std::string> words);
+  // False while changes wait outside of the applier. A later run then begins with a full copy.
+  void set_resumable(bool is_resumable) { is_resumable_ = is_resumable; }
+  // Call it behind the last change of a server: reads the keys anew that expired here too early.
+  bool read_doubtful_keys();
+  // Call it behind the last change of a file. Returns the number of keys whose time is over.
+  [[nodiscard]] std::expected<std::uint64_t, Failure> restore_deadlines();
   // Sends what has come so far. Waits for the answer if `waits`.
   bool flush(bool waits);
   // Stores the mark alone. Call it after `flush(true)`.
   bool save_mark();
   [[nodiscard]] const std::optional<Failure>& failure() const { return failure_; }
 
+  [[nodiscard]] std::uint32_t db() const { return at_.db; }         // selected at the source
   [[nodiscard]] std::uint64_t applied() const { return applied_; }  // all changes before it
   [[nodiscard]] std::uint64_t changes() const { return changes_; }
   // With `replaces`: the keys that the changes have named first.
@@ -112,7 +132,15 @@ class ChangeApplier {
     std::string key{};        // if its value is unknown
   };
 
-  void add(std::vector<std::string> words);
+  bool end_change();
+  void add(std::vector<std::string> words, bool is_filtered);
+  bool add_plain(std::vector<std::string> words, bool is_filtered);
+  void note_unreachable(const std::vector<std::string>& words,
+                        const std::vector<migration::KeyUse>& uses);
+  void send_effects(const std::vector<std::string>& words);
+  void send_restore(std::uint32_t db, std::vector<std::string> words);
+  void queue(std::uint32_t db, std::vector<std::string> words);
+  bool read_after_expiry(const migration::KeyUse& use, const std::string& key);
   void send(std::vector<std::string> words, const std::vector<migration::KeyUse>& uses);
   void send_delete(std::uint8_t db, const std::string& key);
   // Where the key is here. nullopt: it is left out.
@@ -127,12 +155,17 @@ class ChangeApplier {
   void know_key(std::uint8_t db, const std::string& key);
   void end_unit();
   [[nodiscard]] std::vector<Command> request(const Units& units) const;
+  Result<Reply> execute(const Units& units);
+  void note_replies(const Units& units, const Reply& reply);
   bool settle();
   bool apply_apart(Units units);
   bool apply_alone(Unit unit);
   // Deletes the keys of the selection for which `is_gone` is true.
   bool delete_keys(std::uint8_t db, const std::function<bool(const std::string& key)>& is_gone);
-  bool empty(std::optional<std::uint32_t> db);
+  // Deletes the keys of a database or of all, or only those for which `is_chosen` is true.
+  using Choice = std::function<bool(std::uint8_t db, const std::string& key)>;
+  bool empty(std::optional<std::uint32_t> db, const Choice& is_chosen = {});
+  bool empty_slots(const std::vector<std::string>& words, bool have_moved);
   bool fail(const Error& error, const Units& units);
 
   Session& session_;
@@ -140,7 +173,12 @@ class ChangeApplier {
   Options options_;
   Client client_;
   ChangeMark at_;
+  std::uint64_t change_offset_ = 0;  // of the first byte of the change that is being taken
   bool is_in_multi_ = false;
+  bool is_resumable_ = true;
+  FunctionLibraries libraries_;
+  migration::EarlyExpiries expiries_;  // of a server
+  PostponedDeadlines postponed_;       // of a file
   Unit unit_;
   Units units_;
   std::size_t bytes_ = 0;

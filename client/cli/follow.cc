@@ -124,6 +124,7 @@ class Follower {
     if (context_.holders) {
       look_at_slots();
       context_.holders->begin(map_);
+      watched_map_ = map_;
     }
     for (const auto& server : servers_) {
       ended = ended ? ended : server->load(false);
@@ -140,9 +141,41 @@ class Follower {
     return ended ? ended : server.load(true);
   }
 
+  [[nodiscard]] bool has_no_slots(const FollowedServer& server) const {
+    return cluster_ && std::ranges::find(map_.owners, server.name()) == map_.owners.end();
+  }
+  [[nodiscard]] bool has_given_slots_away(const FollowedServer& server) {
+    if (cluster_) {
+      look_at_slots();
+    }
+    return has_no_slots(server);
+  }
+
+  // A master that has given its last slot away becomes a replica or is shut down. Both end its
+  // stream.
+  Ended retire_masters() {
+    const auto found = std::ranges::find_if(servers_, [this](const auto& server) {
+      return !server->is_connected() && has_no_slots(*server);
+    });
+    if (found == servers_.end()) {
+      return std::nullopt;
+    }
+    context_.tell((*found)->address() + " has no slots any more");
+    Ended ended = (*found)->retire();
+    retired_.keys += (*found)->keys();
+    retired_.left_out.add((*found)->left_out());
+    retired_changes_ += (*found)->changes();
+    servers_.erase(found);
+    has_goal_ = false;
+    return ended;
+  }
+
   Ended round() {
     if (auto lost = lease_.lost()) {
       return lost;
+    }
+    if (auto ended = retire_masters()) {
+      return ended;
     }
     bool is_idle = true;
     for (const auto& server : servers_) {
@@ -152,7 +185,7 @@ class Follower {
         return ended;
       }
       is_idle = is_idle && server->changes() == before;
-      if (server->needs_copy()) {
+      if (server->needs_copy() && !has_given_slots_away(*server)) {
         context_.tell(
             "the server has forgotten the changes that we missed; copying everything again");
         if (auto ended = copy_late(*server)) {
@@ -216,10 +249,10 @@ class Follower {
   // Follows masters that have joined. While slots move, the end has to wait: the old master of a
   // key may have deleted it, and the new one not yet sent it.
   Ended watch_cluster() {
-    const std::string before = map_.fingerprint;
-    const std::size_t moves = map_.moves.size();
     look_at_slots();
-    if (has_goal_ && (map_.fingerprint != before || moves + map_.moves.size() > 0)) {
+    const ClusterMap before = std::exchange(watched_map_, map_);
+    if (has_goal_ && (map_.fingerprint != before.fingerprint || map_.owners != before.owners ||
+                      before.moves.size() + map_.moves.size() > 0)) {
       has_goal_ = false;
       if (!std::exchange(waits_for_slots_, true)) {
         context_.tell("slots of the cluster are moving; the import ends when they rest");
@@ -231,6 +264,11 @@ class Follower {
     }
     for (const std::string& master : map_.masters()) {
       if (!has_name(master)) {
+        for (const auto& server : servers_) {  // their changes are older than the copy
+          if (auto ended = server->catch_up()) {
+            return ended;
+          }
+        }
         servers_.push_back(std::make_unique<FollowedServer>(context_, cluster_->server_at(master)));
         if (auto ended = copy_late(*servers_.back())) {
           return ended;
@@ -308,14 +346,14 @@ class Follower {
            std::ranges::all_of(servers_, [](const auto& server) { return server->is_done(); });
   }
   [[nodiscard]] std::uint64_t keys() const {
-    std::uint64_t keys = 0;
+    std::uint64_t keys = retired_.keys;
     for (const auto& server : servers_) {
       keys += server->keys();
     }
     return keys;
   }
   [[nodiscard]] std::uint64_t changes() const {
-    std::uint64_t changes = 0;
+    std::uint64_t changes = retired_changes_;
     for (const auto& server : servers_) {
       changes += server->changes();
     }
@@ -323,7 +361,7 @@ class Follower {
   }
 
   int summary() {
-    migration::LeftOut left_out;
+    migration::LeftOut left_out = retired_.left_out;
     bool is_missing = false;
     for (const auto& server : servers_) {
       left_out.add(server->left_out());
@@ -332,7 +370,9 @@ class Follower {
     if (!context_.session.globals().json) {
       fmt::print(stderr, "followed {} changes; {}\n", changes(),
                  is_missing ? "but some keys of the source are not here"
-                            : "all that the source had is here");
+                 : left_out.empty()
+                     ? "all that the source had is here"
+                     : "all that the source had is here, but for the data named below");
     }
     return report(context_.session.globals(), {.keys = keys(), .left_out = std::move(left_out)});
   }
@@ -344,7 +384,10 @@ class Follower {
   Progress progress_{0, Progress::Unit::keys};
   FollowLease lease_;
   FollowContext context_;
-  ClusterMap map_;        // with the names of the servers
+  ClusterMap map_;          // with the names of the servers
+  ClusterMap watched_map_;  // as `watch_cluster` saw it last
+  Summary retired_;         // of the masters that are followed no more
+  std::uint64_t retired_changes_ = 0;
   std::string returned_;  // a master that has failed before, and has other slots now
   std::vector<std::unique_ptr<FollowedServer>> servers_;
   Clock::time_point looked_{};

@@ -1,6 +1,7 @@
 #include "client/cli/followed_server.h"
 
 #include <algorithm>
+#include <set>
 #include <thread>
 #include <utility>
 #include <vector>
@@ -10,6 +11,7 @@
 #include "client/cli/key_loader.h"
 #include "client/cli/migrate.h"
 #include "client/cli/terminal.h"
+#include "client/migration/plain_changes.h"
 #include "client/migration/rdb_reader.h"
 
 namespace starling::cli {
@@ -28,16 +30,22 @@ FollowedServer::FollowedServer(FollowContext& context, migration::RedisServer se
                 .is_strict = context.options.loader.is_strict,
                 .is_stopped = context.is_stopped,
                 .mark_key = fmt::format("follow {} {}", name_, context.selection),
-                .filter = [this](std::vector<std::string>& words) -> std::vector<std::string> {
+                .filter = [this](std::uint32_t db,
+                                 migration::Words& words) -> std::vector<migration::KeyName> {
                   if (!context_.holders) {
                     return {};
                   }
-                  auto takeover = context_.holders->filter(name_, words, context_.reads);
+                  auto takeover = context_.holders->filter(name_, db, words, context_.reads);
                   if (takeover.happened) {
                     context_.apply_earlier_changes();
                   }
                   return std::move(takeover.new_keys);
                 },
+                .trimmed_slots =
+                    [this](const migration::SlotSet& slots) {
+                      imports_.restart(slots);
+                      return context_.holders ? context_.holders->stale_slots(name_, slots) : slots;
+                    },
                 .read = [this](std::uint32_t db,
                                const std::string& key) { return read_key(db, key); }}) {}
 
@@ -85,6 +93,8 @@ FollowedServer::Ended FollowedServer::start(bool is_fresh) {
   }
   replica_.reset();
   parser_ = {};
+  imports_.clear();
+  applier_.set_resumable(true);
   goal_.reset();
   before_.reset();
   head_.reset();
@@ -171,13 +181,29 @@ FollowedServer::Ended FollowedServer::load_copy(bool is_late) {
       }
       return got;
     };
-    const auto loaded = migration::read_rdb(read, {.now_ms = unix_ms()}, [&](RedisPart part) {
-      if (context_.holders && !context_.holders->accepts_copy(name_, part.key, is_late)) {
+    if (context_.holders && is_late) {
+      context_.holders->refresh();
+    }
+    // Keys whose time is over are read, too: a later change may give them a new deadline.
+    const migration::RdbOptions reading{
+        .importing = [this](const auto& import) { (void)follow_slot_import(import); }};
+    const std::int64_t now_ms = unix_ms();
+    const auto loaded = migration::read_rdb(read, reading, [&](RedisPart part) {
+      if (imports_.is_open() && imports_.has(migration::slot_of(part.key))) {
+        const std::uint32_t db = part.db;
+        for (const migration::Words& words : migration::commands_of_part(std::move(part))) {
+          (void)imports_.hold(db, words);
+        }
+        return true;
+      }
+      if (context_.holders &&
+          !context_.holders->accepts_copy(name_, {part.db, part.key}, is_late)) {
         return true;
       }
       context_.copied(loader.keys());
-      if (const auto db = context_.options.selection.target(part.db); db && part.first) {
-        applier_.know(*db, part.key);
+      applier_.know(part);
+      if (part.expires_at_ms && *part.expires_at_ms <= now_ms) {
+        return true;
       }
       return intake.take(std::move(part));
     });
@@ -194,6 +220,7 @@ FollowedServer::Ended FollowedServer::load_copy(bool is_late) {
     if (!context_.holders && !applier_.delete_missing_keys()) {
       return applier_.failure();
     }
+    applier_.libraries().load(loaded->libraries);
     left_out_ = loaded->left_out;
     left_out_.add(intake.left_out());
     left_out_.add(loader.left_out());
@@ -212,8 +239,8 @@ FollowedServer::Ended FollowedServer::apply(std::chrono::milliseconds patience) 
   parser_.feed({buffer.data(), got});
   auto words = parser_.next();
   for (; words && *words; words = parser_.next()) {
-    if (!applier_.take(std::move(**words), first_ + parser_.position() - 1)) {
-      return applier_.failure();
+    if (auto ended = take(std::move(**words), first_ + parser_.position() - 1)) {
+      return ended;
     }
   }
   if (!words) {
@@ -230,6 +257,82 @@ FollowedServer::Ended FollowedServer::apply(std::chrono::milliseconds patience) 
   return std::nullopt;
 }
 
+FollowedServer::Ended FollowedServer::catch_up() {
+  Ended ended;
+  (void)look();
+  while (!ended && bytes_behind() > 0 && is_connected() && !context_.is_stopped()) {
+    ended = apply(std::chrono::milliseconds(5));
+  }
+  return ended;
+}
+
+FollowedServer::Ended FollowedServer::take(migration::Words words, std::uint64_t end) {
+  if (const auto event = migration::slot_import_event(words)) {
+    if (auto ended = follow_slot_import(*event)) {
+      return ended;
+    }
+  } else if (imports_.hold(applier_.db(), words)) {
+    words = {"PING"};  // only the offset moves on
+  }
+  return applier_.take(std::move(words), end) ? std::nullopt : applier_.failure();
+}
+
+FollowedServer::Ended FollowedServer::follow_slot_import(const migration::SlotImportEvent& event) {
+  using Kind = migration::SlotImportEvent::Kind;
+  if (!context_.holders) {
+    return std::nullopt;
+  }
+  if (event.kind == Kind::begin) {
+    imports_.begin(event);
+  } else {
+    if (auto ended = event.kind == Kind::success ? take_over_slots(event.name) : std::nullopt) {
+      return ended;
+    }
+    imports_.end(event.name);
+  }
+  applier_.set_resumable(!imports_.is_open());
+  return std::nullopt;
+}
+
+// Builds each key of the slots anew from the changes of the import. From then on the changes of the
+// old master do not count for the key, wherever its stream stands.
+FollowedServer::Ended FollowedServer::take_over_slots(const std::string& import) {
+  context_.apply_earlier_changes();
+  const migration::SlotSet slots = context_.holders->finish_import(name_, imports_.slots(import));
+  std::set<migration::KeyName> rebuilt;
+  const auto replayed = imports_.replay(import, [&](std::uint32_t db, migration::Words words) {
+    for (const migration::KeyUse& use : migration::uses_of_change(words, db)) {
+      const migration::KeyName key{use.db, words[use.word]};
+      if (use.is_pattern) {
+        continue;
+      }
+      if (!slots[migration::slot_of(key.key)]) {
+        return true;
+      }
+      if (rebuilt.insert(key).second) {
+        context_.holders->hand_over(name_, key);
+        (void)applier_.replay(key.db, {"DEL", key.key});
+      }
+    }
+    return applier_.replay(db, std::move(words));
+  });
+  if (!replayed) {
+    return unreachable(replayed.error());
+  }
+  return applier_.flush(true) ? std::nullopt : applier_.failure();
+}
+
+FollowedServer::Ended FollowedServer::retire() {
+  Ended ended;
+  for (std::uint64_t reads = context_.reads + 1; !ended && reads != context_.reads;) {
+    reads = context_.reads;
+    ended = apply({});
+  }
+  replica_.reset();
+  return applier_.read_doubtful_keys() && applier_.forget_mark() ? std::nullopt
+                                                                 : applier_.failure();
+}
+
 void FollowedServer::move_to(migration::RedisServer server) {
   server_ = std::move(server);
   replica_->move_to(server_);
@@ -239,6 +342,9 @@ void FollowedServer::move_to(migration::RedisServer server) {
 
 FollowedServer::Ended FollowedServer::save() {
   applier_.set_stream(replica_->stream());
+  if (!applier_.read_doubtful_keys()) {
+    return applier_.failure();
+  }
   if (const auto redis = ask(side_, question_patience)) {
     auto missing = sample_.missing(**redis, context_.options.selection, context_.session.client());
     if (missing.count() > left_out().count()) {  // not only keys that the node has refused

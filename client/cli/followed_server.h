@@ -16,6 +16,7 @@
 #include "client/migration/command_parser.h"
 #include "client/migration/key_holders.h"
 #include "client/migration/replica.h"
+#include "client/migration/slot_imports.h"
 
 namespace starling::cli {
 
@@ -47,10 +48,15 @@ class FollowedServer {
   Ended load(bool is_late);
   // Applies the changes that have come, and waits up to `patience` for the first one.
   Ended apply(std::chrono::milliseconds patience);
+  // Applies the changes that the server has written so far, unless its connection is lost.
+  Ended catch_up();
   // A replica of the server was promoted: goes on with the stream there.
   void move_to(migration::RedisServer server);
   // Waits until the node has all changes that were read.
   void settle() { (void)applier_.flush(true); }
+  // The server has given all its slots away. Applies the changes that have come, and closes the
+  // connection. Only the counts may be asked afterwards.
+  Ended retire();
   // Stores the place, so that the next run goes on there.
   Ended save();
   // Some keys that the server has, and the node has not.
@@ -90,6 +96,9 @@ class FollowedServer {
   [[nodiscard]] Failure stopped() const;
   // Loads the copy once.
   Ended load_copy(bool is_late);
+  Ended take(migration::Words words, std::uint64_t end);
+  Ended follow_slot_import(const migration::SlotImportEvent& event);
+  Ended take_over_slots(const std::string& import);
   // The connection was lost during the copy: asks for another one.
   Ended begin_again();
   std::expected<std::optional<ValueOfSource>, Failure> read_key(std::uint32_t db,
@@ -105,6 +114,7 @@ class FollowedServer {
   ChangeApplier applier_;
   std::unique_ptr<migration::Replica> replica_;
   migration::CommandParser parser_;
+  migration::SlotImports imports_;
   std::uint64_t first_ = 0;  // the offset of the first byte that the parser has got
   std::uint32_t db_ = 0;     // selected there
   std::unique_ptr<migration::RedisConnection> side_;    // for questions

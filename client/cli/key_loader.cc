@@ -126,6 +126,13 @@ bool is_about_data(const Error& error) {
   }
 }
 
+bool has_answer(const Command& command, const Value& value, std::string_view name,
+                std::string_view answer) {
+  const auto* const text = std::get_if<std::string>(&value);
+  return command.code == CommandCode::redis && command.args.front() == name && text != nullptr &&
+         *text == answer;
+}
+
 KeyLoader::KeyLoader(Session& session, const Options& options)
     : session_(session),
       options_(options),
@@ -203,6 +210,14 @@ void KeyLoader::note_limits(const RedisPart& part) {
   }
 }
 
+void KeyLoader::note_replies(const std::vector<Command>& commands, const Reply& reply) {
+  for (std::size_t i = 0; i < commands.size() && i < reply.values.size(); ++i) {
+    if (has_answer(commands[i], reply.values[i], "XCLAIM", "*0\r\n")) {
+      left_out_.note(migration::pending_without_entry, key_of(commands[i]));
+    }
+  }
+}
+
 void KeyLoader::when_loaded(std::function<void()> then) { batch_.then.push_back(std::move(then)); }
 
 // Never has two unanswered batches with the same key: if the node is busy, the client retries a
@@ -242,6 +257,8 @@ void KeyLoader::settle() {
     fail(oldest.batch.commands, reply.error());
   } else if (!reply) {
     load_apart(std::move(oldest.batch.commands));
+  } else {
+    note_replies(oldest.batch.commands, *reply);
   }
   if (!failure_) {
     std::ranges::for_each(oldest.batch.then, [](const auto& then) { then(); });
@@ -267,6 +284,7 @@ void KeyLoader::fail(const std::vector<Command>& commands, const Error& error) {
 bool KeyLoader::load(const std::vector<Command>& commands) {
   const auto reply = client_.execute(commands);
   if (reply) {
+    note_replies(commands, *reply);
     return true;
   }
   reason_ = reply.error().message;

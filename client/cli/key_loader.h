@@ -35,6 +35,10 @@ void add_advice(Failure& failure, const Error& error, std::string_view next_run)
 // True if the node will never take this request, because of the data in it.
 [[nodiscard]] bool is_about_data(const Error& error);
 
+// True if the command is one of Redis with this name, and the node has given this raw answer.
+[[nodiscard]] bool has_answer(const Command& command, const Value& value, std::string_view name,
+                              std::string_view answer);
+
 // The loader sends atomic batches, several at a time. Each batch has an operation id, so that a
 // retry is applied once. Loading is idempotent: a second load of the same keys changes nothing. If
 // the node refuses a batch because of its data, the loader sends its keys one by one, and leaves
@@ -76,6 +80,7 @@ class KeyLoader {
 
   void add_commands(migration::RedisPart part, std::uint8_t db);
   void note_limits(const migration::RedisPart& part);
+  void note_replies(const std::vector<Command>& commands, const Reply& reply);
   void send();
   void settle();
   void load_apart(std::vector<Command> commands);

@@ -140,8 +140,9 @@ class Import {
                                   .number = *parsed->ttl_ms});
     }
     if (parsed && options_.common.loader.ignore_ttl) {  // those of hash fields
-      std::erase_if(parsed->commands,
-                    [](const Command& one) { return one.code == CommandCode::redis; });
+      std::erase_if(parsed->commands, [](const Command& one) {
+        return one.code == CommandCode::redis && one.args.front() == "HPEXPIRE";
+      });
     }
     if (!parsed) {
       std::string before = "lines before it are loaded";

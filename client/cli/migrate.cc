@@ -14,6 +14,7 @@
 #include "client/cli/aof_import.h"
 #include "client/cli/follow.h"
 #include "client/cli/follow_notes.h"
+#include "client/cli/function_libraries.h"
 #include "client/cli/import_journal.h"
 #include "client/cli/import_options.h"
 #include "client/cli/key_loader.h"
@@ -183,7 +184,10 @@ int import_dump_of_redis(Session& session, const Invocation& call, const std::st
                                         "the file has changed while it was read; run again"));
   }
   journal.end();
+  FunctionLibraries libraries(session, options->selection, options->loader.is_dry);
+  libraries.load(loaded->libraries);
   LeftOut left_out = loaded->left_out;
+  left_out.add(libraries.left_out());
   left_out.add(intake.left_out());
   left_out.add(loader.left_out());
   if (expired > 0) {
@@ -255,6 +259,8 @@ int import_from_redis(Session& session, const Invocation& call) {
   if (!journal.good()) {
     return fail(globals, journal_failure(call));
   }
+  FunctionLibraries libraries(session, selection, options->loader.is_dry);
+  libraries.copy(*redis);
   KeyLoader loader(session, options->loader);
   Intake intake(selection, loader);
   const bool takes_all = selection.pattern().empty();
@@ -299,6 +305,7 @@ int import_from_redis(Session& session, const Invocation& call) {
   }
   journal.end();
   LeftOut left_out = source.left_out();
+  left_out.add(libraries.left_out());
   left_out.add(intake.left_out());
   left_out.add(loader.left_out());
   const auto there = keys_there();

@@ -155,6 +155,15 @@ ParsedAs<ImportLine> entries(const Document& value, const Command& base) {
   return line;
 }
 
+// An entry that comes and goes raises the last ID of its stream, and never lowers it.
+std::vector<Command> commands_for_last_id(const Command& base, const std::string& id) {
+  return {{.code = CommandCode::stream_put,
+           .db = base.db,
+           .key = base.key,
+           .args = {id, "none", "none"}},
+          {.code = CommandCode::redis, .db = base.db, .key = {}, .args = {"XDEL", base.key, id}}};
+}
+
 ParsedAs<ImportLine> commands_for(std::string_view type, const Document& value, Command base) {
   ImportLine line;
   const auto with_args = [&](CommandCode code,
@@ -285,7 +294,7 @@ std::expected<ImportLine, std::string> parse_ndjson(std::string_view line, std::
   }
   for (const auto& [field, value] : document.items()) {
     if (field != "db" && field != "key" && field != "type" && field != "value" &&
-        field != "ttl_ms" && field != "field_ttl_ms") {
+        field != "ttl_ms" && field != "field_ttl_ms" && field != "last_id") {
       return std::unexpected(fmt::format("unknown field \"{}\"", field));
     }
   }
@@ -310,6 +319,7 @@ std::expected<ImportLine, std::string> parse_ndjson(std::string_view line, std::
   if (!document["type"].is_string()) {
     return std::unexpected("\"type\" must be a text");
   }
+  const Command head = base;
   auto parsed = commands_for(document["type"].get_ref<const std::string&>(), document["value"],
                              std::move(base));
   const auto ttl = document.find("ttl_ms");
@@ -324,6 +334,12 @@ std::expected<ImportLine, std::string> parse_ndjson(std::string_view line, std::
     if (auto added = add_field_times(*times, *parsed); !added) {
       return std::unexpected(std::move(added.error()));
     }
+  }
+  if (const auto last = document.find("last_id"); parsed && last != document.end()) {
+    if (document["type"] != "stream" || !last->is_string() || !parsed->commands.empty()) {
+      return std::unexpected("\"last_id\" must be a text, in a line of a stream without entries");
+    }
+    parsed->commands = commands_for_last_id(head, last->get<std::string>());
   }
   return parsed;
 }

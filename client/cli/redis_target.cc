@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include "client/cli/follow_notes.h"
+#include "client/cli/function_libraries.h"
 #include "client/cli/terminal.h"
 #include "client/migration/stream_ids.h"
 
@@ -88,12 +89,15 @@ std::expected<migration::RedisConnection*, std::string> RedisTarget::node(const 
 
 RedisTarget::Done RedisTarget::ask(const std::vector<std::string_view>& words,
                                    const std::string& key) {
-  Open command{.key = key, .node = {}, .words = {}};
+  Open command{.key = key, .node = {}, .words = {}, .db = db_, .claims = words.front() == "XCLAIM"};
   if (cluster_) {
     command.node = map_.owners[migration::slot_of(key)];
     command.words.assign(words.begin(), words.end());
     if (command.node.empty()) {
       return std::unexpected(fmt::format("no master has the slot of the key \"{}\"", escaped(key)));
+    }
+    if (auto selected = select_at(command.node, db_); !selected) {  // `select` has settled
+      return selected;
     }
   }
   const auto redis = node(command.node);
@@ -103,6 +107,39 @@ RedisTarget::Done RedisTarget::ask(const std::vector<std::string_view>& words,
   (*redis)->ask(words);
   command.sets_field_deadline = words.front() == expire_field;
   open_.push_back(std::move(command));
+  return {};
+}
+
+RedisTarget::Done RedisTarget::select_at(const std::string& master, std::uint8_t db) {
+  if (std::exchange(dbs_of_masters_[master], db) == db) {
+    return {};
+  }
+  const auto redis = node(master);
+  if (!redis) {
+    return std::unexpected(redis.error());
+  }
+  const auto reply = (*redis)->call({"SELECT", std::to_string(db)});
+  return reply ? Done() : std::unexpected(master + ": " + reply.error());
+}
+
+RedisTarget::Done RedisTarget::load_library(const std::string& code) {
+  for (const std::string& master : cluster_ ? map_.masters() : std::vector<std::string>(1)) {
+    const auto redis = node(master);
+    if (!redis) {
+      return std::unexpected(redis.error());
+    }
+    const auto reply = (*redis)->call({"FUNCTION", "LOAD", "REPLACE", code});
+    if (!reply && (*redis)->is_broken()) {
+      return std::unexpected(reply.error());
+    }
+    if (!reply) {
+      const bool is_unknown = reply.error().contains("unknown command");  // it repeats the code
+      left_out_.note("function library, which that Redis " +
+                         (is_unknown ? "does not know" : "refuses: " + reply.error()),
+                     name_of_library(code));
+      break;
+    }
+  }
   return {};
 }
 
@@ -118,7 +155,7 @@ std::expected<bool, std::string> RedisTarget::select(std::uint8_t db) {
   if (!reply) {
     return std::unexpected(reply.error());
   }
-  if (reply->is_error("ERR")) {  // it is out of range, or a cluster has only database 0
+  if (reply->is_error("ERR")) {  // it is out of range, or a cluster of Redis has only database 0
     missing_dbs_.insert(db);
     return false;
   }
@@ -130,10 +167,10 @@ std::expected<bool, std::string> RedisTarget::select(std::uint8_t db) {
 }
 
 RedisTarget::Done RedisTarget::write(const ImportLine& line, std::int64_t asked_at_ms) {
-  if (line.commands.empty()) {
+  if (line.commands.empty() && !line.empty_stream) {
     return {};
   }
-  const Command& fill = line.commands.front();
+  const Command& fill = line.empty_stream ? *line.empty_stream : line.commands.front();
   if (is_follow_note(fill.db, fill.key)) {
     return {};
   }
@@ -147,7 +184,7 @@ RedisTarget::Done RedisTarget::write(const ImportLine& line, std::int64_t asked_
                    fill.key);
     return {};
   }
-  const auto selected = cluster_ ? fill.db == 0 : select(fill.db);
+  const auto selected = select(fill.db);
   if (!selected) {
     return std::unexpected(selected.error());
   }
@@ -168,6 +205,9 @@ RedisTarget::Done RedisTarget::write(const ImportLine& line, std::int64_t asked_
     ++keys_;
     if (fill.code != CommandCode::set) {
       send({"DEL", fill.key});
+    }
+    if (line.empty_stream) {  // its last ID follows with its groups
+      send({"XADD", fill.key, "MAXLEN", "0", "0-1", "none", "none"});
     }
   }
   for (const Command& command : line.commands) {
@@ -227,6 +267,9 @@ RedisTarget::Done RedisTarget::finish() {
 
 RedisTarget::Done RedisTarget::check(const Open& command, const RedisReply& reply) {
   if (!reply.is_error()) {
+    if (command.claims && reply.parts.empty()) {
+      left_out_.note(migration::pending_without_entry, command.key);
+    }
     return {};
   }
   if (command.is_of_group) {
@@ -285,6 +328,9 @@ RedisTarget::Done RedisTarget::send_again(const Open& command, RedisReply reply)
     const auto redis = node(from);
     if (!redis) {
       return std::unexpected(redis.error());
+    }
+    if (auto selected = select_at(from, command.db); !selected) {
+      return selected;
     }
     if (redirect && redirect->asks) {
       if (auto allowed = (*redis)->call({"ASKING"}); !allowed) {

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <expected>
 #include <functional>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -34,6 +35,8 @@ class RedisTarget {
   // which the times to live of the line count.
   std::expected<void, std::string> write(const ImportLine& line, std::int64_t asked_at_ms);
   void leave_out(const std::string& why) { left_out_.note(why, ""); }
+  // Loads a function library into the server, or into each master. Call it when all is settled.
+  std::expected<void, std::string> load_library(const std::string& code);
   // Waits for the replies to all open commands. The error names the key.
   std::expected<void, std::string> settle();
   // Call it behind the last line.
@@ -48,6 +51,8 @@ class RedisTarget {
     std::string key;
     std::string node;                // of the cluster; empty without one
     std::vector<std::string> words;  // in a cluster, to send the command to another node
+    std::uint8_t db = 0;
+    bool claims = false;  // XCLAIM
     bool sets_field_deadline = false;
     bool is_of_group = false;  // of the consumers of a stream
   };
@@ -55,6 +60,8 @@ class RedisTarget {
 
   // Selects the database for the next commands. False if that Redis does not have it.
   std::expected<bool, std::string> select(std::uint8_t db);
+  // Selects the database at a master of a cluster, which must owe no reply.
+  Done select_at(const std::string& master, std::uint8_t db);
   Done add_stream_state();
   Done ask(const std::vector<std::string_view>& words, const std::string& key);
   [[nodiscard]] std::expected<migration::RedisConnection*, std::string> node(const std::string& at);
@@ -66,6 +73,7 @@ class RedisTarget {
   migration::ClusterMap map_;
   std::vector<Open> open_;
   std::uint8_t db_ = 0;
+  std::map<std::string, std::uint8_t> dbs_of_masters_;  // selected there
   std::set<std::uint8_t> missing_dbs_;
   std::optional<std::pair<std::uint8_t, std::string>> last_;  // the key of the last line
   bool is_stream_ = false;                                    // and whether it is a stream

@@ -2,35 +2,41 @@
 
 #include <algorithm>
 #include <array>
-#include <cctype>
 #include <charconv>
+#include <string_view>
+
+#include "client/migration/words.h"
 
 namespace starling::migration {
 namespace {
-
-std::string upper_case(std::string_view text) {
-  std::string out(text);
-  std::ranges::transform(out, out.begin(),
-                         [](unsigned char byte) { return static_cast<char>(std::toupper(byte)); });
-  return out;
-}
 
 struct KnownKind {
   std::string_view command;
   ChangeKind kind;
 };
-constexpr std::array<KnownKind, 21> known_kinds{
-    {{"SELECT", ChangeKind::select},      {"MULTI", ChangeKind::begin},
-     {"EXEC", ChangeKind::end},           {"FLUSHDB", ChangeKind::flush},
-     {"FLUSHALL", ChangeKind::flush_all}, {"SWAPDB", ChangeKind::swap},
-     {"EVAL", ChangeKind::script},        {"EVALSHA", ChangeKind::script},
-     {"FCALL", ChangeKind::script},       {"FUNCTION", ChangeKind::definition},
-     {"SCRIPT", ChangeKind::definition},  {"PING", ChangeKind::nothing},
-     {"REPLCONF", ChangeKind::nothing},   {"PUBLISH", ChangeKind::nothing},
-     {"SPUBLISH", ChangeKind::nothing},   {"ASKING", ChangeKind::nothing},
-     {"WAIT", ChangeKind::nothing},       {"OPINFO", ChangeKind::nothing},
-     {"CLUSTER", ChangeKind::nothing},    {"CONFIG", ChangeKind::nothing},
-     {"DISCARD", ChangeKind::nothing}}};
+constexpr std::array<KnownKind, 23> known_kinds{{{"SELECT", ChangeKind::select},
+                                                 {"MULTI", ChangeKind::begin},
+                                                 {"EXEC", ChangeKind::end},
+                                                 {"FLUSHDB", ChangeKind::flush},
+                                                 {"FLUSHALL", ChangeKind::flush_all},
+                                                 {"SWAPDB", ChangeKind::swap},
+                                                 {"EVAL", ChangeKind::script},
+                                                 {"EVALSHA", ChangeKind::script},
+                                                 {"FCALL", ChangeKind::script},
+                                                 {"FUNCTION", ChangeKind::definition},
+                                                 {"SCRIPT", ChangeKind::nothing},
+                                                 {"PING", ChangeKind::nothing},
+                                                 {"REPLCONF", ChangeKind::nothing},
+                                                 {"PUBLISH", ChangeKind::nothing},
+                                                 {"SPUBLISH", ChangeKind::nothing},
+                                                 {"ASKING", ChangeKind::nothing},
+                                                 {"WAIT", ChangeKind::nothing},
+                                                 {"OPINFO", ChangeKind::nothing},
+                                                 {"CLUSTER", ChangeKind::nothing},
+                                                 {"CONFIG", ChangeKind::nothing},
+                                                 {"DISCARD", ChangeKind::nothing},
+                                                 {"PFDEBUG", ChangeKind::nothing},
+                                                 {"TRIMSLOTS", ChangeKind::trim_slots}}};
 
 // Where the keys of a command are: from `first` to `last` in steps. A negative `last` counts from
 // the end. All other commands have one key behind their name.
@@ -40,7 +46,7 @@ struct KeyPlaces {
   std::ptrdiff_t last;
   std::size_t step = 1;
 };
-constexpr std::array<KeyPlaces, 22> key_places{
+constexpr std::array<KeyPlaces, 23> key_places{
     {{"DEL", 1, -1},        {"UNLINK", 1, -1},      {"MSET", 1, -1, 2},
      {"MSETNX", 1, -1, 2},  {"RENAME", 1, 2},       {"RENAMENX", 1, 2},
      {"RPOPLPUSH", 1, 2},   {"LMOVE", 1, 2},        {"SMOVE", 1, 2},
@@ -48,7 +54,7 @@ constexpr std::array<KeyPlaces, 22> key_places{
      {"SDIFFSTORE", 1, -1}, {"PFMERGE", 1, -1},     {"PFCOUNT", 1, -1},
      {"BITOP", 2, -1},      {"ZRANGESTORE", 1, 2},  {"GEOSEARCHSTORE", 1, 2},
      {"XGROUP", 2, 2},      {"ZUNIONSTORE", 1, 1},  {"ZINTERSTORE", 1, 1},
-     {"ZDIFFSTORE", 1, 1}}};
+     {"ZDIFFSTORE", 1, 1},  {"MSETEX", 2, -1, 2}}};
 
 // The kinds of use of the first key of a command and of the other ones.
 struct KnownUses {
@@ -119,9 +125,12 @@ void add_options(const std::string& command, const std::vector<std::string>& wor
 
 }  // namespace
 
-ChangeKind kind_of_change(std::string_view command) {
+ChangeKind kind_of_change(const std::vector<std::string>& words) {
+  if (words.size() > 1 && is_word(words[0], "CLUSTER") && is_word(words[1], "FLUSHSLOT")) {
+    return ChangeKind::flush_slots;
+  }
   const auto* const found =
-      std::ranges::find(known_kinds, upper_case(command), &KnownKind::command);
+      std::ranges::find(known_kinds, upper_case(words.front()), &KnownKind::command);
   return found == known_kinds.end() ? ChangeKind::data : found->kind;
 }
 
@@ -129,7 +138,10 @@ std::vector<std::size_t> keys_of_change(const std::vector<std::string>& words) {
   const std::string command = upper_case(words.front());
   const auto* const found = std::ranges::find(key_places, command, &KeyPlaces::command);
   const KeyPlaces places = found == key_places.end() ? KeyPlaces{command, 1, 1} : *found;
-  const auto size = static_cast<std::ptrdiff_t>(words.size());
+  auto size = static_cast<std::ptrdiff_t>(words.size());
+  if (command == "MSETEX" && size > 1) {  // MSETEX 2 key value key value PXAT ms
+    size = std::min(size, 2 + 2 * std::clamp<std::ptrdiff_t>(integer_in(words[1]), 0, size));
+  }
   const auto last = static_cast<std::size_t>(
       std::min(size - 1, places.last < 0 ? size + places.last : places.last));
   std::vector<std::size_t> keys;
@@ -163,9 +175,9 @@ std::vector<KeyUse> uses_of_change(const std::vector<std::string>& words, std::u
     }
   } else if (command == "SORT" || command.starts_with("GEORADIUS")) {
     add_options(command, words, db, uses);
-  } else if (command == "SET" && std::ranges::any_of(words, [](const std::string& word) {
-               return word.size() == 7 && upper_case(word) == "KEEPTTL";
-             })) {
+  } else if (command == "SET" && words.size() > 3 &&
+             std::any_of(words.begin() + 3, words.end(),
+                         [](const std::string& word) { return is_word(word, "KEEPTTL"); })) {
     uses.front().kind = changes;
   }
   return uses;

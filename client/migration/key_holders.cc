@@ -1,14 +1,15 @@
 #include "client/migration/key_holders.h"
 
 #include <functional>
+#include <set>
 #include <utility>
-
-#include "client/migration/change.h"
 
 namespace starling::migration {
 namespace {
 
-std::uint64_t hash_of_key(std::string_view key) { return std::hash<std::string_view>()(key); }
+std::uint64_t hash_of_key(const KeyName& name) {
+  return std::hash<std::string>()(name.key) + name.db * 0x9E3779B97F4A7C15u;
+}
 
 }  // namespace
 
@@ -23,8 +24,8 @@ bool KeyHolders::has_slot(const std::string& master, std::uint16_t slot) const {
 }
 
 // A key may be in two copies if it moved between them. The new master has the newer value.
-bool KeyHolders::accepts_copy(const std::string& master, std::string_view key, bool is_late) {
-  const std::uint16_t slot = slot_of(key);
+bool KeyHolders::accepts_copy(const std::string& master, const KeyName& key, bool is_late) {
+  const std::uint16_t slot = slot_of(key.key);
   const std::uint64_t name = hash_of_key(key);
   if (map_.owners[slot] != master || is_late) {
     if (has_slot(master, slot)) {
@@ -37,9 +38,9 @@ bool KeyHolders::accepts_copy(const std::string& master, std::string_view key, b
   return found == moved_.end() || found->second == master;
 }
 
-bool KeyHolders::accepts(const std::string& master, const std::string& key, bool arrives,
+bool KeyHolders::accepts(const std::string& master, const KeyName& key, bool arrives,
                          std::uint64_t reads, Takeover& takeover) {
-  const std::uint16_t slot = slot_of(key);
+  const std::uint16_t slot = slot_of(key.key);
   const std::uint64_t name = hash_of_key(key);
   const auto found = moved_.find(name);
   const std::string& holder = found == moved_.end() ? first_[slot] : found->second;
@@ -66,22 +67,60 @@ bool KeyHolders::accepts(const std::string& master, const std::string& key, bool
   return true;
 }
 
-KeyHolders::Takeover KeyHolders::filter(const std::string& master, std::vector<std::string>& words,
-                                        std::uint64_t reads) {
+SlotSet KeyHolders::finish_import(const std::string& master, SlotSet slots) {
+  refresh();
+  for (std::size_t slot = 0; slot < cluster_slots; ++slot) {
+    if (slots[slot]) {
+      std::string& importer = importers_[slot];
+      slots[slot] = map_.owners[slot] == master || map_.owners[slot] != importer;
+      importer = slots[slot] ? master : importer;
+    }
+  }
+  return slots;
+}
+
+void KeyHolders::hand_over(const std::string& master, const KeyName& key) {
+  moved_[hash_of_key(key)] = master;
+}
+
+SlotSet KeyHolders::stale_slots(const std::string& master, SlotSet slots) {
+  refresh();
+  const std::set<std::string> first_masters(first_.begin(), first_.end());
+  for (std::size_t slot = 0; slot < cluster_slots; ++slot) {
+    if (map_.owners[slot] == master) {
+      continue;
+    }
+    const auto importer = importers_.find(slot);
+    if (first_masters.contains(map_.owners[slot]) ||
+        (importer != importers_.end() && importer->second == map_.owners[slot])) {
+      slots.reset(slot);
+    }
+  }
+  return slots;
+}
+
+KeyHolders::Takeover KeyHolders::filter(const std::string& master, std::uint32_t db,
+                                        std::vector<std::string>& words, std::uint64_t reads) {
   Takeover takeover;
   const bool arrives = words.front().starts_with("RESTORE");
-  const auto keys = keys_of_change(words);
+  const auto uses = uses_of_change(words, db);
+  const auto counts = [&](const KeyUse& use) {
+    return use.is_pattern || accepts(master, {use.db, words[use.word]}, arrives, reads, takeover);
+  };
   const bool deletes = words.front() == "DEL" || words.front() == "UNLINK";
-  if (!deletes) {  // the keys of all other commands have one slot
-    if (!keys.empty() && !accepts(master, words[keys.front()], arrives, reads, takeover)) {
+  if (!deletes) {  // the keys of all other commands have one slot, so the first one decides
+    if (!uses.empty() && !counts(uses.front())) {
       words.clear();
+    }
+    for (std::size_t i = 1; i < uses.size() && !words.empty(); ++i) {
+      (void)counts(uses[i]);  // the key may be new at this master
     }
     return takeover;
   }
   std::vector<std::string> kept{words.front()};
-  for (const std::size_t i : keys) {
-    if (accepts(master, words[i], arrives, reads, takeover)) {
-      kept.push_back(std::move(words[i]));
+  for (const KeyUse& use : uses) {
+    if (counts(use)) {
+      kept.push_back(std::move(words[use.word]));
     }
   }
   words = kept.size() > 1 ? std::move(kept) : std::vector<std::string>();

@@ -5,10 +5,10 @@
 #include <cstdint>
 #include <functional>
 #include <string>
-#include <string_view>
 #include <unordered_map>
 #include <vector>
 
+#include "client/migration/change.h"
 #include "client/migration/redis_cluster.h"
 
 namespace starling::migration {
@@ -24,29 +24,42 @@ class KeyHolders {
 
   // Call it when the copies of all masters are complete: whoever has a slot then, holds its keys.
   void begin(const ClusterMap& now);
+  // Call it when the copy of a master begins that has joined later.
+  void refresh() { map_ = fetch_(); }
   // True if the key in the copy of this master is the one that counts. `is_late`: the master has
   // joined after the others were copied.
-  [[nodiscard]] bool accepts_copy(const std::string& master, std::string_view key, bool is_late);
+  [[nodiscard]] bool accepts_copy(const std::string& master, const KeyName& key, bool is_late);
   struct Takeover {
     bool happened = false;  // apply the earlier changes of all other masters first
     // Keys that are new at this master. Values of an earlier master under their names are gone,
     // even if its DEL is still to come.
-    std::vector<std::string> new_keys;
+    std::vector<KeyName> new_keys;
   };
   // Removes the keys from a change that do not count, or all words. `reads`: a number that grows
   // whenever bytes of a stream have been read.
-  Takeover filter(const std::string& master, std::vector<std::string>& words, std::uint64_t reads);
+  Takeover filter(const std::string& master, std::uint32_t db, std::vector<std::string>& words,
+                  std::uint64_t reads);
+
+  // The master has imported these slots as a whole. Returns those whose keys count: a slot may have
+  // moved on, and the import of its present master may have been read first.
+  [[nodiscard]] SlotSet finish_import(const std::string& master, SlotSet slots);
+  // The import of the master has brought this key.
+  void hand_over(const std::string& master, const KeyName& key);
+  // Of slots that have left the master, returns those whose keys may have been deleted elsewhere
+  // without a change that counts: slots at a master that joined later, and slots that came back.
+  [[nodiscard]] SlotSet stale_slots(const std::string& master, SlotSet slots);
 
  private:
-  [[nodiscard]] bool accepts(const std::string& master, const std::string& key, bool arrives,
+  [[nodiscard]] bool accepts(const std::string& master, const KeyName& key, bool arrives,
                              std::uint64_t reads, Takeover& takeover);
   [[nodiscard]] bool has_slot(const std::string& master, std::uint16_t slot) const;
 
   std::function<ClusterMap()> fetch_;
   ClusterMap map_;
   std::vector<std::string> first_;  // the masters when the copies were complete
-  std::unordered_map<std::uint64_t, std::string> moved_;  // hash of a key -> its master now
-  std::uint64_t fetched_at_ = 0;                          // the count of bytes that had been read
+  std::unordered_map<std::size_t, std::string> importers_;  // slot -> who imported it last
+  std::unordered_map<std::uint64_t, std::string> moved_;    // hash of a key -> its master now
+  std::uint64_t fetched_at_ = 0;                            // the count of bytes that had been read
 };
 
 }  // namespace starling::migration

@@ -226,27 +226,54 @@ LiveSource::Done LiveSource::read_slots(const Slots& slots, const ClusterMap& ma
   return {};
 }
 
+// A cluster of Valkey may have several databases, and a slot has keys in each of them.
+LiveSource::Done LiveSource::read_keys_of_slot(RedisConnection& redis, std::uint16_t slot,
+                                               bool asks) {
+  const auto facts = ask_facts(redis);
+  if (!facts) {
+    return std::unexpected(facts.error());
+  }
+  const std::string number = std::to_string(slot);
+  for (const auto& [db, keys] : facts->dbs) {
+    if (!options_.source.wants_db(db)) {
+      continue;
+    }
+    redis.ask({"SELECT", std::to_string(db)});
+    auto found = redis.read();
+    if (found && found->is_error() && db != 0) {  // the user of a Redis needs no +select
+      return std::unexpected("SELECT: " + found->text);
+    }
+    found = found ? redis.call({"CLUSTER", "COUNTKEYSINSLOT", number}) : found;
+    found = found ? redis.call(
+                        {"CLUSTER", "GETKEYSINSLOT", number, std::to_string(found->integer + 1000)})
+                  : found;
+    if (!found) {
+      return std::unexpected(found.error());
+    }
+    std::vector<std::string> names;
+    for (RedisReply& name : found->parts) {
+      if (matches(options_.source.pattern, name.text)) {
+        names.push_back(std::move(name.text));
+      }
+    }
+    RedisSource source(redis, options_.source);
+    Done result = source.read(db, names, asks);
+    left_out_.add(source.left_out());
+    stopped_ = stopped_ || source.is_stopped();
+    if (!result) {
+      return result;
+    }
+  }
+  return {};
+}
+
 LiveSource::Done LiveSource::read_slot(const std::string& address, std::uint16_t slot, bool asks) {
   Pause pause(options_.retry_for);
   while (true) {
     const auto redis = cluster_->node(address);
     std::string problem = redis ? "" : redis.error();
     if (redis) {
-      const std::string number = std::to_string(slot);
-      const auto count = (*redis)->call({"CLUSTER", "COUNTKEYSINSLOT", number});
-      const auto found = count ? (*redis)->call({"CLUSTER", "GETKEYSINSLOT", number,
-                                                 std::to_string(count->integer + 1000)})
-                               : count;
-      std::vector<std::string> names;
-      for (const RedisReply& name : found ? found->parts : std::vector<RedisReply>()) {
-        if (matches(options_.source.pattern, name.text)) {
-          names.push_back(name.text);
-        }
-      }
-      RedisSource source(**redis, options_.source);
-      const Done result = found ? source.read(names, asks) : std::unexpected(found.error());
-      left_out_.add(source.left_out());
-      stopped_ = stopped_ || source.is_stopped();
+      const Done result = read_keys_of_slot(**redis, slot, asks);
       if (result || stopped_ || !(*redis)->is_broken()) {
         return result;
       }

@@ -53,6 +53,7 @@ class LiveSource {
   void note_moves(const ClusterMap& now);
   Done read_slots(const Slots& slots, const ClusterMap& map);
   Done read_slot(const std::string& address, std::uint16_t slot, bool asks);
+  Done read_keys_of_slot(RedisConnection& redis, std::uint16_t slot, bool asks);
   [[nodiscard]] std::expected<ClusterMap, std::string> map_of_cluster();
   Done end_of(const RedisSource& source, Done result);
 

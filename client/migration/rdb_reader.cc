@@ -11,7 +11,7 @@
 namespace starling::migration {
 namespace {
 
-constexpr std::uint64_t newest_of_redis = 13;
+constexpr std::uint64_t newest_of_redis = 14;
 constexpr std::uint64_t only_of_valkey = 80;
 
 // The bytes that can come in place of a value type.
@@ -72,7 +72,9 @@ class DumpReader {
                     : "this is version " + std::to_string(summary_.version) + " of " +
                           (is_valkey ? "Valkey's" : "Redis's") + " dump files; known are 1 to " +
                           std::to_string(newest_of_redis) + " of Redis and " +
-                          std::to_string(only_of_valkey) + " of Valkey";
+                          std::to_string(only_of_valkey) +
+                          " of Valkey. Import from the running server with --from-redis, without "
+                          "--follow";
   }
 
   void item(rdb::ValueReader& values) {
@@ -107,8 +109,7 @@ class DumpReader {
         (void)in_.byte();
         return;
       case function:
-        (void)in_.string();
-        summary_.left_out.note("function library", "");
+        summary_.libraries.push_back(in_.string());
         return;
       case function_of_preview:
         in_.fail("a function library has the form of a preview of Redis 7.0");
@@ -119,7 +120,8 @@ class DumpReader {
         summary_.left_out.note("data of a module", "");
         return;
       case key_metadata:
-        skip_metadata(values);
+        rdb::origin_of(summary_.version) == rdb::Origin::valkey ? slot_import()
+                                                                : skip_metadata(values);
         return;
       case cron_of_keydb:
         skip_cron();
@@ -136,6 +138,11 @@ class DumpReader {
     if (part_.expires_at_ms && *part_.expires_at_ms <= options_.now_ms) {
       wanted = false;
       ++summary_.expired;
+    } else if (has_incomplete_slots_ && incomplete_slots_[slot_of(part_.key)]) {
+      wanted = false;
+      summary_.left_out.note(
+          "key of a slot that was on its way to this server; the dump of the old master has it",
+          part_.key);
     }
     passed_ = values.read(type, part_, wanted);
     summary_.keys += passed_ ? 1 : 0;
@@ -159,6 +166,11 @@ class DumpReader {
       summary_.redis_version = value;
     } else if (name == "repl-id") {
       summary_.stream = value;
+    } else if (name == "cluster-asm-task") {
+      if (const auto task = slot_import_of_task(value);
+          task && task->kind != SlotImportEvent::Kind::success) {
+        note_import(*task);
+      }
     } else if (name == "keydb-subexpire-key") {
       element_ = std::move(value);
     } else if (name == "keydb-subexpire-when" && passed_) {
@@ -174,13 +186,26 @@ class DumpReader {
     }
   }
 
-  void skip_metadata(rdb::ValueReader& values) {
-    if (rdb::origin_of(summary_.version) == rdb::Origin::valkey) {
-      in_.fail(
-          "a slot was on its way to the server when it wrote the file, so some of its keys may be "
-          "missing; finish or cancel the move, and save again");
-      return;
+  // The name of the import, and the first and the last slot of each range.
+  void slot_import() {
+    SlotImportEvent import{.name = in_.string()};
+    for (std::uint64_t left = in_.length(); left > 0 && in_.good(); --left) {
+      const std::uint64_t first = in_.length();
+      add_slots(import.slots, first, in_.length());
     }
+    note_import(import);
+  }
+
+  void note_import(const SlotImportEvent& import) {
+    if (options_.importing) {
+      options_.importing(import);
+    } else {
+      incomplete_slots_ |= import.slots;
+      has_incomplete_slots_ = true;
+    }
+  }
+
+  void skip_metadata(rdb::ValueReader& values) {
     for (std::uint64_t left = in_.length(); left > 0 && in_.good(); --left) {
       (void)in_.little<4>();
       values.skip_module_values();
@@ -223,6 +248,8 @@ class DumpReader {
   RdbSummary summary_;
   RedisPart part_;  // the database and the deadline of the next key
   std::string element_;
+  SlotSet incomplete_slots_;
+  bool has_incomplete_slots_ = false;
   bool passed_ = false;   // the last key was passed on
   bool is_hash_ = false;  // and is a hash
   bool ended_ = false;

@@ -4,9 +4,12 @@
 #include <cstddef>
 #include <cstdint>
 #include <expected>
+#include <functional>
 #include <string>
+#include <vector>
 
 #include "client/migration/redis_part.h"
+#include "client/migration/slot_imports.h"
 #include "wire/rdb/input.h"
 
 namespace starling::migration {
@@ -20,17 +23,21 @@ struct RdbSummary {
   std::uint64_t keys = 0;     // keys that were passed on
   std::uint64_t expired = 0;  // keys that were skipped because they had expired
   std::uint64_t bytes = 0;
-  std::uint64_t checksum = 0;  // 0: none, since a server can be configured to write none
-  LeftOut left_out;            // unsupported data that was skipped: modules, functions, …
-  std::string unread{};        // with `may_continue`: bytes behind the end that were read already
+  std::uint64_t checksum = 0;            // 0: none, since a server can be configured to write none
+  LeftOut left_out;                      // unsupported data that was skipped: modules, arrays, …
+  std::vector<std::string> libraries{};  // the code of each function library
+  std::string unread{};  // with `may_continue`: bytes behind the end that were read already
 };
 
 struct RdbOptions {
   std::int64_t now_ms = 0;    // Unix time; keys that expired before it are skipped
   bool may_continue = false;  // bytes may follow the end, as in an AOF that begins with a dump
+  // Called before the first key if slots were on their way to the server. The file has only some
+  // of their keys, perhaps with old values. If it is empty, these keys are left out and named.
+  std::function<void(const SlotImportEvent& import)> importing{};
 };
 
-// Reads versions 1 to 13 of Redis (2.4 to 8.x) and version 80 of Valkey (9). Valkey 7 and 8 and
+// Reads versions 1 to 14 of Redis (2.4 to 8.8) and version 80 of Valkey (9). Valkey 7 and 8 and
 // KeyDB write the versions of Redis. The file may be untrusted: the largest packed value in it
 // bounds the memory, not the lengths that it claims. The checksum is at the end of the file. So
 // read the file once to verify it, and a second time to load it. The error is a sentence with the

@@ -2,7 +2,10 @@
 
 #include <algorithm>
 #include <charconv>
+#include <deque>
 #include <utility>
+
+#include "client/migration/stream_ids.h"
 
 namespace starling::migration {
 namespace {
@@ -106,7 +109,27 @@ void read_slots(const NodeLine& node, const std::map<std::string, std::string>& 
   }
 }
 
+// Nodes disagree for a moment when a slot has moved. The word of a master on its own slots is the
+// newest one; of two other claims that with the greater epoch is newer.
+void read_claims(std::vector<NodeLine> claims, const std::map<std::string, std::string>& addresses,
+                 ClusterMap& map) {
+  std::ranges::sort(claims, {}, [](const NodeLine& line) {
+    return std::pair(line.has("myself"), leading_number(line.epoch));
+  });
+  for (const NodeLine& line : claims) {
+    if (line.has("master")) {
+      read_slots(line, addresses, map);
+    }
+  }
+}
+
 }  // namespace
+
+void add_slots(SlotSet& slots, std::uint64_t first, std::uint64_t last) {
+  for (std::uint64_t slot = first; slot <= last && slot < cluster_slots; ++slot) {
+    slots.set(slot);
+  }
+}
 
 std::uint16_t slot_of(std::string_view key) {
   const std::size_t open = key.find('{');
@@ -239,7 +262,6 @@ std::expected<ClusterMap, std::string> RedisCluster::map() {
     }
     for (const NodeLine& line : lines) {
       if (line.has("master") && !line.slots.empty()) {
-        read_slots(line, addresses, map);
         masters.push_back(line.address);
         epochs.push_back(line.id + " " + line.address + " " + std::string(line.epoch) + ";");
       }
@@ -248,6 +270,8 @@ std::expected<ClusterMap, std::string> RedisCluster::map() {
     for (const std::string& epoch : epochs) {
       map.fingerprint += epoch;
     }
+    std::vector<NodeLine> claims = lines;
+    std::deque<std::string> views;  // the claims point into them
     for (const std::string& master : masters) {
       if (master == first) {
         continue;
@@ -259,12 +283,15 @@ std::expected<ClusterMap, std::string> RedisCluster::map() {
       if (!view) {
         return std::unexpected(view.error());
       }
-      for (const NodeLine& line : node_lines(view->text, master)) {
-        if (line.has("myself")) {  // the newest word on its own slots
-          read_slots(line, addresses, map);
+      for (const NodeLine& line : node_lines(views.emplace_back(view->text), master)) {
+        addresses.try_emplace(line.id, line.address);
+        const auto known = std::ranges::find(claims, line.id, &NodeLine::id);
+        if (line.has("myself") || known == claims.end() || known->slots != line.slots) {
+          claims.push_back(line);
         }
       }
     }
+    read_claims(std::move(claims), addresses, map);
     known_ = masters;
     if (std::ranges::find(known_, server_.url.address()) == known_.end()) {
       known_.push_back(server_.url.address());

@@ -1,6 +1,7 @@
 // The masters of a Redis Cluster and the slots that each of them has.
 #pragma once
 
+#include <bitset>
 #include <cstdint>
 #include <expected>
 #include <map>
@@ -14,6 +15,9 @@
 namespace starling::migration {
 
 inline constexpr std::size_t cluster_slots = 16'384;
+using SlotSet = std::bitset<cluster_slots>;
+// Adds the slots from `first` to `last`, as far as there are such slots.
+void add_slots(SlotSet& slots, std::uint64_t first, std::uint64_t last);
 
 // The slot of a key. Only the part between the first { and the next } counts, if there is one.
 [[nodiscard]] std::uint16_t slot_of(std::string_view key);

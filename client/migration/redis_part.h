@@ -1,6 +1,7 @@
 // The data that an import reads from a Redis, and the data that it leaves out.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -15,6 +16,10 @@ using RedisPart = rdb::Part;
 using RedisType = rdb::Type;
 using rdb::TakePart;
 
+// XCLAIM cannot make such an entry pending.
+inline constexpr const char* pending_without_entry =
+    "pending entry of a consumer group that was deleted from its stream";
+
 // Counts the data that cannot be migrated, by kind, for example "value of the module vectorset",
 // with a few examples each.
 class LeftOut {
@@ -27,7 +32,8 @@ class LeftOut {
     constexpr std::size_t most_examples = 3;
     Kind& kind = kinds_[what];
     kind.count += count;
-    if (kind.examples.size() < most_examples && !key.empty()) {
+    if (kind.examples.size() < most_examples && !key.empty() &&
+        std::ranges::find(kind.examples, key) == kind.examples.end()) {
       kind.examples.push_back(key);
     }
   }

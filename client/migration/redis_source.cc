@@ -133,7 +133,9 @@ RedisSource::Done RedisSource::read(const ScanPosition& from) {
   return {};
 }
 
-RedisSource::Done RedisSource::read(std::span<const std::string> names, bool asks) {
+RedisSource::Done RedisSource::read(std::uint32_t db, std::span<const std::string> names,
+                                    bool asks) {
+  db_ = db;
   asks_ = asks;
   for (std::size_t i = 0; i < names.size(); i += page_items) {
     if (auto read = page(names.subspan(i, std::min<std::size_t>(page_items, names.size() - i)));
@@ -356,8 +358,15 @@ RedisSource::Done RedisSource::add_field_deadlines(std::span<RedisPart*> hashes)
     if (!reply) {
       return std::unexpected(reply.error());
     }
-    if (reply->is_error("ERR unknown command") || reply->is_error("NOPERM")) {
+    if (reply->is_error("ERR unknown command")) {
       has_field_deadlines_ = false;
+      continue;
+    }
+    if (reply->is_error("NOPERM")) {
+      left_out_.note(
+          "deadlines that the fields of a hash may have (the fields stay); the user needs the "
+          "right +hpexpiretime",
+          hash->key);
       continue;
     }
     if (has_moved(*reply, hash->key) || reply->parts.size() * 2 != hash->items.size()) {

@@ -51,8 +51,10 @@ class RedisSource {
       : redis_(redis), options_(std::move(options)) {}
 
   [[nodiscard]] std::expected<void, std::string> read(const ScanPosition& from);
-  // Reads these keys of database 0. `asks`: they are in a slot that is on its way to this server.
-  [[nodiscard]] std::expected<void, std::string> read(std::span<const std::string> names,
+  // Reads these keys of the selected database. `asks`: they are in a slot that is on its way to
+  // this server.
+  [[nodiscard]] std::expected<void, std::string> read(std::uint32_t db,
+                                                      std::span<const std::string> names,
                                                       bool asks);
 
   // Reads the last ID and the consumer groups of a stream, without its entries.
@@ -85,6 +87,9 @@ class RedisSource {
   Done add_field_deadlines(std::span<RedisPart*> hashes);
   Done rest_of_stream(Key& key);
   Done groups_of_stream(RedisPart& part);
+  Done consumers_of_group(RedisPart& part, const std::string& group);
+  // Names an error in the reply about a stream, unless the key has moved or is gone.
+  void note_refusal(const RedisReply& reply, const std::string& key);
   Done pass_on(Key& key, RedisPart part);
 
   RedisConnection& redis_;

@@ -13,7 +13,7 @@ using namespace std::chrono_literals;
 using Clock = std::chrono::steady_clock;
 
 constexpr std::chrono::milliseconds between_looks = 100ms;  // at the flag that ends the thread
-constexpr std::chrono::milliseconds short_patience = 2s;    // of one attempt to connect again
+constexpr std::chrono::milliseconds attempt_patience = 2s;  // of one attempt to connect again
 
 // The value of a fact in the reply to INFO, and all that follows it.
 std::optional<std::string_view> fact_in(std::string_view info, std::string_view name) {
@@ -277,7 +277,7 @@ std::expected<void, std::string> Replica::connect_again(const std::string& probl
   tell("the connection to " + server().url.address() + " was lost (" + problem + "); trying again");
   while (!stop_ && Clock::now() < end) {
     const StreamPosition from{stream(), received_ + 1};
-    const auto greeted = greet(from, std::min(short_patience, options_.timeout));
+    const auto greeted = greet(from, std::min(attempt_patience, options_.timeout));
     if (greeted && !greeted->sends_copy) {
       tell("connected again; nothing is missing");
       const std::lock_guard lock(mutex_);

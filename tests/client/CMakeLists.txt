@@ -4,16 +4,19 @@ starling_test(test_client LABEL unit
     async_client_test.cc
     client_test.cc
     cli_test.cc
+    early_expiries_test.cc
     endpoints_test.cc
     failover_test.cc
     foreign_text_test.cc
     golden_dumps_test.cc
     import_journal_test.cc
     key_holders_test.cc
+    plain_changes_test.cc
     rdb_reader_test.cc
     redis_changes_test.cc
     redis_reply_test.cc
     redis_url_test.cc
+    slot_imports_test.cc
     fake_server.cc
   DEPS starling_client starling_cli starling_wire)
 # As in client/CMakeLists.txt: g++ 12 does not see that Asio frees its coroutine frames with the function that fits.

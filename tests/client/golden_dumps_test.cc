@@ -24,8 +24,8 @@ struct GoldenKey {
   std::uint32_t db = 0;
 };
 
-std::map<std::string, GoldenKey> golden_keys(const std::filesystem::path& path) {
-  std::ifstream file(path, std::ios::binary);
+std::map<std::string, GoldenKey> golden_keys(const std::string& name, RdbSummary& rest) {
+  std::ifstream file(std::filesystem::path(STARLING_DUMPS) / (name + ".rdb"), std::ios::binary);
   std::map<std::string, GoldenKey> keys;
   const auto summary = read_rdb(
       [&](char* to, std::size_t size) {
@@ -44,8 +44,8 @@ std::map<std::string, GoldenKey> golden_keys(const std::filesystem::path& path) 
       });
   REQUIRE_MESSAGE(summary, summary.error());
   CHECK(summary->checksum != 0);
-  CHECK(summary->left_out.empty());
   CHECK(summary->keys == keys.size());
+  rest = *summary;
   return keys;
 }
 
@@ -64,9 +64,12 @@ Items sorted_pairs(const Items& items) {
 
 TEST_CASE("the dump files of Redis 6, 7 and 8 and of Valkey 9 give the same keys") {
   constexpr std::int64_t far_ms = 4'102'444'800'000;
-  for (const std::string name : {"redis-6.0", "redis-7.0", "redis-8.0", "valkey-9.1"}) {
+  for (const std::string name :
+       {"redis-6.0", "redis-7.0", "redis-8.0", "redis-8.8", "valkey-9.1"}) {
     CAPTURE(name);
-    auto keys = golden_keys(std::filesystem::path(STARLING_DUMPS) / (name + ".rdb"));
+    RdbSummary summary;
+    auto keys = golden_keys(name, summary);
+    CHECK(summary.left_out.empty() == (name != "redis-8.8"));
     CHECK(keys["text"].items == Items{"hello"});
     CHECK(keys["number"].items == Items{"12345"});
     CHECK(keys["binary"].items.front().size() == 256);
@@ -88,7 +91,7 @@ TEST_CASE("the dump files of Redis 6, 7 and 8 and of Valkey 9 give the same keys
     CHECK(keys["stream"].commands.front()[2] == "2-1");
     CHECK(keys["stream"].commands.back()[0] == "XCLAIM");
     CHECK(keys["elsewhere"].db == 3);
-    const bool have_deadlines = name == "redis-8.0" || name == "valkey-9.1";
+    const bool have_deadlines = name.starts_with("redis-8") || name == "valkey-9.1";
     CHECK(keys.contains("fields that expire") == have_deadlines);
     for (const char* hash : {"fields that expire", "many fields that expire"}) {
       for (std::size_t i = 0; have_deadlines && i < keys[hash].deadlines.size(); ++i) {
@@ -98,6 +101,24 @@ TEST_CASE("the dump files of Redis 6, 7 and 8 and of Valkey 9 give the same keys
       CHECK(keys[hash].deadlines.size() * 2 == keys[hash].items.size());
     }
   }
+}
+
+TEST_CASE("a dump file of Redis 8.8 gives released entries and libraries, and names its arrays") {
+  RdbSummary summary;
+  auto keys = golden_keys("redis-8.8", summary);
+  CHECK(summary.version == 14);
+  REQUIRE(!keys["released"].commands.empty());
+  CHECK(keys["released"].commands.back() == Items{"XCLAIM", "released", "group", "", "0", "2-1",
+                                                  "TIME", "0", "RETRYCOUNT", "5", "FORCE",
+                                                  "JUSTID"});
+  CHECK(keys["once"].items.size() == 4);
+  REQUIRE(summary.libraries.size() == 1);
+  CHECK(summary.libraries.front().starts_with("#!lua name=library\n"));
+  const auto& kinds = summary.left_out.kinds();
+  CHECK(kinds.size() == 3);
+  CHECK(kinds.at("value of the type array").count == 2);
+  CHECK(kinds.at("value of the module vectorset").examples == Items{"vectors"});
+  CHECK(kinds.at("memory of the producers of a stream").examples == Items{"once"});
 }
 
 }  // namespace

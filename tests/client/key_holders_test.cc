@@ -27,8 +27,8 @@ struct World {
     map.moves.clear();
     map.owners[slot] = "b";
   }
-  Words filtered(const std::string& master, Words words) {
-    takeover = holders.filter(master, words, ++reads);
+  Words filtered(const std::string& master, Words words, std::uint32_t db = 0) {
+    takeover = holders.filter(master, db, words, ++reads);
     return words;
   }
 };
@@ -59,7 +59,8 @@ TEST_CASE("keys that are new in a slot that moves or has moved count") {
   CHECK(world.filtered("b", {"SET", "k", "1"}).empty());
   world.open();
   CHECK(world.filtered("b", {"INCR", "k"}).size() == 2);
-  CHECK(world.takeover.new_keys == Words{"k"});  // what the old master had is gone
+  CHECK(world.takeover.new_keys ==
+        std::vector<KeyName>{{0, "k"}});  // what the old master had is gone
   CHECK(world.filtered("a", {"DEL", "k"}).empty());
   World closed;
   closed.close();
@@ -70,14 +71,40 @@ TEST_CASE("a key that is in two copies comes from its new master") {
   World world;
   world.open();
   world.holders.begin(world.map);
-  CHECK(world.holders.accepts_copy("a", "k", false));
-  CHECK(world.holders.accepts_copy("b", "k", false));
-  CHECK_FALSE(world.holders.accepts_copy("a", "k", false));
+  CHECK(world.holders.accepts_copy("a", {0, "k"}, false));
+  CHECK(world.holders.accepts_copy("b", {0, "k"}, false));
+  CHECK_FALSE(world.holders.accepts_copy("a", {0, "k"}, false));
   World closed;
   closed.close();
   closed.holders.begin(closed.map);
-  CHECK_FALSE(closed.holders.accepts_copy("a", "k", false));
-  CHECK(closed.holders.accepts_copy("b", "k", false));
+  CHECK_FALSE(closed.holders.accepts_copy("a", {0, "k"}, false));
+  CHECK(closed.holders.accepts_copy("b", {0, "k"}, false));
+}
+
+TEST_CASE("keys of one name move in each database by themselves") {
+  World world;
+  world.open();
+  CHECK(world.filtered("b", {"RESTORE", "k", "0", "bytes"}, 2).size() == 4);
+  CHECK(world.filtered("a", {"INCR", "k"}, 2).empty());
+  CHECK(world.filtered("a", {"INCR", "k"}, 0).size() == 2);
+}
+
+TEST_CASE("the destination of a RENAME at the new master is not taken for a new key later") {
+  World world;
+  world.close();
+  CHECK(world.filtered("b", {"RESTORE", "k", "0", "bytes"}).size() == 4);
+  CHECK(world.filtered("b", {"RENAME", "k", "{k}2"}).size() == 3);
+  CHECK(world.filtered("b", {"INCR", "{k}2"}).size() == 2);
+  CHECK(world.takeover.new_keys.empty());
+}
+
+TEST_CASE("an import of slots does not count after that of their present master") {
+  World world;
+  world.map.owners[world.slot] = "c";  // from a to b, and on to c
+  const SlotSet slots = SlotSet().set(world.slot);
+  CHECK((world.holders.finish_import("b", slots) == slots));
+  CHECK((world.holders.finish_import("c", slots) == slots));
+  CHECK(world.holders.finish_import("b", slots).none());
 }
 
 }  // namespace

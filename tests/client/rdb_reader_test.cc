@@ -170,7 +170,7 @@ TEST_CASE("a stream comes with its last ID and its consumer groups") {
   CHECK(dump.summary.left_out.empty());
 }
 
-TEST_CASE("modules and functions are read over and named") {
+TEST_CASE("values of modules are read over and named, and function libraries are kept") {
   // The ID has nine letters of six bits, here "vectorset", and ten bits for a version.
   const std::string id = bytes({0x81, 0xBD, 0xE7, 0x2D, 0xA2, 0xBB, 0x1E, 0xB4, 0x01});
   const std::string module = bytes({7}) + text("m") + id +
@@ -180,8 +180,24 @@ TEST_CASE("modules and functions are read over and named") {
   REQUIRE(dump.error == "");
   REQUIRE(dump.parts.size() == 1);
   const auto& kinds = dump.summary.left_out.kinds();
-  CHECK(kinds.at("function library").count == 1);
+  CHECK(dump.summary.libraries == Texts{"code"});
   CHECK(kinds.at("value of the module vectorset").examples == Texts{"m"});
+}
+
+TEST_CASE("keys of slots that were on their way to the server are left out and named") {
+  const std::string keys = bytes({0}) + text("b") + text("v") + bytes({0}) + text("k") + text("v");
+  const std::string of_redis =
+      bytes({0xFA}) + text("cluster-asm-task") + text("id:from:to:import:connecting:5-5 3300-3301");
+  const std::string of_valkey = bytes({0xF3}) + text("name") + bytes({1, 0x4C, 0xE4, 0x4C, 0xE5});
+  for (const std::string& whole :
+       {file(of_redis + keys), "VALKEY080" + file(of_valkey + keys).substr(9)}) {
+    const Dump dump = read(whole);
+    REQUIRE(dump.error == "");
+    REQUIRE(dump.parts.size() == 1);
+    CHECK(dump.parts[0].key == "k");
+    REQUIRE(dump.summary.left_out.count() == 1);
+    CHECK(dump.summary.left_out.kinds().begin()->second.examples == Texts{"b"});  // slot 3300
+  }
 }
 
 using Deadlines = std::vector<std::int64_t>;

@@ -62,8 +62,10 @@ TEST_CASE("the keys of a change are found among its words") {
         Places{1, 3, 4});
   CHECK(keys_of_change({"XGROUP", "CREATE", "s", "g", "0"}) == Places{2});
   CHECK(keys_of_change({"SET"}).empty());
-  CHECK(kind_of_change("flushall") == ChangeKind::flush_all);
-  CHECK(kind_of_change("LPUSH") == ChangeKind::data);
+  CHECK(kind_of_change({"flushall"}) == ChangeKind::flush_all);
+  CHECK(kind_of_change({"LPUSH"}) == ChangeKind::data);
+  CHECK(kind_of_change({"cluster", "flushslot", "7"}) == ChangeKind::flush_slots);
+  CHECK(keys_of_change({"MSETEX", "2", "a", "1", "b", "2", "PXAT", "9"}) == Places{2, 4});
 }
 
 TEST_CASE("the uses of a change tell which keys get a new value, and which keys it depends on") {

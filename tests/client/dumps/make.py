@@ -4,6 +4,7 @@
 usage: make.py FILE SERVER [ARGUMENT…]   for example: make.py redis-7.0.rdb redis-server
 
 The servers come from Debian: redis-server of bullseye (6.0), bookworm (7.0) and trixie (8.0), valkey-server of sid (9.1).
+Redis 8.8 comes from conda-forge; `./dev deps servers` installs it.
 """
 
 import pathlib
@@ -16,6 +17,19 @@ sys.path.append("/usr/lib/python3/dist-packages")
 import redis  # noqa: E402
 
 FAR_MS = 4102444800000  # 2100-01-01
+
+
+def fill_since_redis_8_8(r):
+    for i in (1, 2):
+        r.xadd("released", {"f": i}, id=f"{i}-1")
+    r.xgroup_create("released", "group", "0")
+    r.xreadgroup("group", "reader", {"released": ">"})
+    r.execute_command("XNACK", "released", "group", "FAIL", "IDS", 1, "2-1", "RETRYCOUNT", 5)
+    r.execute_command("XADD", "once", "IDMP", "producer", "message", "*", "f", "x")
+    r.execute_command("ARSET", "array", 1000, "short", 7, 2.5, "long" * 20)
+    r.execute_command("ARINSERT", "array with a cursor", "x")
+    r.execute_command("VADD", "vectors", "VALUES", 2, 1, 1, "element")
+    r.function_load("#!lua name=library\nredis.register_function('one', function() return 1 end)")
 
 
 def fill(r):
@@ -45,6 +59,8 @@ def fill(r):
             r.execute_command("HPEXPIREAT", key, FAR_MS, "FIELDS", 1, "field 1")
         except redis.ResponseError:  # before Redis 7.4 and Valkey 9
             r.delete(key)
+    if tuple(map(int, r.info()["redis_version"].split("."))) >= (8, 8):
+        fill_since_redis_8_8(r)
     r.execute_command("SELECT", 3)
     r.set("elsewhere", "x")
 

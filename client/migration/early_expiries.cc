@@ -1,0 +1,158 @@
+#include "client/migration/early_expiries.h"
+
+#include <algorithm>
+#include <functional>
+#include <optional>
+#include <utility>
+
+#include "client/migration/deadline_words.h"
+
+namespace starling::migration {
+namespace {
+
+// The node applies a change a little later than the import reads it.
+bool is_due(std::int64_t deadline, std::int64_t now_ms) {
+  constexpr std::int64_t delay_ms = 250;
+  return deadline > 0 && deadline <= now_ms + delay_ms;
+}
+
+std::uint64_t hash_of_name(const std::string& key) { return std::hash<std::string>()(key); }
+
+// The places of the fields whose old value or deadline a change needs.
+std::vector<std::size_t> fields_in_use(const Words& words) {
+  if (words.front() == "HINCRBY" && words.size() > 2) {
+    return {2};
+  }
+  DeadlineWords found = deadline_words(words);
+  return words.front() == "HSETEX" && !found.keeps_deadline ? std::vector<std::size_t>()
+                                                            : std::move(found.fields);
+}
+
+}  // namespace
+
+const EarlyExpiries::Deadlines* EarlyExpiries::find(std::uint32_t db,
+                                                    const std::string& key) const {
+  const auto keys = deadlines_.find(db);
+  if (keys == deadlines_.end()) {
+    return nullptr;
+  }
+  const auto found = keys->second.find(hash_of_name(key));
+  return found == keys->second.end() ? nullptr : &found->second;
+}
+
+void EarlyExpiries::note(const RedisPart& part) {
+  if (part.first) {
+    forget({part.db, part.key});
+  }
+  if (!part.expires_at_ms && part.field_deadlines.empty()) {
+    return;
+  }
+  Deadlines& deadlines = deadlines_[part.db][hash_of_name(part.key)];
+  deadlines.of_key = part.expires_at_ms.value_or(0);
+  for (std::size_t i = 0; i < part.field_deadlines.size(); ++i) {
+    if (part.field_deadlines[i] > 0) {
+      deadlines.of_fields[part.items[2 * i]] = part.field_deadlines[i];
+    }
+  }
+}
+
+bool EarlyExpiries::is_doubtful(const Words& words, const KeyUse& use, std::int64_t now_ms) const {
+  if (use.kind == KeyUse::Kind::replaces || use.kind == KeyUse::Kind::removes) {
+    return false;
+  }
+  const std::string& key = words[use.word];
+  if (const auto keys = doubtful_.find(use.db);
+      keys != doubtful_.end() && keys->second.contains(hash_of_name(key))) {
+    return true;
+  }
+  const Deadlines* const deadlines = find(use.db, key);
+  if (deadlines == nullptr) {
+    return false;
+  }
+  return is_due(deadlines->of_key, now_ms) ||
+         std::ranges::any_of(fields_in_use(words), [&](std::size_t i) {
+           const auto field = deadlines->of_fields.find(words[i]);
+           return field != deadlines->of_fields.end() && is_due(field->second, now_ms);
+         });
+}
+
+bool EarlyExpiries::revives(const Words& words, const std::vector<KeyUse>& uses,
+                            std::int64_t now_ms) const {
+  if (std::ranges::none_of(uses,
+                           [&](const KeyUse& use) { return is_doubtful(words, use, now_ms); })) {
+    return false;
+  }
+  const auto deadline = deadline_words(words).deadline;
+  return uses.size() > 1 || words.front() == "PERSIST" || words.front() == "HPERSIST" ||
+         (deadline && !is_due(integer_in(words[*deadline]), now_ms));
+}
+
+void EarlyExpiries::note(const Words& words, const std::vector<KeyUse>& uses, std::int64_t now_ms) {
+  if (uses.empty()) {
+    return;
+  }
+  const bool copies = uses.front().kind == KeyUse::Kind::moves || words.front() == "COPY";
+  const Deadlines* const source = copies ? find(uses.front().db, words[1]) : nullptr;
+  auto copied = source == nullptr ? std::nullopt : std::optional(*source);
+  for (const KeyUse& use : uses) {
+    const std::string& key = words[use.word];
+    if (use.kind == KeyUse::Kind::changes && is_doubtful(words, use, now_ms)) {
+      doubtful_[use.db][hash_of_name(key)] = key;
+    } else if (use.kind != KeyUse::Kind::changes && use.kind != KeyUse::Kind::reads) {
+      forget({use.db, key});
+    }
+  }
+  if (copied) {
+    deadlines_[uses.back().db][hash_of_name(words[uses.back().word])] = std::move(*copied);
+  }
+  note_deadlines(words, uses.front().db);
+}
+
+void EarlyExpiries::note_deadlines(const Words& words, std::uint32_t db) {
+  const DeadlineWords found = deadline_words(words);
+  if (found.keeps_deadline || (!found.deadline && find(db, words[1]) == nullptr)) {
+    return;
+  }
+  Deadlines& deadlines = deadlines_[db][hash_of_name(words[1])];
+  const std::int64_t at = found.deadline ? integer_in(words[*found.deadline]) : 0;
+  const std::string_view command = words.front();
+  if (command == "PERSIST" || (found.deadline && found.fields.empty())) {
+    deadlines.of_key = at;
+  }
+  for (const std::size_t i : found.fields) {
+    std::int64_t& field = deadlines.of_fields[words[i]];
+    field = found.is_conditional && field > 0 ? std::min(field, at) : at;
+  }
+  if (command == "HDEL" || command == "HSET" || command == "HMSET") {
+    for (std::size_t i = 2; i < words.size(); i += command == "HDEL" ? 1 : 2) {
+      deadlines.of_fields.erase(words[i]);
+    }
+  }
+}
+
+void EarlyExpiries::forget(const KeyName& key) {
+  const std::uint64_t name = hash_of_name(key.key);
+  if (const auto keys = deadlines_.find(key.db); keys != deadlines_.end()) {
+    keys->second.erase(name);
+  }
+  if (const auto keys = doubtful_.find(key.db); keys != doubtful_.end()) {
+    keys->second.erase(name);
+  }
+}
+
+void EarlyExpiries::forget_database(std::uint32_t db) {
+  deadlines_.erase(db);
+  doubtful_.erase(db);
+}
+
+std::vector<KeyName> EarlyExpiries::take_doubtful() {
+  std::vector<KeyName> names;
+  for (auto& [db, keys] : std::exchange(doubtful_, {})) {
+    for (auto& [hash, key] : keys) {
+      names.push_back({db, std::move(key)});
+    }
+  }
+  return names;
+}
+
+}  // namespace starling::migration

@@ -1,0 +1,47 @@
+// Finds the keys that expire at the node before a later deadline arrives from the source.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <unordered_map>
+#include <vector>
+
+#include "client/migration/change.h"
+#include "client/migration/redis_part.h"
+#include "client/migration/words.h"
+
+namespace starling::migration {
+
+// A node expires keys and fields by its own clock, while an import may be minutes behind the
+// source. A change that meets an expired key makes the key doubtful. The source then either deletes
+// the key, which ends the doubt, or lets it live, and the import has to read its value anew.
+// Databases have the numbers of the source.
+class EarlyExpiries {
+ public:
+  void note(const RedisPart& part);
+  // Call it for each command that the node gets.
+  void note(const Words& words, const std::vector<KeyUse>& uses, std::int64_t now_ms);
+  // True if the change lets a value live on that may be gone at the node.
+  [[nodiscard]] bool revives(const Words& words, const std::vector<KeyUse>& uses,
+                             std::int64_t now_ms) const;
+  void forget(const KeyName& key);
+  void forget_database(std::uint32_t db);
+  // Returns the doubtful keys, and ends the doubt.
+  [[nodiscard]] std::vector<KeyName> take_doubtful();
+
+ private:
+  struct Deadlines {
+    std::int64_t of_key = 0;  // Unix ms; 0: none
+    std::map<std::string, std::int64_t> of_fields{};
+  };
+  [[nodiscard]] const Deadlines* find(std::uint32_t db, const std::string& key) const;
+  [[nodiscard]] bool is_doubtful(const Words& words, const KeyUse& use, std::int64_t now_ms) const;
+  void note_deadlines(const Words& words, std::uint32_t db);
+
+  // By database and the hash of the key. Only keys that have deadlines are here.
+  std::map<std::uint32_t, std::unordered_map<std::uint64_t, Deadlines>> deadlines_;
+  std::map<std::uint32_t, std::unordered_map<std::uint64_t, std::string>> doubtful_;
+};
+
+}  // namespace starling::migration

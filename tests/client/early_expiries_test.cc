@@ -1,0 +1,55 @@
+#include "client/migration/early_expiries.h"
+
+#include <vector>
+
+#include <doctest/doctest.h>
+
+namespace starling::migration {
+namespace {
+
+// An import that is behind: its clock says 5,000, and the source has set deadlines at 1,000.
+struct LateImport {
+  static constexpr std::int64_t now_ms = 5000;
+  EarlyExpiries expiries;
+
+  void apply(const Words& words) { expiries.note(words, uses_of_change(words, 0), now_ms); }
+  [[nodiscard]] bool revives(const Words& words) const {
+    return expiries.revives(words, uses_of_change(words, 0), now_ms);
+  }
+};
+
+TEST_CASE("a key that has expired here is read anew only if the source lets it live") {
+  LateImport import;
+  import.apply({"SET", "k", "1", "PXAT", "1000"});
+  CHECK_FALSE(import.revives({"INCR", "k"}));
+  CHECK_FALSE(import.revives({"PEXPIREAT", "k", "2000"}));
+  CHECK_FALSE(import.revives({"SET", "k", "1", "PXAT", "9000"}));
+  CHECK(import.revives({"PEXPIREAT", "k", "9000"}));
+  CHECK(import.revives({"PERSIST", "k"}));
+  CHECK(import.revives({"RENAME", "k", "other"}));
+  import.apply({"SET", "k", "1", "PXAT", "9000"});
+  CHECK_FALSE(import.revives({"PERSIST", "k"}));
+}
+
+TEST_CASE("a change of an expired key leaves it doubtful until the source deletes it") {
+  LateImport import;
+  for (const char* key : {"deleted", "changed"}) {
+    import.expiries.note({.key = key, .items = {"1"}, .expires_at_ms = 1000});
+    import.apply({"INCR", key});
+  }
+  import.apply({"DEL", "deleted"});
+  CHECK(import.expiries.take_doubtful() == std::vector<KeyName>{{0, "changed"}});
+}
+
+TEST_CASE("only the field that has expired here makes its hash doubtful") {
+  LateImport import;
+  import.apply({"HSETEX", "old", "PXAT", "1000", "FIELDS", "1", "f", "1"});
+  import.apply({"RENAME", "old", "h"});
+  CHECK(import.revives({"HPERSIST", "h", "FIELDS", "1", "f"}));
+  CHECK_FALSE(import.revives({"HPEXPIREAT", "h", "9000", "FIELDS", "1", "g"}));
+  import.apply({"HDEL", "h", "f"});
+  CHECK_FALSE(import.revives({"HPEXPIREAT", "h", "9000", "FIELDS", "1", "f"}));
+}
+
+}  // namespace
+}  // namespace starling::migration
