@@ -29,6 +29,10 @@ class Skip(Exception):
     """Raised by a scenario that cannot run here; under CI that is a failure."""
 
 
+class SkipAnywhere(Skip):
+    """Raised by a scenario that needs more than Debian has; under CI it is skipped, too."""
+
+
 class Failed(AssertionError):
     pass
 

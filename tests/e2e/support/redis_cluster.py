@@ -11,15 +11,15 @@ SLOTS = 16384
 class RedisCluster:
     """Masters that share the slots equally. They end with the `with` block."""
 
-    def __init__(self, masters=3):
+    def __init__(self, masters=3, flags=(), program="redis-server"):
+        self.flags, self.program = flags, program
         self.nodes = [self.new_node() for _ in range(masters)]
         self.replicas = []
 
-    @staticmethod
-    def new_node():
+    def new_node(self):
         bus = harness.free_address().rsplit(":", 1)[1]
         flags = ["--cluster-enabled", "yes", "--cluster-node-timeout", "5000", "--repl-diskless-sync-delay", "0"]
-        return Redis(*flags, "--cluster-port", bus)
+        return Redis(*flags, *self.flags, "--cluster-port", bus, program=self.program)
 
     def __enter__(self):
         self.redis = harness.need_redis_py()
@@ -52,6 +52,22 @@ class RedisCluster:
         port = str(self.place(node)[1])
         info = subprocess.run(["redis-cli", "-p", port, "CLUSTER", "INFO"], capture_output=True, text=True, check=False).stdout
         return "cluster_state:ok" in info and f"cluster_size:{len(self.nodes)}" in info
+
+    def add_master(self):
+        """Returns the number of a new master without slots."""
+        self.nodes.append(self.new_node())
+        self.clients.append(self.redis.Redis(*self.place(self.nodes[-1].__enter__()), socket_timeout=20))
+        self.ids.append(self.clients[-1].execute_command("CLUSTER MYID").decode())
+        bus = self.clients[-1].config_get("cluster-port")["cluster-port"]
+        for client in self.clients[:-1]:
+            client.execute_command("CLUSTER MEET", *self.place(self.nodes[-1]), bus)
+
+        def knows_all(client):
+            known = {node["node_id"] for node in client.execute_command("CLUSTER NODES").values()}
+            return known >= set(self.ids) and client.execute_command("CLUSTER INFO")["cluster_state"] == "ok"
+
+        harness.eventually(lambda: all(map(knows_all, self.clients)), "the new master has joined")
+        return len(self.nodes) - 1
 
     def add_replica(self, master):
         """Returns a client of a new node that has all keys of this master."""

@@ -7,6 +7,17 @@ import tempfile
 import harness
 
 
+def current_server(name):
+    """The program of a server that `./dev test` installs from conda-forge, such as "redis-server-8.8"."""
+    folder = harness.BIN.parent / "servers"
+    program = folder / name / "bin" / name.rpartition("-")[0]
+    if not program.exists():
+        reason = folder / f"{name}.missing"
+        why = reason.read_text().strip() if reason.exists() else "`./dev deps servers` installs it with micromamba"
+        raise harness.SkipAnywhere(f"{name} is not installed: {why}")
+    return str(program)
+
+
 class Server:
     address = None
 
@@ -24,13 +35,13 @@ class Server:
 class Redis(Server):
     """A redis-server on a free port, without persistence. It ends with the `with` block."""
 
-    def __init__(self, *more):
+    def __init__(self, *more, program="redis-server"):
         harness.need_program("redis-server", "redis-server")
         self.directory = tempfile.mkdtemp(prefix="starling-redis-")
         self.address = harness.free_address()
         port = self.address.rsplit(":", 1)[1]
         flags = ["--bind", "127.0.0.1", "--port", port, "--save", "", "--appendonly", "no", "--dir", self.directory, *more]
-        self.process = subprocess.Popen(["redis-server", *flags, "--loglevel", "warning"], stdout=subprocess.DEVNULL)
+        self.process = subprocess.Popen([program, *flags, "--loglevel", "warning"], stdout=subprocess.DEVNULL)
 
     def __enter__(self):
         harness.eventually(self._answers, "redis-server answers")
