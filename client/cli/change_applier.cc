@@ -132,12 +132,11 @@ std::vector<Command> ChangeApplier::request(const Units& units) const {
   for (const Unit& unit : units) {
     commands.insert(commands.end(), unit.commands.begin(), unit.commands.end());
   }
-  if (!is_resumable_) {
-    commands.push_back({.code = CommandCode::del, .db = follow_notes_db, .key = options_.mark_key});
-  } else if (!options_.mark_key.empty()) {
+  if (!options_.mark_key.empty()) {
     const ChangeMark& at = units.back().after;
+    const std::string stream = is_resumable_ ? at.stream : "none";  // no server goes on with that
     std::string text =
-        fmt::format("{} {} {} {},", at.stream, at.offset, at.db, fmt::join(filled_, ","));
+        fmt::format("{} {} {} {},", stream, at.offset, at.db, fmt::join(filled_, ","));
     for (const auto& [name, ahead] : ahead_) {
       if (ahead.since < at.offset && ahead.until >= at.offset) {
         text += fmt::format(" {} {}", name, ahead.until);

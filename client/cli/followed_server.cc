@@ -77,6 +77,7 @@ FollowedServer::Ended FollowedServer::start(bool is_fresh) {
   if (auto taken = context_.lease.take(head->stream); !taken) {
     return taken.error();
   }
+  head_at_start_ = head->offset;
   std::optional<ChangeMark> mark;
   if (!is_fresh) {
     auto found = applier_.mark();
@@ -298,7 +299,8 @@ FollowedServer::Ended FollowedServer::follow_slot_import(const migration::SlotIm
 // old master do not count for the key, wherever its stream stands.
 FollowedServer::Ended FollowedServer::take_over_slots(const std::string& import) {
   context_.apply_earlier_changes();
-  const migration::SlotSet slots = context_.holders->finish_import(name_, imports_.slots(import));
+  const migration::SlotSet slots = context_.holders->finish_import(
+      name_, imports_.slots(import), first_ + parser_.position() - 1 <= head_at_start_);
   std::set<migration::KeyName> rebuilt;
   const auto replayed = imports_.replay(import, [&](std::uint32_t db, migration::Words words) {
     for (const migration::KeyUse& use : migration::uses_of_change(words, db)) {

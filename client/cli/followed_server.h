@@ -122,6 +122,7 @@ class FollowedServer {
   std::string side_error_;                              // the last one that was told
   std::optional<std::uint64_t> head_;                   // of the stream, when we asked last
   std::optional<std::uint64_t> before_;                 // the head when we asked the time before
+  std::uint64_t head_at_start_ = 0;
   std::optional<std::uint64_t> goal_;
   int lost_copies_ = 0;
   std::uint64_t keys_ = 0;

@@ -67,10 +67,12 @@ bool KeyHolders::accepts(const std::string& master, const KeyName& key, bool arr
   return true;
 }
 
-SlotSet KeyHolders::finish_import(const std::string& master, SlotSet slots) {
+SlotSet KeyHolders::finish_import(const std::string& master, SlotSet slots, bool is_old) {
   refresh();
   for (std::size_t slot = 0; slot < cluster_slots; ++slot) {
-    if (slots[slot]) {
+    if (is_old && first_[slot] != master) {
+      slots.reset(slot);
+    } else if (slots[slot]) {
       std::string& importer = importers_[slot];
       slots[slot] = map_.owners[slot] == master || map_.owners[slot] != importer;
       importer = slots[slot] ? master : importer;

@@ -41,8 +41,9 @@ class KeyHolders {
                   std::uint64_t reads);
 
   // The master has imported these slots as a whole. Returns those whose keys count: a slot may have
-  // moved on, and the import of its present master may have been read first.
-  [[nodiscard]] SlotSet finish_import(const std::string& master, SlotSet slots);
+  // moved on, and the import of its present master may have been read first. `is_old`: the
+  // import had ended before `begin`, so an earlier run may have read that of the present master.
+  [[nodiscard]] SlotSet finish_import(const std::string& master, SlotSet slots, bool is_old);
   // The import of the master has brought this key.
   void hand_over(const std::string& master, const KeyName& key);
   // Of slots that have left the master, returns those whose keys may have been deleted elsewhere

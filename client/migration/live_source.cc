@@ -260,6 +260,9 @@ LiveSource::Done LiveSource::read_keys_of_slot(RedisConnection& redis, std::uint
     Done result = source.read(db, names, asks);
     left_out_.add(source.left_out());
     stopped_ = stopped_ || source.is_stopped();
+    if (!source.moved_slots().empty() && !map_.moves.contains(slot)) {
+      moved_.insert(slot);  // it has moved on, and may be back before the next look at the map
+    }
     if (!result) {
       return result;
     }

@@ -102,9 +102,12 @@ TEST_CASE("an import of slots does not count after that of their present master"
   World world;
   world.map.owners[world.slot] = "c";  // from a to b, and on to c
   const SlotSet slots = SlotSet().set(world.slot);
-  CHECK((world.holders.finish_import("b", slots) == slots));
-  CHECK((world.holders.finish_import("c", slots) == slots));
-  CHECK(world.holders.finish_import("b", slots).none());
+  CHECK((world.holders.finish_import("b", slots, false) == slots));
+  CHECK((world.holders.finish_import("c", slots, false) == slots));
+  CHECK(world.holders.finish_import("b", slots, false).none());
+  World resumed;
+  resumed.close();
+  CHECK(resumed.holders.finish_import("b", slots, true).none());  // a had it when the run began
 }
 
 }  // namespace

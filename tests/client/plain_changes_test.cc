@@ -65,7 +65,8 @@ TEST_CASE("RESTORE becomes the commands that write its value, also without a che
   CHECK(commands_of_restore({"RESTORE", "k", "5", array, "ABSTTL"}, 100, left_out) ==
         std::vector<Words>{{"DEL", "k"}});
   CHECK(left_out.kinds().contains("value of the type array"));
-  CHECK_FALSE(commands_of_restore({"RESTORE", "k", "0", list.substr(5)}, 100, left_out));
+  CHECK_FALSE(
+      commands_of_restore({"RESTORE", "k", "0", list.substr(0, 6) + footer}, 100, left_out));
 }
 
 }  // namespace

@@ -174,14 +174,15 @@ class Cluster:
         self.writes = Writes(3, tags=list("abcdefg"))
         self.slots = {tag: self.doors[0].ok(f"CLUSTER KEYSLOT {tag}") for tag in self.writes.tags}
         self.owners = {tag: slot * 3 // 16384 for tag, slot in self.slots.items()}
+        self.moving = None  # the tag whose slot moves as a whole
 
     def contents(self):
         return contents(*(node.address for node in self.servers.nodes[:3]))
 
     def write(self, count=15):
-        """A master refuses the writes for a slot that it does not have any more; `owners` is the truth only between moves."""
+        """While Valkey 9.1.0 moves a slot as a whole, it applies writes to the last database of its snapshot, whichever they had."""
         for tag, owner in self.owners.items():
-            for db in self.dbs:
+            for db in self.dbs[-1:] if tag == self.moving else self.dbs:
                 self.doors[owner].run(f"SELECT {db}", f"INCR {{{tag}}}writes", *(self.writes.command(tag) for _ in range(count)))
 
     def move_key_by_key(self, tag, target):
@@ -195,6 +196,9 @@ class Cluster:
 
     def begin_move(self, tag, target, is_slow=False):
         source, slot = self.doors[self.owners[tag]], self.slots[tag]
+        owner = self.servers.nodes[self.owners[tag]].address.encode()
+        eventually(lambda: owner in self.doors[target].run(f"EXISTS {{{tag}}}")[0][1], "the new master knows the old one")
+        self.moving = tag
         source.ok(f"CONFIG SET rdb-key-save-delay {50_000 if is_slow else 0}")
         if self.name == REDIS:
             self.doors[target].ok(f"CLUSTER MIGRATION IMPORT {slot} {slot}")
@@ -209,10 +213,15 @@ class Cluster:
     def finish_move(self, tag, target):
         def has_moved():
             self.write(2)
-            return not is_error(self.doors[target].run(f"EXISTS {{{tag}}}")[0]) and self.moves_rest()
+            if not self.moves_rest():
+                return False
+            has_failed = is_error(self.doors[target].run(f"EXISTS {{{tag}}}")[0])
+            if has_failed:  # Valkey sometimes gives a move up
+                self.begin_move(tag, target)
+            return not has_failed
 
         eventually(has_moved, f"the slot of {tag} has moved", step=0.01)
-        self.owners[tag] = target
+        self.owners[tag], self.moving = target, None
 
     def move(self, tag, target):
         self.begin_move(tag, target)
@@ -222,6 +231,7 @@ class Cluster:
         door = self.doors[target if self.name == REDIS else self.owners[tag]]
         door.ok("CLUSTER MIGRATION CANCEL ALL" if self.name == REDIS else "CLUSTER CANCELSLOTMIGRATIONS")
         eventually(self.moves_rest, "the move is cancelled")
+        self.moving = None
 
     def add_master(self):
         number = self.servers.add_master()
