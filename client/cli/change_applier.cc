@@ -740,6 +740,12 @@ bool ChangeApplier::empty(std::optional<std::uint32_t> db, const Choice& is_chos
   return true;
 }
 
+bool ChangeApplier::delete_own_keys() {
+  return empty(std::nullopt, [this](std::uint8_t db, const std::string& key) {
+    return known_.contains(hash_of(db, key));
+  });
+}
+
 bool ChangeApplier::delete_missing_keys() {
   std::erase_if(missing_, [this](std::uint64_t key) { return known_.contains(key); });
   for (std::uint32_t one = 0; one <= last_database && !missing_.empty(); ++one) {

@@ -93,6 +93,8 @@ class ChangeApplier {
     expiries_ = {};
   }
   bool delete_missing_keys();
+  // Deletes the keys that came from this server, as far as the filter still counts them as its own.
+  bool delete_own_keys();
 
   // `end`: the offset behind the change. False if the applier has failed.
   bool take(std::vector<std::string> words, std::uint64_t end);

@@ -321,18 +321,25 @@ FollowedServer::Ended FollowedServer::take_over_slots(const std::string& import)
   if (!replayed) {
     return unreachable(replayed.error());
   }
+  if (!rebuilt.empty() && rebuilt.rbegin()->db != 0) {  // its own replicas get them wrong, too
+    left_out_.note(
+        "move of whole slots with several databases, during which Valkey 9.1 may pass writes on "
+        "for the wrong database; import again with --fresh",
+        "");
+  }
   return applier_.flush(true) ? std::nullopt : applier_.failure();
 }
 
 FollowedServer::Ended FollowedServer::retire() {
-  Ended ended;
+  Ended ended;  // the end of its stream is no failure; one of the applier shows again below
   for (std::uint64_t reads = context_.reads + 1; !ended && reads != context_.reads;) {
     reads = context_.reads;
     ended = apply({});
   }
   replica_.reset();
-  return applier_.read_doubtful_keys() && applier_.forget_mark() ? std::nullopt
-                                                                 : applier_.failure();
+  // Its last deletions may be lost with the connection. The keys that live on come from their new
+  // masters.
+  return applier_.delete_own_keys() && applier_.forget_mark() ? std::nullopt : applier_.failure();
 }
 
 void FollowedServer::move_to(migration::RedisServer server) {

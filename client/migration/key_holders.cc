@@ -101,6 +101,15 @@ SlotSet KeyHolders::stale_slots(const std::string& master, SlotSet slots) {
   return slots;
 }
 
+// An old change of a slot that has left names these keys beside one that the new master has, so it
+// cannot be repeated. Each of them either comes from the new master later, or did not live to move.
+void KeyHolders::give_up(std::vector<KeyName> keys, Takeover& takeover) {
+  for (KeyName& key : keys) {
+    moved_[hash_of_key(key)].clear();  // nobody holds it
+    takeover.new_keys.push_back(std::move(key));
+  }
+}
+
 KeyHolders::Takeover KeyHolders::filter(const std::string& master, std::uint32_t db,
                                         std::vector<std::string>& words, std::uint64_t reads) {
   Takeover takeover;
@@ -110,13 +119,29 @@ KeyHolders::Takeover KeyHolders::filter(const std::string& master, std::uint32_t
     return use.is_pattern || accepts(master, {use.db, words[use.word]}, arrives, reads, takeover);
   };
   const bool deletes = words.front() == "DEL" || words.front() == "UNLINK";
-  if (!deletes) {  // the keys of all other commands have one slot, so the first one decides
-    if (!uses.empty() && !counts(uses.front())) {
+  if (!deletes && !uses.empty()) {  // the keys of all other commands have one slot
+    const std::uint16_t slot = slot_of(words[uses.front().word]);
+    const bool first_counts = counts(uses.front());
+    std::vector<KeyName> own;
+    bool all_count = first_counts;
+    for (const KeyUse& use : uses) {
+      if (!use.is_pattern && (first_counts || !has_slot(master, slot))) {
+        if (counts(use)) {
+          own.push_back({use.db, words[use.word]});
+        } else {
+          all_count = false;
+        }
+      }
+    }
+    const bool is_overtaken = !all_count && !has_slot(master, slot);
+    if (is_overtaken) {
+      give_up(std::move(own), takeover);
+    }
+    if (is_overtaken || !first_counts) {
       words.clear();
     }
-    for (std::size_t i = 1; i < uses.size() && !words.empty(); ++i) {
-      (void)counts(uses[i]);  // the key may be new at this master
-    }
+  }
+  if (!deletes) {
     return takeover;
   }
   std::vector<std::string> kept{words.front()};

@@ -53,6 +53,7 @@ class KeyHolders {
  private:
   [[nodiscard]] bool accepts(const std::string& master, const KeyName& key, bool arrives,
                              std::uint64_t reads, Takeover& takeover);
+  void give_up(std::vector<KeyName> keys, Takeover& takeover);
   [[nodiscard]] bool has_slot(const std::string& master, std::uint16_t slot) const;
 
   std::function<ClusterMap()> fetch_;

@@ -98,6 +98,16 @@ TEST_CASE("the destination of a RENAME at the new master is not taken for a new 
   CHECK(world.takeover.new_keys.empty());
 }
 
+TEST_CASE("an old change of two keys does not touch the one that the new master has already") {
+  World world;
+  world.close();
+  CHECK(world.filtered("b", {"RESTORE", "k", "0", "bytes"}).size() == 4);
+  CHECK(world.filtered("a", {"LMOVE", "{k}2", "k", "LEFT", "LEFT"}).empty());
+  CHECK(world.takeover.new_keys == std::vector<KeyName>{{0, "{k}2"}});
+  CHECK(world.filtered("a", {"RPUSH", "{k}2", "old"}).empty());
+  CHECK(world.filtered("b", {"RPUSH", "{k}2", "new"}).size() == 3);
+}
+
 TEST_CASE("an import of slots does not count after that of their present master") {
   World world;
   world.map.owners[world.slot] = "c";  // from a to b, and on to c

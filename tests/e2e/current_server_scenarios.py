@@ -174,16 +174,19 @@ class Cluster:
         self.writes = Writes(3, tags=list("abcdefg"))
         self.slots = {tag: self.doors[0].ok(f"CLUSTER KEYSLOT {tag}") for tag in self.writes.tags}
         self.owners = {tag: slot * 3 // 16384 for tag, slot in self.slots.items()}
-        self.moving = None  # the tag whose slot moves as a whole
+        self.moving = False  # a slot moves as a whole
 
     def contents(self):
         return contents(*(node.address for node in self.servers.nodes[:3]))
 
     def write(self, count=15):
-        """While Valkey 9.1.0 moves a slot as a whole, it applies writes to the last database of its snapshot, whichever they had."""
+        """Valkey 9.1.0 mixes databases up while it moves a whole slot, so only slots that never move so have a second one."""
         for tag, owner in self.owners.items():
-            for db in self.dbs[-1:] if tag == self.moving else self.dbs:
-                self.doors[owner].run(f"SELECT {db}", f"INCR {{{tag}}}writes", *(self.writes.command(tag) for _ in range(count)))
+            dbs = self.dbs if tag in "cg" and not self.moving else (0,)
+            for db in dbs:
+                commands = [self.writes.command(tag) for _ in range(count)]
+                commands = [words for words in commands if len(dbs) > 1 or not {"MOVE", "DB"} & set(words)]
+                self.doors[owner].run(f"SELECT {db}", f"INCR {{{tag}}}writes", *commands)
 
     def move_key_by_key(self, tag, target):
         source, slot = self.owners[tag], self.slots[tag]
@@ -198,7 +201,7 @@ class Cluster:
         source, slot = self.doors[self.owners[tag]], self.slots[tag]
         owner = self.servers.nodes[self.owners[tag]].address.encode()
         eventually(lambda: owner in self.doors[target].run(f"EXISTS {{{tag}}}")[0][1], "the new master knows the old one")
-        self.moving = tag
+        self.moving = True
         source.ok(f"CONFIG SET rdb-key-save-delay {50_000 if is_slow else 0}")
         if self.name == REDIS:
             self.doors[target].ok(f"CLUSTER MIGRATION IMPORT {slot} {slot}")
@@ -221,7 +224,7 @@ class Cluster:
             return not has_failed
 
         eventually(has_moved, f"the slot of {tag} has moved", step=0.01)
-        self.owners[tag], self.moving = target, None
+        self.owners[tag], self.moving = target, False
 
     def move(self, tag, target):
         self.begin_move(tag, target)
@@ -231,7 +234,7 @@ class Cluster:
         door = self.doors[target if self.name == REDIS else self.owners[tag]]
         door.ok("CLUSTER MIGRATION CANCEL ALL" if self.name == REDIS else "CLUSTER CANCELSLOTMIGRATIONS")
         eventually(self.moves_rest, "the move is cancelled")
-        self.moving = None
+        self.moving = False
 
     def add_master(self):
         number = self.servers.add_master()
@@ -299,6 +302,22 @@ def moving_slots(lab, name):
         a.ok("export", "--to-redis", address)
         cluster.servers.close_slot(slot, source)
         check_same(cluster.contents(), there, "export while a slot moves")
+
+
+def scenario_a_whole_slot_with_two_databases(lab):
+    """--follow takes both databases of a slot that Valkey 9.1 moves as a whole, and warns that Valkey may mix them up"""
+    a = lab.node("a")
+    with contextlib.ExitStack() as stack:
+        cluster = Cluster(stack, VALKEY)
+        cluster.write()
+        follower = Follower(lab, a, cluster.servers.address)
+        stack.callback(follower.process.kill)
+        follower.await_line("following the changes")
+        cluster.begin_move("c", 0)
+        eventually(cluster.moves_rest, "the slot has moved")
+        follower.finish()
+        check_same(contents(a.doors["resp"]), cluster.contents(), "keys")
+        check_contains(follower.said(), "wrong database", "the summary")
 
 
 def scenario_moving_slots_of_redis(lab):
