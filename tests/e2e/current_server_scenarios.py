@@ -280,7 +280,7 @@ def moving_slots(lab, name):
         follower.process.send_signal(signal.SIGCONT)
         follower.await_line(f"following {cluster.servers.nodes[newcomer].address}")
         cluster.write()
-        cluster.move("f", 0)  # the new master has no slots then
+        cluster.move("f", 1)  # the new master has no slots then; Valkey 9.1.0 may crash if a slot returns to a master
         cluster.write()
         follower.finish()
         there = cluster.contents()
