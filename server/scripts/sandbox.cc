@@ -489,6 +489,8 @@ void open_sandbox(lua_State* lua, Sandbox kind) {
     shield(lua, shields);
     lua_setfield(lua, globals, name);
   }
+  lua_getfield(lua, globals, "redis");
+  lua_setfield(lua, globals, "server");  // the name in Valkey
   // ("x"):rep(2) finds `rep` in the real table, but getmetatable("x") returns a shield.
   lua_pushliteral(lua, "");
   lua_getmetatable(lua, -1);
@@ -513,6 +515,8 @@ void open_sandbox(lua_State* lua, Sandbox kind) {
   open_redis_for_loading(lua);
   refuse_unknown_names(lua, lua_gettop(lua));
   shield(lua, shields);
+  lua_pushvalue(lua, -1);
+  lua_setfield(lua, -3, "server");
   lua_setfield(lua, -2, "redis");
   lua_remove(lua, shields);
 }

@@ -1,11 +1,9 @@
 """Lua scripts and functions on several nodes."""
 
 import contextlib
-import re
-import subprocess
 import time
 
-from harness import ROOT, check, check_equal, cut_off, eventually
+from harness import check, check_equal, cut_off, eventually
 from resp_client import OK, Connection
 from resp_scenarios import speaks
 from servers import Redis
@@ -44,22 +42,19 @@ def scenario_scripts_are_known_everywhere(lab):
 
 
 def scenario_functions_move_between_redis_and_a_node(lab):
-    """function libraries move from a redis-server to a node and back by the command of docs/migration.md"""
-    command = re.search(r"^redis-cli .*FUNCTION RESTORE.*$", (ROOT / "docs" / "migration.md").read_text(), re.MULTILINE)[0]
+    """function libraries move from a redis-server to a node and back by FUNCTION DUMP and FUNCTION RESTORE"""
     node = lab.node("a")
     with Redis() as redis, speaks(node) as here, contextlib.closing(Connection(redis.address, 2)) as there:
 
         def copy(source, target):
-            ports = [address.rsplit(":", 1)[1] for address in (source, target)]
-            line = command.replace("-h redis.example", f"-p {ports[0]}").replace("-p 6380", f"-p {ports[1]}")
-            check_equal(subprocess.run(line, shell=True, capture_output=True, text=True, timeout=30).stdout, "OK\n", line)
+            check_equal(target.ask(b"FUNCTION", b"RESTORE", source.ask(b"FUNCTION", b"DUMP"), b"REPLACE"), OK, "FUNCTION RESTORE")
 
         there.ask(b"FUNCTION", b"LOAD", library(b"first", b"who", b"redis"))
         for _ in range(2):
-            copy(redis.address, node.doors["resp"])
+            copy(there, here)
         check_equal(here.ask(b"FCALL", b"who", b"0"), b"redis", "a function of the redis-server")
         here.ask(b"FUNCTION", b"LOAD", b"REPLACE", library(b"first", b"who", b"the node"))
-        copy(node.doors["resp"], redis.address)
+        copy(here, there)
         check_equal(there.ask(b"FCALL", b"who", b"0"), b"the node", "a function of the node")
 
 

@@ -10,6 +10,7 @@
 #include "server/resp/values/internal_texts.h"
 #include "server/scripts/interpreter.h"
 #include "tests/resp/guest.h"
+#include "wire/rdb/crc64.h"
 
 namespace starling::test {
 namespace {
@@ -155,6 +156,37 @@ TEST_CASE("a library registers functions, which run by their names") {
   CHECK(redis.ask("FUNCTION LIST") == "[]");
   CHECK(redis.ask({"FUNCTION", "RESTORE", "x"}) ==
         "-ERR DUMP payload version or checksum are wrong");
+}
+
+TEST_CASE("FUNCTION RESTORE takes the dump of a later Redis or Valkey") {
+  const std::string code = "#!lua name=l\nredis.register_function('f', function() return 7 end)";
+  for (const char version : {'\x0c', '\x0e', '\x50'}) {
+    std::string dump =
+        std::string("\xf5\x40") + static_cast<char>(code.size()) + code + version + '\0';
+    rdb::Crc64 crc;
+    crc.add(dump);
+    for (unsigned shift = 0; shift < 64; shift += 8) {
+      dump.push_back(static_cast<char>(crc.value() >> shift));
+    }
+    TestServer redis;
+    CHECK(redis.ask({"FUNCTION", "RESTORE", dump}) == "OK");
+    CHECK(redis.ask("FCALL f 0") == "7");
+    dump.back() ^= 1;
+    CHECK(redis.ask({"FUNCTION", "RESTORE", dump}) ==
+          "-ERR DUMP payload version or checksum are wrong");
+  }
+}
+
+TEST_CASE("scripts and functions that were written for Valkey find `redis` as `server`") {
+  TestServer redis;
+  CHECK(eval(redis, "return server.call('INCR', 'n')") == "1");
+  CHECK(eval(redis, "server.call = nil").starts_with("-ERR"));
+  CHECK(redis.ask(
+            {"FUNCTION", "LOAD",
+             "#!lua name=l\n"
+             "server.register_function('f', function() return server.call('INCR', 'n') end)"}) ==
+        "'l'");
+  CHECK(redis.ask("FCALL f 0") == "2");
 }
 
 TEST_CASE("INFO counts scripts and libraries") {

@@ -3,11 +3,12 @@
 //   f5  03 61 62 63  0a 00  and 8 bytes of CRC
 #include "server/resp/scripting/function_dump.h"
 
-#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <utility>
+
+#include "wire/rdb/crc64.h"
 
 namespace starling::resp {
 namespace {
@@ -18,24 +19,10 @@ constexpr std::size_t footer_bytes = 10;
 // Compressed code can be a hundred times as long as the dump. An entry would not hold more.
 constexpr std::size_t most_code_bytes = 64U << 20U;
 
-// CRC-64 with the reflected polynomial of Jones, as in Redis's crc64.c.
 std::uint64_t dump_checksum(std::string_view bytes) {
-  static constexpr auto table = [] {
-    std::array<std::uint64_t, 256> rows{};
-    for (std::uint64_t i = 0; i < rows.size(); ++i) {
-      std::uint64_t row = i;
-      for (int bit = 0; bit < 8; ++bit) {
-        row = (row >> 1U) ^ ((row & 1U) != 0 ? 0x95ac9329ac4bc9b5ULL : 0);
-      }
-      rows[i] = row;
-    }
-    return rows;
-  }();
-  std::uint64_t crc = 0;
-  for (const char c : bytes) {
-    crc = table[(crc ^ static_cast<unsigned char>(c)) & 0xffU] ^ (crc >> 8U);
-  }
-  return crc;
+  rdb::Crc64 crc;
+  crc.add(bytes);
+  return crc.value();
 }
 
 void put_string(std::string& out, std::string_view text) {
@@ -187,8 +174,9 @@ std::expected<std::vector<std::string>, std::string> read_function_dump(std::str
   for (std::size_t i = 0; i < 8; ++i) {
     crc |= std::uint64_t{static_cast<unsigned char>(footer[2 + i])} << (8 * i);
   }
-  if (static_cast<unsigned char>(footer[0]) > format_version || footer[1] != '\0' ||
-      crc != dump_checksum(dump.substr(0, dump.size() - 8))) {
+  // Later versions of Redis and Valkey write libraries in the same way. A new form would have a new
+  // opcode.
+  if (crc != dump_checksum(dump.substr(0, dump.size() - 8))) {
     return wrong;
   }
   std::vector<std::string> codes;
