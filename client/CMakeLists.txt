@@ -58,6 +58,8 @@ starling_library(starling_cli
     cli/aof_import.cc
     cli/bulk_commands.cc
     cli/change_applier.cc
+    cli/change_applier_batches.cc
+    cli/change_applier_deletes.cc
     cli/cluster_commands.cc
     cli/command_table.cc
     cli/completion.cc
