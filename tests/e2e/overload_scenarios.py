@@ -8,7 +8,7 @@ import time
 from harness import PATIENCE, check, check_contains, check_equal, eventually, need_program
 from resp_client import Connection, encoded, is_error
 
-# A command that takes the node a part of a millisecond, with a short reply.
+# A command that takes the node about a millisecond, with a short reply.
 BIG = 4_000_000  # bytes, so many that any machine is too slow for the crowd
 HEAVY = encoded([b"BITCOUNT", b"big"])
 

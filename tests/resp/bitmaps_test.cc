@@ -1,3 +1,7 @@
+#include <algorithm>
+#include <string>
+#include <utility>
+
 #include "tests/resp/test_server.h"
 
 namespace starling::test {
@@ -17,6 +21,47 @@ TEST_CASE("bits are counted from the highest of the first byte") {
   CHECK(redis.ask("BITPOS b 1 1") == "9");
   CHECK(redis.ask("BITPOS b 0 1 1") == "8");
   CHECK(redis.ask("SETBIT b 4294967296 1") == "-ERR bit offset is not an integer or out of range");
+}
+
+TEST_CASE("BITCOUNT and BITPOS find a bit at any place of a long string, in any range") {
+  constexpr int size = 200;
+  for (int bit = 0; bit < size; ++bit) {
+    TestServer redis;
+    const std::string place = std::to_string(bit);
+    redis.ask("SETBIT b " + std::to_string(size - 1) + " 0");
+    redis.ask("SETBIT b " + place + " 1");
+    redis.ask("BITOP NOT inverse b");
+    for (const auto& [first, last] : {std::pair{0, 199}, {3, 130}, {8, 71}, {64, 126}, {70, 198}}) {
+      const std::string range = " " + std::to_string(first) + " " + std::to_string(last) + " BIT";
+      CAPTURE(bit);
+      CAPTURE(range);
+      const bool is_within = first <= bit && bit <= last;
+      CHECK(redis.ask("BITCOUNT b" + range) == (is_within ? "1" : "0"));
+      CHECK(redis.ask("BITCOUNT inverse" + range) ==
+            std::to_string(last - first + (is_within ? 0 : 1)));
+      CHECK(redis.ask("BITPOS b 1" + range) == (is_within ? place : "-1"));
+      CHECK(redis.ask("BITPOS inverse 0" + range) == (is_within ? place : "-1"));
+    }
+  }
+}
+
+TEST_CASE("BITOP continues the shorter string with zeros, whatever the two sizes") {
+  TestServer redis;
+  const auto repeated = [](std::size_t size, char byte) { return std::string(size, byte); };
+  for (const std::size_t one : {1U, 7U, 8U, 19U}) {
+    for (const std::size_t other : {1U, 8U, 11U, 30U}) {
+      redis.ask({"MSET", "a", repeated(one, 'c'), "b", repeated(other, '5')});
+      const std::size_t both = std::min(one, other);
+      const std::string rest = repeated(std::max(one, other) - both, one > other ? 'c' : '5');
+      const auto result = [&](const std::string& operation) {
+        redis.ask("BITOP " + operation + " r a b");
+        return redis.ask("GET r");
+      };
+      CHECK(result("OR") == "'" + repeated(both, 'c' | '5') + rest + "'");
+      CHECK(result("XOR") == "'" + repeated(both, 'c' ^ '5') + rest + "'");
+      CHECK(result("AND") == "'" + repeated(both, 'c' & '5') + repeated(rest.size(), '\0') + "'");
+    }
+  }
 }
 
 TEST_CASE("a counter's bits are those of its digits") {

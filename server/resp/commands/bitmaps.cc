@@ -4,9 +4,12 @@
 #include <array>
 #include <bit>
 #include <cstdint>
+#include <cstring>
+#include <functional>
 #include <limits>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -21,38 +24,58 @@ using replica::CountedRegister;
 using replica::Object;
 
 // Bit 0 is the highest bit of the first byte. Bits behind the end are 0.
+// A bitmap may have megabytes, so it is copied only for a change. Until then it is a view that is
+// valid until the next read of the transaction.
 class Bits {
  public:
-  explicit Bits(std::string bytes) : bytes_(std::move(bytes)) {}
-  explicit Bits(const Object& object)
-      : Bits(object.exists() ? CountedRegister::string(object).text().value_or("")
-                             : std::string()) {}
+  explicit Bits(const Object& object) : stored_(CountedRegister::plain_text(object)) {
+    if (!stored_ && object.exists()) {
+      copy_ = CountedRegister::string(object).text().value_or("");
+    }
+  }
 
-  [[nodiscard]] const std::string& bytes() const { return bytes_; }
-  [[nodiscard]] std::uint64_t size() const { return std::uint64_t{bytes_.size()} * 8; }
+  [[nodiscard]] std::string_view bytes() const { return stored_ ? *stored_ : copy_; }
+  [[nodiscard]] std::uint64_t size() const { return std::uint64_t{bytes().size()} * 8; }
   [[nodiscard]] bool at(std::uint64_t i) const {
     return i < size() && ((byte(i / 8) >> (7 - i % 8)) & 1U) != 0;
   }
   [[nodiscard]] unsigned byte(std::uint64_t i) const {
-    return i < bytes_.size() ? static_cast<unsigned char>(bytes_[i]) : 0;
+    return i < bytes().size() ? static_cast<unsigned char>(bytes()[i]) : 0;
   }
+  // The 64 bits from bit `i` on, in any order. Requires that they exist, and begin at a byte.
+  [[nodiscard]] std::uint64_t word(std::int64_t i) const {
+    std::uint64_t bits = 0;
+    std::memcpy(&bits, bytes().data() + i / 8, sizeof bits);
+    return bits;
+  }
+
   // `i` must not be behind the end.
   void set(std::uint64_t i, bool on) {
     const unsigned mask = 1U << (7 - i % 8);
     const unsigned before = byte(i / 8);
-    bytes_[i / 8] = static_cast<char>(on ? before | mask : before & ~mask);
+    own()[i / 8] = static_cast<char>(on ? before | mask : before & ~mask);
   }
   void grow_to_hold(std::uint64_t last) {
-    bytes_.resize(std::max<std::size_t>(bytes_.size(), last / 8 + 1), '\0');
+    std::string& text = own();
+    text.resize(std::max<std::size_t>(text.size(), last / 8 + 1), '\0');
+  }
+  // Ends the view.
+  std::string& own() {
+    if (stored_) {
+      copy_ = *std::exchange(stored_, std::nullopt);
+    }
+    return copy_;
   }
 
  private:
-  std::string bytes_;
+  std::optional<std::string_view> stored_;
+  std::string copy_;
 };
 
-void store_bits(Object& object, const Bits& bits) {
+void store_bits(Object& object, Bits bits) {
+  std::string bytes = std::move(bits.own());
   object.create(ObjectType::string);
-  CountedRegister::assign_string(object, bits.bytes());
+  CountedRegister::assign_string(object, std::move(bytes));
 }
 
 // Reads a bit offset. In BITFIELD "#2" means two fields of `field_bits` bits.
@@ -88,7 +111,7 @@ void set_bit(Call& call) {
   const bool before = bits.at(*offset);
   bits.grow_to_hold(*offset);
   bits.set(*offset, call[3] == "1");
-  store_bits(*object, bits);
+  store_bits(*object, std::move(bits));
   call.reply.integer(before ? 1 : 0);
 }
 
@@ -106,6 +129,8 @@ void get_bit(Call& call) {
 struct BitRange {
   std::int64_t first = 0;
   std::int64_t end = 0;
+
+  [[nodiscard]] bool has_word_at(std::int64_t i) const { return i % 8 == 0 && end - i >= 64; }
 };
 
 // Reads "[start [end [BYTE|BIT]]]" from argument `at` on. If it is invalid, answers the error and
@@ -166,9 +191,9 @@ void bitcount(Call& call) {
   }
   std::int64_t count = 0;
   for (std::int64_t i = range->first; i < range->end;) {
-    if (i % 8 == 0 && range->end - i >= 8) {
-      count += std::popcount(bits.byte(static_cast<std::uint64_t>(i / 8)));
-      i += 8;
+    if (range->has_word_at(i)) {
+      count += std::popcount(bits.word(i));
+      i += 64;
     } else {
       count += bits.at(static_cast<std::uint64_t>(i)) ? 1 : 0;
       ++i;
@@ -199,12 +224,12 @@ void bitpos(Call& call) {
   if (!range) {
     return;
   }
-  const unsigned nothing = *wanted == 1 ? 0x00 : 0xFF;
+  const std::uint64_t nothing = *wanted == 1 ? 0 : ~std::uint64_t{0};
   for (std::int64_t i = range->first; i < range->end;) {
-    if (i % 8 == 0 && bits.byte(static_cast<std::uint64_t>(i / 8)) == nothing) {
-      i += 8;
+    if (range->has_word_at(i) && bits.word(i) == nothing) {
+      i += 64;
     } else if (bits.at(static_cast<std::uint64_t>(i)) == (*wanted == 1)) {
-      call.reply.integer(i < range->end ? i : -1);
+      call.reply.integer(i);
       return;
     } else {
       ++i;
@@ -216,6 +241,34 @@ void bitpos(Call& call) {
 }
 
 // ---------------------------------------------------------------- BITOP
+
+// Sets each bit of `result` to `operation` of it and that of `other`. The shorter string counts as
+// continued with zeros.
+template <typename Operation>
+void combine_bits(std::string& result, std::string_view other, const Operation& operation) {
+  result.resize(std::max(result.size(), other.size()), '\0');
+  char* const bytes = result.data();
+  const auto change = [&]<typename Word>(std::size_t i, Word others) {
+    Word own = 0;
+    std::memcpy(&own, bytes + i, sizeof own);
+    own = static_cast<Word>(operation(own, others));
+    std::memcpy(bytes + i, &own, sizeof own);
+  };
+  std::size_t i = 0;
+  for (std::uint64_t word = 0; i + sizeof word <= other.size(); i += sizeof word) {
+    std::memcpy(&word, other.data() + i, sizeof word);
+    change(i, word);
+  }
+  for (; i < other.size(); ++i) {
+    change(i, other[i]);
+  }
+  for (; i + sizeof(std::uint64_t) <= result.size(); i += sizeof(std::uint64_t)) {
+    change(i, std::uint64_t{0});
+  }
+  for (; i < result.size(); ++i) {
+    change(i, '\0');
+  }
+}
 
 void bitop(Call& call) {
   enum class Operation : std::uint8_t { all, any, odd, inverse };
@@ -233,27 +286,27 @@ void bitop(Call& call) {
     call.reply.error("ERR BITOP NOT must be called with a single source key.");
     return;
   }
-  std::vector<Bits> sources;
-  std::size_t longest = 0;
+  std::string result;
   for (std::size_t i = 3; i < call.size(); ++i) {
     const auto object = call.object(call[i], ObjectType::string);
     if (!object) {
       return;
     }
-    sources.emplace_back(*object);
-    longest = std::max(longest, sources.back().bytes().size());
-  }
-  std::string result(longest, '\0');
-  for (std::size_t i = 0; i < longest; ++i) {
-    unsigned byte = sources.front().byte(i);
-    for (std::size_t other = 1; other < sources.size(); ++other) {
-      const unsigned next = sources[other].byte(i);
-      byte = operation == Operation::all   ? byte & next
-             : operation == Operation::any ? byte | next
-                                           : byte ^ next;
+    const Bits source(*object);
+    if (i == 3) {
+      result = source.bytes();
+    } else if (operation == Operation::all) {
+      combine_bits(result, source.bytes(), std::bit_and());
+    } else if (operation == Operation::any) {
+      combine_bits(result, source.bytes(), std::bit_or());
+    } else {
+      combine_bits(result, source.bytes(), std::bit_xor());
     }
-    result[i] = static_cast<char>(operation == Operation::inverse ? ~byte : byte);
   }
+  if (operation == Operation::inverse) {
+    combine_bits(result, {}, [](auto bits, auto) { return ~bits; });
+  }
+  const std::size_t longest = result.size();
   Object target = call.object(call[2]);
   if (longest == 0) {
     target.erase();
@@ -401,7 +454,7 @@ void bitfield(Call& call) {
     return;
   }
   Bits bits(*object);
-  const std::string before = bits.bytes();
+  const Bits before = bits;
   if (last) {
     bits.grow_to_hold(*last);
   }
@@ -421,8 +474,8 @@ void bitfield(Call& call) {
     field.write(bits, *value);
     call.reply.integer(static_cast<std::int64_t>(field.what == Field::Do::set ? old : *value));
   }
-  if (last && (!object->exists() || bits.bytes() != before)) {
-    store_bits(*object, bits);
+  if (last && (!object->exists() || bits.bytes() != before.bytes())) {
+    store_bits(*object, std::move(bits));
   }
 }
 
