@@ -125,9 +125,7 @@ class EntryWriter {
         changed.advance({c.origin, c.n});
       }
     }
-    if (!changed.empty()) {
-      stream_.deps.join(changed);
-    }
+    stream_.deps.join(changed);
     return changed;
   }
 

@@ -1,5 +1,6 @@
 // The number of elements, fields and members of an object, without a walk (R4.1). It is known of
 // every object that was loaded or counted once, and follows all changes.
+#include <algorithm>
 #include <utility>
 
 #include "crdt/mutants.h"
@@ -9,21 +10,17 @@
 namespace starling::replica {
 
 StoreResult<Counts> MemTable::counts(const ObjectKey& object) {
-  const auto [entry, packed] = find(object);
-  if (packed != nullptr && packed->is_string()) {
+  if (const PackedObject* packed = find(object).packed; packed != nullptr && packed->is_string()) {
     return Counts{};
   }
-  const auto loaded = entry != nullptr ? load(*entry) : load(object);
+  const auto loaded = load(object);
   if (!loaded) {
     return std::unexpected(loaded.error());
   }
-  if (const auto known = know_counts(**loaded); !known) {
-    return std::unexpected(known.error());
-  }
-  return *(*loaded)->counts;
+  return counts(**loaded);
 }
 
-StoreResult<void> MemTable::count_anew(ObjectEntry& entry) {
+StoreResult<Counts> MemTable::counts(ObjectEntry& entry) {
   if (entry.counts && has_uncounted(entry)) {
     if (auto counted = count_rest(entry); !counted) {
       return std::unexpected(counted.error());
@@ -45,7 +42,7 @@ StoreResult<void> MemTable::count_anew(ObjectEntry& entry) {
     entry.counts = *walked;
     all_counted(entry);
   }
-  return {};
+  return *entry.counts;
 }
 
 bool MemTable::marked(const ObjectKey& object) const {
@@ -118,6 +115,12 @@ void MemTable::count_known_change(ObjectEntry& entry, const CellName& name, Pres
   }
 }
 
+bool MemTable::has_uncounted(const ObjectEntry& entry) {
+  return std::ranges::any_of(entry.changes, [](const ObjectChanges* changes) {
+    return changes != nullptr && changes->has_uncounted();
+  });
+}
+
 void MemTable::all_counted(ObjectEntry& entry) {
   for (ObjectChanges* const changes : entry.changes) {
     if (changes != nullptr) {
@@ -126,7 +129,7 @@ void MemTable::all_counted(ObjectEntry& entry) {
   }
 }
 
-// Reads a cell from the disk, and does not apply the range tombstones in memory.
+// As it is on disk, without the range tombstones in memory.
 StoreResult<CellValue> MemTable::stored_cell(const Snapshot& rows, const ObjectKey& object,
                                              const CellName& name) const {
   const auto bytes = rows.get(encode_cell_key(only_group, {object, name}));

@@ -37,9 +37,7 @@ class Counter {
   }
   void add(const Total& delta) {
     if (count_) {
-      Transaction& tx = object_.transaction();
-      const TotalPart own = count_->own.of(tx.origin());
-      tx.increment(object_.cell(CellKind::string_totals), delta, &own);
+      object_.transaction().increment(object_.cell(CellKind::string_totals), delta, &count_->own);
     } else {
       value_->add(delta);
     }

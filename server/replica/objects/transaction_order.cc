@@ -38,12 +38,12 @@ ScoreIndex Transaction::few_scores(const ObjectKey& object) {
 // Returns null if this entry has not changed the members. Reads each member that was written since
 // the last call.
 const ScoreChanges* Transaction::score_changes(const ObjectKey& object, const ScoreIndex& stored) {
-  Overlay::Object* const overlay = overlay_.find(object);
-  if (overlay == nullptr) {
+  const auto overlay = overlay_.find(object);
+  if (overlay == overlay_.end()) {
     return nullptr;
   }
-  const auto& cells = overlay->cells;
-  auto& scores = overlay->scores;
+  const auto& cells = overlay->second.cells;
+  auto& scores = overlay->second.scores;
   if (!scores) {
     scores = std::make_unique<ScoreChanges>();
     for (const auto& [name, value] : cells) {
@@ -118,8 +118,9 @@ std::string Transaction::position(const ObjectKey& object, ListEnd end, std::siz
     return {};
   }
   static const ListChanges none;
-  Overlay::Object* const overlay = overlay_.find(object);
-  const ListChanges& changes = overlay == nullptr || !overlay->list ? none : *overlay->list;
+  const auto overlay = overlay_.find(object);
+  const ListChanges& changes =
+      overlay == overlay_.end() || !overlay->second.list ? none : *overlay->second.list;
   if (killed(object)) {  // only elements are left that this entry has written since
     return changes.position({}, end, number);
   }
@@ -180,11 +181,11 @@ std::string Transaction::last_stored(const ObjectKey& object, CellKind kind) {
 
 std::string Transaction::last_name(const ObjectKey& object, CellKind kind) {
   settle(object);
-  Overlay::Object* const found = overlay_.find(object);
-  if (found == nullptr) {
+  const auto found = overlay_.find(object);
+  if (found == overlay_.end()) {
     return last_stored(object, kind);
   }
-  Overlay::Object& changed = *found;
+  Object& changed = found->second;
   if (!changed.last_stored) {
     changed.last_stored = last_stored(object, kind);
   }

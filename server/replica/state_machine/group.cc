@@ -122,7 +122,7 @@ std::expected<Group::Executed, wire::Error> Group::execute(const wire::Request& 
     op_id = request.op_id;
     outcome = encode_results(request.commands, executed.results);
   }
-  auto written = write(transaction, op_id, outcome, true);
+  auto written = write(transaction, op_id, std::move(outcome), true);
   if (!written) {
     return std::unexpected(std::move(written.error()));
   }
@@ -138,11 +138,11 @@ std::expected<void, wire::Error> Group::run(const CommandFn& work, std::uint64_t
     return std::unexpected(wire::Error{wire::ErrorCode::storage, error->message});
   }
   if (transaction.writes_nothing()) {
-    transaction.take_ops(own_entry_.ops);
-    own_entry_.ops.clear();
+    room_ = transaction.take_ops();
+    room_.clear();
     return {};
   }
-  return write(transaction);
+  return write(transaction, std::nullopt, {});
 }
 
 Transaction Group::begin_transaction(std::uint64_t unix_ms, std::int64_t expiry_ms) {
@@ -151,13 +151,12 @@ Transaction Group::begin_transaction(std::uint64_t unix_ms, std::int64_t expiry_
   transaction.has_seen(applied_);
   transaction.write_streams_by(stream_rules_);
   transaction.read_groups_from(group_starts_);
-  transaction.reuse(own_entry_.ops);
+  transaction.reuse(std::exchange(room_, {}));
   return transaction;
 }
 
-std::expected<void, wire::Error> Group::write(Transaction& transaction,
-                                              const std::optional<OpId>& op_id,
-                                              std::string_view outcome, bool tells) {
+std::expected<void, wire::Error> Group::write(Transaction& transaction, std::optional<OpId> op_id,
+                                              std::string outcome, bool tells) {
   if (transaction.bytes() + outcome.size() > max_entry_payload) {
     return std::unexpected(
         wire::Error{wire::ErrorCode::too_large,
@@ -170,27 +169,17 @@ std::expected<void, wire::Error> Group::write(Transaction& transaction,
                                                     " cells at once; split it"});
   }
   clock_.reach(transaction.hlc());
-  transaction.take_ops(own_entry_.ops);
-  if (op_id) {
-    own_entry_.op_id = op_id;
-    own_entry_.outcome = outcome;
-  }
-  if (!transaction.trace().empty()) {
-    own_entry_.trace = transaction.trace();
-  }
-  if (!tells) {
-    append_own_entry();
-    return {};
-  }
-  const std::vector<ObjectKey> expired = tell(own_entry_.ops);
-  append_own_entry();
+  std::vector<Op> ops = transaction.take_ops();
+  const std::vector<ObjectKey> expired = tells ? tell(ops) : std::vector<ObjectKey>();
+  append(std::move(ops), op_id, std::move(outcome), transaction.trace());
   tell_expired(expired);
   return {};
 }
 
-void Group::append_own_entry() {
+void Group::append(std::vector<Op> ops, std::optional<OpId> op_id, std::string outcome,
+                   std::string_view trace) {
   OriginStream& stream = streams_[self_];
-  Entry& entry = own_entry_;
+  Entry entry;
   entry.origin = self_;
   entry.first = stream.n + 1;
   entry.hlc = clock_.last();
@@ -200,25 +189,29 @@ void Group::append_own_entry() {
       entry.deps.advance({seen.origin, seen.n + (seen.origin == self_ ? 0 : 1)});
     }
   }
+  entry.ops = std::move(ops);
+  entry.op_id = op_id;
+  entry.outcome = std::move(outcome);
+  if (!trace.empty()) {
+    entry.trace = trace;
+  }
   record_.begin_run(self_, entry.first, stream);
   encoded_.clear();
   encode_entry(entry, stream, encoded_);
   record_.add(entry.last(), encoded_);
   apply(entry);
-  entry.ops.clear();
-  entry.op_id.reset();
-  entry.outcome.clear();
-  entry.trace.clear();
   constexpr std::size_t most_kept = 4096;
-  if (entry.ops.capacity() > most_kept || entry.outcome.capacity() > most_kept) {
-    entry = {};
+  if (entry.ops.capacity() <= most_kept) {
+    entry.ops.clear();
+    room_ = std::move(entry.ops);
   }
 }
 
 void Group::seal(Seal ended, std::uint64_t unix_ms) {
   (void)clock_.tick(unix_ms);
-  own_entry_.ops.emplace_back(CellKey(), std::move(ended));
-  append_own_entry();
+  std::vector<Op> ops(1);
+  ops.front().change = std::move(ended);
+  append(std::move(ops), std::nullopt, {});
 }
 
 // Answers a retry: writes get their stored results, and reads run again.
