@@ -7,8 +7,7 @@
 namespace starling::resp {
 
 // Reads the usual forms from the front of some bytes. Its functions return false if the bytes are
-// incomplete or have another form; the reader is of no use after that. They return no optional,
-// because g++ 12 then needs twice as many instructions.
+// incomplete or have another form; the reader is of no use after that.
 class ShortLines {
  public:
   explicit ShortLines(std::string_view bytes)
