@@ -8,7 +8,6 @@
 #include <cstring>
 #include <string>
 #include <string_view>
-#include <utility>
 
 #include "crdt/total.h"
 #include "crdt/varint.h"
@@ -27,66 +26,70 @@ class ByteWriter {
   ByteWriter& operator=(ByteWriter&&) = delete;
   ~ByteWriter() { flush(); }
 
-  // Reserves the next `size` bytes of the buffer. Requires a size of at most 128, which every field
-  // except a string keeps to.
-  [[gnu::always_inline]] char* room(std::size_t size) {
-    if (fields_.size() - used_ < size) {
+  // Lets `write(char*)` write up to `most` bytes. It returns their end. Requires that `most` is
+  // small, as it is for every field except a string.
+  template <typename Write>
+  [[gnu::always_inline]] void put(std::size_t most, const Write& write) {
+    if (static_cast<std::size_t>(fields_.data() + fields_.size() - end_) < most) {
       flush();
     }
-    return fields_.data() + std::exchange(used_, used_ + size);
+    end_ = write(end_);
   }
   void append(std::string_view bytes) {
-    if (bytes.size() <= fields_.size()) {
-      bytes.copy(room(bytes.size()), bytes.size());  // g++ makes a loop of std::ranges::copy
-    } else {
+    if (bytes.size() > fields_.size()) {
       flush();
       out_.append(bytes);
+    } else if (!bytes.empty()) {
+      put(bytes.size(), [&](char* to) { return to + bytes.copy(to, bytes.size()); });
     }
   }
   // Size of the string, including the bytes that are still in the buffer.
-  [[nodiscard]] std::size_t size() const { return out_.size() + used_; }
+  [[nodiscard]] std::size_t size() const { return out_.size() + used(); }
 
  private:
-  [[gnu::noinline]] void flush() { out_.append(fields_.data(), std::exchange(used_, 0)); }
+  [[nodiscard]] std::size_t used() const { return static_cast<std::size_t>(end_ - fields_.data()); }
+  [[gnu::noinline]] void flush() {
+    out_.append(fields_.data(), used());
+    end_ = fields_.data();
+  }
 
   std::string& out_;
-  std::size_t used_ = 0;
-  std::array<char, 128> fields_;  // only the first `used_` bytes are set
+  std::array<char, 256> fields_;  // only the bytes before `end_` are set
+  char* end_ = fields_.data();
 };
 
 [[gnu::always_inline]] inline void put_u8(ByteWriter& out, std::uint8_t value) {
-  *out.room(1) = static_cast<char>(value);
+  out.put(1, [value](char* to) {
+    *to = static_cast<char>(value);
+    return to + 1;
+  });
 }
-inline void put_long_varint(ByteWriter& out, std::uint64_t value) {
-  for (; value >= 0x80; value >>= 7) {
-    put_u8(out, static_cast<std::uint8_t>(value | 0x80));
-  }
-  put_u8(out, static_cast<std::uint8_t>(value));
-}
-// Nearly all values take one byte.
 [[gnu::always_inline]] inline void put_varint(ByteWriter& out, std::uint64_t value) {
-  if (value < 0x80) {
-    put_u8(out, static_cast<std::uint8_t>(value));
-  } else {
-    put_long_varint(out, value);
-  }
+  constexpr std::size_t longest = 10;
+  out.put(longest, [value](char* to) { return write_varint(to, value); });
 }
 template <typename Unsigned>
 void put_be(ByteWriter& out, Unsigned value) {
   const Unsigned stored = big_endian(value);
-  std::memcpy(out.room(sizeof stored), &stored, sizeof stored);
+  out.put(sizeof stored, [stored](char* to) {
+    std::memcpy(to, &stored, sizeof stored);
+    return to + sizeof stored;
+  });
 }
 inline void put_double(ByteWriter& out, double value) {
   put_be(out, std::bit_cast<std::uint64_t>(value));
 }
+[[gnu::noinline]] inline void put_wide_signed(ByteWriter& out, Int128 value) {
+  std::string bytes;
+  put_signed(bytes, value);
+  out.append(bytes);
+}
 inline void put_signed(ByteWriter& out, Int128 value) {
-  const auto zigzag = (static_cast<UInt128>(value) << 1) ^ static_cast<UInt128>(value >> 127);
-  if (zigzag >> 64 == 0) {
-    put_varint(out, static_cast<std::uint64_t>(zigzag));
+  if (const auto small = static_cast<std::int64_t>(value); small == value) {  // nearly always
+    put_varint(out,
+               (static_cast<std::uint64_t>(small) << 1) ^ static_cast<std::uint64_t>(small >> 63));
   } else {
-    std::string bytes;  // rare: needs more than 64 bits
-    put_signed(bytes, value);
-    out.append(bytes);
+    put_wide_signed(out, value);
   }
 }
 inline void put_bytes(ByteWriter& out, std::string_view bytes) {

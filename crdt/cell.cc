@@ -171,12 +171,15 @@ std::uint32_t OriginTable::intern(const Origin& origin) {
 }
 
 std::optional<std::uint32_t> OriginTable::find(const Origin& origin) const {
+  // Nearly all writes come from the origins that began last.
+  constexpr std::size_t recent = 4;
+  for (std::size_t id = origins_.size(); id > 0 && id + recent > origins_.size(); --id) {
+    if (origins_[id - 1] == origin) {
+      return static_cast<std::uint32_t>(id - 1);
+    }
+  }
   const auto it = ids_.find(origin);
   return it == ids_.end() ? std::nullopt : std::optional(it->second);
-}
-
-const Origin* OriginTable::origin(std::uint32_t id) const {
-  return id < origins_.size() ? &origins_[id] : nullptr;
 }
 
 const CellValue& empty_cell(CellKind kind) {
@@ -185,25 +188,15 @@ const CellValue& empty_cell(CellKind kind) {
   return is_totals(kind) ? totals : dotted;
 }
 
-bool is_empty(const CellValue& cell) {
-  return std::visit([](const auto& value) { return value.empty(); }, cell);
-}
-
-bool is_present(const CellValue& cell) {
-  if (const auto* totals = std::get_if<OriginTotals>(&cell)) {
-    return totals->exists();
-  }
-  return !std::get<DottedCell>(cell).empty();
-}
-
 std::size_t heap_size(const CellValue& cell) {
-  if (const auto* totals = std::get_if<OriginTotals>(&cell)) {
-    return allocated(totals->parts().size() * sizeof(TotalPart));
+  const auto* const dotted = std::get_if<DottedCell>(&cell);
+  if (dotted == nullptr) {
+    return allocated(std::get_if<OriginTotals>(&cell)->parts().size() * sizeof(TotalPart));
   }
-  const auto siblings = std::get<DottedCell>(cell).siblings();
-  std::size_t size = allocated(siblings.size() > 1 ? siblings.size() * sizeof(Sibling) : 0);
+  const auto siblings = dotted->siblings();
+  std::size_t size = siblings.size() > 1 ? allocated(siblings.size() * sizeof(Sibling)) : 0;
   for (const Sibling& sibling : siblings) {
-    size += allocated(sibling.bytes.capacity() > 15 ? sibling.bytes.capacity() + 1 : 0);
+    size += sibling.bytes.capacity() > 15 ? allocated(sibling.bytes.capacity() + 1) : 0;
   }
   return size;
 }
@@ -268,14 +261,11 @@ std::optional<PlainTotals> plain_totals(std::string_view stored, const Origin& o
     }
     totals.sum = wrapping_add(totals.sum, units);
     if (*whose == origin) {
-      totals.own.origin = origin;
-      totals.own.life = life;
-      totals.own.n = n;
-      totals.own.total.units = units;
-      totals.at = from.substr(0, from.size() - in.remaining());
+      totals.own = {life, n, units};
+      totals.at = {from.data(), from.size() - in.remaining()};
     }
   }
-  return in.ok() ? std::optional(totals) : std::nullopt;
+  return totals;
 }
 
 bool append_counted(std::string& out, std::string_view stored, const TotalPart& part,
@@ -302,10 +292,6 @@ std::string canonical_live(CellKind kind, const CellValue& cell) {
                          : canonical_dotted(std::get<DottedCell>(cell), has_payload(kind));
 }
 
-std::size_t heap_size(const CellDelta& cell) {
-  return heap_size(cell.value()) + allocated(cell.killed().empty() ? 0 : sizeof(VersionVector));
-}
-
 CellDelta::CellDelta(CellKind kind) {
   if (is_totals(kind)) {
     value_.emplace<OriginTotals>();
@@ -329,17 +315,13 @@ const VersionVector& CellDelta::killed() const {
   return killed_ ? *killed_ : nothing;
 }
 
-CellDelta CellDelta::whole(CellValue value) {
-  CellDelta delta(CellKind::flag);
-  delta.value_ = std::move(value);
-  delta.whole_ = true;
-  return delta;
-}
-
-void CellDelta::assign(Sibling sibling, const VersionVector& context) {
-  kill(context);
-  if (!killed_ || !killed_->covers(sibling.dot)) {  // a partial delta may know a later kill
-    std::get<DottedCell>(value_).assign(std::move(sibling));
+void CellDelta::assign(Sibling&& sibling, const VersionVector& context) {
+  auto& cell = std::get<DottedCell>(value_);
+  remember_killed(context);
+  if (killed_ && killed_->covers(sibling.dot)) {  // a partial delta may know a later kill
+    cell.kill(context);
+  } else {
+    cell.replace(std::move(sibling), context);
   }
 }
 

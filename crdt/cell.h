@@ -8,9 +8,11 @@
 #include <string>
 #include <string_view>
 #include <unordered_map>
+#include <utility>
 #include <variant>
 #include <vector>
 
+#include "crdt/allocated.h"
 #include "crdt/cell_key.h"
 #include "crdt/dotted_cell.h"
 #include "crdt/origin_totals.h"
@@ -23,7 +25,9 @@ class OriginTable {
  public:
   std::uint32_t intern(const Origin& origin);
   [[nodiscard]] std::optional<std::uint32_t> find(const Origin& origin) const;
-  [[nodiscard]] const Origin* origin(std::uint32_t id) const;
+  [[nodiscard]] const Origin* origin(std::uint32_t id) const {
+    return id < origins_.size() ? &origins_[id] : nullptr;
+  }
   [[nodiscard]] const std::vector<Origin>& origins() const { return origins_; }
 
  private:
@@ -37,13 +41,17 @@ using CellValue = std::variant<DottedCell, OriginTotals>;
 [[nodiscard]] const CellValue& empty_cell(CellKind kind);
 // True if nothing is stored: no sibling and no part. An empty cell and an absent one mean the same
 // (R3.8).
-[[nodiscard]] bool is_empty(const CellValue& cell);
+[[nodiscard]] inline bool is_empty(const CellValue& cell) {
+  const auto* const dotted = std::get_if<DottedCell>(&cell);
+  return dotted != nullptr ? dotted->empty() : std::get_if<OriginTotals>(&cell)->empty();
+}
 // True if something is visible: a live sibling or a live part. A counter tombstone alone is not.
-[[nodiscard]] bool is_present(const CellValue& cell);
+[[nodiscard, gnu::always_inline]] inline bool is_present(const CellValue& cell) {
+  const auto* const dotted = std::get_if<DottedCell>(&cell);
+  return dotted != nullptr ? !dotted->empty() : std::get_if<OriginTotals>(&cell)->exists();
+}
 // Bytes held outside the object itself, for memory accounting.
 [[nodiscard]] std::size_t heap_size(const CellValue& cell);
-class CellDelta;
-[[nodiscard]] std::size_t heap_size(const CellDelta& cell);
 
 inline constexpr std::uint8_t cell_format_version = 0;
 
@@ -66,11 +74,20 @@ void append_stored(std::string& out, CellKind kind, const Sibling& sibling,
 // a view into `stored`. nullopt for any other cell.
 [[nodiscard]] std::optional<std::string_view> only_payload(std::string_view stored);
 
-// A stored counter in its usual form: all sums are integers, and no reset has taken anything away.
-// Such a counter is read without decoding the whole cell.
+// A `TotalPart` in its usual form: its sum is an integer, and no reset has taken anything away.
+struct PlainPart {
+  std::uint64_t life = 0;
+  std::uint64_t n = 0;
+  Int128 units = 0;
+
+  [[nodiscard]] TotalPart of(const Origin& origin) const {
+    return {origin, life, n, {units, {}}, 0, {}, {}};
+  }
+};
+// A stored counter with only such parts. It is read without decoding the whole cell.
 struct PlainTotals {
   Int128 sum = 0;       // the value of the counter, over all origins
-  TotalPart own;        // the part of the requested origin; its n is 0 if it has none
+  PlainPart own;        // the part of the requested origin; its n is 0 if it has none
   std::string_view at;  // the bytes of `own` in the stored cell
 };
 // Reads a stored counter in that form, with the part of `origin`. nullopt for any other cell.
@@ -104,13 +121,22 @@ class CellDelta {
   ~CellDelta() = default;
   // A delta that holds the whole cell. It keeps no kill context, because no older op can matter
   // (R3.2).
-  static CellDelta whole(CellValue value);
+  static CellDelta whole(CellValue value) { return CellDelta(std::move(value)); }
+  // A whole cell that is empty.
+  static CellDelta empty(CellKind kind) {
+    CellDelta delta(kind);
+    delta.whole_ = true;
+    return delta;
+  }
 
   [[nodiscard]] bool is_whole() const { return whole_; }
   [[nodiscard]] const CellValue& value() const { return value_; }
   [[nodiscard]] const VersionVector& killed() const;
 
-  void assign(Sibling sibling, const VersionVector& context);
+  void assign(Sibling&& sibling, const VersionVector& context);
+  void assign(const Sibling& sibling, const VersionVector& context) {
+    assign(Sibling(sibling), context);
+  }
   void kill(const VersionVector& context);  // no effect on counters: only `reset` takes sums away
   void add(const TotalPart& part);
   void reset(const ObservedTotal& observed, const Dot& reset_dot);
@@ -119,11 +145,17 @@ class CellDelta {
   void join_onto(const CellDelta& older);
 
  private:
+  explicit CellDelta(CellValue&& value) : value_(std::move(value)), whole_(true) {}
+  friend std::size_t heap_size(const CellDelta& cell);
   void remember_killed(const VersionVector& context);
 
   std::unique_ptr<VersionVector> killed_;  // K of a partial class D delta; null if empty
   [[no_unique_address]] CellValue value_;  // `whole_` uses its tail padding
   bool whole_ = false;
 };
+
+[[nodiscard]] inline std::size_t heap_size(const CellDelta& cell) {
+  return heap_size(cell.value_) + (cell.killed_ ? allocated(sizeof(VersionVector)) : 0);
+}
 
 }  // namespace starling

@@ -77,8 +77,11 @@ enum class ObjectType : std::uint8_t {
 // A user key in its database.
 struct ObjectKey {
   std::uint8_t db = 0;
-  ShortString key;  // up to max_key_size
+  KeyText key;  // up to max_key_size
   friend auto operator<=>(const ObjectKey&, const ObjectKey&) = default;
+  [[gnu::always_inline]] friend bool operator==(const ObjectKey& a, const ObjectKey& b) {
+    return a.db == b.db && a.key == b.key;
+  }
 };
 
 // The elements of an object are sorted by this hash of their name. So a cursor into a collection
@@ -91,7 +94,7 @@ class CellName {
  public:
   CellName() = default;
   CellName(CellKind kind, std::string_view subkey)
-      : kind_(kind), place_(has_place(kind) ? hash_key(subkey) : 0), subkey_(subkey) {}
+      : place_(has_place(kind) ? hash_key(subkey) : 0), kind_(kind), subkey_(subkey) {}
   // A lower bound for all names of this kind whose hash is at least `place`.
   static CellName first_at(CellKind kind, std::uint32_t place = 0) {
     CellName name;
@@ -107,7 +110,9 @@ class CellName {
     return (static_cast<std::uint64_t>(kind_) << 32) | place_;
   }
   // The view is valid as long as this name.
-  [[nodiscard]] std::string_view subkey() const { return subkey_.view(); }
+  [[nodiscard, gnu::always_inline]] std::string_view subkey() const { return subkey_.view(); }
+  // The bytes that the subkey needs outside of the name.
+  [[nodiscard]] std::size_t heap_bytes() const { return subkey_.is_short() ? 0 : subkey_.size(); }
   // The name of another cell of the same element, field or register. For example, `hash_totals` is
   // the counter beside `hash_field`. Both names have the same hash.
   [[nodiscard]] CellName as(CellKind kind) const& { return CellName(*this).as(kind); }
@@ -121,13 +126,13 @@ class CellName {
     return order != 0 ? order : a.subkey() <=> b.subkey();
   }
   friend bool operator==(const CellName& a, const CellName& b) {
-    return a.order() == b.order() && a.subkey() == b.subkey();
+    return a.place_ == b.place_ && a.kind_ == b.kind_ && a.subkey_ == b.subkey_;
   }
 
  private:
-  CellKind kind_ = CellKind::string_register;
   std::uint32_t place_ = 0;
-  ShortString subkey_;
+  CellKind kind_ = CellKind::string_register;
+  Subkey subkey_;
 };
 
 struct CellKey {

@@ -7,6 +7,9 @@ namespace starling {
 
 const Sibling* DottedCell::winner() const {
   const auto all = siblings();
+  if (all.size() == 1) {
+    return all.data();
+  }
   const auto it = std::ranges::max_element(all, [](const Sibling& a, const Sibling& b) {
     return std::pair(a.hlc, a.dot) < std::pair(b.hlc, b.dot);
   });
@@ -37,6 +40,26 @@ void DottedCell::assign(Sibling sibling) {
     several.insert(it, std::move(sibling));
   } else if (it->dot.n < sibling.dot.n) {
     *it = std::move(sibling);
+  }
+}
+
+void DottedCell::replace(Sibling&& sibling, const VersionVector& context) {
+  auto* const one = std::get_if<Sibling>(&siblings_);
+  if (one != nullptr ? !context.covers(one->dot) : !empty()) {
+    kill(context);
+    assign(std::move(sibling));
+    return;
+  }
+  // The old bytes are seldom in the processor's cache. A copy over them need not wait for memory,
+  // but the allocator would, when it hands them out again.
+  constexpr std::size_t most_copied = 256;
+  if (const std::size_t size = sibling.bytes.size();
+      one != nullptr && size == one->bytes.size() && size <= most_copied) {
+    one->dot = sibling.dot;
+    one->hlc = sibling.hlc;
+    sibling.bytes.copy(one->bytes.data(), size);
+  } else {
+    siblings_ = std::move(sibling);
   }
 }
 

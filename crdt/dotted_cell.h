@@ -29,10 +29,10 @@ struct Sibling {
 // OR-set, Bieniusa et al. 2012). Invariant: siblings are sorted by origin.
 class DottedCell {
  public:
-  [[nodiscard]] bool empty() const { return siblings().empty(); }
-  [[nodiscard]] std::span<const Sibling> siblings() const {
+  [[nodiscard, gnu::always_inline]] bool empty() const { return siblings().empty(); }
+  [[nodiscard, gnu::always_inline]] std::span<const Sibling> siblings() const {
     const auto* one = std::get_if<Sibling>(&siblings_);
-    return one != nullptr ? std::span(one, 1) : std::span(std::get<Several>(siblings_));
+    return one != nullptr ? std::span(one, 1) : std::span(*std::get_if<Several>(&siblings_));
   }
   // The sibling that a single-valued read shows: the latest HLC, with ties broken by dot. nullptr
   // if the cell is empty. The other siblings stay in the cell. If they were dropped, replicas would
@@ -41,6 +41,8 @@ class DottedCell {
 
   void assign(Sibling sibling);             // keeps the newer sibling of that origin
   void kill(const VersionVector& context);  // drops the siblings that the context covers
+  // Does both: first the kill.
+  void replace(Sibling&& sibling, const VersionVector& context);
 
   friend bool operator==(const DottedCell&, const DottedCell&) = default;
 

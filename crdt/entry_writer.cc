@@ -125,7 +125,9 @@ class EntryWriter {
         changed.advance({c.origin, c.n});
       }
     }
-    stream_.deps.join(changed);
+    if (!changed.empty()) {
+      stream_.deps.join(changed);
+    }
     return changed;
   }
 

@@ -1,6 +1,5 @@
 #include "crdt/list.h"
 
-#include <algorithm>
 #include <cstring>
 #include <limits>
 
@@ -28,22 +27,32 @@ struct StepBytes {
 };
 static_assert(sizeof(StepBytes) == list_step_size);
 
+StepBytes bytes_of(const Step& step) {
+  return {big_endian(static_cast<std::uint64_t>(step.line) ^ sign), big_endian(step.origin.node),
+          big_endian(step.origin.epoch), big_endian(step.origin.nonce),
+          big_endian(static_cast<std::uint64_t>(step.order) ^ sign)};
+}
+
+std::string_view text_of(const StepBytes& bytes) {
+  return {reinterpret_cast<const char*>(&bytes), sizeof bytes};
+}
+
 std::string encode(const Step& step, std::string_view parent = {}) {
-  const StepBytes bytes{big_endian(static_cast<std::uint64_t>(step.line) ^ sign),
-                        big_endian(step.origin.node), big_endian(step.origin.epoch),
-                        big_endian(step.origin.nonce),
-                        big_endian(static_cast<std::uint64_t>(step.order) ^ sign)};
   std::string out;
   out.reserve(parent.size() + list_step_size);
   out += parent;
-  out.append(reinterpret_cast<const char*>(&bytes), sizeof(bytes));
+  out += text_of(bytes_of(step));
   return out;
 }
 
 // A peer may send any bytes as a position. Missing bytes read as zeros.
 Step decode(std::string_view position) {
   StepBytes bytes{};
-  std::memcpy(&bytes, position.data(), std::min(position.size(), sizeof(bytes)));
+  if (position.size() >= sizeof bytes) {
+    std::memcpy(&bytes, position.data(), sizeof bytes);  // a known size needs no call
+  } else {
+    position.copy(reinterpret_cast<char*>(&bytes), position.size());
+  }
   return {static_cast<std::int64_t>(big_endian(bytes.line) ^ sign),
           {big_endian(bytes.node), big_endian(bytes.epoch), big_endian(bytes.nonce)},
           static_cast<std::int64_t>(big_endian(bytes.order) ^ sign)};
@@ -115,6 +124,16 @@ std::optional<std::string> list_position(std::string_view before, std::string_vi
   }
   std::string below = encode(first, before);
   return fits(below) ? std::optional(std::move(below)) : std::nullopt;
+}
+
+std::optional<Subkey> pushed_list_position(std::string_view last, ListEnd end, const Dot& dot) {
+  if (const auto step = last.empty() ? std::nullopt : beside(decode(last), end, dot)) {
+    const StepBytes bytes = bytes_of(*step);
+    if (end == ListEnd::left ? text_of(bytes) < last : last < text_of(bytes)) {
+      return text_of(bytes);
+    }
+  }
+  return end == ListEnd::left ? list_position({}, last, dot) : list_position(last, {}, dot);
 }
 
 bool is_new_position(std::string_view position, const Dot& dot) {

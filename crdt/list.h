@@ -9,6 +9,7 @@
 
 #include "crdt/dotted_cell.h"
 #include "crdt/origin.h"
+#include "crdt/short_string.h"
 
 namespace starling {
 
@@ -36,6 +37,10 @@ enum class ListEnd : std::uint8_t { left, right };
 // nullopt if no position is left there.
 [[nodiscard]] std::optional<std::string> list_position(std::string_view before,
                                                        std::string_view after, const Dot& dot);
+// The same for a push at an end, usually without an allocation. `last` is the element at that end,
+// or empty if the list is empty.
+[[nodiscard]] std::optional<Subkey> pushed_list_position(std::string_view last, ListEnd end,
+                                                         const Dot& dot);
 // True if the op with this dot created the position, as `list_position` does. No earlier op can
 // have written a cell of that name.
 [[nodiscard]] bool is_new_position(std::string_view position, const Dot& dot);

@@ -1,7 +1,6 @@
 #include "crdt/object_record.h"
 
 #include <algorithm>
-#include <bit>
 
 #include <xxhash.h>
 
@@ -14,9 +13,6 @@ constexpr std::size_t stream_id_size = 16;
 constexpr std::size_t mark_size = 8;
 constexpr std::size_t group_facts = 3;
 
-std::size_t varint_size(std::uint64_t value) {
-  return value < 0x80 ? 1 : static_cast<std::size_t>(std::bit_width(value) + 6) / 7;
-}
 std::size_t bytes_size(std::string_view bytes) { return varint_size(bytes.size()) + bytes.size(); }
 
 bool fits(const ObjectRecord& record) {

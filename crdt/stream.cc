@@ -1,6 +1,7 @@
 #include "crdt/stream.h"
 
 #include <algorithm>
+#include <array>
 #include <charconv>
 #include <system_error>
 #include <tuple>
@@ -42,7 +43,11 @@ std::optional<std::uint64_t> next_seq(std::uint64_t seq, StreamTag tag) {
 // ---------------------------------------------------------------- IDs
 
 std::string stream_id_text(const StreamId& id) {
-  return std::to_string(id.ms) + "-" + std::to_string(id.seq);
+  constexpr std::size_t digits = 20;
+  std::array<char, 2 * digits + 1> text{};
+  char* end = std::to_chars(text.data(), text.data() + digits, id.ms).ptr;
+  *end++ = '-';
+  return {text.data(), std::to_chars(end, end + digits, id.seq).ptr};
 }
 
 std::optional<StreamId> parse_stream_id(std::string_view text) {
@@ -110,17 +115,18 @@ std::optional<StreamId> new_stream_id(const StreamId& last, std::uint64_t now_ms
 // ---------------------------------------------------------------- entries
 
 std::string encode_stream_entry(std::uint64_t number, std::span<const std::string_view> fields) {
-  constexpr std::size_t frame = 10;
-  std::size_t size = frame;
+  std::size_t size = varint_size(number);
   for (const std::string_view part : fields) {
-    size += part.size() + 2;
+    size += varint_size(part.size()) + part.size();
   }
   std::string payload;
-  payload.reserve(size);
-  put_varint(payload, number);
-  for (const std::string_view part : fields) {
-    put_bytes(payload, part);
-  }
+  append_in_place(payload, size, [&](char* to) {
+    to = write_varint(to, number);
+    for (const std::string_view part : fields) {
+      to = write_varint(to, part.size());
+      to += part.copy(to, part.size());
+    }
+  });
   return payload;
 }
 

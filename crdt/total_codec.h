@@ -11,9 +11,10 @@ namespace starling {
 // `Out` is a std::string or a ByteWriter.
 template <typename Out>
 void put_total(Out& out, const Total& total) {
-  put_u8(out, total.has_real() ? 1 : 0);
+  const bool has_real = total.has_real();
+  put_u8(out, has_real ? 1 : 0);
   put_signed(out, total.units);
-  if (total.has_real()) {
+  if (has_real) {
     put_double(out, total.real.hi + 0.0);  // no negative zero: equal totals have equal bytes
     put_double(out, total.real.lo + 0.0);
   }

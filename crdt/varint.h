@@ -30,19 +30,25 @@ inline void put_u8(std::string& out, std::uint8_t value) {
   out.push_back(static_cast<char>(value));
 }
 
+[[nodiscard]] constexpr std::size_t varint_size(std::uint64_t value) {
+  return static_cast<std::size_t>(std::bit_width(value | 1) + 6) / 7;
+}
+
+// Writes up to ten bytes, and returns their end.
+[[gnu::always_inline]] inline char* write_varint(char* to, std::uint64_t value) {
+  for (; value >= 0x80; value >>= 7) {
+    *to++ = static_cast<char>(value | 0x80);
+  }
+  *to = static_cast<char>(value);
+  return to + 1;
+}
+
 inline void put_varint(std::string& out, std::uint64_t value) {
   if (value < 0x80) {
     put_u8(out, static_cast<std::uint8_t>(value));
     return;
   }
-  const auto size = static_cast<std::size_t>(std::bit_width(value) + 6) / 7;
-  append_in_place(out, size, [value](char* to) {
-    std::uint64_t rest = value;
-    for (; rest >= 0x80; rest >>= 7) {
-      *to++ = static_cast<char>(rest | 0x80);
-    }
-    *to = static_cast<char>(rest);
-  });
+  append_in_place(out, varint_size(value), [value](char* to) { write_varint(to, value); });
 }
 
 // Converts from native byte order to big endian, or back.
@@ -98,22 +104,22 @@ class ByteReader {
     rest_ = {};
   }
 
-  std::uint8_t u8() {
-    const std::string_view byte = take(1);
-    return byte.empty() ? 0 : static_cast<std::uint8_t>(byte[0]);
+  [[gnu::always_inline]] std::uint8_t u8() {
+    if (rest_.empty()) {
+      fail();
+      return 0;
+    }
+    const auto byte = static_cast<std::uint8_t>(rest_.front());
+    rest_.remove_prefix(1);
+    return byte;
   }
 
-  std::uint64_t varint() {
-    if (!rest_.empty() && static_cast<std::uint8_t>(rest_.front()) < 0x80) {  // nearly always
-      const auto value = static_cast<std::uint8_t>(rest_.front());
-      rest_.remove_prefix(1);
-      return value;
-    }
-    return any_varint<std::uint64_t>();
+  [[gnu::always_inline]] std::uint64_t varint() {
+    return is_one_byte() ? u8() : any_varint<std::uint64_t>();
   }
 
   Int128 signed_varint() {
-    const auto zigzag = any_varint<UInt128>();
+    const UInt128 zigzag = is_one_byte() ? u8() : any_varint<UInt128>();
     return static_cast<Int128>(zigzag >> 1) ^ -static_cast<Int128>(zigzag & 1);
   }
 
@@ -157,6 +163,11 @@ class ByteReader {
   }
 
  private:
+  // Nearly all varints have one byte.
+  [[nodiscard, gnu::always_inline]] bool is_one_byte() const {
+    return !rest_.empty() && static_cast<std::uint8_t>(rest_.front()) < 0x80;
+  }
+
   // The first nine bytes always fit into 64 bits.
   template <typename Value>
   Value any_varint() {

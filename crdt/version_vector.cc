@@ -64,19 +64,19 @@ bool VersionVector::leq(const VersionVector& other) const {
 }
 
 void VersionVector::advance(const Dot& dot) {
-  if (dot.n == 0 || sealed(dot.origin)) {
-    return;
-  }
-  if (components_.empty() || components_.back().origin < dot.origin) {
-    components_.push_back({dot.origin, dot.n});
-    return;
-  }
-  const auto it = lower_bound_origin(components_, dot.origin);
-  if (it->origin == dot.origin) {
+  const std::span<Component> all(components_.data(), components_.size());
+  const auto it = lower_bound_origin(all, dot.origin);
+  if (it != all.end() && it->origin == dot.origin) {
     it->n = std::max(it->n, dot.n);
-  } else {
-    components_.insert(it, Component{dot.origin, dot.n});
+  } else if (dot.n > 0 && !sealed(dot.origin)) {
+    insert(static_cast<std::size_t>(it - all.begin()), dot);
   }
+}
+
+// Rare, so `advance` should not pay for its registers.
+[[gnu::noinline]] void VersionVector::insert(std::size_t place, const Dot& dot) {
+  components_.insert(components_.begin() + static_cast<std::ptrdiff_t>(place),
+                     Component{dot.origin, dot.n});
 }
 
 bool VersionVector::append(const Dot& dot) {

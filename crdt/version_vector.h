@@ -2,6 +2,7 @@
 // (R1.5, R1.6).
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <span>
 
@@ -70,6 +71,8 @@ class VersionVector {
   }
 
  private:
+  void insert(std::size_t place, const Dot& dot);
+
   SmallVector<Component, 4> components_;
   SmallVector<Seal, 1> seals_;
 };

@@ -61,6 +61,7 @@ starling_library(starling_replica SIMULATED
     replica/objects/list.cc
     replica/objects/list_changes.cc
     replica/objects/object.cc
+    replica/objects/overlay.cc
     replica/objects/pending_ops.cc
     replica/objects/restore.cc
     replica/objects/score_order.cc

@@ -26,6 +26,7 @@ starling_test(test_crdt LABEL unit
     crdt/origin_totals_test.cc
     crdt/payload_test.cc
     crdt/run_test.cc
+    crdt/short_string_test.cc
     crdt/small_worlds_test.cc
     crdt/string_test.cc
     crdt/total_test.cc

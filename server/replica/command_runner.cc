@@ -175,7 +175,12 @@ Replica::Outcome CommandRunner::run(const Replica::CommandFn& work,
     return {Replica::ExecStatus::wait, std::nullopt};
   }
   pending_.want_tick();
-  std::optional<Replica::Outcome> must_retry;
+  return run_admitted(work, demand, now);
+}
+
+Replica::Outcome CommandRunner::run_admitted(const Replica::CommandFn& work,
+                                             const Replica::ExecOptions& demand, Now now) {
+  Replica::Outcome outcome;
   const auto run_once = [&](Transaction& transaction) {
     if (demand.most_cells) {
       transaction.limit_steps(*demand.most_cells);
@@ -184,19 +189,19 @@ Replica::Outcome CommandRunner::run(const Replica::CommandFn& work,
     work(transaction);
     group_.memtable().wait_for_disk(true);
     if (transaction.too_long()) {
-      must_retry = Replica::Outcome{.ran = Replica::ExecStatus::takes_long};
+      outcome.ran = Replica::ExecStatus::takes_long;
     } else if (transaction.must_retry()) {
-      must_retry = Replica::Outcome{.ran = Replica::ExecStatus::would_block,
-                                    .row = transaction.error()->message};
+      outcome.ran = Replica::ExecStatus::would_block;
+      outcome.row = transaction.error()->message;
     }
   };
   // With std::ref, `run_once` is not copied to the heap.
   auto ran =
       group_.run(std::ref(run_once), group_.stamp_ms(now), group_.deadline_clocks().now_ms(now));
-  if (must_retry) {
-    return std::move(*must_retry);
+  if (!ran && outcome.ran == Replica::ExecStatus::done) {
+    outcome = {Replica::ExecStatus::refused, std::move(ran.error())};
   }
-  return ran ? Replica::Outcome{} : refused(std::move(ran.error()));
+  return outcome;
 }
 
 Replica::Outcome CommandRunner::run_cooperatively(const Replica::CommandFn& work,

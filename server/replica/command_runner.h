@@ -47,6 +47,9 @@ class CommandRunner {
   }
 
  private:
+  // The part of `run` behind its checks.
+  [[nodiscard]] Replica::Outcome run_admitted(const Replica::CommandFn& work,
+                                              const Replica::ExecOptions& demand, Now now);
   void stall(Now now);
 
   Group& group_;

@@ -6,6 +6,7 @@
 
 #include "crdt/cell.h"
 #include "crdt/entry.h"
+#include "crdt/list.h"
 #include "tests/crdt/replica.h"
 
 namespace {
@@ -73,6 +74,16 @@ TEST_CASE("a set element comes and goes without an allocation") {
           cell.kill(context);
         }) == 0);
   CHECK(is_empty(cell.value()));
+}
+
+TEST_CASE("the name of a pushed list element takes no allocation") {
+  const auto first = pushed_list_position({}, ListEnd::left, {origin_of(1), 1});
+  REQUIRE(first);
+  CHECK(allocated_by([&] {
+          const auto next = pushed_list_position(*first, ListEnd::left, {origin_of(1), 2});
+          const CellKey key{{0, "queue:a name of thirty letters"}, {CellKind::list_element, *next}};
+          CHECK((CellKey(key).cell.subkey() < first->view()));
+        }) == 0);
 }
 
 TEST_CASE("a pending change of a cold cell takes one allocation, for what it kills") {

@@ -244,7 +244,7 @@ TEST_CASE("a counter is read and counted up where it is stored as its cell would
     const TotalPart* const own = totals.find(origin);
     if (plain) {
       RC_ASSERT((Total{plain->sum, {}} == totals.value()));
-      RC_ASSERT(plain->own == (own != nullptr ? *own : TotalPart()));
+      RC_ASSERT(plain->own.of(origin) == (own != nullptr ? *own : PlainPart().of(origin)));
     }
 
     const TotalPart next = next_part(own, {origin, number(1, 9)}, total_at(coin() ? 1 : 3, 2));

@@ -1,5 +1,8 @@
 #include "crdt/dotted_cell.h"
 
+#include <string>
+#include <vector>
+
 #include <doctest/doctest.h>
 
 #include "tests/crdt/random_values.h"
@@ -43,6 +46,28 @@ TEST_CASE("a kill drops exactly what its context covers") {
   CHECK_FALSE(cell.empty());
   cell.kill(seen(b, 5));
   CHECK(cell.empty());
+}
+
+TEST_CASE("a replacement is a kill and an assign, whatever the cell has and the writer has seen") {
+  const std::vector<std::vector<Sibling>> cells{{},
+                                                {{{a, 2}, 11, "old"}},
+                                                {{{b, 5}, 11, "old"}},
+                                                {{{a, 2}, 11, "old"}, {{b, 5}, 9, "other"}}};
+  for (const auto& siblings : cells) {
+    for (const std::string bytes : {"", "new", "longer than the old bytes"}) {
+      for (const VersionVector& context : {seen(a, 2), seen(b, 4), seen(b, 5)}) {
+        DottedCell expected;
+        for (const Sibling& sibling : siblings) {
+          expected.assign(sibling);
+        }
+        DottedCell cell = expected;
+        expected.kill(context);
+        expected.assign({{a, 3}, 12, bytes});
+        cell.replace({{a, 3}, 12, bytes}, context);
+        CHECK(cell == expected);
+      }
+    }
+  }
 }
 
 TEST_CASE("the later timestamp wins and the dot breaks ties") {

@@ -22,6 +22,11 @@ std::string placed(std::string_view before, std::string_view after, const Dot& d
   CHECK_FALSE(is_new_position(*position, {dot.origin, dot.n + 1}));
   CHECK((before.empty() || before < *position));
   CHECK((after.empty() || *position < after));
+  if (before.empty() || after.empty()) {
+    const auto pushed = after.empty() ? pushed_list_position(before, ListEnd::right, dot)
+                                      : pushed_list_position(after, ListEnd::left, dot);
+    CHECK(pushed.value_or(Subkey()).view() == *position);
+  }
   return std::move(*position);
 }
 

@@ -81,7 +81,7 @@ class CheckpointRun {
   }
 
  private:
-  // Cells, or a string in one piece.
+  // A frozen object: either its changed cells, or a packed string.
   struct Frozen {
     std::uint64_t place;
     const ObjectChanges* object;
@@ -129,7 +129,7 @@ class CheckpointRun {
     return {};
   }
 
-  // Its rows lie in memory as they are stored.
+  // A packed string has its cells in the encoding of the disk already.
   StoreResult<void> write_string(const PackedObject& string) {
     key_.clear();
     append_object_prefix(key_, only_group, string.db(), string.key());
@@ -159,13 +159,13 @@ class CheckpointRun {
     return {};
   }
 
-  // Of a frozen string; we have encoded it ourselves.
+  // Decodes a cell of a frozen string. This process has encoded it.
   [[nodiscard]] CellValue decoded(CellKind kind, std::string_view cell) const {
     return cell.empty() ? empty_cell(kind)
                         : decode_stored(kind, cell, base_.origins()).value_or(empty_cell(kind));
   }
 
-  // As they would be if they lay there one by one, with empty ones for rows that are to go.
+  // Unpacks a frozen string. An empty cell stands for a row that must be deleted.
   [[nodiscard]] Cells cells_of(const PackedObject& string) const {
     Cells cells;
     for (const CellKind kind : string_kinds) {
@@ -228,8 +228,8 @@ class CheckpointRun {
     return {};
   }
 
-  // Since the checkpoint before: there is no row to delete. Of totals there may be one that shows
-  // nothing.
+  // True if the cell was added and removed since the last checkpoint, so that it has no row to
+  // delete. A counter cell may have a row although it had no value.
   static bool came_and_went(const CellName& name, const TableCell& cell) {
     return cell.was == Presence::absent && !is_totals(name.kind()) && cell.is_whole() &&
            is_empty(cell.value());
@@ -391,7 +391,7 @@ class CheckpointRun {
     rows[key] = all.take_rows().at(key);
   }
 
-  // Places of records that were truncated, outcomes beyond the window.
+  // Deletes the rows about truncated log records, and the outcomes that are too old for a retry.
   StoreResult<void> expire(DerivedRows::Rows& rows) const {
     const auto places = base_.snapshot().scan(meta_key('p'), meta_key('p' + 1));
     while (places->valid()) {

@@ -1,6 +1,7 @@
 // Writes the cells of a checkpoint file.
 #pragma once
 
+#include <string>
 #include <string_view>
 
 #include "crdt/cell.h"
@@ -28,7 +29,9 @@ class CheckpointCells {
       const CellValue left = residue_.collect(key, *totals);
       return write(key, is_empty(left) ? std::string() : encode_stored(kind, left, origins_));
     }
-    return write(key, encode_stored(kind, value, origins_));
+    stored_.clear();
+    append_stored(stored_, kind, value, origins_);
+    return write(key, stored_);
   }
   // Writes a cell that is encoded already. Empty bytes delete its row.
   [[nodiscard]] StoreResult<void> write(std::string_view key, std::string_view stored) {
@@ -45,6 +48,7 @@ class CheckpointCells {
   const OriginTable& origins_;
   TombstoneGc& residue_;
   CheckpointDone& done_;
+  std::string stored_;  // the cell being written
 };
 
 }  // namespace starling::replica

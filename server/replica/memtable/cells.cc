@@ -7,19 +7,33 @@
 namespace starling::replica {
 namespace {
 
-// The index of the first of `n` sorted numbers that is not less than `order`. Key hashes are spread
-// evenly, so a guess by proportion between `low` and `high` is close, and the search widens from
-// there (interpolation search, Perl, Itai, Avni 1978; galloping, Bentley, Yao 1976).
+// Where `order` probably lies among `n` sorted numbers from `low` to `high`; 0 for `high` means
+// that it is not known. Hashes are spread evenly, and nearly all cells of an object have one kind.
+// So the guess goes by proportion within the kind of `order` (interpolation search, Perl, Itai,
+// Avni 1978). A header of another kind at the begin must not distort it.
+[[gnu::always_inline]] inline std::size_t guess_place(std::size_t n, std::uint64_t order,
+                                                      std::uint64_t low, std::uint64_t high) {
+  constexpr std::uint64_t places = std::uint64_t{1} << 32;
+  const std::uint64_t kind = order / places * places;
+  low = std::clamp(low, kind, order);
+  high = high <= order ? kind + places : std::min(high, kind + places);
+  const auto real = [](std::uint64_t x) {
+    return static_cast<float>(static_cast<std::int64_t>(x));
+  };
+  const auto guess = static_cast<std::int64_t>(real(order - low) / real(high - low) * real(n));
+  return std::min(static_cast<std::size_t>(guess), n - 1);
+}
+
+// The index of the first of `n` sorted numbers that is not less than `order`. The search widens
+// from a guess (galloping, Bentley, Yao 1976).
 template <typename At>
 std::size_t first_not_less(std::size_t n, const At& at, std::uint64_t order, std::uint64_t low,
                            std::uint64_t high) {
   std::size_t from = 0;  // all numbers before it are less
   std::size_t to = n;    // no number from here on is less
   constexpr std::size_t few = 8;
-  if (n > few && low < order && order < high) {
-    const double part = static_cast<double>(order - low) / static_cast<double>(high - low);
-    const std::size_t guess =
-        std::min(n - 1, static_cast<std::size_t>(part * static_cast<double>(n)));
+  if (n > few) {
+    const std::size_t guess = guess_place(n, order, low, high);
     if (at(guess) < order) {
       from = guess + 1;
       for (std::size_t step = 1; from + step < n; step *= 2) {
@@ -96,6 +110,14 @@ Cells::At Cells::bound_in_list(const CellName& name, std::size_t near) const {
     return slot.order != order ? slot.order < order : slot.cell->first.subkey() < name.subkey();
   };
   const auto ends_before = [&](const Page& page) { return page.empty() || before(page.back()); };
+  if (near <= 1 && pages.size() > 1) {  // the first element may lie behind a header
+    const Page& front = pages.front();
+    const std::size_t header = front.front().order < order ? 1 : 0;
+    const At first = header < front.size() ? At{0, header} : At{1, 0};
+    if (!before(pages[first.page][first.i])) {
+      return first;
+    }
+  }
   const Page& back = pages.back();
   if (ends_before(back)) {
     return last();
@@ -147,9 +169,7 @@ Cells::At Cells::bound(const CellName& name, std::size_t near) const {
       return this->last();
     }
     const auto& firsts = pages_->firsts;
-    i = first_not_less(
-        firsts.size(), [&](std::size_t at) { return firsts[at]; }, order, firsts.front(),
-        firsts.back());
+    i = first_not_less(firsts.size(), [&](std::size_t at) { return firsts[at]; }, order, 0, 0);
     i -= i > 0 ? 1 : 0;
     low = firsts[i];
     high = i + 1 < firsts.size() ? firsts[i + 1] : 0;
@@ -212,9 +232,7 @@ bool Cells::is(const Slot& slot, const CellName& name) {
 Cells::Expected::Expected(const Cells& cells, std::uint32_t place)
     : cells_(&cells), order_((cells.pages_->firsts.back() >> 32) << 32 | place) {
   const auto& firsts = cells.pages_->firsts;
-  page_ = first_not_less(
-      firsts.size(), [&](std::size_t at) { return firsts[at]; }, order_, firsts.front(),
-      firsts.back());
+  page_ = first_not_less(firsts.size(), [&](std::size_t at) { return firsts[at]; }, order_, 0, 0);
   page_ -= page_ > 0 ? 1 : 0;
   prefetch_line(&cells.pages_->pages[page_]);
 }
@@ -225,10 +243,12 @@ void Cells::Expected::step() {
   const std::uint64_t low = firsts[page_];
   const std::uint64_t high = page_ + 1 < firsts.size() ? firsts[page_ + 1] : 0;
   if (++steps_ == 1) {
-    const double part = low < order_ && order_ < high
-                            ? static_cast<double>(order_ - low) / static_cast<double>(high - low)
-                            : 0;
-    prefetch_line(page.data() + static_cast<std::size_t>(part * static_cast<double>(page.size())));
+    // The guess is a few slots off, so the cache lines on both sides are needed, too.
+    constexpr std::size_t line = 4;
+    const std::size_t guess = page.empty() ? 0 : guess_place(page.size(), order_, low, high);
+    prefetch_line(page.data() + guess);
+    prefetch_line(page.data() + (guess - std::min(guess, line)));
+    prefetch_line(page.data() + std::min(guess + line, page.size()));
     return;
   }
   const std::size_t slot = first_not_less(
@@ -261,10 +281,10 @@ Cells::At Cells::put(At at, std::unique_ptr<value_type> cell) {
   if (grows && at.i == 0 && at.page > 0 && page(at.page - 1).size() < page_slots) {
     at = {at.page - 1, page(at.page - 1).size()};
   }
-  if (page(at.page).size() == page_slots) {
-    split(at.page, grows && at.i == page_slots          ? page_slots - 1
-                   : grows && at.page == 0 && at.i <= 1 ? 1
-                                                        : page_slots / 2);
+  // Each push at the left end moves all slots of the first page, so that page stays small.
+  const bool is_left_end = grows && at.page == 0 && at.i <= 1;
+  if (page(at.page).size() >= (is_left_end ? page_slots / 4 : page_slots)) {
+    split(at.page, is_left_end ? 1 : grows && at.i == page_slots ? page_slots - 1 : page_slots / 2);
     const std::size_t lower = page(at.page).size();
     if (at.i > lower) {
       at = {at.page + 1, at.i - lower};
@@ -286,8 +306,8 @@ Cells::At Cells::put(At at, std::unique_ptr<value_type> cell) {
   return at;
 }
 
-Cells::iterator Cells::emplace(const_iterator place, const CellName& name, CellDelta delta) {
-  return {*this, put(place.at_, std::make_unique<value_type>(name, TableCell(std::move(delta))))};
+Cells::iterator Cells::emplace(const_iterator place, const CellName& name, CellDelta&& delta) {
+  return {*this, put(place.at_, std::make_unique<value_type>(name, std::move(delta)))};
 }
 
 void Cells::insert(node_type node) {

@@ -20,7 +20,7 @@ namespace starling::replica {
 
 // A cell of the memtable. It may be partial: a change whose base on disk was not read.
 struct TableCell : CellDelta {
-  TableCell(CellDelta delta) : CellDelta(std::move(delta)) {}  // NOLINT: it is one
+  TableCell(CellDelta&& delta) : CellDelta(std::move(delta)) {}  // NOLINT: it is one
   // Whether an element or field had a value when it became dirty (R4.1), and the same for the other
   // half of a hash field or member.
   Presence was : 2 = Presence::unknown;
@@ -45,7 +45,7 @@ static_assert(sizeof(TableCell) == sizeof(CellDelta));
 class Cells {
  public:
   using value_type = std::pair<const CellName, TableCell>;
-  static_assert(sizeof(value_type) == 120, "with malloc's header 128 bytes, a million times");
+  static_assert(sizeof(value_type) == 128, "the next size of the allocator is 160");
 
  private:
   template <bool is_const>
@@ -102,7 +102,7 @@ class Cells {
   // True if the cell at `place` has this name. Reads no other cell, unless its hash is the same.
   [[nodiscard]] bool is_at(const const_iterator& place, const CellName& name) const;
   // Requires that the map does not have the name and that `place` is its lower bound.
-  iterator emplace(const_iterator place, const CellName& name, CellDelta delta);
+  iterator emplace(const_iterator place, const CellName& name, CellDelta&& delta);
   // Requires that the map does not have the name.
   void insert(node_type node);
   // Removes a cell and moves the iterator to the next one.
@@ -145,8 +145,10 @@ class Cells {
   };
   static constexpr std::size_t page_slots = 128;
 
-  [[nodiscard]] std::size_t page_count() const { return pages_ ? pages_->pages.size() : 1; }
-  [[nodiscard]] std::span<const Slot> page(std::size_t i) const {
+  [[nodiscard, gnu::always_inline]] std::size_t page_count() const {
+    return pages_ ? pages_->pages.size() : 1;
+  }
+  [[nodiscard, gnu::always_inline]] std::span<const Slot> page(std::size_t i) const {
     return pages_ ? std::span<const Slot>(pages_->pages[i])
                   : std::span<const Slot>(only_.data(), only_.size());
   }
@@ -159,7 +161,9 @@ class Cells {
   // Like `bound`, but remembers the result, so that a second search for the same name is free. Not
   // const, because const readers may run on another thread.
   [[nodiscard]] At bound_again(const CellName& name);
-  [[nodiscard]] At last() const { return {page_count() - 1, page(page_count() - 1).size()}; }
+  [[nodiscard, gnu::always_inline]] At last() const {
+    return {page_count() - 1, page(page_count() - 1).size()};
+  }
   // Inserts a cell and returns its position. A full page is split first, which may change the
   // position.
   At put(At at, std::unique_ptr<value_type> cell);
@@ -197,8 +201,10 @@ class Cells::Iterator {
 
   Iterator() = default;
   operator Iterator<true>() const { return {*map_, at_}; }  // NOLINT: as those of std::map
-  [[nodiscard]] reference operator*() const { return *map_->page(at_.page)[at_.i].cell; }
-  [[nodiscard]] pointer operator->() const { return &**this; }
+  [[nodiscard, gnu::always_inline]] reference operator*() const {
+    return *map_->page(at_.page)[at_.i].cell;
+  }
+  [[nodiscard, gnu::always_inline]] pointer operator->() const { return &**this; }
   Iterator& operator++() {
     ++at_.i;
     to_slot();
@@ -236,7 +242,7 @@ class Cells::Iterator {
 };
 
 inline Cells::iterator Cells::begin() { return {*this, {}}; }
-inline Cells::iterator Cells::end() { return {*this, last()}; }
+[[gnu::always_inline]] inline Cells::iterator Cells::end() { return {*this, last()}; }
 inline Cells::const_iterator Cells::begin() const { return {*this, {}}; }
 inline Cells::const_iterator Cells::end() const { return {*this, last()}; }
 inline bool Cells::is_at(const const_iterator& place, const CellName& name) const {

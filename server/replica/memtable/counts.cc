@@ -23,14 +23,6 @@ std::optional<std::int64_t> difference(Presence was, Presence now) {
 
 }  // namespace
 
-Presence presence_of(const CellDelta& delta) {
-  if (delta.is_whole()) {
-    return presence_of(delta.value());
-  }
-  const auto* dotted = std::get_if<DottedCell>(&delta.value());
-  return dotted != nullptr && !dotted->empty() ? Presence::present : Presence::unknown;
-}
-
 Counts& Counts::operator+=(const Counts& other) {
   elements += other.elements;
   fields += other.fields;

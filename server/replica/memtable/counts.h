@@ -21,7 +21,13 @@ enum class Presence : std::uint8_t { unknown, absent, present };
   return presence(is_present(value));
 }
 // An assigned value in a partial cell is visible, whatever the cell on disk contains.
-[[nodiscard]] Presence presence_of(const CellDelta& delta);
+[[nodiscard, gnu::always_inline]] inline Presence presence_of(const CellDelta& delta) {
+  if (delta.is_whole()) {
+    return presence(is_present(delta.value()));
+  }
+  const auto* dotted = std::get_if<DottedCell>(&delta.value());
+  return dotted != nullptr && !dotted->empty() ? Presence::present : Presence::unknown;
+}
 
 // The numbers of items of one object. Derived from its cells, local, never replicated. The same
 // type holds differences, so every number may be negative.

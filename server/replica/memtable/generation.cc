@@ -2,8 +2,6 @@
 
 #include <memory>
 
-#include "crdt/allocated.h"
-
 namespace starling::replica {
 namespace {
 
@@ -23,18 +21,6 @@ std::int64_t difference(const PackedObject& piece) {
 }
 
 }  // namespace
-
-std::size_t cell_size(const CellName& name, const CellDelta& delta) {
-  constexpr std::size_t slot = 22;  // a slot of a page, with its share of free slots
-  constexpr std::size_t in_itself = 22;
-  const std::size_t size = name.subkey().size();
-  return allocated(sizeof(Cells::value_type)) + slot + allocated(size > in_itself ? size + 1 : 0) +
-         heap_size(delta);
-}
-
-bool is_visible(const CellName& name, const CellDelta& cell) {
-  return is_value(name.kind()) && presence_of(cell) == Presence::present;
-}
 
 // ---------------------------------------------------------------- a generation
 

@@ -13,6 +13,7 @@
 
 #include <boost/intrusive/list.hpp>
 
+#include "crdt/allocated.h"
 #include "crdt/cell.h"
 #include "crdt/cell_key.h"
 #include "server/replica/base/lazy_free.h"
@@ -220,9 +221,14 @@ using ReadBase = std::function<StoreResult<CellValue>(const CellName&)>;
 [[nodiscard]] StoreResult<Counts> change_of(const SortedCells& cells, const ReadBase& base);
 
 // The memory of a cell: its slot, its name, the cell itself and its data on the heap.
-[[nodiscard]] std::size_t cell_size(const CellName& name, const CellDelta& delta);
+[[nodiscard]] inline std::size_t cell_size(const CellName& name, const CellDelta& delta) {
+  constexpr std::size_t slot = 22;  // a slot of a page, with its share of free slots
+  return sizeof(Cells::value_type) + slot + allocated(name.heap_bytes()) + heap_size(delta);
+}
 // True if the cell alone makes its object exist, whatever the cell on disk contains.
-[[nodiscard]] bool is_visible(const CellName& name, const CellDelta& cell);
+[[nodiscard]] inline bool is_visible(const CellName& name, const CellDelta& cell) {
+  return is_value(name.kind()) && presence_of(cell) == Presence::present;
+}
 
 // The changes that a checkpoint writes. The strand and the job both read them until the job ends.
 class FrozenMemTable {

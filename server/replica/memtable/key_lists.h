@@ -20,7 +20,7 @@ namespace starling::replica {
 // Runs on: core strand.
 class KeyLists {
  public:
-  using Key = std::pair<std::uint64_t, ShortString>;  // with its hash
+  using Key = std::pair<std::uint64_t, KeyText>;  // with its hash
   struct List {
     std::set<Key> keys;
     std::uint64_t known_to = 0;

@@ -17,6 +17,11 @@ StoreError damaged_cell(const ObjectKey& object, const std::string& why) {
               "); the disk is likely damaged; restore this node from its peers"};
 }
 
+// For a set of kinds that are no elements.
+constexpr std::uint64_t kind_bit(CellKind kind) {
+  return std::uint64_t{1} << (static_cast<unsigned>(kind) & 63u);
+}
+
 }  // namespace
 
 StoreError stopped() {
@@ -30,7 +35,8 @@ StoreError damaged_row() {
 
 // ---------------------------------------------------------------- objects
 
-// Each step needs what the one before has asked memory for; meanwhile the others' come.
+// Each step reads the memory that the step before has prefetched. All hints take a step before the
+// next one begins, so their cache misses overlap.
 void MemTable::prefetch(std::span<const PrefetchHint> asked) const {
   struct Found {
     const EntryHeader* kept;
@@ -51,7 +57,7 @@ void MemTable::prefetch(std::span<const PrefetchHint> asked) const {
       continue;
     }
     if (!again) {
-      prefetch_object(static_cast<const ObjectEntry*>(kept));  // so much of it, if it is packed
+      prefetch_object(static_cast<const ObjectEntry*>(kept));  // or as many bytes of a packed one
     }
     found.push_back({kept, one.element});
   }
@@ -75,12 +81,18 @@ void MemTable::prefetch(std::span<const PrefetchHint> asked) const {
   }
 }
 
-ObjectTable::Found MemTable::find(const ObjectKey& object) const {
-  const auto& [entry, packed] = last_found_;
-  if ((entry != nullptr && entry->key == object) || (packed != nullptr && packed->is(object))) {
-    return last_found_;
+std::uint64_t MemTable::hash_of(const ObjectKey& object) const {
+  if (!object.key.is_short()) {
+    return hash_key(object);
   }
-  const auto found = objects_.find(object, hash_key(object));
+  if (object != last_hash_.first) {
+    last_hash_ = {object, hash_key(object)};
+  }
+  return last_hash_.second;
+}
+
+ObjectTable::Found MemTable::search(const ObjectKey& object) const {
+  const auto found = objects_.find(object, hash_of(object));
   if (found.entry != nullptr || found.packed != nullptr) {
     last_found_ = found;
   }
@@ -95,12 +107,12 @@ ObjectEntry& MemTable::hold(const ObjectKey& object) {
   if (packed != nullptr) {
     return unpack(*packed);
   }
-  const std::uint64_t key_hash = hash_key(object);
+  const std::uint64_t key_hash = hash_of(object);
   ObjectEntry& made = objects_.add(object, key_hash);
   last_found_ = {.entry = &made};
   clean_.push_back(made);
   if (!stored_.may_hold(key_hash)) {
-    made.loaded = made.complete = true;  // nothing of it is anywhere
+    made.loaded = made.complete = true;  // the object is new
     made.counts = Counts{};
   }
   return made;
@@ -243,45 +255,13 @@ std::uint16_t MemTable::types_with_items(const Counts& counts) {
       bit(counts.stream_entries + counts.stream_states, ObjectType::stream));
 }
 
-// Of a whole object only what memory has cells for can be there.
-StoreResult<MemTable::Look> MemTable::look(const ObjectKey& object) {
-  const auto found = find(object);
-  if (found.packed != nullptr && found.packed->is_string()) {
-    return look(*found.packed);
-  }
-  if (nowhere(found, object)) {
-    return Look{};
-  }
-  const auto loaded = found.entry != nullptr ? load(*found.entry) : load(object);
-  if (!loaded) {
-    return std::unexpected(loaded.error());
-  }
-  ObjectEntry& entry = **loaded;
-  constexpr auto bit = [](CellKind kind) {
-    return std::uint64_t{1} << (static_cast<unsigned>(kind) & 63u);
-  };
-  std::uint64_t perhaps = entry.complete ? 0 : ~std::uint64_t{0};
-  bool items = !entry.complete;
-  auto cell = entry.cells.begin();
-  while (cell != entry.cells.end() && !is_element(cell->first.kind())) {
-    const CellKind kind = cell->first.kind();
-    if (entry.complete) {
-      perhaps |= bit(kind);
-    } else if (cell->second.is_whole() && is_empty(cell->second.value())) {
-      perhaps &= ~bit(kind);
-    }
-    if (kind == CellKind::field_deadline) {  // there may be many
-      cell = entry.cells.lower_bound(CellName::first_at(CellKind::string_register));
-    } else {
-      ++cell;
-    }
-  }
-  items = items || cell != entry.cells.end();
-  Look look;
+// Adds the deadline and the types that have a single cell. `kinds`: the cells that may exist.
+StoreResult<void> MemTable::look_at_single_cells(ObjectEntry& entry, std::uint64_t kinds,
+                                                 Look& look) {
   for (const CellKind kind :
        {CellKind::string_register, CellKind::string_totals, CellKind::hyperloglog_root,
         CellKind::mv_register, CellKind::flag, CellKind::deadline}) {
-    if ((perhaps & bit(kind)) == 0) {
+    if ((kinds & kind_bit(kind)) == 0) {
       continue;
     }
     const auto value = read(entry, {kind, {}});
@@ -301,18 +281,57 @@ StoreResult<MemTable::Look> MemTable::look(const ObjectKey& object) {
       look.has_increments = !is_empty(**value);
     }
   }
-  if (items) {
-    const auto counted = counts(entry);
-    if (!counted) {
-      return std::unexpected(counted.error());
+  return {};
+}
+
+// A complete object has only the kinds of cells that are in memory, so no other kind is read.
+StoreResult<MemTable::Look> MemTable::look(const ObjectKey& object) {
+  const auto found = find(object);
+  if (found.packed != nullptr && found.packed->is_string()) {
+    return look(*found.packed);
+  }
+  if (nowhere(found, object)) {
+    return Look{};
+  }
+  const auto loaded = found.entry != nullptr ? load(*found.entry) : load(object);
+  if (!loaded) {
+    return std::unexpected(loaded.error());
+  }
+  ObjectEntry& entry = **loaded;
+  std::uint64_t perhaps = entry.complete ? 0 : ~std::uint64_t{0};
+  bool items = !entry.complete;
+  auto cell = entry.cells.begin();
+  while (cell != entry.cells.end() && !is_element(cell->first.kind())) {
+    const CellKind kind = cell->first.kind();
+    if (entry.complete) {
+      perhaps |= kind_bit(kind);
+    } else if (cell->second.is_whole() && is_empty(cell->second.value())) {
+      perhaps &= ~kind_bit(kind);
     }
-    look.types |= types_with_items(*counted);
-    look.list_elements = counted->list_elements;
-    items = counted->fields > 0;
+    if (kind == CellKind::field_deadline) {  // there may be many
+      cell = entry.cells.lower_bound(CellName::first_at(CellKind::string_register));
+    } else {
+      ++cell;
+    }
+  }
+  items = items || cell != entry.cells.end();
+  Look look;
+  if ((perhaps & ~kind_bit(CellKind::header)) != 0) {
+    if (const auto read = look_at_single_cells(entry, perhaps, look); !read) {
+      return std::unexpected(read.error());
+    }
+  }
+  if (items) {
+    if (const auto known = know_counts(entry); !known) {
+      return std::unexpected(known.error());
+    }
+    look.types |= types_with_items(*entry.counts);
+    look.list_elements = entry.counts->list_elements;
+    items = entry.counts->fields > 0;
   }
   // Deadlines may be left of deleted fields.
   const bool entry_is_complete = entry.complete;
-  if (entry_is_complete ? (perhaps & bit(CellKind::field_deadline)) != 0 : items) {
+  if (entry_is_complete ? (perhaps & kind_bit(CellKind::field_deadline)) != 0 : items) {
     const auto first = first_field_end(object);
     if (!first) {
       return std::unexpected(first.error());
@@ -424,11 +443,7 @@ StoreResult<std::vector<std::pair<CellName, CellValue>>> MemTable::stored_cells(
 // Puts every stored cell of the object into memory, unless there are too many. A load never
 // overwrites a cell that is in memory (mutant load_overwrites). Afterwards no cell of the object is
 // partial.
-StoreResult<ObjectEntry*> MemTable::load(ObjectEntry& entry) {
-  entry.used = true;
-  if (entry.loaded) {
-    return &entry;
-  }
+StoreResult<ObjectEntry*> MemTable::load_stored(ObjectEntry& entry) {
   auto stored = stored_cells(entry);
   if (!stored) {
     release(entry);

@@ -40,9 +40,9 @@ namespace starling::replica {
 
 struct Existence;  // merged_cells.h
 
-// For people.
+// The error for a row whose key does not decode.
 [[nodiscard]] StoreError damaged_row();
-// A long command was not given another turn.
+// The error for a long command that gets no further turn.
 [[nodiscard]] StoreError stopped();
 
 // All cells of an object are in one sorted map, each at most once. A read takes the cell from
@@ -64,80 +64,81 @@ class MemTable {
            const DeadlineClocks* clocks = nullptr)
       : store_(store), origins_(origins), limits_(limits), clocks_(clocks), stored_(new_filter()) {}
 
-  // The state database has nothing yet.
+  // Notes that the state database is empty.
   void begin_empty() { stored_.begin_empty(); }
-  // After a start with data, somebody has to read which keys the state has (FilterWalk).
+  // False after a start with data, until FilterWalk has read the keys of the state.
   [[nodiscard]] bool knows_keys() const { return stored_.is_complete(); }
   [[nodiscard]] StoredFilter new_filter() const { return StoredFilter(limits_.memory_bytes / 8); }
   void know_keys(StoredFilter stored) { stored_.complete(std::move(stored)); }
 
   // -- reading --
-  // The whole cell, empty if there is none. The reference is good until the next call.
+  // Returns the whole cell; empty if there is none. The reference is valid until the next call.
   [[nodiscard]] StoreResult<const CellValue*> read(const CellKey& key) {
     return read(key.object, key.cell);
   }
   [[nodiscard]] StoreResult<const CellValue*> read(const ObjectKey& object, const CellName& name);
-  // Every stored cell of an object from this name to the last of a kind, in the order of names.
-  // With `turns` others run between two cells whenever a turn is over; they must leave this object
-  // alone (KeyLocks).
+  // Visits the cells of an object in the order of names, from `first` to the last cell of kind
+  // `last`. With `turns`, other commands may run between two cells. They must not touch this object
+  // (KeyLocks).
   enum class Walk : std::uint8_t { on, next_kind, stop };
   using Visit = std::function<Walk(const CellName&, const CellValue&)>;
   [[nodiscard]] StoreResult<void> for_each(const ObjectKey& object, const CellName& first,
                                            CellKind last, const Visit& visit,
                                            Yielder* turns = nullptr);
-  // How many elements and fields the object has: counted by the checkpoint job at W, and kept up by
-  // every change since (R4.1). Reads what it does not know yet, each dirty cell once.
+  // The numbers of elements and fields of the object. The checkpoint has stored them for W, and
+  // each change since has updated them (R4.1). Reads the base of a partial cell at most once.
   [[nodiscard]] StoreResult<Counts> counts(const ObjectKey& object);
-  // The members of a sorted set by score. Made when it is first asked for, which reads them all,
-  // then kept up by every change; good until the next one or the next `evict`. A caller that
-  // changes it puts everything back. It is made in `turns`, if there are any, and stays then until
-  // each who gave turns has called `release_scores`.
+  // The index of a sorted set by score. The first call reads all members; from then on each change
+  // updates the index. The pointer is valid until the next change or `evict`. With `turns`, the
+  // index is built in turns, and is pinned until the caller calls `release_scores`.
   [[nodiscard]] StoreResult<ScoreIndex*> scores(const ObjectKey& object, Yielder* turns = nullptr);
   void release_scores(const ObjectKey& object);
   [[nodiscard]] bool has_scores(const ObjectKey& object) const { return scored_.contains(object); }
-  // The elements of a list by number, read from either end as far as somebody reaches, then kept up
-  // by every change. Lent and released as scores are.
+  // The index of a list by element number. It is read from each end as far as `reach` says, and
+  // each change updates it. It is pinned and released like the index of scores.
   [[nodiscard]] StoreResult<PositionIndex*> positions(const ObjectKey& object,
                                                       const ListReach& reach,
                                                       Yielder* turns = nullptr);
   void release_positions(const ObjectKey& object);
-  // The element at an end of a list, if a short look at what memory has of it tells. Good until the
-  // next change; empty and null if the list is empty.
+  // The element at an end of a list; nullopt if a short search in memory does not find it. The
+  // result is valid until the next change. Both of its members are empty if the list is empty.
   struct Element {
     std::string_view position;
     const DottedCell* cell = nullptr;
   };
   [[nodiscard]] std::optional<Element> at_end(const ObjectKey& object, ListEnd end);
-  // Somebody has found out which it is.
+  // Remembers the position at an end of a list or stream, so that the next search starts there.
   void note_end(const ObjectKey& object, ListEnd end, std::string_view position,
                 CellKind kind = CellKind::list_element);
-  // The known ends of a list or a stream; null if none is known. Good until the next change.
+  // The known ends of a list or a stream; null if none is known. Valid until the next change.
   [[nodiscard]] const ListBounds* bounds(const ObjectKey& object, CellKind kind) const {
     const ObjectEntry* const entry = this->entry(object);
     return entry == nullptr ? nullptr : entry->bounds(kind);
   }
   // Visits the cells of one kind of a list or a stream backwards, up to `count` of them, from the
-  // last one before `before` (empty: from the end). Returns where to go on; nullopt: nowhere.
+  // last one before `before` (empty: from the end). Returns the `before` for the next call; nullopt
+  // if no cell is left.
   [[nodiscard]] StoreResult<std::optional<std::string>> for_each_back(const ObjectKey& object,
                                                                       CellKind kind,
                                                                       const std::string& before,
                                                                       std::size_t count,
                                                                       const Visit& visit);
-  // How much of it would have to be read for that. nullopt: so little that it needs no index.
+  // The number of elements that `positions` would have to read. nullopt: the list is so short that
+  // it needs no index.
   [[nodiscard]] std::optional<std::size_t> unread(const ObjectKey& object, const ListReach& reach);
 
-  // How many keys a database has, expired ones that nobody has killed yet included: counted by the
-  // checkpoint job at W, and kept up since. Looks at every dirty object once of which it is not
-  // known whether it existed or exists.
+  // The number of keys of a database, including expired keys that are not deleted yet. The
+  // checkpoint has stored it for W, and each change since has updated it. A dirty object whose
+  // existence is unknown is looked up on disk, once.
   [[nodiscard]] StoreResult<std::int64_t> key_count(std::uint8_t db);
-  // The same, without a look at more than some hundred objects. If there are more, it counts each
-  // of them as if it had existed before. Nearly all have: another node has written a key again that
+  // Like `key_count`, but looks up at most a few hundred objects. If there are more, it assumes
+  // that each existed before. That is nearly always true: another node has overwritten a key that
   // is on disk here.
   [[nodiscard]] StoreResult<std::int64_t> rough_key_count(std::uint8_t db);
   // The types and the deadline of a key. Every command asks for them first.
   struct Look {
-    std::uint16_t types = 0;      // of which something is present; a bit for each, as `bit_of`
-    bool has_increments = false;  // of a string, be they taken away already
+    std::uint16_t types = 0;      // the types that have a value, as bits of `bit_of`
+    bool has_increments = false;  // the string has a counter cell, even one that was reset
     bool has_deadline_cell = false;
     std::optional<std::int64_t> deadline;
     std::int64_t list_elements = 0;
@@ -147,34 +148,33 @@ class MemTable {
   [[nodiscard]] static constexpr std::uint16_t bit_of(ObjectType type) {
     return static_cast<std::uint16_t>(1u << static_cast<unsigned>(type));
   }
-  // The bits of those that have elements, fields or members.
+  // The types that have elements, fields or members, as bits of `bit_of`.
   [[nodiscard]] static std::uint16_t types_with_items(const Counts& counts);
   [[nodiscard]] StoreResult<Look> look(const ObjectKey& object);
   // The rows that a command on this object reads from the disk: the key of one, or a prefix of
   // several. Nullopt if it reads none.
   [[nodiscard]] std::optional<std::string> missing_rows(const ObjectKey& object) const;
-  // The value of a string that was never incremented, if it lies in one piece and needs no
-  // decoding: good until the next change. Nullopt where `read` has to tell.
+  // The value of a packed string without increments, valid until the next change. Nullopt for any
+  // other object; the caller then uses `read`.
   [[nodiscard]] std::optional<std::string_view> plain_text(const ObjectKey& object) const;
-  // The same of a counter: its value, and what one origin has added to it.
+  // Like `plain_text`, for a packed counter: its value, and the part of one origin.
   struct Count {
     std::int64_t value = 0;
-    TotalPart own;  // n is 0 if that is nothing
+    PlainPart own;  // n is 0 if the origin has no part
   };
   [[nodiscard]] std::optional<Count> count(const ObjectKey& object, const Origin& origin) const;
-  // Something is there apart from attributes. Loads nothing.
+  // True if the object has a value, not only attributes such as a deadline. Loads nothing.
   [[nodiscard]] StoreResult<bool> exists(const ObjectKey& object);
 
-  // Whether reads wait for the disk, as usual, or end with an error there (`would_block`). What
-  // changes the tables has to wait.
+  // With false, a read that would wait for the disk fails with `would_block`. It must be true while
+  // changes are applied.
   void wait_for_disk(bool wait) { waits_for_disk_ = wait; }
 
-  // Somebody will soon ask for what lies at these places: brings it near, all of it at a time,
-  // where one after the other would wait for memory at every step. (Chen, Ailamaki, Gibbons, Mowry
-  // 2004: group prefetching.) Changes nothing.
+  // Prefetches the objects and elements that the next commands will read. Their cache misses then
+  // overlap (group prefetching; Chen, Ailamaki, Gibbons, Mowry 2004).
   struct PrefetchHint {
     std::uint64_t key_hash = 0;  // of an object
-    std::uint32_t element = 0;   // the place of one in it; 0: none
+    std::uint32_t element = 0;   // the hash of one of its elements; 0: none
   };
   static constexpr std::size_t most_prefetched = 32;  // in one call
   void prefetch(std::span<const PrefetchHint> asked) const;
@@ -200,12 +200,13 @@ class MemTable {
     ObjectKey key;
     bool by_row = false;  // a row of the state names it, and is not needed any more
   };
-  // Keys whose deadline has come by `now_ms`, each named once: from then on the caller has to see
-  // to it. They are hints: the caller looks at the key.
+  // Returns keys whose deadline has come by `now_ms`. Each key is returned once, and then is the
+  // caller's job. A key may have a new deadline by now, so the caller checks it.
   [[nodiscard]] StoreResult<std::vector<DueKey>> take_due(std::int64_t now_ms, std::size_t count);
-  // A few keys of a database that had a deadline when somebody looked last; empty: hardly any has.
+  // A sample of the keys of a database that have a deadline, or had one recently. Empty if few or
+  // none have one.
   [[nodiscard]] StoreResult<std::vector<ObjectKey>> some_with_deadline(std::uint8_t db) const;
-  // As far as the last `take_due` told: when the next one may find something.
+  // The earliest time at which `take_due` may find a key, as far as its last call has seen.
   [[nodiscard]] std::optional<std::int64_t> next_deadline() const;
   void hint_deadline(const ObjectKey& object, std::int64_t unix_ms) {
     deadlines_.set_earlier(object, unix_ms);
@@ -219,32 +220,32 @@ class MemTable {
                                                                    std::size_t count);
 
   // -- conflicts (memtable_conflicts.cc) --
-  // The cells that memory has of an object, and whether nothing else is stored.
+  // The cells of an object that are in memory. `complete`: the disk has no others.
   struct Glance {
     const Cells* cells = nullptr;
     bool complete = false;
   };
   [[nodiscard]] Glance glance(const ObjectKey& object) const;
-  // The whole cell as far as memory tells; null if it would have to be read.
+  // Returns the whole cell; null if it would have to be read from the disk.
   [[nodiscard]] const CellValue* in_memory(const CellKey& key);
-  // A write has met in this object what is not in memory: whether that is a conflict the checkpoint
-  // job finds out (R4.2). The object is dirty.
+  // Notes that a write to this object may conflict with a cell that is only on disk. The next
+  // checkpoint decides (R4.2). Requires that the object is dirty.
   void leave_undecided(const ObjectKey& object);
   [[nodiscard]] bool any_undecided() const { return undecided_ > 0 || frozen_undecided_ > 0; }
   [[nodiscard]] bool is_undecided(const ObjectKey& object) const;
-  // The names of its dirty cells, those that a checkpoint reads included: the job that is to decide
-  // may fail. Empty if there is nothing to decide.
+  // The names of the dirty cells of an undecided object; empty for other objects. Frozen cells are
+  // included, because their checkpoint may fail.
   [[nodiscard]] std::vector<CellName> undecided(const ObjectKey& object) const;
-  // Of a database, or of all; looks at every dirty object.
+  // The undecided objects of a database, or of all databases. Visits every dirty object.
   [[nodiscard]] std::vector<ObjectKey> undecided(std::optional<std::uint8_t> db) const;
 
   // -- changing --
-  // `saw_all`: the context covers all that was ever applied here.
+  // `saw_all`: the context covers every op that was applied here.
   void assign(const CellKey& key, Sibling sibling, const VersionVector& context, bool saw_all);
   void kill(const CellKey& key, const VersionVector& context, bool saw_all);
   void add(const CellKey& key, const TotalPart& part, bool saw_all);
   void reset(const CellKey& key, const ObservedTotal& observed, const Dot& reset_dot, bool saw_all);
-  // `everything`: as `saw_all`, so what it kills need not be looked at to know that it is gone.
+  // `everything`: like `saw_all`. The kill then need not visit the cells.
   void kill_scope(ScopeLevel level, const ObjectKey& scope, const VersionVector& context,
                   bool everything);
 
@@ -256,19 +257,19 @@ class MemTable {
   std::shared_ptr<const FrozenMemTable> freeze(std::uint64_t position);
   // The job has ended. Its cells are clean now, or still dirty if it failed.
   void checkpoint_done(bool ingested);
-  // Visits about so many cells that the last checkpoint has written: drops what is not needed in
-  // memory, and packs small objects. The next freeze does the rest.
+  // Visits about so many cells that the last checkpoint has written: drops empty and partial cells,
+  // and packs small objects. The next freeze does the rest.
   void thaw(std::size_t cells);
   [[nodiscard]] bool thawing() const { return !written_.empty(); }
 
   // Drops clean objects and cells until the memtable is within its bound.
   void evict();
-  // Of clean cells, by all evictions together.
+  // The bytes that all evictions together have freed.
   [[nodiscard]] std::uint64_t evicted_bytes() const { return evicted_bytes_; }
   // Dropped structures that take long to free.
   [[nodiscard]] LazyFree& garbage() { return garbage_; }
-  // Dirty cells may not grow further until a checkpoint has gone through: only clean ones can
-  // leave. `others`: what else waits for it, in bytes.
+  // True if writes must wait for a checkpoint, because eviction frees only clean cells. `others`:
+  // the bytes outside of the memtable that wait for the checkpoint, too.
   [[nodiscard]] bool full(std::size_t others) const {
     const std::uint64_t frozen = frozen_ ? frozen_->changes.bytes() : 0;
     const std::uint64_t objects =
@@ -285,24 +286,32 @@ class MemTable {
  private:
   friend class ObjectWalk;
   // The entry of an object in memory; null if there is none.
-  [[nodiscard]] ObjectTable::Found find(const ObjectKey& object) const;
-  // The same, and null if it is packed: then it is as if memory had nothing.
+  [[nodiscard]] ObjectTable::Found find(const ObjectKey& object) const {
+    const auto& [entry, packed] = last_found_;
+    const bool again =
+        entry != nullptr ? entry->key == object : packed != nullptr && packed->is(object);
+    return again ? last_found_ : search(object);
+  }
+  [[nodiscard]] ObjectTable::Found search(const ObjectKey& object) const;
+  // hash_key(object). The write of a new key asks for it many times in a row.
+  [[nodiscard]] std::uint64_t hash_of(const ObjectKey& object) const;
+  // Like `find`, but also null if the object is packed.
   [[nodiscard]] ObjectEntry* entry(const ObjectKey& object) const { return find(object).entry; }
-  // Memory has nothing of it, and neither has the state.
+  // True if the object is neither in memory nor on disk.
   [[nodiscard]] bool nowhere(const ObjectTable::Found& found, const ObjectKey& object) const {
-    return found.entry == nullptr && found.packed == nullptr && !stored_.may_hold(hash_key(object));
+    return found.entry == nullptr && found.packed == nullptr && !stored_.may_hold(hash_of(object));
   }
   // The key of the object if a part of it is not on disk yet. Nullopt also if the object was made
-  // and deleted since the last checkpoint, so that nobody can see anything of it.
+  // and deleted since the last checkpoint.
   [[nodiscard]] std::optional<ObjectKey> dirty_key(const EntryHeader& object) const;
   [[nodiscard]] bool came_and_went(const PackedObject& packed) const;
   // Drops a string that was made and deleted since the last checkpoint. A walk over all keys does
   // this, so that the next one need not pass over it. A delete does not: without the rest of the
   // string in memory, the next command for this key would read the disk.
   void drop_if_gone(EntryHeader& object);
-  // Unpacked if it is packed, made if there is nothing.
+  // Returns the entry of an object. Unpacks a packed object, and makes an entry for a missing one.
   [[nodiscard]] ObjectEntry& hold(const ObjectKey& object);
-  // Forgets the entry if it says nothing.
+  // Drops the entry if it has no cells and no changes, and was not loaded.
   void release(ObjectEntry& entry);
   // Requires that the object has no dirty cells.
   void drop(ObjectEntry& entry);
@@ -319,7 +328,7 @@ class MemTable {
   [[nodiscard]] Where where_is(const PackedObject& packed) const;
   ObjectEntry& unpack(PackedObject& packed);
   void unpack_dirty(PackedObject& packed, Where where, ObjectEntry& entry);
-  // False, and nothing is done, unless it is small, and all that memory has of it is clean.
+  // Packs a small object that is complete and clean. Returns false for any other object.
   bool pack(ObjectEntry& entry);
   void keep_clean(PackedObject& packed);
   PackedObject::Ptr forget(PackedObject& clean);
@@ -330,22 +339,24 @@ class MemTable {
   void visit_string(const PackedObject& string, const CellName& first, CellKind last,
                     const Visit& visit) const;
   [[nodiscard]] CellValue unpacked(CellKind kind, std::string_view cell) const;
-  // Of a string; empty if nothing is stored. Good until somebody asks for others.
+  // Decodes the counter cell of a string, or takes it from a cache. Valid until the next call.
   [[nodiscard]] CellValue& increments(std::string_view stored);
-  // The next one goes, unless it was used and is to be spared.
+  // These evict the oldest object. With `spare`, an object that was used gets another round
+  // instead.
   bool evict_packed(bool spare);
   bool evict_clean(bool spare);
   void evict_beside_changes(std::size_t goal);
   bool evict_clean_cells(ObjectEntry& entry, std::size_t goal);
   // -- strings, written in one piece (memtable_strings.cc) --
-  struct Below {  // the live generation
+  struct Below {  // a string as it was before the live generation
     bool existed = false;
-    std::uint8_t stored_rows = 0;  // that may be there
+    std::uint8_t stored_rows = 0;  // the rows that it may have on disk
   };
   [[nodiscard]] static Below below_live(const PackedObject* packed, Where where);
   [[nodiscard]] std::optional<PackedObject*> string_to_change(const ObjectKey& object);
-  // These change it if it lies in one piece, or can. By who had seen all that is here. An edit is
-  // given the cell as it is stored, appends what it becomes, and tells whether that shows anything.
+  // These change a string that is packed, or can be packed, and return false for other objects.
+  // They require that the writer had seen every op that was applied here. `edit` gets the encoded
+  // cell, appends the new encoding, and returns whether the new cell has a visible value.
   template <typename Edit>
   bool change_string(const CellKey& key, const Edit& edit);
   template <typename Change>
@@ -363,28 +374,33 @@ class MemTable {
 
   // -- reading --
   StoreResult<ObjectEntry*> load(const ObjectKey& object) { return load(hold(object)); }
-  StoreResult<ObjectEntry*> load(ObjectEntry& entry);
+  StoreResult<ObjectEntry*> load(ObjectEntry& entry) {
+    entry.used = true;
+    return entry.loaded ? &entry : load_stored(entry);
+  }
+  StoreResult<ObjectEntry*> load_stored(ObjectEntry& entry);
   [[nodiscard]] StoreResult<std::vector<std::pair<CellName, CellValue>>> stored_cells(
       const ObjectEntry& entry) const;
   StoreResult<const CellValue*> read(ObjectEntry& entry, const CellName& name);
+  StoreResult<void> look_at_single_cells(ObjectEntry& entry, std::uint64_t kinds, Look& look);
   // Joins a partial cell with its base on disk. `stored`: the bytes of its row, if the caller has
-  // them at hand.
+  // read them.
   StoreResult<const CellValue*> whole(ObjectEntry& entry, Cells::iterator cell,
                                       const std::string* stored = nullptr);
   void join(ObjectEntry& entry, Cells::iterator cell, CellValue base);
   const CellValue& put_clean(ObjectEntry& entry, const CellName& name, CellValue value);
   [[nodiscard]] StoreResult<CellValue> base(const ObjectKey& object, const CellName& name) const;
-  // From its row, range tombstones applied.
+  // Decodes the row of a cell and applies the range tombstones.
   [[nodiscard]] StoreResult<CellValue> base_of(const ObjectKey& object, CellKind kind,
                                                std::string_view stored) const;
   [[nodiscard]] StoreResult<CellValue> decode(const ObjectKey& object, CellKind kind,
                                               std::string_view stored) const;
   void apply_markers(const ObjectKey& object, CellValue& value) const;
-  // `seen`: the cell at which the walk was cut before, which is not visited again, or is cut now.
+  // A walk may pause. `seen` is the last cell before the pause; the next call continues behind it.
   enum class Walked : std::uint8_t { whole, a_part };
   StoreResult<Walked> walk(const ObjectKey& object, const CellName& first, CellKind last,
                            const Visit& visit, Yielder* turns, std::optional<CellName>& seen);
-  // At once, without loading anything.
+  // Walks without a pause, and does not load the object.
   StoreResult<void> walk(const ObjectKey& object, const CellName& first, CellKind last,
                          const Visit& visit);
 
@@ -404,10 +420,10 @@ class MemTable {
   void follow_deadline(const ObjectKey& object, const CellValue& deadline);
   void follow_field_deadline(const CellKey& key, const CellValue& deadline);
   [[nodiscard]] StoreResult<void> know_field_deadlines(const ObjectKey& object);
-  // No cell of this name was ever here: a list element names the op that made it, and nothing lies
-  // behind the last entry of a stream.
+  // True if no cell of this name was ever here: a list element names the op that made it, and
+  // nothing lies behind the last entry of a stream.
   [[nodiscard]] bool is_new_element(const CellKey& key, const Dot& dot) const;
-  // Removes an element that was added since the last checkpoint. False: it was not.
+  // Removes an element that was added since the last checkpoint. Returns false for any other cell.
   bool pop_element(const CellKey& key, const VersionVector& context);
   void kill_key(const ObjectKey& object, const VersionVector& context, bool everything);
   void kill_in_memory(ObjectEntry& entry, const VersionVector& context);
@@ -421,20 +437,27 @@ class MemTable {
 
   // -- counting --
   [[nodiscard]] bool marked(const ObjectKey& object) const;
-  // As far as memory tells.
+  // Whether a cell has a value; `unknown` if only the disk can tell.
   [[nodiscard]] static Presence presence_in(ObjectEntry& entry, const CellName& name);
-  // Of the other half of a hash field or member.
+  // The same for the other half of a hash field or member.
   [[nodiscard]] static Presence presence_of_twin(ObjectEntry& entry, const CellName& name);
   // Follows the change of a dirty cell, which had a value `before` or had none.
   void count_change(ObjectEntry& entry, const Cells::value_type& cell, Presence before);
   void count_known_change(ObjectEntry& entry, const CellName& name, Presence before, Presence now);
-  [[nodiscard]] static bool has_uncounted(const ObjectEntry& entry);
+  [[nodiscard]] static bool has_uncounted(const ObjectEntry& entry) {
+    const auto [one, other] = entry.changes;
+    return (one != nullptr && one->has_uncounted()) || (other != nullptr && other->has_uncounted());
+  }
   static void all_counted(ObjectEntry& entry);
   [[nodiscard]] StoreResult<CellValue> stored_cell(const Snapshot& rows, const ObjectKey& object,
                                                    const CellName& name) const;
   StoreResult<void> count_rest(ObjectEntry& entry);
   StoreResult<void> count_rest(ObjectEntry& entry, ObjectChanges& changes, const Snapshot& rows);
-  [[nodiscard]] StoreResult<Counts> counts(ObjectEntry& entry);
+  // Makes `entry.counts` known and up to date.
+  [[nodiscard]] StoreResult<void> know_counts(ObjectEntry& entry) {
+    return entry.counts && !has_uncounted(entry) ? StoreResult<void>() : count_anew(entry);
+  }
+  [[nodiscard]] StoreResult<void> count_anew(ObjectEntry& entry);
   StoreResult<std::optional<Counts>> stored_counts(ObjectEntry& entry);
   StoreResult<Counts> walk_counts(ObjectEntry& entry);
 
@@ -442,22 +465,21 @@ class MemTable {
   // The common facts about an index of scores or positions.
   struct Order {
     std::size_t counted = 0;  // bytes, in `order_bytes_`
-    std::uint64_t used = 0;   // the greater, the later
-    unsigned keepers = 0;     // who use it in turns: while there are any, it stays
+    std::uint64_t used = 0;   // the value of `order_uses_` at its last use
+    unsigned keepers = 0;     // the long commands that have pinned it
   };
-  // After it has changed. Commands also put in what they have not committed, and take it out again:
-  // what room that leaves behind is counted when somebody asks next.
+  // Counts the memory of an index again, after a change.
   template <typename Indexed>
   void weigh(Indexed& order) {
     constexpr std::size_t entry_size = 256;
     const std::size_t bytes = entry_size + order.index.bytes();
     order_bytes_ = order_bytes_ - std::exchange(order.counted, bytes) + bytes;
   }
-  // An index over the members of an object, and those whose cells have changed since.
+  // The index of a sorted set, and the members that have changed since it was updated.
   struct Scored : Order {
     ScoreIndex index;
     std::vector<std::string> noted;
-    std::size_t follow_at = 0;  // that many
+    std::size_t follow_at = 0;  // with so many noted members, `follow` updates the index
   };
   void note_member(const CellKey& key);
   void follow(const ObjectKey& object, Scored& scored);
@@ -466,12 +488,12 @@ class MemTable {
                         const CellValue& increments);
   StoreResult<ScoreIndex> make_scores(const ObjectKey& object, Yielder* turns);
   void drop_scores(const ObjectKey& object);
-  // Drops those not used for longest until all of them together have no more bytes than this.
+  // Drops the least recently used indexes until all together have at most `goal` bytes.
   void shrink_orders(std::size_t goal);
   // -- of lists (memtable_positions.cc) --
   struct Listed : Order {
     PositionIndex index;
-    std::vector<std::string> noted;  // changed, and it is not known whether they are there
+    std::vector<std::string> noted;  // changed positions; only the disk tells whether they exist
   };
   [[nodiscard]] Listed* listed(const ObjectKey& object);  // null if there is none
   void note_position(ObjectEntry& entry, const CellKey& key, const CellDelta& cell);
@@ -481,11 +503,11 @@ class MemTable {
   void drop_positions(const ObjectKey& object);
 
   // -- counting keys (memtable_key_count.cc) --
-  // As far as memory tells: whether the object exists, and whether it existed before its first
-  // change in the live generation.
+  // Whether the object exists, and whether it existed before its first change in the live
+  // generation; `unknown` if only the disk can tell.
   [[nodiscard]] static Presence exists_now(const ObjectEntry& entry);
   [[nodiscard]] Presence existed(const ObjectEntry& entry) const;
-  // After a change of this cell.
+  // Updates the existence of the object after a change of this cell.
   void note_existence(ObjectEntry& entry, const CellName& name);
   void keys_were_killed(const RangeTombstone& tombstone, bool everything);
   void forget_existence(ObjectChanges& dirty);
@@ -505,7 +527,8 @@ class MemTable {
   const DeadlineClocks* clocks_;
   ObjectTable objects_;
   StoredFilter stored_;                    // of all objects on disk, and of all dirty ones
-  mutable ObjectTable::Found last_found_;  // nearly every lookup asks for the one before again
+  mutable ObjectTable::Found last_found_;  // most lookups repeat the one before
+  mutable std::pair<ObjectKey, std::uint64_t> last_hash_{{}, hash_key(ObjectKey())};
   // Entries without dirty cells, and packed objects that are clean.
   boost::intrusive::list<ObjectEntry, boost::intrusive::constant_time_size<false>> clean_;
   Generation::Pieces packed_;
@@ -514,7 +537,8 @@ class MemTable {
   std::uint32_t generations_ = 1;
   Generation live_ = Generation(1);
   std::shared_ptr<FrozenMemTable> frozen_;
-  // On disk, so clean; `thaw` visits them. None while a checkpoint runs.
+  // The changes that the last checkpoint has written. They are clean, and `thaw` visits them. Empty
+  // while a checkpoint runs.
   Generation written_ = Generation(0);
   // Cells that have left the table while a checkpoint reads them.
   struct Kept {
@@ -536,11 +560,11 @@ class MemTable {
   std::map<std::uint8_t, std::int64_t> keys_below_;  // before the live generation, if known
   FieldDeadlines field_deadlines_;
   Deadlines deadlines_;         // of the live generation
-  Deadlines frozen_deadlines_;  // of the frozen one: soon rows
+  Deadlines frozen_deadlines_;  // of the frozen one; its checkpoint writes them
   // The index on the disk is in the order of the clocks that wrote the deadlines. Each clock that
   // differs from the others needs a cursor of its own.
   struct RowCursor {
-    std::int64_t ahead_ms = 0;         // this clock, before that of this process
+    std::int64_t ahead_ms = 0;         // how far this clock is ahead of ours
     std::int64_t through = -1;         // rows up to here and …
     std::string row;                   // … up to this one were given out
     std::optional<std::int64_t> next;  // the deadline of the row after it, if it was looked at
@@ -553,7 +577,7 @@ class MemTable {
   std::deque<Deadlines> old_hints_;
   std::vector<RowCursor> row_cursors_{1};
   std::uint64_t followed_ = 0;  // revision of the clocks that the cursors follow
-  // The state database, as far as a read may go now.
+  // A snapshot of the state database, or only of its cache if reads must not wait for the disk.
   [[nodiscard]] std::unique_ptr<Snapshot> rows() const {
     return waits_for_disk_ ? store_.snapshot() : store_.cached_snapshot();
   }
@@ -565,7 +589,7 @@ class MemTable {
     std::string stored;
     CellValue value = OriginTotals();
   };
-  Increments increments_;  // of the string that was asked for last: it is likely to be changed next
+  Increments increments_;  // the cache of `increments`: a write follows most reads
   // Where the next eviction goes on in the first object of the live generation.
   std::optional<CellName> evicted_up_to_;
   LazyFree garbage_;
@@ -574,10 +598,10 @@ class MemTable {
 template <typename Change>
 void MemTable::edit(ObjectEntry& entry, Cells::value_type& cell, const Change& change) {
   auto& [name, delta] = cell;
-  const std::size_t size = cell_size(name, delta);
+  const std::size_t size = heap_size(delta);
   const bool was_visible = is_visible(name, delta);
   change(delta);
-  const std::size_t more = cell_size(name, delta) - size;
+  const std::size_t more = heap_size(delta) - size;
   entry.bytes += more;
   cell_bytes_ += more;
   if (live_.has(delta)) {

@@ -41,8 +41,8 @@ Cells::value_type& MemTable::make_dirty(ObjectEntry& entry, const CellName& name
   }
   if (!known) {
     is_new = is_new || entry.has_all(name.kind());
-    cell = entry.cells.emplace(
-        cell, name, is_new ? CellDelta::whole(empty_cell(name.kind())) : CellDelta(name.kind()));
+    cell = entry.cells.emplace(cell, name,
+                               is_new ? CellDelta::empty(name.kind()) : CellDelta(name.kind()));
     const std::size_t size = cell_size(name, cell->second);
     entry.bytes += size;
     cell_bytes_ += size;
@@ -172,7 +172,7 @@ bool MemTable::pop_element(const CellKey& key, const VersionVector& context) {
   count_known_change(*entry, key.cell, Presence::present, Presence::absent);
   note_existence(*entry, key.cell);
   note_member(key);
-  static const CellDelta nothing = CellDelta::whole(empty_cell(CellKind::list_element));
+  static const CellDelta nothing = CellDelta::empty(CellKind::list_element);
   note_position(*entry, key, nothing);
   return true;
 }

@@ -1,6 +1,5 @@
 // The number of elements, fields and members of an object, without a walk (R4.1). It is known of
 // every object that was loaded or counted once, and follows all changes.
-#include <algorithm>
 #include <utility>
 
 #include "crdt/mutants.h"
@@ -10,17 +9,21 @@
 namespace starling::replica {
 
 StoreResult<Counts> MemTable::counts(const ObjectKey& object) {
-  if (const PackedObject* packed = find(object).packed; packed != nullptr && packed->is_string()) {
+  const auto [entry, packed] = find(object);
+  if (packed != nullptr && packed->is_string()) {
     return Counts{};
   }
-  const auto loaded = load(object);
+  const auto loaded = entry != nullptr ? load(*entry) : load(object);
   if (!loaded) {
     return std::unexpected(loaded.error());
   }
-  return counts(**loaded);
+  if (const auto known = know_counts(**loaded); !known) {
+    return std::unexpected(known.error());
+  }
+  return *(*loaded)->counts;
 }
 
-StoreResult<Counts> MemTable::counts(ObjectEntry& entry) {
+StoreResult<void> MemTable::count_anew(ObjectEntry& entry) {
   if (entry.counts && has_uncounted(entry)) {
     if (auto counted = count_rest(entry); !counted) {
       return std::unexpected(counted.error());
@@ -42,7 +45,7 @@ StoreResult<Counts> MemTable::counts(ObjectEntry& entry) {
     entry.counts = *walked;
     all_counted(entry);
   }
-  return *entry.counts;
+  return {};
 }
 
 bool MemTable::marked(const ObjectKey& object) const {
@@ -115,12 +118,6 @@ void MemTable::count_known_change(ObjectEntry& entry, const CellName& name, Pres
   }
 }
 
-bool MemTable::has_uncounted(const ObjectEntry& entry) {
-  return std::ranges::any_of(entry.changes, [](const ObjectChanges* changes) {
-    return changes != nullptr && changes->has_uncounted();
-  });
-}
-
 void MemTable::all_counted(ObjectEntry& entry) {
   for (ObjectChanges* const changes : entry.changes) {
     if (changes != nullptr) {
@@ -129,7 +126,7 @@ void MemTable::all_counted(ObjectEntry& entry) {
   }
 }
 
-// As it is on disk, without the range tombstones in memory.
+// Reads a cell from the disk, and does not apply the range tombstones in memory.
 StoreResult<CellValue> MemTable::stored_cell(const Snapshot& rows, const ObjectKey& object,
                                              const CellName& name) const {
   const auto bytes = rows.get(encode_cell_key(only_group, {object, name}));

@@ -30,7 +30,7 @@ Presence MemTable::exists_now(const ObjectEntry& entry) {
 void MemTable::note_existence(ObjectEntry& entry, const CellName& name) {
   const Presence exists = exists_now(entry);
   ObjectChanges& object = *live_.object(&entry);
-  // Of an object that is not in memory an attribute tells nothing.
+  // A change of an attribute does not tell whether an object on disk exists.
   if (exists != object.exists && (exists != Presence::unknown || is_value(name.kind()))) {
     live_.note_existence(object, object.existed, exists);
   }

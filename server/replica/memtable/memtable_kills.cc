@@ -97,7 +97,7 @@ void MemTable::kill_key(const ObjectKey& object, const VersionVector& context, b
     }
   }
   if (everything) {
-    // Of partial registers there is nothing left on disk.
+    // The kill covers the rows of partial registers, so they need no base any more.
     for (auto cell = entry.cells.begin(); cell != entry.cells.end(); ++cell) {
       if (!cell->second.is_whole() && !is_totals(cell->first.kind())) {
         join(entry, cell, empty_cell(cell->first.kind()));

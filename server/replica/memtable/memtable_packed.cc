@@ -11,7 +11,7 @@
 
 namespace starling::replica {
 
-// We have encoded it ourselves.
+// This process has encoded the cell, so a failure is a bug.
 CellValue MemTable::unpacked(CellKind kind, std::string_view cell) const {
   auto value = decode_stored(kind, cell, origins_);
   if (!value) {
@@ -29,7 +29,7 @@ CellValue& MemTable::increments(std::string_view stored) {
   return increments_.value;
 }
 
-// As if it had just been loaded, and then written if it is dirty.
+// The entry is complete. Its cells are dirty if the packed object was.
 ObjectEntry& MemTable::unpack(PackedObject& packed) {
   const Where where = where_is(packed);
   ObjectEntry& entry = objects_.replace(packed);
@@ -122,7 +122,8 @@ void MemTable::keep_clean(PackedObject& packed) {
   packed_bytes_ += packed.bytes();
 }
 
-// Out of the list it is in, and the caller's: the table has another one by now, or none.
+// Takes a clean object out of its list, and gives it to the caller. Requires that the object table
+// does not have it any more.
 PackedObject::Ptr MemTable::forget(PackedObject& clean) {
   if (clean.mark != 0) {
     written_.let_go(clean);
@@ -180,13 +181,16 @@ std::optional<MemTable::Count> MemTable::count(const ObjectKey& object,
     return std::nullopt;
   }
   const std::string_view stored = string->cell(CellKind::string_register);
-  const auto text = stored.empty() ? "0" : only_payload(stored);
+  if (stored.empty()) {
+    return Count{saturate(added->sum), added->own};
+  }
+  const auto text = only_payload(stored);
   const auto base = text ? parse_integer(*text) : std::nullopt;
   return base ? std::optional(Count{saturate(wrapping_add(*base, added->sum)), added->own})
               : std::nullopt;
 }
 
-// The visitor may ask for other things, and so take this one apart.
+// The visitor may read or write, which may unpack the string. So the cells are decoded first.
 void MemTable::visit_string(const PackedObject& string, const CellName& first, CellKind last,
                             const Visit& visit) const {
   SmallVector<std::pair<CellKind, CellValue>, string_kinds.size()> cells;

@@ -41,8 +41,7 @@ std::optional<PackedObject*> MemTable::string_to_change(const ObjectKey& object)
     return packed->is_string() ? std::optional(packed) : std::nullopt;
   }
   if (entry == nullptr) {
-    return stored_.may_hold(hash_key(object)) ? std::nullopt
-                                              : std::optional<PackedObject*>(nullptr);
+    return stored_.may_hold(hash_of(object)) ? std::nullopt : std::optional<PackedObject*>(nullptr);
   }
   if (!entry->complete || entry->has_changes()) {
     return std::nullopt;
@@ -66,7 +65,7 @@ bool MemTable::change_string(const CellKey& key, const Edit& edit) {
   std::string_view& cell = cells[index_of(key.cell.kind())];
   changed_cell_.clear();
   const bool edit_shows = edit(cell, changed_cell_);
-  cell = {};
+  const std::string_view before = std::exchange(cell, {});
   const std::string_view added = cells[index_of(CellKind::string_totals)];
   const bool is_visible = (edit_shows && key.cell.kind() != CellKind::deadline) ||
                           !cells[index_of(CellKind::string_register)].empty() ||
@@ -75,7 +74,12 @@ bool MemTable::change_string(const CellKey& key, const Edit& edit) {
   if (cells[0].size() + cells[1].size() + cells[2].size() > most_packed_bytes) {
     return false;
   }
-  write_string(key.object, old, cells, is_visible);
+  if (!before.empty() && before.size() == cell.size() && where_is(*old) == Where::live &&
+      old->is_visible == is_visible) {
+    old->overwrite(before, cell);
+  } else {
+    write_string(key.object, old, cells, is_visible);
+  }
   if (key.cell.kind() == CellKind::deadline) {
     follow_deadline(key.object, changed_cell_.empty()
                                     ? empty_cell(CellKind::deadline)
@@ -90,7 +94,7 @@ void MemTable::write_string(const ObjectKey& object, PackedObject* old, const St
   const bool was_text = old == nullptr || (old->string_rows() & ~text) == 0;
   if (was_text && !(cells[index_of(CellKind::deadline)].empty() &&
                     cells[index_of(CellKind::string_totals)].empty())) {
-    stored_.add_beyond_text(hash_key(object));
+    stored_.add_beyond_text(hash_of(object));
   }
   const Where where = old != nullptr ? where_is(*old) : Where::clean;
   const bool ours = where == Where::live || (where == Where::frozen && mutant("frozen_rewritten"));
@@ -106,7 +110,7 @@ void MemTable::write_string(const ObjectKey& object, PackedObject* old, const St
     made->stored_rows = below.stored_rows & all_string_rows;
   }
   PackedObject* fresh = nullptr;
-  const std::uint64_t key_hash = hash_key(object);
+  const std::uint64_t key_hash = hash_of(object);
   note_dirty(key_hash, old == nullptr);
   if (!key_lists_.empty()) {
     key_lists_.wrote(object, key_hash);

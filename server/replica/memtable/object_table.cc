@@ -8,7 +8,7 @@
 namespace starling::replica {
 namespace {
 
-std::size_t heap_bytes(const ShortString& key) { return key.is_short() ? 0 : key.size(); }
+std::size_t heap_bytes(const KeyText& key) { return key.is_short() ? 0 : key.size(); }
 
 }  // namespace
 

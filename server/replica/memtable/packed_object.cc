@@ -48,12 +48,6 @@ std::uint8_t write(const StringCells& cells, char* to) {
   return there & all_string_rows;
 }
 
-// The usable size of an allocation. A string may grow into the unused rest.
-std::size_t with_slack(std::size_t bytes) {
-  constexpr std::size_t header = 8;
-  return allocated(bytes) - header;
-}
-
 }  // namespace
 
 void PackedObject::Delete::operator()(PackedObject* packed) const {
@@ -76,8 +70,9 @@ PackedObject::PackedObject(const ObjectKey& key, std::size_t rows_size, bool is_
   key.key.view().copy(reinterpret_cast<char*>(this + 1), key.key.size());
 }
 
+// A string may grow into the unused rest of its allocation.
 void* PackedObject::room(const ObjectKey& key, std::size_t rows_size) {
-  return ::operator new(with_slack(sizeof(PackedObject) + key.key.size() + rows_size));
+  return ::operator new(allocated(sizeof(PackedObject) + key.key.size() + rows_size));
 }
 
 PackedObject::Ptr PackedObject::make(const ObjectKey& key, std::string_view rows) {
@@ -124,7 +119,7 @@ std::string_view PackedObject::cell(CellKind kind) const {
 bool PackedObject::rewrite(const StringCells& cells) {
   const std::size_t size = size_of(cells);
   const std::size_t others = sizeof(PackedObject) + key_size_;
-  if (with_slack(others + size) != with_slack(others + rows_size_)) {
+  if (allocated(others + size) != allocated(others + rows_size_)) {
     return false;
   }
   // `cells` may point into the old rows, so the new ones are written elsewhere first.

@@ -96,6 +96,10 @@ class PackedObject : public boost::intrusive::list_base_hook<
   [[nodiscard]] std::uint8_t string_rows() const { return string_rows_; }
   // Overwrites the cells in place. Returns false if the new cells need another allocation size.
   [[nodiscard]] bool rewrite(const StringCells& cells);
+  // Overwrites one of `cells()` with as many other bytes.
+  void overwrite(std::string_view cell, std::string_view bytes) {
+    bytes.copy(rows_begin() + (cell.data() - rows().data()), cell.size());
+  }
 
   // -- objects written since the last checkpoint --
   std::uint8_t mark : 6 = 0;  // of the `Generation` that it belongs to; 0: clean

@@ -37,7 +37,9 @@ class Counter {
   }
   void add(const Total& delta) {
     if (count_) {
-      object_.transaction().increment(object_.cell(CellKind::string_totals), delta, &count_->own);
+      Transaction& tx = object_.transaction();
+      const TotalPart own = count_->own.of(tx.origin());
+      tx.increment(object_.cell(CellKind::string_totals), delta, &own);
     } else {
       value_->add(delta);
     }

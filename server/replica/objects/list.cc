@@ -23,19 +23,19 @@ std::string List::position(std::size_t number) const {
     return {};
   }
   if (number == 0 || number == size - 1) {
-    return last(number == 0 ? ListEnd::left : ListEnd::right);
+    return std::string(last(number == 0 ? ListEnd::left : ListEnd::right));
   }
   const bool from_left = number < size - number;  // the nearer end
   return tx_.position(object_.key(), from_left ? ListEnd::left : ListEnd::right,
                       from_left ? number : size - 1 - number);
 }
 
-std::string List::last(ListEnd end) const {
+Subkey List::last(ListEnd end) const {
   if (!object_.holds(ObjectType::list)) {
     return {};
   }
   if (const auto element = at_end(end)) {
-    return std::string(element->position);
+    return element->position;
   }
   const bool left = end == ListEnd::left;
   const ListReach reach = left ? ListReach{.left = 1} : ListReach{.right = 1};
@@ -91,7 +91,7 @@ std::vector<List::Element> List::ends(ListEnd end, std::size_t count) const {
     const auto element = at_end(end);
     if (element && element->cell != nullptr) {
       one.push_back({std::string(element->position), std::string(list_value(*element->cell))});
-    } else if (std::string position = last(end); !position.empty()) {
+    } else if (std::string position(last(end)); !position.empty()) {
       std::string value = this->value(position);
       one.push_back({std::move(position), std::move(value)});
     }
@@ -106,18 +106,16 @@ std::vector<List::Element> List::ends(ListEnd end, std::size_t count) const {
   return elements;
 }
 
-void List::add(const std::string& position, std::string value) {
+void List::add(std::string_view position, std::string&& value) {
   tx_.assign(object_.cell(CellKind::list_element, position), std::move(value),
              {.base = Presence::absent});
 }
 
 void List::push(ListEnd end, std::span<const std::string_view> values) {
-  std::string last = this->last(end);
+  Subkey last = this->last(end);
   object_.create(ObjectType::list);
   for (const std::string_view value : values) {
-    const Dot dot = tx_.upcoming();
-    auto position =
-        end == ListEnd::left ? list_position({}, last, dot) : list_position(last, {}, dot);
+    auto position = pushed_list_position(last, end, tx_.upcoming());
     if (!position) {
       tx_.fail(no_room());
       return;

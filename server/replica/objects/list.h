@@ -55,8 +55,8 @@ class List {
   // The result of MemTable::at_end, if this transaction has written nothing yet.
   [[nodiscard]] std::optional<MemTable::Element> at_end(ListEnd end) const;
   // The position of the element at this end; empty if the list is empty.
-  [[nodiscard]] std::string last(ListEnd end) const;
-  void add(const std::string& position, std::string value);
+  [[nodiscard]] Subkey last(ListEnd end) const;
+  void add(std::string_view position, std::string&& value);
 
   Object& object_;
   Transaction& tx_;

@@ -49,14 +49,14 @@ std::span<const PendingOps::Pending> PendingOps::around(std::span<const Op> ops,
                                                                  : all;
 }
 
-bool PendingOps::have(std::span<const Op> ops, const ObjectKey& object) const {
+bool PendingOps::search(std::span<const Op> ops, const ObjectKey& object) const {
   return std::ranges::any_of(around(ops, object), [&](const Pending& pending) {
     return ops[pending.op].key.object == object;
   });
 }
 
-bool PendingOps::have(std::span<const Op> ops, const ObjectKey& object,
-                      const CellName& cell) const {
+bool PendingOps::search(std::span<const Op> ops, const ObjectKey& object,
+                        const CellName& cell) const {
   if (filter_ != nullptr && !filter_->test(hash_of(object, cell) % filter_->size())) {
     return false;
   }

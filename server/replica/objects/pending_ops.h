@@ -35,12 +35,16 @@ class PendingOps {
   // Adds the last one of `ops`.
   void add_last(std::span<const Op> ops, Seen seen);
   // `ops`: those of the transaction.
-  [[nodiscard]] bool have(std::span<const Op> ops, const ObjectKey& object) const;
+  [[nodiscard]] bool have(std::span<const Op> ops, const ObjectKey& object) const {
+    return !list_.empty() && search(ops, object);
+  }
   // A part of the list that has all ops about the object, and perhaps others.
   [[nodiscard]] std::span<const Pending> around(std::span<const Op> ops,
                                                 const ObjectKey& object) const;
   [[nodiscard]] bool have(std::span<const Op> ops, const ObjectKey& object,
-                          const CellName& cell) const;
+                          const CellName& cell) const {
+    return !list_.empty() && search(ops, object, cell);
+  }
   [[nodiscard]] std::size_t size() const { return list_.size(); }
   [[nodiscard]] const Pending* begin() const { return list_.data(); }
   [[nodiscard]] const Pending* end() const { return list_.data() + list_.size(); }
@@ -51,6 +55,9 @@ class PendingOps {
   using Filter = std::bitset<std::size_t{1} << 14>;
 
   void filter(const CellKey& key);
+  [[nodiscard]] bool search(std::span<const Op> ops, const ObjectKey& object) const;
+  [[nodiscard]] bool search(std::span<const Op> ops, const ObjectKey& object,
+                            const CellName& cell) const;
 
   SmallVector<Pending, 2> list_;
   // No op before this place is about the object of the last one.

@@ -40,22 +40,15 @@ const CellValue& Transaction::read(const ObjectKey& object, const CellName& name
   if (pending_.have(ops_, object, name)) {
     settle();
   }
-  if (!overlay_.empty()) {
-    if (const auto found = overlay_.find(object); found != overlay_.end()) {
-      const auto& cells = found->second.cells;
-      if (const auto cell = cells.find(name); cell != cells.end()) {
-        return cell->second;
-      }
+  if (const Overlay::Object* const changed = overlay_.find(object)) {
+    if (const auto cell = changed->cells.find(name); cell != changed->cells.end()) {
+      return cell->second;
     }
   }
   if (!is_totals(name.kind()) && killed(object)) {
     return empty_cell(name.kind());
   }
   return below(object, name);
-}
-
-bool Transaction::killed(const ObjectKey& object) const {
-  return all_killed_ || databases_killed_.contains(object.db) || killed_.contains(object);
 }
 
 const CellValue& Transaction::below(const ObjectKey& object, const CellName& name) {
@@ -80,19 +73,22 @@ std::optional<MemTable::Count> Transaction::count(const ObjectKey& object) {
 
 // Usually this entry has not changed the object, and the memtable has the answer.
 MemTable::Look Transaction::look(const ObjectKey& object) {
-  MemTable::Look look;
   if (error_) {
-    return look;
+    return {};
   }
-  settle(object);
-  if (!killed(object) && (overlay_.empty() || !overlay_.contains(object))) {
-    const auto seen = memtable_.look(object);
-    if (!seen) {
-      error_ = seen.error();
-      return look;
-    }
-    return *seen;
+  if (has_changed(object)) {
+    return look_at_changed(object);
   }
+  const auto seen = memtable_.look(object);
+  if (!seen) {
+    error_ = seen.error();
+    return {};
+  }
+  return *seen;
+}
+
+MemTable::Look Transaction::look_at_changed(const ObjectKey& object) {
+  MemTable::Look look;
   for (const CellKind kind : {CellKind::string_register, CellKind::string_totals,
                               CellKind::hyperloglog_root, CellKind::mv_register, CellKind::flag}) {
     if (is_present(read({object, {kind, {}}}))) {
@@ -135,8 +131,8 @@ void Transaction::for_each(const ObjectKey& object, const CellName& first, CellK
     return;
   }
   settle(object);
-  const auto overlay = overlay_.find(object);
-  if (overlay == overlay_.end() && !killed(object)) {
+  Overlay::Object* const overlay = overlay_.find(object);
+  if (overlay == nullptr && !killed(object)) {
     const auto count_and_visit = [&](const CellName& name, const CellValue& value) {
       return spend(1) ? visit(name, value) : MemTable::Walk::stop;
     };
@@ -153,7 +149,7 @@ void Transaction::for_each(const ObjectKey& object, const CellName& first, CellK
   // Merge the overlay and the memtable, which are both sorted by name. A cell in the overlay hides
   // the one in the memtable.
   static const std::map<CellName, CellValue> nothing;
-  const auto& cells = overlay == overlay_.end() ? nothing : overlay->second.cells;
+  const auto& cells = overlay == nullptr ? nothing : overlay->cells;
   auto mine = cells.lower_bound(first);
   MemTable::Walk walk = MemTable::Walk::on;
   CellKind skipped{0};  // the visitor wants no more cells of this kind
@@ -212,9 +208,9 @@ void Transaction::for_each_back(const ObjectKey& object, CellKind kind, std::str
     return;
   }
   static const std::map<CellName, CellValue> nothing;
-  const auto overlay = overlay_.find(object);
+  Overlay::Object* const overlay = overlay_.find(object);
   const bool killed = this->killed(object);
-  const auto& cells = overlay == overlay_.end() ? nothing : overlay->second.cells;
+  const auto& cells = overlay == nullptr ? nothing : overlay->cells;
   const auto behind =
       CellName::first_at(static_cast<CellKind>(static_cast<std::uint8_t>(kind) + 1));
   auto mine = cells.lower_bound(before.empty() ? behind : CellName(kind, before));
@@ -351,31 +347,25 @@ void Transaction::start_anew(std::uint64_t first, Hlc hlc, std::int64_t now_ms) 
   bytes_ = 0;
   pending_.clear();
   overlay_.clear();
-  killed_.clear();
-  databases_killed_.clear();
-  all_killed_ = false;
 }
 
 // ---------------------------------------------------------------- writing
 
-void Transaction::emit(CellKey&& key, Change&& change) {
-  bytes_ += weight(key, change);
-  ops_.emplace_back(std::move(key), std::move(change));
+// The change is not a `Change` yet, because each move of a variant costs a dispatch.
+template <typename What>
+void Transaction::emit(CellKey&& key, What&& change) {
+  const Op& op = ops_.emplace_back(std::move(key), std::forward<What>(change));
+  bytes_ += weight(op.key, op.change);
 }
 
-void Transaction::emit_later_put(CellKey&& key, Change&& change, Seen seen) {
+template <typename What>
+void Transaction::emit_later_put(CellKey&& key, What&& change, Seen seen) {
   constexpr std::size_t most_pending = 1024;
   if (pending_.size() == most_pending) {
     settle();
   }
-  emit(std::move(key), std::move(change));
+  emit(std::move(key), std::forward<What>(change));
   pending_.add_last(ops_, seen);
-}
-
-void Transaction::settle(const ObjectKey& object) {
-  if (pending_.have(ops_, object)) {
-    settle();
-  }
 }
 
 void Transaction::settle() {
@@ -405,18 +395,7 @@ void Transaction::settle() {
 
 std::vector<ObjectKey> Transaction::touched(std::uint8_t db) {
   settle();
-  std::vector<ObjectKey> objects;
-  for (const auto& [object, cells] : overlay_) {
-    if (object.db == db) {
-      objects.push_back(object);
-    }
-  }
-  for (const ObjectKey& object : killed_) {
-    if (object.db == db && !overlay_.contains(object)) {
-      objects.push_back(object);
-    }
-  }
-  return objects;
+  return overlay_.keys(db);
 }
 
 std::optional<Counts> Transaction::counted(const PendingOps::Pending& pending) const {
@@ -437,9 +416,6 @@ std::optional<Counts> Transaction::counted(const PendingOps::Pending& pending) c
 // not tell enough.
 Counts Transaction::count_pending(const ObjectKey& object) {
   constexpr std::size_t most_counted = 32;
-  if (!pending_.have(ops_, object)) {
-    return {};
-  }
   Counts sum;
   const auto around = pending_.around(ops_, object);
   bool known = around.size() <= most_counted;
@@ -458,7 +434,7 @@ Counts Transaction::count_pending(const ObjectKey& object) {
 }
 
 Counts Transaction::counts(const ObjectKey& object) {
-  Counts counts = count_pending(object);
+  Counts counts = pending_.have(ops_, object) ? count_pending(object) : Counts{};
   if (!error_ && !killed(object)) {
     if (const auto known = memtable_.counts(object)) {
       counts += *known;
@@ -466,8 +442,8 @@ Counts Transaction::counts(const ObjectKey& object) {
       error_ = known.error();
     }
   }
-  if (const auto overlay = overlay_.find(object); overlay != overlay_.end()) {
-    counts += overlay->second.change;
+  if (Overlay::Object* const overlay = overlay_.find(object); overlay != nullptr) {
+    counts += overlay->change;
   }
   return counts;
 }
@@ -492,7 +468,7 @@ void Transaction::put(const CellKey& key, CellValue value, Seen seen) {
     (item.totals_touched ? item.totals_now : item.base_now) = presence_of(value);
     change = *item.change();
   }
-  Object& object = overlay_[key.object];
+  Overlay::Object& object = overlay_[key.object];
   object.change += change;
   if (key.cell.kind() == CellKind::list_element) {
     if (!object.list) {
@@ -539,14 +515,6 @@ void Transaction::reset(CellKey key) {
   }
 }
 
-// Reads under a kill find nothing without these cells. So a key that is deleted and written again
-// and again leaves none behind.
-void Transaction::Object::kill() {
-  std::erase_if(cells, [](const auto& cell) { return !is_totals(cell.first.kind()); });
-  list.reset();
-  scores.reset();
-}
-
 void Transaction::kill(const ObjectKey& object, bool expired, const CellName& from) {
   part();
   settle();
@@ -562,10 +530,7 @@ void Transaction::kill(const ObjectKey& object, bool expired, const CellName& fr
     return MemTable::Walk::on;
   });
   emit({object, {}}, Kill{ScopeLevel::key, expired});
-  killed_.insert(object);
-  if (const auto overlay = overlay_.find(object); overlay != overlay_.end()) {
-    overlay->second.kill();
-  }
+  overlay_.kill(object);
   for (const CellName& name : totals) {
     reset({object, name});
   }
@@ -576,21 +541,7 @@ void Transaction::kill(const ObjectKey& object, bool expired, const CellName& fr
 void Transaction::kill_all(ScopeLevel level, std::uint8_t db) {
   settle();
   emit({{db, {}}, {}}, Kill{level});
-  const auto covers = [&](const ObjectKey& object) {
-    return level == ScopeLevel::group || object.db == db;
-  };
-  std::erase_if(killed_, covers);
-  if (level == ScopeLevel::group) {
-    all_killed_ = true;
-  } else {
-    databases_killed_.insert(db);
-  }
-  for (auto& [object, overlay] : overlay_) {
-    if (covers(object)) {
-      overlay.kill();
-      overlay.change = {};
-    }
-  }
+  overlay_.kill_all(level, db);
 }
 
 }  // namespace starling::replica

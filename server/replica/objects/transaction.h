@@ -4,14 +4,9 @@
 
 #include <cstdint>
 #include <functional>
-#include <map>
-#include <memory>
 #include <optional>
-#include <set>
 #include <span>
 #include <string>
-#include <unordered_map>
-#include <unordered_set>
 #include <utility>
 #include <vector>
 
@@ -20,7 +15,7 @@
 #include "server/replica/base/yielder.h"
 #include "server/replica/memtable/memtable.h"
 #include "server/replica/objects/group_starts.h"
-#include "server/replica/objects/list_changes.h"
+#include "server/replica/objects/overlay.h"
 #include "server/replica/objects/pending_ops.h"
 #include "server/replica/objects/score_order.h"
 
@@ -188,19 +183,17 @@ class Transaction {
   [[nodiscard]] std::vector<ObjectKey> touched(std::uint8_t db);
   [[nodiscard]] bool has_touched(const ObjectKey& object) {
     settle(object);
-    return overlay_.contains(object) || killed_.contains(object);
+    return overlay_.find(object) != nullptr;
   }
   // False if the memtable has the present value of the object.
   [[nodiscard]] bool has_changed(const ObjectKey& object) {
-    return has_touched(object) || killed(object);
+    return has_touched(object) || emptied(object.db);
   }
   // No cell of this kind lies behind this one, which this entry may have removed. Empty: there is
   // none. For streams.
   [[nodiscard]] std::string last_name(const ObjectKey& object, CellKind kind);
   // True if this entry has killed the whole database. Then only `touched` keys can exist.
-  [[nodiscard]] bool emptied(std::uint8_t db) const {
-    return all_killed_ || databases_killed_.contains(db);
-  }
+  [[nodiscard]] bool emptied(std::uint8_t db) const { return overlay_.emptied(db); }
   void fail(StoreError error) { error_ = std::move(error); }
 
   [[nodiscard]] bool empty() const { return ops_.empty(); }
@@ -223,18 +216,24 @@ class Transaction {
     return long_run_ != nullptr ? long_run_->written : std::span<const ObjectKey>();
   }
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
-  // Moves the ops out, to be written as an entry. A long command that is stopped then may still
-  // call the transaction, so nothing here may refer to these ops any more.
-  [[nodiscard]] std::vector<Op> take_ops() {
+  // Moves the ops out, to be written as an entry. The transaction gets the memory of `ops`, which
+  // must be empty, in return. A long command that is stopped then may still call the transaction,
+  // so nothing here may refer to these ops any more.
+  void take_ops(std::vector<Op>& ops) {
     pending_.clear();
     hidden_ops_ = 0;
     if (long_run_ != nullptr) {
       note_written();
     }
-    return std::exchange(ops_, {});
+    ops_.swap(ops);
   }
-  // Reuses the memory of an earlier, now empty list of ops.
-  void reuse(std::vector<Op> empty) { ops_ = std::move(empty); }
+  [[nodiscard]] std::vector<Op> take_ops() {
+    std::vector<Op> ops;
+    take_ops(ops);
+    return ops;
+  }
+  // Before the first op: takes over the memory of an empty list of ops.
+  void reuse(std::vector<Op>& empty) { ops_.swap(empty); }
 
  private:
   // Counts cells against `limit_steps`. Returns false if the limit is reached.
@@ -246,13 +245,10 @@ class Transaction {
   // there are ops to write.
   [[nodiscard]] Yielder* turns() { return ops_.empty() && walks_ == 0 ? long_run_ : nullptr; }
   [[nodiscard]] Dot next_dot() const { return {origin_, first_ + ops_.size()}; }
-  // True if this entry has killed the object. The kill covers everything that is stored, because
-  // the writer has seen it (R1.3). So only cells of the overlay are left, and counter cells, which
-  // a kill does not change.
-  [[nodiscard]] bool killed(const ObjectKey& object) const;
+  [[nodiscard]] bool killed(const ObjectKey& object) const { return overlay_.killed(object); }
+  [[nodiscard]] MemTable::Look look_at_changed(const ObjectKey& object);
   const CellValue& below(const ObjectKey& object, const CellName& name);
   [[nodiscard]] std::string last_stored(const ObjectKey& object, CellKind kind);
-  struct Object;
   [[nodiscard]] const ScoreChanges* score_changes(const ObjectKey& object,
                                                   const ScoreIndex& stored);
   // Indexes of the few stored elements of an object, without the changes of this entry.
@@ -264,13 +260,19 @@ class Transaction {
   void put(const CellKey& key, CellValue value, Seen seen);
   // True if this entry has not changed the object, so that the memtable has its present value.
   [[nodiscard]] bool is_below(const ObjectKey& object) { return !error_ && !has_changed(object); }
-  void emit(CellKey&& key, Change&& change);
+  template <typename What>
+  void emit(CellKey&& key, What&& change);
   void emit_increment(CellKey&& key, const Total& delta, const TotalPart* own);
-  void emit_later_put(CellKey&& key, Change&& change, Seen seen);
+  template <typename What>
+  void emit_later_put(CellKey&& key, What&& change, Seen seen);
   // Adds pending ops to the overlay. This is done only when a command reads an object with pending
   // ops, because most entries never read what they have written. With an argument: does nothing if
   // this object has no pending ops.
-  void settle(const ObjectKey& object);
+  void settle(const ObjectKey& object) {
+    if (pending_.have(ops_, object)) {
+      settle();
+    }
+  }
   void settle();
 
   MemTable& memtable_;
@@ -297,20 +299,7 @@ class Transaction {
   [[nodiscard]] std::optional<Counts> counted(const PendingOps::Pending& pending) const;
   [[nodiscard]] Counts count_pending(const ObjectKey& object);
   PendingOps pending_;
-  struct Object {
-    std::map<CellName, CellValue> cells;
-    Counts change;  // of the counts in the memtable or, after a kill of the object, of zero
-    std::optional<std::string> last_stored;  // the last entry of a stream before this transaction
-    std::unique_ptr<ListChanges> list;       // null if no element was added or removed
-    std::unique_ptr<ScoreChanges> scores;    // null if `by_score` was not called
-    // Applies a kill that covers the object and everything that this entry has written to it.
-    void kill();
-  };
-  std::unordered_map<ObjectKey, Object, ObjectKeyHash> overlay_;
-  // The kills of this entry.
-  std::unordered_set<ObjectKey, ObjectKeyHash> killed_;
-  std::set<std::uint8_t> databases_killed_;
-  bool all_killed_ = false;
+  Overlay overlay_;
 };
 
 }  // namespace starling::replica

@@ -38,12 +38,12 @@ ScoreIndex Transaction::few_scores(const ObjectKey& object) {
 // Returns null if this entry has not changed the members. Reads each member that was written since
 // the last call.
 const ScoreChanges* Transaction::score_changes(const ObjectKey& object, const ScoreIndex& stored) {
-  const auto overlay = overlay_.find(object);
-  if (overlay == overlay_.end()) {
+  Overlay::Object* const overlay = overlay_.find(object);
+  if (overlay == nullptr) {
     return nullptr;
   }
-  const auto& cells = overlay->second.cells;
-  auto& scores = overlay->second.scores;
+  const auto& cells = overlay->cells;
+  auto& scores = overlay->scores;
   if (!scores) {
     scores = std::make_unique<ScoreChanges>();
     for (const auto& [name, value] : cells) {
@@ -118,9 +118,8 @@ std::string Transaction::position(const ObjectKey& object, ListEnd end, std::siz
     return {};
   }
   static const ListChanges none;
-  const auto overlay = overlay_.find(object);
-  const ListChanges& changes =
-      overlay == overlay_.end() || !overlay->second.list ? none : *overlay->second.list;
+  Overlay::Object* const overlay = overlay_.find(object);
+  const ListChanges& changes = overlay == nullptr || !overlay->list ? none : *overlay->list;
   if (killed(object)) {  // only elements are left that this entry has written since
     return changes.position({}, end, number);
   }
@@ -181,11 +180,11 @@ std::string Transaction::last_stored(const ObjectKey& object, CellKind kind) {
 
 std::string Transaction::last_name(const ObjectKey& object, CellKind kind) {
   settle(object);
-  const auto found = overlay_.find(object);
-  if (found == overlay_.end()) {
+  Overlay::Object* const found = overlay_.find(object);
+  if (found == nullptr) {
     return last_stored(object, kind);
   }
-  Object& changed = found->second;
+  Overlay::Object& changed = *found;
   if (!changed.last_stored) {
     changed.last_stored = last_stored(object, kind);
   }

@@ -122,7 +122,7 @@ std::expected<Group::Executed, wire::Error> Group::execute(const wire::Request& 
     op_id = request.op_id;
     outcome = encode_results(request.commands, executed.results);
   }
-  auto written = write(transaction, op_id, std::move(outcome), true);
+  auto written = write(transaction, op_id, outcome, true);
   if (!written) {
     return std::unexpected(std::move(written.error()));
   }
@@ -138,11 +138,11 @@ std::expected<void, wire::Error> Group::run(const CommandFn& work, std::uint64_t
     return std::unexpected(wire::Error{wire::ErrorCode::storage, error->message});
   }
   if (transaction.writes_nothing()) {
-    room_ = transaction.take_ops();
-    room_.clear();
+    transaction.take_ops(own_entry_.ops);
+    own_entry_.ops.clear();
     return {};
   }
-  return write(transaction, std::nullopt, {});
+  return write(transaction);
 }
 
 Transaction Group::begin_transaction(std::uint64_t unix_ms, std::int64_t expiry_ms) {
@@ -151,12 +151,13 @@ Transaction Group::begin_transaction(std::uint64_t unix_ms, std::int64_t expiry_
   transaction.has_seen(applied_);
   transaction.write_streams_by(stream_rules_);
   transaction.read_groups_from(group_starts_);
-  transaction.reuse(std::exchange(room_, {}));
+  transaction.reuse(own_entry_.ops);
   return transaction;
 }
 
-std::expected<void, wire::Error> Group::write(Transaction& transaction, std::optional<OpId> op_id,
-                                              std::string outcome, bool tells) {
+std::expected<void, wire::Error> Group::write(Transaction& transaction,
+                                              const std::optional<OpId>& op_id,
+                                              std::string_view outcome, bool tells) {
   if (transaction.bytes() + outcome.size() > max_entry_payload) {
     return std::unexpected(
         wire::Error{wire::ErrorCode::too_large,
@@ -169,17 +170,27 @@ std::expected<void, wire::Error> Group::write(Transaction& transaction, std::opt
                                                     " cells at once; split it"});
   }
   clock_.reach(transaction.hlc());
-  std::vector<Op> ops = transaction.take_ops();
-  const std::vector<ObjectKey> expired = tells ? tell(ops) : std::vector<ObjectKey>();
-  append(std::move(ops), op_id, std::move(outcome), transaction.trace());
+  transaction.take_ops(own_entry_.ops);
+  if (op_id) {
+    own_entry_.op_id = op_id;
+    own_entry_.outcome = outcome;
+  }
+  if (!transaction.trace().empty()) {
+    own_entry_.trace = transaction.trace();
+  }
+  if (!tells) {
+    append_own_entry();
+    return {};
+  }
+  const std::vector<ObjectKey> expired = tell(own_entry_.ops);
+  append_own_entry();
   tell_expired(expired);
   return {};
 }
 
-void Group::append(std::vector<Op> ops, std::optional<OpId> op_id, std::string outcome,
-                   std::string_view trace) {
+void Group::append_own_entry() {
   OriginStream& stream = streams_[self_];
-  Entry entry;
+  Entry& entry = own_entry_;
   entry.origin = self_;
   entry.first = stream.n + 1;
   entry.hlc = clock_.last();
@@ -189,29 +200,25 @@ void Group::append(std::vector<Op> ops, std::optional<OpId> op_id, std::string o
       entry.deps.advance({seen.origin, seen.n + (seen.origin == self_ ? 0 : 1)});
     }
   }
-  entry.ops = std::move(ops);
-  entry.op_id = op_id;
-  entry.outcome = std::move(outcome);
-  if (!trace.empty()) {
-    entry.trace = trace;
-  }
   record_.begin_run(self_, entry.first, stream);
   encoded_.clear();
   encode_entry(entry, stream, encoded_);
   record_.add(entry.last(), encoded_);
   apply(entry);
+  entry.ops.clear();
+  entry.op_id.reset();
+  entry.outcome.clear();
+  entry.trace.clear();
   constexpr std::size_t most_kept = 4096;
-  if (entry.ops.capacity() <= most_kept) {
-    entry.ops.clear();
-    room_ = std::move(entry.ops);
+  if (entry.ops.capacity() > most_kept || entry.outcome.capacity() > most_kept) {
+    entry = {};
   }
 }
 
 void Group::seal(Seal ended, std::uint64_t unix_ms) {
   (void)clock_.tick(unix_ms);
-  std::vector<Op> ops(1);
-  ops.front().change = std::move(ended);
-  append(std::move(ops), std::nullopt, {});
+  own_entry_.ops.emplace_back(CellKey(), std::move(ended));
+  append_own_entry();
 }
 
 // Answers a retry: writes get their stored results, and reads run again.

@@ -232,10 +232,11 @@ class Group {
   void tell_expired(const std::vector<ObjectKey>& keys);
   // Writes the ops of the transaction as the next entry of this origin.
   [[nodiscard]] std::expected<void, wire::Error> write(Transaction& transaction,
-                                                       std::optional<OpId> op_id,
-                                                       std::string outcome, bool tells = false);
-  void append(std::vector<Op> ops, std::optional<OpId> op_id, std::string outcome,
-              std::string_view trace = {});
+                                                       const std::optional<OpId>& op_id = {},
+                                                       std::string_view outcome = {},
+                                                       bool tells = false);
+  // Completes `own_entry_`, logs it and applies it.
+  void append_own_entry();
   // True if the op adds an element that exists already, or sets the score that a member has. Such
   // an op is an entry for other nodes, but no change for WATCH.
   [[nodiscard]] bool changes_nothing(const Entry& entry, const Op& op);
@@ -277,9 +278,11 @@ class Group {
   HoldBuffer held_;
   std::map<Origin, VersionVector> awaited_;
   LogIndex log_;
-  Record record_;         // of the current tick
-  std::string encoded_;   // buffer of `append`
-  std::vector<Op> room_;  // empty; reused for the ops of the next entry
+  Record record_;  // of the current tick
+  // Buffers for each entry. Between two entries `own_entry_` has no ops, op id, outcome or trace.
+  Entry own_entry_;
+  std::string encoded_;
+  VersionVector op_context_;
   std::uint64_t log_end_ = 0;
   std::deque<std::pair<std::uint64_t, VersionVector>> unsynced_;  // position -> V there
   WatchedKeys watched_keys_;

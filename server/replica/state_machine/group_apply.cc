@@ -52,7 +52,7 @@ void Group::apply(Entry& entry) {
   // A write can conflict only with writes that its writer had not seen.
   const bool may_meet = entry.origin != self_ && !applied_.leq(entry.deps);
   const bool saw_all = !may_meet;
-  VersionVector context = entry.deps;
+  VersionVector& context = entry.ops.size() == 1 ? entry.deps : (op_context_ = entry.deps);
   for (std::size_t i = 0; i < entry.ops.size(); ++i) {
     memtable_.prefetch_at(i, std::span<const Op>(entry.ops),
                           [](const Op& one) { return hash_key(one.key.object); });

@@ -24,7 +24,7 @@ class Group::RunInTurns final : public LongRun {
       return std::unexpected(wire::Error{wire::ErrorCode::storage, error->message});
     }
     return transaction_->writes_nothing() ? std::expected<void, wire::Error>()
-                                          : group_.write(*transaction_, std::nullopt, {});
+                                          : group_.write(*transaction_);
   }
 
   bool should_yield() override { return transaction_->empty() && turns_.should_yield(); }
@@ -42,7 +42,7 @@ class Group::RunInTurns final : public LongRun {
     if (transaction.error()) {
       return;  // the command was stopped and does not know it yet (scenario stopped_in_turns)
     }
-    if (auto written = group_.write(transaction, std::nullopt, {}); !written) {
+    if (auto written = group_.write(transaction); !written) {
       refusal_ = std::move(written.error());
     }
     if (refusal_ || !yield()) {

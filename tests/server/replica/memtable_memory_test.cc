@@ -1,35 +1,38 @@
 // The memtable must count about as many bytes as it has allocated, because `--memory` limits its
 // count.
+#include <cstddef>
 #include <cstdlib>
 #include <new>
 
 #include <doctest/doctest.h>
-#include <malloc.h>
 
+#include "crdt/allocated.h"
 #include "server/replica/memtable/memtable.h"
 #include "storage/memory_store.h"
 #include "tests/server/replica/allocations.h"
 
 namespace {
-std::size_t taken = 0;  // as malloc counts it, with the header
+std::size_t taken = 0;  // as the allocator of kvd rounds it
 std::size_t taken_ever = 0;
-std::size_t size_of(void* memory) {
-  return memory == nullptr ? 0 : malloc_usable_size(memory) + sizeof(std::size_t);
-}
+constexpr std::size_t header = alignof(std::max_align_t);  // before each block, with its size
 }  // namespace
 
 // NOLINTBEGIN: replacing the global operators is what this file is for.
-void* operator new(std::size_t size) {
-  if (void* memory = std::malloc(size == 0 ? 1 : size)) {
-    taken += size_of(memory);
-    taken_ever += size_of(memory);
-    return memory;
+[[gnu::noinline]] void* operator new(std::size_t size) {
+  if (void* block = std::malloc(header + size)) {
+    const std::size_t rounded = *static_cast<std::size_t*>(block) = starling::allocated(size);
+    taken += rounded;
+    taken_ever += rounded;
+    return static_cast<char*>(block) + header;
   }
   throw std::bad_alloc();
 }
-void operator delete(void* memory) noexcept {
-  taken -= size_of(memory);
-  std::free(memory);
+[[gnu::noinline]] void operator delete(void* memory) noexcept {
+  if (memory != nullptr) {
+    void* const block = static_cast<char*>(memory) - header;
+    taken -= *static_cast<std::size_t*>(block);
+    std::free(block);
+  }
 }
 void operator delete(void* memory, std::size_t) noexcept { operator delete(memory); }
 // NOLINTEND

@@ -157,8 +157,9 @@ TEST_CASE("a packed string has each of its cells, whichever there are") {
     for (std::size_t i = 0; i < cells.size(); ++i) {
       cells[i] = (some >> i & 1u) != 0 ? std::string_view(all[i]) : std::string_view();
     }
-    const auto packed = PackedObject::make({7, "key"}, cells);
-    CHECK(packed->key() == "key");
+    // With a key of this size, each allocation has a few bytes to spare.
+    const auto packed = PackedObject::make({7, "a counter"}, cells);
+    CHECK(packed->key() == "a counter");
     CHECK(packed->is_string());
     CHECK(packed->string_rows() == some);
     CHECK(packed->cells() == cells);
