@@ -213,8 +213,7 @@ Replica::Outcome CommandRunner::run_cooperatively(const Replica::CommandFn& work
   }
   CheckedTurns checked(demand.writes, demand.frees, turns, readiness_, checkpoints_, pending_);
   ++in_turns_;
-  auto ran = group_.run_cooperatively(
-      work, now, [this](Now then) { return group_.deadline_clocks().now_ms(then); }, checked);
+  auto ran = group_.run_cooperatively(work, now, checked);
   --in_turns_;
   if (ran) {
     return {};

@@ -104,6 +104,8 @@ constexpr std::array all = {
     Mutant{"locks_ignored", "entries of peers change keys that a long command is reading", "", 200,
            "0008"},
     Mutant{"part_drops_op", "each part of a long command lacks its last operation", "", 50},
+    Mutant{"time_passes_in_turns", "keys expire between the turns of a long command",
+           "deadline_in_turns", 0},
     Mutant{"loser_blamed", "the conflict journal names the first value as the winner", "", 50},
     Mutant{"journal_rows_lost", "journal lines of a failed checkpoint are not written again",
            "conflict_in_failed_checkpoint", 0},

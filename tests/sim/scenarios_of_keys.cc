@@ -189,6 +189,28 @@ void expiry_of_two_types(Stage& stage) {
   two.agree("DBSIZE", 1);
 }
 
+// A key with two types makes PEXPIRE a long command, whose pauses outlast the new deadline. The
+// command must still write a deadline and not delete the key, because a concurrent PERSIST wins
+// only over a deadline.
+void deadline_in_turns(Stage& stage) {
+  stage.cluster().in_turns =
+      InTurns{.long_cells = 2, .ops_per_part = 100, .longest_pause_us = 100 * ms};
+  constexpr std::uint64_t keys = 10;  // the pauses are random
+  TwoSides two(stage);
+  for (std::uint64_t i = 0; i < keys; ++i) {
+    two.a("SADD k" + std::to_string(i) + " a b c");
+    two.b("HSET k" + std::to_string(i) + " f 1 g 2");
+  }
+  two.heal();
+  for (std::uint64_t i = 0; i < keys; ++i) {
+    two.a_answers("PEXPIRE k" + std::to_string(i) + " 1", 1);
+  }
+  stage.run(5 * second);
+  two.agree("DBSIZE", 0);
+  stage.expect(stage.view(0).expired_keys + stage.view(1).expired_keys >= keys, "0008",
+               "PEXPIRE has deleted a key, because time passed while it ran");
+}
+
 // A fast clock alone neither hides nor deletes keys.
 void fast_clock(Stage& stage) {
   const NodeIndex n0 = stage.node();
@@ -378,6 +400,8 @@ constexpr std::array rows_of_keys = {
     Scenario{"merged_deadlines", "a key lives until the deadline on which both sides agree",
              merged_deadlines},
     Scenario{"expiry_of_two_types", "expiry deletes all types under the key", expiry_of_two_types},
+    Scenario{"deadline_in_turns", "a long command runs at one time, however long it pauses",
+             deadline_in_turns},
     Scenario{"conflicts_are_noted", "a lost value is in the journals of both nodes, once",
              conflicts_are_noted},
     Scenario{"conflict_in_failed_checkpoint",

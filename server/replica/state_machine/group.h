@@ -76,14 +76,13 @@ class Group {
                                                              std::string_view trace = {});
   // Runs one function on a transaction. Its writes become one entry.
   using CommandFn = std::function<void(Transaction&)>;
-  using ExpiryTime = std::function<std::int64_t(Now)>;
   [[nodiscard]] std::expected<void, wire::Error> run(const CommandFn& work, std::uint64_t unix_ms,
                                                      std::int64_t expiry_ms);
 
   // Runs a long command in turns. Call it within the first turn. Each part of its writes becomes an
-  // entry. If a later part is refused, the earlier parts stay.
+  // entry. If a later part is refused, the earlier parts stay. Keys expire by the time `now` in all
+  // turns, so that the command sees one moment.
   [[nodiscard]] std::expected<void, wire::Error> run_cooperatively(const CommandFn& work, Now now,
-                                                                   const ExpiryTime& expiry_ms,
                                                                    Yielder& turns);
 
   // Writes a seal, which replaces ended origins in V by one number for their node. Requires that

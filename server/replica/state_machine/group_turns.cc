@@ -1,6 +1,7 @@
 // Long commands: each part of their writes becomes an entry of its own (decision 0008).
 #include <utility>
 
+#include "crdt/mutants.h"
 #include "server/replica/state_machine/group.h"
 
 namespace starling::replica {
@@ -9,8 +10,7 @@ namespace starling::replica {
 // current state in each turn.
 class Group::RunInTurns final : public LongRun {
  public:
-  RunInTurns(Group& group, const ExpiryTime& expiry_ms, Yielder& turns)
-      : group_(group), expiry_ms_(expiry_ms), turns_(turns) {}
+  RunInTurns(Group& group, Yielder& turns) : group_(group), turns_(turns) {}
 
   void belongs_to(Transaction& transaction) {
     transaction_ = &transaction;
@@ -55,24 +55,25 @@ class Group::RunInTurns final : public LongRun {
     if (now) {
       group_.memtable_.evict();
       transaction_->be_alone(group_.alone_);
+      const std::int64_t expiry_ms = mutant("time_passes_in_turns")
+                                         ? group_.deadline_clocks_.now_ms(*now)
+                                         : transaction_->now_ms();
       transaction_->start_anew(group_.streams_[group_.self_].n + 1,
-                               group_.clock_.next(group_.stamp_ms(*now)), expiry_ms_(*now));
+                               group_.clock_.next(group_.stamp_ms(*now)), expiry_ms);
     }
     return now;
   }
 
   Group& group_;
-  const ExpiryTime& expiry_ms_;
   Yielder& turns_;
   Transaction* transaction_ = nullptr;
   std::optional<wire::Error> refusal_;
 };
 
 std::expected<void, wire::Error> Group::run_cooperatively(const CommandFn& work, Now now,
-                                                          const ExpiryTime& expiry_ms,
                                                           Yielder& turns) {
-  RunInTurns run(*this, expiry_ms, turns);
-  Transaction transaction = begin_transaction(stamp_ms(now), expiry_ms(now));
+  RunInTurns run(*this, turns);
+  Transaction transaction = begin_transaction(stamp_ms(now), deadline_clocks_.now_ms(now));
   run.belongs_to(transaction);
   work(transaction);
   return run.end();
