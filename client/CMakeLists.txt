@@ -106,7 +106,6 @@ starling_library(starling_cli
     cli/doctor.cc
     cli/change_effects.cc
     cli/function_libraries.cc
-    cli/node_streams.cc
     cli/postponed_deadlines.cc
   DEPS starling_client starling_migration starling_tls starling_trace_context lib::cli11 lib::edit lib::json lib::fmt)
 target_compile_definitions(starling_cli PRIVATE STARLING_VERSION="${PROJECT_VERSION}")

@@ -14,7 +14,6 @@
 #include "client/cli/import_options.h"
 #include "client/cli/migrate.h"
 #include "client/cli/ndjson.h"
-#include "client/cli/node_streams.h"
 #include "client/cli/output.h"
 #include "client/cli/redis_door.h"
 #include "client/cli/redis_target.h"
@@ -62,31 +61,6 @@ class StreamStates {
   Session& session_;
   std::optional<migration::RedisConnection> door_;
 };
-
-// The pages of an export have no line for a stream without entries.
-std::expected<void, std::string> export_empty_streams(Session& session, RedisTarget& target) {
-  const std::int64_t asked_at_ms = unix_ms();
-  const auto ends = find_stream_ends(session);
-  if (!ends) {
-    target.leave_out("streams without entries that the node may have: " + ends.error());
-    return {};
-  }
-  for (const StreamEnd& end : *ends) {
-    if (!end.is_empty) {
-      continue;
-    }
-    auto written = target.write(
-        {.commands = {},
-         .empty_stream = Command{.code = CommandCode::stream_put, .db = end.db, .key = end.key},
-         .ttl_ms = end.ttl_ms},
-        asked_at_ms);
-    written = written ? target.settle() : written;
-    if (!written) {
-      return written;
-    }
-  }
-  return {};
-}
 
 std::expected<void, std::string> export_libraries(Session& session, RedisTarget& target) {
   auto door = open_redis_door(session);
@@ -151,8 +125,7 @@ int export_to_redis(Session& session, const Invocation& call) {
     progress.show(target->keys(), target->keys());
     cursor = std::move(page->cursor);
   } while (!cursor.empty());
-  auto settled = export_empty_streams(session, *target);
-  settled = settled ? target->finish() : settled;
+  auto settled = target->finish();
   settled = settled ? export_libraries(session, *target) : settled;
   progress.clear();
   return settled

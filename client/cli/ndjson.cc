@@ -157,6 +157,9 @@ ParsedAs<ImportLine> entries(const Document& value, const Command& base) {
 
 // An entry that comes and goes raises the last ID of its stream, and never lowers it.
 std::vector<Command> commands_for_last_id(const Command& base, const std::string& id) {
+  if (id == "0-0") {
+    return {};  // the stream never had an entry
+  }
   return {{.code = CommandCode::stream_put,
            .db = base.db,
            .key = base.key,
@@ -340,6 +343,7 @@ std::expected<ImportLine, std::string> parse_ndjson(std::string_view line, std::
       return std::unexpected("\"last_id\" must be a text, in a line of a stream without entries");
     }
     parsed->commands = commands_for_last_id(head, last->get<std::string>());
+    parsed->stream_end = Command{.code = CommandCode::stream_put, .db = head.db, .key = head.key};
   }
   return parsed;
 }

@@ -13,8 +13,8 @@
 namespace starling::cli {
 
 struct ImportLine {
-  std::vector<Command> commands;          // none for an empty collection
-  std::optional<Command> empty_stream{};  // the database and the key of a stream without entries
+  std::vector<Command> commands;        // none for an empty collection
+  std::optional<Command> stream_end{};  // of a line with "last_id": its database and its key
   std::optional<std::int64_t> ttl_ms;
   bool drops_siblings = false;  // the line has several values of a register; the last one is kept
 };

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <limits>
+#include <span>
 #include <thread>
 
 #include <fmt/format.h>
@@ -167,10 +168,10 @@ std::expected<bool, std::string> RedisTarget::select(std::uint8_t db) {
 }
 
 RedisTarget::Done RedisTarget::write(const ImportLine& line, std::int64_t asked_at_ms) {
-  if (line.commands.empty() && !line.empty_stream) {
+  if (line.commands.empty() && !line.stream_end) {
     return {};
   }
-  const Command& fill = line.empty_stream ? *line.empty_stream : line.commands.front();
+  const Command& fill = line.stream_end ? *line.stream_end : line.commands.front();
   if (is_follow_note(fill.db, fill.key)) {
     return {};
   }
@@ -206,11 +207,11 @@ RedisTarget::Done RedisTarget::write(const ImportLine& line, std::int64_t asked_
     if (fill.code != CommandCode::set) {
       send({"DEL", fill.key});
     }
-    if (line.empty_stream) {  // its last ID follows with its groups
+    if (line.stream_end) {  // its last ID follows with its groups
       send({"XADD", fill.key, "MAXLEN", "0", "0-1", "none", "none"});
     }
   }
-  for (const Command& command : line.commands) {
+  for (const Command& command : line.stream_end ? std::span<const Command>() : line.commands) {
     if (command.code == CommandCode::redis) {  // HPEXPIRE key ms FIELDS 1 field
       const std::string at = std::to_string(asked_at_ms + std::stoll(command.args[2]));
       std::vector<std::string_view> words(command.args.begin(), command.args.end());

@@ -21,7 +21,6 @@
 #include "client/cli/json_records.h"
 #include "client/cli/line_import.h"
 #include "client/cli/migrate.h"
-#include "client/cli/node_streams.h"
 #include "client/cli/output.h"
 #include "client/cli/record_shape.h"
 #include "client/cli/table_records.h"
@@ -71,27 +70,6 @@ NextRecord exported_lines(migration::ByteSource& source, std::uint8_t db) {
     }
     return false;
   };
-}
-
-// A line for each stream whose last ID its entries do not tell. Without the door for Redis clients
-// the export goes on, with a warning if it has met a stream.
-void add_stream_ends(Session& session, bool has_streams, std::vector<std::string>& lines) {
-  const auto ends = find_stream_ends(session);
-  if (!ends) {
-    if (has_streams) {
-      fmt::print(stderr, "kvctl: export: the last IDs of streams are left out: {}\n",
-                 escaped(ends.error()));
-    }
-    return;
-  }
-  for (const StreamEnd& end : *ends) {
-    if (end.last_id != "0-0") {
-      lines.push_back(
-          fmt::format(R"({{"db":{},"key":{},"type":"stream","value":[],"last_id":"{}"{}}})", end.db,
-                      json_bytes(end.key), end.last_id,
-                      end.ttl_ms ? fmt::format(R"(,"ttl_ms":{})", *end.ttl_ms) : ""));
-    }
-  }
 }
 
 enum class TextForm : std::uint8_t { exported, json, table };
@@ -285,7 +263,6 @@ int run_export(Session& session, const Invocation& call) {
   Progress progress(0);
   std::uint64_t bytes = 0;
   std::uint64_t lines = 0;
-  bool has_streams = false;
   std::string cursor;
   do {
     auto page = export_page(session, cursor);
@@ -296,12 +273,6 @@ int run_export(Session& session, const Invocation& call) {
     if (to_file && cursor.empty()) {
       std::error_code is_pipe;  // which has nothing to cut off
       std::filesystem::resize_file(call.args.front(), 0, is_pipe);
-    }
-    has_streams = has_streams || std::ranges::any_of(page->items, [](const std::string& line) {
-                    return line.contains(R"(,"type":"stream","value":)");
-                  });
-    if (page->cursor.empty()) {
-      add_stream_ends(session, has_streams, page->items);
     }
     if (call.has("--db")) {
       const std::string begin = fmt::format(R"({{"db":{},)", globals.db);

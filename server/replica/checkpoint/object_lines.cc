@@ -121,6 +121,12 @@ std::vector<ObjectLines::Entry> ObjectLines::entries_of(const Rows& rows) {
   return entries;
 }
 
+// An object may expire between two pages. Then its later lines have the shortest TTL.
+std::optional<std::int64_t> ObjectLines::ttl_ms(std::int64_t now_ms) const {
+  const auto deadline = shown_.deadline();
+  return deadline ? std::optional(std::max<std::int64_t>(1, *deadline - now_ms)) : std::nullopt;
+}
+
 // Fields that have ended are left out.
 void ObjectLines::write_hash(const ObjectKey& object, const Rows& rows, std::int64_t now_ms,
                              std::optional<std::int64_t> left,
@@ -157,10 +163,7 @@ void ObjectLines::write(const ObjectKey& object, ObjectType type, std::int64_t n
     return;
   }
   const Rows& rows = found->second;
-  const auto deadline = shown_.deadline();
-  // An object may expire between two pages. Then its later lines have the shortest TTL.
-  const auto left =
-      deadline ? std::optional(std::max<std::int64_t>(1, *deadline - now_ms)) : std::nullopt;
+  const auto left = ttl_ms(now_ms);
   switch (type) {
     case ObjectType::string:
       lines.push_back(object_line(object, type, left, [&](JsonWriter& json) {
@@ -249,6 +252,22 @@ void ObjectLines::write(const ObjectKey& object, ObjectType type, std::int64_t n
     }
     case ObjectType::none:
       break;
+  }
+}
+
+void ObjectLines::finish(const ObjectKey& object, ObjectType type, std::int64_t now_ms,
+                         std::vector<std::string>& lines) const {
+  if (type != ObjectType::stream) {
+    return;
+  }
+  const auto rows = rows_.find(type);
+  const auto entries = rows == rows_.end() ? std::vector<Entry>() : entries_of(rows->second);
+  if (entries.empty() || entries.back().id < last_id_) {
+    lines.push_back(object_line(object, type, ttl_ms(now_ms), [&](JsonWriter& json) {
+      json.begin_array();
+      json.end_array();
+      json.key("last_id").value(stream_id_text(last_id_));
+    }));
   }
 }
 

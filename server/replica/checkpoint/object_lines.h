@@ -30,6 +30,10 @@ class ObjectLines : public ObjectRows {
   // Appends the lines of the object. `type` is the visible type.
   void write(const ObjectKey& object, ObjectType type, std::int64_t now_ms,
              std::vector<std::string>& lines) const;
+  // Call it after the last part of an object. Appends a line with the last ID of a stream, unless
+  // the last entry has that ID.
+  void finish(const ObjectKey& object, ObjectType type, std::int64_t now_ms,
+              std::vector<std::string>& lines) const;
 
  private:
   struct Entry {  // of a stream
@@ -39,6 +43,7 @@ class ObjectLines : public ObjectRows {
   static std::vector<Entry> entries_of(const Rows& rows);
   static std::string text_of(const Counted& value);
 
+  [[nodiscard]] std::optional<std::int64_t> ttl_ms(std::int64_t now_ms) const;
   void write_hash(const ObjectKey& object, const Rows& rows, std::int64_t now_ms,
                   std::optional<std::int64_t> left, std::vector<std::string>& lines) const;
 };

@@ -13,10 +13,17 @@ void ObjectRows::add(const CellKey& key, const CellValue& value) {
     }
     return;
   }
-  (void)shown_.see(key.cell, value);
+  (void)look_at(key, value);
   if (is_value(key.cell.kind()) && is_present(value)) {
     rows_[object_type(key.cell.kind())].push_back({key.cell, value});
   }
+}
+
+MemTable::Walk ObjectRows::look_at(const CellKey& key, const CellValue& value) {
+  if (key.cell.kind() == CellKind::stream_state && key.cell.subkey().empty()) {
+    last_id_ = stream_state(std::get<DottedCell>(value)).last;
+  }
+  return shown_.see(key.cell, value);
 }
 
 std::map<std::string_view, ObjectRows::Counted> ObjectRows::counted(const Rows& rows) {

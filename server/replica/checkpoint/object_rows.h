@@ -10,6 +10,7 @@
 
 #include "crdt/cell.h"
 #include "crdt/cell_key.h"
+#include "crdt/stream.h"
 #include "server/replica/memtable/visibility.h"
 
 namespace starling::replica {
@@ -22,15 +23,14 @@ class ObjectRows {
   [[nodiscard]] ObjectRows for_a_part() const {
     ObjectRows part(shown_);
     part.field_deadlines_ = field_deadlines_;
+    part.last_id_ = last_id_;
     return part;
   }
 
   // Adds a row of the object. The rows come in the order of their keys.
   void add(const CellKey& key, const CellValue& value);
-  // Uses a row only to find the visible type.
-  MemTable::Walk look_at(const CellKey& key, const CellValue& value) {
-    return shown_.see(key.cell, value);
-  }
+  // Uses a row only to find the visible type and the last ID of a stream.
+  MemTable::Walk look_at(const CellKey& key, const CellValue& value);
   [[nodiscard]] const VisibleType& shown() const { return shown_; }
 
  protected:
@@ -54,6 +54,7 @@ class ObjectRows {
   std::map<ObjectType, Rows> rows_;
   VisibleType shown_;
   std::shared_ptr<FieldTimes> field_deadlines_;  // on the clock of this process
+  StreamId last_id_;  // as the state of a stream has it; an entry may have a greater one
 };
 
 }  // namespace starling::replica

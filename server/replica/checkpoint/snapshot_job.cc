@@ -72,6 +72,7 @@ class ExportPage {
       const auto elements = large ? kind_of_elements(type) : std::nullopt;
       if (!elements) {
         lines.write(object, type, params_.now_ms, done_.items);
+        lines.finish(object, type, params_.now_ms, done_.items);
         continue;
       }
       const auto next = write_elements(
@@ -115,14 +116,18 @@ class ExportPage {
                                          const ObjectLines& whole, ObjectType type) {
     ElementReader elements(*done_.snapshot, done_, object, from);
     auto next = elements.next();
+    ObjectLines part(whole.for_a_part());
     while (next && !is_full()) {
-      ObjectLines part(whole.for_a_part());
+      part = ObjectLines(whole.for_a_part());
       std::size_t bytes = 0;
       for (std::size_t i = 0; next && i < items_per_line && bytes < bytes_per_line; ++i) {
         bytes += elements.take(*next, part);
         next = elements.next();
       }
       part.write(object, type, params_.now_ms, done_.items);
+    }
+    if (!next) {
+      part.finish(object, type, params_.now_ms, done_.items);
     }
     return next;
   }

@@ -11,6 +11,7 @@
 #include <doctest/doctest.h>
 
 #include "server/replica/objects/object.h"
+#include "server/replica/objects/stream.h"
 #include "tests/server/replica/test_group.h"
 
 namespace starling::test {
@@ -95,6 +96,36 @@ TEST_CASE("an export that meets fewer keys than were counted ends with an error"
   (void)export_all(group, 0, &error);
   REQUIRE(error);
   CHECK(error->message.contains("299 keys of database 0 where 300 were counted"));
+}
+
+TEST_CASE("the last line of a stream has its last ID if no entry has it, also after many pages") {
+  TestGroup group(1);
+  for (const auto& [key, entries] :
+       {std::pair("whole", 2), {"empty", 1}, {"small", 2}, {"large", 3000}}) {
+    for (int i = 1; i <= entries; ++i) {
+      group.run(command(CommandCode::stream_put, key,
+                        {std::to_string(i) + "-1", "f", std::string(1000, 'x')}));
+    }
+    if (std::string_view(key) != "whole") {
+      const std::vector<StreamId> newest{{static_cast<std::uint64_t>(entries), 1}};
+      group.work([&, name = key](replica::Transaction& tx) {
+        replica::Object object(tx, {0, name});
+        CHECK(replica::Stream(object).remove(newest) == 1);
+      });
+    }
+  }
+  REQUIRE_FALSE(group.checkpoint().error);
+  const ExportedPages all = export_all(group);
+  CHECK(all.pages > 2);
+  std::map<std::string, std::string> last_lines;
+  for (const std::string& line : all.lines) {
+    last_lines[line.substr(std::string_view(R"({"db":0,"key":")").size(), 5)] = line;
+  }
+  CHECK(last_lines["empty"].ends_with(R"("value":[],"last_id":"1-1"})"));
+  CHECK(last_lines["small"].ends_with(R"("value":[],"last_id":"2-1"})"));
+  CHECK(last_lines["large"].ends_with(R"("value":[],"last_id":"3000-1"})"));
+  CHECK(std::ranges::count_if(all.lines,
+                              [](const auto& line) { return line.contains("last_id"); }) == 3);
 }
 
 TEST_CASE("an export goes on in the middle of a collection that is larger than a page") {
