@@ -206,7 +206,6 @@ starling_library(starling_resp SIMULATED
     resp/protocol/lookahead.cc
     resp/protocol/request_parser.cc
     resp/protocol/text.cc
-    resp/scripting/function_dump.cc
     resp/scripting/functions.cc
     resp/scripting/script_host.cc
     resp/scripting/script_output.cc

@@ -60,8 +60,9 @@ void FunctionLibraries::apply(const migration::Words& words) {
   using migration::is_word;
   const std::string_view verb = words.size() > 1 ? std::string_view(words[1]) : "";
   const bool has_argument = words.size() > 2;
-  const auto restored =
-      has_argument && is_word(verb, "RESTORE") ? rdb::read_libraries(words[2]) : std::nullopt;
+  const auto restored = has_argument && is_word(verb, "RESTORE")
+                            ? rdb::read_libraries(words[2])
+                            : std::unexpected(rdb::LibraryError::other_type);
   if (is_word(verb, "FLUSH") || (restored && is_word(words.back(), "FLUSH"))) {
     send({"FUNCTION", "FLUSH"}, "");
   }

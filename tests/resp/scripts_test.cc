@@ -6,11 +6,11 @@
 #include <string_view>
 #include <utility>
 
-#include "server/resp/scripting/function_dump.h"
 #include "server/resp/values/internal_texts.h"
 #include "server/scripts/interpreter.h"
 #include "tests/resp/guest.h"
 #include "wire/rdb/crc64.h"
+#include "wire/rdb/payload.h"
 
 namespace starling::test {
 namespace {
@@ -442,9 +442,9 @@ TEST_CASE("a library and a dump of libraries have limits") {
             .contains("more than 1000 functions"));
   const std::string code(1U << 20U, 'x');
   const std::vector<std::string_view> codes(65, code);
-  const auto read = resp::read_function_dump(resp::dump_functions(codes));
-  REQUIRE_FALSE(read);
-  CHECK(read.error().starts_with("the dump holds more than 64 MiB of code"));
+  CHECK(rdb::read_libraries(rdb::write_libraries(codes)) ==
+        std::unexpected(rdb::LibraryError::too_large));
+  CHECK(redis.ask({"FUNCTION", "RESTORE", rdb::write_libraries({})}) == "OK");
 }
 
 TEST_CASE("a library that fails to load leaves no garbage behind") {

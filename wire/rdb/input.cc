@@ -8,11 +8,6 @@
 #include "wire/rdb/packed_values.h"
 
 namespace starling::rdb {
-namespace {
-
-constexpr std::uint64_t longest_string = 512u << 20;  // the default limit of Redis
-
-}  // namespace
 
 void Input::fail(const std::string& what) {
   if (error_.empty()) {
@@ -63,13 +58,18 @@ std::uint8_t Input::byte() {
 }
 
 // Grows the string as bytes arrive, so that a false `size` cannot exhaust memory.
-std::string Input::bytes(std::uint64_t size) {
-  constexpr std::uint64_t step = 1u << 20;
-  if (size > longest_string) {
+bool Input::allows(std::uint64_t size, std::uint64_t longest) {
+  if (good() && size > longest) {
+    too_long_ = true;
     fail("a string claims to have " + std::to_string(size) + " bytes");
   }
+  return good();
+}
+
+std::string Input::bytes(std::uint64_t size) {
+  constexpr std::uint64_t step = 1u << 20;
   std::string bytes;
-  while (bytes.size() < size && good()) {
+  while (bytes.size() < size && allows(size, longest_string)) {
     const std::size_t before = bytes.size();
     bytes.resize(before + std::min(step, size - before));
     read(bytes.data() + before, bytes.size() - before);
@@ -108,10 +108,10 @@ std::uint64_t Input::length() {
   return length.value;
 }
 
-std::string Input::string() {
+std::string Input::string(std::uint64_t longest) {
   const Length length = length_or_encoding();
   if (!length.is_encoding) {
-    return bytes(length.value);
+    return allows(length.value, longest) ? bytes(length.value) : "";
   }
   switch (length.value) {
     case 0:
@@ -124,7 +124,7 @@ std::string Input::string() {
       const std::uint64_t packed = this->length();
       const std::uint64_t size = this->length();
       const std::string from = bytes(packed);
-      auto text = size <= longest_string ? read_lzf(from, size) : std::nullopt;
+      auto text = allows(size, longest) ? read_lzf(from, size) : std::nullopt;
       if (!text) {
         fail("a compressed string is damaged");
       }

@@ -18,6 +18,8 @@ using ReadBytes = std::function<std::size_t(char* to, std::size_t size)>;
 // After the first error every read gives 0 or an empty string.
 class Input {
  public:
+  static constexpr std::uint64_t longest_string = 512U << 20U;  // the default limit of Redis
+
   explicit Input(const ReadBytes& read) : read_(read) {}
 
   [[nodiscard]] bool good() const { return error_.empty(); }
@@ -48,7 +50,9 @@ class Input {
   }
   std::string bytes(std::uint64_t size);
   std::uint64_t length();
-  std::string string();
+  std::string string(std::uint64_t longest = longest_string);
+  // True if the error is a string that is longer than its caller allows.
+  [[nodiscard]] bool too_long() const { return too_long_; }
 
  private:
   struct Length {
@@ -56,6 +60,7 @@ class Input {
     bool is_encoding = false;  // `value` is the encoding of a string, not a length
   };
   Length length_or_encoding();
+  bool allows(std::uint64_t size, std::uint64_t longest);
   bool fill();
   void read(char* to, std::size_t size);
 
@@ -67,6 +72,7 @@ class Input {
   std::uint64_t position_ = 0;
   Crc64 crc_;
   std::string error_;
+  bool too_long_ = false;
 };
 
 }  // namespace starling::rdb

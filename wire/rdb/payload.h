@@ -1,7 +1,9 @@
 // Reads the payloads that DUMP and FUNCTION DUMP of a Redis, Valkey or KeyDB answer.
 #pragma once
 
-#include <optional>
+#include <cstddef>
+#include <cstdint>
+#include <expected>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -20,7 +22,16 @@ namespace starling::rdb {
 [[nodiscard]] bool read_payload(std::string_view payload, Part head, const TakePart& take,
                                 const ValueReader::LeaveOut& leave_out);
 
-// Returns the code of each function library; nullopt if the bytes are damaged.
-[[nodiscard]] std::optional<std::vector<std::string>> read_libraries(std::string_view payload);
+enum class LibraryError : std::uint8_t { damaged, other_type, too_large };
+// Compressed code can be a hundred times as long as its payload. An entry would not hold more.
+inline constexpr std::size_t most_library_bytes = 64U << 20U;
+
+// Returns the code of each function library in a payload of FUNCTION DUMP. All versions of Redis
+// and Valkey have the same form, and a new one would have a new opcode, so the version is not read.
+[[nodiscard]] std::expected<std::vector<std::string>, LibraryError> read_libraries(
+    std::string_view payload);
+// The payload of FUNCTION DUMP as Redis 7.0 writes it. Example, for the code "abc":
+//   f5  03 61 62 63  0a 00  and 8 bytes of checksum
+[[nodiscard]] std::string write_libraries(const std::vector<std::string_view>& codes);
 
 }  // namespace starling::rdb

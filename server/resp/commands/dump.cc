@@ -247,9 +247,7 @@ void restore(Call& call) {
                              dumped->type == ObjectType::string ||
                              dumped->type == ObjectType::stream;
                     });
-  const auto groups = fits && dumped->type == ObjectType::stream ? groups_of_redis_dump(call[3])
-                                                                 : std::vector<DumpedGroup>();
-  if (!fits || !std::ranges::all_of(groups, names_fit)) {
+  if (!fits || !std::ranges::all_of(dumped->groups, names_fit)) {
     refuse_dump(call);
     return;
   }
@@ -259,7 +257,7 @@ void restore(Call& call) {
     target.erase();  // it has expired already
   } else {
     write_dumped(target, *dumped);
-    write_groups(target, groups);
+    write_groups(target, dumped->groups);
     if (*ttl > 0) {
       target.expire_at(deadline);
     }

@@ -4,10 +4,10 @@
 #include <utility>
 
 #include "crdt/string.h"
-#include "server/resp/scripting/function_dump.h"
 #include "server/resp/session/session.h"
 #include "server/resp/values/glob.h"
 #include "server/resp/values/internal_texts.h"
+#include "wire/rdb/payload.h"
 
 namespace starling::resp {
 namespace {
@@ -33,6 +33,18 @@ class LoadingHost final : public scripts::Host {
   const Backend& backend_;
   std::uint64_t begun_us_;
 };
+
+std::string_view refusal_of_libraries(rdb::LibraryError error) {
+  switch (error) {
+    case rdb::LibraryError::other_type:
+      return "ERR given type is not a function";
+    case rdb::LibraryError::too_large:
+      return "ERR the dump holds more than 64 MiB of code; restore fewer libraries";
+    case rdb::LibraryError::damaged:
+      break;
+  }
+  return "ERR failed loading the given functions payload";
+}
 
 }  // namespace
 
@@ -355,7 +367,7 @@ void Functions::dump(Call& call) {
   for (const auto& [name, library] : libraries_) {
     codes.push_back(library.code);
   }
-  call.reply.bulk(dump_functions(codes));
+  call.reply.bulk(rdb::write_libraries(codes));
 }
 
 void Functions::restore(Call& call) {
@@ -370,9 +382,13 @@ void Functions::restore(Call& call) {
         "ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.");
     return;
   }
-  const auto codes = read_function_dump(call[2]);
+  if (!rdb::has_right_checksum(call[2])) {
+    call.reply.error("ERR DUMP payload version or checksum are wrong");
+    return;
+  }
+  const auto codes = rdb::read_libraries(call[2]);
   if (!codes) {
-    call.reply.error("ERR " + codes.error());
+    call.reply.error(refusal_of_libraries(codes.error()));
     return;
   }
   if (!refresh(call)) {

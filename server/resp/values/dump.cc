@@ -147,10 +147,11 @@ std::optional<Dumped> read_dump(std::string_view bytes) {
   if (!translated) {
     return std::nullopt;
   }
-  auto kept = std::make_unique<const std::string>(std::move(*translated));
+  auto kept = std::make_unique<const std::string>(std::move(translated->bytes));
   auto dumped = read_own_dump(*kept);
   if (dumped) {
     dumped->bytes = std::move(kept);
+    dumped->groups = std::move(translated->groups);
   }
   return dumped;
 }

@@ -10,6 +10,7 @@
 
 #include "crdt/cell_key.h"
 #include "server/replica/objects/object.h"
+#include "server/resp/values/redis_dump.h"
 
 namespace starling::resp {
 
@@ -23,6 +24,7 @@ struct Dumped {
   bool has_deadlines = false;           // of the fields of a hash
   std::vector<std::string_view> parts;  // views into the bytes that were read, or into `bytes`
   std::unique_ptr<const std::string> bytes{};  // of a value that another server has dumped
+  std::vector<DumpedGroup> groups{};           // of a stream that another server has dumped
 };
 inline constexpr std::uint8_t dump_version = 1;
 

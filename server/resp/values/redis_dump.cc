@@ -120,6 +120,26 @@ std::optional<std::string> stream(const rdb::Part& part) {
   return dump.finish();
 }
 
+std::optional<std::string> in_own_form(const rdb::Part& part) {
+  switch (part.type) {
+    case rdb::Type::string:
+    case rdb::Type::list: {
+      DumpWriter dump(part.type == rdb::Type::list ? ObjectType::list : ObjectType::string);
+      std::ranges::for_each(part.items, [&](const std::string& item) { dump.add(item); });
+      return dump.finish();
+    }
+    case rdb::Type::set:
+      return elements(part, ObjectType::set, 1);
+    case rdb::Type::hash:
+      return elements(part, ObjectType::hash, 2);
+    case rdb::Type::sorted_set:
+      return elements(part, ObjectType::sorted_set, 2);
+    case rdb::Type::stream:
+      break;
+  }
+  return stream(part);
+}
+
 template <typename Number>
 Number number_in_command(std::string_view word) {
   Number number = 0;
@@ -146,20 +166,6 @@ void add_to_groups(const std::vector<std::string>& words, std::vector<DumpedGrou
 
 }  // namespace
 
-std::vector<DumpedGroup> groups_of_redis_dump(std::string_view bytes) {
-  std::vector<DumpedGroup> groups;
-  const auto take = [&groups](const rdb::Part& part) {
-    for (const std::vector<std::string>& words : part.commands) {
-      add_to_groups(words, groups);
-    }
-    return true;
-  };
-  const bool is_good =
-      rdb::has_right_checksum(bytes) &&
-      rdb::read_payload(bytes, {}, take, [](const std::string&, const std::string&) {});
-  return is_good ? std::move(groups) : std::vector<DumpedGroup>();
-}
-
 std::string foreign_kind_of_redis_dump(std::string_view bytes) {
   std::string foreign;
   const bool is_good =
@@ -170,28 +176,17 @@ std::string foreign_kind_of_redis_dump(std::string_view bytes) {
   return is_good && foreign != rdb::memory_of_producers ? foreign : std::string();
 }
 
-std::optional<std::string> translate_redis_dump(std::string_view bytes) {
+std::optional<TranslatedDump> translate_redis_dump(std::string_view bytes) {
   const auto part = rdb::has_right_checksum(bytes) ? whole_value(bytes) : std::nullopt;
-  if (!part) {
+  auto own = part ? in_own_form(*part) : std::nullopt;
+  if (!own) {
     return std::nullopt;
   }
-  switch (part->type) {
-    case rdb::Type::string:
-    case rdb::Type::list: {
-      DumpWriter dump(part->type == rdb::Type::list ? ObjectType::list : ObjectType::string);
-      std::ranges::for_each(part->items, [&](const std::string& item) { dump.add(item); });
-      return dump.finish();
-    }
-    case rdb::Type::set:
-      return elements(*part, ObjectType::set, 1);
-    case rdb::Type::hash:
-      return elements(*part, ObjectType::hash, 2);
-    case rdb::Type::sorted_set:
-      return elements(*part, ObjectType::sorted_set, 2);
-    case rdb::Type::stream:
-      break;
+  TranslatedDump translated{std::move(*own), {}};
+  for (const std::vector<std::string>& words : part->commands) {
+    add_to_groups(words, translated.groups);
   }
-  return stream(*part);
+  return translated;
 }
 
 }  // namespace starling::resp

@@ -13,10 +13,6 @@
 
 namespace starling::resp {
 
-// The same value in the form of our own DUMP. nullopt if the bytes are damaged, or if their type
-// has no counterpart here. That form has no place for the consumer groups of a stream.
-[[nodiscard]] std::optional<std::string> translate_redis_dump(std::string_view bytes);
-
 struct DumpedGroup {
   std::string name;
   StreamId last;
@@ -24,8 +20,13 @@ struct DumpedGroup {
   std::vector<std::string> consumers{};
   std::vector<std::pair<StreamId, PendingEntry>> pending{};
 };
-// The consumer groups of a stream. Empty for all other bytes.
-[[nodiscard]] std::vector<DumpedGroup> groups_of_redis_dump(std::string_view bytes);
+
+struct TranslatedDump {
+  std::string bytes;  // in the form of our own DUMP, which has no place for consumer groups
+  std::vector<DumpedGroup> groups;
+};
+// nullopt if the bytes are damaged, or if their type has no counterpart here.
+[[nodiscard]] std::optional<TranslatedDump> translate_redis_dump(std::string_view bytes);
 
 // Names a value that has no counterpart here, such as "value of the type array". Empty for all
 // other bytes.
