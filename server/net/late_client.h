@@ -3,7 +3,6 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <utility>
 
 #include "server/net/connection.h"
 #include "server/resp/load_shedder.h"
@@ -21,14 +20,11 @@ class LateClient {
     }
     const std::uint64_t waited_us = now_us - std::min(now_us, since_us);
     const bool has_sent_more = shedder.asks_for_more(waited_us) && connection.has_unread();
-    constexpr std::uint64_t window_us = 250'000;  // in which a client counts as late once
-    const bool is_counted =
-        has_sent_more && std::exchange(late_window_, now_us / window_us) == now_us / window_us;
-    shedder.answered(is_counted ? 0 : waited_us, has_sent_more);
+    shedder.answered(client_, waited_us, has_sent_more);
   }
 
  private:
-  std::uint64_t late_window_ = 0;  // the last one for which the load shedder has heard of it
+  resp::LoadShedder::Client client_;
 };
 
 }  // namespace starling::net

@@ -1,22 +1,41 @@
 #include "server/resp/load_shedder.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace starling::resp {
 
-// Judges the clients of the last quarter of a second. A tick serves only some of them.
+void LoadShedder::answered(Client& client, std::uint64_t waited_us, bool has_sent_more) {
+  ++answers_;
+  impatient_ += has_sent_more ? 1 : 0;
+  if (has_sent_more && waited_us > rule_.late_us) {
+    const bool is_counted = std::exchange(client.late_in_round, round_) == round_;
+    late_clients_ += is_counted ? 0 : 1;
+    met_again_ = met_again_ || is_counted;
+  }
+}
+
+// Judges the clients of a round, because a tick serves only some of them. A round takes a quarter
+// of a second. With slow commands the node reaches few clients in that time, so the round goes on
+// while it meets only late clients that it has not counted yet.
 void LoadShedder::end_tick(std::uint64_t now_us) {
   const std::uint64_t window_us = rule_.patience_us / 4;
   if (now_us / window_us == last_late_us_ / window_us) {
     return;
   }
   last_late_us_ = now_us;
+  const bool met_new = late_clients_ > std::exchange(late_clients_before_, late_clients_);
+  if (!is_on_ && met_new && !met_again_ && late_clients_ <= rule_.clients) {
+    return;
+  }
   if (is_on_) {
     look_for_end(now_us);
   } else {
     look_for_overload(now_us);
   }
-  late_clients_ = 0;
+  ++round_;
+  late_clients_ = late_clients_before_ = 0;
+  met_again_ = false;
 }
 
 void LoadShedder::look_for_overload(std::uint64_t now_us) {

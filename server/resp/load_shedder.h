@@ -23,6 +23,11 @@ class LoadShedder {
     std::uint64_t target_us = 1'000;        // then no request waits longer
   };
 
+  // Each connection has one, so that a late client counts once in a round.
+  struct Client {
+    std::uint64_t late_in_round = 0;
+  };
+
   LoadShedder() = default;
   explicit LoadShedder(const Rule& rule) : rule_(rule) {}
 
@@ -47,13 +52,7 @@ class LoadShedder {
   [[nodiscard]] bool asks_for_more(std::uint64_t waited_us) const {
     return is_on_ || waited_us > rule_.late_us;
   }
-  void answered(std::uint64_t waited_us, bool has_sent_more) {
-    ++answers_;
-    if (has_sent_more) {
-      ++impatient_;
-      late_clients_ += waited_us > rule_.late_us ? 1 : 0;
-    }
-  }
+  void answered(Client& client, std::uint64_t waited_us, bool has_sent_more);
   void end_tick(std::uint64_t now_us);
 
   // -- figures --
@@ -68,7 +67,10 @@ class LoadShedder {
   bool is_on_ = false;
   std::uint64_t refused_ = 0;
 
-  std::size_t late_clients_ = 0;  // in this tick, those that have sent more meanwhile
+  std::uint64_t round_ = 1;
+  std::size_t late_clients_ = 0;         // in this round, those that have sent more meanwhile
+  std::size_t late_clients_before_ = 0;  // the same, a quarter of a second earlier
+  bool met_again_ = false;               // a client was late twice in this round
   std::uint64_t late_since_us_ = 0;
   std::uint64_t last_late_us_ = 0;
 

@@ -1,7 +1,7 @@
 // The rule by which a door refuses requests under overload, with an artificial clock.
 #include "server/resp/load_shedder.h"
 
-#include <utility>
+#include <vector>
 
 #include <doctest/doctest.h>
 
@@ -13,19 +13,26 @@ constexpr std::uint64_t ms = 1000;
 struct Overload {
   LoadShedder shedder;
   std::uint64_t now_us = 1'000 * ms;
-  std::uint64_t window = 0;
+  std::vector<LoadShedder::Client> connections{10'000};
 
   // Ticks of 50 ms. In each of them every client sends a request that has waited for `waited_us`.
   void run(std::uint64_t for_us, std::size_t clients, std::uint64_t waited_us, bool sends_more) {
     for (const std::uint64_t end_us = now_us + for_us; now_us < end_us; now_us += 50 * ms) {
       shedder.end_tick(now_us);
-      // A door reports a late client once in each quarter of a second.
-      const bool is_first = std::exchange(window, now_us / (250 * ms)) != now_us / (250 * ms);
       for (std::size_t i = 0; i < clients; ++i) {
         (void)shedder.refuses(waited_us);
         const bool has_sent_more = shedder.asks_for_more(waited_us) && sends_more;
-        shedder.answered(is_first ? waited_us : 0, has_sent_more);
+        shedder.answered(connections[i], waited_us, has_sent_more);
       }
+    }
+  }
+
+  // Ticks of one command that takes 20 ms. Each client is served `in_a_row` times and has sent
+  // more.
+  void run_slowly(std::size_t ticks, std::size_t clients, std::size_t in_a_row) {
+    for (std::size_t tick = 0; tick < ticks; ++tick) {
+      shedder.answered(connections[tick / in_a_row % clients], 500 * ms, true);
+      shedder.end_tick(now_us += 20 * ms);
     }
   }
 };
@@ -65,11 +72,26 @@ TEST_CASE("ticks that take seconds are an overload, too") {
   Overload node;
   for (int tick = 0; tick < 3; ++tick) {
     node.shedder.end_tick(node.now_us += 3'900 * ms);
-    for (int i = 0; i < 50; ++i) {
-      node.shedder.answered(4'000 * ms, true);
+    for (std::size_t i = 0; i < 50; ++i) {
+      node.shedder.answered(node.connections[i], 4'000 * ms, true);
     }
   }
   CHECK(node.shedder.is_on());
+}
+
+TEST_CASE("commands so slow that few clients are served in a second are an overload, too") {
+  Overload node;
+  node.run_slowly(100, 50, 1);
+  CHECK(node.shedder.is_on());
+}
+
+TEST_CASE("slow commands of few clients, or of one connection after another, are no overload") {
+  Overload few;
+  few.run_slowly(3000, 32, 1);
+  CHECK_FALSE(few.shedder.is_on());
+  Overload one_after_another;
+  one_after_another.run_slowly(3000, 1000, 3);
+  CHECK_FALSE(one_after_another.shedder.is_on());
 }
 
 TEST_CASE("requests of many clients may wait longer, because each costs time of its own") {
