@@ -7,7 +7,7 @@ import time
 
 from current_writes import Writes, library
 from follow_scenarios import Follower
-from harness import check, check_contains, check_equal, eventually, need_redis_py
+from harness import TooLate, check, check_contains, check_equal, eventually, need_redis_py
 from redis_contents import Door, check_same, contents, pairs
 from resp_client import is_error
 from servers import Redis, current_server
@@ -141,7 +141,7 @@ def scenario_deadlines_that_were_extended(lab):
         door = Door(redis.address)
         follower = Follower(lab, a, redis.address)
         follower.await_line("following the changes")
-        soon = int(time.time() * 1000) + 1500
+        soon = int(time.time() * 1000) + 3000
         door.ok("RPUSH list 1 2", "HSET hash f 1 g 2 h 3", "MSET text 1 renamed 2 expires 3")
         door.ok(*(f"PEXPIREAT {key} {soon}" for key in ("list", "text", "renamed", "expires")), f"HPEXPIREAT hash {soon} FIELDS 3 f g h")
         door.ok("WAIT 1 1000")
@@ -149,6 +149,8 @@ def scenario_deadlines_that_were_extended(lab):
         try:
             door.ok("RPUSH list 3", f"PEXPIREAT list {FAR_MS} GT", "PERSIST text", "RENAME renamed new", "PERSIST new", "INCR expires")
             door.ok(f"HPEXPIREAT hash {FAR_MS} GT FIELDS 1 f", "HPERSIST hash FIELDS 1 g", "DEBUG SET-ACTIVE-EXPIRE 0")
+            if time.time() * 1000 >= soon:
+                raise TooLate("the first deadline was over before the source had extended it")
             time.sleep(max(0, soon / 1000 + 0.1 - time.time()))
         finally:
             follower.process.send_signal(signal.SIGCONT)
