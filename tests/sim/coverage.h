@@ -28,7 +28,7 @@ class Coverage {
   Counts counts_;
 };
 
-// A run in CI must have each of these events `enough` times: every type of message, every fault,
+// 2,000 seeds must have each of these events `enough` times: every type of message, every fault,
 // every branch of the protocol, every checker.
 inline constexpr std::uint64_t enough = 100;
 [[nodiscard]] std::vector<std::string> everything_to_cover();

@@ -117,16 +117,17 @@ void print_failure(std::uint64_t seed, const std::string& complaint) {
               static_cast<double>(result.virtual_us) / 1e6, complaint.c_str());
 }
 
-bool print_coverage(const Coverage& coverage) {
+bool print_coverage(const Coverage& coverage, std::uint64_t seeds) {
+  const std::uint64_t wanted = std::clamp<std::uint64_t>(seeds / 20, 1, enough);
   for (const auto& [what, count] : coverage.counts()) {
     std::printf("%12llu  %s\n", static_cast<unsigned long long>(count), what.c_str());
   }
   bool covered = true;
   for (const std::string& what : everything_to_cover()) {
-    if (coverage.count(what) < enough) {
+    if (coverage.count(what) < wanted) {
       std::printf("coverage: \"%s\" happened %llu times, at least %llu are wanted\n", what.c_str(),
                   static_cast<unsigned long long>(coverage.count(what)),
-                  static_cast<unsigned long long>(enough));
+                  static_cast<unsigned long long>(wanted));
       covered = false;
     }
   }
@@ -144,7 +145,7 @@ int simulate(const Arguments& arguments) {
     print_failure(seed, complaint);
     return 1;
   }
-  if (arguments.coverage && !print_coverage(report.coverage)) {
+  if (arguments.coverage && !print_coverage(report.coverage, arguments.plan.count)) {
     return 1;
   }
   const double seconds =
