@@ -221,7 +221,7 @@ class Cluster:
             if not self.moves_rest():
                 return False
             has_failed = is_error(self.doors[target].run(f"EXISTS {{{tag}}}")[0])
-            if has_failed:  # Valkey sometimes gives a move up
+            if has_failed and self.name == VALKEY:  # Redis tries again by itself
                 self.begin_move(tag, target)
             return not has_failed
 
