@@ -303,20 +303,23 @@ FollowedServer::Ended FollowedServer::take_over_slots(const std::string& import)
       name_, imports_.slots(import), first_ + parser_.position() - 1 <= head_at_start_);
   std::set<migration::KeyName> rebuilt;
   const auto replayed = imports_.replay(import, [&](std::uint32_t db, migration::Words words) {
+    bool counts = true;
     for (const migration::KeyUse& use : migration::uses_of_change(words, db)) {
       const migration::KeyName key{use.db, words[use.word]};
       if (use.is_pattern) {
         continue;
       }
       if (!slots[migration::slot_of(key.key)]) {
-        return true;
-      }
-      if (rebuilt.insert(key).second) {
+        counts = false;
+        if (context_.holders->give_up_if_gone(key)) {
+          (void)applier_.replay(key.db, {"DEL", key.key});
+        }
+      } else if (rebuilt.insert(key).second) {
         context_.holders->hand_over(name_, key);
         (void)applier_.replay(key.db, {"DEL", key.key});
       }
     }
-    return applier_.replay(db, std::move(words));
+    return !counts || applier_.replay(db, std::move(words));
   });
   if (!replayed) {
     return unreachable(replayed.error());

@@ -85,6 +85,20 @@ void KeyHolders::hand_over(const std::string& master, const KeyName& key) {
   moved_[hash_of_key(key)] = master;
 }
 
+bool KeyHolders::give_up_if_gone(const KeyName& key) {
+  const std::uint16_t slot = slot_of(key.key);
+  const auto importer = importers_.find(slot);
+  if (importer == importers_.end() || importer->second != map_.owners[slot]) {
+    return false;
+  }
+  std::string& holder = moved_.try_emplace(hash_of_key(key), first_[slot]).first->second;
+  if (holder.empty() || holder == importer->second) {
+    return false;
+  }
+  holder.clear();  // nobody holds it
+  return true;
+}
+
 SlotSet KeyHolders::stale_slots(const std::string& master, SlotSet slots) {
   refresh();
   const std::set<std::string> first_masters(first_.begin(), first_.end());

@@ -46,6 +46,9 @@ class KeyHolders {
   [[nodiscard]] SlotSet finish_import(const std::string& master, SlotSet slots, bool is_old);
   // The import of the master has brought this key.
   void hand_over(const std::string& master, const KeyName& key);
+  // For a key in an import that does not count. True if the key must be deleted: the present master
+  // has imported the slot without it, so it did not live to move on.
+  [[nodiscard]] bool give_up_if_gone(const KeyName& key);
   // Of slots that have left the master, returns those whose keys may have been deleted elsewhere
   // without a change that counts: slots at a master that joined later, and slots that came back.
   [[nodiscard]] SlotSet stale_slots(const std::string& master, SlotSet slots);

@@ -120,5 +120,21 @@ TEST_CASE("an import of slots does not count after that of their present master"
   CHECK(resumed.holders.finish_import("b", slots, true).none());  // a had it when the run began
 }
 
+TEST_CASE(
+    "a key that was deleted between two moves of its slot goes, if the second is read first") {
+  World world;
+  world.map.owners[world.slot] = "c";  // from a to b, and on to c
+  const SlotSet slots = SlotSet().set(world.slot);
+  CHECK_FALSE(world.holders.give_up_if_gone({0, "k"}));
+  REQUIRE((world.holders.finish_import("c", slots, false) == slots));
+  world.holders.hand_over("c", {0, "{k}lives"});
+  REQUIRE(world.holders.finish_import("b", slots, false).none());
+  CHECK_FALSE(world.holders.give_up_if_gone({0, "{k}lives"}));
+  CHECK(world.holders.give_up_if_gone({0, "k"}));
+  CHECK(world.filtered("a", {"SET", "k", "old"}).empty());
+  CHECK(world.filtered("c", {"SET", "k", "new"}).size() == 3);
+  CHECK_FALSE(world.holders.give_up_if_gone({0, "k"}));
+}
+
 }  // namespace
 }  // namespace starling::migration

@@ -173,7 +173,7 @@ class Cluster:
         flags = ["--cluster-databases", "4"] if name == VALKEY else []
         self.servers = stack.enter_context(RedisCluster(flags=flags, program=current_server(name)))
         self.doors = [Door(node.address) for node in self.servers.nodes]
-        self.writes = Writes(3, tags=list("abcdefg"))
+        self.writes = Writes(3, tags=list("abcdefgh"))
         self.slots = {tag: self.doors[0].ok(f"CLUSTER KEYSLOT {tag}") for tag in self.writes.tags}
         self.owners = {tag: slot * 3 // 16384 for tag, slot in self.slots.items()}
         self.moving = False  # a slot moves as a whole
@@ -270,9 +270,12 @@ def moving_slots(lab, name):
         cluster.move("d", following("d"))
         cluster.write()
         follower.process.send_signal(signal.SIGSTOP)  # it reads the streams of the masters in another order then
-        for _ in range(2):
-            cluster.move("e", following("e"))
-            cluster.write()
+        for tag, step in (("e", 1), ("h", 2)):  # over the masters in both directions
+            cluster.doors[cluster.owners[tag]].ok(f"SET {{{tag}}}gone 1")
+            for _ in range(2):
+                cluster.move(tag, (cluster.owners[tag] + step) % 3)
+                cluster.doors[cluster.owners[tag]].ok(f"DEL {{{tag}}}gone")
+                cluster.write()
         newcomer = cluster.add_master()
         cluster.move("f", newcomer)
         cluster.write(60)
