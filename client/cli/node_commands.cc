@@ -81,17 +81,22 @@ void print_status(const StatusView& view, bool wants_digests) {
                                    : member.last_heard_ms < 0
                                        ? "never"
                                        : fmt::format("{} ms ago", member.last_heard_ms);
+    // A node forgets at a restart which operations the others had confirmed.
+    const auto count = [&](std::int64_t ops) {
+      return member.self || member.last_heard_ms >= 0 ? std::to_string(ops) : "?";
+    };
     const bool equal = member.self || member.version_equal;
     const std::string data = !member.reachable()                            ? "unknown"
                              : !equal                                       ? "on its way"
                              : member.digest.empty() || view.digest.empty() ? "equal version"
                              : member.digest == view.digest                 ? "equal"
                                                                             : "DIFFERENT";
-    print_line(fmt::format(
-        "{}  {}  {}  {:>7}  {:>8}  {:<10}  {}", padded(escaped(member.name), name_width),
-        padded(escaped(member.client), client_width),
-        styled_state(member.self ? "this node" : member.state, 9), member.behind_ops,
-        member.ahead_ops, last_heard, data == "DIFFERENT" ? styled(Style::bad, data) : data));
+    print_line(fmt::format("{}  {}  {}  {:>7}  {:>8}  {:<10}  {}",
+                           padded(escaped(member.name), name_width),
+                           padded(escaped(member.client), client_width),
+                           styled_state(member.self ? "this node" : member.state, 9),
+                           count(member.behind_ops), count(member.ahead_ops), last_heard,
+                           data == "DIFFERENT" ? styled(Style::bad, data) : data));
   }
 }
 

@@ -125,7 +125,7 @@ std::string links_of(const StatusView& status) {
                         : member.state == "cut" ? Style::warn
                                                 : Style::bad;
     std::string text = escaped(member.name) + " " + member.state;
-    if (member.behind_ops > 0) {
+    if (member.behind_ops > 0 && member.last_heard_ms >= 0) {
       text += fmt::format(" ({} wait for it)", member.behind_ops);
     }
     links += (links.empty() ? "" : ", ") + styled(style, text);

@@ -200,7 +200,16 @@ def scenario_a_member_that_died(lab):
     check_equal(a.metric_of("b", "last_heard_seconds"), None, "when a heard b, before it was started")
     (of_b,) = json.loads(a.http("/health")[1])["peers"]
     check_equal((of_b["last_heard_ms"], of_b["clock_skew_ms"]), (None, None), "/health of a member never heard")
-    check_contains(a.ok("status"), "never", "status")
+    (row,) = (line.split() for line in a.ok("status").splitlines() if line.startswith("b "))
+    check_equal(row[-4:-1], ["?", "?", "never"], "the lag of a member never heard")
+
+    b.start()
+    eventually(lambda: a.metric_of("b", "connected") == 1, "b is back")
+    b.process.send_signal(signal.SIGSTOP)
+    try:
+        eventually(lambda: f"({b.doors['peer']}: it has been silent for" in a.http("/health")[1], "a says that b hangs")
+    finally:
+        b.process.send_signal(signal.SIGCONT)
 
 
 def scenario_join_before_ready(lab):

@@ -92,6 +92,15 @@ void Replicator::dial_failed(const DialFailed& input, Now now) {
   }
 }
 
+// Replaces the error of an earlier attempt to reach the node of this link.
+void Replicator::note_dial_problem(const Link& link, std::string why) {
+  const wire::Member* const member = link.greeted ? members_.find(link.node) : nullptr;
+  const std::string& address = member != nullptr ? member->peer_address : link.dialed;
+  if (!address.empty()) {
+    dials_[address].why = std::move(why);
+  }
+}
+
 void Replicator::note_join_problem(const std::string& address, const std::string& why,
                                    bool is_logged) {
   const bool is_known =  // a member that is away now
@@ -131,6 +140,7 @@ void Replicator::closed(const PeerClosed& input, Now now) {
                                              (input.why.empty() ? "" : " (" + input.why + ")") +
                                              "; " + is_no_peer_door);
   }
+  note_dial_problem(it->second, input.why.empty() ? "it has closed the connection" : input.why);
   dial_later(it->second, now);
   lose(it);
   wants_tick_ = true;
@@ -434,6 +444,7 @@ void Replicator::drop_silent(Now now) {
     } else {
       note_join_problem(link.dialed, "it has " + silence + "; " + is_no_peer_door);
     }
+    note_dial_problem(link, "it has " + silence);
     closes_.push_back({link.connection});
     it = lose(it);
   }

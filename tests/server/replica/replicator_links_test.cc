@@ -52,6 +52,9 @@ TEST_CASE("a peer that is silent for too long is given up and dialled again") {
   };
   cluster.run_ms(6000);
   CHECK(cluster.said("a", "silent"));
+  for (const std::string name : {"a", "b"}) {  // whichever of them had dialled
+    CHECK(cluster.view(name).peers.front().dial_problem.starts_with("it has"));
+  }
   silent = false;
   cluster.ask("a", set("k", "v"));
   REQUIRE(cluster.converge());
