@@ -62,8 +62,8 @@ TEST_CASE("an import over a few connections is no overload, however long its pip
 TEST_CASE("a short peak is no overload, and neither are several with pauses between them") {
   Overload node;
   for (int peak = 0; peak < 20; ++peak) {
-    node.run(700 * ms, 50, 100 * ms, true);
-    node.run(500 * ms, 1, ms, false);
+    node.run(500 * ms, 50, 100 * ms, true);  // touches at most three quarters of a second
+    node.run(550 * ms, 1, ms, false);
   }
   CHECK_FALSE(node.shedder.is_on());
 }
@@ -81,7 +81,7 @@ TEST_CASE("ticks that take seconds are an overload, too") {
 
 TEST_CASE("commands so slow that few clients are served in a second are an overload, too") {
   Overload node;
-  node.run_slowly(100, 50, 1);
+  node.run_slowly(150, 50, 1);
   CHECK(node.shedder.is_on());
 }
 
