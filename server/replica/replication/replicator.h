@@ -318,8 +318,8 @@ class Replicator {
   [[nodiscard]] const Link* later_process(const Link& link) const;
   [[nodiscard]] static std::string identity_conflict(const Link& one, const Link& other);
   void note_conflict(const std::string& text, Now now);
-  // Also logs the problem, unless it is known or `is_logged`.
   void note_dial_problem(const Link& link, std::string why);
+  // Also logs the problem, unless it is known or `is_logged`.
   void note_join_problem(const std::string& address, const std::string& why,
                          bool is_logged = false);
   // Closes duplicate connections to one process. Both sides keep the same one.
