@@ -182,12 +182,13 @@ class Cluster:
         return contents(*(node.address for node in self.servers.nodes[:3]))
 
     def write(self, count=15):
-        """Valkey 9.1.0 mixes databases up while it moves a whole slot, so only slots that never move so have a second one."""
+        """Avoids two faults of servers that move a whole slot: Valkey 9.1.0 mixes databases up, and Redis 8.8 loses MSETEX."""
         for tag, owner in self.owners.items():
             dbs = self.dbs if tag in "cg" and not self.moving else (0,)
             for db in dbs:
                 commands = [self.writes.command(tag) for _ in range(count)]
                 commands = [words for words in commands if len(dbs) > 1 or not {"MOVE", "DB"} & set(words)]
+                commands = [words for words in commands if not self.moving or words[0] != "MSETEX"]
                 self.doors[owner].run(f"SELECT {db}", f"INCR {{{tag}}}writes", *commands)
 
     def move_key_by_key(self, tag, target):
