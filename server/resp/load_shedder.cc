@@ -12,6 +12,7 @@ void LoadShedder::answered(Client& client, std::uint64_t waited_us, bool has_sen
     const bool is_counted = std::exchange(client.late_in_round, round_) == round_;
     late_clients_ += is_counted ? 0 : 1;
     met_again_ = met_again_ || is_counted;
+    is_tick_late_ = true;
   }
 }
 
@@ -19,11 +20,14 @@ void LoadShedder::answered(Client& client, std::uint64_t waited_us, bool has_sen
 // of a second. With slow commands the node reaches few clients in that time, so the round goes on
 // while it meets only late clients that it has not counted yet.
 void LoadShedder::end_tick(std::uint64_t now_us) {
-  const std::uint64_t window_us = rule_.patience_us / 4;
-  if (now_us / window_us == last_late_us_ / window_us) {
+  if (std::exchange(is_tick_late_, false) && late_clients_ > rule_.clients) {
+    late_since_us_ = late_since_us_ == 0 ? now_us : late_since_us_;
+    late_until_us_ = now_us;
+  }
+  const std::uint64_t quarter = now_us / (rule_.patience_us / 4);
+  if (std::exchange(quarter_, quarter) == quarter) {
     return;
   }
-  last_late_us_ = now_us;
   const bool met_new = late_clients_ > std::exchange(late_clients_before_, late_clients_);
   if (!is_on_ && met_new && !met_again_ && late_clients_ <= rule_.clients) {
     return;
@@ -43,8 +47,7 @@ void LoadShedder::look_for_overload(std::uint64_t now_us) {
     late_since_us_ = 0;
     return;
   }
-  late_since_us_ = late_since_us_ == 0 ? now_us : late_since_us_;
-  if (now_us >= late_since_us_ + rule_.patience_us * 3 / 4) {
+  if (late_until_us_ >= late_since_us_ + rule_.patience_us) {
     is_on_ = true;
     // To read a socket and to send the replies takes about 10 µs, however many requests come at
     // once. If the requests of many clients waited for a short time only, the node would do little

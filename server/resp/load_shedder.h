@@ -71,8 +71,11 @@ class LoadShedder {
   std::size_t late_clients_ = 0;         // in this round, those that have sent more meanwhile
   std::size_t late_clients_before_ = 0;  // the same, a quarter of a second earlier
   bool met_again_ = false;               // a client was late twice in this round
+  bool is_tick_late_ = false;            // a client was late in this tick
+  std::uint64_t quarter_ = 0;            // the quarter of a second in which the last tick ended
+  // The first and the last tick with too many late clients, in rounds that follow each other.
   std::uint64_t late_since_us_ = 0;
-  std::uint64_t last_late_us_ = 0;
+  std::uint64_t late_until_us_ = 0;
 
   // While it is on, since `look_us_`:
   std::uint64_t look_us_ = 0;

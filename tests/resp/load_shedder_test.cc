@@ -39,9 +39,9 @@ struct Overload {
 
 TEST_CASE("many clients that go on sending while they are late are an overload after a second") {
   Overload node;
-  node.run(750 * ms, 50, 100 * ms, true);
+  node.run(1'050 * ms, 50, 100 * ms, true);
   CHECK_FALSE(node.shedder.refuses(100 * ms));
-  node.run(500 * ms, 50, 100 * ms, true);
+  node.run(250 * ms, 50, 100 * ms, true);
   CHECK(node.shedder.refuses(100 * ms));
   CHECK_FALSE(node.shedder.refuses(5 * ms));  // a request that has just come is served
   CHECK(node.shedder.refused() > 0);
@@ -62,10 +62,10 @@ TEST_CASE("an import over a few connections is no overload, however long its pip
 TEST_CASE("a short peak is no overload, and neither are several with pauses between them") {
   Overload node;
   for (int peak = 0; peak < 20; ++peak) {
-    node.run(500 * ms, 50, 100 * ms, true);  // touches at most three quarters of a second
-    node.run(550 * ms, 1, ms, false);
+    node.run(950 * ms, 50, 100 * ms, true);
+    node.run(600 * ms, 1, ms, false);  // so the peaks begin at every place in a round
+    CHECK_FALSE(node.shedder.is_on());
   }
-  CHECK_FALSE(node.shedder.is_on());
 }
 
 TEST_CASE("ticks that take seconds are an overload, too") {
@@ -115,7 +115,7 @@ TEST_CASE("with --overload wait nothing is refused, from that moment on") {
   CHECK(node.shedder.refused() == refused);
 
   node.shedder.allow(true);
-  node.run(750 * ms, 50, 100 * ms, true);
+  node.run(950 * ms, 50, 100 * ms, true);
   CHECK_FALSE(node.shedder.is_on());  // an overload has to last for a second again
   node.run(500 * ms, 50, 100 * ms, true);
   CHECK(node.shedder.is_on());
