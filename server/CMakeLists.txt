@@ -254,6 +254,7 @@ starling_library(starling_resp SIMULATED
     resp/settings.cc
     resp/slow_log.cc
     resp/statistics.cc
+    resp/users_file.cc
   DEPS starling_crdt starling_replica starling_replies starling_scripts starling_rdb starling_trace_context lib::json)
 
 # The threads of long commands.
@@ -269,6 +270,7 @@ starling_library(starling_config
     config_file.cc
     config_rewrite.cc
     flags.cc
+    text_file.cc
     http/url.cc
     net/address.cc
   DEPS starling_messages starling_tls lib::cli11 lib::toml)
@@ -335,6 +337,7 @@ endif()
 
 starling_executable(kvd
   SOURCES
+    config_check.cc
     freed_memory.cc
     main.cc
   DEPS starling_node)

@@ -3,11 +3,10 @@
 #include <cerrno>
 #include <cstring>
 #include <fcntl.h>
-#include <fstream>
-#include <iterator>
 #include <unistd.h>
 #include <utility>
 
+#include "server/text_file.h"
 #include "wire/tls/password.h"
 
 namespace starling {
@@ -18,6 +17,15 @@ std::unexpected<std::string> failed_system_call(const std::string& doing) {
 }
 
 }  // namespace
+
+std::expected<std::string, std::string> read_users_file(const std::string& path) {
+  constexpr std::size_t most_mib = 256;
+  auto text = read_text_file(path, most_mib);
+  if (!text) {
+    return std::unexpected("the file " + text.error());
+  }
+  return text;
+}
 
 std::string AccessTools::digest(std::string_view text) { return tls::sha256_digits(text); }
 std::string AccessTools::random_digits(std::size_t count) { return tls::random_digits(count); }
@@ -40,11 +48,7 @@ void AccessTools::refused_login(std::string_view remote) {
 }
 
 std::expected<std::string, std::string> AccessTools::read_users() {
-  std::ifstream file(users_file_, std::ios::binary);
-  if (!file) {
-    return failed_system_call("cannot read the file");
-  }
-  return std::string(std::istreambuf_iterator<char>(file), {});
+  return read_users_file(users_file_);
 }
 
 // Writes another file first, so that a full disk leaves the old one as it is.

@@ -14,6 +14,9 @@
 
 namespace starling {
 
+// The text of the file of --acl-file. The error is a sentence without the path.
+[[nodiscard]] std::expected<std::string, std::string> read_users_file(const std::string& path);
+
 // Runs on: core strand.
 class AccessTools final : public resp::AccessTools {
  public:

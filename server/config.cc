@@ -338,12 +338,10 @@ std::expected<std::uint64_t, std::string> parse_size(std::string_view text, std:
     return std::unexpected("is not a size such as 64M; " + range);
   }
   std::string suffix(text.substr(static_cast<std::size_t>(end - text.data())));
-  if (suffix.ends_with('b')) {  // 64mb, as Redis writes it
-    std::ranges::transform(suffix, suffix.begin(), [](char c) {
-      return 'a' <= c && c <= 'z' ? static_cast<char>(c - 32) : c;
-    });
-  }
-  for (const std::string_view ending : {"iB", "B"}) {
+  std::ranges::transform(suffix, suffix.begin(), [](char c) {
+    return 'a' <= c && c <= 'z' ? static_cast<char>(c - 32) : c;
+  });
+  for (const std::string_view ending : {"IB", "B"}) {
     if (suffix.ends_with(ending)) {
       suffix.resize(suffix.size() - ending.size());
       break;
@@ -443,8 +441,8 @@ std::expected<Config, std::string> configure(GivenValues given, const Host& host
   return config;
 }
 
-std::expected<Config, Farewell> parse_command_line(std::vector<std::string> args,
-                                                   const Host& host) {
+std::expected<Config, Farewell> parse_command_line(std::vector<std::string> args, const Host& host,
+                                                   CheckFiles check_files) {
   auto line = read_command_line(args);
   if (!line) {
     return std::unexpected(std::move(line.error()));
@@ -468,6 +466,9 @@ std::expected<Config, Farewell> parse_command_line(std::vector<std::string> args
     return std::unexpected(mistake(config.error()));
   }
   if (only_check) {
+    if (const auto problem = check_files == nullptr ? std::nullopt : check_files(*config)) {
+      return std::unexpected(mistake(*problem));
+    }
     return std::unexpected(Farewell{0, file.value_or("the command line") + " is good\n"});
   }
   config->args = std::move(args);

@@ -97,11 +97,15 @@ struct Farewell {
 // of the wrong value.
 [[nodiscard]] std::expected<Config, std::string> configure(GivenValues given, const Host& host);
 
+// For --check-config: returns the first problem of the files that a configuration names.
+using CheckFiles = std::optional<std::string> (*)(const Config&);
+
 // Reads the file of --config, too. `args` does not include the name of the program.
 [[nodiscard]] std::expected<Config, Farewell> parse_command_line(std::vector<std::string> args,
-                                                                 const Host& host);
+                                                                 const Host& host,
+                                                                 CheckFiles check_files = nullptr);
 
-// "64M", "64MiB", "64MB" and "67108864" are the same. The error gives the allowed range.
+// "64M", "64m", "64MiB", "64MB" and "67108864" are the same. The error gives the allowed range.
 [[nodiscard]] std::expected<std::uint64_t, std::string> parse_size(std::string_view text,
                                                                    std::uint64_t least,
                                                                    std::uint64_t most);

@@ -1,11 +1,7 @@
 #include "server/config_file.h"
 
 #include <algorithm>
-#include <cerrno>
-#include <cstdio>
-#include <memory>
 #include <optional>
-#include <system_error>
 #include <vector>
 
 // The parser asserts that some wrong files do not occur, and then handles them all the same.
@@ -13,11 +9,10 @@
 #include <toml++/toml.h>
 
 #include "crdt/nearest.h"
+#include "server/text_file.h"
 
 namespace starling {
 namespace {
-
-constexpr std::size_t most_bytes = 1u << 20;
 
 std::string unknown_key(const std::string& name) {
   std::vector<std::string> keys;
@@ -45,7 +40,7 @@ std::optional<std::string> flag_text(const Flag& flag, const toml::node& value) 
     return std::to_string(number->get());
   }
   const auto* list = value.as_array();
-  if (list == nullptr || list->empty() || flag.name != "--join") {
+  if (list == nullptr || flag.name != "--join") {
     return std::nullopt;
   }
   std::string joined;
@@ -57,6 +52,11 @@ std::optional<std::string> flag_text(const Flag& flag, const toml::node& value) 
     joined += (joined.empty() ? "" : ",") + text->get();
   }
   return joined;
+}
+
+// `join = []` means the same as a file without the key.
+bool is_empty_join(const Flag& flag, const toml::node& value) {
+  return flag.name == "--join" && value.is_array() && value.as_array()->empty();
 }
 
 std::string wanted(const Flag& flag) {
@@ -91,6 +91,8 @@ std::expected<GivenValues, std::string> parse_config_text(std::string_view text,
       const auto flag = std::ranges::find(flags(), "--" + name, &Flag::name);
       if (flag == flags().end() || flag->kind == Flag::Kind::command_line) {
         complain(unknown_key(name));
+      } else if (is_empty_join(*flag, value)) {
+        continue;
       } else if (auto said = flag_text(*flag, value)) {
         given.emplace(flag->name, GivenValue{std::move(*said), at(key.source()) + name});
       } else {
@@ -108,24 +110,11 @@ std::expected<GivenValues, std::string> parse_config_text(std::string_view text,
 }
 
 std::expected<GivenValues, std::string> read_config_file(const std::string& path) {
-  const auto failed = [&] {
-    return std::unexpected("--config \"" + path +
-                           "\" cannot be read: " + std::generic_category().message(errno));
-  };
-  const std::unique_ptr<std::FILE, int (*)(std::FILE*)> file(std::fopen(path.c_str(), "re"),
-                                                             &std::fclose);
-  if (!file) {
-    return failed();
+  const auto text = read_text_file(path);
+  if (!text) {
+    return std::unexpected("--config \"" + path + "\" " + text.error());
   }
-  std::string text(most_bytes + 1, '\0');
-  text.resize(std::fread(text.data(), 1, text.size(), file.get()));
-  if (std::ferror(file.get()) != 0) {
-    return failed();
-  }
-  if (text.size() > most_bytes) {
-    return std::unexpected("--config \"" + path + "\" has more than 1 MiB; is it the right file?");
-  }
-  return parse_config_text(text, path);
+  return parse_config_text(*text, path);
 }
 
 }  // namespace starling

@@ -1,9 +1,9 @@
 #include "server/first_users.h"
 
-#include <cerrno>
-#include <cstring>
-#include <fstream>
 #include <utility>
+
+#include "crdt/editor_text.h"
+#include "server/text_file.h"
 
 namespace starling {
 namespace {
@@ -49,13 +49,12 @@ std::expected<bool, std::string> FirstUsers::go_on() {
 }
 
 std::expected<std::string, std::string> read_password_file(const std::string& path) {
-  std::ifstream file(path);
-  std::string line;
-  if (!file || !std::getline(file, line) || line.empty()) {
-    const std::string why = file.is_open() ? "its first line is empty" : std::strerror(errno);
+  const auto text = read_text_file(path);
+  if (!text || bare_line(*text).empty()) {
+    const std::string why = text ? "its first line is empty" : "it " + text.error();
     return std::unexpected("--default-password-file: " + path + " has no password: " + why);
   }
-  return line;
+  return std::string(bare_line(*text));
 }
 
 }  // namespace starling

@@ -102,7 +102,8 @@ constexpr std::array table{
          Flag::Kind::test},
     Flag{"--config", "FILE", "Read flags from this TOML file: memory = \"4G\"; flags win",
          Flag::Kind::command_line},
-    Flag{"--check-config", "", "Check flags and file, and end", Flag::Kind::command_line},
+    Flag{"--check-config", "", "Check the flags and the files that they name, and end",
+         Flag::Kind::command_line},
 };
 
 }  // namespace

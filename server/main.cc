@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "server/config.h"
+#include "server/config_check.h"
 #include "server/freed_memory.h"
 #include "server/host.h"
 #include "server/log.h"
@@ -32,9 +33,9 @@ int main(int argc, char** argv) {
   ::signal(SIGINT, end_at_once);
   ::signal(SIGTERM, end_at_once);
   try {
-    const auto config =
-        starling::parse_command_line(std::vector<std::string>(argv + 1, argv + argc),
-                                     {starling::host_name(), starling::usable_memory_bytes()});
+    const auto config = starling::parse_command_line(
+        std::vector<std::string>(argv + 1, argv + argc),
+        {starling::host_name(), starling::usable_memory_bytes()}, starling::problem_of_files);
     if (!config) {
       say(config.error().code == 0 ? stdout : stderr, config.error().text);
       return config.error().code;

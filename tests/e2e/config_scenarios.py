@@ -3,8 +3,10 @@
 import re
 import signal
 import socket
+import subprocess
 
-from harness import PATIENCE, check, check_contains, check_equal, eventually, need_redis_py
+from certificates import Authority
+from harness import BIN, PATIENCE, check, check_contains, check_equal, eventually, need_redis_py
 
 
 def redis_of(node):
@@ -82,6 +84,27 @@ def scenario_config_set(lab):
         check(False, "a wrong mode is refused")
     except need_redis_py().ResponseError as error:
         check_contains(str(error), "allowed: no, everysec, always", "the error")
+
+
+def scenario_check_of_files(lab):
+    """--check-config reads certificates, password and users, and names the remedy for UTF-16"""
+    def checked(code, *flags):
+        done = subprocess.run([BIN / "kvd", "--check-config", "--data", lab.path / "a", *flags], capture_output=True, text=True, timeout=60)
+        check_equal(done.returncode, code, f"--check-config {flags}: {done.stderr}")
+        return done.stderr
+
+    file = lab.path / "file"
+    for flag in ("--acl-file", "--default-password-file"):
+        check_contains(checked(2, flag, file), "No such file", flag)
+    check_contains(checked(2, "--tls-cert", file, "--tls-key", file, "--tls-ca", file), "TLS: ", "missing certificates")
+    file.write_text("user ann on >secret ~* +nonsense\n")
+    check_contains(checked(2, "--acl-file", file), "'+nonsense'", "a wrong rule")
+    file.write_text("user ann on >secret >old <old ~* +get\n")
+    checked(0, "--acl-file", file, "--default-password-file", file, *Authority(lab).flags("a"))
+    file.write_text("max-clients = 5\n", encoding="utf-16")
+    for flag in ("--config", "--acl-file", "--default-password-file"):
+        check_contains(checked(2, flag, file), "save it as UTF-8", flag)
+    check(not (lab.path / "a").exists(), "the check has made the data directory")
 
 
 def scenario_service_manager(lab):

@@ -55,6 +55,18 @@ def check_flags(name, flags):
     check_equal(good.returncode, 0, f"flags of {name}: {good.stderr}")
 
 
+def make_secrets(lab):
+    """The directory that the pods have at /etc/starling, made by the commands in the README."""
+    commands = re.findall(r"^kvctl (cert .*)$", (FOLDER / "README.md").read_text(), re.MULTILINE)
+    check_equal(len(commands), 2, "commands for certificates in README.md")
+    for command in commands:
+        done = subprocess.run([BIN / "kvctl", *shlex.split(command)], cwd=lab.path, capture_output=True, text=True, timeout=60)
+        check_equal(done.returncode, 0, f"{command}: {done.stderr}")
+    secrets = lab.path / "certs" / "starling"  # as the two secrets in one volume
+    (secrets / "password").write_text(PASSWORD)
+    return secrets
+
+
 def scenario_manifests(lab):
     """the manifests fit together, and kvd accepts the flags of every node"""
     found = manifests()
@@ -78,8 +90,9 @@ def scenario_manifests(lab):
     check_equal([mount["name"] for mount in container["volumeMounts"]], volumes, "volumes")
 
     names = names_of_pods(stateful)
+    secrets = make_secrets(lab)
     for name in names:
-        check_flags(name, flags_of_pod(stateful, name))
+        check_flags(name, [flag.replace("/etc/starling", str(secrets)) for flag in flags_of_pod(stateful, name)])
     (join,) = [arg.removeprefix("--join=") for arg in container["args"] if arg.startswith("--join=")]
     check_equal(join.split(","), [f"{name}.starling-peers:7002" for name in names], "--join")
 
@@ -146,13 +159,7 @@ def check_clients(nodes, certificate, password, environment):
 def start_pods(lab):
     """The nodes of the manifests with certificates of the commands in their README, and the environment of their kvctl."""
     stateful = manifests()["StatefulSet", "starling"]["spec"]
-    commands = re.findall(r"^kvctl (cert .*)$", (FOLDER / "README.md").read_text(), re.MULTILINE)
-    check_equal(len(commands), 2, "commands for certificates in README.md")
-    for command in commands:
-        done = subprocess.run([BIN / "kvctl", *shlex.split(command)], cwd=lab.path, capture_output=True, text=True, timeout=60)
-        check_equal(done.returncode, 0, f"{command}: {done.stderr}")
-    secrets = lab.path / "certs" / "starling"  # as the two secrets in one volume
-    (secrets / "password").write_text(PASSWORD)
+    secrets = make_secrets(lab)
 
     def here(text):
         return text.replace("/etc/starling", str(secrets))

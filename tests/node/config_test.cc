@@ -341,7 +341,6 @@ TEST_CASE("a mistake in the configuration file is named with its line") {
       {"memory = 1.5", "f, line 1: memory wants a text in quotes or a whole number"},
       {"memory = ['1G']", "f, line 1: memory wants a text in quotes or a whole number"},
       {"join = [1]", "f, line 1: join wants a list of addresses"},
-      {"join = []", "f, line 1: join wants a list of addresses"},
       {"memory = 1G", "f, line 1: this is not TOML"},
       {"name = 'a'\nname = 'b'", "f, line 2: this is not TOML"},
       {"name = 'a", "this is not TOML"},

@@ -11,6 +11,7 @@
 #include "server/resp/commands/families.h"
 #include "server/resp/commands/help.h"
 #include "server/resp/session/session.h"
+#include "server/resp/users_file.h"
 
 namespace starling::resp {
 namespace {
@@ -159,64 +160,6 @@ bool has_users_file(const Call& call) {
   return false;
 }
 
-// The lines of a file of users, each as its words.
-std::expected<std::vector<std::vector<std::string_view>>, std::string> lines_of_users(
-    std::string_view text) {
-  std::vector<std::vector<std::string_view>> lines;
-  for (std::size_t number = 1; !text.empty(); ++number) {
-    const std::size_t end = std::min(text.find('\n'), text.size());
-    std::string_view line = text.substr(0, end);
-    text.remove_prefix(std::min(end + 1, text.size()));
-    std::vector<std::string_view> words;
-    while (!line.empty()) {
-      const std::size_t space = std::min(line.find_first_of(" \t\r"), line.size());
-      if (space > 0) {
-        words.push_back(line.substr(0, space));
-      }
-      line.remove_prefix(std::min(space + 1, line.size()));
-    }
-    if (words.empty()) {
-      continue;
-    }
-    if (words.size() < 2 || words[0] != "user") {
-      return std::unexpected("line " + std::to_string(number) +
-                             ": should start with user keyword followed by the username");
-    }
-    const auto is_same = [&](const auto& known) { return known[1] == words[1]; };
-    if (std::ranges::any_of(lines, is_same)) {
-      return std::unexpected("line " + std::to_string(number) + ": Duplicate user '" +
-                             std::string(words[1]) + "' found");
-    }
-    lines.push_back(std::move(words));
-  }
-  return lines;
-}
-
-// The users that the lines make. `wanted` then knows whether a key is missing.
-std::expected<UserMap, std::string> users_in_lines(
-    PasswordKeys& keys, WantedKeys& wanted,
-    const std::vector<std::vector<std::string_view>>& lines) {
-  UserMap users;
-  for (const auto& line : lines) {
-    const auto rules = join_selectors(std::span(line).subspan(2));
-    if (!rules) {
-      return std::unexpected("Unmatched parenthesis in acl selector starting at '" + rules.error() +
-                             "'.");
-    }
-    User user{std::string(line[1])};
-    for (const std::string& rule : *rules) {
-      const bool is_plain = rule.starts_with('>') || rule.starts_with('<');
-      const std::string digest = is_plain ? keys.digest(rule.substr(1)) : "";
-      if (const auto applied = user.apply(rule, digest, wanted.of(user)); !applied) {
-        return std::unexpected("user '" + user.name + "', '" + rule +
-                               "': " + std::string(applied.error()));
-      }
-    }
-    users.emplace(user.name, std::move(user));
-  }
-  return users;
-}
-
 void load_users(Call& call) {
   if (!has_users_file(call)) {
     return;
@@ -227,13 +170,14 @@ void load_users(Call& call) {
                      ". No change to the previously active ACL rules was performed");
   };
   const auto text = tools.read_users();
-  const auto lines = text ? lines_of_users(*text) : std::unexpected(text.error());
-  if (!lines) {
-    refuse(lines.error());
+  if (!text) {
+    refuse(text.error());
     return;
   }
   WantedKeys wanted(call);
-  auto users = users_in_lines(call.server.users().keys(), wanted, *lines);
+  auto users = parse_users_file(
+      *text, [&](std::string_view password) { return tools.digest(password); },
+      [&](const User& user) { return wanted.of(user); });
   if (wanted.must_wait()) {
     return;
   }

@@ -1,0 +1,49 @@
+#include "server/config_check.h"
+
+#include <string_view>
+
+#include "server/access_tools.h"
+#include "server/first_users.h"
+#include "server/resp/users_file.h"
+#include "server/tls_files.h"
+#include "wire/tls/password.h"
+
+namespace starling {
+namespace {
+
+std::optional<std::string> problem_of_certificates(const Config& config) {
+  Log log;
+  Rejections rejections(log);
+  const auto files = TlsFiles::open(*config.tls, config.cluster, log, rejections);
+  return files ? std::nullopt : std::optional("TLS: " + files.error());
+}
+
+// Nothing is stored, so the digest of a password stands for its key, which takes long to derive.
+resp::KeyOfPassword digests_as_keys(const resp::User&) {
+  return [](std::string_view digest, std::string_view salt) {
+    return resp::Password::Key{std::string(salt), std::string(digest)};
+  };
+}
+
+std::optional<std::string> problem_of_users(const std::string& path) {
+  const auto text = read_users_file(path);
+  const auto users = text ? resp::parse_users_file(*text, tls::sha256_digits, digests_as_keys)
+                          : std::unexpected(text.error());
+  return users ? std::nullopt : std::optional("--acl-file: " + path + ": " + users.error());
+}
+
+}  // namespace
+
+std::optional<std::string> problem_of_files(const Config& config) {
+  if (auto problem = config.tls ? problem_of_certificates(config) : std::nullopt) {
+    return problem;
+  }
+  if (!config.default_password_file.empty()) {
+    if (const auto password = read_password_file(config.default_password_file); !password) {
+      return password.error();
+    }
+  }
+  return config.acl_file.empty() ? std::nullopt : problem_of_users(config.acl_file);
+}
+
+}  // namespace starling
