@@ -5,12 +5,13 @@
 #include <filesystem>
 #include <fstream>
 #include <iterator>
-#include <optional>
 #include <sstream>
 #include <system_error>
 #include <vector>
 
+#include "crdt/editor_text.h"
 #include "server/config_file.h"
+#include "server/text_file.h"
 
 namespace starling {
 namespace {
@@ -57,75 +58,93 @@ std::string setting(std::string_view name, const std::string& value) {
   return std::string(name) + " = " + (is_number ? value : '"' + value + '"');
 }
 
-}  // namespace
-
-std::string rewritten_config(std::string_view text, const GivenValues& given) {
+std::vector<std::string> bare_lines(std::string_view text) {
   std::vector<std::string> lines;
   std::istringstream in{std::string(text)};
   for (std::string line; std::getline(in, line);) {
-    lines.push_back(std::move(line));
+    lines.emplace_back(bare_line(line));
   }
-  const auto before = parse_config_text(text, "");
-  for (const Flag& flag : flags()) {
-    const auto value = given.find(flag.name);
-    if (flag.kind != Flag::Kind::while_running || value == given.end()) {
-      continue;
-    }
-    if (const auto old = before ? before->find(flag.name) : given.end();
-        before && old != before->end() && old->second.text == value->second.text) {
-      continue;
-    }
-    const std::string_view name = flag.name.substr(2);
-    const std::string line = setting(name, value->second.text);
-    const auto there = std::ranges::find(lines, name, key_of);
-    if (there != lines.end()) {
-      *there = line + std::string(comment_of(*there));
-      continue;
-    }
-    const auto is_example = [&](std::string_view one) {
-      const std::string_view bare = trimmed(one);
-      return bare.starts_with('#') && key_of(bare.substr(1)) == name;
-    };
-    const auto example = std::ranges::find_if(lines, is_example);
-    lines.insert(example == lines.end() ? example : std::next(example), line);
-  }
-  std::string out;
-  for (const std::string& line : lines) {
-    out += line + "\n";
-  }
-  return out;
+  return lines;
 }
 
-std::expected<void, std::string> rewrite_config_file(const std::string& path,
-                                                     const GivenValues& given) {
-  namespace fs = std::filesystem;
-  const auto failed = [&](std::string_view what) {
-    return std::unexpected("the file " + path + " " + std::string(what) + ": " +
-                           std::generic_category().message(errno));
+void put_setting(std::vector<std::string>& lines, std::string_view name, const std::string& value) {
+  const std::string line = setting(name, value);
+  const auto there = std::ranges::find(lines, name, key_of);
+  if (there != lines.end()) {
+    *there = line + std::string(comment_of(*there));
+    return;
+  }
+  const auto is_example = [&](std::string_view one) {
+    const std::string_view bare = trimmed(one);
+    return bare.starts_with('#') && key_of(bare.substr(1)) == name;
   };
+  const auto example = std::ranges::find_if(lines, is_example);
+  lines.insert(example == lines.end() ? example : std::next(example), line);
+}
+
+bool has_value(const GivenValues& values, std::string_view flag, const std::string& text) {
+  const auto found = values.find(flag);
+  return found != values.end() && found->second.text == text;
+}
+
+// The error follows the name of the file.
+std::expected<void, std::string> replace_text(const std::string& path, const std::string& text) {
+  namespace fs = std::filesystem;
   std::error_code ignored;
   const fs::path real = fs::canonical(path, ignored);  // a link stays a link
-  std::ifstream in(real, std::ios::binary);
-  std::ostringstream text;
-  if (!in || !(text << in.rdbuf())) {
-    return failed("cannot be read");
-  }
   const fs::path fresh = real.string() + ".new";
-  {
-    std::ofstream out(fresh, std::ios::binary | std::ios::trunc);
-    out << rewritten_config(text.str(), given) << std::flush;
-    if (!out) {
-      auto error = failed("cannot be written; kvd needs the right to write in its directory");
-      fs::remove(fresh, ignored);
-      return error;
-    }
+  if (!(std::ofstream(fresh, std::ios::binary | std::ios::trunc) << text << std::flush)) {
+    const std::string why = std::generic_category().message(errno);
+    fs::remove(fresh, ignored);
+    return std::unexpected("cannot be written; kvd needs the right to write in its directory: " +
+                           why);
   }
   fs::permissions(fresh, fs::status(real, ignored).permissions(), ignored);
   std::error_code problem;
   fs::rename(fresh, real, problem);
   if (problem) {
     fs::remove(fresh, ignored);
-    return std::unexpected("the file " + path + " cannot be replaced: " + problem.message());
+    return std::unexpected("cannot be replaced: " + problem.message());
+  }
+  return {};
+}
+
+}  // namespace
+
+std::string rewritten_config(std::string_view text, const GivenValues& changes) {
+  std::vector<std::string> lines = bare_lines(text);
+  const GivenValues before = parse_config_text(text, "").value_or(GivenValues());
+  for (const Flag& flag : flags()) {
+    const auto change = changes.find(flag.name);
+    if (flag.kind == Flag::Kind::while_running && change != changes.end() &&
+        !has_value(before, flag.name, change->second.text)) {
+      put_setting(lines, flag.name.substr(2), change->second.text);
+    }
+  }
+  const char* const line_end = text.contains("\r\n") ? "\r\n" : "\n";
+  std::string out(text.starts_with(utf8_mark) ? utf8_mark : "");
+  for (const std::string& line : lines) {
+    out += line + line_end;
+  }
+  return out;
+}
+
+std::expected<void, std::string> rewrite_config_file(const std::string& path,
+                                                     const GivenValues& changes) {
+  const auto failed = [&](const std::string& what) {
+    return std::unexpected("the file " + path + " " + what);
+  };
+  const auto before = read_text_file(path);
+  if (!before) {
+    return failed(before.error());
+  }
+  const std::string after = rewritten_config(*before, changes);
+  if (const auto parsed = parse_config_text(after, path); !parsed) {
+    return failed("stays as it is, because kvd could not start with the result; edit it by hand: " +
+                  parsed.error());
+  }
+  if (const auto replaced = replace_text(path, after); !replaced) {
+    return failed(replaced.error());
   }
   return {};
 }

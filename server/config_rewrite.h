@@ -9,13 +9,13 @@
 
 namespace starling {
 
-// The text of the file with the present values of all settings that can change while kvd runs.
-// Comments, the order and all other lines stay. A setting that the file lacks follows its
-// commented-out line or, if there is none, the last line.
-[[nodiscard]] std::string rewritten_config(std::string_view text, const GivenValues& given);
+// The text of the file with the values of `changes`. Comments, the order, the kind of line ends and
+// all other lines stay. A setting that the file lacks follows its commented-out line or, if there
+// is none, the last line.
+[[nodiscard]] std::string rewritten_config(std::string_view text, const GivenValues& changes);
 
-// The error is a sentence. The file is replaced as a whole, or stays as it was.
+// The error is a sentence. The file is replaced as a whole by one that parses, or stays as it was.
 [[nodiscard]] std::expected<void, std::string> rewrite_config_file(const std::string& path,
-                                                                   const GivenValues& given);
+                                                                   const GivenValues& changes);
 
 }  // namespace starling

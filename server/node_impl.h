@@ -20,7 +20,6 @@
 #include <asio/steady_timer.hpp>
 
 #include "server/access_tools.h"
-#include "server/config_rewrite.h"
 #include "server/driver.h"
 #include "server/fault_log.h"
 #include "server/fetcher.h"
@@ -94,10 +93,7 @@ class Node::Impl final : public net::Core, public Doors, public resp::Backend {
               {{"text", std::string(line)}});
   }
   std::expected<void, std::string> change(const NewOptions& options) override;
-  std::expected<void, std::string> rewrite_config() override {
-    return config.file.empty() ? resp::Backend::rewrite_config()
-                               : rewrite_config_file(config.file, config.given);
-  }
+  std::expected<void, std::string> rewrite_config() override;
   void shut_down() override {
     asio::post(context, [this] { begin_stop("SHUTDOWN"); });
   }
@@ -132,6 +128,7 @@ class Node::Impl final : public net::Core, public Doors, public resp::Backend {
   void end_background();
 
   Config config;
+  GivenValues unsaved_settings;  // of CONFIG SET, since the file was last read or written
   Log& log;
   net::SocketSet socket_set{context};
   ShellCounters counters;

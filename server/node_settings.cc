@@ -4,6 +4,7 @@
 #include <string_view>
 #include <utility>
 
+#include "server/config_rewrite.h"
 #include "server/http/pages.h"
 #include "server/node_impl.h"
 #include "server/service_manager.h"
@@ -98,6 +99,7 @@ void Node::Impl::reload() {
 void Node::Impl::read_config_again() {
   auto wanted = parse_command_line(config.args, {host_name(), system_memory_bytes});
   if (wanted) {
+    unsaved_settings.clear();
     take_over(std::move(*wanted));
   } else {
     const std::string& text = wanted.error().text;  // the other lines are for the terminal
@@ -111,8 +113,20 @@ std::expected<void, std::string> Node::Impl::change(const NewOptions& options) {
   if (!wanted) {
     return std::unexpected(wanted.error());
   }
+  unsaved_settings = with_options(std::move(unsaved_settings), options);
   take_over(std::move(*wanted));
   return {};
+}
+
+std::expected<void, std::string> Node::Impl::rewrite_config() {
+  if (config.file.empty()) {
+    return resp::Backend::rewrite_config();
+  }
+  auto written = rewrite_config_file(config.file, unsaved_settings);
+  if (written) {
+    unsaved_settings.clear();
+  }
+  return written;
 }
 
 // Takes the settings that can change while the node runs, and names the others in the log.

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "server/host.h"
+#include "server/resp/call.h"
 
 namespace starling {
 namespace {
@@ -133,14 +134,16 @@ std::string fsync_name(replica::SyncMode mode) {
   return "everysec";
 }
 
-// Two options have names of Redis; the others have those of flags.
+// Two options have names of Redis; the others have those of flags. Modes may have capitals, as in
+// Redis.
 GivenValues with_options(GivenValues given, const resp::Backend::NewOptions& options) {
   for (const auto& [name, value] : options) {
     std::string flag = "--" + name;
-    std::string text = value;
+    const bool is_mode = name == "appendfsync" || name == "overload";
+    std::string text = is_mode ? resp::lower(value) : value;
     if (name == "appendfsync") {
       flag = "--sync";
-      text = value == "no" ? "os" : value;
+      text = text == "no" ? "os" : text;
     } else if (name == "maxclients") {
       flag = "--max-clients";
     }

@@ -86,6 +86,31 @@ def scenario_config_set(lab):
         check_contains(str(error), "allowed: no, everysec, always", "the error")
 
 
+def scenario_rewrite(lab):
+    """CONFIG REWRITE writes only the changes of CONFIG SET, keeps mark and line ends, and leaves a file with a mistake alone"""
+    file = lab.path / "kvd.toml"
+    file.write_bytes(b"\xef\xbb\xbfmax-clients = 50\r\naway-limit = 5\r\njoin = []\r\nlog-budget = '1g'\r\n")
+    node = lab.node("a", "--config", file, "--slowlog-max-len", "9")
+    redis = redis_of(node)
+    edited = file.read_bytes().replace(b"away-limit = 5", b"away-limit = 6")
+    file.write_bytes(edited)
+    redis.execute_command("CONFIG", "SET", "maxclients", "70", "appendfsync", "ALWAYS")
+    redis.config_rewrite()
+    check_equal(file.read_bytes(), edited.replace(b"50", b"70") + b'sync = "always"\r\n', "the file")
+    file.write_text("")
+    redis.config_set("away-limit", 7)
+    redis.config_rewrite()
+    check_equal(file.read_text(), "away-limit = 7\n", "a file that was empty")
+    file.write_text("memmory = 1\n")
+    redis.config_set("away-limit", 8)
+    try:
+        redis.config_rewrite()
+        check(False, "a file with a mistake is refused")
+    except need_redis_py().ResponseError as error:
+        check_contains(str(error), "did you mean memory?", "the error")
+    check_equal(file.read_text(), "memmory = 1\n", "a file with a mistake")
+
+
 def scenario_check_of_files(lab):
     """--check-config reads certificates, password and users, and names the remedy for UTF-16"""
     def checked(code, *flags):

@@ -94,7 +94,7 @@ constexpr Remark remarks[] = {
     {"differs", "config|set",
      "takes parameters that have no effect here; refuses with a reason those that a user would "
      "rely on"},
-    {"differs", "config|rewrite", "writes the settings of `kvd` that can change while it runs"},
+    {"differs", "config|rewrite", "writes the settings of `kvd` that `CONFIG SET` has changed"},
     {"differs", "command|info", "no tips; keys that are written are marked `RW access update`"},
     {"differs", "command|docs", "other texts, with the costs of this server; no tree of arguments"},
     {"differs", "info", "no fields that have no meaning here; section `Crdt` lists the peers"},
