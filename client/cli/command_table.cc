@@ -23,7 +23,8 @@ const std::array<OptionSpec, 12>& globals() {
       {"--user", "NAME",
        "log in as this user; $KVCTL_PASSWORD or the terminal has the password ($KVCTL_USER)"},
       {"--password-file", "FILE",
-       "file with the password in its first line ($KVCTL_PASSWORD_FILE)"},
+       "file with the password in its first line; without --user that of default "
+       "($KVCTL_PASSWORD_FILE)"},
       {"--trace", "",
        "record this command as a trace and print its id; it continues that of $TRACEPARENT, with "
        "$BAGGAGE"},

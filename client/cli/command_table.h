@@ -112,7 +112,8 @@ struct CommandSpec {
                                                             std::uint8_t db) = nullptr;
   Show show = Show::done;
   bool hidden = false;
-  bool takes_all = false;  // options behind its name are arguments, too
+  bool takes_all = false;           // options behind its name are arguments, too
+  bool takes_options_once = false;  // otherwise the last value of an option counts
 };
 
 [[nodiscard]] std::span<const CommandSpec> command_table();

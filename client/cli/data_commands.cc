@@ -13,6 +13,7 @@
 #include "client/cli/json.h"
 #include "client/cli/output.h"
 #include "client/cli/terminal.h"
+#include "crdt/editor_text.h"
 
 namespace starling::cli {
 namespace {
@@ -41,16 +42,16 @@ struct ParsedBatch {
 };
 
 std::expected<ParsedBatch, std::string> parse_batch(std::string_view text, std::uint8_t db) {
+  if (is_utf16(text)) {
+    return std::unexpected(fmt::format("the file {}", utf16_problem));
+  }
   ParsedBatch batch;
   std::size_t number = 0;
   while (!text.empty()) {
     ++number;
     const std::size_t end = std::min(text.find('\n'), text.size());
-    std::string_view line = text.substr(0, end);
+    const std::string_view line = bare_line(text);
     text.remove_prefix(std::min(end + 1, text.size()));
-    if (line.ends_with('\r')) {
-      line.remove_suffix(1);
-    }
     const auto wrong = [number](std::string_view why) {
       return std::unexpected(fmt::format("line {}: {}", number, why));
     };

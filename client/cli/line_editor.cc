@@ -11,6 +11,8 @@
 
 #include <editline/readline.h>
 
+#include "crdt/editor_text.h"
+
 namespace starling::cli {
 namespace {
 
@@ -62,7 +64,8 @@ LineEditor::LineEditor(const std::function<std::vector<std::string>()>& words, s
 std::optional<std::string> LineEditor::read(const std::string& prompt) {
   if (!is_terminal_) {
     std::string line;
-    return std::getline(std::cin, line) ? std::optional(std::move(line)) : std::nullopt;
+    return std::getline(std::cin, line) ? std::optional<std::string>(bare_line(line))
+                                        : std::nullopt;
   }
   const std::unique_ptr<char, decltype(&std::free)> line(::readline(prompt.c_str()), std::free);
   return line ? std::optional<std::string>(line.get()) : std::nullopt;

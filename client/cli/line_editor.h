@@ -1,4 +1,5 @@
-// Reads lines from a terminal, with a history and completion; from a pipe as they are.
+// Reads lines from a terminal, with a history and completion; from a pipe without CR and byte order
+// mark.
 #pragma once
 
 #include <functional>

@@ -102,10 +102,14 @@ std::optional<std::string> fill_user(const Invocation& call, Globals& globals) {
     return call.option(option, from_environment == nullptr ? "" : from_environment);
   };
   globals.user = given("--user", "KVCTL_USER");
+  const std::string file = given("--password-file", "KVCTL_PASSWORD_FILE");
   if (globals.user.empty()) {
-    return std::nullopt;
+    if (file.empty()) {
+      return std::nullopt;
+    }
+    globals.user = "default";
   }
-  auto password = read_password(given("--password-file", "KVCTL_PASSWORD_FILE"), globals.user);
+  auto password = read_password(file, globals.user);
   if (!password) {
     return std::move(password.error());
   }
@@ -241,6 +245,16 @@ std::string unknown_option(const std::string& arg, const CommandSpec* command) {
                        : "; did you mean " + near + "?");
 }
 
+// True for an option that chooses what the command works on, so that a dropped value would go
+// unnoticed. Options of the connection may still override those of an alias.
+bool must_be_given_once(const CommandSpec* command, const std::string& name) {
+  if (command == nullptr || !command->takes_options_once) {
+    return false;
+  }
+  const OptionSpec* own = find_option(command->options, name);
+  return own == nullptr ? name == "--db" : !own->value.empty();
+}
+
 }  // namespace
 
 std::optional<std::chrono::milliseconds> parse_duration(std::string_view text) {
@@ -332,6 +346,10 @@ std::expected<Parsed, std::string> parse(std::vector<std::string> args,
     return std::unexpected(error.what());
   }
   for (const auto& [name, option] : known) {
+    if (option->count() > 1 && must_be_given_once(command, name)) {
+      return std::unexpected(std::string(command->name) + ": " + name +
+                             " is given more than once; run the command once for each value");
+    }
     if (option->count() > 0) {
       std::string value = values[name];
       if (!value.empty() && value[0] == marker) {

@@ -13,6 +13,7 @@
 #include <termios.h>
 
 #include "client/cli/terminal.h"
+#include "crdt/editor_text.h"
 
 namespace starling::cli {
 namespace {
@@ -55,8 +56,11 @@ std::expected<std::string, std::string> read_password(const std::string& file,
     if (!in || (!std::getline(in, line) && !in.eof())) {
       return std::unexpected("cannot read the password in " + file + ": " + std::strerror(errno));
     }
+    if (is_utf16(line)) {
+      return std::unexpected(fmt::format("the password in {} {}", file, utf16_problem));
+    }
     warn_of_open_file(file);
-    return line;
+    return std::string(bare_line(line));
   }
   if (const char* given = std::getenv("KVCTL_PASSWORD")) {
     return given;

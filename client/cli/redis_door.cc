@@ -6,11 +6,29 @@
 #include <nlohmann/json.hpp>
 
 namespace starling::cli {
+namespace {
+
+constexpr std::uint8_t last_redis_db = 15;
+
+Failure database_beyond_redis(std::uint8_t db) {
+  return {.exit = exit_usage,
+          .code = "usage",
+          .what = fmt::format("redis: --db {}: commands of Redis reach only the databases 0 to {}",
+                              db, last_redis_db),
+          .where = {},
+          .cause = {},
+          .advice = "use a command of kvctl for this database; `kvctl help` lists them"};
+}
+
+}  // namespace
 
 std::expected<migration::RedisConnection, Failure> open_redis_door(
     Session& session, std::optional<std::chrono::milliseconds> patience) {
   using namespace std::chrono_literals;
   const Globals& globals = session.globals();
+  if (globals.db > last_redis_db) {
+    return std::unexpected(database_beyond_redis(globals.db));
+  }
   const auto status = session.client().call<std::string>({.code = CommandCode::status});
   if (!status) {
     return std::unexpected(describe(status.error(), "redis", session.where(), session.greeted()));
@@ -50,7 +68,7 @@ std::expected<migration::RedisConnection, Failure> open_redis_door(
   }
   if (globals.db != 0) {
     if (const auto chosen = redis->call({"SELECT", std::to_string(globals.db)}); !chosen) {
-      return failed(chosen.error(), "Redis clients reach the databases 0 to 15");
+      return failed(chosen.error(), "--db needs the right to run SELECT");
     }
   }
   return std::move(*redis);

@@ -179,7 +179,8 @@ def scenario_output(lab):
 def scenario_shell(lab):
     """kvctl shell: commands of kvctl and Redis over one connection, from a pipe and at a terminal with Tab and history"""
     a = lab.node("a")
-    lines = ["set greeting 'hello  you'", "get greeting", "MULTI", "INCR n", "EXEC", "select 1", "dbsize", "get -o json greeting", "get greeting"]
+    lines = ["set greeting 'hello  you'", "get greeting", "MULTI", "INCR n", "EXEC", "select 1", "dbsize", "get -o json greeting",
+             "get greeting"]
     said = a.kvctl("shell", stdin="\n".join(lines) + "\n")
     check_equal((said.returncode, said.stdout.splitlines()[:6]), (3, ["ok", "hello  you", "OK", "QUEUED", "1", "OK"]), said.stderr)
     check_contains(a.fails(2, "shell", stdin="get -n 127.0.0.1:1 k\n"), "belongs behind `kvctl shell`", "an option of the connection")
@@ -379,6 +380,7 @@ def scenario_databases(lab):
     check_equal((a.ok("get", "k"), a.ok("get", "k", "--db", "3")), ("zero", "three"), "k")
     a.fails(3, "--db", "4", "get", "k")
     check_equal(a.ok("scan", "--db", "3"), "k", "scan of database 3")
+    check_contains(a.fails(2, "--db", "20", "redis", "get", "k"), "0 to 15", "a database that Redis lacks")
 
 
 def scenario_heal_and_wait(lab):
@@ -460,3 +462,19 @@ def scenario_doctor(lab):
     a.data.chmod(0o755)
     told = a.fails(6, "doctor") + a.kvctl("doctor").stdout
     check_contains(told, f"chmod 0700 {a.data}", "the mend of an open directory")
+
+
+def scenario_text_of_windows(lab):
+    """passwords, users, batches and lines of the shell may have a byte order mark and CRLF"""
+    password, users = lab.path / "password", lab.path / "users.acl"
+    password.write_bytes(b"\xef\xbb\xbftop\r\n")
+    users.write_bytes(b"\xef\xbb\xbfuser ann on >top ~* +@all\r\n")
+    a = lab.node("a", "--default-password-file", password, "--acl-file", users)
+    login = {"KVCTL_USER": "default", "KVCTL_PASSWORD": "top"}
+    check_equal(a.ok("shell", stdin="\ufeffSET c 3\r\nINCR c\r\n", env=login), "OK\n4", "the shell")
+    check_equal(a.ok("batch", "-", stdin="\ufeffincr c\r\n", env=login), "5", "a batch")
+    check_equal(a.ok("--user", "ann", "--password-file", password, "redis", "ACL", "WHOAMI"), "ann", "the user of the file")
+    check_equal(a.ok("--password-file", password, "redis", "ACL", "WHOAMI"), "default", "a password without a user")
+    password.write_text("top\n", encoding="utf-16")
+    check_contains(a.fails(2, "--password-file", password, "status"), "save it as UTF-8", "a password in UTF-16")
+    check_contains(a.fails(2, "batch", password, env=login), "save it as UTF-8", "a batch in UTF-16")
