@@ -43,7 +43,8 @@ class Examination {
     look_at_clock();
     if (auto redis = open_redis_door(session_)) {
       look_at_load(*redis);
-      look_at_machine(*redis);
+      look_at_client_limit(*redis);
+      look_at_directory(*redis);
     } else {
       trouble(redis.error().what, redis.error().advice);
     }
@@ -122,15 +123,30 @@ class Examination {
     }
   }
 
-  static std::string setting(RedisConnection& redis, std::string_view name) {
+  void unchecked(std::string_view subject, const std::string& error) {
+    trouble(fmt::format("{} could not be checked: {}", subject, error),
+            error.contains("NOPERM") ? "log in as a user who has this right (--user NAME)"
+                                     : "run `kvctl doctor` again when the node serves clients");
+  }
+
+  // Empty if the node does not know the setting.
+  static std::expected<std::string, std::string> setting(RedisConnection& redis,
+                                                         std::string_view name) {
     const auto reply = redis.call({"CONFIG", "GET", name});
-    return reply && reply->parts.size() == 2 ? reply->parts[1].text : std::string();
+    if (!reply) {
+      return std::unexpected(reply.error());
+    }
+    return reply->parts.size() == 2 ? reply->parts[1].text : std::string();
   }
 
   void look_at_load(RedisConnection& redis) {
     constexpr std::string_view count = "errorstat_TRYAGAIN:count=";
     const auto errors = redis.call({"INFO", "errorstats"});
-    const auto at = errors ? errors->text.find(count) : std::string::npos;
+    if (!errors) {
+      unchecked("the load", errors.error());
+      return;
+    }
+    const auto at = errors->text.find(count);
     if (at == std::string::npos) {
       return;
     }
@@ -143,17 +159,31 @@ class Examination {
         "begins a new count");
   }
 
-  void look_at_machine(RedisConnection& redis) {
+  void look_at_client_limit(RedisConnection& redis) {
     constexpr std::int64_t usual_clients = 10'000;
-    const std::int64_t clients = parse_count(setting(redis, "maxclients")).value_or(usual_clients);
-    const std::int64_t wanted = parse_count(setting(redis, "max-clients")).value_or(usual_clients);
+    const auto limit = setting(redis, "maxclients");
+    const auto flag = setting(redis, "max-clients");
+    if (!limit || !flag) {
+      unchecked("the limit of clients", limit ? flag.error() : limit.error());
+      return;
+    }
+    const std::int64_t clients = parse_count(*limit).value_or(usual_clients);
+    const std::int64_t wanted = parse_count(*flag).value_or(usual_clients);
     if (clients < wanted) {
       trouble(fmt::format("the node takes only {} of {} clients (--max-clients)", clients, wanted),
               "raise the limit of open files: LimitNOFILE=65536 in the unit, or `ulimit -n 65536`");
     } else {
       fine(fmt::format("the node takes {} clients", clients));
     }
-    const std::string directory = setting(redis, "dir");
+  }
+
+  void look_at_directory(RedisConnection& redis) {
+    const auto named = setting(redis, "dir");
+    if (!named) {
+      unchecked("the data directory", named.error());
+      return;
+    }
+    const std::string& directory = *named;
     std::error_code error;
     const auto space = std::filesystem::space(directory, error);
     if (directory.empty() || error) {

@@ -464,6 +464,15 @@ def scenario_doctor(lab):
     check_contains(told, f"chmod 0700 {a.data}", "the mend of an open directory")
 
 
+def scenario_doctor_without_rights(lab):
+    """the doctor says which checks it could not make, and why"""
+    a = lab.node("a")
+    a.ok("redis", "ACL", "SETUSER", "watcher", "on", ">secret", "+crdt.status")
+    said = a.kvctl("--user", "watcher", "doctor", env={"KVCTL_PASSWORD": "secret"}).stdout
+    for subject in ("the load", "the limit of clients", "the data directory"):
+        check(re.search(f"look  {subject} could not be checked: .*NOPERM", said), f"{subject} in {said}")
+
+
 def scenario_text_of_windows(lab):
     """passwords, users, batches and lines of the shell may have a byte order mark and CRLF"""
     password, users = lab.path / "password", lab.path / "users.acl"
