@@ -37,6 +37,7 @@ int run(int argc, char** argv) {
 int main(int argc, char** argv) {
   // If the reader of a pipe closes it, writes fail with EPIPE and kvctl ends without a message.
   std::signal(SIGPIPE, SIG_IGN);
+  starling::cli::guard_standard_streams();
   try {
     const int status = run(argc, argv);
     if (!starling::cli::flush_output() && errno != EPIPE) {

@@ -1,8 +1,10 @@
 #include "client/cli/terminal.h"
 
 #include <algorithm>
+#include <cerrno>
 #include <cstdio>
 #include <cstdlib>
+#include <fcntl.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
 
@@ -65,7 +67,38 @@ std::size_t utf8_sequence(std::string_view bytes) {
   return 0;
 }
 
+// Leaves errno alone, because it may tell why standard output has failed.
+ssize_t write_or_drop(void*, const char* bytes, std::size_t size) {
+  const int before = errno;
+  for (std::string_view rest(bytes, size); !rest.empty();) {
+    const ssize_t part = ::write(STDERR_FILENO, rest.data(), rest.size());
+    if (part > 0) {
+      rest.remove_prefix(static_cast<std::size_t>(part));
+    } else if (part == 0 || errno != EINTR) {
+      break;
+    }
+  }
+  errno = before;
+  return static_cast<ssize_t>(size);
+}
+
 }  // namespace
+
+void guard_standard_streams() {
+  for (const int number : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO}) {
+    if (::fcntl(number, F_GETFD) < 0) {
+      // Takes the lowest free number. In the wrong direction, so that its use still fails.
+      (void)::open("/dev/null", number == STDIN_FILENO ? O_WRONLY : O_RDONLY);
+    }
+  }
+  // fmt::print throws if a write fails.
+  cookie_io_functions_t functions{};
+  functions.write = write_or_drop;
+  if (std::FILE* const stream = ::fopencookie(nullptr, "w", functions)) {
+    (void)std::setvbuf(stream, nullptr, _IONBF, 0);
+    stderr = stream;
+  }
+}
 
 bool stdout_is_terminal() {
   static const bool terminal = isatty(STDOUT_FILENO) == 1;

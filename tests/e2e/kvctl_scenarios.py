@@ -487,3 +487,13 @@ def scenario_text_of_windows(lab):
     password.write_text("top\n", encoding="utf-16")
     check_contains(a.fails(2, "--password-file", password, "status"), "save it as UTF-8", "a password in UTF-16")
     check_contains(a.fails(2, "batch", password, env=login), "save it as UTF-8", "a batch in UTF-16")
+
+
+def scenario_stderr_gone(lab):
+    """a message that cannot be written changes neither the work nor the exit code"""
+    a = lab.node("a")
+    for redirection in ("2>/dev/full", "2>&-"):
+        for words, code in ((["--trace", "incr", "n"], 0), (["nonsense"], 2), (["restore", lab.path / "none"], 1)):
+            command = ["sh", "-c", f'exec "$@" {redirection}', "sh", BIN / "kvctl", "-n", a.doors["client"], *words]
+            check_equal(subprocess.run(command, capture_output=True, timeout=60).returncode, code, f"{words} {redirection}")
+    check_equal(a.ok("get", "n"), "2", "the work")
