@@ -4,6 +4,7 @@ starling_library(starling_backup_files
     backup_file.cc
     directory.cc
     format.cc
+    pruning.cc
     reading.cc
   DEPS starling_crdt lib::fmt lib::xxhash lib::zstd)
 
@@ -11,8 +12,10 @@ starling_library(starling_backup_files
 target_sources(starling_cli PRIVATE
   backup_command.cc
   backup_commands.cc
+  cluster_data.cc
   concurrent_values.cc
   key_pattern.cc
+  node_questions.cc
   record_loader.cc
   restore_command.cc
   snapshot_copy.cc)

@@ -2,18 +2,20 @@
 #include <algorithm>
 #include <chrono>
 #include <filesystem>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
 #include <system_error>
 #include <utility>
+#include <vector>
 
-#include <fmt/chrono.h>
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
 #include "client/backup/commands.h"
 #include "client/backup/directory.h"
+#include "client/backup/pruning.h"
 #include "client/backup/reading.h"
 #include "client/backup/snapshot_copy.h"
 #include "client/cli/input.h"
@@ -33,9 +35,8 @@ cli::Failure backup_usage(std::string what) {
           .advice = "kvctl help backup"};
 }
 
-std::string time_text(std::int64_t unix_ms) {
-  const std::chrono::sys_time<std::chrono::seconds> time{std::chrono::seconds(unix_ms / 1000)};
-  return fmt::format("{:%FT%TZ}", fmt::gmtime(time));
+void print_json(const Json& document) {
+  cli::print_line(document.dump(-1, ' ', false, Json::error_handler_t::replace));
 }
 
 // A name that does not exist becomes a directory, unless it ends like a file.
@@ -46,92 +47,238 @@ bool names_directory(const std::string& path) {
          (!std::filesystem::exists(name, ignored) && !name.has_extension());
 }
 
-// The newest backup, if the next one can build upon it.
-std::optional<BackupFile> last_backup(const std::string& directory) {
-  constexpr std::size_t most_needed = 60;  // a longer chain has more files that may get lost
-  if (backups_in(directory).empty()) {
-    return std::nullopt;
-  }
-  const auto whole = Backup::open(directory);  // with all files that it needs
-  auto last = whole ? BackupFile::open(whole->file().path())
-                    : FileResult<BackupFile>(std::unexpected(whole.error()));
-  if (!last) {
-    fmt::print(stderr,
-               "kvctl: backup: stores everything, because the last backup is of no use: {}\n",
-               cli::escaped(last.error().what));
-    return std::nullopt;
-  }
-  return last->index().needs.size() < most_needed ? std::optional(std::move(*last)) : std::nullopt;
-}
+struct BackupOrder {
+  std::string target;
+  bool to_directory = false;
+  bool is_full = false;
+  std::uint64_t mib_per_second = 0;
+  std::size_t keep = 0;  // 0: all
+};
 
-int make_backup(cli::Session& session, const cli::Invocation& call, const std::string& target) {
-  const cli::Globals& globals = session.globals();
+std::expected<BackupOrder, cli::Failure> read_order(const cli::Invocation& call) {
+  const std::string& target = call.args.front();
+  const bool to_directory = names_directory(target);
   const auto rate = cli::parse_count(call.option("--rate", "0"));
   const auto keep = cli::parse_count(call.option("--keep", "0"));
   if (!rate || *rate > 1'000'000 || (call.has("--rate") && *rate == 0)) {
-    return fail(globals, backup_usage("--rate wants MiB per second, from 1 to 1000000"));
+    return std::unexpected(backup_usage("--rate wants MiB per second, from 1 to 1000000"));
   }
-  const bool to_directory = names_directory(target);
-  if (!keep || (call.has("--keep") && (*keep == 0 || !to_directory))) {
-    return fail(globals, backup_usage("--keep wants a directory and a number above 0"));
+  if (!keep || (call.has("--keep") && *keep == 0)) {
+    return std::unexpected(backup_usage("--keep wants a directory and a number above 0"));
   }
-  std::optional<DirectoryLock> lock;
-  std::optional<BackupFile> earlier;
-  std::string path = target;
-  if (to_directory) {
-    auto taken = DirectoryLock::take(target);
-    if (!taken) {
-      return fail(globals,
-                  failure_of(FileProblem{.what = taken.error(), .where = target}, "backup"));
+  if (call.has("--keep") && !to_directory) {
+    return std::unexpected(backup_usage(fmt::format(
+        "--keep wants a directory, and {0} names a file; a trailing / makes a new name a "
+        "directory: {0}/",
+        target)));
+  }
+  return BackupOrder{.target = target,
+                     .to_directory = to_directory,
+                     .is_full = call.has("--full"),
+                     .mib_per_second = static_cast<std::uint64_t>(*rate),
+                     .keep = static_cast<std::size_t>(*keep)};
+}
+
+// A node that the others have forgotten gives its frozen state to a backup, and refuses other
+// reads. DUMP needs no right that a backup does not need.
+std::optional<Error> refusal_of_reads(NodeQuestions& node) {
+  const auto reply =
+      node.ask({{.code = CommandCode::redis_read, .args = {"DUMP", "kvctl backup"}}});
+  const bool refuses =
+      !reply && (reply.error().code == ErrorCode::not_ready || node.is_unanswered(reply.error()));
+  return refuses ? std::optional(reply.error()) : std::nullopt;
+}
+
+class BackupRun {
+ public:
+  BackupRun(cli::Session& session, BackupOrder order)
+      : session_(session), order_(std::move(order)), path_(order_.target) {}
+
+  int run() {
+    std::optional<cli::Failure> failure =
+        order_.to_directory ? begin_in_directory() : begin_single_file();
+    for (const auto step : {&BackupRun::choose_node, &BackupRun::copy, &BackupRun::prune}) {
+      if (!failure) {
+        failure = (this->*step)();
+      }
     }
-    lock.emplace(std::move(*taken));
-    earlier = call.has("--full") ? std::nullopt : last_backup(target);
-    const auto now = std::chrono::system_clock::now().time_since_epoch();
-    path = new_name(target, std::chrono::duration_cast<std::chrono::milliseconds>(now).count());
-  }
-  auto writer = BackupWriter::create(path);
-  if (!writer) {
-    return fail(globals, failure_of(writer.error(), "backup"));
-  }
-  const auto index = copy_snapshot(session, **writer, earlier ? &*earlier : nullptr,
-                                   {.mib_per_second = static_cast<std::uint64_t>(*rate)});
-  if (!index) {
-    return fail(globals, index.error());
-  }
-  const std::uint64_t stored = (*writer)->bytes();
-  std::size_t deleted = 0;
-  if (*keep > 0) {
-    const auto old = delete_old(target, static_cast<std::size_t>(*keep));
-    if (!old) {
-      return fail(globals, failure_of(FileProblem{.what = "the backup is complete, but old ones "
-                                                          "were not deleted: " +
-                                                          old.error(),
-                                                  .where = target},
-                                      "backup"));
+    if (failure) {
+      return fail(session_.globals(), *failure);
     }
-    deleted = *old;
-  }
-  if (globals.json) {
-    Json needs = Json::array();
-    for (const NeededFile& file : index->needs) {
-      needs.push_back(file.name);
-    }
-    cli::print_line(Json{
-        {"file", path},
-        {"time", time_text(index->time_ms)},
-        {"keys", index->keys()},
-        {"bytes", index->bytes()},
-        {"file_bytes", stored},
-        {"needs", needs},
-        {"deleted",
-         deleted}}.dump(-1, ' ', false, Json::error_handler_t::replace));
+    warn_of_missing_writes();
+    report();
     return cli::exit_ok;
   }
-  cli::print_line(cli::escaped(fmt::format(
-      "{}: {} keys, {}{}{}", path, index->keys(), cli::human_bytes(stored),
-      index->needs.empty() ? "" : fmt::format("; needs {} earlier files", index->needs.size()),
-      deleted == 0 ? "" : fmt::format("; {} old ones deleted", deleted))));
-  return cli::exit_ok;
+
+ private:
+  void note(std::string_view sentence) const {
+    cli::print_note(session_.globals(), "backup", sentence);
+  }
+
+  std::optional<cli::Failure> begin_in_directory() {
+    auto taken = DirectoryLock::take(order_.target);
+    if (!taken) {
+      return failure_of(FileProblem{.what = taken.error(), .where = order_.target}, "backup");
+    }
+    lock_.emplace(std::move(*taken));
+    const auto now = std::chrono::system_clock::now().time_since_epoch();
+    path_ =
+        new_name(order_.target, std::chrono::duration_cast<std::chrono::milliseconds>(now).count());
+    return create_writer();
+  }
+
+  std::optional<cli::Failure> begin_single_file() {
+    if (const auto later = backup_that_needs(path_)) {
+      return failure_of(
+          FileProblem{.what = fmt::format("{} stays as it is, because {} needs it", path_, *later),
+                      .where = path_,
+                      .cause = {},
+                      .advice = "choose another name, or name the directory"},
+          "backup");
+    }
+    return create_writer();
+  }
+
+  std::optional<cli::Failure> create_writer() {
+    auto writer = BackupWriter::create(path_);
+    if (!writer) {
+      return failure_of(writer.error(), "backup");
+    }
+    writer_ = std::move(*writer);
+    return std::nullopt;
+  }
+
+  // Takes the first node of -n that can serve. The backup stays there, with its snapshot.
+  std::optional<cli::Failure> choose_node() {
+    std::optional<cli::Failure> failure;
+    for (const std::string& address : session_.globals().nodes) {
+      cli::Globals globals = session_.globals();
+      globals.nodes = {address};
+      failure = look_at_node(node_.emplace(std::move(globals)));
+      if (!failure) {
+        break;
+      }
+    }
+    return failure;
+  }
+
+  // In a directory a frozen state would count as the newest backup, and push out the good ones.
+  std::optional<cli::Failure> look_at_node(cli::Session& session) {
+    NodeQuestions node = backup_questions(session);
+    refusal_ = refusal_of_reads(node);
+    if (refusal_ && (order_.to_directory || node.is_unanswered(*refusal_))) {
+      cli::Failure failure = failure_of(*refusal_, "backup", session);
+      if (failure.advice.empty()) {
+        failure.advice =
+            "name a member with -n ADDR; `kvctl backup NAME.backup` saves the old "
+            "state of this node in a single file";
+      }
+      return failure;
+    }
+    auto facts = ask_facts(node);
+    if (!facts) {
+      return failure_of(facts.error(), "backup", session);
+    }
+    facts_ = std::move(*facts);
+    return std::nullopt;
+  }
+
+  // The newest backup of this cluster, if the next one can build upon it. People move and replace
+  // files with names of their own, so no backup builds upon these.
+  std::optional<BackupFile> last_backup() const {
+    constexpr std::size_t most_needed = 60;  // a longer chain has more files that may get lost
+    std::vector<ListedBackup> backups = backups_in(order_.target);
+    std::erase_if(backups, [&](const ListedBackup& backup) {
+      return !backup.is_dated || (backup.index && !backup.is_of(facts_.cluster));
+    });
+    if (backups.empty()) {
+      return std::nullopt;
+    }
+    const auto whole = Backup::open(backups.back().path);  // with all files that it needs
+    auto last = whole ? BackupFile::open(backups.back().path)
+                      : FileResult<BackupFile>(std::unexpected(whole.error()));
+    if (!last) {
+      note("stores everything, because the last backup is of no use: " + last.error().what);
+      return std::nullopt;
+    }
+    return last->index().needs.size() < most_needed ? std::optional(std::move(*last))
+                                                    : std::nullopt;
+  }
+
+  std::optional<cli::Failure> copy() {
+    const auto earlier = order_.to_directory && !order_.is_full ? last_backup() : std::nullopt;
+    auto index = copy_snapshot(*node_, *writer_, earlier ? &*earlier : nullptr,
+                               {.node = facts_, .mib_per_second = order_.mib_per_second});
+    if (!index) {
+      return index.error();
+    }
+    index_ = std::move(*index);
+    return std::nullopt;
+  }
+
+  std::optional<cli::Failure> prune() {
+    auto pruning = order_.keep > 0 ? delete_old(path_, order_.keep) : FileResult<Pruning>();
+    if (!pruning) {
+      pruning.error().what.insert(0, "the backup is complete, but old ones were not deleted: ");
+      return failure_of(pruning.error(), "backup");
+    }
+    for (const FileProblem& problem : pruning->unreadable) {
+      note(problem.what +
+           "; --keep neither counts nor deletes this file: put back a good copy, "
+           "or delete it by hand");
+    }
+    deleted_ = pruning->deleted;
+    return std::nullopt;
+  }
+
+  void warn_of_missing_writes() const {
+    if (refusal_) {
+      note("warning: this is an old state, without the later writes of the cluster: " +
+           refusal_->message);
+    } else if (!facts_.members_away.empty()) {
+      note(fmt::format(
+          "warning: {} cannot reach {}, so the backup lacks writes that only the other side has",
+          facts_.name, facts_.members_away));
+    }
+  }
+
+  void report() const {
+    if (!session_.globals().json) {
+      cli::print_line(cli::escaped(fmt::format(
+          "{}: {} keys, {}{}{}", path_, index_.keys(), cli::human_bytes(writer_->bytes()),
+          index_.needs.empty() ? "" : fmt::format("; needs {} earlier files", index_.needs.size()),
+          deleted_ == 0 ? "" : fmt::format("; {} old ones deleted", deleted_))));
+      return;
+    }
+    Json needs = Json::array();
+    for (const NeededFile& file : index_.needs) {
+      needs.push_back(file.name);
+    }
+    print_json({{"file", path_},
+                {"time", index_.time_text()},
+                {"keys", index_.keys()},
+                {"bytes", index_.bytes()},
+                {"file_bytes", writer_->bytes()},
+                {"needs", needs},
+                {"deleted", deleted_}});
+  }
+
+  cli::Session& session_;
+  BackupOrder order_;
+  std::string path_;  // of the new file
+  std::optional<DirectoryLock> lock_;
+  std::unique_ptr<BackupWriter> writer_;
+  std::optional<cli::Session> node_;  // with one address of -n
+  std::optional<Error> refusal_;      // why the node serves no clients
+  NodeFacts facts_;
+  Index index_;
+  std::size_t deleted_ = 0;
+};
+
+int make_backup(cli::Session& session, const cli::Invocation& call) {
+  auto order = read_order(call);
+  return order ? BackupRun(session, std::move(*order)).run()
+               : fail(session.globals(), order.error());
 }
 
 // ---------------------------------------------------------------- verify
@@ -167,40 +314,50 @@ class Verification {
   std::set<std::pair<std::string, std::uint64_t>> read_;  // id of the file, offset
 };
 
+void print_sound(const cli::Globals& globals, const std::string& path, const Index& index) {
+  if (globals.json) {
+    print_json({{"file", path},
+                {"sound", true},
+                {"time", index.time_text()},
+                {"cluster", index.cluster},
+                {"node", index.node},
+                {"keys", index.keys()},
+                {"bytes", index.bytes()}});
+  } else {
+    cli::print_line(cli::escaped(
+        fmt::format("{}: sound; {} keys as of {}", path, index.keys(), index.time_text())));
+  }
+}
+
+void print_damaged(const cli::Globals& globals, const std::string& path,
+                   const FileProblem& problem) {
+  if (globals.json) {
+    print_json({{"file", path}, {"sound", false}, {"problem", problem.what}});
+  } else {
+    cli::print_line(cli::escaped(fmt::format("{}: damaged: {}", path, problem.what)));
+  }
+}
+
 int verify_backups(const cli::Globals& globals, const std::string& target) {
-  std::error_code ignored;
-  std::vector<std::string> paths{target};
-  if (std::filesystem::is_directory(target, ignored)) {
-    paths = backups_in(target);
-    if (paths.empty()) {
-      paths = {target};  // Backup::open says that there is none
-    }
+  std::vector<std::string> paths;
+  for (const ListedBackup& backup : backups_in(target)) {
+    paths.push_back(backup.path);
+  }
+  if (paths.empty()) {
+    paths = {target};  // a file, or a directory of which Backup::open says that it has none
   }
   Verification verification;
   std::optional<cli::Failure> first;
   for (const std::string& path : paths) {
     const auto index = verification.check(path);
-    if (!index) {
-      const cli::Failure failure = failure_of(index.error(), "backup");
-      if (first || paths.size() > 1) {
-        cli::print_line(cli::escaped(fmt::format("{}: damaged: {}", path, index.error().what)));
-      }
-      first = first ? first : std::optional(failure);
+    if (index) {
+      print_sound(globals, path, *index);
       continue;
     }
-    if (globals.json) {
-      cli::print_line(Json{{"file", path},
-                           {"sound", true},
-                           {"time", time_text(index->time_ms)},
-                           {"cluster", index->cluster},
-                           {"node", index->node},
-                           {"keys", index->keys()},
-                           {"bytes", index->bytes()}}
-                          .dump(-1, ' ', false, Json::error_handler_t::replace));
-    } else {
-      cli::print_line(cli::escaped(fmt::format("{}: sound; {} keys as of {}", path, index->keys(),
-                                               time_text(index->time_ms))));
+    if (paths.size() > 1) {
+      print_damaged(globals, path, index.error());
     }
+    first = first.value_or(failure_of(index.error(), "backup"));
   }
   return first ? fail(globals, *first) : cli::exit_ok;
 }
@@ -224,7 +381,7 @@ int run_backup(cli::Session& session, const cli::Invocation& call) {
     return fail(session.globals(), backup_usage("verify wants the backup to check"));
   }
   return verifies ? verify_backups(session.globals(), call.args.back())
-                  : make_backup(session, call, call.args.front());
+                  : make_backup(session, call);
 }
 
 }  // namespace starling::backup

@@ -13,7 +13,8 @@ std::vector<CommandSpec> backup_commands() {
                        {.name = "DIR|FILE", .kind = ArgKind::file, .optional = true}},
        .options = {{"--full", "", "store everything, although DIR has an earlier backup"},
                    {"--keep", "N",
-                    "then delete all backups in DIR but the newest N and what these need"},
+                    "then delete this cluster's dated backups in DIR but the newest N and what "
+                    "these need"},
                    {"--rate", "MIB", "read at most so many MiB a second"}},
        .details =
            "Reads one snapshot of the node while everybody goes on writing: all databases with "
@@ -32,7 +33,9 @@ std::vector<CommandSpec> backup_commands() {
        .summary = "bring back what a backup has and the cluster lacks",
        .positionals = {{.name = "DIR|FILE", .kind = ArgKind::file}},
        .options = {{"--keys", "PATTERN", "only keys that match, as in 'user:*'"},
-                   {"--dry-run", "", "write nothing, and name the keys that would come back"}},
+                   {"--dry-run", "", "write nothing, and name the keys that would come back"},
+                   {"--default-user", "",
+                    "bring back the user default and its password although the cluster has keys"}},
        .details =
            "Never takes anything away. Elements of sets, fields of hashes, members of sorted sets "
            "and entries of streams that are missing come back; a string, counter or list comes "
@@ -43,7 +46,8 @@ std::vector<CommandSpec> backup_commands() {
        .examples = "kvctl restore /var/backups/starling --dry-run\n"
                    "kvctl restore /var/backups/starling --keys 'cart:*'\n"
                    "kvctl restore before-upgrade.backup",
-       .run = backup::run_restore},
+       .run = backup::run_restore,
+       .takes_options_once = true},
   };
 }
 

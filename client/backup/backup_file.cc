@@ -93,6 +93,16 @@ FileResult<std::string> place_for_backup(const std::string& path) {
   return place;
 }
 
+// The needed files of a backup lie beside the file itself, or else beside the link to it.
+std::string path_beside(const std::string& backup, const std::string& name) {
+  namespace fs = std::filesystem;
+  std::error_code ignored;
+  const fs::path behind_link = fs::canonical(backup, ignored).replace_filename(name);
+  return fs::is_symlink(backup, ignored) && fs::exists(behind_link, ignored)
+             ? behind_link
+             : fs::path(backup).replace_filename(name);
+}
+
 // So that the new name survives a power cut, too.
 bool sync_directory_of(const std::string& path) {
   const std::string parent = std::filesystem::path(path).parent_path();
@@ -258,30 +268,20 @@ FileResult<std::string> BackupFile::read(const IndexEntry& entry) const {
 
 FileResult<Backup> Backup::open(const std::string& path) {
   std::error_code ignored;
-  std::string name = path;
-  if (std::filesystem::is_directory(path, ignored)) {
-    const auto found = backups_in(path);
-    if (std::filesystem::directory_iterator(path, ignored); ignored) {
-      return std::unexpected(FileProblem{
-          .what = fmt::format("cannot read {}: {}", path, ignored.message()), .where = path});
-    }
-    if (found.empty()) {
-      return std::unexpected(FileProblem{.what = "there is no backup in " + path,
-                                         .where = path,
-                                         .cause = {},
-                                         .advice = "`kvctl backup DIR` makes one"});
-    }
-    name = found.back();
+  const auto chosen = std::filesystem::is_directory(path, ignored) ? newest_backup(path)
+                                                                   : FileResult<std::string>(path);
+  if (!chosen) {
+    return std::unexpected(chosen.error());
   }
+  const std::string& name = *chosen;
   auto file = BackupFile::open(name);
   if (!file) {
     return std::unexpected(file.error());
   }
   Backup backup;
   backup.files_.push_back(std::move(*file));
-  const std::filesystem::path directory = std::filesystem::path(name).parent_path();
   for (const NeededFile& needed : backup.index().needs) {
-    const std::string needed_path = directory / needed.name;
+    const std::string needed_path = path_beside(name, needed.name);
     auto older = BackupFile::open(needed_path);
     const bool is_missing = !older && !std::filesystem::exists(needed_path, ignored);
     if (is_missing || (older && older->index().id != needed.id)) {

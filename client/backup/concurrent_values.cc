@@ -5,6 +5,7 @@
 #include <random>
 #include <utility>
 
+#include "client/backup/reading.h"
 #include "client/backup/snapshot_copy.h"
 #include "crdt/deadline.h"
 #include "crdt/run.h"
@@ -26,20 +27,13 @@ std::uint64_t unix_ms() {
                                         .count());
 }
 
-std::string encoded(const ObjectRecord& record) {
-  std::string bytes;
-  append_record(bytes, record);
-  std::string_view rest = bytes;
-  return std::string(*next_record(rest));
-}
-
 }  // namespace
 
 void ConcurrentValues::keep(const ObjectRecord& record, CellKey cell,
                             std::vector<std::string> values, std::vector<std::string_view> items) {
   ObjectRecord one = record;
   one.items = std::move(items);
-  taken_.push_back({encoded(one), std::move(cell), record.expires_ms, std::move(values)});
+  taken_.push_back({bytes_of_record(one), std::move(cell), record.expires_ms, std::move(values)});
 }
 
 std::string ConcurrentValues::take(const ObjectRecord& record, std::string_view bytes) {
@@ -73,7 +67,7 @@ std::string ConcurrentValues::take(const ObjectRecord& record, std::string_view 
   }
   return rest.items.size() == record.items.size() ? std::string(bytes)
          : rest.items.empty()                     ? std::string()
-                                                  : encoded(rest);
+                                                  : bytes_of_record(rest);
 }
 
 std::string ConcurrentValues::run_of(std::size_t writer, const Value& value) {

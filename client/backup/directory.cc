@@ -4,19 +4,20 @@
 #include <cerrno>
 #include <chrono>
 #include <cstring>
+#include <ctime>
 #include <fcntl.h>
 #include <filesystem>
-#include <set>
+#include <map>
+#include <string_view>
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <system_error>
+#include <tuple>
 #include <unistd.h>
 #include <utility>
 
 #include <fmt/chrono.h>
 #include <fmt/format.h>
-
-#include "client/backup/backup_file.h"
 
 namespace starling::backup {
 namespace {
@@ -24,14 +25,54 @@ namespace {
 constexpr std::string_view ending = ".backup";
 constexpr std::string_view partial_ending = ".partial";
 
-// True for the names that `new_name` gives, as 2030-01-31T12-00-00Z.backup.
-bool is_dated(const std::string& name) {
-  constexpr std::string_view pattern = "0000-00-00T00-00-00Z";
-  return name.size() > pattern.size() &&
-         std::ranges::equal(pattern, std::string_view(name).substr(0, pattern.size()),
-                            [](char expected, char c) {
-                              return expected == '0' ? c >= '0' && c <= '9' : c == expected;
-                            });
+// The time in a name that `new_name` gives: 2030-01-31T12-00-00Z.backup or …Z_001.backup.
+std::optional<std::int64_t> unix_ms_in_name(const std::string& name) {
+  std::tm time{};
+  const char* const behind = ::strptime(name.c_str(), "%Y-%m-%dT%H-%M-%SZ", &time);
+  std::string_view rest = behind == nullptr ? "" : behind;
+  if (rest.starts_with('_') && rest.find_first_not_of("0123456789", 1) == 4) {
+    rest.remove_prefix(4);
+  }
+  return rest == ending ? std::optional(std::int64_t{::timegm(&time)} * 1000) : std::nullopt;
+}
+
+ListedBackup listed(const std::filesystem::path& path) {
+  const auto file = BackupFile::open(path);
+  ListedBackup backup{
+      .path = path,
+      .name = path.filename(),
+      .is_dated = unix_ms_in_name(path.filename()).has_value(),
+      .index = file ? FileResult<Index>(file->index()) : std::unexpected(file.error())};
+  if (backup.index) {
+    backup.index->blocks = std::vector<IndexEntry>();  // frees them
+  }
+  return backup;
+}
+
+std::int64_t unix_ms_of(const ListedBackup& backup) {
+  return backup.index ? backup.index->time_ms : unix_ms_in_name(backup.name).value_or(0);
+}
+
+// A backup by a user without the right to see the status names no cluster.
+FileResult<void> check_one_cluster(const std::string& directory,
+                                   const std::vector<ListedBackup>& backups) {
+  std::map<std::string, std::string> newest;  // by cluster
+  for (const ListedBackup& backup : backups) {
+    if (backup.index && !backup.index->cluster.empty()) {
+      newest[backup.index->cluster] = backup.path;
+    }
+  }
+  if (newest.size() <= 1) {
+    return {};
+  }
+  std::string advice = "name the file";
+  for (const auto& [cluster, path] : newest) {
+    advice += fmt::format("; the newest of the cluster {} is {}", cluster, path);
+  }
+  return std::unexpected(FileProblem{.what = directory + " has backups of several clusters",
+                                     .where = directory,
+                                     .cause = {},
+                                     .advice = std::move(advice)});
 }
 
 }  // namespace
@@ -56,21 +97,54 @@ std::string new_name(const std::string& directory, std::int64_t unix_ms) {
   }
 }
 
-// Files with names of their own come first: the last one in the list counts as the newest.
-std::vector<std::string> backups_in(const std::string& directory) {
-  std::vector<std::string> found;
+std::vector<ListedBackup> backups_in(const std::string& directory) {
+  std::vector<ListedBackup> found;
   std::error_code error;
   for (std::filesystem::directory_iterator entry(directory, error), end; !error && entry != end;
        entry.increment(error)) {
     const std::string name = entry->path().filename();
     if (name.ends_with(ending) && !name.starts_with('.')) {
-      found.push_back(entry->path());
+      found.push_back(listed(entry->path()));
     }
   }
-  std::ranges::sort(found, {}, [](const std::string& path) {
-    return std::pair(is_dated(std::filesystem::path(path).filename()), path);
+  std::ranges::sort(found, {}, [](const ListedBackup& backup) {
+    return std::tuple(unix_ms_of(backup), backup.is_dated, std::string_view(backup.name));
   });
   return found;
+}
+
+FileResult<std::string> newest_backup(const std::string& directory) {
+  std::error_code error;
+  if (std::filesystem::directory_iterator(directory, error); error) {
+    return std::unexpected(FileProblem{
+        .what = fmt::format("cannot read {}: {}", directory, error.message()), .where = directory});
+  }
+  const std::vector<ListedBackup> found = backups_in(directory);
+  if (found.empty()) {
+    return std::unexpected(FileProblem{.what = "there is no backup in " + directory,
+                                       .where = directory,
+                                       .cause = {},
+                                       .advice = "`kvctl backup DIR` makes one"});
+  }
+  if (const auto checked = check_one_cluster(directory, found); !checked) {
+    return std::unexpected(checked.error());
+  }
+  return found.back().path;
+}
+
+std::optional<std::string> backup_that_needs(const std::string& path) {
+  std::error_code error;
+  const ListedBackup file = listed(std::filesystem::canonical(path, error));
+  if (!file.index) {
+    return std::nullopt;
+  }
+  const NeededFile wanted{file.name, file.index->id};
+  for (const ListedBackup& other : backups_in(std::filesystem::path(file.path).parent_path())) {
+    if (other.index && std::ranges::count(other.index->needs, wanted) > 0) {
+      return other.path;
+    }
+  }
+  return std::nullopt;
 }
 
 std::expected<DirectoryLock, std::string> DirectoryLock::take(const std::string& directory) {
@@ -104,32 +178,6 @@ DirectoryLock::~DirectoryLock() {
   if (file_ >= 0) {
     ::close(file_);
   }
-}
-
-std::expected<std::size_t, std::string> delete_old(const std::string& directory, std::size_t keep) {
-  const std::vector<std::string> all = backups_in(directory);
-  std::set<std::string> stay;
-  for (std::size_t i = all.size() - std::min(keep, all.size()); i < all.size(); ++i) {
-    const auto file = BackupFile::open(all[i]);
-    if (!file) {
-      return std::unexpected(file.error().what);
-    }
-    stay.insert(std::filesystem::path(all[i]).filename());
-    for (const NeededFile& needed : file->index().needs) {
-      stay.insert(needed.name);
-    }
-  }
-  std::size_t deleted = 0;
-  for (const std::string& path : all) {
-    std::error_code error;
-    if (!stay.contains(std::filesystem::path(path).filename()) && is_backup(path)) {
-      if (!std::filesystem::remove(path, error)) {
-        return std::unexpected(fmt::format("cannot delete {}: {}", path, error.message()));
-      }
-      ++deleted;
-    }
-  }
-  return deleted;
 }
 
 }  // namespace starling::backup

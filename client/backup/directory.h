@@ -1,20 +1,39 @@
-// A directory with backups: their names, the newest one, and those that may go.
+// A directory with backups: their names, their order, and the lock.
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
 #include <expected>
+#include <optional>
 #include <string>
 #include <vector>
+
+#include "client/backup/backup_file.h"
 
 namespace starling::backup {
 
 // The name of a file that is being written.
 [[nodiscard]] std::string partial_name(const std::string& path);
-// A name that does not exist yet: "2026-12-21T05-10-00Z.backup". Names sort by time.
+// A name that does not exist yet: "2026-12-21T05-10-00Z.backup".
 [[nodiscard]] std::string new_name(const std::string& directory, std::int64_t unix_ms);
-// The paths of the finished backups, the newest last.
-[[nodiscard]] std::vector<std::string> backups_in(const std::string& directory);
+
+// A file of a directory whose name ends with ".backup".
+struct ListedBackup {
+  std::string path;
+  std::string name;
+  bool is_dated = false;    // `new_name` has chosen the name, not a person
+  FileResult<Index> index;  // without its blocks
+
+  [[nodiscard]] bool is_of(const std::string& cluster) const {
+    return index && index->cluster == cluster;
+  }
+};
+// The finished backups by the time in their index, the newest last. A file that cannot be read has
+// the time in its name, or else comes first.
+[[nodiscard]] std::vector<ListedBackup> backups_in(const std::string& directory);
+// The path of the newest backup. Fails if the backups are of several clusters.
+[[nodiscard]] FileResult<std::string> newest_backup(const std::string& directory);
+// The path of a backup in the same directory that needs this file.
+[[nodiscard]] std::optional<std::string> backup_that_needs(const std::string& path);
 
 // Held while a backup is written to the directory.
 class DirectoryLock {
@@ -31,11 +50,5 @@ class DirectoryLock {
   explicit DirectoryLock(int file) : file_(file) {}
   int file_;
 };
-
-// Deletes all backups but the newest `keep` and the files that these need. Returns the number of
-// deleted files. Deletes nothing if one of those that stay cannot be read, and no file that is no
-// backup.
-[[nodiscard]] std::expected<std::size_t, std::string> delete_old(const std::string& directory,
-                                                                 std::size_t keep);
 
 }  // namespace starling::backup

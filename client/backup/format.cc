@@ -1,7 +1,10 @@
 #include "client/backup/format.h"
 
+#include <chrono>
 #include <numeric>
 
+#include <fmt/chrono.h>
+#include <fmt/format.h>
 #include <xxhash.h>
 #include <zstd.h>
 
@@ -88,6 +91,11 @@ std::expected<std::string, std::string> records_of(const Block& block) {
     return std::unexpected("its records have another hash than it says");
   }
   return records;
+}
+
+std::string Index::time_text() const {
+  const std::chrono::sys_time<std::chrono::seconds> time{std::chrono::seconds(time_ms / 1000)};
+  return fmt::format("{:%FT%TZ}", fmt::gmtime(time));
 }
 
 std::uint64_t Index::keys() const {

@@ -68,7 +68,8 @@ struct Index {
   std::vector<IndexEntry> blocks;
 
   [[nodiscard]] std::uint64_t keys() const;
-  [[nodiscard]] std::uint64_t bytes() const;  // of all records
+  [[nodiscard]] std::uint64_t bytes() const;    // of all records
+  [[nodiscard]] std::string time_text() const;  // "2030-01-31T12:00:00Z"
 
   friend bool operator==(const Index&, const Index&) = default;
 };

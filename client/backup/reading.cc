@@ -29,4 +29,11 @@ FileResult<bool> read_block(const Backup& backup, const IndexEntry& entry, const
   return true;
 }
 
+std::string bytes_of_record(const ObjectRecord& record) {
+  std::string bytes;
+  append_record(bytes, record);
+  std::string_view rest = bytes;
+  return std::string(*next_record(rest));
+}
+
 }  // namespace starling::backup

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <functional>
+#include <string>
 #include <string_view>
 
 #include "client/backup/backup_file.h"
@@ -14,5 +15,8 @@ using UseRecord = std::function<bool(const ObjectRecord& record, std::string_vie
 // Reads one block. Returns false if `use` has ended the reading.
 [[nodiscard]] FileResult<bool> read_block(const Backup& backup, const IndexEntry& entry,
                                           const UseRecord& use);
+
+// The bytes that `read_block` would give for this record.
+[[nodiscard]] std::string bytes_of_record(const ObjectRecord& record);
 
 }  // namespace starling::backup

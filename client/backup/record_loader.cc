@@ -38,7 +38,11 @@ RecordLoader::RecordLoader(cli::Session& session, bool only_counts, OnRestored o
     : session_(session),
       only_counts_(only_counts),
       on_restored_(std::move(on_restored)),
-      client_(patient_options(session)) {}
+      client_(patient_options(session)),
+      node_(session, client_, "restore",
+            session.globals().nodes.size() > 1
+                ? "up to a minute for it, and then goes on at another node of -n"
+                : "up to a minute for it") {}
 
 bool RecordLoader::add(const ObjectRecord& record, std::string_view bytes) {
   request_.commands.push_back({.code = CommandCode::restore,
@@ -72,18 +76,18 @@ void RecordLoader::send() {
   if (failure_) {
     return;
   }
-  auto reply = client_.start(std::exchange(request.commands, {}));
+  auto reply = node_.start(std::exchange(request.commands, {}));
   under_way_.push_back({std::move(request), std::move(reply)});
 }
 
 void RecordLoader::settle() {
   UnderWay oldest = std::move(under_way_.front());
   under_way_.pop_front();
-  const auto reply = oldest.reply.get();
+  const auto reply = node_.await(oldest.reply);
   const std::vector<Part>& parts = oldest.request.parts;
   if (!reply) {
     if (!failure_) {
-      failure_ = failure_of(reply.error(), "restore", session_);
+      failure_ = failure_of(reply.error(), "restore", session_, node_.is_greeted());
       if (reply.error().code != ErrorCode::unsupported) {
         failure_->what = fmt::format("restore: among the keys from \"{}\" to \"{}\": {}",
                                      cli::escaped(parts.front().key),

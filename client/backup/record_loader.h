@@ -13,6 +13,7 @@
 
 #include <starling/client.h>
 
+#include "client/backup/node_questions.h"
 #include "client/cli/command_table.h"
 #include "client/cli/output.h"
 #include "crdt/object_record.h"
@@ -42,6 +43,8 @@ class RecordLoader {
   [[nodiscard]] std::optional<cli::Failure> finish();
 
   [[nodiscard]] const RestoreCounts& counts() const { return counts_; }
+  // For other questions to the node that gets the records.
+  [[nodiscard]] NodeQuestions& node() { return node_; }
 
  private:
   struct Part {
@@ -68,6 +71,7 @@ class RecordLoader {
   bool only_counts_;
   OnRestored on_restored_;
   Client client_;
+  NodeQuestions node_;
   Request request_;
   std::deque<UnderWay> under_way_;
   std::optional<cli::Failure> failure_;

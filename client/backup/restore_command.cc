@@ -10,6 +10,7 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
+#include "client/backup/cluster_data.h"
 #include "client/backup/commands.h"
 #include "client/backup/concurrent_values.h"
 #include "client/backup/key_pattern.h"
@@ -24,14 +25,13 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
-constexpr std::uint8_t cluster_db = 255;  // scripts, functions and users
-
 class RestoreRun {
  public:
   RestoreRun(cli::Session& session, const cli::Invocation& call, const Backup& backup)
       : session_(session),
         backup_(backup),
         only_counts_(call.has("--dry-run")),
+        wants_default_user_(call.has("--default-user")),
         concurrent_(session, only_counts_),
         loader_(session, only_counts_,
                 [this](std::uint8_t db, const std::string& key) { name(db, key); }) {
@@ -59,11 +59,15 @@ class RestoreRun {
                    .cause = {},
                    .advice = pattern_ ? "`*` stands for any text: 'user:*'" : ""});
     }
+    if (const auto refusal = look_at_cluster()) {
+      return fail(session_.globals(), *refusal);
+    }
     const auto sent = send();
     auto failure = sent ? finish() : std::optional(failure_of(sent.error(), "restore"));
     if (failure) {
       return fail(session_.globals(), *failure);
     }
+    report_cluster_changes();
     return report();
   }
 
@@ -73,6 +77,35 @@ class RestoreRun {
       return false;
     }
     return !pattern_ || (record.db != cluster_db && matches(*pattern_, record.key));
+  }
+
+  void note(std::string_view sentence) const {
+    cli::print_note(session_.globals(), "restore", sentence);
+  }
+
+  std::optional<cli::Failure> look_at_cluster() {
+    const auto facts = ask_facts(loader_.node());
+    if (!facts) {
+      return failure_of(facts.error(), "restore", session_, loader_.node().is_greeted());
+    }
+    if (!facts->members_away.empty()) {
+      note(
+          fmt::format("warning: {} cannot reach {}. A restored value is a new write, and can win "
+                      "over a newer value that only the other side has",
+                      facts->name, facts->members_away));
+    }
+    auto changes =
+        ClusterData(session_, loader_.node(), wants_default_user_).compare(cluster_records_);
+    if (!changes) {
+      cli::Failure failure =
+          failure_of(changes.error(), "restore", session_, loader_.node().is_greeted());
+      if (changes.error().code == ErrorCode::refused) {
+        failure.advice += "; --keys '*' restores the keys without scripts, functions and users";
+      }
+      return failure;
+    }
+    changes_ = std::move(*changes);
+    return std::nullopt;
   }
 
   bool add(const ObjectRecord& record, std::string_view bytes) {
@@ -88,6 +121,9 @@ class RestoreRun {
 
   // Users come last, because they may take away the rights of this client.
   std::optional<cli::Failure> finish() {
+    for (const std::string& bytes : changes_.records) {
+      (void)add(*decode_record(bytes), bytes);
+    }
     if (auto failure = loader_.finish()) {
       return failure;
     }
@@ -102,6 +138,15 @@ class RestoreRun {
     return loader_.finish();
   }
 
+  void count(const ObjectRecord& record, std::string_view bytes) {
+    if (is_wanted(record)) {
+      ++wanted_;
+      if (record.db == cluster_db) {
+        cluster_records_.emplace_back(bytes);
+      }
+    }
+  }
+
   // Also finds the blocks that go on with the last key of the block before.
   FileResult<void> check() {
     const std::vector<IndexEntry>& blocks = backup_.index().blocks;
@@ -112,8 +157,8 @@ class RestoreRun {
       const std::string before = last;
       bool is_first = true;
       const auto read =
-          read_block(backup_, blocks[i], [&](const ObjectRecord& record, std::string_view) {
-            wanted_ += is_wanted(record) ? 1 : 0;
+          read_block(backup_, blocks[i], [&](const ObjectRecord& record, std::string_view bytes) {
+            count(record, bytes);
             last.assign(1, static_cast<char>(record.db)).append(record.key);
             if (std::exchange(is_first, false) && last != before) {
               begins_.push_back(i);
@@ -148,11 +193,11 @@ class RestoreRun {
       const std::size_t unit = i % count * step % count;
       const std::size_t end = unit + 1 == count ? blocks.size() : begins_[unit + 1];
       for (std::size_t block = begins_[unit]; block < end; ++block) {
-        const auto goes_on = read_block(backup_, blocks[block],
-                                        [&](const ObjectRecord& record, std::string_view bytes) {
-                                          return hash_key(record.db, record.key) % passes != pass ||
-                                                 !is_wanted(record) || add(record, bytes);
-                                        });
+        const auto goes_on = read_block(
+            backup_, blocks[block], [&](const ObjectRecord& record, std::string_view bytes) {
+              return hash_key(record.db, record.key) % passes != pass || record.db == cluster_db ||
+                     !is_wanted(record) || add(record, bytes);
+            });
         if (!goes_on || !*goes_on) {
           return goes_on ? FileResult<void>() : std::unexpected(goes_on.error());
         }
@@ -175,6 +220,28 @@ class RestoreRun {
     }
   }
 
+  void report_cluster_changes() const {
+    for (const std::string& warning : changes_.warnings) {
+      note("warning: " + warning);
+    }
+    const std::string_view verb = only_counts_ ? "would come back" : "came back";
+    if (!changes_.scripts.empty()) {
+      note(fmt::format("scripts that {}: {}", verb, changes_.scripts.size()));
+    }
+    if (!changes_.libraries.empty()) {
+      note(fmt::format("libraries that {}: {}", verb, fmt::join(changes_.libraries, ", ")));
+    }
+    if (!changes_.users.empty()) {
+      note(fmt::format("users that {}: {}", verb, fmt::join(changes_.users, ", ")));
+    }
+    if (changes_.needs_login) {
+      note(fmt::format(
+          "warning: {} a login, because the user default of the backup has a password or is off",
+          only_counts_ ? "after the restore every client would need"
+                       : "from now on every client needs"));
+    }
+  }
+
   [[nodiscard]] int report() const {
     RestoreCounts counts = loader_.counts();
     counts.restored += concurrent_values_;
@@ -185,8 +252,13 @@ class RestoreRun {
                            {"unchanged", counts.unchanged},
                            {"expired", counts.expired},
                            {"other_type", counts.other_type},
-                           {"cut_short", counts.cut_short}}
-                          .dump());
+                           {"cut_short", counts.cut_short},
+                           {"file", backup_.file().path()},
+                           {"scripts", changes_.scripts.size()},
+                           {"libraries", changes_.libraries},
+                           {"users", changes_.users},
+                           {"needs_login", changes_.needs_login}}
+                          .dump(-1, ' ', false, Json::error_handler_t::replace));
       return cli::exit_ok;
     }
     std::string text = fmt::format("{} {} keys with {} elements; {} had nothing missing",
@@ -205,11 +277,14 @@ class RestoreRun {
   cli::Session& session_;
   const Backup& backup_;
   bool only_counts_;
+  bool wants_default_user_;
   std::optional<std::string> pattern_;
   std::optional<std::uint8_t> db_;   // --db; otherwise all
   std::vector<std::size_t> begins_;  // the blocks that begin with another key than the last one
   std::uint64_t wanted_ = 0;         // records
-  std::vector<std::string> users_;   // their records
+  std::vector<std::string> cluster_records_;  // the wanted ones of database 255
+  ClusterChanges changes_;
+  std::vector<std::string> users_;  // their records
   ConcurrentValues concurrent_;
   std::uint64_t concurrent_values_ = 0;  // that came back
   RecordLoader loader_;
@@ -221,6 +296,11 @@ int run_restore(cli::Session& session, const cli::Invocation& call) {
   const auto backup = Backup::open(call.args.front());
   if (!backup) {
     return fail(session.globals(), failure_of(backup.error(), "restore"));
+  }
+  if (backup->file().path() != call.args.front()) {
+    cli::print_note(session.globals(), "restore",
+                    fmt::format("takes the newest backup, {}, as of {}", backup->file().path(),
+                                backup->index().time_text()));
   }
   return RestoreRun(session, call, *backup).run();
 }

@@ -10,7 +10,6 @@
 
 #include <fmt/format.h>
 
-#include "client/cli/status_view.h"
 #include "client/cli/terminal.h"
 #include "crdt/varint.h"
 
@@ -21,7 +20,6 @@ using namespace std::chrono_literals;
 using Clock = std::chrono::steady_clock;
 
 constexpr std::int64_t page_bytes = 256 << 10;  // of records: a large answer would delay others
-constexpr auto page_patience = 5min;            // the first page waits for a checkpoint
 
 std::string random_id() {
   std::random_device device;
@@ -34,14 +32,20 @@ class SnapshotCopy {
  public:
   SnapshotCopy(cli::Session& session, BackupWriter& writer, const BackupFile* earlier,
                const CopyOptions& options)
-      : session_(session), writer_(writer), earlier_(earlier), options_(options) {}
+      : session_(session),
+        node_(backup_questions(session)),
+        writer_(writer),
+        earlier_(earlier),
+        options_(options) {}
 
   std::expected<Index, cli::Failure> run() {
     index_.id = random_id();
-    name_node();
+    index_.cluster = options_.node.cluster;
+    index_.node = options_.node.name;
     KnownBlocks nothing(nullptr);
     Part opening{.known = std::move(nothing)};
-    auto opened = decoded(request(opening, "", 0).get());
+    opening.answer = request(opening, "", 0);
+    auto opened = decoded(node_.await(opening.answer));
     if (!opened || !take_about(opening, *opened)) {
       return std::unexpected(not_readable(opened));
     }
@@ -85,16 +89,6 @@ class SnapshotCopy {
     std::uint64_t keys_seen = 0;  // by the node
   };
 
-  // The names of cluster and node are for people. A user may have no right to see them.
-  void name_node() {
-    const auto answer = session_.client().call<std::string>({.code = CommandCode::status});
-    if (const auto view =
-            answer ? cli::parse_status(*answer) : std::expected<cli::StatusView, std::string>()) {
-      index_.cluster = view->cluster;
-      index_.node = view->name;
-    }
-  }
-
   static std::string range_of(std::uint64_t first, std::uint64_t behind) {
     std::string range;
     put_be(range, first);
@@ -109,8 +103,7 @@ class SnapshotCopy {
     if (!range.empty()) {
       command.args.push_back(range);
     }
-    return session_.client().start({std::move(command)},
-                                   {.deadline = session_.globals().timeout_or(page_patience)});
+    return node_.start({std::move(command)});
   }
 
   static Result<Page> decoded(Result<Reply> reply) {
@@ -123,6 +116,22 @@ class SnapshotCopy {
         page ? Error{ErrorCode::protocol, "the answer of the node is no part of a backup"}
              : page.error(),
         "backup", session_);
+  }
+
+  // A node refuses the cursor of a snapshot that it does not have as a bad request.
+  static bool has_lost_snapshot(const Error& error) {
+    return error.code == ErrorCode::unreachable || error.code == ErrorCode::bad_request;
+  }
+
+  cli::Failure lost_snapshot(const Error& error) const {
+    cli::Failure failure = failure_of(error, "backup", session_);
+    const bool is_away = error.code == ErrorCode::unreachable;
+    failure.what = is_away ? "backup: the node went away during the backup: " + error.message
+                           : "backup: the node no longer has the snapshot of this backup";
+    failure.cause = is_away ? "it has stopped, or the network has failed"
+                            : "it has restarted, or kvctl has asked for no page for 30 s";
+    failure.advice = "run the backup again; the earlier backups are as they were";
+    return failure;
   }
 
   // The first item of a page is about the snapshot.
@@ -140,7 +149,10 @@ class SnapshotCopy {
   }
 
   std::optional<cli::Failure> take_page(Part& part) {
-    const auto page = decoded(part.answer.get());
+    const auto page = decoded(node_.await(part.answer));
+    if (!page && has_lost_snapshot(page.error())) {
+      return lost_snapshot(page.error());
+    }
     if (!page || !take_about(part, *page)) {
       return not_readable(page);
     }
@@ -243,6 +255,7 @@ class SnapshotCopy {
   }
 
   cli::Session& session_;
+  NodeQuestions node_;
   BackupWriter& writer_;
   const BackupFile* earlier_;
   CopyOptions options_;
@@ -295,8 +308,10 @@ const IndexEntry* KnownBlocks::see(const BlockHead& head) {
 
 // ---------------------------------------------------------------- failures
 
-cli::Failure failure_of(const Error& error, std::string_view command, const cli::Session& session) {
-  cli::Failure failure = cli::describe(error, command, session.where(), session.greeted());
+cli::Failure failure_of(const Error& error, std::string_view command, const cli::Session& session,
+                        bool is_greeted) {
+  cli::Failure failure =
+      cli::describe(error, command, session.where(), is_greeted || session.greeted());
   if (error.code == ErrorCode::unsupported) {
     failure.what =
         fmt::format("{}: this node is of an older version and knows no backups", command);
@@ -313,6 +328,14 @@ cli::Failure failure_of(const FileProblem& problem, std::string_view command) {
           .where = problem.where,
           .cause = problem.cause,
           .advice = problem.advice};
+}
+
+NodeQuestions backup_questions(cli::Session& session) {
+  return {session,
+          session.client(),
+          "backup",
+          "up to 5 minutes, or as long as --timeout says",
+          {.deadline = session.globals().timeout_or(5min)}};
 }
 
 std::expected<Index, cli::Failure> copy_snapshot(cli::Session& session, BackupWriter& writer,

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "client/backup/backup_file.h"
+#include "client/backup/node_questions.h"
 #include "client/cli/command_table.h"
 #include "client/cli/output.h"
 
@@ -33,19 +34,24 @@ class KnownBlocks {
   std::size_t next_ = 0;
 };
 
+// The questions of a backup wait long, because the first page waits for a checkpoint.
+[[nodiscard]] NodeQuestions backup_questions(cli::Session& session);
+
 struct CopyOptions {
+  NodeFacts node;
   std::uint64_t mib_per_second = 0;  // of records; 0: as fast as it goes
 };
 // Reads all pages of one snapshot, and writes their blocks and the index. `earlier` is null for a
-// full backup.
+// full backup. The session has a single node, because no other node has the snapshot.
 [[nodiscard]] std::expected<Index, cli::Failure> copy_snapshot(cli::Session& session,
                                                                BackupWriter& writer,
                                                                const BackupFile* earlier,
                                                                const CopyOptions& options);
 
-// Also for restores: an old node does not know the commands of backups.
+// Also for restores: an old node does not know the commands of backups. `is_greeted`: a node has
+// let in another client than that of the session.
 [[nodiscard]] cli::Failure failure_of(const Error& error, std::string_view command,
-                                      const cli::Session& session);
+                                      const cli::Session& session, bool is_greeted = false);
 [[nodiscard]] cli::Failure failure_of(const FileProblem& problem, std::string_view command);
 
 }  // namespace starling::backup

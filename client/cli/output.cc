@@ -199,6 +199,13 @@ int fail(const Globals& globals, const Session& session, std::string_view comman
   return fail(globals, describe(error, command, session.where(), session.greeted()));
 }
 
+void print_note(const Globals& globals, std::string_view command, std::string_view sentence) {
+  flush_output();
+  const std::string text = escaped(fmt::format("{}: {}", command, sentence));
+  fmt::print(stderr, "{}\n",
+             globals.json ? fmt::format(R"({{"note":{}}})", json_bytes(text)) : "kvctl: " + text);
+}
+
 bool print_bytes(const Globals& globals, std::string_view bytes) {
   return print_line(printable(globals, bytes));
 }

@@ -13,6 +13,7 @@
 #include <zstd.h>
 
 #include "client/backup/directory.h"
+#include "client/backup/pruning.h"
 #include "crdt/object_record.h"
 #include "crdt/varint.h"
 
@@ -64,12 +65,17 @@ std::string block_of(const std::string& key, const std::string& value, BlockHead
   return block + packed;
 }
 
-Index write_backup(const std::string& path, const std::string& id) {
+Index write_backup(const std::string& path, const std::string& id, std::int64_t time_ms = 5) {
   const bool existed = std::filesystem::exists(path);
   auto writer = BackupWriter::create(path);
   REQUIRE(writer);
-  Index index{
-      .id = id, .cluster = "c", .node = "a", .time_ms = 5, .cut = "v", .needs = {}, .blocks = {}};
+  Index index{.id = id,
+              .cluster = "c",
+              .node = "a",
+              .time_ms = time_ms,
+              .cut = "v",
+              .needs = {},
+              .blocks = {}};
   for (const char* key : {"one", "two"}) {
     BlockHead head;
     const std::string block = block_of(key, "value of " + std::string(key), head);
@@ -80,6 +86,14 @@ Index write_backup(const std::string& path, const std::string& id) {
   CHECK(std::filesystem::exists(path) == existed);  // a new name comes once the file is whole
   REQUIRE((*writer)->finish(index));
   return index;
+}
+
+std::vector<std::string> paths_in(const Folder& folder) {
+  std::vector<std::string> paths;
+  for (const ListedBackup& backup : backups_in(folder.path())) {
+    paths.push_back(backup.path);
+  }
+  return paths;
 }
 
 bool is_sound(const std::string& path) {
@@ -165,7 +179,7 @@ TEST_CASE("a backup replaces an earlier one, an empty file, and nothing else") {
   CHECK(contents(folder.file("people.csv")) == "id,name\n");
 }
 
-TEST_CASE("a file with a name of its own never counts as the newest backup") {
+TEST_CASE("files that cannot be read are in the order of the times in their names") {
   const Folder folder;
   const std::vector<std::string> oldest_first{"zz.backup", "2030-01-31T12-00-00Z.backup",
                                               "2030-01-31T12-00-00Z_001.backup"};
@@ -174,7 +188,22 @@ TEST_CASE("a file with a name of its own never counts as the newest backup") {
     paths.push_back(folder.file(name));
     write(paths.back(), "x");
   }
-  CHECK(backups_in(folder.path()) == paths);
+  CHECK(paths_in(folder) == paths);
+}
+
+TEST_CASE("the time in the index orders backups, and pruning spares the fresh one at any time") {
+  const Folder folder;
+  const std::string future = folder.file("2001-01-01T00-00-00Z.backup");
+  const std::string fresh = folder.file("2002-01-01T00-00-00Z.backup");
+  const std::string old = folder.file("2003-01-01T00-00-00Z.backup");
+  const std::string own = folder.file("2003-01-01T00-00-00Z-before-upgrade.backup");
+  (void)write_backup(future, "future", 4000);
+  (void)write_backup(fresh, "fresh", 3000);
+  (void)write_backup(old, "old", 2000);
+  (void)write_backup(own, "own", 1000);
+  CHECK(paths_in(folder) == std::vector{own, old, fresh, future});
+  CHECK(delete_old(fresh, 1).value().deleted == 2u);
+  CHECK(paths_in(folder) == std::vector{own, fresh});
 }
 
 TEST_CASE("pruning deletes no file that is no backup") {
@@ -182,8 +211,9 @@ TEST_CASE("pruning deletes no file that is no backup") {
   const std::string notes = folder.file("2020.backup");  // sorts first
   write(notes, "milk");
   (void)write_backup(new_name(folder.path(), 1'790'000'000'000), "1");
-  (void)write_backup(new_name(folder.path(), 1'790'000'001'000), "2");
-  CHECK(delete_old(folder.path(), 1) == 1u);
+  const std::string fresh = new_name(folder.path(), 1'790'000'001'000);
+  (void)write_backup(fresh, "2");
+  CHECK(delete_old(fresh, 1).value().deleted == 1u);
   CHECK(contents(notes) == "milk");
 }
 
@@ -194,7 +224,7 @@ TEST_CASE("a backup needs exactly the earlier files that it names, and pruning s
     names.push_back(new_name(folder.path(), 1'790'000'000'000));
     (void)write_backup(names.back(), std::to_string(i));
   }
-  CHECK(backups_in(folder.path()) == names);
+  CHECK(paths_in(folder) == names);
   const auto first = BackupFile::open(names[0]);
   REQUIRE(first);
   const std::string last = new_name(folder.path(), 1'790'000'001'000);
@@ -206,8 +236,8 @@ TEST_CASE("a backup needs exactly the earlier files that it names, and pruning s
   }
   REQUIRE((*BackupWriter::create(last))->finish(index));
   CHECK(is_sound(last));
-  CHECK(delete_old(folder.path(), 1) == 2u);
-  CHECK(backups_in(folder.path()) == std::vector{names[0], last});
+  CHECK(delete_old(last, 1).value().deleted == 2u);
+  CHECK(paths_in(folder) == std::vector{names[0], last});
   CHECK(is_sound(folder.path()));  // its newest backup
   (void)write_backup(names[0], "another");
   const auto replaced = Backup::open(last);

@@ -5,6 +5,7 @@ import json
 import os
 import pathlib
 import resource
+import select
 import shutil
 import signal
 import socket
@@ -14,7 +15,7 @@ import threading
 import time
 
 import native
-from harness import BIN, ROOT, check, check_contains, check_equal, cut_off, eventually, run_kvctl
+from harness import BIN, PATIENCE, ROOT, check, check_contains, check_equal, cut_off, eventually, run_kvctl
 from resp_client import OK, Connection, is_error
 
 
@@ -274,6 +275,149 @@ def scenario_full_disk(lab):
     check_contains(done.stderr, "the disk is full", "a backup without room")
     check_equal(file.read_bytes(), earlier, "the earlier file")
     check_equal([name for name in os.listdir(lab.path) if "small" in name], ["small.backup"], "files that are left")
+
+
+def backup_into(node, target, *more):
+    return pathlib.Path(json.loads(node.ok("backup", target, "-o", "json", *more))["file"])
+
+
+def scenario_shared_directory(lab):
+    """--keep spares files with names of their own and those of another cluster; a restore says which file it takes"""
+    a, other = lab.node("a"), lab.node("other", "--cluster", "another")
+    directory = lab.path / "backups"
+    a.ok("set", "k", "v")
+    backup_into(a, directory)
+    own = backup_into(a, directory / "before-upgrade.backup")
+    check_contains(a.kvctl("restore", directory).stderr, f"takes the newest backup, {own}", "a restore")
+    foreign = backup_into(other, directory)
+    fresh = backup_into(a, directory, "--full", "--keep", "1")
+    check_equal(set(directory.iterdir()), {own, foreign, fresh}, "the files that stay")
+    check_contains(a.fails(1, "restore", directory), f"the newest of the cluster another is {foreign}", "a restore of two clusters")
+    check_contains(a.fails(2, "backup", lab.path / "db1.example.com", "--keep", "3"), "db1.example.com/", "a name with dots")
+    check_contains(a.fails(2, "restore", own, "--keys", "k1", "--keys", "k2"), "more than once", "two patterns")
+
+
+def scenario_chain_of_files(lab):
+    """a link to an incremental backup works, a needed file is not replaced, and a damaged one does not stop --keep"""
+    a = lab.node("a")
+    directory = lab.path / "backups"
+    a.ok("set", "k", "v")
+    first, second = backup_into(a, directory), backup_into(a, directory)
+    (lab.path / "latest.backup").symlink_to(second)
+    a.ok("restore", lab.path / "latest.backup")
+    check_contains(a.fails(1, "backup", first), f"{second} needs it", "a backup over a needed file")
+    os.truncate(first, 100)
+    for _ in range(2):
+        done = a.kvctl("backup", directory, "--keep", "5")
+        check_equal(done.returncode, 0, f"--keep beside a damaged file: {done.stderr}")
+        check_contains(done.stderr, "delete it by hand", "the remedy")
+    lines = run_kvctl("-o", "json", "backup", "verify", directory).stdout.splitlines()
+    check_equal([json.loads(line)["sound"] for line in lines], [False, False, True, True], "verify as JSON")
+
+
+def library(name, function, answer):
+    return ["FUNCTION", "LOAD", "REPLACE", f"#!lua name={name}\nredis.register_function('{function}', function() return {answer} end)"]
+
+
+def scenario_taken_function(lab):
+    """a library whose function is now in another library stays away and is named"""
+    a = lab.node("a")
+    r = redis(a)
+    ask_all(r, library("app_v1", "f", 1), library("tools", "g", 3))
+    file = backup_into(a, lab.path / "x.backup")
+    ask_all(r, ["FUNCTION", "FLUSH"], library("app_v2", "f", 2))
+    for more, verb, libraries in ((["--dry-run"], "would come", 1), ([], "came", 2)):
+        said = a.kvctl("restore", file, *more).stderr
+        check_contains(said, "the library app_v1 stays away: Function f already exists", "the warning")
+        check_contains(said, f"libraries that {verb} back: tools\n", "the other library")
+        check_equal(len(r.ask(b"FUNCTION", b"LIST")), libraries, "libraries")
+    check_equal(ask_all(r, ["FCALL", "f", 0], ["FCALL", "g", 0], library("app_v2", "f", 2)), [2, 3, b"app_v2"], "the functions")
+
+
+def scenario_default_user(lab):
+    """the password of default comes back into an empty cluster, into one with keys only on request, and kvctl says so"""
+    a, living, empty = (lab.node(name) for name in ("a", "living", "empty"))
+    ask_all(redis(a), ["SET", "k", "v"], ["ACL", "SETUSER", "ann", "on"], ["ACL", "SETUSER", "gone"], ["ACL", "DELUSER", "gone"],
+            ["CONFIG", "SET", "requirepass", "top"])  # fmt: skip
+    file = lab.path / "x.backup"
+    a.ok("backup", file, env={"KVCTL_USER": "default", "KVCTL_PASSWORD": "top"})
+    living.ok("--db", "200", "set", "mine", "v")
+    said = living.kvctl("restore", file).stderr
+    check_contains(said, "users that came back: ann\n", "a restore into a cluster with keys")
+    check_contains(said, "the user default stays open", "a restore into a cluster with keys")
+    check_equal(living.ok("get", "k"), "v", "a read without a login")
+    said = empty.kvctl("restore", file, "--dry-run").stderr
+    check_contains(said, "users that would come back: ann, default\n", "a dry run")
+    check_contains(said, "every client would need a login", "a dry run")
+    for node, more in ((empty, []), (living, ["--default-user"])):
+        check_contains(node.kvctl("restore", file, *more).stderr, "from now on every client needs a login", node.name)
+        check(is_error(redis(node).ask(b"GET", b"k")), f"{node.name} serves a client without a login")
+
+
+def scenario_restore_without_rights(lab):
+    """a user who may restore only keys is told how, before anything is written"""
+    a = lab.node("a")
+    ask_all(redis(a), ["SET", "k", "v"], ["ACL", "SETUSER", "keys", "on", ">secret", "~*", "+restore"])
+    file = backup_into(a, lab.path / "x.backup")
+    a.ok("del", "k")
+    said = a.fails(7, "--user", "keys", "restore", file, env={"KVCTL_PASSWORD": "secret"})
+    check("--keys '*'" in said and "password is wrong" not in said, f"cause and remedy in {said}")
+    a.fails(3, "get", "k")
+    a.ok("--user", "keys", "restore", file, "--keys", "*", env={"KVCTL_PASSWORD": "secret"})
+
+
+def scenario_node_apart(lab):
+    """a node that is cut off warns; a forgotten one adds nothing to a directory, but can be saved in a single file"""
+    a, _, c = lab.cluster("a", "b", "c")
+    directory = lab.path / "backups"
+    with cut_off(c):
+        for command in ("backup", "restore"):
+            done = c.kvctl(command, directory)
+            check_equal(done.returncode, 0, f"{command} at a node that is cut off: {done.stderr}")
+            check_contains(done.stderr, "warning: c cannot reach ", command)
+        eventually(lambda: a.kvctl("forget", "c").returncode == 0, "a forgets c")
+    eventually(lambda: "kvctl salvage" in c.kvctl("status").stdout, "c knows that it is forgotten")
+    before = os.listdir(directory)
+    check_contains(c.fails(6, "backup", directory, "--keep", "1"), "refuse this node for good", "a backup of a forgotten node")
+    check_equal(os.listdir(directory), before, "the files")
+    done = c.kvctl("backup", lab.path / "c.backup")
+    check_equal((done.returncode, "this is an old state" in done.stderr), (0, True), f"a single file: {done.stderr}")
+
+
+@contextlib.contextmanager
+def running_kvctl(nodes, *words):
+    addresses = ",".join(node.doors["client"] for node in nodes)
+    with subprocess.Popen([BIN / "kvctl", "-n", addresses, *words], stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as kvctl:
+        try:
+            yield kvctl
+        finally:
+            kvctl.kill()
+
+
+def next_message(kvctl):
+    check(select.select([kvctl.stderr], [], [], PATIENCE)[0], "kvctl is silent")
+    return kvctl.stderr.readline()
+
+
+def scenario_node_goes_away(lab):
+    """backup and restore say that they wait for a node, and a backup names the death of its node as the cause"""
+    a, b = nodes = lab.cluster("a", "b")
+    r = redis(a)
+    for first in range(0, 60_000, 1000):
+        ask_all(r, ["MSET", *[part for i in range(first, first + 1000) for part in (f"k{i}", os.urandom(100))]])
+    file, partial = backup_into(a, lab.path / "x.backup"), lab.path / ".slow.backup.partial"
+    with running_kvctl(nodes, "backup", lab.path / "slow.backup", "--rate", "1") as kvctl:
+        eventually(lambda: partial.exists() and partial.stat().st_size > 1000, "the backup has begun")
+        a.process.send_signal(signal.SIGSTOP)
+        check_contains(next_message(kvctl), "no answer from the node a yet", "a backup of a stopped node")
+        a.kill()
+        check_contains(next_message(kvctl), "the node went away during the backup", "a backup of a killed node")
+    empty = lab.node("empty")
+    with running_kvctl([empty, b], "restore", file) as kvctl:
+        connection = redis(empty)
+        eventually(lambda: ask_all(connection, ["DBSIZE"])[0] > 0, "the restore has begun", step=0.001)
+        empty.kill()
+        check_contains(next_message(kvctl), "then goes on at another node of -n", "a restore to a killed node")
 
 
 def scenario_old_node(lab):

@@ -1,0 +1,22 @@
+// Deletes old backups of a directory: `kvctl backup --keep`.
+#pragma once
+
+#include <cstddef>
+#include <string>
+#include <vector>
+
+#include "client/backup/backup_file.h"
+
+namespace starling::backup {
+
+struct Pruning {
+  std::size_t deleted = 0;              // files
+  std::vector<FileProblem> unreadable;  // files with a dated name; they stay
+};
+
+// Keeps the backup at `fresh`, which was just made, and the newest others of its cluster, `keep` in
+// all. Deletes the older ones, but only those whose names kvctl has chosen, and none that a
+// remaining backup needs.
+[[nodiscard]] FileResult<Pruning> delete_old(const std::string& fresh, std::size_t keep);
+
+}  // namespace starling::backup
