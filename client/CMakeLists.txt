@@ -37,6 +37,7 @@ starling_library(starling_migration
     migration/change.cc
     migration/command_parser.cc
     migration/early_expiries.cc
+    migration/glob.cc
     migration/key_holders.cc
     migration/live_source.cc
     migration/plain_changes.cc
@@ -84,6 +85,7 @@ starling_library(starling_cli
     cli/parse.cc
     cli/record_shape.cc
     cli/redis_target.cc
+    cli/selection.cc
     cli/session.cc
     cli/shell.cc
     cli/status_view.cc

@@ -15,6 +15,7 @@
 #include "client/cli/import_options.h"
 #include "client/cli/input.h"
 #include "client/cli/key_loader.h"
+#include "client/cli/migrate.h"
 #include "client/cli/output.h"
 #include "client/cli/terminal.h"
 #include "client/migration/command_parser.h"
@@ -158,7 +159,7 @@ class AofImport {
       return fail(globals, failure ? *failure : expired.error());
     }
     if (*expired > 0) {
-      left_out_.note("key whose time is over", "", *expired);
+      left_out_.note(expired_key, "", *expired);
     }
     const std::uint64_t keys = loader_.keys() - loader_.refused_keys() + applier_.new_keys();
     left_out_.add(intake_.left_out());
@@ -167,9 +168,10 @@ class AofImport {
     if (!globals.json) {
       fmt::print(stderr, "repeated {} changes\n", applier_.changes());
     }
-    return report(globals, {.done = options_.loader.is_dry ? "would import" : "imported",
-                            .keys = keys - std::min(keys, *expired),
-                            .left_out = left_out_});
+    return report(globals, options_,
+                  {.done = options_.loader.is_dry ? "would import" : "imported",
+                   .keys = keys - std::min(keys, *expired),
+                   .left_out = left_out_});
   }
 
  private:
@@ -197,6 +199,9 @@ int import_append_only_file(Session& session, const Invocation& call, const std:
   if (!options) {
     return fail(session.globals(), options.error());
   }
+  if (const auto failure = restart_follow(session, *options, std::nullopt)) {
+    return fail(session.globals(), *failure);
+  }
   AofImport import(session, *options);
   return import.finish(session.globals(), import.load(path, source));
 }
@@ -222,7 +227,7 @@ int import_append_only_folder(Session& session, const Invocation& call, const st
     sources.push_back(std::move(*source));
   }
   AofImport import(session, *options);
-  std::optional<Failure> failure;
+  std::optional<Failure> failure = restart_follow(session, *options, std::nullopt);
   for (std::size_t i = 0; i < sources.size() && !failure; ++i) {
     failure = import.load((*files)[i], sources[i]);
   }

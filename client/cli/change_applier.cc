@@ -71,16 +71,19 @@ bool ChangeApplier::take(std::vector<std::string> words, std::uint64_t end) {
       is_in_multi_ = false;
       break;
     case ChangeKind::flush:
-      return empty(at_.db);
+      return flush_databases(at_.db);
     case ChangeKind::flush_all:
-      return empty(std::nullopt);
+      return flush_databases(std::nullopt);
     case ChangeKind::flush_slots:
       return empty_slots(words, false);
     case ChangeKind::trim_slots:
       return empty_slots(words, true);
     case ChangeKind::swap:
-      failure_ = import_failure("import: the source has swapped two databases (SWAPDB)",
-                                "run the same command again with --fresh, for a new full copy");
+      failure_ = import_failure(
+          "import: the source has swapped two databases (SWAPDB)",
+          options_.replaces
+              ? "import a dump, or the file after a BGREWRITEAOF at the source"
+              : "empty both databases here, and run the same command again with --fresh");
       return false;
     case ChangeKind::script:
       left_out_.note("script, which a server before Redis 5 passes on instead of its effects", "");
@@ -114,7 +117,11 @@ bool ChangeApplier::end_change() {
 
 void ChangeApplier::add(std::vector<std::string> words, bool is_filtered) {
   words.front() = migration::upper_case(words.front());
-  const std::string key = words.size() > 1 ? words[1] : "";
+  if (words.size() == 1) {  // such as a FLUSHALL that the source has renamed
+    left_out_.note("command without a key that Starling does not know", words.front());
+    return;
+  }
+  const std::string key = words[1];
   auto plain = migration::plain_changes(std::move(words));
   if (!plain.left_out.empty() && place_of({.db = at_.db}, key)) {
     left_out_.note(std::string(plain.left_out), key);

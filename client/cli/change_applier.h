@@ -95,7 +95,7 @@ class ChangeApplier {
   }
   bool delete_missing_keys();
   // Deletes the keys that came from this server, as far as the filter still counts them as its own.
-  bool delete_own_keys();
+  bool delete_own_keys(std::optional<std::uint32_t> db = std::nullopt);
 
   // `end`: the offset behind the change. False if the applier has failed.
   bool take(std::vector<std::string> words, std::uint64_t end);
@@ -172,6 +172,7 @@ class ChangeApplier {
   // Deletes the keys of a database or of all, or only those for which `is_chosen` is true.
   using Choice = std::function<bool(std::uint8_t db, const std::string& key)>;
   bool empty(std::optional<std::uint32_t> db, const Choice& is_chosen = {});
+  bool flush_databases(std::optional<std::uint32_t> db);  // nullopt: all
   bool empty_slots(const std::vector<std::string>& words, bool have_moved);
   bool fail(const Error& error, const Units& units);
 

@@ -17,6 +17,22 @@ namespace {
 
 constexpr std::int64_t mark_days = 7;
 
+// Turns a lone MSET into a SET for each key, so that only the key is left out that does not fit.
+void split_mset(std::vector<Command>& commands) {
+  if (commands.size() != 1 || commands.front().code != CommandCode::redis ||
+      !commands.front().args.front().starts_with("MSET") || commands.front().args.size() < 5) {
+    return;
+  }
+  Command all = std::move(commands.front());
+  commands.clear();
+  for (std::size_t i = 1; i + 1 < all.args.size(); i += 2) {
+    commands.push_back({.code = CommandCode::redis,
+                        .db = all.db,
+                        .key = {},
+                        .args = {"SET", std::move(all.args[i]), std::move(all.args[i + 1])}});
+  }
+}
+
 }  // namespace
 
 // ---------------------------------------------------------------- the mark
@@ -217,6 +233,7 @@ bool ChangeApplier::apply_apart(Units units) {
 // Redis applies the rest of a MULTI, too, if one of its commands fails. A MULTI may also have more
 // commands than the node takes at once.
 bool ChangeApplier::apply_alone(Unit unit) {
+  split_mset(unit.commands);
   if (unit.commands.size() > 1) {
     const auto middle =
         unit.commands.begin() + static_cast<std::ptrdiff_t>(unit.commands.size() / 2);

@@ -13,6 +13,11 @@ constexpr std::uint32_t last_source_database = 1'000'000;  // that --db may name
 
 }  // namespace
 
+// A flush in a file may be years old, so it deletes only the keys that came from the file.
+bool ChangeApplier::flush_databases(std::optional<std::uint32_t> db) {
+  return options_.replaces ? delete_own_keys(db) : empty(db);
+}
+
 // Keys that have moved to another master are deleted only if they came from this one.
 bool ChangeApplier::empty_slots(const std::vector<std::string>& words, bool have_moved) {
   migration::SlotSet slots = migration::flushed_slots(words);
@@ -22,8 +27,9 @@ bool ChangeApplier::empty_slots(const std::vector<std::string>& words, bool have
   if (slots.none()) {
     return end_change();
   }
+  const bool spares_others = have_moved || options_.replaces;
   return empty(std::nullopt, [&](std::uint8_t db, const std::string& key) {
-    return slots[migration::slot_of(key)] && (!have_moved || known_.contains(hash_of(db, key)));
+    return slots[migration::slot_of(key)] && (!spares_others || known_.contains(hash_of(db, key)));
   });
 }
 
@@ -62,9 +68,9 @@ bool ChangeApplier::empty(std::optional<std::uint32_t> db, const Choice& is_chos
   return true;
 }
 
-bool ChangeApplier::delete_own_keys() {
-  return empty(std::nullopt, [this](std::uint8_t db, const std::string& key) {
-    return known_.contains(hash_of(db, key));
+bool ChangeApplier::delete_own_keys(std::optional<std::uint32_t> db) {
+  return empty(db, [this](std::uint8_t place, const std::string& key) {
+    return known_.contains(hash_of(place, key));
   });
 }
 

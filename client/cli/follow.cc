@@ -60,10 +60,9 @@ class Follower {
         cluster_(cluster),
         is_fresh_(call.has("--fresh")),
         until_caught_up_(call.has("--until-caught-up")),
-        lease_(session, call.option("--keys") + " " + call.option("--db")),
+        lease_(session, options.selection.name()),
         context_{.session = session,
                  .options = options,
-                 .selection = call.option("--keys") + " " + call.option("--db"),
                  .tell =
                      [this](const std::string& what) {
                        progress_.clear();
@@ -223,6 +222,9 @@ class Follower {
                    !is_connected() ? "changes; no connection"
                    : behind == 0   ? "changes; up to date"
                                    : "changes; " + human_bytes(behind) + " behind");
+    if (auto failure = strict_failure(context_.options, left_out())) {
+      return failure;
+    }
     return cluster_ ? watch_cluster() : std::nullopt;
   }
 
@@ -255,7 +257,9 @@ class Follower {
                       before.moves.size() + map_.moves.size() > 0)) {
       has_goal_ = false;
       if (!std::exchange(waits_for_slots_, true)) {
-        context_.tell("slots of the cluster are moving; the import ends when they rest");
+        context_.tell(
+            "slots of the cluster are moving; the import ends when they rest. If they do not, "
+            "`redis-cli --cluster check` names them");
       }
     }
     if (!returned_.empty()) {
@@ -360,13 +364,21 @@ class Follower {
     return changes;
   }
 
-  int summary() {
-    migration::LeftOut left_out = retired_.left_out;
-    bool is_missing = false;
+  [[nodiscard]] migration::LeftOut left_out() const {
+    migration::LeftOut all = retired_.left_out;
     for (const auto& server : servers_) {
-      left_out.add(server->left_out());
-      is_missing = is_missing || !server->missing().empty();
+      all.add(server->left_out());
     }
+    return all;
+  }
+
+  int summary() {
+    migration::LeftOut left_out = this->left_out();
+    if (const auto failure = strict_failure(context_.options, left_out)) {
+      return fail(context_.session.globals(), *failure);
+    }
+    const bool is_missing = std::ranges::any_of(
+        servers_, [](const auto& server) { return !server->missing().empty(); });
     if (!context_.session.globals().json) {
       fmt::print(stderr, "followed {} changes; {}\n", changes(),
                  is_missing ? "but some keys of the source are not here"

@@ -45,6 +45,16 @@ bool is_dead(const std::string& process) {
   return id > 0 && ::kill(id, 0) != 0 && errno == ESRCH;
 }
 
+bool is_another(const std::string& process) {
+  return process != name_of_process() && !is_dead(process);
+}
+
+// It stands behind the address or the stream.
+Selection selection_of_note(std::string_view key) {
+  key.remove_prefix(key.starts_with(lease_mark) ? lease_mark.size() : key.find(' ') + 1);
+  return Selection::of_name(key.substr(key.find(' ') + 1));
+}
+
 Failure is_followed(const std::string& process) {
   const std::string host = process.substr(0, process.find(' '));
   const std::string id = process.substr(process.rfind(' ') + 1);
@@ -163,15 +173,15 @@ void FollowLease::renew(const std::string& stream) {
   }
 }
 
-std::expected<std::size_t, Failure> forget_places(Session& session,
-                                                  const std::vector<std::string>& streams) {
+std::expected<std::size_t, Failure> forget_places(Session& session, const Streams& streams,
+                                                  const Selection& selection) {
   const auto failed = [&](const Error& error) {
     return std::unexpected(describe(error, "import", session.where()));
   };
   const auto is_one = [&](std::string_view text) {
-    return std::ranges::any_of(streams, [&](const std::string& stream) {
-      return !stream.empty() && text.starts_with(stream + " ");
-    });
+    return streams && std::ranges::any_of(*streams, [&](const std::string& stream) {
+             return !stream.empty() && text.starts_with(stream + " ");
+           });
   };
   std::vector<Command> deletes;
   std::string cursor;
@@ -185,7 +195,7 @@ std::expected<std::size_t, Failure> forget_places(Session& session,
       return failed(page.error());
     }
     for (const std::string& key : page->items) {
-      if (!is_follow_note(follow_notes_db, key)) {
+      if (!is_follow_note(follow_notes_db, key) || !selection.overlaps(selection_of_note(key))) {
         continue;
       }
       const auto value =
@@ -197,10 +207,10 @@ std::expected<std::size_t, Failure> forget_places(Session& session,
         return failed(value.error());
       }
       if (key.starts_with(lease_mark)) {
-        if (*value && is_one(key.substr(lease_mark.size())) && !is_dead(**value)) {
+        if (*value && is_one(key.substr(lease_mark.size())) && is_another(**value)) {
           return std::unexpected(is_followed(**value));
         }
-      } else if (*value && is_one(**value)) {
+      } else if (*value && (!streams || is_one(**value))) {
         deletes.push_back(note_command(CommandCode::del, key));
       }
     }

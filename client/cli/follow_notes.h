@@ -21,6 +21,7 @@
 
 #include "client/cli/command_table.h"
 #include "client/cli/output.h"
+#include "client/cli/selection.h"
 
 namespace starling::cli {
 
@@ -35,7 +36,7 @@ inline constexpr std::uint8_t follow_notes_db = 254;
 // would count twice. A thread renews the notes, so those of a killed import vanish by themselves.
 class FollowLease {
  public:
-  // `choice`: --keys and --db. Imports with different ones may follow the same server.
+  // `choice`: the name of the selection. Imports of other keys may follow the same server.
   FollowLease(const Session& session, std::string choice);
   ~FollowLease();  // gives all streams back
   FollowLease(const FollowLease&) = delete;
@@ -63,10 +64,13 @@ class FollowLease {
   std::thread thread_;
 };
 
-// Call it before another import replaces keys that came from these streams: the next import that
-// follows one of them begins with a full copy. Returns the number of places that were forgotten.
-// The error names an import that follows a stream right now.
-[[nodiscard]] std::expected<std::size_t, Failure> forget_places(
-    Session& session, const std::vector<std::string>& streams);
+// Call it before an import replaces keys that came from these streams: the next import that follows
+// some of these keys begins with a full copy. An append-only file does not name its stream, so
+// nullopt stands for all of them. Returns the number of places that were forgotten. The error names
+// another import that follows such keys of a stream right now.
+using Streams = std::optional<std::vector<std::string>>;
+[[nodiscard]] std::expected<std::size_t, Failure> forget_places(Session& session,
+                                                                const Streams& streams,
+                                                                const Selection& selection);
 
 }  // namespace starling::cli

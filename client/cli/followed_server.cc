@@ -29,7 +29,7 @@ FollowedServer::FollowedServer(FollowContext& context, migration::RedisServer se
                {.retry_for = context.options.loader.retry_for,
                 .is_strict = context.options.loader.is_strict,
                 .is_stopped = context.is_stopped,
-                .mark_key = fmt::format("follow {} {}", name_, context.selection),
+                .mark_key = fmt::format("follow {} {}", name_, context.options.selection.name()),
                 .filter = [this](std::uint32_t db,
                                  migration::Words& words) -> std::vector<migration::KeyName> {
                   if (!context_.holders) {
@@ -69,6 +69,7 @@ Failure FollowedServer::stopped() const {
 }
 
 FollowedServer::Ended FollowedServer::start(bool is_fresh) {
+  reader_.reset();  // the server may have closed it since the last start
   const auto redis = ask(reader_, redis_patience);
   const auto head = redis ? migration::ask_head(**redis) : std::unexpected(redis.error());
   if (!head) {
@@ -170,6 +171,10 @@ FollowedServer::Ended FollowedServer::load_copy(bool is_late) {
     if (!applier_.forget_mark()) {
       return applier_.failure();
     }
+    const Streams own{{replica_->stream()}};
+    if (auto others = forget_places(context_.session, own, context_.options.selection); !others) {
+      return others.error();
+    }
     KeyLoader::Options options = context_.options.loader;
     options.is_stopped = context_.is_stopped;
     KeyLoader loader(context_.session, options);
@@ -221,6 +226,7 @@ FollowedServer::Ended FollowedServer::load_copy(bool is_late) {
     if (!context_.holders && !applier_.delete_missing_keys()) {
       return applier_.failure();
     }
+    db_ = loaded->stream_db;
     applier_.libraries().load(loaded->libraries);
     left_out_ = loaded->left_out;
     left_out_.add(intake.left_out());
@@ -362,6 +368,7 @@ FollowedServer::Ended FollowedServer::save() {
     if (missing.count() > left_out().count()) {  // not only keys that the node has refused
       missing_ = std::move(missing);
     }
+    migration::note_lost_master(**redis, left_out_);
   }
   return applier_.flush(true) && applier_.save_mark() ? std::nullopt : applier_.failure();
 }

@@ -24,7 +24,6 @@ namespace starling::cli {
 struct FollowContext {
   Session& session;
   const ImportOptions& options;
-  std::string selection;  // as the user has written it; another one needs another copy
   std::function<void(const std::string&)> tell;
   std::function<bool()> is_stopped;                  // by a signal
   std::function<void(std::uint64_t keys)> copied;    // for the progress

@@ -16,7 +16,7 @@
 namespace starling::cli {
 namespace {
 
-const std::string line_of_cluster = "cluster";
+const std::string line_of_setting = "setting";
 
 bool is_made_of(std::string_view word, std::string_view letters) {
   return !word.empty() && word.find_first_not_of(letters) == std::string_view::npos;
@@ -43,7 +43,7 @@ bool is_line_of_journal(std::string_view line, JournalKind kind) {
     return words.size() == 2 && is_made_of(words[0], digits) && is_made_of(words[1], digits);
   }
   return words.size() == 3 && is_made_of(words[1], digits) && is_made_of(words[2], hexadecimal) &&
-         (words[0] == line_of_cluster || words[0].starts_with("dump-") ||
+         (words[0] == line_of_setting || words[0].starts_with("dump-") ||
           words[0].size() >= shortest_run_id);
 }
 
@@ -76,7 +76,8 @@ std::string problem_of_journal(const std::string& path, JournalKind kind) {
   return lines.eof() ? "" : other;
 }
 
-ImportJournal::ImportJournal(std::string path) : path_(std::move(path)) {
+ImportJournal::ImportJournal(std::string path, const std::string& setting)
+    : path_(std::move(path)) {
   if (path_.empty()) {
     return;
   }
@@ -87,9 +88,17 @@ ImportJournal::ImportJournal(std::string path) : path_(std::move(path)) {
   }
   std::ifstream lines(path_);
   for (migration::ScanPosition one; lines >> one.server >> one.db >> one.cursor;) {
+    if (one.server == line_of_setting) {
+      last_.clear();
+    }
     last_[one.server] = one;
   }
   file_.open(path_, std::ios::app);
+  const std::string now = fmt::format("{:016x}", std::hash<std::string>()(setting));
+  if (begin(line_of_setting).cursor != now) {
+    last_.clear();
+    note({.server = line_of_setting, .db = 0, .cursor = now});
+  }
 }
 
 migration::ScanPosition ImportJournal::begin(const std::string& source) const {
@@ -100,14 +109,6 @@ migration::ScanPosition ImportJournal::begin(const std::string& source) const {
 void ImportJournal::note(const migration::ScanPosition& at) {
   if (!path_.empty()) {
     file_ << fmt::format("{} {} {}\n", at.server, at.db, at.cursor) << std::flush;
-  }
-}
-
-void ImportJournal::check_cluster(const std::string& fingerprint) {
-  const std::string now = fmt::format("{:016x}", std::hash<std::string>()(fingerprint));
-  if (begin(line_of_cluster).cursor != now) {
-    last_.clear();
-    note({.server = line_of_cluster, .db = 0, .cursor = now});
   }
 }
 

@@ -21,16 +21,14 @@ enum class JournalKind : std::uint8_t { positions, lines };
 // a file. The class changes and deletes only a file that `problem_of_journal` accepts.
 class ImportJournal {
  public:
-  // An empty path keeps no journal.
-  explicit ImportJournal(std::string path);
+  // An empty path keeps no journal. `setting` names all that a position depends on, such as the
+  // selection and the slots of a cluster. Positions of another setting do not count.
+  ImportJournal(std::string path, const std::string& setting);
 
   [[nodiscard]] bool good() const { return path_.empty() || file_.good(); }
   // The position at which an earlier import from the same source stopped.
   [[nodiscard]] migration::ScanPosition begin(const std::string& source) const;
   void note(const migration::ScanPosition& at);
-  // Positions count only as long as the slots of a cluster are where they were. This forgets them
-  // otherwise.
-  void check_cluster(const std::string& fingerprint);
   // The import is complete: removes the file, so that the next import starts from the beginning.
   void end();
 

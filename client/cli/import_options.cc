@@ -14,44 +14,9 @@
 #include "client/cli/output.h"
 #include "client/cli/parse.h"
 #include "client/cli/terminal.h"
-#include "client/migration/glob.h"
 
 namespace starling::cli {
 namespace {
-
-constexpr std::uint32_t databases_of_redis_clients = 16;
-
-// "3:0" or "3:0,4:1". The error is a sentence.
-std::expected<std::map<std::uint32_t, std::uint8_t>, std::string> parse_databases(
-    std::string_view text) {
-  const std::string whole(text);
-  std::map<std::uint32_t, std::uint8_t> databases;
-  while (!text.empty()) {
-    const std::string_view pair = text.substr(0, text.find(','));
-    text.remove_prefix(std::min(pair.size() + 1, text.size()));
-    const std::size_t colon = std::min(pair.find(':'), pair.size());
-    const auto from = parse_count(pair.substr(0, colon));
-    const auto to = parse_count(pair.substr(std::min(colon + 1, pair.size())));
-    constexpr std::int64_t last_database = 254;
-    if (!from || !to || *from > 1'000'000 || *to > last_database) {
-      return std::unexpected("--db wants FROM:TO, such as 3:0, not '" + whole + "'");
-    }
-    const auto target = static_cast<std::uint8_t>(*to);
-    const bool is_taken =
-        std::ranges::any_of(databases, [&](const auto& one) { return one.second == target; });
-    if (is_taken) {
-      return std::unexpected(fmt::format(
-          "--db {}: two databases would become database {}, where a key of one replaces that of "
-          "the other; choose two, or import one after the other",
-          whole, target));
-    }
-    if (!databases.emplace(static_cast<std::uint32_t>(*from), target).second) {
-      return std::unexpected(
-          fmt::format("--db {}: database {} can only go to one place", whole, *from));
-    }
-  }
-  return databases;
-}
 
 // An option that some imports use.
 struct SourceOption {
@@ -113,18 +78,6 @@ Failure import_failure(std::string what, std::string advice) {
           .advice = std::move(advice)};
 }
 
-bool Selection::wants(std::uint32_t db, const std::string& key) const {
-  return wants(db) && migration::matches(pattern_, key);
-}
-
-std::optional<std::uint8_t> Selection::target(std::uint32_t db) const {
-  if (const auto found = databases_.find(db); found != databases_.end()) {
-    return found->second;
-  }
-  return db < databases_of_redis_clients ? std::optional(static_cast<std::uint8_t>(db))
-                                         : std::nullopt;
-}
-
 std::optional<Failure> unused_option(const Invocation& call, ImportSource source) {
   for (const SourceOption& option : source_options()) {
     if (call.has(option.name) &&
@@ -150,9 +103,9 @@ std::optional<Failure> unused_option(const Invocation& call, ImportSource source
 
 std::expected<ImportOptions, Failure> import_options(const Invocation& call) {
   ImportOptions options;
-  std::map<std::uint32_t, std::uint8_t> databases;
+  Selection::Databases databases;
   if (const std::string db = call.option("--db"); db.contains(':')) {
-    auto parsed = parse_databases(db);
+    auto parsed = Selection::parse_databases(db);
     if (!parsed) {
       return std::unexpected(usage_failure("import: " + parsed.error()));
     }
@@ -221,6 +174,24 @@ void print_left_out(const migration::LeftOut& left_out) {
     fmt::print(stderr, "left out: {} × {}{}{}\n", kind.count, what, examples.empty() ? "" : ": ",
                fmt::join(examples, ", "));
   }
+}
+
+std::optional<Failure> strict_failure(const ImportOptions& options,
+                                      const migration::LeftOut& left_out) {
+  for (const auto& [what, kind] : left_out.kinds()) {
+    if (options.loader.is_strict && what != expired_key) {
+      const std::string example =
+          kind.examples.empty() ? "" : fmt::format(" (\"{}\")", escaped(kind.examples.front()));
+      return import_failure(fmt::format("import: data cannot be kept: {}{}", what, example),
+                            "without --strict such data is left out and named");
+    }
+  }
+  return std::nullopt;
+}
+
+int report(const Globals& globals, const ImportOptions& options, const Summary& summary) {
+  const auto failure = strict_failure(options, summary.left_out);
+  return failure ? fail(globals, *failure) : report(globals, summary);
 }
 
 int report(const Globals& globals, const Summary& summary) {

@@ -4,36 +4,16 @@
 #include <chrono>
 #include <cstdint>
 #include <expected>
-#include <map>
 #include <optional>
 #include <string>
 
 #include "client/cli/command_table.h"
 #include "client/cli/key_loader.h"
+#include "client/cli/selection.h"
 #include "client/migration/redis_connection.h"
 #include "client/migration/redis_part.h"
 
 namespace starling::cli {
-
-// The keys that an import takes, and the databases into which it puts them.
-class Selection {
- public:
-  Selection() = default;
-  Selection(std::string pattern, std::map<std::uint32_t, std::uint8_t> databases)
-      : pattern_(std::move(pattern)), databases_(std::move(databases)) {}
-
-  [[nodiscard]] const std::string& pattern() const { return pattern_; }
-  [[nodiscard]] bool wants(std::uint32_t db) const {
-    return databases_.empty() || databases_.contains(db);
-  }
-  [[nodiscard]] bool wants(std::uint32_t db, const std::string& key) const;
-  // nullopt: Redis clients of a node do not reach this database.
-  [[nodiscard]] std::optional<std::uint8_t> target(std::uint32_t db) const;
-
- private:
-  std::string pattern_;                              // --keys; empty: all
-  std::map<std::uint32_t, std::uint8_t> databases_;  // --db 3:0; empty: all, to the same number
-};
 
 struct ImportOptions {
   Selection selection;
@@ -79,6 +59,11 @@ struct Summary {
   migration::LeftOut left_out{};
 };
 int report(const Globals& globals, const Summary& summary);
-void print_left_out(const migration::LeftOut& left_out);  // a line for each reason
+// The same for an import, which fails if --strict is given and data was left out.
+int report(const Globals& globals, const ImportOptions& options, const Summary& summary);
+[[nodiscard]] std::optional<Failure> strict_failure(const ImportOptions& options,
+                                                    const migration::LeftOut& left_out);
+inline constexpr const char* expired_key = "key whose time is over";  // is no loss
+void print_left_out(const migration::LeftOut& left_out);              // a line for each reason
 
 }  // namespace starling::cli

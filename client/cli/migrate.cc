@@ -3,6 +3,7 @@
 
 #include <cerrno>
 #include <chrono>
+#include <cstdlib>
 #include <cstring>
 #include <optional>
 #include <thread>
@@ -83,21 +84,63 @@ std::expected<std::vector<std::string>, std::string> streams_of(
   return streams;
 }
 
-// An import with --follow must not go on where it stood after this one has replaced its keys: it
-// would repeat changes that the new values contain already.
-std::optional<Failure> restart_follow(Session& session, const ImportOptions& options,
-                                      const std::vector<std::string>& streams) {
-  if (options.loader.is_dry) {
+// All options that decide which data a page of keys brings.
+std::string setting_of(const ImportOptions& options) {
+  return fmt::format("{} {}", options.selection.name(), options.loader.ignore_ttl);
+}
+
+void tell_of_journal() {
+  tell_of_import("going on where the journal stands; delete it to load the earlier keys again");
+}
+
+// `redis-cli --rdb -` leaves the 40 characters behind the dump that end a diskless transfer.
+bool is_end_of_transfer(std::string_view tail) {
+  return tail.size() == 40 && tail.find_first_not_of("0123456789abcdef") == std::string_view::npos;
+}
+
+// A Sentinel has no keys. A node of the cluster itself would delete each key that it reads in
+// pages.
+std::optional<Failure> unfit_source(Session& session, RedisConnection& redis,
+                                    const std::string& address) {
+  const auto info = redis.call({"INFO", "server"});
+  const std::string_view text = info ? std::string_view(info->text) : "";
+  if (text.contains("_mode:sentinel")) {
+    return import_failure(fmt::format("import: {} is a Sentinel, which has no keys", address),
+                          "name the master; SENTINEL MASTERS there tells its address");
+  }
+  if (!text.contains("\nstarling_version:")) {
     return std::nullopt;
   }
-  const auto places = forget_places(session, streams);
-  if (!places) {
-    return places.error();
-  }
-  if (*places > 0) {
-    tell_of_import("the next import of this server with --follow begins with a full copy");
+  // The run id of a node begins with its id, and the status has the ids of all members.
+  const auto facts = migration::ask_facts(redis);
+  const auto node = std::strtoull((facts ? facts->run_id : "").substr(0, 16).c_str(), nullptr, 16);
+  const auto status = session.client().call<std::string>({.code = CommandCode::status});
+  if (status && status->contains(fmt::format(R"("node":"{}")", node))) {
+    return import_failure(fmt::format("import: {} is a node of this cluster itself", address),
+                          "name the port of the Redis, which is 6379 by default");
   }
   return std::nullopt;
+}
+
+// The mend for an error that stays however often the command is run; else empty.
+std::string_view mend_of(std::string_view error) {
+  if (error.contains("authority that is not known here")) {
+    return "name the certificate of that authority with --redis-ca";
+  }
+  if (error.contains("certificate that does not name")) {
+    return "write the host in the address as the certificate names it";
+  }
+  if (migration::is_about_access(error)) {
+    return "correct the address, the login, its rights or the certificates, and run the command "
+           "again; see docs/migration.md";
+  }
+  if (error.contains("ERR unknown command")) {
+    return "the server lacks this command or has renamed it (rename-command); use a file instead";
+  }
+  if (error.contains("READONLY ")) {
+    return "this server is a replica; name its master";
+  }
+  return error.contains("OOM ") ? "raise its maxmemory, and run the command again" : "";
 }
 
 Failure journal_failure(const Invocation& call) {
@@ -111,14 +154,26 @@ void tell_of_import(const std::string& news) {
   fmt::print(stderr, "kvctl: import: {}\n", escaped(news));
 }
 
+std::optional<Failure> restart_follow(Session& session, const ImportOptions& options,
+                                      const Streams& streams) {
+  if (options.loader.is_dry) {
+    return std::nullopt;
+  }
+  const auto places = forget_places(session, streams, options.selection);
+  if (!places) {
+    return places.error();
+  }
+  if (*places > 0) {
+    tell_of_import("the next import of these keys with --follow begins with a full copy");
+  }
+  return std::nullopt;
+}
+
 Failure redis_failure(std::string_view command, const migration::RedisServer& server,
                       const std::string& error, std::string advice) {
-  return import_failure(
-      fmt::format("{}: Redis at {}: {}", command, server.url.address(), error),
-      migration::is_about_access(error)
-          ? "correct the address, the login, its rights or the certificates, and run the command "
-            "again; see docs/migration.md"
-          : std::move(advice));
+  const std::string_view mend = mend_of(error);
+  return import_failure(fmt::format("{}: Redis at {}: {}", command, server.url.address(), error),
+                        mend.empty() ? std::move(advice) : std::string(mend));
 }
 
 // Reads the file twice: first to verify the checksum, which is at the end, and then to load it.
@@ -133,7 +188,8 @@ int import_dump_of_redis(Session& session, const Invocation& call, const std::st
   if (checked && is_append_only_file(checked->unread) && source.rewind()) {
     return import_append_only_file(session, call, path, std::move(source));
   }
-  if (checked && !checked->unread.empty()) {
+  if (checked && !checked->unread.empty() &&
+      !is_end_of_transfer(checked->unread + std::string(source.peek(64)))) {
     return fail(globals, import_failure(fmt::format("import: {}: something follows the end, at "
                                                     "byte {}",
                                                     path, checked->bytes),
@@ -145,15 +201,18 @@ int import_dump_of_redis(Session& session, const Invocation& call, const std::st
                                                     checked ? again.error() : checked.error()),
                                         "nothing was loaded; `redis-check-rdb` tells more"));
   }
-  if (const auto failure = restart_follow(session, *options, {checked->stream})) {
+  if (const auto failure = restart_follow(session, *options, Streams{{checked->stream}})) {
     return fail(globals, *failure);
   }
-  ImportJournal journal(call.option("--journal"));
+  ImportJournal journal(call.option("--journal"), setting_of(*options));
   if (!journal.good()) {
     return fail(globals, journal_failure(call));
   }
   const std::string name = fmt::format("dump-{}-{:x}", checked->bytes, checked->checksum);
   const std::uint64_t done = std::stoull("0" + journal.begin(name).cursor);
+  if (done > 0) {
+    tell_of_journal();
+  }
   KeyLoader loader(session, options->loader);
   Intake intake(options->selection, loader);
   Progress progress(source.size());
@@ -191,11 +250,12 @@ int import_dump_of_redis(Session& session, const Invocation& call, const std::st
   left_out.add(intake.left_out());
   left_out.add(loader.left_out());
   if (expired > 0) {
-    left_out.note("key whose time is over", "", expired);
+    left_out.note(expired_key, "", expired);
   }
-  return report(globals, {.done = options->loader.is_dry ? "would import" : "imported",
-                          .keys = loader.keys() - loader.refused_keys(),
-                          .left_out = std::move(left_out)});
+  return report(globals, *options,
+                {.done = options->loader.is_dry ? "would import" : "imported",
+                 .keys = loader.keys() - loader.refused_keys(),
+                 .left_out = std::move(left_out)});
 }
 
 int import_from_redis(Session& session, const Invocation& call) {
@@ -222,6 +282,9 @@ int import_from_redis(Session& session, const Invocation& call) {
   auto redis = open_patiently(*server, call.has("--retry-for") ? options->loader.retry_for : 0ms);
   if (!redis) {
     return unreachable(redis.error());
+  }
+  if (const auto failure = unfit_source(session, *redis, server->url.address())) {
+    return fail(globals, *failure);
   }
   auto cluster = migration::RedisCluster::find(*redis, *server, redis_patience);
   if (!cluster) {
@@ -250,12 +313,9 @@ int import_from_redis(Session& session, const Invocation& call) {
   if (const auto failure = restart_follow(session, *options, *streams)) {
     return fail(globals, *failure);
   }
-  ImportJournal journal(call.option("--journal"));
-  if (*cluster) {
-    if (const auto map = (*cluster)->map()) {
-      journal.check_cluster(map->fingerprint);
-    }
-  }
+  const auto map = *cluster ? (*cluster)->map() : migration::ClusterMap();
+  ImportJournal journal(call.option("--journal"),
+                        setting_of(*options) + (map ? map->fingerprint : ""));
   if (!journal.good()) {
     return fail(globals, journal_failure(call));
   }
@@ -286,7 +346,9 @@ int import_from_redis(Session& session, const Invocation& call) {
        .begin =
            [&](const std::string& run_id) {
              ScanPosition from = journal.begin(run_id);
-             goes_on = goes_on || from.db > 0 || from.cursor != "0";
+             if ((from.db > 0 || from.cursor != "0") && !std::exchange(goes_on, true)) {
+               tell_of_journal();
+             }
              return from;
            },
        .tell =
@@ -308,12 +370,14 @@ int import_from_redis(Session& session, const Invocation& call) {
   left_out.add(libraries.left_out());
   left_out.add(intake.left_out());
   left_out.add(loader.left_out());
+  migration::note_lost_master(*redis, left_out);
   const auto there = keys_there();
   const bool compares = there && takes_all && !goes_on;
-  return report(globals, {.done = options->loader.is_dry ? "would import" : "imported",
-                          .keys = source.keys() - loader.refused_keys(),
-                          .keys_there = compares ? std::optional(*there) : std::nullopt,
-                          .left_out = std::move(left_out)});
+  return report(globals, *options,
+                {.done = options->loader.is_dry ? "would import" : "imported",
+                 .keys = source.keys() - loader.refused_keys() - intake.left_out().count(),
+                 .keys_there = compares ? std::optional(*there) : std::nullopt,
+                 .left_out = std::move(left_out)});
 }
 
 }  // namespace starling::cli

@@ -4,6 +4,8 @@
 #include <string>
 
 #include "client/cli/command_table.h"
+#include "client/cli/follow_notes.h"
+#include "client/cli/import_options.h"
 #include "client/cli/output.h"
 #include "client/migration/byte_source.h"
 #include "client/migration/redis_connection.h"
@@ -23,5 +25,10 @@ void tell_of_import(const std::string& news);
 // the error is about the login or the protocol, where it would not help.
 [[nodiscard]] Failure redis_failure(std::string_view command, const migration::RedisServer& server,
                                     const std::string& error, std::string advice);
+
+// An import with --follow must not go on where it stood after another one has replaced its keys: it
+// would repeat changes that the new values contain already.
+[[nodiscard]] std::optional<Failure> restart_follow(Session& session, const ImportOptions& options,
+                                                    const Streams& streams);
 
 }  // namespace starling::cli

@@ -66,12 +66,10 @@ std::expected<ImportLine, std::string> RecordShape::line(const Fields& fields) {
   }
   const bool is_in_key_alone = key_.size() == 1;  // in "user:{id}" the field stays in the hash
   if (!value_.empty()) {
-    const auto found = find(value_);
-    if (found == fields.end()) {
-      return std::unexpected(fmt::format("\"{}\", which is the value, is missing", value_));
-    }
     fill.code = CommandCode::set;
-    fill.args = {found->second};
+    if (const auto found = find(value_); found != fields.end()) {
+      fill.args = {found->second};
+    }
   } else {
     for (const auto& [name, value] : fields) {
       if (!is_in_key_alone || name != key_.front().text) {
@@ -80,7 +78,10 @@ std::expected<ImportLine, std::string> RecordShape::line(const Fields& fields) {
     }
   }
   if (fill.args.empty()) {
-    return std::unexpected("there is nothing besides the key");
+    if (bare_++ == 0) {
+      bare_key_ = fill.key;
+    }
+    return ImportLine();
   }
   const bool is_first = seen_.emplace(std::hash<std::string>()(fill.key), true).second;
   if (!is_first && repeated_++ == 0) {

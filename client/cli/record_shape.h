@@ -30,6 +30,9 @@ class RecordShape {
   // Records whose key had come before. They add to it, and the last value of a field counts.
   [[nodiscard]] std::uint64_t repeated() const { return repeated_; }
   [[nodiscard]] const std::string& repeated_key() const { return repeated_key_; }
+  // Records without a value besides their key. They write nothing.
+  [[nodiscard]] std::uint64_t bare() const { return bare_; }
+  [[nodiscard]] const std::string& bare_key() const { return bare_key_; }
 
  private:
   struct Part {
@@ -43,6 +46,8 @@ class RecordShape {
   std::unordered_map<std::uint64_t, bool> seen_;  // hashes of the keys
   std::uint64_t repeated_ = 0;
   std::string repeated_key_;
+  std::uint64_t bare_ = 0;
+  std::string bare_key_;
 };
 
 }  // namespace starling::cli

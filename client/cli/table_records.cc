@@ -73,21 +73,38 @@ void unwrap_formula(std::string& cell) {
   }
 }
 
+// Follows the quotes through the lines of a row. A quote opens a cell only at its beginning, so
+// that in `12" pizza` is a letter like any other.
+struct Quotes {
+  char separator;
+  bool is_open = false;
+  bool may_open = true;      // at the beginning of a cell, or behind a quote that may be doubled
+  bool has_lone_cr = false;  // outside of quotes
+
+  void read(std::string_view line) {
+    line = line.substr(0, line.find_last_not_of("\r\n") + 1);
+    for (const char letter : line) {
+      if (letter == '"' && (is_open || may_open)) {
+        is_open = !is_open;
+        may_open = true;
+      } else if (!is_open) {
+        may_open = letter == separator || (may_open && letter == ' ');
+        has_lone_cr = has_lone_cr || letter == '\r';
+      }
+    }
+  }
+};
+
 std::string with_line(std::uint64_t line, const std::string& problem) {
   return fmt::format("line {}: {}", line, problem);
 }
 
 }  // namespace
 
-// A quote opens a cell only at its beginning, but closing quotes are doubled within it. So the
-// number of quotes is even exactly if no cell is open.
-bool TableRecords::is_complete(std::string_view text) const {
-  return std::ranges::count(text, '"') % 2 == 0;
-}
-
 std::expected<std::optional<TableRecords::Row>, TableRecords::Problem> TableRecords::row() {
   while (true) {
     Row row{.line = lines_ + 1, .text = {}, .cells = {}};
+    Quotes quotes{.separator = separator_};
     do {
       const auto line = source_.line();
       if (!line && row.text.empty()) {
@@ -98,7 +115,8 @@ std::expected<std::optional<TableRecords::Row>, TableRecords::Problem> TableReco
       }
       ++lines_;
       row.text += *line;
-    } while (!is_complete(row.text));
+      quotes.read(*line);
+    } while (quotes.is_open && !quotes.has_lone_cr);
     constexpr std::string_view end_of_dos_file = "\x1A";
     std::string_view text = row.text;
     while (!text.empty() && (text.back() == '\n' || text.back() == '\r')) {
@@ -108,7 +126,7 @@ std::expected<std::optional<TableRecords::Row>, TableRecords::Problem> TableReco
         text == end_of_dos_file) {
       continue;  // spreadsheets write empty rows as ;;;
     }
-    if (text.contains('\r') && row.cells.empty() && !text.contains('"')) {
+    if (quotes.has_lone_cr) {
       return std::unexpected(
           Problem{row.line, "the lines end with CR alone; convert them: tr '\\r' '\\n'"});
     }

@@ -38,7 +38,6 @@ class TableRecords {
   };
   // nullopt at the end.
   std::expected<std::optional<Row>, Problem> row();
-  [[nodiscard]] bool is_complete(std::string_view text) const;
   [[nodiscard]] std::expected<void, std::string> split(Row& row) const;
 
   migration::ByteSource& source_;

@@ -74,7 +74,7 @@ NextRecord exported_lines(migration::ByteSource& source, std::uint8_t db) {
 
 enum class TextForm : std::uint8_t { exported, json, table };
 
-// An export is told by the names in its first line.
+// An export is told by the names in its first line. A single object may have one of them by chance.
 TextForm form_of(std::string_view text) {
   text.remove_prefix(std::min(text.find_first_not_of(" \t\r\n"), text.size()));
   if (text.starts_with('[')) {
@@ -85,7 +85,9 @@ TextForm form_of(std::string_view text) {
   }
   const auto names = names_of_first_record(text.substr(0, text.find('\n')));
   const auto has = [&](const char* name) { return std::ranges::find(names, name) != names.end(); };
-  return has("key") || has("type") ? TextForm::exported : TextForm::json;
+  const int marks = (has("key") ? 1 : 0) + (has("type") ? 1 : 0);
+  const bool is_export = marks == 2 || (marks == 1 && (has("value") || has_several_values(text)));
+  return is_export ? TextForm::exported : TextForm::json;
 }
 
 // Tables and JSON of any shape. Without --key only an object whose names are the keys will do.
@@ -136,6 +138,11 @@ int import_foreign_text(Session& session, const Invocation& call, migration::Byt
         "value of a field counts\n",
         shape->repeated(), escaped(shape->repeated_key()));
   }
+  if (shape && shape->bare() > 0) {
+    tell_of_import(
+        fmt::format("left out: {} × record without a value besides its key, such as \"{}\"",
+                    shape->bare(), shape->bare_key()));
+  }
   return exit;
 }
 
@@ -152,6 +159,24 @@ std::optional<Failure> problem_of_call(const Invocation& call, ImportSource sour
   }
   return import_failure(fmt::format("import: {} cannot be the journal: {}", path, problem),
                         "name a file that does not exist yet");
+}
+
+// Content that is no text of records, although it is no dump and no append-only file either.
+std::optional<Failure> problem_of_text(const std::string& path, migration::ByteSource& source) {
+  constexpr std::size_t magic_of_tar = 257;
+  const std::string_view first = source.peek(512);
+  if (first.size() > magic_of_tar && first.substr(magic_of_tar).starts_with("ustar")) {
+    return import_failure(fmt::format("import: {} is a tar archive", path),
+                          "unpack it, and name the dump or the folder of the append-only files");
+  }
+  if (first.empty() && source.error().empty()) {
+    if (path.contains(".rdb")) {
+      return import_failure(fmt::format("import: {} is empty, and a dump never is", path),
+                            "copy it again");
+    }
+    tell_of_import("the input is empty");  // as the export of an empty cluster is
+  }
+  return std::nullopt;
 }
 
 // A data directory of Redis has the folder of its append-only files, and a dump.
@@ -223,6 +248,9 @@ int run_import(Session& session, const Invocation& call) {
   source->read_once();
   if (kind == ImportSource::commands) {
     return import_append_only_file(session, call, path, std::move(*source));
+  }
+  if (const auto problem = problem_of_text(path, *source)) {
+    return fail(globals, *problem);
   }
   auto options = line_import_options(call);
   if (!options) {

@@ -1,22 +1,13 @@
-// Patterns of keys, as SCAN and KEYS take them.
+// Patterns of keys, as SCAN and KEYS take them. An empty pattern matches every key.
 #pragma once
 
-#include <algorithm>
 #include <string>
 #include <string_view>
 
-#include <fnmatch.h>
-
 namespace starling::migration {
 
-// An empty pattern matches every key.
-[[nodiscard]] inline bool matches(const std::string& pattern, std::string_view key) {
-  if (pattern.empty()) {
-    return true;
-  }
-  std::string text(key);
-  std::ranges::replace(text, '\0', '\1');  // fnmatch ends at a zero byte
-  return fnmatch(pattern.c_str(), text.c_str(), 0) == 0;
-}
+[[nodiscard]] bool matches(const std::string& pattern, std::string_view key);
+// True if some key matches both patterns, such as "user:7" for "user:*" and "*:7".
+[[nodiscard]] bool have_common_key(std::string_view first, std::string_view second);
 
 }  // namespace starling::migration

@@ -166,6 +166,8 @@ class DumpReader {
       summary_.redis_version = value;
     } else if (name == "repl-id") {
       summary_.stream = value;
+    } else if (name == "repl-stream-db") {
+      std::from_chars(value.data(), value.data() + value.size(), summary_.stream_db);
     } else if (name == "cluster-asm-task") {
       if (const auto task = slot_import_of_task(value);
           task && task->kind != SlotImportEvent::Kind::success) {

@@ -18,10 +18,11 @@ using rdb::ReadBytes;
 
 struct RdbSummary {
   std::uint64_t version = 0;
-  std::string redis_version;  // of the server that wrote the file, according to the file
-  std::string stream{};       // the replication id of that server, if it had replicas
-  std::uint64_t keys = 0;     // keys that were passed on
-  std::uint64_t expired = 0;  // keys that were skipped because they had expired
+  std::string redis_version;    // of the server that wrote the file, according to the file
+  std::string stream{};         // the replication id of that server, if it had replicas
+  std::uint32_t stream_db = 0;  // selected in that stream; a replica sends no SELECT for it
+  std::uint64_t keys = 0;       // keys that were passed on
+  std::uint64_t expired = 0;    // keys that were skipped because they had expired
   std::uint64_t bytes = 0;
   std::uint64_t checksum = 0;            // 0: none, since a server can be configured to write none
   LeftOut left_out;                      // unsupported data that was skipped: modules, arrays, …

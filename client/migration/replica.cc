@@ -353,4 +353,14 @@ std::expected<StreamPosition, std::string> ask_head(RedisConnection& redis) {
   return info ? head_in(info->text) : std::unexpected(info.error());
 }
 
+void note_lost_master(RedisConnection& redis, LeftOut& left_out) {
+  const auto info = redis.call({"INFO", "replication"});
+  if (info && info->text.contains("\nmaster_link_status:down")) {
+    left_out.note(
+        "writes that the source has missed: it is a replica, and its link to its master is down. "
+        "Import from the master",
+        "");
+  }
+}
+
 }  // namespace starling::migration

@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "client/migration/redis_connection.h"
+#include "client/migration/redis_part.h"
 #include "client/migration/spool.h"
 
 namespace starling::migration {
@@ -121,5 +122,7 @@ struct DumpedValue {
 // The id of the server's stream, and the offset up to which it is written. Servers before Redis 4
 // have no id.
 [[nodiscard]] std::expected<StreamPosition, std::string> ask_head(RedisConnection& redis);
+// Notes it if the server is a replica whose link to its master is down.
+void note_lost_master(RedisConnection& redis, LeftOut& left_out);
 
 }  // namespace starling::migration

@@ -16,6 +16,7 @@ starling_test(test_client LABEL unit
     redis_changes_test.cc
     redis_reply_test.cc
     redis_url_test.cc
+    selection_test.cc
     slot_imports_test.cc
     fake_server.cc
   DEPS starling_client starling_cli starling_wire)

@@ -117,6 +117,14 @@ TEST_CASE("cells may hold separators, line ends, quotes and leading zeros") {
                         ""});
 }
 
+TEST_CASE("a quote within a cell is a letter, and a row without values writes nothing") {
+  CHECK(table("id,name,note\n1,12\" pizza\n2,14\" pizza\n3,\n4, \"a\nb\"\n") ==
+        Loaded{
+            {{"1", {"name", "12\" pizza"}}, {"2", {"name", "14\" pizza"}}, {"4", {"name", "a\nb"}}},
+            ""});
+  CHECK(table("id,a\n1,\n2,x\n", "id", "a") == Loaded{{{"2", {"x"}}}, ""});
+}
+
 TEST_CASE("a tab between names is the separator, whatever else they have") {
   CHECK(table("id\tname, first\n1\tAda\n") == Loaded{{{"1", {"name, first", "Ada"}}}, ""});
   CHECK(table("id\ta,b,c\n1\tx,y\n") == Loaded{{{"1", {"a,b,c", "x,y"}}}, ""});
@@ -159,6 +167,7 @@ TEST_CASE("a wrong table is named with its cause and its line") {
   CHECK(error("id,a,a\n1,x,y\n") == "line 1: two columns have the name \"a\"");
   CHECK(error("nr,a\n1,x\n") == "there is no \"id\"; there are: nr, a");
   CHECK(error("id,a\r1,x\r2,y\r").contains("CR alone"));
+  CHECK(error("id,a\r1,\"x, y\"\r2,y\r").contains("CR alone"));
   CHECK(table("id,a\n1,x\n", "u:{id").error.contains("never closed in --key 'u:{id'"));
   CHECK(error("") == "the file is empty");
 }

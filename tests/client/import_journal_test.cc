@@ -44,7 +44,7 @@ TEST_CASE("only a file that an import has written is a journal") {
   using enum JournalKind;
   const std::string position = run_id + " 0 1792\n";
   for (const std::string& text : {std::string(), position, "dump-5120-1f 0 10000\n" + position,
-                                  "cluster 0 00ff\n" + position, position + "8f3a0"}) {
+                                  "setting 0 00ff\n" + position, position + "8f3a0"}) {
     CAPTURE(text);
     CHECK(is_journal(text, positions));
   }
@@ -65,18 +65,28 @@ TEST_CASE("only a file that an import has written is a journal") {
 
 TEST_CASE("the end of an import deletes its journal and no other file") {
   const JournalFile notes("milk\n");
-  ImportJournal refused(notes.path());
+  ImportJournal refused(notes.path(), "");
   CHECK_FALSE(refused.good());
   refused.note({.server = run_id, .db = 0, .cursor = "1"});
   refused.end();
   CHECK(notes.text() == "milk\n");
 
   const JournalFile file(run_id + " 0 7\n");
-  ImportJournal journal(file.path());
+  ImportJournal journal(file.path(), "");
   CHECK(journal.good());
-  CHECK(journal.begin(run_id).cursor == "7");
   journal.end();
   CHECK_FALSE(std::filesystem::exists(file.path()));
+}
+
+TEST_CASE("a position counts only for the setting in which it was noted") {
+  const JournalFile file("");
+  const auto cursor = [&](const std::string& setting) {
+    return ImportJournal(file.path(), setting).begin(run_id).cursor;
+  };
+  ImportJournal(file.path(), "a:*").note({.server = run_id, .db = 0, .cursor = "7"});
+  CHECK(cursor("a:*") == "7");
+  CHECK(cursor("b:*") == "0");
+  CHECK(cursor("b:*") == "0");  // the old position is still in the file
 }
 
 }  // namespace

@@ -246,7 +246,7 @@ def scenario_a_dump_goes_on_where_it_was(lab):
         dump = pathlib.Path(redis.directory) / "dump.rdb"
         command = [BIN / "kvctl", "-n", a.doors["client"], "import", dump, "--journal", journal]
         with subprocess.Popen([*command, "--rate", "60000"], stderr=subprocess.DEVNULL) as process:
-            eventually(lambda: journal.exists() and journal.read_text().count("\n") > 3, "a part is loaded", step=0.005)
+            eventually(lambda: journal.exists() and journal.read_text().count("\n") > 4, "a part is loaded", step=0.005)
             process.kill()
         said = subprocess.run([*command, "-o", "json"], capture_output=True, text=True, timeout=60, check=True).stdout
         check(json.loads(said)["keys"] <= 70_000, f"the second run loads only the rest: {said}")

@@ -163,7 +163,7 @@ def scenario_an_import_that_was_interrupted(lab):
             pipe.set(f"key:{i}", i)
         pipe.execute()
         with subprocess.Popen([*command, redis.address], stderr=subprocess.DEVNULL) as process:
-            eventually(lambda: journal.exists() and journal.read_text().count("\n") > 5, "some pages are loaded", step=0.001)
+            eventually(lambda: journal.exists() and journal.read_text().count("\n") > 6, "some pages are loaded", step=0.001)
             process.kill()
         here = client(a.doors["resp"])
         before = here.dbsize()
