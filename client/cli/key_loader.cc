@@ -18,8 +18,9 @@ namespace {
 using migration::RedisPart;
 using migration::RedisType;
 
-constexpr std::size_t batches_under_way = 16;
-constexpr std::size_t batch_commands = 500;
+// A node runs a small batch fastest: it keeps an index of the changes only for a large one.
+constexpr std::size_t batches_under_way = 32;
+constexpr std::size_t batch_words = 256;  // keys and items
 constexpr std::size_t batch_bytes = 256u << 10;
 // The usual limits of a node, for a dry run.
 constexpr std::size_t longest_key = 64u << 10;
@@ -73,7 +74,7 @@ void add_field_deadlines(const RedisPart& part, std::uint8_t db, std::vector<Com
 
 bool has_items_of_value(const Command& command) {
   return command.code != CommandCode::del && command.code != CommandCode::expire &&
-         command.code != CommandCode::redis;
+         (command.code != CommandCode::redis || command.args.front() == "SET");
 }
 
 // The number of arguments that belong together.
@@ -150,9 +151,10 @@ bool KeyLoader::add(RedisPart part) {
     batch_.bytes += item.size() + 16;
   }
   batch_.bytes += part.key.size() + 32 + 100 * part.commands.size();
+  batch_.words += 1 + part.items.size() + part.commands.size();
   batch_.names.push_back(name_hash(db, part.key));
   add_commands(std::move(part), db);
-  if (batch_.commands.size() >= batch_commands || batch_.bytes >= batch_bytes) {
+  if (batch_.words >= batch_words || batch_.bytes >= batch_bytes) {
     send();
   }
   return !failure_;
@@ -163,6 +165,16 @@ void KeyLoader::add_commands(RedisPart part, std::uint8_t db) {
   const auto command = [&](CommandCode code) {
     return Command{.code = code, .db = db, .key = part.key};
   };
+  if (part.type == RedisType::string && part.items.size() == 1 && part.expires_at_ms &&
+      !options_.ignore_ttl) {
+    // One command, because a second one would have to read the changes of the batch.
+    std::vector<std::string> words{"SET", std::move(part.key), "", "PXAT",
+                                   std::to_string(*part.expires_at_ms)};
+    words[2] = std::move(part.items.front());
+    batch_.commands.push_back(
+        {.code = CommandCode::redis, .db = db, .key = {}, .args = std::move(words)});
+    return;
+  }
   if (part.first && part.type != RedisType::string) {  // SET replaces by itself
     batch_.commands.push_back(command(CommandCode::del));
   }
@@ -342,7 +354,9 @@ bool KeyLoader::load_items(Command command) {
   }
   const std::size_t each = arguments_of_item(command.code);
   const std::size_t items = command.args.size() / each;
-  if (items < 2 || command.code == CommandCode::stream_put || failure_) {
+  const bool is_one_value =
+      command.code == CommandCode::stream_put || command.code == CommandCode::redis;
+  if (items < 2 || is_one_value || failure_) {
     ++refused_items_;
     return false;
   }

@@ -70,6 +70,7 @@ class KeyLoader {
   struct Batch {
     std::vector<Command> commands;
     std::vector<std::uint64_t> names;  // hashes of the keys in the batch
+    std::size_t words = 0;
     std::size_t bytes = 0;
     std::vector<std::function<void()>> then;
   };
