@@ -19,11 +19,10 @@
 namespace starling::bench {
 namespace {
 
-constexpr std::chrono::seconds after_load{10};  // a kvd writes a checkpoint once a load has ended
-
 struct MemoryOptions {
   std::uint64_t keys = 500'000;
   std::size_t value_bytes = 64;
+  unsigned idle_seconds = 10;  // a kvd writes a checkpoint once a load has ended
 };
 
 // A data type to measure. The data is the preload of a workload.
@@ -69,7 +68,8 @@ double metadata_of(const Server& kvd, const std::string& key) {
   return bytes / static_cast<double>(explained["cells"].size());
 }
 
-MemoryUse measure_memory(Server& server, const MemoryType& type, const Workload& workload) {
+MemoryUse measure_memory(Server& server, const MemoryType& type, const Workload& workload,
+                         std::chrono::seconds idle) {
   server.start();
   server.settle();
   const auto before_resident = static_cast<double>(server.resident_bytes());
@@ -77,7 +77,7 @@ MemoryUse measure_memory(Server& server, const MemoryType& type, const Workload&
   const bool kvd = server.options().kind == ServerKind::kvd;
   const double before_tables = kvd ? server.metric("starling_table_bytes") : 0;
   fill(server, workload.preload_count, workload.preload());
-  std::this_thread::sleep_for(after_load);
+  std::this_thread::sleep_for(idle);
   server.settle();
   const auto count = static_cast<double>(workload.preload_count);
   const auto each = [&](double before, double after) {
@@ -96,6 +96,7 @@ Report run_memory(const Context& context, const MemoryOptions& options) {
                             .members = 100,
                             .value_bytes = options.value_bytes};
   const std::vector<Workload> all = workloads(sizes);
+  const std::chrono::seconds idle(options.idle_seconds);
   Report report{.title = "memory"};
   Json types = Json::array();
   Table table{.title = fmt::format("Bytes for each key or element, {} of them", options.keys),
@@ -115,11 +116,11 @@ Report run_memory(const Context& context, const MemoryOptions& options) {
     std::array<MemoryUse, 2> use;  // run one server at a time, so that both have all the memory
     {
       Server kvd(context.nursery, context.kvd("kvd", context.cores.server));
-      use[0] = measure_memory(kvd, type, *workload);
+      use[0] = measure_memory(kvd, type, *workload, idle);
     }
     {
       Server redis(context.nursery, context.redis(context.cores.server));
-      use[1] = measure_memory(redis, type, *workload);
+      use[1] = measure_memory(redis, type, *workload, idle);
     }
     const auto& [ours, theirs] = use;
     const auto payload = static_cast<double>(type.payload_bytes);
@@ -168,6 +169,9 @@ Subcommand add_memory(CLI::App& app) {
       ->capture_default_str();
   memory->add_option("-d,--value-bytes", options->value_bytes, "Size of values")
       ->check(CLI::Range(1, 8 << 20))
+      ->capture_default_str();
+  memory
+      ->add_option("--idle", options->idle_seconds, "Seconds between the load and the measurement")
       ->capture_default_str();
   return {memory, [options](const Context& context) { return run_memory(context, *options); }};
 }

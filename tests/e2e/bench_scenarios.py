@@ -93,7 +93,7 @@ def scenario_bench_measures_nodes(lab):
         numbers(size, "del_p50_us", "gone_p50_us")
         check(size["add"]["wire_bytes"] > 1, f"bytes of an element on the wire: {size}")
 
-    result = results(lab, "memory", "-k", "1000")
+    result = results(lab, "memory", "-k", "1000", "--idle", "0")
     check_equal(len(result["types"]), 8, "types")
     for type_ in result["types"]:
         numbers(type_["kvd"], "resident_bytes", "table_bytes", "disk_bytes", "metadata_bytes")
