@@ -313,6 +313,7 @@ starling_library(starling_node
     net/client_door.cc
     net/client_session.cc
     net/dialer.cc
+    net/gathering.cc
     net/listen.cc
     net/peer_door.cc
     net/resp_door.cc

@@ -210,6 +210,7 @@ starling_test(test_node LABEL unit
     node/config_test.cc
     node/doors_test.cc
     node/driver_test.cc
+    node/gathering_test.cc
     node/host_test.cc
     node/http_test.cc
     node/metrics_test.cc

@@ -2,7 +2,10 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <chrono>
+#include <sys/prctl.h>
 #include <system_error>
+#include <thread>
 #include <utility>
 
 #include "server/net/monotonic_clock.h"
@@ -56,6 +59,7 @@ void SocketSet::wait() {
   epoll_.async_wait(asio::posix::stream_descriptor::wait_read, [this](std::error_code error) {
     if (!error) {
       for (int turn = 0; turn < turns_in_a_row && take_turn(); ++turn) {
+        gather();
       }
       wait();
     }
@@ -73,13 +77,15 @@ bool SocketSet::take_turn() {
   in_turn_ = true;
   untold_ = std::span(events_).first(static_cast<std::size_t>(ready));
   note_turn(now_us);
+  gathering_.begin_turn(now_us);
   while (!untold_.empty()) {
     const epoll_event event = untold_.front();
     untold_ = untold_.subspan(1);
     if (event.data.ptr != nullptr) {
       constexpr std::uint32_t failed = EPOLLERR | EPOLLHUP;
-      static_cast<Member*>(event.data.ptr)
-          ->ready((event.events & failed) != 0 ? EPOLLIN | EPOLLOUT | EPOLLRDHUP : event.events);
+      Member& member = *static_cast<Member*>(event.data.ptr);
+      gathering_.serve(member.gathering_);
+      member.ready((event.events & failed) != 0 ? EPOLLIN | EPOLLOUT | EPOLLRDHUP : event.events);
     }
   }
   in_turn_ = false;
@@ -87,6 +93,14 @@ bool SocketSet::take_turn() {
     task();
   }
   return true;
+}
+
+void SocketSet::gather() {
+  if (const std::uint64_t pause_us = gathering_.pause_us(monotonic_time_us())) {
+    // By default Linux lets a sleep last 50 µs longer, which is as long as the pause itself.
+    [[maybe_unused]] static thread_local const int is_exact = ::prctl(PR_SET_TIMERSLACK, 1'000UL);
+    std::this_thread::sleep_for(std::chrono::microseconds(pause_us));
+  }
 }
 
 // The kernel reports each ready socket before it reports another one for the second time. So a

@@ -16,6 +16,8 @@
 #include <asio/io_context.hpp>
 #include <asio/posix/stream_descriptor.hpp>
 
+#include "server/net/gathering.h"
+
 namespace starling::net {
 
 // Runs on: the loop's thread.
@@ -33,6 +35,10 @@ class SocketSet {
     // write returns the error. The call repeats each turn (level-triggered) until the member reads
     // or writes, or no longer wants the event.
     virtual void ready(std::uint32_t events) = 0;
+
+   private:
+    friend SocketSet;
+    Gathering::Socket gathering_;
   };
 
   explicit SocketSet(asio::io_context& context);
@@ -58,6 +64,7 @@ class SocketSet {
   void wait();
   [[nodiscard]] bool take_turn();
   void note_turn(std::uint64_t now_us);
+  void gather();
 
   asio::posix::stream_descriptor epoll_;
   std::unique_ptr<ReadBuffer> buffer_ = std::make_unique<ReadBuffer>();
@@ -72,6 +79,7 @@ class SocketSet {
   std::uint64_t ready_since_us_ = 0;
   std::size_t first_ = 0;  // the place of the socket that begins a turn under load
   std::vector<std::move_only_function<void()>> behind_;
+  Gathering gathering_;
 };
 
 }  // namespace starling::net
