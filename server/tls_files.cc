@@ -84,6 +84,13 @@ std::expected<void, std::string> TlsFiles::load() {
                             : !own   ? own.error()
                                      : authority.error()));
   }
+  // Open links would go on, and the members would refuse this node at its next connection.
+  const bool names_cluster = tls::names_cluster(own->front().names, cluster_);
+  if (names_cluster_ && !names_cluster) {
+    return std::unexpected(config_.certificate + " does not name the cluster \"" + cluster_ +
+                           "\"; sign it with --cluster " + cluster_);
+  }
+  names_cluster_ = names_cluster;
   const auto rules = [&](const tls::Context& context, Door door, std::string refusal) {
     return std::make_shared<const net::TlsRules>(context, door, config_.allow_plain,
                                                  std::move(refusal), rejections_);

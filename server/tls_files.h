@@ -59,7 +59,8 @@ class TlsFiles {
   Log& log_;
   Rejections& rejections_;
   Doors doors_;
-  Stamps loaded_;  // of the files at the last attempt to load them
+  bool names_cluster_ = false;  // the certificate in use; a single node does not need it
+  Stamps loaded_;               // of the files at the last attempt to load them
   Stamps seen_;
 };
 

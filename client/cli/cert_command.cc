@@ -93,18 +93,18 @@ std::expected<void, std::string> write_cluster(const std::filesystem::path& dire
                                                const std::string& cluster, days life,
                                                const std::vector<std::string>& nodes) {
   if (!std::filesystem::exists(directory / "ca.crt")) {
-    if (auto made = write_authority(directory, cluster + " authority", authority_life); !made) {
+    if (auto made = write_authority(directory, cluster, authority_life); !made) {
       return made;
     }
   }
   for (const std::string& node : nodes) {
     const tls::Request request{
-        .name = node, .names = names_of_node(node, cluster, {}), .life = life};
+        .name = node, .names = names_of_node(directory, node, cluster, {}), .life = life};
     if (auto written = write_certificate(directory, request); !written) {
       return written;
     }
   }
-  const tls::Request client{.name = first_client, .names = {first_client}, .life = life};
+  const tls::Request client{.name = first_client, .names = {}, .life = life};
   if (auto written = write_certificate(directory, client); !written) {
     return written;
   }
@@ -116,7 +116,7 @@ int set_up_cluster(const Globals& globals, const std::string& directory, const s
   const auto is_node = [](const std::string& name) {
     return is_owner_name(name) && name != first_client;
   };
-  if (nodes.empty() || !std::ranges::all_of(nodes, is_node) || cluster == first_client) {
+  if (nodes.empty() || !std::ranges::all_of(nodes, is_node)) {
     return cert_failure(globals, exit_usage,
                         "setup wants the --name of every node; 'client' is that of the client",
                         "kvctl cert setup a b c");
@@ -131,6 +131,15 @@ int set_up_cluster(const Globals& globals, const std::string& directory, const s
   return exit_ok;
 }
 
+int sign(const Globals& globals, const std::string& directory, const tls::Request& request) {
+  if (const auto written = write_certificate(directory, request); !written) {
+    return cert_failure(globals, exit_failed, written.error());
+  }
+  print_line(
+      fmt::format("{0}/{1}/tls.crt\n{0}/{1}/tls.key\n{0}/{1}/ca.crt", directory, request.name));
+  return exit_ok;
+}
+
 }  // namespace
 
 int run_cert(Session& session, const Invocation& call) {
@@ -141,7 +150,7 @@ int run_cert(Session& session, const Invocation& call) {
     return show_certificates(globals, rest);
   }
   const std::string directory = call.option("--dir", "certs");
-  const std::string cluster = call.option("--cluster", "starling");
+  const std::string cluster = call.option("--cluster", cluster_of_authority(directory));
   const auto life = parse_count(
       call.option("--days", action == "new" ? std::to_string(authority_life.count()) : "365"));
   if (!life || *life < 1 || *life > 36'500) {
@@ -155,7 +164,7 @@ int run_cert(Session& session, const Invocation& call) {
       return cert_failure(globals, exit_usage, "new takes no name; it makes the authority",
                           "kvctl cert new, then kvctl cert sign NAME HOST");
     }
-    if (auto made = write_authority(directory, cluster + " authority", days(*life)); !made) {
+    if (auto made = write_authority(directory, cluster, days(*life)); !made) {
       return cert_failure(globals, exit_failed, made.error(), "choose another --dir");
     }
     print_line(
@@ -175,27 +184,20 @@ int run_cert(Session& session, const Invocation& call) {
     return cert_failure(globals, exit_usage, "sign wants the --name of a node, or of a client",
                         "kvctl cert sign a 10.0.0.1");
   }
-  const std::string& name = rest.front();
-  std::vector<std::string> names(rest.begin() + 1, rest.end());
+  tls::Request request{
+      .name = rest.front(), .names = {rest.begin() + 1, rest.end()}, .life = days(*life)};
   if (!call.has("--client")) {
-    names = names_of_node(name, cluster, names);
-  } else {
-    names.insert(names.begin(), name);
-    for (const std::string& one : names) {  // it would pass for the certificate of a node
-      if (one == cluster || one.ends_with("." + cluster)) {
-        return cert_failure(globals, exit_usage,
-                            "a client must not have the name of the cluster: " + one);
-      }
-    }
+    request.names = names_of_node(directory, request.name, cluster, request.names);
+  } else if (tls::names_cluster(rest, cluster)) {
+    return cert_failure(
+        globals, exit_usage,
+        "a client must not have the name of the cluster, since it would pass for a node");
+  } else if (has_node(directory, request.name)) {
+    return cert_failure(globals, exit_usage,
+                        fmt::format("{}/{} has the certificate of a node", directory, request.name),
+                        "choose another name for the client");
   }
-  const auto written =
-      write_certificate(directory, {.name = name, .names = std::move(names), .life = days(*life)});
-  if (!written) {
-    return cert_failure(globals, exit_failed, written.error(),
-                        "`kvctl cert new` makes the authority first");
-  }
-  print_line(fmt::format("{0}/{1}/tls.crt\n{0}/{1}/tls.key\n{0}/{1}/ca.crt", directory, name));
-  return exit_ok;
+  return sign(globals, directory, request);
 }
 
 }  // namespace starling::cli

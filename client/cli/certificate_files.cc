@@ -16,6 +16,14 @@ namespace {
 
 namespace fs = std::filesystem;
 
+const std::string end_of_authority = " authority";  // its subject is "shop authority"
+
+// An empty one if the file is missing or damaged.
+tls::Certificate certificate_in(const fs::path& file) {
+  const auto found = tls::read_certificates(read_whole(file).value_or(""));
+  return found ? found->front() : tls::Certificate();
+}
+
 std::unexpected<std::string> file_error(const fs::path& path) {
   return std::unexpected("cannot write " + path.string() + ": " + std::strerror(errno));
 }
@@ -49,14 +57,15 @@ std::expected<void, std::string> make_directory(const fs::path& path) {
 
 }  // namespace
 
-std::expected<void, std::string> write_authority(const fs::path& directory, const std::string& name,
+std::expected<void, std::string> write_authority(const fs::path& directory,
+                                                 const std::string& cluster,
                                                  std::chrono::days life) {
   if (fs::exists(directory / "ca.key") || fs::exists(directory / "ca.crt")) {
     return std::unexpected(
         directory.string() +
         " has an authority already, and its certificates would be worth nothing with a new one");
   }
-  const auto authority = tls::make_authority(name, life);
+  const auto authority = tls::make_authority(cluster + end_of_authority, life);
   if (!authority) {
     return std::unexpected(authority.error());
   }
@@ -74,7 +83,8 @@ std::expected<void, std::string> write_certificate(const fs::path& directory,
   const auto certificate = read_whole(directory / "ca.crt");
   const auto key = read_whole(directory / "ca.key");
   if (!certificate || !key) {
-    return std::unexpected(!certificate ? certificate.error() : key.error());
+    return std::unexpected((!certificate ? certificate.error() : key.error()) +
+                           "; `kvctl cert new` makes the authority");
   }
   const auto issued = tls::issue({*certificate, *key}, request);
   if (!issued) {
@@ -101,10 +111,27 @@ std::expected<void, std::string> write_password(const fs::path& file) {
   return replace_file(file, tls::random_digits(digits) + "\n", 0600);
 }
 
-std::vector<std::string> names_of_node(const std::string& name, const std::string& cluster,
+std::string cluster_of_authority(const fs::path& directory) {
+  const std::string subject = certificate_in(directory / "ca.crt").subject;
+  const std::string cluster = subject.substr(0, subject.find(' '));
+  return subject == cluster + end_of_authority ? cluster : "starling";
+}
+
+bool has_node(const fs::path& directory, const std::string& name) {
+  const auto names = certificate_in(directory / name / "tls.crt").names;
+  return names.size() > 1 && names[0].starts_with(name + ".") && names[1] == name;
+}
+
+std::vector<std::string> names_of_node(const fs::path& directory, const std::string& name,
+                                       const std::string& cluster,
                                        const std::vector<std::string>& hosts) {
   std::vector<std::string> names{name + "." + cluster, name, "localhost", "127.0.0.1", "::1"};
-  for (const std::string& host : hosts) {
+  std::vector<std::string> others = hosts;
+  if (hosts.empty() && has_node(directory, name)) {
+    others = certificate_in(directory / name / "tls.crt").names;
+    others.erase(others.begin());  // the cluster, which may be another one now
+  }
+  for (const std::string& host : others) {
     if (std::ranges::find(names, host) == names.end()) {
       names.push_back(host);
     }

@@ -13,7 +13,7 @@ namespace starling::cli {
 
 // DIRECTORY/ca.crt and DIRECTORY/ca.key. Fails if there is an authority already.
 [[nodiscard]] std::expected<void, std::string> write_authority(
-    const std::filesystem::path& directory, const std::string& name, std::chrono::days life);
+    const std::filesystem::path& directory, const std::string& cluster, std::chrono::days life);
 
 // DIRECTORY/NAME/tls.crt, tls.key and ca.crt, signed by the authority in DIRECTORY. Replaces older
 // ones.
@@ -23,9 +23,16 @@ namespace starling::cli {
 // A random password in the first line of the file, unless the file is there already.
 [[nodiscard]] std::expected<void, std::string> write_password(const std::filesystem::path& file);
 
-// The names in the certificate of a node: the cluster, this machine and the given hosts.
-[[nodiscard]] std::vector<std::string> names_of_node(const std::string& name,
+// The cluster for which the authority in the directory was made; "starling" if it does not say.
+[[nodiscard]] std::string cluster_of_authority(const std::filesystem::path& directory);
+
+// The names for the certificate of a node: the cluster, this machine and the given hosts. Without
+// hosts, those of its present certificate stay.
+[[nodiscard]] std::vector<std::string> names_of_node(const std::filesystem::path& directory,
+                                                     const std::string& name,
                                                      const std::string& cluster,
                                                      const std::vector<std::string>& hosts);
+// True if DIRECTORY/NAME has the certificate of a node.
+[[nodiscard]] bool has_node(const std::filesystem::path& directory, const std::string& name);
 
 }  // namespace starling::cli

@@ -163,7 +163,8 @@ std::vector<CommandSpec> cluster_commands() {
                         .words = "new sign setup show"},
                        {.name = "NAME|FILE", .optional = true, .repeated = true}},
        .options = {{"--dir", "DIR", "where the authority and its certificates are (certs)"},
-                   {"--cluster", "NAME", "the cluster of the nodes, as for kvd (starling)"},
+                   {"--cluster", "NAME",
+                    "the cluster of the nodes, as for kvd (that of `new`, or starling)"},
                    {"--client", "", "sign for a client: it can read and write, but is no node"},
                    {"--days", "N", "valid for so long (new 3650, sign and setup 365)"}},
        .details = "`new` makes an authority. `sign NAME [HOST...]` makes DIR/NAME/tls.crt, tls.key "

@@ -71,12 +71,13 @@ class Nursery {
   // Nodes that are started from now on speak TLS.
   std::expected<void, std::string> make_certificates() {
     const std::filesystem::path certificates = directory_ / "certs";
-    if (auto made = write_authority(certificates, "demo authority", std::chrono::days(1)); !made) {
+    if (auto made = write_authority(certificates, "demo", std::chrono::days(1)); !made) {
       return made;
     }
-    if (auto made = write_certificate(certificates, {.name = "node",
-                                                     .names = names_of_node("node", "demo", {}),
-                                                     .life = std::chrono::days(1)});
+    if (auto made = write_certificate(certificates,
+                                      {.name = "node",
+                                       .names = names_of_node(certificates, "node", "demo", {}),
+                                       .life = std::chrono::days(1)});
         !made) {
       return made;
     }

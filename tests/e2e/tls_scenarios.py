@@ -323,6 +323,8 @@ def scenario_make_and_show_certificates(lab):
         (1, "has an authority already", ["new"]),
         (2, "name of the cluster", ["sign", "--client", "x.starling"]),
         (2, "name of the cluster", ["sign", "--client", "app", "starling"]),
+        (2, "name of the cluster", ["sign", "--client", "app", "X.STARLING"]),
+        (2, "has the certificate of a node", ["sign", "--client", "a"]),
         (2, "sign wants the --name", ["sign", "../a"]),
         (1, "neither a DNS name nor an IP address", ["sign", "b", "a b"]),
         (2, "there is no 'renew'", ["renew"]),
@@ -333,6 +335,22 @@ def scenario_make_and_show_certificates(lab):
         done = run_kvctl("cert", *args, "--dir", authority.directory)
         check_equal(done.returncode, code, f"kvctl cert {args}: {done.stderr}")
         check_contains(done.stderr, reason, f"kvctl cert {args}")
+
+
+def scenario_a_renewal_keeps_cluster_and_hosts(lab):
+    """kvctl cert sign and setup keep the cluster of the authority and the hosts of a node; a client's name is no DNS name"""
+    authority = Authority(lab, cluster="shop")
+    names = ["a.shop", "a", "localhost", "127.0.0.1", "::1"]
+
+    def names_after(owner, *args):
+        check_equal(run_kvctl("cert", *args, "--dir", authority.directory).returncode, 0, f"kvctl cert {args}")
+        return json.loads(authority.cert("show", authority.directory / owner / "tls.crt", "-o", "json"))["names"]
+
+    for args in ["sign", "a", "db1.example"], ["sign", "a"], ["setup", "a"]:
+        check_equal(names_after("a", *args), [*names, "db1.example"], f"names after {args}")
+    check_equal(names_after("a", "sign", "a", "db2.example"), [*names, "db2.example"], "names after a move")
+    check_equal(names_after("other", "sign", "--client", "other"), [], "names of a client")
+    check_equal(run_kvctl("cert", "sign", "--client", "shop", "--dir", authority.directory).returncode, 2, "a client named as the cluster")
 
 
 def scenario_demo_with_tls(lab):

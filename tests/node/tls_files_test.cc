@@ -58,6 +58,17 @@ TEST_CASE("changed certificates are loaded once they fit together and lie still"
   CHECK_FALSE(files->look());
 }
 
+TEST_CASE("a new certificate that the members would refuse is not used") {
+  CertificateBench bench;
+  auto files = bench.open();
+  REQUIRE(files);
+  bench.write(test::pems_of(bench.authority, {"a.starling", "ac1"}));
+  CHECK_FALSE(files->reload());
+  CHECK(bench.log.text().contains("does not name the cluster"));
+  bench.write(test::pems_of(bench.authority, {"A.C1"}));
+  CHECK(files->reload());
+}
+
 TEST_CASE("a wrong file is named at the start, and an open key is warned of") {
   CertificateBench bench;
   std::filesystem::permissions(bench.directory / "tls.key",

@@ -8,6 +8,7 @@
 
 #include <openssl/rand.h>
 #include <openssl/x509v3.h>
+#include <strings.h>
 
 #include "wire/tls/openssl.h"
 
@@ -150,6 +151,15 @@ std::expected<std::vector<Certificate>, std::string> read_certificates(std::stri
     return std::unexpected("there is no certificate in PEM form: " + take_error());
   }
   return found;
+}
+
+bool names_cluster(const std::vector<std::string>& names, std::string_view cluster) {
+  const std::string domain = "." + std::string(cluster);
+  return std::ranges::any_of(names, [&](const std::string& name) {
+    const std::string dotted = "." + name;
+    return dotted.size() >= domain.size() &&
+           ::strcasecmp(dotted.c_str() + dotted.size() - domain.size(), domain.c_str()) == 0;
+  });
 }
 
 std::expected<Issued, std::string> make_authority(const std::string& name, std::chrono::days life) {

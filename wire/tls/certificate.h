@@ -22,6 +22,10 @@ struct Certificate {
 [[nodiscard]] std::expected<std::vector<Certificate>, std::string> read_certificates(
     std::string_view pem);
 
+// True if a certificate with these names is that of a node of the cluster: one of them is "shop" or
+// ends in ".shop". As in DNS, capitals make no difference.
+[[nodiscard]] bool names_cluster(const std::vector<std::string>& names, std::string_view cluster);
+
 // A certificate and its key, as PEM texts. The key is on the curve P-256: its signatures need much
 // less CPU than those of RSA.
 struct Issued {
