@@ -147,5 +147,17 @@ TEST_CASE("no user is made before every member knows users") {
   CHECK(cluster.within_ms(10'000, [&] { return !run_on(cluster, "a", true, make).refusal; }));
 }
 
+TEST_CASE("a node that has never met a member changes users if the cluster has some") {
+  TestCluster cluster;
+  meet(cluster, {"b"});
+  const auto make = [](UserStore& store) { store.write(User("app")); };
+  REQUIRE_FALSE(run_on(cluster, "a", true, make).refusal);
+  cluster.network = [](const std::string& from, const std::string& to, wire::PeerMessage&) {
+    return from != "b" && to != "b";
+  };
+  cluster.add("c", {"a"}, {});
+  CHECK(cluster.within_ms(5'000, [&] { return !run_on(cluster, "c", true, make).refusal; }));
+}
+
 }  // namespace
 }  // namespace starling::test

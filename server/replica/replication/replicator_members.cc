@@ -82,8 +82,11 @@ std::optional<StreamRules> Replicator::new_stream_rules() {
         (level == features_.end() || level->second < wire::streams_feature)) {
       rules.problem =
           "streams, users and deadlines of hash fields work once every member knows them, and " +
-          member.name + " has not said so: upgrade it, or `kvctl forget " + member.name +
-          "` if it will not return";
+          member.name +
+          (level == features_.end()
+               ? " has not met this node: start it, write at a node that has met it,"
+               : " has not said so: upgrade it,") +
+          " or `kvctl forget " + member.name + "` if it will not return";
       break;
     }
   }

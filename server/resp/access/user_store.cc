@@ -26,12 +26,13 @@ UserStore::Versions UserStore::read() const {
   return versions;
 }
 
-// A member of an older version would let everybody in. It does not know streams either.
+// A member of an older version would let everybody in. It does not know streams either. If there
+// are users already, the writer of the first one has heard from every member.
 void UserStore::put(std::string_view name, std::string text) {
-  if (!tx_.may_write_streams()) {
-    return;
+  InternalTexts users(tx_, InternalTexts::users);
+  if (users.count() > 0 || tx_.may_write_streams()) {
+    users.set(name, std::move(text));
   }
-  InternalTexts(tx_, InternalTexts::users).set(name, std::move(text));
 }
 
 void UserStore::write(const User& user) { put(user.name, user.describe()); }
