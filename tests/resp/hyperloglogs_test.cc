@@ -47,6 +47,18 @@ TEST_CASE("what GET shows can be SET, and counted on") {
   CHECK(redis.ask("PFADD s a") == wrong_type);
 }
 
+TEST_CASE("an empty one is copied, renamed and moved") {
+  TestServer redis;
+  redis.ask("PFADD e");
+  redis.ask("SET t text");
+  CHECK(redis.ask("COPY e t REPLACE") == "1");
+  CHECK(redis.ask("RENAME e f") == "OK");
+  CHECK(redis.ask("EXISTS t f") == "2");
+  CHECK(redis.ask("MOVE f 1") == "1");
+  redis.ask("SELECT 1");
+  CHECK(redis.ask("EXISTS f") == "1");
+}
+
 TEST_CASE("a large one lies in chunks, is copied, merged and renamed") {
   TestServer redis;
   for (std::size_t first = 0; first < 10'000; first += 500) {

@@ -66,7 +66,9 @@ bool join_hyperloglog(Object& object, const HyperLogLog& more) {
       join_chunk(object, i, seen);
     }
   }
-  if (object.holds(ObjectType::hyperloglog) && seen.covers(more)) {
+  // A key that this command has just made anew has no root yet.
+  if (object.holds(ObjectType::hyperloglog) && seen.covers(more) &&
+      !tx.dotted(root_cell(object)).empty()) {
     return false;
   }
   root.join(more);
