@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <unordered_map>
 #include <unordered_set>
 
 #include "crdt/stream_group.h"
@@ -313,6 +314,13 @@ std::optional<KeyEvent> event_of(const replica::KeyspaceEvents::Changed& changed
   }
 }
 
+bool exists(Backend& backend, const ObjectKey& key) {
+  bool is_there = true;
+  (void)backend.replica().run(
+      [&](replica::Transaction& tx) { is_there = Object(tx, key).exists(); }, {}, backend.now());
+  return is_there;
+}
+
 }  // namespace
 
 // ---------------------------------------------------------------- subscribed classes
@@ -423,23 +431,29 @@ void KeyEvents::tell_changes() {
   if (!backend_.replica().keyspace_events().watched()) {
     return;
   }
-  const auto keyspace_events = backend_.replica().keyspace_events().take();
+  using Changes = replica::KeyspaceEvents;
+  const std::vector<Changes::Changed> changes = backend_.replica().keyspace_events().take();
+  std::unordered_map<ObjectKey, const Changes::Changed*, replica::ObjectKeyHash> last_of_key;
+  for (const Changes::Changed& change : changes) {
+    last_of_key[change.key] = &change;
+  }
   std::vector<KeyEvent> events;
-  for (std::size_t i = 0; i < keyspace_events.size(); ++i) {
-    if (const auto event = event_of(keyspace_events[i])) {
+  const ObjectKey* deleted = nullptr;  // by the changes just before
+  for (const Changes::Changed& change : changes) {
+    const bool is_write = change.what == Changes::What::written;
+    if (is_write && !change.added && deleted != nullptr && *deleted == change.key) {
+      continue;  // a delete resets each counter of the key
+    }
+    if (const auto event = event_of(change)) {
       events.push_back(*event);
     }
-    const bool last_of_key =
-        i + 1 == keyspace_events.size() || keyspace_events[i + 1].key != keyspace_events[i].key;
-    if (last_of_key && keyspace_events[i].what == replica::KeyspaceEvents::What::written) {
-      bool exists = true;
-      (void)backend_.replica().run(
-          [&](replica::Transaction& tx) { exists = Object(tx, keyspace_events[i].key).exists(); },
-          {}, backend_.now());
-      if (!exists) {
-        events.push_back({keyspace_events[i].key, "del", 'g'});
-      }
+    const bool is_delete =
+        is_write && ((change.kind == CellKind::header && !change.added) ||
+                     (last_of_key[change.key] == &change && !exists(backend_, change.key)));
+    if (is_delete) {
+      events.push_back({change.key, "del", 'g'});
     }
+    deleted = is_delete ? &change.key : nullptr;
   }
   tell(events);
 }
