@@ -158,7 +158,11 @@ std::optional<std::int64_t> ConsumerGroup::lag() const {
       group_.entries_read != StreamGroup::unknown && !progress.has_gaps_from(last);
   const std::int64_t read =
       is_counted && added > 0 ? group_.entries_read : progress.added_upto(last);
-  return read == StreamGroup::unknown ? std::nullopt : std::optional(added - read);
+  if (read == StreamGroup::unknown) {
+    return std::nullopt;
+  }
+  // A concurrent delete may have taken entries that the group has counted.
+  return tx_.alone() ? added - read : std::max<std::int64_t>(added - read, 0);
 }
 
 // ---------------------------------------------------------------- consumers
@@ -276,6 +280,10 @@ std::uint64_t ConsumerGroup::read(const Read& read, const Stream::Visit& visit) 
           group_.entries_read != StreamGroup::unknown && !progress.has_gaps_from(id);
       group_.entries_read = is_counted ? group_.entries_read + 1 : progress.added_upto(id);
     }
+  }
+  // The count misses late entries and concurrent reads. It is exact again once nothing is left.
+  if (!tx_.alone() && of_others == 0 && (to_end || reached == progress.state.last)) {
+    group_.entries_read = static_cast<std::int64_t>(progress.state.added);
   }
   see_consumer(read.consumer);
   group_.add(known(to_end ? std::max(reached, last) : reached, ~of_others));
