@@ -245,7 +245,7 @@ ParsedAs<void> add_field_times(const Document& times, ImportLine& line) {
   }
   for (std::size_t i = 0; i < words->size(); i += 2) {
     const std::string& ms = (*words)[i + 1];
-    if (ms.empty() || ms.size() > 14 || ms.find_first_not_of("0123456789") != std::string::npos) {
+    if (ms.empty() || ms.size() > 15 || ms.find_first_not_of("0123456789") != std::string::npos) {
       return std::unexpected("\"field_ttl_ms\" must have numbers of milliseconds");
     }
     const Command& filled = line.commands.front();
@@ -327,11 +327,12 @@ std::expected<ImportLine, std::string> parse_ndjson(std::string_view line, std::
                              std::move(base));
   const auto ttl = document.find("ttl_ms");
   if (parsed && ttl != document.end() && !ttl->is_null()) {
-    constexpr std::uint64_t most = std::numeric_limits<std::int64_t>::max() / 2;
-    if (!ttl->is_number_unsigned() || *ttl == 0 || ttl->get<std::uint64_t>() > most) {
+    constexpr std::uint64_t most =
+        std::numeric_limits<std::int64_t>::max() / 2;  // 146 million years
+    if (!ttl->is_number_unsigned() || *ttl == 0) {
       return std::unexpected("\"ttl_ms\" must be a number of milliseconds above 0");
     }
-    parsed->ttl_ms = ttl->get<std::int64_t>();
+    parsed->ttl_ms = static_cast<std::int64_t>(std::min(ttl->get<std::uint64_t>(), most));
   }
   if (const auto times = document.find("field_ttl_ms"); parsed && times != document.end()) {
     if (auto added = add_field_times(*times, *parsed); !added) {

@@ -542,7 +542,8 @@ int run_conflicts(Session& session, const Invocation& call) {
   }
   const Json& lines = array_of(document, "conflicts");
   for (const Json& line : lines) {
-    print_line(escaped(text_of(line, "sentence")));
+    const int db = line.value("db", 0);
+    print_line(escaped(text_of(line, "sentence")) + (db == 0 ? "" : fmt::format(" (--db {})", db)));
   }
   if (lines.empty()) {
     print_line(call.args.empty() ? "no conflicts" : "no conflicts of this key");

@@ -78,10 +78,11 @@ StoreResult<RecoveredNode> recover_node(Store& store, const Config& config, Now 
     return std::unexpected(cluster.error());
   }
   if (*cluster && **cluster != config.cluster) {
-    return std::unexpected(
-        StoreError{StoreError::Code::refused, "this directory belongs to cluster \"" + **cluster +
-                                                  "\", not \"" + config.cluster +
-                                                  "\"; check --cluster and --data"});
+    return std::unexpected(StoreError{StoreError::Code::refused,
+                                      "this directory belongs to cluster \"" + **cluster +
+                                          "\", not \"" + config.cluster +
+                                          "\"; check --cluster and --data. If its first start had "
+                                          "a wrong --cluster, and it has never joined, empty it"});
   }
   const bool fresh = !*cluster;
   const auto node = fact(fact_node);

@@ -89,10 +89,12 @@ View Replica::Impl::view(Now now) const {
   }
   if (!readiness_.joined()) {
     const std::string problems = replicator_.join_problems();
-    view.not_ready_reasons.push_back(replicator_.join_goal()
-                                         ? "catching up with the member it joined"
-                                         : "no member of --join was reached yet" +
-                                               (problems.empty() ? "" : " (" + problems + ")"));
+    view.not_ready_reasons.push_back(
+        replicator_.join_goal() ? "catching up with the member it joined"
+        : config_.join.empty()  ? "its first start had --join, and it has not joined yet: start it "
+                                  "with --join, or empty the directory to begin a new cluster"
+                                : "no member of --join was reached yet" +
+                                     (problems.empty() ? "" : " (" + problems + ")"));
   }
   view.state_sync = transfer_.progress();
   if (view.state_sync) {

@@ -228,6 +228,7 @@ TEST_CASE("a line of an export becomes the commands that bring it back") {
   CHECK(entries[0] == Command{CommandCode::stream_put, 0, "k", {"5-1", "f", "v"}, 0});
   CHECK(entries[1].args == Words{"6-0"});
   CHECK(parse_ndjson(R"({"key":"k","type":"string","value":"v","ttl_ms":5})", 0)->ttl_ms == 5);
+  CHECK(parse_ndjson(R"({"key":"k","type":"string","value":"v","ttl_ms":9223370238599504381})", 0));
   CHECK_FALSE(parse_ndjson(R"({"key":"k","type":"string","value":"v","ttl_ms":null})", 0)->ttl_ms);
 }
 

@@ -145,6 +145,12 @@ def scenario_troubles_at_the_start(lab):
     check(re.search(rf"{a.doors['peer']} .*pid={a.process.pid}\b", sockets), "ss names the process that has the port")
     a.stop()
     check_contains(a.refuses_to_start(1, "--cluster", "other"), "this directory belongs to cluster", "another cluster")
+    lonely = lab.prepare("lonely")
+    lonely.launch("--join", lonely.doors["peer"])
+    eventually(lambda: "empty its directory and leave out --join" in lonely.log(), "the node says that it has reached itself")
+    lonely.stop()
+    lonely.launch()
+    eventually(lambda: "its first start had --join" in lonely.kvctl("health").stderr, "the node says why it is not ready")
     return f"{len(troubles) + 1} messages"
 
 
