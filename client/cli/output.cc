@@ -65,8 +65,7 @@ Hint hint(ErrorCode code) {
       return {"the node has more work than it can queue", "try again in a moment"};
     case ErrorCode::refused:
       return {"the policy of this node or the rights of the user do not allow it",
-              "log in as a user who may (--user NAME); partition and heal need a kvd that was "
-              "started with --allow-faults"};
+              "log in as a user who may (--user NAME), or change the flag that the node names"};
     case ErrorCode::storage:
       return {"bytes on its disk are damaged", "do not delete anything; see the log of kvd"};
     case ErrorCode::unsupported:
