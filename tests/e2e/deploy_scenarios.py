@@ -204,8 +204,8 @@ def scenario_compose_with_tls(lab):
     for name, service in services.items():
         check_equal(service["depends_on"], {"setup": {"condition": "service_completed_successfully"}}, f"{name} waits for its files")
         words = [*entry_of_image()[1:], *shlex.split(service["command"])]
-        check_flags(name, words)
         flags[name] = [here(service, word) for word in words]
+        check_flags(name, flags[name])
     nodes = start_cluster(lab, flags)
     environment = {name: here(services["a"], value) for name, value in services["a"]["environment"].items()}
     check_clients(nodes, client, *passwords, environment)

@@ -8,6 +8,7 @@ import select
 import signal
 import socket
 import subprocess
+import termios
 import threading
 import time
 
@@ -191,7 +192,7 @@ def scenario_shell(lab):
         os.execve(BIN / "kvctl", ["kvctl", "-n", a.doors["client"], "shell"], {"HOME": str(home), "TERM": "xterm"})
     said = b""
 
-    # Waits for the next prompt, too: a Ctrl-D before it does not arrive as one.
+    # Waits until the editor reads again, which is after its prompt: an earlier Ctrl-D does not arrive as one.
     def typed(text, wanted=b""):
         nonlocal said
         os.write(terminal, text)
@@ -201,6 +202,7 @@ def scenario_shell(lab):
                     raise TooLate(f"kvctl shell says {said}, without {part}")
                 said += os.read(terminal, 4096)
             said = said[said.index(part) + len(part) :]
+        eventually(lambda: not termios.tcgetattr(terminal)[3] & termios.ICANON, "the editor reads single keys", step=0.005)
 
     def end():
         ended, status = os.waitpid(process, os.WNOHANG)
