@@ -11,6 +11,8 @@
 #include <zlib.h>
 #include <zstd.h>
 
+#include "crdt/editor_text.h"
+
 namespace starling::migration {
 namespace {
 
@@ -239,9 +241,9 @@ std::expected<void, std::string> ByteSource::decode(const std::string& encoding)
   const std::string first(peek(4));
   std::string name = encoding;
   std::size_t mark = 0;
-  if (first.starts_with("\xEF\xBB\xBF")) {
-    mark = 3;
-  } else if (first.starts_with("\xFF\xFE") || first.starts_with("\xFE\xFF")) {
+  if (first.starts_with(utf8_mark)) {
+    mark = utf8_mark.size();
+  } else if (is_utf16(first)) {
     mark = 2;
     name = first.starts_with("\xFF") ? "UTF-16LE" : "UTF-16BE";
   } else if (name.empty() && first.size() == 4 && (first[0] == '\0') != (first[1] == '\0')) {
