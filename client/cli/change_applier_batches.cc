@@ -17,7 +17,7 @@ namespace {
 
 constexpr std::int64_t mark_days = 7;
 
-// Turns a lone MSET into a SET for each key, so that only the key is left out that does not fit.
+// Turns a lone MSET into a SET for each key, so that a refused value costs only its own key.
 void split_mset(std::vector<Command>& commands) {
   if (commands.size() != 1 || commands.front().code != CommandCode::redis ||
       !commands.front().args.front().starts_with("MSET") || commands.front().args.size() < 5) {

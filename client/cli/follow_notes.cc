@@ -49,7 +49,7 @@ bool is_another(const std::string& process) {
   return process != name_of_process() && !is_dead(process);
 }
 
-// It stands behind the address or the stream.
+// The name of the selection ends the key of a note, behind the address or the replication id.
 Selection selection_of_note(std::string_view key) {
   key.remove_prefix(key.starts_with(lease_mark) ? lease_mark.size() : key.find(' ') + 1);
   return Selection::of_name(key.substr(key.find(' ') + 1));

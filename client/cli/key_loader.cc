@@ -18,8 +18,8 @@ namespace {
 using migration::RedisPart;
 using migration::RedisType;
 
-// A node runs a small batch fastest: it keeps an index of the changes only for a large one.
 constexpr std::size_t batches_under_way = 32;
+// A node runs a small batch fastest: it keeps an index of the changes only for a large one.
 constexpr std::size_t batch_words = 256;  // keys and items
 constexpr std::size_t batch_bytes = 256u << 10;
 // The usual limits of a node, for a dry run.

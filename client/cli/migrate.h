@@ -22,7 +22,7 @@ int export_to_redis(Session& session, const Invocation& call);
 void tell_of_import(const std::string& news);
 
 // The command, "import" or "export", cannot go on because of the Redis. The advice is given unless
-// the error is about the login or the protocol, where it would not help.
+// the error has a mend of its own, as a wrong login, a renamed command or a full Redis has.
 [[nodiscard]] Failure redis_failure(std::string_view command, const migration::RedisServer& server,
                                     const std::string& error, std::string advice);
 
