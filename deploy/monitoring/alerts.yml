@@ -3,6 +3,14 @@
 groups:
   - name: starling
     rules:
+      # A target counts as a node if the name of its job says so, or if it had the metrics of a node in the last week.
+      - alert: StarlingNodeDown
+        expr: up{job=~".*(starling|kvd).*"} == 0 or (up == 0 and on (job, instance) last_over_time(starling_ready[7d]))
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: 'Prometheus gets no metrics from {{ $labels.instance }}'
+          description: 'The node is down or stuck, or the network, the certificate or the login of Prometheus is wrong.'
       - alert: StarlingNodeNotReady
         expr: starling_ready == 0
         for: 5m
@@ -38,10 +46,10 @@ groups:
           summary: 'A checkpoint of {{ $labels.instance }} has failed'
           description: 'Nothing is lost, but memory and log grow until one succeeds. The log of the node says why; usually the disk is full.'
       - alert: StarlingDataDamaged
-        expr: starling_quarantined_cells > 0
+        expr: starling_data_damaged == 1 or starling_quarantined_cells > 0
         labels: {severity: critical}
         annotations:
-          summary: '{{ $labels.instance }} has stored bytes that do not decode'
+          summary: '{{ $labels.instance }} has damaged data on its disk'
           description: 'Suspect the disk. `kvctl repair` copies the data of another member.'
       - alert: StarlingWritesStall
         expr: rate(starling_write_stall_seconds_total[5m]) > 0.05
@@ -65,7 +73,7 @@ groups:
           summary: 'A sync of the log of {{ $labels.instance }} takes {{ $value | humanizeDuration }}'
           description: 'The disk is slow or shared. With --sync always each write waits for it.'
       - alert: StarlingClocksDiffer
-        expr: abs(starling_peer_clock_skew_seconds) > 2
+        expr: abs(starling_peer_clock_skew_seconds) > 2 and starling_peer_connected == 1
         for: 5m
         labels: {severity: warning}
         annotations:

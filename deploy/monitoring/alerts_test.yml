@@ -8,6 +8,7 @@ tests:
       - {series: 'starling_ready{instance="bad"}', values: '0x60'}
       - {series: 'starling_peer_connected{instance="good",peer="bad"}', values: '1x60'}
       - {series: 'starling_peer_connected{instance="bad",peer="good"}', values: '0x60'}
+      - {series: 'starling_peer_connected{instance="bad",peer="third"}', values: '1x60'}
       - {series: 'starling_peer_behind_ops{instance="good",peer="bad"}', values: '20000x60'}
       - {series: 'starling_peer_behind_ops{instance="bad",peer="good"}', values: '20000x60'}
       - {series: 'starling_disk_free_bytes{instance="good"}', values: '50x60'}
@@ -27,7 +28,8 @@ tests:
       - {series: 'starling_log_syncs_total{instance="good"}', values: '0+60x60'}
       - {series: 'starling_log_syncs_total{instance="bad"}', values: '0+60x60'}
       - {series: 'starling_peer_clock_skew_seconds{instance="good",peer="bad"}', values: '-1x60'}
-      - {series: 'starling_peer_clock_skew_seconds{instance="bad",peer="good"}', values: '-60x60'}
+      - {series: 'starling_peer_clock_skew_seconds{instance="bad",peer="good"}', values: '-60x60'}  # not connected, so it is old
+      - {series: 'starling_peer_clock_skew_seconds{instance="bad",peer="third"}', values: '-60x60'}
       - {series: 'starling_log_bytes{instance="good"}', values: '10x60'}
       - {series: 'starling_log_bytes{instance="bad"}', values: '95x60'}
       - {series: 'starling_log_budget_bytes{instance="good"}', values: '100x60'}
@@ -50,3 +52,29 @@ tests:
           - {labels: '{alertname="StarlingClocksDiffer",instance="bad"}', value: 1}
           - {labels: '{alertname="StarlingLogNearItsBudget",instance="bad"}', value: 1}
           - {labels: '{alertname="StarlingCertificateEnds",instance="bad"}', value: 1}
+  - name: a target that does not answer counts only if it is a node
+    interval: 1m
+    input_series:
+      - {series: 'up{job="pods",instance="good"}', values: '1x60'}
+      - {series: 'starling_ready{job="pods",instance="good"}', values: '1x60'}
+      - {series: 'up{job="pods",instance="dead"}', values: '1x10 0x50'}
+      - {series: 'starling_ready{job="pods",instance="dead"}', values: '1x10 stale'}
+      - {series: 'up{job="pods",instance="another program"}', values: '0x60'}
+      - {series: 'up{job="starling",instance="never reached"}', values: '0x60'}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 1h
+        exp_samples:
+          - {labels: '{alertname="StarlingNodeDown",instance="dead"}', value: 1}
+          - {labels: '{alertname="StarlingNodeDown",instance="never reached"}', value: 1}
+  - name: a wrong checksum is damage, too
+    interval: 1m
+    input_series:
+      - {series: 'starling_data_damaged{instance="good"}', values: '0x60'}
+      - {series: 'starling_data_damaged{instance="bad"}', values: '1x60'}
+      - {series: 'starling_quarantined_cells{instance="bad"}', values: '0x60'}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 1h
+        exp_samples:
+          - {labels: '{alertname="StarlingDataDamaged",instance="bad"}', value: 1}

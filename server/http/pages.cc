@@ -132,6 +132,12 @@ void write_peer_metrics(MetricsText& text, const replica::View& view) {
   per_peer(text, view, [](const PeerView& p) { return std::uint64_t{p.below_log ? 1u : 0u}; });
 }
 
+bool has_damaged_data(const replica::View& view) {
+  return std::ranges::any_of(view.not_ready_reasons, [](const std::string& reason) {
+    return reason.starts_with("stored data is damaged");
+  });
+}
+
 void write_core_metrics(MetricsText& text, const NodeStatus& snapshot) {
   const replica::View& view = snapshot.view;
   text.counter("starling_commands_total", "Commands of clients that were run or refused.")
@@ -176,6 +182,9 @@ void write_core_metrics(MetricsText& text, const NodeStatus& snapshot) {
       .sample(view.markers);
   text.gauge("starling_quarantined_cells", "Stored cells that do not decode.")
       .sample(view.quarantined);
+  text.gauge("starling_data_damaged",
+             "1 if the node has found damage in its state files, such as a wrong checksum.")
+      .sample(std::uint64_t{has_damaged_data(view) ? 1u : 0u});
   text.gauge("starling_log_position", "Number of the last record of the log.")
       .sample(view.log_position);
   text.gauge("starling_log_bytes", "Size of the log on the disk, about.").sample(view.log_bytes);
