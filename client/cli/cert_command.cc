@@ -69,6 +69,27 @@ void print_certificate(const Globals& globals, const std::string& path,
                          left.count() < 0 ? "expired" : fmt::format("{} days left", left.count())));
 }
 
+struct WrittenPath {
+  std::string path;
+  std::string_view purpose{};
+};
+
+// {"paths":["certs/ca.crt","certs/ca.key"]}, or a line for each path.
+int print_paths(const Globals& globals, const std::vector<WrittenPath>& written) {
+  std::vector<std::string> paths;
+  for (const auto& [path, purpose] : written) {
+    if (globals.json) {
+      paths.push_back(json_bytes(path));
+    } else {
+      print_line(purpose.empty() ? path : fmt::format("{}  {}", path, purpose));
+    }
+  }
+  if (globals.json) {
+    print_line(fmt::format(R"({{"paths":[{}]}})", fmt::join(paths, ",")));
+  }
+  return exit_ok;
+}
+
 int show_certificates(const Globals& globals, const std::vector<std::string>& files) {
   if (files.empty()) {
     return cert_failure(globals, exit_usage, "which file?", "kvctl cert show certs/a/tls.crt");
@@ -124,20 +145,20 @@ int set_up_cluster(const Globals& globals, const std::string& directory, const s
   if (auto written = write_cluster(directory, cluster, life, nodes); !written) {
     return cert_failure(globals, exit_failed, written.error());
   }
+  std::vector<WrittenPath> paths;
   for (const std::string& node : nodes) {
-    print_line(fmt::format("{}/{}  for this node", directory, node));
+    paths.push_back({directory + "/" + node, "for this node"});
   }
-  print_line(fmt::format("{}/{}  for clients, with the password", directory, first_client));
-  return exit_ok;
+  paths.push_back({directory + "/" + first_client, "for clients, with the password"});
+  return print_paths(globals, paths);
 }
 
 int sign(const Globals& globals, const std::string& directory, const tls::Request& request) {
   if (const auto written = write_certificate(directory, request); !written) {
     return cert_failure(globals, exit_failed, written.error());
   }
-  print_line(
-      fmt::format("{0}/{1}/tls.crt\n{0}/{1}/tls.key\n{0}/{1}/ca.crt", directory, request.name));
-  return exit_ok;
+  const std::string own = directory + "/" + request.name;
+  return print_paths(globals, {{own + "/tls.crt"}, {own + "/tls.key"}, {own + "/ca.crt"}});
 }
 
 }  // namespace
@@ -167,11 +188,9 @@ int run_cert(Session& session, const Invocation& call) {
     if (auto made = write_authority(directory, cluster, days(*life)); !made) {
       return cert_failure(globals, exit_failed, made.error(), "choose another --dir");
     }
-    print_line(
-        fmt::format("{0}/ca.crt  for every node and client\n{0}/ca.key  signs certificates: "
-                    "keep it off the nodes",
-                    directory));
-    return exit_ok;
+    return print_paths(globals,
+                       {{directory + "/ca.crt", "for every node and client"},
+                        {directory + "/ca.key", "signs certificates: keep it off the nodes"}});
   }
   if (action == "setup") {
     return set_up_cluster(globals, directory, cluster, days(*life), rest);

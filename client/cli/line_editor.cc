@@ -1,22 +1,28 @@
 #include "client/cli/line_editor.h"
 
+#include <clocale>
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
 #include <fcntl.h>
 #include <iostream>
 #include <memory>
+#include <string_view>
 #include <unistd.h>
 #include <utility>
 
 #include <editline/readline.h>
+#include <langinfo.h>
+#include <termios.h>
 
+#include "client/cli/terminal.h"
 #include "crdt/editor_text.h"
 
 namespace starling::cli {
 namespace {
 
 constexpr int most_lines = 1000;  // in the history
+constexpr int ctrl_c = 3;
 
 // The words for completion. libedit calls plain functions, which find them here.
 std::vector<std::string>& words_to_complete() {
@@ -43,16 +49,55 @@ char** complete(const char* text, int begin, int) {
   return begin == 0 ? ::rl_completion_matches(text, next_word) : nullptr;
 }
 
+// libedit drops the bytes that are no characters of the locale, and the C locale has only ASCII.
+// False if no better locale is installed.
+bool choose_character_set() {
+  const auto has_more_than_ascii = [](const char* locale) {
+    return std::setlocale(LC_CTYPE, locale) != nullptr &&
+           std::string_view(::nl_langinfo(CODESET)) != "ANSI_X3.4-1968";
+  };
+  return has_more_than_ascii("") || has_more_than_ascii("C.UTF-8");
+}
+
+int drop_line(int, int) {
+  ::rl_done = 1;  // readline() returns no line
+  return 0;
+}
+
+// While the editor reads, Ctrl-C is a key that drops the line, and no signal.
+std::optional<std::string> edit_line(const std::string& prompt) {
+  termios usual{};
+  const bool has_modes = ::tcgetattr(STDIN_FILENO, &usual) == 0;
+  if (has_modes) {
+    termios editing = usual;
+    editing.c_cc[VINTR] = _POSIX_VDISABLE;
+    (void)::tcsetattr(STDIN_FILENO, TCSANOW, &editing);
+  }
+  const std::unique_ptr<char, decltype(&std::free)> line(::readline(prompt.c_str()), std::free);
+  if (has_modes) {
+    (void)::tcsetattr(STDIN_FILENO, TCSANOW, &usual);
+  }
+  if (::rl_done != 0) {
+    print_line("^C");
+    (void)flush_output();
+    return std::string();
+  }
+  return line ? std::optional<std::string>(line.get()) : std::nullopt;
+}
+
 }  // namespace
 
 LineEditor::LineEditor(const std::function<std::vector<std::string>()>& words, std::string history)
-    : is_terminal_(::isatty(STDIN_FILENO) == 1), history_(std::move(history)) {
-  if (!is_terminal_) {
+    : is_terminal_(::isatty(STDIN_FILENO) == 1),
+      edits_(is_terminal_ && choose_character_set()),
+      history_(std::move(history)) {
+  if (!edits_) {
     return;
   }
   words_to_complete() = words();
   ::rl_readline_name = "kvctl";
   ::rl_initialize();
+  (void)::rl_add_defun("drop-line", drop_line, ctrl_c);
   ::rl_attempted_completion_function = complete;
   ::using_history();
   ::stifle_history(most_lines);
@@ -62,17 +107,19 @@ LineEditor::LineEditor(const std::function<std::vector<std::string>()>& words, s
 }
 
 std::optional<std::string> LineEditor::read(const std::string& prompt) {
-  if (!is_terminal_) {
-    std::string line;
-    return std::getline(std::cin, line) ? std::optional<std::string>(bare_line(line))
-                                        : std::nullopt;
+  if (edits_) {
+    return edit_line(prompt);
   }
-  const std::unique_ptr<char, decltype(&std::free)> line(::readline(prompt.c_str()), std::free);
-  return line ? std::optional<std::string>(line.get()) : std::nullopt;
+  if (is_terminal_) {
+    print(prompt);
+    (void)flush_output();
+  }
+  std::string line;
+  return std::getline(std::cin, line) ? std::optional<std::string>(bare_line(line)) : std::nullopt;
 }
 
 void LineEditor::remember(const std::string& line) {
-  if (!is_terminal_) {
+  if (!edits_) {
     return;
   }
   ::add_history(line.c_str());

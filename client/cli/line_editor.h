@@ -16,7 +16,7 @@ class LineEditor {
   // `history` is the file that keeps lines; empty: none does.
   LineEditor(const std::function<std::vector<std::string>()>& words, std::string history);
 
-  // nullopt: the input has ended.
+  // nullopt: the input has ended. Ctrl-C gives an empty line.
   [[nodiscard]] std::optional<std::string> read(const std::string& prompt);
   // Adds a line to the history, in memory and in the file.
   void remember(const std::string& line);
@@ -24,6 +24,7 @@ class LineEditor {
 
  private:
   bool is_terminal_;
+  bool edits_;  // false: lines are read as they come, without history and completion
   std::string history_;
 };
 

@@ -1,6 +1,9 @@
 // The main function of kvctl.
 #include <csignal>
 #include <cstdio>
+#include <string>
+#include <utility>
+#include <vector>
 
 #include <fmt/format.h>
 
@@ -12,15 +15,30 @@
 
 namespace {
 
+int wrong_usage(bool as_json, std::string problem) {
+  using namespace starling::cli;
+  Globals globals;
+  globals.json = as_json;
+  return fail(globals, {.exit = exit_usage,
+                        .code = "usage",
+                        .what = std::move(problem),
+                        .where = {},
+                        .cause = {},
+                        .advice = "`kvctl help` lists the commands"});
+}
+
 int run(int argc, char** argv) {
   using namespace starling::cli;
-  auto parsed = parse({argv + 1, argv + argc});
+  const std::vector<std::string> args(argv + 1, argv + argc);
+  const bool as_json = asks_for_json(args).value_or(false);
+  auto parsed = parse(args);
   if (!parsed) {
-    fmt::print(stderr, "kvctl: {}\n  do:     `kvctl help` lists the commands\n",
-               escaped(parsed.error()));
-    return exit_usage;
+    return wrong_usage(as_json, parsed.error());
   }
   const CommandSpec* command = parsed->call.command;
+  if (as_json && command == nullptr && !parsed->help) {
+    return wrong_usage(as_json, "the command is missing");
+  }
   if (parsed->help || command == nullptr) {
     print(command == nullptr ? overview() : help_for(*command));
     return parsed->help ? exit_ok : exit_usage;

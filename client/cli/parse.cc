@@ -257,6 +257,21 @@ bool must_be_given_once(const CommandSpec* command, const std::string& name) {
 
 }  // namespace
 
+std::optional<bool> asks_for_json(const std::vector<std::string>& args) {
+  const auto word = find_command_word(args);
+  const CommandSpec* command = word ? find_command(args[*word]) : nullptr;
+  const std::size_t end = command != nullptr && command->takes_all ? *word : args.size();
+  std::optional<bool> json;
+  for (std::size_t i = 0; i < end && args[i] != "--"; ++i) {
+    if (args[i] == "-o" || args[i] == "--output") {
+      json = i + 1 < end && args[i + 1] == "json";
+    } else if (args[i].starts_with("-o") || args[i].starts_with("--output=")) {
+      json = args[i] == "-ojson" || args[i] == "--output=json";
+    }
+  }
+  return json;
+}
+
 std::optional<std::chrono::milliseconds> parse_duration(std::string_view text) {
   std::int64_t number = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);

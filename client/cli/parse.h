@@ -25,6 +25,9 @@ struct Parsed {
 [[nodiscard]] std::expected<Parsed, std::string> parse(std::vector<std::string> args,
                                                        const std::optional<Globals>& shell = {});
 
+// Looks for `-o json` in a command line that `parse` may refuse. nullopt: it names no output.
+[[nodiscard]] std::optional<bool> asks_for_json(const std::vector<std::string>& args);
+
 // "10s", "500ms", "2m", "1h"
 [[nodiscard]] std::optional<std::chrono::milliseconds> parse_duration(std::string_view text);
 

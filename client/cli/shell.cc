@@ -1,7 +1,6 @@
 // The command shell: one connection for many commands, those of kvctl and those of Redis.
 #include <algorithm>
 #include <array>
-#include <cctype>
 #include <cstdlib>
 #include <optional>
 #include <string>
@@ -13,6 +12,7 @@
 #include "client/cli/command_table.h"
 #include "client/cli/help.h"
 #include "client/cli/input.h"
+#include "client/cli/json.h"
 #include "client/cli/line_editor.h"
 #include "client/cli/output.h"
 #include "client/cli/parse.h"
@@ -21,12 +21,6 @@
 
 namespace starling::cli {
 namespace {
-
-std::string upper(std::string text) {
-  std::ranges::transform(text, text.begin(),
-                         [](unsigned char c) { return static_cast<char>(std::toupper(c)); });
-  return text;
-}
 
 std::string history_file() {
   const char* home = std::getenv("HOME");
@@ -37,8 +31,34 @@ std::string history_file() {
 bool may_have_secrets(const std::vector<std::string>& words) {
   constexpr std::array<std::string_view, 5> names{"ACL", "AUTH", "CONFIG", "HELLO", "MIGRATE"};
   const std::size_t name = !words.empty() && words.front() == "redis" ? 1 : 0;
-  return words.size() > name && std::ranges::find(names, upper(words[name])) != names.end();
+  return words.size() > name && std::ranges::find(names, redis_name({words[name]})) != names.end();
 }
+
+// True for a line such as `set k v ex 10`: kvctl and Redis both have the name, and the line has
+// more arguments than kvctl takes and none of its options.
+bool has_arguments_of_redis(const CommandSpec& command, const std::vector<std::string>& words) {
+  constexpr std::array<std::string_view, 4> names{"set", "scan", "wait", "restore"};
+  const auto is_option = [](const std::string& word) {
+    return word.size() > 1 && word[0] == '-' && (word[1] < '0' || word[1] > '9');
+  };
+  return std::ranges::find(names, command.name) != names.end() &&
+         words.size() - 1 > command.positionals.size() && std::ranges::none_of(words, is_option);
+}
+
+// The database that this command selects, if it is a SELECT.
+std::optional<std::uint8_t> selected_database(const std::vector<std::string>& words) {
+  const auto db =
+      words.size() == 2 && redis_name(words) == "SELECT" ? parse_count(words[1]) : std::nullopt;
+  return db ? std::optional(static_cast<std::uint8_t>(*db)) : std::nullopt;
+}
+
+// The node's state of a connection between WATCH or MULTI and EXEC.
+struct Transaction {
+  bool watches = false;
+  bool has_begun = false;  // by MULTI
+  bool is_lost = false;    // with its connection; the rest of it must not run
+  std::vector<std::optional<std::uint8_t>> selections{};  // one for each queued command
+};
 
 class Shell {
  public:
@@ -54,7 +74,7 @@ class Shell {
     while (auto line = editor_.read(prompt())) {
       const auto words = split_words(*line);
       if (!words) {
-        status = usage(words.error());
+        status = usage(words.error(), session_.globals().json);
       } else if (!words->empty()) {
         if (!may_have_secrets(*words)) {
           editor_.remember(*line);
@@ -81,7 +101,7 @@ class Shell {
     if (auto redis = connection()) {
       if (const auto list = (*redis)->call({"COMMAND", "LIST"})) {
         for (const migration::RedisReply& name : list->parts) {
-          names.push_back(upper(name.text));
+          names.push_back(redis_name({name.text}));
         }
       }
     }
@@ -94,26 +114,38 @@ class Shell {
     return fmt::format("{}{}> ", session_.where(), db == 0 ? "" : fmt::format("[{}]", db));
   }
 
-  static int usage(const std::string& problem) {
-    fmt::print(stderr, "{}\n", escaped(problem));
+  static int usage(const std::string& problem, bool as_json) {
+    (void)flush_output();
+    fmt::print(stderr, "{}\n",
+               as_json ? json_failure("usage", problem, {}, {}, {}) : escaped(problem));
     return exit_usage;
+  }
+
+  // The commands of kvctl use another connection, so they would run outside of a transaction.
+  bool is_for_redis(const std::vector<std::string>& words) const {
+    if (transaction_.has_begun || transaction_.is_lost) {
+      return words.front() != "help";
+    }
+    const CommandSpec* command = find_command(words.front());
+    return command == nullptr ? !words.front().starts_with("-")
+                              : has_arguments_of_redis(*command, words);
   }
 
   int execute(std::vector<std::string> words) {
     if (words.front() == "shell") {
-      return usage("this is the shell");
+      return usage("this is the shell", session_.globals().json);
     }
     if (words.front() == "redis" && words.size() > 1 && !words[1].starts_with("-")) {
       words.erase(words.begin());
       return ask(words);
     }
-    if (find_command(words.front()) == nullptr && !words.front().starts_with("-")) {
+    if (is_for_redis(words)) {
       return ask(words);
     }
     const Globals usual = session_.globals();
-    auto parsed = parse(std::move(words), usual);
+    auto parsed = parse(words, usual);
     if (!parsed) {
-      return usage(parsed.error());
+      return usage(parsed.error(), asks_for_json(words).value_or(usual.json));
     }
     if (parsed->help || parsed->call.command == nullptr) {
       print(parsed->call.command == nullptr ? overview() : help_for(*parsed->call.command));
@@ -127,32 +159,106 @@ class Shell {
 
   // Sends a command of Redis. The connection stays, so MULTI and SELECT work.
   int ask(const std::vector<std::string>& words) {
-    if (has_endless_reply(words) && !in_transaction_) {
-      return print_messages(session_, words);
+    if (transaction_.is_lost) {
+      return answer_in_lost_transaction(words);
     }
-    auto redis = connection();
+    const ShellState state{.in_transaction = transaction_.has_begun,
+                           .catches_ctrl_c = editor_.is_terminal()};
+    if (has_endless_reply(words) && !transaction_.has_begun) {
+      return print_messages(session_, words, state);
+    }
+    const auto redis = connection();
     if (!redis) {
+      note_lost_connection(redis_name(words));
       return fail(session_.globals(), redis.error());
     }
-    const int status = ask_redis(session_, **redis, words, in_transaction_);
-    const std::string name = upper(words.front());
-    if (name == "MULTI" && status == exit_ok) {
-      in_transaction_ = true;
-    } else if (name == "EXEC" || name == "DISCARD" || name == "RESET") {
-      in_transaction_ = false;
+    const RedisOutcome outcome = ask_redis(session_, **redis, words, state);
+    if ((*redis)->is_broken()) {
+      note_lost_connection(redis_name(words));
+    } else {
+      follow(words, outcome);
     }
-    if (status == exit_ok && words.size() == 2 && name == "SELECT") {
-      Globals globals = session_.globals();
-      globals.db = static_cast<std::uint8_t>(parse_count(words[1]).value_or(globals.db));
-      session_.set_globals(std::move(globals));
+    return outcome.exit;
+  }
+
+  // Keeps the transaction and the database as the node has them after this command.
+  void follow(const std::vector<std::string>& words, const RedisOutcome& outcome) {
+    const std::string name = redis_name(words);
+    if (name == "EXEC" && transaction_.has_begun) {
+      const auto selections = std::exchange(transaction_, {}).selections;
+      const auto& replies = outcome.reply.parts;
+      for (std::size_t i = 0; i < std::min(selections.size(), replies.size()); ++i) {
+        select(replies[i].is_error() ? std::nullopt : selections[i]);
+      }
+    } else if (outcome.exit != exit_ok) {
+      return;
+    } else if (name == "DISCARD" || name == "RESET") {
+      end_transaction(name);
+    } else if (transaction_.has_begun) {
+      transaction_.selections.push_back(selected_database(words));
+    } else if (name == "MULTI") {
+      transaction_.has_begun = true;
+    } else if (name == "WATCH" || name == "UNWATCH") {
+      transaction_.watches = name == "WATCH";
+    } else {
+      select(selected_database(words));
     }
-    return status;
+  }
+
+  // `name` is the command that got no reply. The lines behind it count on its effect.
+  void note_lost_connection(const std::string& name) {
+    if (ends_transaction(name)) {
+      end_transaction(name);
+      return;
+    }
+    transaction_.has_begun = transaction_.has_begun || name == "MULTI";
+    transaction_.is_lost = transaction_.has_begun || transaction_.watches || name == "WATCH";
+  }
+
+  int answer_in_lost_transaction(const std::vector<std::string>& words) {
+    const std::string name = redis_name(words);
+    const bool ends = ends_transaction(name);
+    if (ends) {
+      end_transaction(name);
+    } else if (name == "MULTI") {
+      transaction_.has_begun = true;
+    }
+    if (ends && name != "EXEC") {
+      print_line(session_.globals().json ? R"("OK")" : "OK");
+      return exit_ok;
+    }
+    return fail(session_.globals(),
+                {.exit = exit_failed,
+                 .code = "transaction_lost",
+                 .what = fmt::format(
+                     "redis: {} was not sent: the transaction was lost with its connection", name),
+                 .where = session_.where(),
+                 .cause = {},
+                 .advice = ends ? "none of its queued commands has run; begin it again"
+                                : "end it with DISCARD, and begin it again"});
+  }
+
+  bool ends_transaction(const std::string& name) const {
+    return name == "EXEC" || name == "DISCARD" || name == "RESET" ||
+           (name == "UNWATCH" && !transaction_.has_begun);
+  }
+
+  void end_transaction(const std::string& name) {
+    transaction_ = {};
+    if (name == "RESET") {
+      select(0);
+    }
+  }
+
+  void select(std::optional<std::uint8_t> db) {
+    Globals globals = session_.globals();
+    globals.db = db.value_or(globals.db);
+    session_.set_globals(std::move(globals));
   }
 
   std::expected<migration::RedisConnection*, Failure> connection() {
     if (redis_ && redis_->is_broken()) {
       redis_.reset();
-      in_transaction_ = false;
     }
     if (!redis_) {
       auto opened = open_redis_door(session_);
@@ -166,7 +272,7 @@ class Shell {
 
   Session& session_;
   std::optional<migration::RedisConnection> redis_;
-  bool in_transaction_ = false;  // between MULTI and EXEC
+  Transaction transaction_;
   LineEditor editor_;
 };
 

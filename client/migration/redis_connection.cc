@@ -207,6 +207,8 @@ RedisConnection::~RedisConnection() {
   }
 }
 
+bool RedisConnection::has_timed_out() const { return error_ == no_answer; }
+
 void RedisConnection::ask(const std::vector<std::string_view>& words) {
   out_ += "*" + std::to_string(words.size()) + "\r\n";
   for (const std::string_view word : words) {

@@ -61,6 +61,10 @@ class RedisConnection {
       const std::vector<std::string_view>& words);
   // True once the connection is unusable. An error reply of the server does not make it so.
   [[nodiscard]] bool is_broken() const { return !error_.empty(); }
+  // True if the connection is unusable because a reply did not come in time.
+  [[nodiscard]] bool has_timed_out() const;
+  // A signal handler may shut the socket down to end a `read`.
+  [[nodiscard]] int descriptor() const { return socket_; }
 
   // For a stream of replication, whose bytes are no replies. Sends what was asked, waits up to
   // `patience` and returns the bytes that have arrived, perhaps none.

@@ -2,19 +2,18 @@
 
 import json
 import os
-import pty
 import re
 import select
 import signal
 import socket
 import subprocess
-import termios
 import threading
 import time
 
 from harness import BIN, PATIENCE, PIPE_PATIENCE, TooLate, check, check_contains, check_equal, eventually, free_address
 from harness import read_ndjson, run_kvctl
 from resp_client import Connection, is_error
+from terminal import Terminal
 
 
 LINES = 100_000
@@ -187,37 +186,115 @@ def scenario_shell(lab):
     check_contains(a.fails(2, "shell", stdin="get -n 127.0.0.1:1 k\n"), "belongs behind `kvctl shell`", "an option of the connection")
     home = lab.path / "home"
     home.mkdir()
-    process, terminal = pty.fork()
-    if process == 0:
-        os.execve(BIN / "kvctl", ["kvctl", "-n", a.doors["client"], "shell"], {"HOME": str(home), "TERM": "xterm"})
-    said = b""
-
-    # Waits until the editor reads again, which is after its prompt: an earlier Ctrl-D does not arrive as one.
-    def typed(text, wanted=b""):
-        nonlocal said
-        os.write(terminal, text)
-        for part in (wanted, b"> "):
-            while part not in said:
-                if not select.select([terminal], [], [], PATIENCE)[0]:
-                    raise TooLate(f"kvctl shell says {said}, without {part}")
-                said += os.read(terminal, 4096)
-            said = said[said.index(part) + len(part) :]
-        eventually(lambda: not termios.tcgetattr(terminal)[3] & termios.ICANON, "the editor reads single keys", step=0.005)
-
-    def end():
-        ended, status = os.waitpid(process, os.WNOHANG)
-        return ended and [status]
-
-    try:
-        typed(b"")
-        typed(b"GETRAN\t greeting 0 3\n", b"hell")
-        typed(b"AUTH default secret\n")
-        typed(b"\x1b[A\n", b"hell")  # the line before AUTH, which is not kept
-        os.write(terminal, b"\x04")
-        check_equal(eventually(end, "Ctrl-D ends kvctl shell"), [0], "exit status")
-    finally:
-        os.close(terminal)  # ends kvctl, too
+    with Terminal(a, "shell", environment={"HOME": str(home)}) as terminal:
+        terminal.type(b"")
+        terminal.type(b"GETRAN\t greeting 0 3\n", b"hell")
+        terminal.type(b"AUTH default secret\n")
+        terminal.type(b"\x1b[A\n", b"hell")  # the line before AUTH, which is not kept
+        terminal.press(b"\x04")
+        check_equal(terminal.exit_status(), 0, "exit status after Ctrl-D")
     check("secret" not in (home / ".kvctl_history").read_text(), "a password is in the history")
+
+
+def scenario_shell_keeps_characters(lab):
+    """kvctl shell at a terminal keeps characters beyond ASCII, whatever the locale is"""
+    a = lab.node("a")
+    for locale in ("C.UTF-8", "C", "xx_XX.UTF-8"):
+        with Terminal(a, "shell", environment={"LC_ALL": locale}) as terminal:
+            terminal.type(b"")
+            terminal.type(f'SET {locale} "Zürich 🔑"\n'.encode(), b"OK")
+        check_equal(a.ok("get", locale), "Zürich 🔑", f"the value in the locale {locale}")
+
+
+def scenario_shell_outlives_ctrl_c(lab):
+    """Ctrl-C in kvctl shell drops the line or ends a wait, and INFO has lines of its own"""
+    a = lab.node("a")
+    with Terminal(a, "shell", "--timeout", "1h") as terminal:
+        terminal.type(b"")
+        terminal.type(b"SET dropped 1\x03", b"^C")
+        terminal.press(b"SUBSCRIBE news\n")
+        terminal.until(b"(integer) 1")
+        terminal.type(b"\x03")
+        terminal.press(b"BLPOP jobs 0\n")
+        eventually(lambda: "blocked_clients:1" in a.ok("redis", "INFO", "clients"), "BLPOP waits")
+        terminal.type(b"\x03", b"Ctrl-C has ended the wait")
+        terminal.type(b"GET dropped\n", b"(nil)")
+        terminal.type(b"INFO cpu\n", b"# CPU\r\nused_cpu")
+        terminal.press(b"\x04")
+        check_equal(terminal.exit_status(), 0, "exit status after Ctrl-D")
+
+
+def scenario_shell_transactions(lab):
+    """kvctl shell keeps lower-case commands in a transaction, and follows SELECT only if the node does"""
+    a = lab.node("a")
+
+    def shell(lines):
+        return a.kvctl("shell", stdin=lines.replace("; ", "\n") + "\n").stdout.split()
+
+    check_equal(shell("MULTI; set t 1; incr n; DISCARD; EXISTS t n"), ["OK", "QUEUED", "QUEUED", "OK", "0"], "a discarded transaction")
+    check_equal(shell("multi; set-add s x; exec; EXISTS s"), ["OK", "0"], "a command of kvctl in a transaction")
+    check_equal(shell("set k v ex 1000; PERSIST k"), ["OK", "1"], "SET with options in lower case")
+    for number, (lines, db) in enumerate((
+        ("MULTI; SELECT 3; DISCARD", 0),
+        ("SELECT 3; RESET", 0),
+        ("MULTI; SELECT 3; NONSENSE; EXEC", 0),
+        ("MULTI; PING; SELECT 3; SELECT 99; EXEC", 3),
+    )):  # fmt: skip
+        check_equal(shell(f"{lines}; set where {number}; GET where")[-1], str(number), f"both kinds of commands after {lines}")
+        check_equal(a.ok("--db", str(db), "get", "where"), str(number), f"the database after {lines}")
+
+
+def scenario_shell_loses_transaction(lab):
+    """kvctl shell runs nothing of a transaction whose connection was lost"""
+    a = lab.node("a")
+    for before, after in (
+        ("MULTI\nINCR n\n", "INCR n\nINCR n\nincr n\nEXEC\n"),
+        ("PING\n", "MULTI\nINCR n\nDISCARD\n"),
+        ("WATCH n\n", "GET n\nMULTI\nINCR n\nEXEC\n"),
+    ):
+        command = [BIN / "kvctl", "-n", a.doors["client"], "shell"]
+        with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as shell:
+            shell.stdin.write(before)
+            shell.stdin.flush()
+            for _ in before.splitlines():
+                shell.stdout.readline()
+            a.ok("redis", "CLIENT", "KILL", "TYPE", "normal")
+            said, errors = shell.communicate(after + "EXISTS n\n", timeout=PIPE_PATIENCE)
+        check_equal(said.split()[-1:], ["0"], f"the counter exists after {before + after!r}: {errors}")
+        check_contains(errors, "the transaction was lost", "the refusal")
+        check("BLPOP" not in errors, f"the advice for a closed connection: {errors}")
+
+
+def scenario_replies_of_redis_for_scripts(lab):
+    """errors inside EXEC are errors, a pipe gets nothing for nil, and HELLO 3 is refused with a reason"""
+    a = lab.node("a")
+    lines = "MULTI\nSET s x\nLPUSH s y\nEXEC\n"
+    done = a.kvctl("-o", "json", "shell", stdin=lines)
+    stored, refused = json.loads(done.stdout.splitlines()[-1])
+    check_equal((done.returncode, stored), (8, "OK"), "exit code and first reply of EXEC")
+    check_contains(refused["error"]["what"], "WRONGTYPE", "an error inside EXEC")
+    check_contains(a.kvctl("shell", stdin=lines).stdout, "\n(error) WRONGTYPE", "an error inside EXEC, as text")
+    for words, printed in ((["GET", "none"], ""), (["LRANGE", "none", "0", "-1"], ""), (["MGET", "none", "s"], "\nx\n")):
+        check_equal(a.kvctl("redis", *words).stdout, printed, f"{words} in a pipe")
+    check_contains(a.fails(2, "redis", "HELLO", "3"), "RESP2", "HELLO 3")
+    check_contains(a.fails(5, "--timeout", "2s", "redis", "BLPOP", "none", "0"), "--timeout", "a command that waits")
+
+
+def scenario_usage_errors_as_json(lab):
+    """with -o json a wrong command line is a JSON error, and kvctl cert prints its paths as JSON"""
+    a = lab.node("a")
+    for words in (["-o", "json", "nonsense"], ["get", "--output=json"], ["get", "k", "--wrong", "-ojson"], ["-o", "json"]):
+        check_equal(json.loads(a.fails(2, *words))["error"]["code"], "usage", f"kvctl {words}")
+    check(a.fails(2, "get", "--", "-o", "json").startswith("kvctl: "), "arguments behind -- are no options")
+    for line in ("get", "'unclosed"):
+        check_equal(json.loads(a.fails(2, "-o", "json", "shell", stdin=line + "\n"))["error"]["code"], "usage", f"the line {line}")
+    for words, names in (
+        (["new"], ["ca.crt", "ca.key"]),
+        (["sign", "a"], ["a/tls.crt", "a/tls.key", "a/ca.crt"]),
+        (["setup", "b"], ["b", "client"]),
+    ):
+        printed = json.loads(a.ok("cert", *words, "--dir", lab.path / "certs", "-o", "json"))
+        check_equal(printed, {"paths": [f"{lab.path}/certs/{name}" for name in names]}, f"kvctl cert {words}")
 
 
 def scenario_import_export(lab):
