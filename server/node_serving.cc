@@ -1,6 +1,7 @@
 // A node at work: clients, peers, pages and what it tells about itself.
 #include <algorithm>
 #include <chrono>
+#include <filesystem>
 #include <unistd.h>
 #include <utility>
 
@@ -16,6 +17,13 @@ using std::chrono::milliseconds;
 
 constexpr milliseconds dial_timeout{3'000};
 constexpr milliseconds sweep_interval{1'000};
+
+// A client does not know the working directory of the node.
+std::string absolute_path(const std::filesystem::path& path) {
+  std::error_code error;
+  const std::filesystem::path absolute = std::filesystem::absolute(path, error);
+  return (error ? path : absolute).string();
+}
 
 http::PageRight page_right(const resp::User& user) {
   return resp::may_see_data(user)     ? http::PageRight::data
@@ -235,7 +243,7 @@ resp::NodeFacts Node::Impl::facts() const {
       {"away-limit", std::to_string(config.away_limit_hours)},
       {"client-output-buffer-limit",
        "normal " + unsent + " 0 0 slave 0 0 0 pubsub " + unsent + " 0 0"},
-      {"dir", config.data.string()},
+      {"dir", absolute_path(config.data)},
       {"log-budget", std::to_string(running.log_budget_bytes)},
       {"max-clients", std::to_string(config.max_clients)},  // `maxclients` may be lower
       {"output-limit", unsent},

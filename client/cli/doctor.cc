@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include "client/cli/input.h"
+#include "client/cli/json.h"
 #include "client/cli/output.h"
 #include "client/cli/parse.h"
 #include "client/cli/redis_door.h"
@@ -63,6 +64,7 @@ class Examination {
     }
     for (const std::string& reason : view.reasons) {
       trouble(reason);
+      is_disk_full_ = is_disk_full_ || reason.starts_with("the disk is nearly full");
     }
   }
 
@@ -184,6 +186,11 @@ class Examination {
       return;
     }
     const std::string& directory = *named;
+    if (!directory.empty() && std::filesystem::path(directory).is_relative()) {
+      trouble("the data directory could not be checked: the node names it only as " + directory,
+              "upgrade the node, or start it with an absolute --data");
+      return;
+    }
     std::error_code error;
     const auto space = std::filesystem::space(directory, error);
     if (directory.empty() || error) {
@@ -192,7 +199,7 @@ class Examination {
     }
     const std::string free = fmt::format("{} of {} are free at {}", human_bytes(space.available),
                                          human_bytes(space.capacity), directory);
-    if (space.available < space.capacity / 10) {
+    if (is_disk_full_ || space.available < space.capacity / 10) {
       trouble(free, "make room: the node refuses writes before the disk is full");
     } else {
       fine(free);
@@ -208,6 +215,7 @@ class Examination {
 
   Session& session_;
   std::vector<Finding> findings_;
+  bool is_disk_full_ = false;  // the node says so; its reserve may be more than a tenth
 };
 
 }  // namespace
@@ -234,7 +242,7 @@ int run_doctor(Session& session, const Invocation&) {
     }
   }
   if (globals.json) {
-    print_line(all.dump());
+    print_line(json_line(all));
   }
   return is_fine ? exit_ok : exit_unhealthy;
 }

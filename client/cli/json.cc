@@ -102,10 +102,9 @@ std::string json_result(Show show, std::string_view key, const Value& value) {
 
 std::string json_failure(std::string_view code, std::string_view what, std::string_view where,
                          std::string_view cause, std::string_view advice) {
-  return Json{
+  return json_line(Json{
       {"error",
-       {{"code", code}, {"what", what}, {"where", where}, {"likely", cause}, {"do", advice}}}}
-      .dump(-1, ' ', false, Json::error_handler_t::replace);
+       {{"code", code}, {"what", what}, {"where", where}, {"likely", cause}, {"do", advice}}}});
 }
 
 std::vector<std::string> json_sentences(std::string_view json) {

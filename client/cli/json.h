@@ -18,6 +18,13 @@ namespace starling::cli {
                                        std::string_view where, std::string_view cause,
                                        std::string_view advice);
 
+// Returns a document of the JSON library as one line. Bytes that are not UTF-8, as a path or an
+// argument may have them, become U+FFFD; a plain dump() would throw.
+template <typename Json>
+[[nodiscard]] std::string json_line(const Json& document) {
+  return document.dump(-1, ' ', false, Json::error_handler_t::replace);
+}
+
 // Returns the "sentences" array in the answer to `why`. Empty if there is none.
 [[nodiscard]] std::vector<std::string> json_sentences(std::string_view json);
 

@@ -8,6 +8,7 @@
 #include <nlohmann/json.hpp>
 
 #include "client/cli/input.h"
+#include "client/cli/json.h"
 #include "client/cli/output.h"
 #include "client/cli/status_view.h"
 #include "client/cli/terminal.h"
@@ -147,7 +148,7 @@ int change_links(Session& session, const Invocation& call, CommandCode code, std
   }
   if (globals.json) {
     const auto* text = std::get_if<std::string>(&reply->values.front());
-    print_line(text != nullptr ? *text : Json{{"result", "ok"}, {"members", call.args}}.dump());
+    print_line(text != nullptr ? *text : json_line(Json{{"result", "ok"}, {"members", call.args}}));
     return exit_ok;
   }
   print_line(fmt::format(
@@ -566,7 +567,7 @@ int run_health(Session& session, const Invocation& /*call*/) {
     return fail(globals, failure);
   }
   const auto view = parse_status(*answer);
-  if (!view || !view->ready) {
+  if (!view || !view->ready_for_writes) {
     return fail(globals,
                 {.exit = exit_unhealthy,
                  .code = "not_ready",

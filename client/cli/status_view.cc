@@ -49,6 +49,8 @@ std::expected<StatusView, std::string> parse_status(std::string_view json) {
   view.name = text(document, "name");
   view.node = text(document, "node");
   view.ready = truth(document, "ready");
+  view.ready_for_writes =
+      document.contains("ready_for_writes") ? truth(document, "ready_for_writes") : view.ready;
   view.version = text(document, "version");
   view.digest = text(document, "digest");
   view.certificate_expires = text(document, "certificate_expires");
@@ -63,10 +65,11 @@ std::expected<StatusView, std::string> parse_status(std::string_view json) {
       }
       MemberView member;
       member.name = text(item, "name");
+      member.node = text(item, "node");
       member.client = text(item, "client");
       member.state = text(item, "state");
       // Compare node ids, not names: the list may still have a replaced node with the same name.
-      member.self = truth(item, "self") || (!view.node.empty() && text(item, "node") == view.node);
+      member.self = truth(item, "self") || (!view.node.empty() && member.node == view.node);
       member.behind_ops = number(item, "behind_ops", 0);
       member.ahead_ops = number(item, "ahead_ops", 0);
       member.version_equal = item.contains("version_equal")
@@ -90,6 +93,7 @@ std::expected<StatusView, std::string> parse_status(std::string_view json) {
   if (std::ranges::none_of(view.members, &MemberView::self)) {  // the list has only the peers
     MemberView self;
     self.name = view.name;
+    self.node = view.node;
     self.client = text(document, "client");
     self.state = "up";
     self.self = true;

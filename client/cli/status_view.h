@@ -12,6 +12,7 @@ namespace starling::cli {
 
 struct MemberView {
   std::string name;
+  std::string node;
   std::string client;
   std::string state;  // up, down, cut, left
   bool self = false;
@@ -31,6 +32,7 @@ struct StatusView {
   std::string name;
   std::string node;
   bool ready = false;
+  bool ready_for_writes = false;  // as /readyz: false on a full disk, too
   bool converged = false;
   std::string version;
   std::string digest;

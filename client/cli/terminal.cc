@@ -67,6 +67,25 @@ std::size_t utf8_sequence(std::string_view bytes) {
   return 0;
 }
 
+// The length of the beginning of `line` that fits. A colour takes no room. A character of three or
+// four bytes may be a wide one, so it counts as two columns.
+std::size_t fitting_bytes(std::string_view line, std::size_t columns) {
+  std::size_t at = 0;
+  for (std::size_t used = 0; at < line.size();) {
+    if (line[at] == '\033') {
+      at = std::min(line.find('m', at), line.size() - 1) + 1;
+      continue;
+    }
+    const std::size_t size = std::max<std::size_t>(utf8_sequence(line.substr(at)), 1);
+    used += size > 2 ? 2 : 1;
+    if (used > columns) {
+      break;
+    }
+    at += size;
+  }
+  return at;
+}
+
 // Leaves errno alone, because it may tell why standard output has failed.
 ssize_t write_or_drop(void*, const char* bytes, std::size_t size) {
   const int before = errno;
@@ -108,6 +127,31 @@ bool stdout_is_terminal() {
 bool stderr_is_terminal() {
   static const bool terminal = isatty(STDERR_FILENO) == 1;
   return terminal;
+}
+
+std::optional<ScreenSize> screen_size() {
+  winsize size{};
+  if (ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) != 0 || size.ws_col == 0 || size.ws_row == 0) {
+    return std::nullopt;
+  }
+  return ScreenSize{.columns = size.ws_col, .rows = size.ws_row};
+}
+
+std::vector<std::string> screen_rows(std::string_view line, std::size_t columns) {
+  constexpr std::size_t indent = 2;
+  columns = std::max(columns, 2 * indent);
+  std::vector<std::string> rows;
+  while (!line.empty()) {
+    const std::size_t margin = rows.empty() ? 0 : indent;
+    std::size_t end = fitting_bytes(line, columns - margin);
+    if (const auto space = line.rfind(' ', end);
+        end < line.size() && space != std::string_view::npos && space > 0) {
+      end = space;
+    }
+    rows.push_back(std::string(margin, ' ').append(line.substr(0, end)));
+    line.remove_prefix(std::min(line.find_first_not_of(' ', end), line.size()));
+  }
+  return rows.empty() ? std::vector<std::string>(1) : rows;
 }
 
 std::string styled(Style style, std::string_view text) {

@@ -3,8 +3,10 @@
 
 #include <chrono>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace starling::cli {
 
@@ -14,6 +16,16 @@ void guard_standard_streams();
 
 [[nodiscard]] bool stdout_is_terminal();
 [[nodiscard]] bool stderr_is_terminal();
+
+struct ScreenSize {
+  std::size_t columns = 0;
+  std::size_t rows = 0;
+};
+// nullopt if standard output is no terminal, or one that does not tell its size.
+[[nodiscard]] std::optional<ScreenSize> screen_size();
+// Breaks a line of `styled` and `escaped` text into rows, at spaces where it can. The rows after
+// the first one are indented.
+[[nodiscard]] std::vector<std::string> screen_rows(std::string_view line, std::size_t columns);
 
 enum class Style : std::uint8_t { bold, dim, good, bad, warn, accent };
 // Returns plain text if standard output is no terminal, NO_COLOR is set or TERM is "dumb".

@@ -2,13 +2,17 @@
 #include <algorithm>
 #include <chrono>
 #include <future>
+#include <iterator>
 #include <map>
+#include <optional>
 #include <thread>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
 #include "client/cli/input.h"
+#include "client/cli/json.h"
 #include "client/cli/output.h"
 #include "client/cli/parse.h"
 #include "client/cli/status_view.h"
@@ -33,7 +37,7 @@ struct Report {
   std::uint64_t memory_bytes = 0;
   std::uint64_t log_bytes = 0;
   double writes_per_second = 0;
-  TopClock::time_point asked{};
+  bool is_replaced = false;
   [[nodiscard]] bool answered() const { return !json.empty(); }
 };
 
@@ -42,54 +46,79 @@ std::uint64_t figure(const TopJson& object, const char* name) {
   return found != object.end() && found->is_number() ? found->get<std::uint64_t>() : 0;
 }
 
+// A node that was wiped joins with a new id. Its old self stays a member until `kvctl forget`.
+bool is_replaced(const StatusView& status, const MemberView& member) {
+  return !member.reachable() && std::ranges::any_of(status.members, [&](const MemberView& other) {
+    return other.reachable() && other.name == member.name;
+  });
+}
+
 // Asks each member on a thread of its own, so that a dead one delays nobody.
 class Members {
  public:
   explicit Members(Session& first) : first_(first) {}
 
-  // The error is that of the node which was named on the command line.
+  // The error is that of the node which was named on the command line, if it has never answered.
   Result<std::vector<Report>> ask() {
     const auto now = TopClock::now();
-    auto own = first_.client().call<std::string>({.code = CommandCode::status});
-    if (!own) {
+    const auto own = first_.client().call<std::string>({.code = CommandCode::status});
+    if (!own && !known_) {
       return std::unexpected(own.error());
     }
-    std::vector<Report> reports{read(*own, first_.where(), now)};
-    std::vector<std::pair<std::string, std::future<Result<std::string>>>> others;
-    for (const MemberView& member : reports.front().status.members) {
+    std::vector<Report> reports{own ? read(*own, first_.where(), now)
+                                    : silent(known_->name, first_.where())};
+    if (own) {
+      known_ = reports.front().status;
+    }
+    std::vector<std::future<Result<std::string>>> answers;
+    std::vector<const MemberView*> others;
+    for (const MemberView& member : known_->members) {
       if (!member.self && !member.client.empty()) {
-        others.emplace_back(member.name, std::async(std::launch::async, [this, member] {
-                              return session_for(member.client)
-                                  .client()
-                                  .call<std::string>({.code = CommandCode::status});
-                            }));
-        reports.push_back({.address = member.client});
-        reports.back().status.name = member.name;
+        others.push_back(&member);
+        answers.push_back(std::async(std::launch::async, [&session = session_for(member)] {
+          return session.client().call<std::string>({.code = CommandCode::status});
+        }));
       }
     }
     for (std::size_t i = 0; i < others.size(); ++i) {
-      if (const auto answer = others[i].second.get()) {
-        reports[i + 1] = read(*answer, reports[i + 1].address, now);
-      }
+      reports.push_back(report_of(*others[i], answers[i].get(), now));
     }
     return reports;
   }
 
  private:
-  Session& session_for(const std::string& address) {
-    const std::lock_guard lock(mutex_);
-    auto& session = others_[address];
+  Session& session_for(const MemberView& member) {
+    auto& session = others_[{member.node, member.client}];
     if (!session) {
       Globals globals = first_.globals();
-      globals.nodes = {address};
+      globals.nodes = {member.client};
       globals.timeout = globals.timeout_or(1s);
       session = std::make_unique<Session>(std::move(globals));
     }
     return *session;
   }
 
+  Report silent(const std::string& name, const std::string& address) const {
+    Report report{.address = address};
+    report.status.name = name;
+    report.status.cluster = known_->cluster;
+    return report;
+  }
+
+  // Another node may have taken the address of the member.
+  Report report_of(const MemberView& member, const Result<std::string>& answer,
+                   TopClock::time_point now) {
+    if (const auto status = parse_status(answer.value_or(""));
+        status && status->node == member.node) {
+      return read(*answer, member.client, now);
+    }
+    Report report = silent(member.name, member.client);
+    report.is_replaced = is_replaced(*known_, member);
+    return report;
+  }
+
   Report read(const std::string& json, std::string address, TopClock::time_point now) {
-    Report report{.address = std::move(address), .json = json, .asked = now};
+    Report report{.address = std::move(address), .json = json};
     if (auto status = parse_status(json)) {
       report.status = std::move(*status);
     }
@@ -110,49 +139,76 @@ class Members {
   }
 
   Session& first_;
-  std::mutex mutex_;  // guards the next member
-  std::map<std::string, std::unique_ptr<Session>> others_;
+  std::optional<StatusView> known_;  // the last answer of `first_`
+  std::map<std::pair<std::string, std::string>, std::unique_ptr<Session>>
+      others_;                                                                  // by id and address
   std::map<std::string, std::pair<std::uint64_t, TopClock::time_point>> last_;  // ops, by node id
 };
 
-std::string links_of(const StatusView& status) {
-  std::string links;
+// `is_short`: the links that are up are only counted.
+std::string links_of(const StatusView& status, bool is_short) {
+  std::vector<std::string> links;
+  std::size_t counted = 0;
   for (const MemberView& member : status.members) {
-    if (member.self) {
+    if (member.self || is_replaced(status, member)) {
+      continue;
+    }
+    if (is_short && member.state == "up") {
+      ++counted;
       continue;
     }
     const Style style = member.state == "up"    ? Style::good
                         : member.state == "cut" ? Style::warn
                                                 : Style::bad;
     std::string text = escaped(member.name) + " " + member.state;
-    if (member.behind_ops > 0 && member.last_heard_ms >= 0) {
+    if (!is_short && member.behind_ops > 0 && member.last_heard_ms >= 0) {
       text += fmt::format(" ({} wait for it)", member.behind_ops);
     }
-    links += (links.empty() ? "" : ", ") + styled(style, text);
+    links.push_back(styled(style, text));
   }
-  return links.empty() ? "no other members" : links;
+  if (counted > 0) {
+    links.insert(links.begin(), styled(Style::good, fmt::format("{} up", counted)));
+  }
+  return links.empty() ? "no other members" : fmt::format("{}", fmt::join(links, ", "));
 }
 
 std::string headline(const std::vector<Report>& reports) {
-  std::size_t silent = 0;
-  std::size_t split = 0;
+  std::size_t members = 0;
+  std::vector<std::string> not_ready;
+  bool is_split = false;
   bool moves = false;
   for (const Report& report : reports) {
-    silent += report.answered() ? 0 : 1;
+    if (report.is_replaced) {
+      continue;
+    }
+    ++members;
+    is_split = is_split || !report.answered();
+    if (report.answered() && !report.status.ready_for_writes) {
+      not_ready.push_back(escaped(report.status.name));
+    }
     for (const MemberView& member : report.status.members) {
-      split += member.reachable() ? 0 : 1;
-      moves = moves || member.behind_ops + member.ahead_ops > 0;
+      if (!is_replaced(report.status, member)) {
+        is_split = is_split || !member.reachable();
+        moves = moves || member.behind_ops + member.ahead_ops > 0;
+      }
     }
   }
-  const std::string members =
-      fmt::format("cluster {}, {} member{}: ", escaped(reports.front().status.cluster),
-                  reports.size(), reports.size() == 1 ? "" : "s");
-  if (split > 0 || silent > 0) {
-    return members + styled(Style::warn,
+  const std::string cluster =
+      fmt::format("cluster {}, {} member{}: ", escaped(reports.front().status.cluster), members,
+                  members == 1 ? "" : "s");
+  if (std::ranges::none_of(reports, &Report::answered)) {
+    return cluster + styled(Style::bad, "no member answers");
+  }
+  if (!not_ready.empty()) {
+    return cluster + styled(Style::bad, fmt::format("{}not ready: {}", is_split ? "split; " : "",
+                                                    fmt::join(not_ready, ", ")));
+  }
+  if (is_split) {
+    return cluster + styled(Style::warn,
                             "split; all sides go on taking writes, which merge when the links are "
                             "back");
   }
-  return members + styled(Style::good, moves ? "connected, writes are on their way"
+  return cluster + styled(Style::good, moves ? "connected, writes are on their way"
                                              : "connected, all have the same writes");
 }
 
@@ -169,37 +225,74 @@ std::vector<std::string> latest_conflicts(Session& session) {
   return sentences;
 }
 
-void print_frame(const std::vector<Report>& reports, const std::vector<std::string>& conflicts) {
-  print_line(headline(reports));
+std::string member_line(const Report& report, std::size_t name_width, bool is_short) {
+  const std::string name = fmt::format("{:<{}}", escaped(report.status.name), name_width);
+  if (report.is_replaced) {
+    return fmt::format("{}  {}  by a new node of this name", name, styled(Style::dim, "replaced "));
+  }
+  if (!report.answered()) {
+    return fmt::format("{}  {}  at {}", name, styled(Style::bad, "no answer"),
+                       escaped(report.address));
+  }
+  return fmt::format("{}  {}  {:>8.0f}  {:>8}  {:>8}  {}", name,
+                     report.status.ready_for_writes ? styled(Style::good, "serves   ")
+                                                    : styled(Style::bad, "not ready"),
+                     report.writes_per_second, human_bytes(report.memory_bytes),
+                     human_bytes(report.log_bytes), links_of(report.status, is_short));
+}
+
+std::vector<std::string> frame_lines(const std::vector<Report>& reports,
+                                     const std::vector<std::string>& conflicts,
+                                     const std::optional<ScreenSize>& screen) {
   std::size_t width = 6;
   for (const Report& report : reports) {
     width = std::max(width, report.status.name.size());
   }
-  print_line(styled(Style::dim, fmt::format("\n{:<{}}  {:<9}  {:>9}  {:>9}  {:>9}  links", "member",
-                                            width, "", "writes/s", "memory", "log")));
+  std::vector<std::string> lines{
+      headline(reports), "",
+      styled(Style::dim, fmt::format("{:<{}}  {:<9}  {:>8}  {:>8}  {:>8}  links", "member", width,
+                                     "", "writes/s", "memory", "log"))};
+  const bool is_short =
+      screen && std::ranges::any_of(reports, [&](const Report& report) {
+        return screen_rows(member_line(report, width, false), screen->columns).size() > 1;
+      });
+  std::vector<std::string> problems;
   for (const Report& report : reports) {
-    const std::string name = fmt::format("{:<{}}", escaped(report.status.name), width);
-    if (!report.answered()) {
-      print_line(fmt::format("{}  {}  at {}", name, styled(Style::bad, "no answer"),
-                             escaped(report.address)));
-      continue;
-    }
-    print_line(fmt::format(
-        "{}  {}  {:>9.0f}  {:>9}  {:>9}  {}", name,
-        report.status.ready ? styled(Style::good, "serves   ") : styled(Style::bad, "not ready"),
-        report.writes_per_second, human_bytes(report.memory_bytes), human_bytes(report.log_bytes),
-        links_of(report.status)));
-  }
-  for (const Report& report : reports) {
+    lines.push_back(member_line(report, width, is_short));
     for (const std::string& reason : report.status.reasons) {
-      print_line(fmt::format("\n{}: {}", escaped(report.status.name), escaped(reason)));
+      problems.push_back(fmt::format("{}: {}", escaped(report.status.name), escaped(reason)));
     }
+  }
+  if (!problems.empty()) {
+    lines.emplace_back();
+    lines.insert(lines.end(), problems.begin(), problems.end());
   }
   if (!conflicts.empty()) {
-    print_line(styled(Style::dim, "\nlatest conflicts"));
-    for (const std::string& sentence : conflicts) {
-      print_line(sentence);
-    }
+    lines.emplace_back();
+    lines.push_back(styled(Style::dim, "latest conflicts"));
+    lines.insert(lines.end(), conflicts.begin(), conflicts.end());
+  }
+  return lines;
+}
+
+// Leaves out the end of a long frame, so that its head stays on the screen. The cursor takes a row.
+std::vector<std::string> fitted(const std::vector<std::string>& lines, ScreenSize screen) {
+  std::vector<std::string> rows;
+  for (const std::string& line : lines) {
+    std::ranges::move(screen_rows(line, screen.columns), std::back_inserter(rows));
+  }
+  if (screen.rows > 2 && rows.size() >= screen.rows) {
+    rows.resize(screen.rows - 2);
+    rows.push_back(styled(Style::dim, "`kvctl top | less` has more"));
+  }
+  return rows;
+}
+
+void print_frame(const std::vector<Report>& reports, const std::vector<std::string>& conflicts) {
+  const auto screen = screen_size();
+  const auto lines = frame_lines(reports, conflicts, screen);
+  for (const std::string& row : screen ? fitted(lines, *screen) : lines) {
+    print_line(row);
   }
 }
 
@@ -212,9 +305,12 @@ void print_json(const std::vector<Report>& reports) {
       node["writes_per_second"] = report.writes_per_second;
       node["status"] = TopJson::parse(report.json, nullptr, false);
     }
+    if (report.is_replaced) {
+      node["replaced"] = true;
+    }
     nodes.push_back(std::move(node));
   }
-  print_line(TopJson{{"nodes", std::move(nodes)}}.dump());
+  print_line(json_line(TopJson{{"nodes", std::move(nodes)}}));
 }
 
 }  // namespace
@@ -248,7 +344,8 @@ int run_top(Session& session, const Invocation& call) {
     if (globals.json) {
       print_json(*reports);
     } else {
-      const auto conflicts = latest_conflicts(session);
+      const auto conflicts =
+          reports->front().answered() ? latest_conflicts(session) : std::vector<std::string>();
       if (on_screen) {
         print(clear_screen);
       }

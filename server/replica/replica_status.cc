@@ -218,6 +218,7 @@ std::string Replica::Impl::status(Now now, const DigestRound* round) const {
   json.key("peer").value(config_.peer_address);
   json.key("redis").value(config_.resp_address);
   json.key("ready").value(view.ready);
+  json.key("ready_for_writes").value(view.ready && view.not_ready_reasons.empty());  // as /readyz
   json.key("reasons").begin_array();
   for (const auto* reasons : {&view.not_ready_reasons, &view.degraded_reasons}) {
     for (const std::string& reason : *reasons) {

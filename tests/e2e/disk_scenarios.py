@@ -72,6 +72,19 @@ def scenario_full_disk(lab):
     return f"{stored} writes of 64 KiB on a disk of 96 MiB"
 
 
+def scenario_health_of_full_disk(lab):
+    """kvctl health, top and doctor agree with /readyz about a disk that is nearly full"""
+    disk = lab.tmpfs("small", 80)
+    a = lab.node("a", "--memory", "64MiB", data=disk / "data")
+    a.ok("health")
+    (disk / "filler").write_bytes(bytes(shutil.disk_usage(disk).free - 12 * MIB))  # more than a tenth stays free
+    eventually(lambda: not a.is_ready(), "the node notices the full disk")
+    check_contains(a.fails(6, "health"), "the disk is nearly full", "kvctl health")
+    check_contains(a.ok("top"), "not ready: a", "kvctl top")
+    findings = json.loads(a.kvctl("doctor", "-o", "json").stdout)
+    check_equal([line["fine"] for line in findings if "are free at" in line["text"]], [False], "the doctor about the free space")
+
+
 def scenario_room_by_deleting(lab):
     """a full disk that nobody uses stays as it is, deletes are served, and they make room"""
     data = lab.tmpfs("small", 160)

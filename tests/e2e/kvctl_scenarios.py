@@ -1,5 +1,6 @@
 """kvctl as scripts use it: exit codes, pipes, import and export, the demo."""
 
+import contextlib
 import json
 import os
 import re
@@ -541,6 +542,14 @@ def scenario_doctor(lab):
     a.data.chmod(0o755)
     told = a.fails(6, "doctor") + a.kvctl("doctor").stdout
     check_contains(told, f"chmod 0700 {a.data}", "the mend of an open directory")
+
+
+def scenario_doctor_finds_directory(lab):
+    """the doctor checks a data directory whose path is relative and not UTF-8"""
+    with contextlib.chdir(lab.path):
+        a = lab.node("a", data=os.fsdecode(b"d\xe4ta"))
+    texts = [line["text"] for line in json.loads(a.kvctl("doctor", "-o", "json").stdout)]
+    check(any(text.endswith(f"are free at {lab.path.resolve()}/d\ufffdta") for text in texts), f"the free space in {texts}")
 
 
 def scenario_doctor_without_rights(lab):

@@ -3,9 +3,12 @@
 import json
 import os
 import pathlib
+import shutil
+import signal
 
 from browser import ENTER, TAB, Browser
 from harness import check, check_contains, check_equal, eventually
+from terminal import Terminal
 
 
 def keep(browser, name):
@@ -78,3 +81,42 @@ def scenario_top(lab):
     b.kill()
     eventually(lambda: "split" in a.ok("top"), "the dead member is noticed")
     check_contains(a.ok("top"), "no answer", "kvctl top with a dead member")
+
+
+def scenario_top_with_changing_members(lab):
+    """kvctl top tells a replaced member, a forgotten node and a node that has not joined from members that serve"""
+    a, b = lab.cluster("a", "b")
+    b.kill()
+    shutil.rmtree(b.data)
+    b.start()
+    eventually(lambda: "2 members: connected" in a.ok("top"), "the wiped member counts once")
+    check_equal(sorted(line.split()[1] for line in a.ok("top").splitlines() if line.startswith("b ")), ["replaced", "serves"], "rows of b")
+    b.stop()
+    a.ok("forget", "--force", *(member["node"] for member in a.status()["members"]))
+    b.launch()
+    eventually(lambda: "not ready: b" in b.kvctl("top").stdout, "the headline of a forgotten node")
+    b.kill()
+    a.stop()
+    c = lab.prepare("c", join=[a])
+    c.launch()
+    eventually(lambda: "1 member: not ready: c" in c.kvctl("top").stdout, "the headline of a node that has not joined")
+
+
+def scenario_top_on_a_screen(lab):
+    """kvctl top fits 80 columns and 24 rows, and goes on while its node is down"""
+    a, b, c = lab.cluster("starling-0", "starling-1", "starling-2")
+    b.ok("partition")
+    for node in (a, b):
+        node.ok("batch", "-", stdin="".join(f"set user:{i} {node.name * 9}\n" for i in range(6)))
+    b.ok("heal")
+    eventually(lambda: "user:" in a.ok("conflicts"), "the conflicts are known")
+    c.kill()
+    with Terminal(a, "top", "--every", "100ms", "--timeout", "2s", environment={"NO_COLOR": "1"}) as terminal:
+        terminal.until(b"is away")
+        terminal.until(b"\x1b[3J")
+        rows = terminal.until(b"\x1b[H").decode().split("\r\n")
+        check(len(rows) <= 24 and max(map(len, rows)) <= 80, "the frame is too large:\n" + "\n".join(rows))
+        a.kill()
+        terminal.until(b"starling-0  no answer")
+        a.start()
+        terminal.until(b"starling-0  serves")
