@@ -37,6 +37,7 @@ void write_peers(JsonWriter& json, const replica::View& view) {
   for (const replica::PeerView& peer : view.peers) {
     json.begin_object();
     json.key("name").value(peer.name);
+    json.key("node").value(std::to_string(peer.node));
     json.key("address").value(peer.address);
     json.key("connected").value(peer.connected);
     json.key("cut").value(peer.cut);

@@ -70,6 +70,97 @@ def scenario_page(lab):
         check_equal(browser.complaints(), [], "complaints of the browser")
 
 
+def answer_with(browser, path, change):
+    """From now on the page gets the node's JSON of this path after the statements `change` have changed `json`."""
+    browser.run(f"""const usual = window.usualFetch ??= window.fetch;
+        window.fetch = async (url, options) => {{
+          const answer = await usual(url, options);
+          if (!url.endsWith('{path}')) return answer;
+          const json = await answer.json();
+          {change};
+          return Response.json(json);
+        }}""")
+
+
+def shows(browser, selector, part):
+    eventually(lambda: part in browser.text(selector), f"{part!r} in {selector} of the page")
+
+
+def scenario_page_tells_trouble(lab):
+    """the page shows a reason that names a member, and a node that hangs"""
+    a, _ = lab.cluster("a", "b")
+    with Browser() as browser:
+        browser.open(f"http://{a.doors['http']}/")
+        shows(browser, "#state", "All members are connected")
+        answer_with(browser, "/health", "json.reasons.push('the clock of b is 3600 s ahead')")
+        shows(browser, "#state", "the clock of b is 3600 s ahead")
+        a.process.send_signal(signal.SIGSTOP)
+        try:
+            shows(browser, "#state", "This node does not answer")
+        finally:
+            a.process.send_signal(signal.SIGCONT)
+        shows(browser, "#state", "This node serves clients")
+
+
+def scenario_page_compares(lab):
+    """the page tells writes on their way from different data, keeps its answer, and tells a replaced member from its successor"""
+    a, b = lab.cluster("a", "b")
+    b.kill()
+    shutil.rmtree(b.data)
+    b.start()
+    a.wait_converged()
+    with Browser() as browser:
+        def compare(part):
+            browser.run("document.getElementById('compare').click()")
+            shows(browser, "#compared", part)
+
+        browser.open(f"http://{a.doors['http']}/")
+        shows(browser, "#rows", "not connected")
+        compare("have the same data")
+        rows = browser.run("""return [...document.querySelectorAll('#rows tr')]
+            .map((row) => [row.cells[1].innerText, row.querySelector('.digest') !== null])""")
+        check_equal(dict(rows), {"this node": True, "connected": True, "not connected": False}, "members with a digest")
+        differ = "json.converged = false; for (const one of json.members) if (one.digest) Object.assign(one, {converged: false, %s})"
+        answer_with(browser, "/digests", differ % "version_equal: true")
+        compare("The data differs at b")
+        answer_with(browser, "/digests", differ % "version_equal: false")
+        compare("b could not be compared")
+        answer_with(browser, "/health", "for (const peer of json.peers) peer.behind_ops = 777")
+        shows(browser, "#rows", "777")
+        check_contains(browser.text("#compared"), "could not be compared", "the answer after further writes")
+
+
+def scenario_page_with_long_texts(lab):
+    """the page tells long names apart, wraps a long key, and names the database of a conflict"""
+    a, b = lab.cluster("starling-0", "starling-1")
+    key = "L" * 500
+    b.ok("partition")
+    for node in (a, b):
+        node.ok("--db", "7", "set", key, node.name)
+    b.ok("heal")
+    a.wait_converged()
+    with Browser() as browser:
+        browser.open(f"http://{a.doors['http']}/")
+        shows(browser, "#lines", "(database 7)")
+        labels = browser.run("return [...document.querySelectorAll('#map .name')].map((one) => one.textContent)")
+        check_equal(sorted(labels), ["…arling-0", "…arling-1"], "names in the picture")
+        browser.run("const form = document.forms.ask; form.key.value = arguments[0]; form.db.value = 7; form.requestSubmit()", key)
+        shows(browser, "#answer", key[:20])
+        check(browser.run("return document.documentElement.scrollWidth <= innerWidth"), "the page fits the window")
+
+
+def scenario_page_with_login(lab):
+    """the page takes a login from its address, and shows faults to a user who may not see conflicts"""
+    a = lab.node("a")
+    a.ok("redis", "ACL", "SETUSER", "watcher", "on", ">p@ss", "+crdt.status")
+    a.ok("redis", "ACL", "SETUSER", "default", "resetpass", ">top")
+    eventually(lambda: a.http("/health")[0] == 401, "the pages want a login")
+    with Browser() as browser:
+        browser.open(f"http://watcher:p%40ss@{a.doors['http']}/")
+        shows(browser, "#state", "This node serves clients")
+        shows(browser, "#events", "None.")
+
+
 def scenario_top(lab):
     """kvctl top shows the links of every member, and a dead one"""
     a, b = lab.cluster("a", "b")
