@@ -153,8 +153,6 @@ TEST_CASE(
     rows += succeeds(*store, large_rows(rows, rows + rows_at_once)) ? rows_at_once : 0;
   }
   REQUIRE(happens_within(std::chrono::seconds(30), [&] { return !store->has_room_to_grow(0); }));
-  CHECK(store->has_room(0));
-  CHECK(store->has_room_to_delete(0));
 
   // After the last attempt nothing is tried again and again.
   const auto stays_as_it_is = [&] {
@@ -166,6 +164,20 @@ TEST_CASE(
     }
     return same;
   };
+  REQUIRE(happens_within(std::chrono::seconds(30), stays_as_it_is));
+  // Earlier the disk may have had less than the reserve: the checkpoints of this test have no
+  // records in the log, so a compaction that runs beside one leaves no room for it.
+  CHECK(store->has_room(0));
+  CHECK(store->has_room_to_delete(0));
+
+  // A new row causes another attempt, which has the disk to itself.
+  checkpoint(*store, 0, large_rows(0, 1));
+  std::uint64_t least_free = disk.free_bytes();
+  for (int i = 0; i < 2000; ++i) {
+    std::this_thread::sleep_for(std::chrono::milliseconds(1));
+    least_free = std::min(least_free, disk.free_bytes());
+  }
+  CHECK(least_free > *options.free_space_reserve_bytes * 3 / 4);
   REQUIRE(happens_within(std::chrono::seconds(30), stays_as_it_is));
   const std::uint64_t free = disk.free_bytes();
 
