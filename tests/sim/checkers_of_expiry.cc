@@ -80,6 +80,21 @@ class AsTheWriterSaid final : public Checker {
   std::map<Origin, std::set<Origin>> heard_;  // processes whose clock each process has heard
 };
 
+class SparesNewerValues final : public Checker {
+ public:
+  SparesNewerValues() : Checker("R4.4", "no deadline ends a key that was created after it") {}
+
+  void expired(const Expired& event) override {
+    checked();
+    for (const ObjectKey& key : event.keys) {
+      if (history().oracle().outlived(key, event.entry.entry.deps, event.expiry)) {
+        complain(event.node.name + " expires " + shown(key) +
+                 ", which was created after its deadline");
+      }
+    }
+  }
+};
+
 class TimeIsOver final : public Checker {
  public:
   TimeIsOver() : Checker("TTL", "no key is deleted before its deadline") {}
@@ -111,6 +126,7 @@ class TimeIsOver final : public Checker {
 
 Checkers checkers_of_expiry() {
   Checkers all;
+  all.push_back(std::make_unique<SparesNewerValues>());
   // Both see a key that goes too early. Only the second one sees that the clock was wrong, too.
   all.push_back(std::make_unique<TimeIsOver>());
   all.push_back(std::make_unique<AsTheWriterSaid>());

@@ -101,6 +101,21 @@ bool Oracle::Object::has_any() const {
   return std::ranges::any_of(all_types, [&](ObjectType type) { return has(type); });
 }
 
+// The latest write of the string, or the latest header, lies more than two seconds after the
+// deadline, and not in the future.
+bool Oracle::Object::is_newer_than_deadline(const ExpiryTime& time) const {
+  if (!deadline || *deadline > time.ms) {
+    return false;
+  }
+  Hlc newest = string.winner ? std::get<0>(string.rank) : 0;
+  for (const auto& [type, hlc] : headers) {
+    newest = has(type) ? std::max(newest, hlc) : newest;
+  }
+  const std::int64_t wall_ahead_ms = time.clocks == nullptr ? 0 : time.clocks->wall_ms();
+  const std::int64_t newest_ms = static_cast<std::int64_t>(hlc_unix_ms(newest)) - wall_ahead_ms;
+  return newest > deadline_set && newest_ms - 2000 > *deadline && newest_ms - 2000 <= time.ms;
+}
+
 // The creation time from the header. Without a header it is the time of the oldest sibling in the
 // first visible cell that has one.
 Hlc Oracle::Object::created(ObjectType type) const {
@@ -268,6 +283,7 @@ void Oracle::show(Object& object, const Atom& atom, const ExpiryTime& time) cons
       const std::int64_t at = time.local(entry.origin, atom.delta);
       object.deadline = std::max(object.deadline.value_or(at), at);
       ++object.deadlines;
+      object.deadline_set = std::max(object.deadline_set, hlc);
       return;
     }
     case Part::field_deadline: {
@@ -318,6 +334,10 @@ Oracle::Object Oracle::look(const Atoms& atoms, const View& view) const {
     if (at <= view.time.ms) {
       object.fields.erase(field);
     }
+  }
+  object.outlived = object.is_newer_than_deadline(view.time);
+  if (object.outlived) {
+    object.deadline = never;
   }
   object.expired = object.deadline && *object.deadline <= view.time.ms && object.has_any();
   return object;
@@ -466,6 +486,12 @@ std::map<ObjectKey, Oracle::Deadline> Oracle::deadlines(const VersionVector& see
     }
   }
   return all;
+}
+
+bool Oracle::outlived(const ObjectKey& key, const VersionVector& seen,
+                      const ExpiryTime& time) const {
+  const auto found = by_key_.find(key);
+  return found != by_key_.end() && look(found->second, {&seen, time}).outlived;
 }
 
 std::vector<EntryId> Oracle::deadline_entries(const ObjectKey& key,

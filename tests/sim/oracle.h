@@ -115,6 +115,9 @@ class Oracle {
                                                         const ExpiryTime& time) const;
   [[nodiscard]] std::optional<Deadline> deadline(const ObjectKey& key, const VersionVector& seen,
                                                  const ExpiryTime& time) const;
+  // True if the key was created after its deadline.
+  [[nodiscard]] bool outlived(const ObjectKey& key, const VersionVector& seen,
+                              const ExpiryTime& time) const;
   // The entries that set a deadline of the key which is still in force.
   [[nodiscard]] std::vector<EntryId> deadline_entries(const ObjectKey& key,
                                                       const VersionVector& seen) const;
@@ -227,12 +230,15 @@ class Oracle {
     std::map<ObjectType, Hlc> headers;
     std::optional<std::int64_t> deadline;  // the greatest number means PERSIST
     std::size_t deadlines = 0;             // number of concurrent deadlines
+    Hlc deadline_set = 0;                  // the latest timestamp of them
     std::map<std::string, std::int64_t> field_deadlines;
-    bool expired = false;  // the key has expired, but has data
+    bool outlived = false;  // it was created after its deadline, which counts as PERSIST
+    bool expired = false;   // the key has expired, but has data
     [[nodiscard]] bool has(ObjectType type) const;
     [[nodiscard]] bool has_any() const;
     [[nodiscard]] ObjectType visible() const;
     [[nodiscard]] Hlc created(ObjectType type) const;
+    [[nodiscard]] bool is_newer_than_deadline(const ExpiryTime& time) const;
   };
   using Atoms = std::vector<Atom>;
 

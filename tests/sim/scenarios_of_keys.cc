@@ -174,6 +174,40 @@ void merged_deadlines(Stage& stage) {
   two.agree("GET kept", "v");
 }
 
+// Node a is down when its keys end, and b has never heard of them. When a returns, the deadlines
+// and the values of b meet before any node has deleted the keys.
+void written_after_deadline(Stage& stage) {
+  TwoSides two(stage);
+  constexpr int keys = 6;  // each node ranks first for some
+  const auto for_keys = [](const auto& use) {
+    for (int i = 0; i < keys; ++i) {
+      use(std::to_string(i));
+    }
+  };
+  for_keys([&](const std::string& i) {
+    two.a("SET s" + i + " old PX 3000");
+    two.a("SADD c" + i + " old");
+    two.a("PEXPIRE c" + i + " 3000");
+  });
+  stage.run(second);
+  stage.kill(two.node_a());
+  stage.run(6 * second);
+  for_keys([&](const std::string& i) {
+    two.b("SET s" + i + " new");
+    two.b("SADD c" + i + " new");
+  });
+  stage.heal();
+  stage.start(two.node_a());
+  for (const std::uint64_t pause : {second / 10, 15 * second}) {
+    stage.run(pause);
+    for_keys([&](const std::string& i) {
+      two.agree("GET s" + i, "new");
+      two.agree("PTTL s" + i, -1);
+      two.agree("SISMEMBER c" + i + " new", 1);
+    });
+  }
+}
+
 // If the key holds two types, expiry also deletes the hidden one.
 void expiry_of_two_types(Stage& stage) {
   TwoSides two(stage);
@@ -399,6 +433,8 @@ constexpr std::array rows_of_keys = {
     Scenario{"flushdb_spares_others", "FLUSHDB deletes one database only", flushdb_spares_others},
     Scenario{"merged_deadlines", "a key lives until the deadline on which both sides agree",
              merged_deadlines},
+    Scenario{"written_after_deadline", "a deadline does not end a key that was created after it",
+             written_after_deadline},
     Scenario{"expiry_of_two_types", "expiry deletes all types under the key", expiry_of_two_types},
     Scenario{"deadline_in_turns", "a long command runs at one time, however long it pauses",
              deadline_in_turns},

@@ -72,6 +72,20 @@ std::int64_t from_wall(std::int64_t unix_ms, const DeadlineOffsets* offsets) {
   return offsets == nullptr ? unix_ms : moved(unix_ms, -offsets->wall_ms());
 }
 
+// A timestamp may be a second ahead of the cluster's time (R6.2), and clocks that agree still
+// differ. A timestamp that is further in the future comes from a wrong clock and proves nothing.
+bool outlives(Hlc written, const DottedCell& deadline, std::int64_t now_ms,
+              const DeadlineOffsets* offsets) {
+  constexpr std::int64_t doubt_ms = 2000;
+  const auto at = deadline_of(deadline, offsets);
+  if (!at || written <= deadline.winner()->hlc || mutant("deadline_ends_later_value")) {
+    return false;
+  }
+  const std::int64_t written_ms =
+      from_wall(static_cast<std::int64_t>(hlc_unix_ms(written)), offsets);
+  return written_ms > moved(*at, doubt_ms) && written_ms <= moved(now_ms, doubt_ms);
+}
+
 // ---------------------------------------------------------------- clock of this process
 
 void DeadlineClocks::recover(std::string_view bytes, Now now) {

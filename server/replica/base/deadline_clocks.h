@@ -58,6 +58,12 @@ using SharedOffsets = std::shared_ptr<const DeadlineOffsets>;
 [[nodiscard]] std::int64_t to_wall(std::int64_t deadline_ms, const DeadlineOffsets* offsets);
 [[nodiscard]] std::int64_t from_wall(std::int64_t unix_ms, const DeadlineOffsets* offsets);
 
+// True if a value was written so long after the deadline that it starts a new life (R4.4). Its
+// writer cannot have known the deadline: it would have deleted the expired value first. `written`
+// is the timestamp of the value, `deadline` the cell, and `now_ms` is on the clock for deadlines.
+[[nodiscard]] bool outlives(Hlc written, const DottedCell& deadline, std::int64_t now_ms,
+                            const DeadlineOffsets* offsets);
+
 // The clock for the deadlines that this process writes, and the known clocks of other processes.
 // The clock begins with the wall clock and follows the monotonic clock. It approaches the wall
 // clock by at most 0.5 ms a second, so no key expires because somebody sets the wall clock.

@@ -176,7 +176,7 @@ std::optional<BackupPage::Inside> BackupPage::write_object(const SnapshotRow& fi
   const std::string prefix = encode_object_prefix(only_group, object);
   const auto has_more = [&] { return reader_.valid() && reader_.key().starts_with(prefix); };
   const std::size_t most = from ? 0 : bytes_per_record;
-  ObjectRecords whole{VisibleType(params_.clocks.get())};
+  ObjectRecords whole{VisibleType(params_.now_ms, params_.clocks.get())};
   std::size_t bytes = first.stored_bytes;
   done_.keys.see(first.key, first.value);
   whole.add(first.key, first.value);
@@ -206,7 +206,7 @@ std::optional<BackupPage::Inside> BackupPage::write_object(const SnapshotRow& fi
       reader_.seek(prefix_end(std::move(kind)));
     }
   }
-  const ObjectType type = whole.shown().type(params_.now_ms);
+  const ObjectType type = whole.shown().type();
   if (type == ObjectType::none || done_.error) {
     return std::nullopt;
   }

@@ -32,7 +32,7 @@ std::string walk_objects(SnapshotReader& reader, const SnapshotJob::Params& para
   std::optional<SnapshotRow> row = reader.next();
   while (row) {
     const ObjectKey object = row->key.object;
-    VisibleType shown(params.clocks.get());
+    VisibleType shown(params.now_ms, params.clocks.get());
     for (; row && row->key.object == object; row = reader.next()) {
       (void)shown.see(row->key.cell, row->value);
     }
@@ -64,11 +64,11 @@ class ExportPage {
         return encode_object_prefix(only_group, object);
       }
       const bool continues = inside && inside->object == object;
-      ObjectLines lines{VisibleType(params_.clocks.get())};
+      ObjectLines lines{VisibleType(params_.now_ms, params_.clocks.get())};
       const bool large = gather(object, continues ? 0 : bytes_per_line, row, lines);
       // An object that began on an earlier page is written to its end, even if it has expired
       // since.
-      const ObjectType type = lines.shown().type(continues ? INT64_MIN : params_.now_ms);
+      const ObjectType type = continues ? lines.shown().stored_type() : lines.shown().type();
       const auto elements = large ? kind_of_elements(type) : std::nullopt;
       if (!elements) {
         lines.write(object, type, params_.now_ms, done_.items);
@@ -162,7 +162,7 @@ SnapshotJobDone SnapshotJob::run(const Store& store) const {
     case SnapshotJobKind::scan:
       done.next_cursor =
           walk_objects(reader, params_, [&](const ObjectKey& object, const VisibleType& shown) {
-            if (object.db == params_.db && shown.type(params_.now_ms) != ObjectType::none &&
+            if (object.db == params_.db && shown.type() != ObjectType::none &&
                 object.key.view().starts_with(params_.prefix) &&
                 !(mutant("scan_forgets") && done.items.size() + 1 == params_.limit)) {
               done.items.emplace_back(object.key);

@@ -26,7 +26,7 @@ Creation oldest_part(ObjectType type, const CellValue& value) {
 
 MemTable::Walk VisibleType::see(const CellName& name, const CellValue& value) {
   if (name.kind() == CellKind::deadline) {
-    deadline_ = deadline_of(std::get<DottedCell>(value), offsets_);
+    deadline_ = std::get<DottedCell>(value);
     return MemTable::Walk::on;
   }
   if (name.kind() == CellKind::field_deadline) {
@@ -45,6 +45,9 @@ MemTable::Walk VisibleType::see(const CellName& name, const CellValue& value) {
   auto& oldest = oldest_[static_cast<std::size_t>(type)];
   if (!oldest && is_present(value)) {
     oldest = oldest_part(type, value);
+    if (name.kind() == CellKind::string_register) {
+      string_written_ = std::get<DottedCell>(value).winner()->hlc;
+    }
   }
   return oldest ? MemTable::Walk::next_kind : MemTable::Walk::on;
 }
@@ -61,7 +64,27 @@ std::vector<Creation> VisibleType::types() const {
   return found;
 }
 
-ObjectType VisibleType::type(std::int64_t now_ms) const {
+// Each write of a string makes it anew. Other objects are as old as their headers.
+std::optional<std::int64_t> VisibleType::deadline() const {
+  const auto at = deadline_of(deadline_, offsets_);
+  if (!at || *at > now_ms_) {
+    return at;
+  }
+  Hlc newest = string_written_;
+  for (std::size_t type = 1; type < type_count; ++type) {
+    if (oldest_[type] && noted_[type]) {
+      newest = std::max(newest, noted_[type]->hlc);
+    }
+  }
+  return outlives(newest, deadline_, now_ms_, offsets_) ? std::nullopt : at;
+}
+
+ObjectType VisibleType::type() const {
+  const auto at = deadline();
+  return at && *at <= now_ms_ ? ObjectType::none : stored_type();
+}
+
+ObjectType VisibleType::stored_type() const {
   std::pair<Hlc, std::size_t> latest{0, 0};
   for (std::size_t type = 1; type < type_count; ++type) {
     if (oldest_[type]) {
@@ -69,8 +92,7 @@ ObjectType VisibleType::type(std::int64_t now_ms) const {
           std::max(latest, std::pair((noted_[type] ? *noted_[type] : *oldest_[type]).hlc, type));
     }
   }
-  return deadline_ && *deadline_ <= now_ms ? ObjectType::none
-                                           : static_cast<ObjectType>(latest.second);
+  return static_cast<ObjectType>(latest.second);
 }
 
 }  // namespace starling::replica

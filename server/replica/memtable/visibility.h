@@ -3,6 +3,7 @@
 
 #include <array>
 #include <cstdint>
+#include <limits>
 #include <optional>
 #include <vector>
 
@@ -25,24 +26,32 @@ struct Creation {
 // kind once it has seen one visible cell.
 class VisibleType {
  public:
-  // `offsets`: how far the clocks of other processes are ahead. Must outlive this object.
-  explicit VisibleType(const DeadlineOffsets* offsets = nullptr) : offsets_(offsets) {}
+  // Without a time no key has expired.
+  VisibleType() = default;
+  // `now_ms` is on the clock for deadlines. `offsets`: how far the clocks of other processes are
+  // ahead; it must outlive this object.
+  VisibleType(std::int64_t now_ms, const DeadlineOffsets* offsets)
+      : now_ms_(now_ms), offsets_(offsets) {}
   [[nodiscard]] MemTable::Walk see(const CellName& name, const CellValue& value);
 
-  // The visible type at this time; `none` if the key does not exist or has expired.
-  [[nodiscard]] ObjectType type(std::int64_t now_ms) const;
+  // The visible type; `none` if the key does not exist or has expired.
+  [[nodiscard]] ObjectType type() const;
+  // The same, even if the key has expired.
+  [[nodiscard]] ObjectType stored_type() const;
   // All types under the key, the visible one first, even if the key has expired.
   [[nodiscard]] std::vector<Creation> types() const;
   // The deadline on the clock of this process; nullopt if the key does not expire.
-  [[nodiscard]] std::optional<std::int64_t> deadline() const { return deadline_; }
+  [[nodiscard]] std::optional<std::int64_t> deadline() const;
   [[nodiscard]] const DeadlineOffsets* offsets() const { return offsets_; }
 
  private:
   static constexpr std::size_t type_count = static_cast<std::size_t>(ObjectType::stream) + 1;
   std::array<std::optional<Creation>, type_count> noted_;   // from the headers
   std::array<std::optional<Creation>, type_count> oldest_;  // from the first visible cell
-  std::optional<std::int64_t> deadline_;
-  const DeadlineOffsets* offsets_;
+  Hlc string_written_ = 0;
+  DottedCell deadline_;
+  std::int64_t now_ms_ = std::numeric_limits<std::int64_t>::min();
+  const DeadlineOffsets* offsets_ = nullptr;
 };
 
 // Finds out whether a key exists: whether it has a visible cell besides headers and the deadline.

@@ -87,7 +87,7 @@ class KeyWalk {
 
   std::optional<ListedKey> take_mine() {
     const auto& [place, object, is_touched] = by_key_[next_++];
-    VisibleType shown(tx_.memtable().offsets());
+    VisibleType shown(tx_.now_ms(), tx_.memtable().offsets());
     bool has_cells = false;
     tx_.for_each(object, CellName::first_at(CellKind{0}), CellKind{0xFF},
                  [&](const CellName& name, const CellValue& value) {
@@ -111,7 +111,7 @@ class KeyWalk {
       has_met_all_ = met_.size() <= few + strangers_ / strangers_per_key;
     }
     if (object.db == db_ && !tx_.has_touched(object)) {
-      VisibleType shown(tx_.memtable().offsets());
+      VisibleType shown(tx_.now_ms(), tx_.memtable().offsets());
       const auto seen = below_.cells(
           [&](const CellName& name, const CellValue& value) { return shown.see(name, value); });
       if (!seen) {
@@ -127,7 +127,7 @@ class KeyWalk {
 
   [[nodiscard]] std::optional<ListedKey> listed(const ObjectKey& object,
                                                 const VisibleType& shown) const {
-    const ObjectType type = shown.type(tx_.now_ms());
+    const ObjectType type = shown.type();
     return type == ObjectType::none
                ? std::nullopt
                : std::optional(ListedKey{std::string(object.key), type, shown.deadline()});

@@ -31,8 +31,12 @@ void Object::look() {
   has_deadline_cell_ = look.has_deadline_cell;
   deadline_ = look.deadline;
   if (types_ != 0 && deadline_ && *deadline_ <= tx_.now_ms() && !mutant("shown_until_killed")) {
-    types_ = 0;
-    expired_ = true;
+    if (outlives_deadline()) {
+      deadline_.reset();
+    } else {
+      types_ = 0;
+      expired_ = true;
+    }
   }
   list_elements_ = types_ != 0 ? look.list_elements : 0;
   choose();
@@ -60,14 +64,40 @@ void Object::hide_ended_fields() {
     for (const std::string& field : *ended) {
       const auto at = field_deadline(field);  // this transaction may have changed it
       if (at && *at <= tx_.now_ms()) {
-        CountedRegister::field(*this, field).erase();
-        clear_field_deadline(field);  // if it was left of a deleted field
+        if (!field_outlives_deadline(field)) {
+          CountedRegister::field(*this, field).erase();
+        }
+        clear_field_deadline(field);  // also if it was left of a deleted field
       }
     }
     if (holds(ObjectType::hash)) {
       settle(ObjectType::hash);
     }
   });
+}
+
+Hlc Object::latest_write(const CellKey& key) const {
+  const Sibling* winner = tx_.dotted(key).winner();
+  return winner != nullptr ? winner->hlc : 0;
+}
+
+// As VisibleType::deadline, but without a walk through the object.
+bool Object::outlives_deadline() const {
+  Hlc newest = 0;
+  for (std::uint16_t left = types_; left != 0; left &= static_cast<std::uint16_t>(left - 1)) {
+    const auto type = static_cast<ObjectType>(std::countr_zero(left));
+    const bool is_string = type == ObjectType::string;
+    newest =
+        std::max(newest, latest_write(is_string ? cell(CellKind::string_register) : header(type)));
+  }
+  return outlives(newest, tx_.dotted(cell(CellKind::deadline)), tx_.now_ms(),
+                  tx_.memtable().offsets());
+}
+
+bool Object::field_outlives_deadline(std::string_view field) const {
+  const Hlc written = latest_write(cell(CellKind::hash_field, field));
+  return outlives(written, tx_.dotted(cell(CellKind::field_deadline, field)), tx_.now_ms(),
+                  tx_.memtable().offsets());
 }
 
 std::optional<std::int64_t> Object::field_deadline(std::string_view field) const {

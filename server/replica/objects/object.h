@@ -84,6 +84,10 @@ class Object {
 
  private:
   void look();
+  [[nodiscard]] Hlc latest_write(const CellKey& key) const;  // 0 if the cell is empty
+  // True if the key, or the field, was created after its deadline (R4.4).
+  [[nodiscard]] bool outlives_deadline() const;
+  [[nodiscard]] bool field_outlives_deadline(std::string_view field) const;
   void show(ObjectType created);
   void hide(ObjectType gone);
   void choose();

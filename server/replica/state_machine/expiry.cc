@@ -115,8 +115,9 @@ StoreResult<void> Expiry::expire_keys(Group& group, Now now, std::int64_t expiry
           const DottedCell& cell = transaction.dotted(object.cell(CellKind::deadline));
           const bool has_several = cell.siblings().size() > 1;
           const auto at = deadline_of(cell, group.memtable().offsets());
-          if (at && !object.exists()) {
-            transaction.remove(object.cell(CellKind::deadline));  // it belongs to no key (R4.4)
+          if (at && !object.deadline()) {
+            // It belongs to no key, or the value is newer (R4.4).
+            transaction.remove(object.cell(CellKind::deadline));
           } else if (at && (!by_row || group.memtable().offsets() == nullptr)) {
             later.emplace_back(key, *at);
           } else if (at && (has_several || *at - expiry_ms < shared_cursor_ms)) {
