@@ -42,6 +42,7 @@ class ClientSession final : public ConnectionHandler {
   void received(std::string_view bytes) override;
   void ended() override;
   void broken() override;
+  [[nodiscard]] bool serves_client() const override { return true; }
 
  private:
   enum class State : std::uint8_t {

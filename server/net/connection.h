@@ -30,6 +30,9 @@ class ConnectionHandler {
   // The TLS handshake of a connection that this node has made is finished. The handler may pass
   // the connection on: another call of `start` replaces the handler.
   virtual void secured() {}
+  // True if the other side sends requests and repeats them elsewhere when no reply comes. Requests
+  // that it has given up are not passed on; the connection breaks instead.
+  [[nodiscard]] virtual bool serves_client() const { return false; }
 };
 
 // Runs on: core strand.

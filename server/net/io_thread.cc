@@ -121,6 +121,7 @@ class FarEnd final : public ConnectionHandler {
     core_.put({shared_, IoEvent::Kind::bytes, std::string(bytes), socket_->ready_since_us()});
   }
   void sent_all() override { note_unsent(0); }
+  [[nodiscard]] bool serves_client() const override { return true; }  // peers have no I/O threads
   void hung_up() override { core_.put({shared_, IoEvent::Kind::hung_up, {}, 0}); }
   void ended() override { core_.put({shared_, IoEvent::Kind::ended, {}, 0}); }
   void broken() override { core_.put({shared_, IoEvent::Kind::broken, {}, 0}); }

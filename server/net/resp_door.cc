@@ -84,6 +84,7 @@ class RespConnection final : public ConnectionHandler {
   }
 
   void broken() override { go(); }
+  [[nodiscard]] bool serves_client() const override { return true; }
 
   [[nodiscard]] bool waits() const { return session_.waits(); }
   // True while a writing command still runs for a client that has disconnected.

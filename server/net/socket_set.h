@@ -31,9 +31,9 @@ class SocketSet {
     Member& operator=(const Member&) = delete;
     virtual ~Member() = default;
 
-    // `events` has EPOLLIN, EPOLLOUT or both. An error or a hang-up sets both, and the next read or
-    // write returns the error. The call repeats each turn (level-triggered) until the member reads
-    // or writes, or no longer wants the event.
+    // `events` has EPOLLIN, EPOLLOUT and EPOLLRDHUP. An error or a hang-up sets all, and the next
+    // read or write returns the error. The call repeats each turn (level-triggered) until the
+    // member reads or writes, or no longer wants the event.
     virtual void ready(std::uint32_t events) = 0;
 
    private:
@@ -43,7 +43,7 @@ class SocketSet {
 
   explicit SocketSet(asio::io_context& context);
 
-  // Sets the events that a socket waits for: EPOLLIN, EPOLLOUT or both. 0 removes the socket.
+  // Sets the events that a socket waits for. 0 removes the socket.
   // `before` is the previous value.
   void want(Member& member, int socket, std::uint32_t before, std::uint32_t events);
 

@@ -21,6 +21,7 @@ using asio::ip::tcp;
 constexpr std::size_t read_per_turn = 256 << 10;
 constexpr std::uint64_t read_per_turn_us = 5'000;
 constexpr std::size_t idle_output = 64 << 10;  // a larger output buffer is freed once it is empty
+constexpr std::uint32_t stale_ms = 500;
 
 void set_option(int socket, int level, int name, int value) {
   (void)setsockopt(socket, level, name, &value,
@@ -41,6 +42,14 @@ std::string local_text(const tcp::socket& socket) {
   std::error_code error;
   const auto endpoint = socket.local_endpoint(error);
   return text_of(endpoint, error);
+}
+
+// The kernel knows the time, also if this process was frozen meanwhile.
+bool has_stale_input(int socket) {
+  tcp_info info{};
+  socklen_t size = sizeof info;
+  return ::getsockopt(socket, IPPROTO_TCP, TCP_INFO, &info, &size) == 0 &&
+         info.tcpi_last_data_recv >= stale_ms;
 }
 
 bool is_for_later(int error) { return error == EAGAIN || error == EWOULDBLOCK || error == EINTR; }
@@ -135,8 +144,12 @@ class Stream final : public SocketSet::Member, public std::enable_shared_from_th
         handler_->sent_all();
       }
     }
-    if ((events & EPOLLIN) != 0 && reads()) {
+    if ((events & EPOLLRDHUP) != 0 && is_abandoned()) {
+      fail();
+    } else if ((events & EPOLLIN) != 0 && reads()) {
       read_some();
+    } else if ((events & EPOLLIN) != 0) {
+      has_backlog_ = true;
     }
     if ((events & EPOLLRDHUP) != 0 && paused_ && !hung_up_ && handler_ != nullptr) {
       hung_up_ = true;
@@ -151,12 +164,20 @@ class Stream final : public SocketSet::Member, public std::enable_shared_from_th
   [[nodiscard]] bool reads() const {
     return handler_ != nullptr && !closed_ && !paused_ && !ended_;
   }
+  // Call this when the other side has closed. True if a client has given up requests while this
+  // node was stalled. It has probably repeated them at another node and has written on; if they ran
+  // now, they would overwrite the newer values. The rest of a long pipeline is not abandoned,
+  // because some clients close their sending side behind it and go on reading.
+  [[nodiscard]] bool is_abandoned() const {
+    return reads() && !has_backlog_ && !finishing_ && handler_->serves_client() && has_unread() &&
+           has_stale_input(socket_);
+  }
   // True if the connection should report a hang-up, once, although reading is paused.
   [[nodiscard]] bool looks_for_end() const {
     return handler_ != nullptr && !closed_ && paused_ && !ended_ && !hung_up_;
   }
   [[nodiscard]] std::uint32_t wanted() const {
-    return (reads() ? EPOLLIN : 0U) | (looks_for_end() ? EPOLLRDHUP : 0U) |
+    return (reads() ? EPOLLIN | EPOLLRDHUP : 0U) | (looks_for_end() ? EPOLLRDHUP : 0U) |
            (waits_writable_ && !closed_ ? EPOLLOUT : 0U);
   }
   // Only adds events. An event that is armed but no longer wanted costs nothing until it happens.
@@ -185,6 +206,7 @@ class Stream final : public SocketSet::Member, public std::enable_shared_from_th
       }
       const auto size = static_cast<std::size_t>(n);
       read += size;
+      has_backlog_ = size == buffer.size();
       if (!finishing_) {
         handler_->received({buffer.data(), size});
       }
@@ -261,6 +283,7 @@ class Stream final : public SocketSet::Member, public std::enable_shared_from_th
   std::size_t sent_ = 0;  // bytes of out_ that were sent
   bool waits_writable_ = false;
   bool paused_ = false;
+  bool has_backlog_ = false;  // this side has left bytes in the socket
   bool ended_ = false;
   bool hung_up_ = false;
   bool finishing_ = false;

@@ -168,6 +168,7 @@ class TlsStream final : public ConnectionHandler,
     }
   }
   void broken() override { tell_broken(); }
+  bool serves_client() const override { return handler_ != nullptr && handler_->serves_client(); }
   void sent_all() override {
     const auto self = shared_from_this();
     if (state_ == State::open) {

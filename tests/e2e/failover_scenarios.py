@@ -21,6 +21,7 @@ from harness import (
     need_root,
 )  # fmt: skip
 from node_client_scenarios import installed
+from resp_client import OK, Closed, Connection
 from tutorial_scenarios import blocks
 
 PAGE = ROOT / "docs" / "failover.md"
@@ -330,6 +331,46 @@ def scenario_haproxy(lab):
     with proxy(lab, nodes) as front:
         host, port = front.split(":")
         return lose_nodes(lab, nodes, "HAProxy", port, [host])
+
+
+def scenario_haproxy_and_a_node_that_returns(lab):
+    """when the first node is back, no client of HAProxy stays at another one"""
+    nodes = machines(lab)
+
+    def node_of(connection):
+        try:
+            return re.search(rb"node_name:(\w+)", connection.ask(b"INFO", b"server"))[1]
+        except (Closed, OSError):
+            return None
+
+    with proxy(lab, nodes) as front:
+        nodes[0].stop()
+        eventually(lambda: node_of(Connection(front)) == b"b", "clients come to b")
+        old = Connection(front)
+        check_equal(node_of(old), b"b", "the node of the old connection")
+        nodes[0].start()
+        eventually(lambda: node_of(Connection(front)) == b"a", "new clients come to a")
+        check_equal(node_of(old), None, "the node of the old connection")
+
+
+def scenario_a_frozen_node_drops_commands_that_were_given_up(lab):
+    """a write that the client has repeated elsewhere does not overwrite newer values when its node wakes up"""
+    a, b = lab.node("a"), lab.node("b", "--io-threads", "1")
+    for node in (a, b):
+        given_up, patient = Connection(node.doors["resp"]), Connection(node.doors["resp"])
+        for connection in (given_up, patient):
+            check_equal(connection.ask(b"SET", b"k", b"first"), OK, "a write before the freeze")
+        node.process.send_signal(signal.SIGSTOP)
+        try:
+            os.waitid(os.P_PID, node.process.pid, os.WSTOPPED)
+            given_up.send([[b"SET", b"k", b"late"]])
+            patient.send([[b"SET", b"other", b"late"]])
+            time.sleep(0.7)
+            given_up.close()
+        finally:
+            node.process.send_signal(signal.SIGCONT)
+        check_equal(patient.read(), OK, "the reply to the client that has waited")
+        check_equal(patient.ask(b"MGET", b"k", b"other"), [b"first", b"late"], f"the values at {node.name}")
 
 
 def scenario_haproxy_and_clients_for_redis_cluster(lab):

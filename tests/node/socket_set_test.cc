@@ -2,11 +2,13 @@
 #include "server/net/socket_set.h"
 
 #include <array>
+#include <chrono>
 #include <functional>
 #include <memory>
 #include <netinet/tcp.h>
 #include <string>
 #include <sys/socket.h>
+#include <thread>
 #include <unistd.h>
 #include <utility>
 #include <vector>
@@ -33,7 +35,9 @@ struct Heard final : ConnectionHandler {
   void ended() override { has_ended = true; }
   void broken() override { is_broken = true; }
   void sent_all() override { has_sent_all = true; }
+  [[nodiscard]] bool serves_client() const override { return is_client; }
 
+  bool is_client = false;
   std::string text;
   std::function<void()> on_received;
   bool has_ended = false;
@@ -84,6 +88,32 @@ TEST_CASE("bytes that come while reading is paused are there afterwards, and so 
   loop.settle();
   CHECK(pair.heard.text == "one");
   CHECK(pair.heard.has_ended);
+}
+
+TEST_CASE("requests that a client has given up while the node was stalled are not passed on") {
+  Loop loop;
+  Pair gone(loop.context, loop.sockets);
+  Pair patient(loop.context, loop.sockets);
+  Pair peer(loop.context, loop.sockets);
+  Pair held_back(loop.context, loop.sockets);
+  gone.heard.is_client = patient.heard.is_client = held_back.heard.is_client = true;
+  held_back.connection->pause_reading();
+  held_back.say("old");
+  loop.settle();
+  for (Pair* pair : {&gone, &patient, &peer}) {
+    pair->say("old");
+  }
+  std::this_thread::sleep_for(std::chrono::milliseconds(600));
+  for (Pair* pair : {&gone, &peer, &held_back}) {
+    pair->client.close();
+  }
+  held_back.connection->resume_reading();
+  loop.settle();
+  CHECK(gone.heard.text.empty());
+  CHECK(gone.heard.is_broken);
+  CHECK(patient.heard.text == "old");
+  CHECK(peer.heard.text == "old");
+  CHECK(held_back.heard.text == "old");
 }
 
 TEST_CASE("a session may drop another connection that has something to say in the same turn") {
