@@ -251,6 +251,28 @@ TEST_CASE("a pause holds up what it names, and all of it is answered in order af
   CHECK(redis.ask("CLIENT PAUSE 1 foo") == "-ERR CLIENT PAUSE mode must be WRITE or ALL");
 }
 
+TEST_CASE("a client that hangs up during a pause is closed, so that its write never runs") {
+  TestServer redis;
+  resp::Session other(redis.server, "other", "server");
+  CHECK(redis.ask("CLIENT PAUSE 100 WRITE") == "OK");
+  other.received(request({"SET", "k", "v"}));
+  CHECK(other.hang_up());
+}
+
+TEST_CASE("CLIENT UNBLOCK ends a WAIT") {
+  TestServer redis;
+  resp::Session other(redis.server, "other", "server");
+  const std::string unblock = "CLIENT UNBLOCK " + std::to_string(other.id());
+  other.received(request({"WAIT", "5", "0"}) + request({"WAIT", "5", "0"}));
+  CHECK(redis.ask(unblock) == "1");
+  redis.server.resume();
+  CHECK(std::exchange(other.output(), {}) == ":0\r\n");
+  CHECK(redis.ask(unblock + " ERROR") == "1");
+  redis.server.resume();
+  CHECK(other.output() == "-UNBLOCKED client unblocked via CLIENT UNBLOCK\r\n");
+  CHECK(redis.ask(unblock) == "0");
+}
+
 TEST_CASE("an EXEC that would write waits for the end of the pause as a whole") {
   TestServer redis;
   CHECK(pipeline(redis, {{"MULTI"}, {"SET", "k", "v"}, {"CLIENT", "PAUSE", "100", "WRITE"}}) ==

@@ -50,6 +50,19 @@ TEST_CASE("a client hears of its own change after the reply, unless it asked for
   CHECK(redis.raw({"PING"}) == ">2\r\n$10\r\ninvalidate\r\n*1\r\n$1\r\nk\r\n+PONG\r\n");
 }
 
+TEST_CASE("with NOLOOP a key that a transaction has written and then read stays tracked") {
+  TestServer redis;
+  redis.speak_resp3();
+  CHECK(redis.ask("CLIENT TRACKING ON NOLOOP") == "OK");
+  for (const char* line : {"MULTI", "SET k 1", "GET k", "EXEC"}) {
+    (void)redis.ask(line);
+  }
+  CHECK(redis.raw({"PING"}) == "+PONG\r\n");
+  Guest writer(redis);
+  (void)writer.says("SET k 2").hears();
+  CHECK(redis.raw({"PING"}) == ">2\r\n$10\r\ninvalidate\r\n*1\r\n$1\r\nk\r\n+PONG\r\n");
+}
+
 TEST_CASE("OPTIN and OPTOUT choose the next command, or the next transaction") {
   TestServer redis;
   Guest reader(redis);

@@ -392,9 +392,9 @@ void unblock(Call& call) {
   }
   const auto& sessions = call.server.sessions();
   const auto found = sessions.find(static_cast<std::uint64_t>(*id));
-  const bool ended = found != sessions.end() &&
-                     call.server.waiters().end(*found->second,
-                                               error ? Waiters::End::error : Waiters::End::timeout);
+  const auto how = error ? Waiters::End::error : Waiters::End::timeout;
+  const bool ended = found != sessions.end() && (call.server.waiters().end(*found->second, how) ||
+                                                 found->second->interrupt(how));
   call.reply.integer(ended ? 1 : 0);
 }
 

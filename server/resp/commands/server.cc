@@ -62,10 +62,12 @@ const VersionVector& awaited_version(const Call& call) {
   return *call.session.waits_for;
 }
 
-// True if the command goes on waiting. False after its deadline, and within MULTI.
+// True if the command goes on waiting. False after its deadline or CLIENT UNBLOCK, and within
+// MULTI.
 bool waits_on(const Call& call, std::uint64_t deadline_us) {
   const bool within_multi = call.tx != nullptr;
-  if (within_multi || call.server.backend().now().monotonic_us >= deadline_us) {
+  if (within_multi || call.session.interruption() ||
+      call.server.backend().now().monotonic_us >= deadline_us) {
     return false;
   }
   call.server.backend().replica().hurry();

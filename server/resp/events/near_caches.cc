@@ -116,6 +116,7 @@ void NearCaches::remember(const Session& session, const Call& call) {
   if (how.bcast || !wants || !call.facts.has(flag::readonly) || runs_scripts(call.facts)) {
     return;  // a script's commands are remembered one by one
   }
+  session.tracking->has_read = true;
   replica::TrackedKeys& keys = server_.backend().replica().tracked_keys();
   for (const std::size_t place : places_of_keys(call.facts, call.args)) {
     keys.remember({call.db, call[place]}, session.id());
@@ -142,6 +143,8 @@ void NearCaches::take_changes(std::uint64_t writer) {
       }
       if (!found->second->tracking->noloop || reader != writer) {
         tell(*found->second, {&name, 1});
+      } else if (found->second->tracking->has_read) {
+        keys.remember(key, reader);  // its transaction may have read the value after the write
       }
     }
   }

@@ -27,6 +27,7 @@ struct Tracking {
   bool caching = false;        // CLIENT CACHING; holds for the next command or transaction
   std::uint64_t redirect = 0;  // the connection that gets the messages; 0: this one
   bool redirect_broken = false;
+  bool has_read = false;  // the running request has read a key that is tracked
   Prefixes prefixes;
 };
 

@@ -35,9 +35,8 @@ bool runs_within_multi(std::string_view name) {
 constexpr std::uint64_t longest_turn_us = 5'000;
 
 void answer_nothing(Call& call) { call.reply.nil_array(); }
-void answer_unblocked(Call& call) {
-  call.reply.error("UNBLOCKED client unblocked via CLIENT UNBLOCK");
-}
+constexpr std::string_view unblocked_error = "UNBLOCKED client unblocked via CLIENT UNBLOCK";
+void answer_unblocked(Call& call) { call.reply.error(unblocked_error); }
 
 }  // namespace
 
@@ -224,7 +223,12 @@ void Session::request(Args args) {
   awaits_ = Awaits::nothing;
   running_ = true;
   reply_.limit(server_.options().max_reply_bytes);
-  execute(args);
+  if (interruption_ == Waiters::End::error) {
+    waits_for.reset();
+    reply_.error(unblocked_error);
+  } else {
+    execute(args);
+  }
   if (long_) {
     return;  // a long command is still running
   }
@@ -232,7 +236,7 @@ void Session::request(Args args) {
   if (awaits_ != Awaits::nothing) {
     out_.resize(offset);
     out_.append(std::exchange(pushed_, {}));
-    if (hung_up_ && (awaits_ == Awaits::element || awaits_ == Awaits::others)) {
+    if (hung_up_ && is_open_ended(awaits_)) {
       close();
       schedule_flush();
     } else {
@@ -246,6 +250,15 @@ void Session::request(Args args) {
 bool Session::hang_up() {
   hung_up_ = true;
   return may_wait_for_ever();
+}
+
+bool Session::interrupt(Waiters::End how) {
+  if (!waits_ || awaits_ != Awaits::others || last_command == "save") {
+    return false;
+  }
+  interruption_ = how;
+  server_.backend().want_tick(0);
+  return true;
 }
 
 void Session::hold_back(bool held) {
@@ -303,6 +316,7 @@ void Session::answered(std::size_t offset) {
   asked_since_us_ = 0;
   fetches_ = 0;
   takes_long_ = false;
+  interruption_.reset();
   if (server_.options().traces != nullptr) {
     end_trace();
   }
@@ -314,8 +328,9 @@ void Session::answered(std::size_t offset) {
   if (!pushed_.empty()) {
     out_.append(std::exchange(pushed_, {}));
   }
-  if (tracking && !multi && !last_command.starts_with("client")) {
-    tracking->caching = false;
+  if (tracking) {
+    tracking->has_read = false;
+    tracking->caching = tracking->caching && (multi || last_command.starts_with("client"));
   }
   if (replies == Replies::skip) {
     replies = Replies::on;
@@ -412,7 +427,7 @@ void Session::execute(Args args) {
   }
   if (server_.pause().holds(may_write(*command), now_.monotonic_us)) {
     server_.backend().wake_by(server_.pause().until_us);
-    awaits_ = Awaits::node;
+    awaits_ = Awaits::pause;
     return;
   }
   if (server_.scripts().is_busy(now_.monotonic_us) && !command->facts->has(flag::allow_busy)) {

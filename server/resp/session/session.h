@@ -38,12 +38,17 @@ class Session {
   // The reason why the current command has no answer yet.
   enum class Awaits : std::uint8_t {
     nothing,
-    node,     // a pause or a full memory; it runs again in later ticks
+    node,     // a full memory; it runs again in later ticks
+    pause,    // CLIENT PAUSE; it runs again in later ticks, unless its client has gone
     keys,     // a long command has locked one of its keys; it runs again in later ticks
     others,   // it waits for other nodes, perhaps for ever; it runs again in later ticks
     element,  // it waits for an element, perhaps for ever; it runs again when Waiters offers one
     rows,     // it waits for the disk; it runs again when the rows are in the cache
   };
+
+  [[nodiscard]] static bool is_open_ended(Awaits awaits) {
+    return awaits == Awaits::element || awaits == Awaits::others || awaits == Awaits::pause;
+  }
 
   // -- called by the door --
   // `ready_since_us`: the bytes have waited since then at the longest (monotonic; 0: unknown).
@@ -57,10 +62,8 @@ class Session {
   // True if there will be no more output: close the connection after the last byte.
   [[nodiscard]] bool closing() const { return closing_; }
   [[nodiscard]] bool waits() const { return waits_; }
-  // True if the command waits for an element or for other nodes.
-  [[nodiscard]] bool may_wait_for_ever() const {
-    return waits_ && (awaits_ == Awaits::element || awaits_ == Awaits::others);
-  }
+  // True if the command waits for an element, for other nodes or for the end of a pause.
+  [[nodiscard]] bool may_wait_for_ever() const { return waits_ && is_open_ended(awaits_); }
   // The client has closed its sending side, and may be gone. Its requests are still answered, but
   // none of them waits for an event that may never happen. True if a command waits for one now; the
   // session then ends.
@@ -97,6 +100,10 @@ class Session {
   void push(std::string_view bytes);
   // Runs the current command again later. The requests behind it wait, too.
   void ask_again(Awaits awaits) { awaits_ = awaits; }
+  // CLIENT UNBLOCK: ends a wait for other nodes when the command runs again. False if there is no
+  // such wait.
+  bool interrupt(Waiters::End how);
+  [[nodiscard]] std::optional<Waiters::End> interruption() const { return interruption_; }
   // -- the user --
   // `default` before a login.
   [[nodiscard]] const std::shared_ptr<const User>& user() const { return user_; }
@@ -258,6 +265,7 @@ class Session {
   Offence offence_ = Offence::none;
   bool waits_ = false;
   Awaits awaits_ = Awaits::nothing;
+  std::optional<Waiters::End> interruption_;
   bool hung_up_ = false;  // the client has closed its sending side
   bool held_back_ = false;
   bool runs_when_read_ = false;  // requests wait until hold_back(false)

@@ -160,7 +160,7 @@ bool Waiters::offer(const ObjectKey& name) {
       if (awaits != Session::Awaits::nothing) {
         hold_up(name);
       }
-      if (awaits == Session::Awaits::node) {
+      if (awaits == Session::Awaits::node || awaits == Session::Awaits::pause) {
         return false;
       }
     }
