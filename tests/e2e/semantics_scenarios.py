@@ -130,6 +130,25 @@ def scenario_batches_are_visible_all_at_once(lab):
     check_equal([b.ok("get", k) for k in ("left", "right", "sum")], ["30"] * 3, "what b shows in the end")
 
 
+def scenario_values_that_are_newer_than_a_deadline(lab):
+    """a node that returns with deadlines that only it knew deletes no key or field that was written after them"""
+    a, b = lab.cluster("a", "b")
+    converge(a, b)
+    b.stop()
+    for command in ("SET text old PX 1000", "HSET hash field old", "HPEXPIRE hash 1000 FIELDS 1 field", "SET ended old PX 1000"):
+        a.ok("redis", *command.split())
+    a.stop()
+    b.start()
+    time.sleep(3.5)
+    b.ok("set", "text", "new")
+    b.ok("hset", "hash", "field", "new")
+    a.start()
+    converge(a, b)
+    for node in (a, b):
+        eventually(lambda n=node: "keys=2,expires=0" in n.ok("redis", "INFO", "keyspace"), f"{node.name} has no deadline left")
+        check_equal([node.ok("get", "text"), node.ok("hgetall", "hash")], ["new", "field\nnew"], f"the values at {node.name}")
+
+
 def scenario_three_sides_of_a_partition(lab):
     """three nodes, each cut off from the others: the writes of all are there afterwards"""
     nodes = lab.cluster("a", "b", "c")
