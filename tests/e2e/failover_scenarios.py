@@ -345,11 +345,11 @@ def scenario_haproxy_and_a_node_that_returns(lab):
 
     with proxy(lab, nodes) as front:
         nodes[0].stop()
-        eventually(lambda: node_of(Connection(front)) == b"b", "clients come to b")
-        old = Connection(front)
+        eventually(lambda: node_of(Connection(front, 2)) == b"b", "clients come to b")
+        old = Connection(front, 2)
         check_equal(node_of(old), b"b", "the node of the old connection")
         nodes[0].start()
-        eventually(lambda: node_of(Connection(front)) == b"a", "new clients come to a")
+        eventually(lambda: node_of(Connection(front, 2)) == b"a", "new clients come to a")
         check_equal(node_of(old), None, "the node of the old connection")
 
 
@@ -357,7 +357,7 @@ def scenario_a_frozen_node_drops_commands_that_were_given_up(lab):
     """a write that the client has repeated elsewhere does not overwrite newer values when its node wakes up"""
     a, b = lab.node("a"), lab.node("b", "--io-threads", "1")
     for node in (a, b):
-        given_up, patient = Connection(node.doors["resp"]), Connection(node.doors["resp"])
+        given_up, patient = Connection(node.doors["resp"], 2), Connection(node.doors["resp"], 2)
         for connection in (given_up, patient):
             check_equal(connection.ask(b"SET", b"k", b"first"), OK, "a write before the freeze")
         node.process.send_signal(signal.SIGSTOP)
