@@ -5,14 +5,11 @@
 #include <utility>
 
 #include "server/replica/base/row_keys.h"
+#include "server/replica/memtable/memtable.h"
 #include "server/replica/memtable/packed_object.h"
 
 namespace starling {
 namespace {
-
-// The memtable loads at most this many rows of an object at once
-// (MemTable::Limits::whole_object_rows).
-constexpr std::size_t most_rows = 4096;
 
 void read(const Snapshot& snapshot, const std::string& prefix) {
   if (const auto cell = decode_cell_key(prefix)) {  // the prefix is itself the key of a row
@@ -22,8 +19,15 @@ void read(const Snapshot& snapshot, const std::string& prefix) {
     }
   }
   const auto rows = snapshot.scan(prefix, replica::prefix_end(prefix));
-  for (std::size_t i = 0; i < most_rows && rows->valid(); ++i) {
-    rows->next();
+  // The memtable loads no more of an object at once.
+  constexpr replica::MemTable::Limits most;
+  std::size_t bytes = 0;
+  for (std::size_t i = 0; i < most.whole_object_rows && rows->valid(); ++i, rows->next()) {
+    bytes += rows->value().size();
+    if (i >= replica::MemTable::Limits::few_rows &&
+        bytes > replica::MemTable::Limits::whole_object_bytes) {
+      break;
+    }
   }
 }
 

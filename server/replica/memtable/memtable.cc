@@ -406,11 +406,11 @@ void MemTable::apply_markers(const ObjectKey& object, CellValue& value) const {
   }
 }
 
-// Reads the cells of the object from the disk, up to one more than memory would take as a whole.
-StoreResult<std::vector<std::pair<CellName, CellValue>>> MemTable::stored_cells(
+// Reads the cells of the object from the disk; nullopt if it is too large to be loaded as a whole.
+StoreResult<std::optional<MemTable::StoredCells>> MemTable::stored_cells(
     const ObjectEntry& entry) const {
   const ObjectKey& object = entry.key;
-  std::vector<std::pair<CellName, CellValue>> stored;
+  StoredCells stored;
   if (!stored_.may_hold_beyond_text(entry.key_hash)) {  // a search for one row is much faster
     const CellName text(CellKind::string_register, {});
     auto value = base(object, text);
@@ -423,7 +423,12 @@ StoreResult<std::vector<std::pair<CellName, CellValue>>> MemTable::stored_cells(
   const std::string from = encode_object_prefix(only_group, object);
   const auto snapshot = this->rows();
   const auto rows = snapshot->scan(from, prefix_end(from));
-  for (; rows->valid() && stored.size() <= limits_.whole_object_rows; rows->next()) {
+  for (std::size_t bytes = 0; rows->valid(); rows->next()) {
+    bytes += rows->value().size();
+    if (stored.size() >= limits_.whole_object_rows ||
+        (stored.size() >= Limits::few_rows && bytes > Limits::whole_object_bytes)) {
+      return std::nullopt;
+    }
     auto key = decode_cell_key(rows->key());
     if (!key) {
       return std::unexpected(damaged_row());
@@ -449,11 +454,11 @@ StoreResult<ObjectEntry*> MemTable::load_stored(ObjectEntry& entry) {
     release(entry);
     return std::unexpected(stored.error());
   }
-  if (stored->size() > limits_.whole_object_rows) {
+  if (!*stored) {
     entry.loaded = true;
     return &entry;
   }
-  for (auto& [name, value] : *stored) {
+  for (auto& [name, value] : **stored) {
     const auto cell = entry.cells.find(name);
     if (cell == entry.cells.end()) {
       if (!is_empty(value)) {

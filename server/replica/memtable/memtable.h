@@ -56,6 +56,10 @@ class MemTable {
     std::uint64_t memory_bytes = 256u << 20;
     // An object with more stored rows than this is never loaded as a whole.
     std::size_t whole_object_rows = 4096;
+    // Nor is an object with more than a few rows and more bytes than this. If several such objects
+    // do not fit into memory together, each write would read one again.
+    static constexpr std::size_t whole_object_bytes = 1u << 20;
+    static constexpr std::size_t few_rows = 16;
     // A kill of an object with more cells in memory than this does not look at each of them.
     std::size_t wholesale_cells = 1000;
   };
@@ -379,7 +383,8 @@ class MemTable {
     return entry.loaded ? &entry : load_stored(entry);
   }
   StoreResult<ObjectEntry*> load_stored(ObjectEntry& entry);
-  [[nodiscard]] StoreResult<std::vector<std::pair<CellName, CellValue>>> stored_cells(
+  using StoredCells = std::vector<std::pair<CellName, CellValue>>;
+  [[nodiscard]] StoreResult<std::optional<StoredCells>> stored_cells(
       const ObjectEntry& entry) const;
   StoreResult<const CellValue*> read(ObjectEntry& entry, const CellName& name);
   StoreResult<void> look_at_single_cells(ObjectEntry& entry, std::uint64_t kinds, Look& look);

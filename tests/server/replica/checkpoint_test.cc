@@ -89,6 +89,20 @@ TEST_CASE("a swept object has the same state as one that was killed in memory") 
   CHECK(a.text(hash_get("h", "f")) == "1");
 }
 
+TEST_CASE("a write does not load an object with few rows but many bytes as a whole") {
+  TestGroup a(1);
+  for (int i = 0; i < 100; ++i) {
+    a.run(hash_set("h", {std::to_string(i), std::string(32 << 10, 'v')}));
+  }
+  a.checkpoint();
+  a.restart();
+  const std::size_t before = a->memtable().bytes();
+  a.run(hash_set("h", {"7", "new"}));
+  CHECK(a->memtable().bytes() < before + (1 << 20));
+  CHECK(a.text(hash_get("h", "7")) == "new");
+  CHECK(a.text(hash_get("h", "99")).size() == 32 << 10);
+}
+
 TEST_CASE("empty is absent: a cell that shows nothing leaves no row (R3.8)") {
   TestGroup a(1);
   a.run(set_add("s", {"x"}));
