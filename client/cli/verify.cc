@@ -2,8 +2,10 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
+#include <iterator>
 #include <map>
 #include <memory>
+#include <ranges>
 #include <set>
 #include <string>
 #include <thread>
@@ -98,49 +100,76 @@ Result<std::map<std::string, std::string>> objects_in(Checked& member, unsigned 
   return objects;
 }
 
+using Differences = std::map<std::string, std::pair<std::string, std::string>>;  // digests by key
+
+Result<Differences> differences_in(Checked& one, Checked& other, unsigned bucket) {
+  const auto here = objects_in(one, bucket);
+  const auto there = objects_in(other, bucket);
+  if (!here || !there) {
+    return std::unexpected(!here ? here.error() : there.error());
+  }
+  Differences different;
+  for (const auto& [key, digest] : *here) {
+    different[key].first = digest;
+  }
+  for (const auto& [key, digest] : *there) {
+    different[key].second = digest;
+  }
+  std::erase_if(different, [](const auto& key) { return key.second.first == key.second.second; });
+  return different;
+}
+
+std::set<unsigned> different_buckets(const Checked& one, const Checked& other) {
+  std::vector<std::pair<unsigned, std::string>> different;
+  std::ranges::set_symmetric_difference(one.buckets, other.buckets, std::back_inserter(different));
+  const auto numbers = std::views::keys(different);
+  return {numbers.begin(), numbers.end()};
+}
+
 // Members are read one after the other while clients write, so many keys differ at first. A key has
 // diverged if it differs in the same way in several rounds.
-Result<std::set<std::string>> diverged_keys(Checked& one, Checked& other, unsigned bucket) {
+Result<std::set<std::string>> diverged_keys(Checked& one, Checked& other,
+                                            const std::set<unsigned>& buckets) {
   constexpr int rounds = 5;
-  std::map<std::string, std::pair<std::string, std::string>> before;
-  for (int round = 0; round < rounds; ++round) {
-    if (round > 0) {
-      std::this_thread::sleep_for(1s);
-    }
-    const auto here = objects_in(one, bucket);
-    const auto there = objects_in(other, bucket);
-    if (!here || !there) {
-      return std::unexpected(!here ? here.error() : there.error());
-    }
-    std::map<std::string, std::pair<std::string, std::string>> different;
-    for (const auto& [key, digest] : *here) {
-      const auto found = there->find(key);
-      const std::string theirs = found == there->end() ? std::string() : found->second;
-      if (digest != theirs) {
-        different[key] = {digest, theirs};
+  std::map<unsigned, Differences> suspects;
+  for (const unsigned bucket : buckets) {
+    suspects[bucket] = {};
+  }
+  for (int round = 0; round < rounds && !suspects.empty(); ++round) {
+    std::this_thread::sleep_for(round > 0 ? 1s : 0s);
+    for (auto& [bucket, before] : suspects) {
+      auto now = differences_in(one, other, bucket);
+      if (!now) {
+        return std::unexpected(now.error());
       }
-    }
-    for (const auto& [key, digest] : *there) {
-      if (!here->contains(key)) {
-        different[key] = {{}, digest};
-      }
-    }
-    if (round > 0) {
-      std::erase_if(different, [&](const auto& now) {
-        const auto then = before.find(now.first);
-        return then == before.end() || then->second != now.second;
+      std::erase_if(*now, [round, &before = before](const auto& key) {
+        const auto then = before.find(key.first);
+        return round > 0 && (then == before.end() || then->second != key.second);
       });
+      before = std::move(*now);
     }
-    if (different.empty()) {
-      return std::set<std::string>();
-    }
-    before = std::move(different);
+    std::erase_if(suspects, [](const auto& bucket) { return bucket.second.empty(); });
   }
   std::set<std::string> keys;
-  for (const auto& [key, digests] : before) {
-    keys.insert(key);
+  for (const auto& [bucket, different] : suspects) {
+    for (const auto& [key, digests] : different) {
+      keys.insert(key);
+    }
   }
   return keys;
+}
+
+// True if `member` does not get the writes that `source` has now within a few seconds. A node waits
+// for the writes that the token of a request names.
+bool lags_behind(const Checked& member, const Checked& source) {
+  const Command look{.code = CommandCode::exists, .db = 0, .key = "verify"};
+  Session reader(member.session->globals());
+  if (!source.session->client().execute({look}) ||
+      !reader.client().join_token(source.session->client().token())) {
+    return false;
+  }
+  const auto answer = reader.client().execute({look});
+  return !answer && answer.error().code == ErrorCode::behind;
 }
 
 std::vector<Checked> members_of(Session& session, const StatusView& view) {
@@ -201,24 +230,28 @@ int run_verify(Session& session, const Invocation& call) {
   }
   Checked& own = members.front();
   Json diverged = Json::array();
-  for (std::size_t i = 1; i < members.size(); ++i) {
-    for (unsigned bucket = 0; bucket < 1024; ++bucket) {
-      const auto digest = [&](const Checked& of) {
-        const auto found = of.buckets.find(bucket);
-        return found == of.buckets.end() ? std::string() : found->second;
-      };
-      if (digest(own) == digest(members[i])) {
-        continue;
-      }
-      const auto keys = diverged_keys(own, members[i], bucket);
-      if (!keys) {
-        return fail(globals, *members[i].session, "verify", keys.error());
-      }
-      for (const std::string& key : *keys) {
-        Json line = Json::parse(key);
-        line["between"] = {own.name, members[i].name};
-        diverged.push_back(std::move(line));
-      }
+  std::set<std::string> lagging;
+  for (Checked& other : members | std::views::drop(1)) {
+    const std::set<unsigned> buckets = different_buckets(own, other);
+    if (buckets.empty()) {
+      continue;
+    }
+    if (lags_behind(other, own)) {
+      lagging.insert(other.name);
+      continue;
+    }
+    if (lags_behind(own, other)) {
+      lagging.insert(own.name);
+      continue;
+    }
+    const auto keys = diverged_keys(own, other, buckets);
+    if (!keys) {
+      return fail(globals, *other.session, "verify", keys.error());
+    }
+    for (const std::string& key : *keys) {
+      Json line = Json::parse(key);
+      line["between"] = {own.name, other.name};
+      diverged.push_back(std::move(line));
     }
   }
   progress.clear();
@@ -231,10 +264,16 @@ int run_verify(Session& session, const Invocation& call) {
       damaged.push_back(std::move(problem));
     }
   }
-  const bool sound = damaged.empty() && diverged.empty();
+  const bool intact = damaged.empty() && diverged.empty();
+  const bool sound = intact && lagging.empty();
   if (globals.json) {
-    print_line(Json{{"sound", sound}, {"read", read}, {"damaged", damaged}, {"diverged", diverged}}
-                   .dump());
+    print_line(Json{
+        {"sound", sound},
+        {"read", read},
+        {"damaged", damaged},
+        {"diverged", diverged},
+        {"lagging",
+         lagging}}.dump());
     return sound ? exit_ok : exit_unhealthy;
   }
   for (const Json& line : damaged) {
@@ -253,6 +292,18 @@ int run_verify(Session& session, const Invocation& call) {
   if (sound) {
     print_line(members.size() > 1 ? "no damage, and all are equal" : "no damage");
     return exit_ok;
+  }
+  if (intact) {
+    return fail(
+        globals,
+        {.exit = exit_unhealthy,
+         .code = "behind",
+         .what = "verify: no damage, but " + *lagging.begin() +
+                 " lacks writes of another member and cannot be compared",
+         .where = session.where(),
+         .cause = "it is catching up, its disk is full, or it runs an older version",
+         .advice =
+             "`kvctl health` at that node says why; verify again after `kvctl wait converged`"});
   }
   return fail(globals,
               {.exit = exit_unhealthy,

@@ -85,6 +85,22 @@ def scenario_health_of_full_disk(lab):
     check_equal([line["fine"] for line in findings if "are free at" in line["text"]], [False], "the doctor about the free space")
 
 
+def scenario_verify_and_a_member_that_lags(lab):
+    """kvctl verify does not take a member whose full disk keeps it behind for a damaged one"""
+    a = lab.node("a")
+    data = lab.tmpfs("small", 96)
+    b = lab.prepare("b", join=[a], data=data).start()
+    eventually(b.is_ready, "b is ready")
+    a.ok("set", "before", "v")
+    a.ok("verify")
+    (data / "filler").write_bytes(bytes(shutil.disk_usage(data).free - 12 * MIB))  # the reserve is 16 MiB
+    eventually(lambda: b.http("/readyz")[0] == 503, "b has noticed it")
+    a.ok("set", "after", "v")
+    found = a.kvctl("verify", "-o", "json")
+    check_equal(found.returncode, 6, f"exit code of verify, which said {found.stdout} {found.stderr}")
+    check_equal([json.loads(found.stdout)[part] for part in ("lagging", "diverged", "damaged")], [["b"], [], []], "the findings")
+
+
 def scenario_room_by_deleting(lab):
     """a full disk that nobody uses stays as it is, deletes are served, and they make room"""
     data = lab.tmpfs("small", 160)
