@@ -16,7 +16,7 @@ const std::array<OptionSpec, 12>& globals() {
        "the next one if it does not answer"},
       {"-o,--output", "text|json", "json prints machine output, one document a line"},
       {"-t,--timeout", "TIME", "give up after this long, as 10s or 500ms (5s)"},
-      {"--db", "N", "database 0 to 254 (0)"},
+      {"--db", "N", "database 0 to 255 (0)"},
       {"--tls-ca", "FILE", "ca.crt of the cluster; turns TLS on ($KVCTL_TLS_CA)"},
       {"--tls-cert", "FILE", "certificate to show to the node ($KVCTL_TLS_CERT)"},
       {"--tls-key", "FILE", "its key ($KVCTL_TLS_KEY)"},

@@ -27,15 +27,14 @@ inline Result<Page> key_page(Session& session, std::uint8_t db, std::string pref
                                      {.deadline = session.globals().timeout_or(page_patience)});
 }
 
-// Returns the next lines of NDJSON, about 1 MiB. Scripts and functions, which the server keeps in
-// database 255, are left out, and so are the notes of imports.
+// Returns the next lines of NDJSON, about 1 MiB. The notes of imports are left out.
 inline Result<Page> export_page(Session& session, const std::string& cursor) {
   auto page = session.client().call<Page>(
       {.code = CommandCode::export_, .db = 0, .key = {}, .args = {cursor}, .number = 1 << 20},
       {.deadline = session.globals().timeout_or(page_patience)});
   if (page) {
     std::erase_if(page->items, [](const std::string& line) {
-      return line.starts_with(R"({"db":255,)") || line.starts_with(R"({"db":254,"key":"follow )");
+      return line.starts_with(R"({"db":254,"key":"follow )");
     });
   }
   return page;

@@ -309,8 +309,8 @@ std::expected<ImportLine, std::string> parse_ndjson(std::string_view line, std::
   Command base;
   base.db = db;
   if (const auto db_field = document.find("db"); db_field != document.end()) {
-    if (!db_field->is_number_unsigned() || db_field->get<std::uint64_t>() > 254) {
-      return std::unexpected("\"db\" must be a number from 0 to 254");
+    if (!db_field->is_number_unsigned() || db_field->get<std::uint64_t>() > 255) {
+      return std::unexpected("\"db\" must be a number from 0 to 255");
     }
     base.db = db_field->get<std::uint8_t>();
   }

@@ -134,9 +134,8 @@ std::optional<std::string> fill_output(const Invocation& call, Globals& globals)
     return std::nullopt;  // `--db 3:0` is a choice of the import
   }
   const auto [end, error] = std::from_chars(db.data(), db.data() + db.size(), globals.db);
-  constexpr std::uint8_t internal_db = 255;  // holds scripts and functions
-  if (error != std::errc{} || end != db.data() + db.size() || globals.db == internal_db) {
-    return "--db wants a number from 0 to 254, not '" + db + "'";
+  if (error != std::errc{} || end != db.data() + db.size()) {
+    return "--db wants a number from 0 to 255, not '" + db + "'";
   }
   return std::nullopt;
 }

@@ -11,6 +11,14 @@ namespace {
 
 constexpr std::uint64_t patience_us = 10'000'000;  // of a request that waits for memory or a key
 
+bool may_reach_internal_key(const wire::Command& command) {
+  using enum wire::CommandCode;
+  if (command.code == redis || command.code == redis_read) {
+    return command.db == internal_db;
+  }
+  return command.code != restore && is_internal(command.db, command.key);
+}
+
 }  // namespace
 
 void Replica::Impl::on(ClientRequest request, Now now) {
@@ -41,12 +49,11 @@ void Replica::Impl::serve(ClientRequest request, Now now) {
     pending_.refuse(request, {wire::ErrorCode::bad_request, "the request holds no command"});
     return;
   }
-  if (std::ranges::any_of(request.request.commands, [](const wire::Command& command) {
-        return command.db == internal_db && command.code != wire::CommandCode::restore;
-      })) {
-    pending_.refuse(request, {wire::ErrorCode::bad_request,
-                              "database 255 holds the scripts and functions of the cluster; use "
-                              "one from 0 to 254"});
+  if (std::ranges::any_of(request.request.commands, may_reach_internal_key)) {
+    pending_.refuse(request,
+                    {wire::ErrorCode::bad_request,
+                     "the keys scripts, functions and users of database 255 belong to the "
+                     "cluster, and Redis commands cannot run there; use another database"});
     return;
   }
   if (!serve_special(request, now) && !runner_.execute(request, now)) {

@@ -142,8 +142,7 @@ TEST_CASE("mistakes are named, and what was meant is suggested") {
   CHECK(why({"set", "k", "v", "-f", "x"}).contains("not both"));
   CHECK(why({"get", "k", "-o", "xml"}).contains("text or json"));
   CHECK(why({"get", "k", "--timeout", "5"}).contains("10s or 500ms"));
-  CHECK(why({"get", "k", "--db", "256"}).contains("0 to 254"));
-  CHECK(why({"get", "k", "--db", "255"}).contains("0 to 254"));
+  CHECK(why({"get", "k", "--db", "256"}).contains("0 to 255"));
   CHECK(why({"get", "k", "--timeout"}).contains("--timeout"));
   CHECK(why({"-n", "", "get", "k"}).contains("--node wants host:port"));  // $NODE is empty
   CHECK(why({"-n", "::1", "get", "k"}).contains("as [::1]:7001"));

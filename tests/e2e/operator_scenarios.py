@@ -109,6 +109,38 @@ def scenario_upgrade(lab):
     return f"{len(written)} writes"
 
 
+def scenario_users_and_functions_raise_the_format(lab):
+    """a program that would let everybody in, or delete functions, cannot open the directory of any member"""
+    library = "#!lua name=lib\nredis.register_function('f', function() return 1 end)"
+    for number, command in enumerate((["ACL", "SETUSER", "app", "on", "nopass"], ["FUNCTION", "LOAD", library])):
+        nodes = lab.cluster(f"a{number}", f"b{number}")
+        nodes[0].ok("redis", "SCRIPT", "LOAD", "return 1")
+        check_contains((nodes[0].data / "FORMAT").read_text(), "format 1", "the format with a script")
+        nodes[0].ok("redis", *command)
+        nodes[0].wait_converged()
+        for node in nodes:
+            check_contains((node.data / "FORMAT").read_text(), "format 2", f"the format of {node.name} after {command[0]}")
+
+
+def scenario_database_255(lab):
+    """all keys of database 255 but those of the cluster are ordinary data"""
+    a, other = lab.node("a"), lab.node("other")
+    sha = a.ok("redis", "SCRIPT", "LOAD", "return 1")
+    a.ok("--db", "255", "set", "mine", "precious")
+    a.ok("--db", "255", "hincr", "counts", "n", "5")
+    check_contains(a.kvctl("--db", "255", "del", "scripts").stderr, "belong to the cluster", "a key of the cluster")
+    exported = a.ok("export")
+    check_equal(sorted(re.findall(r'"key":"(\w+)"', exported)), ["counts", "mine"], "the keys of an export")
+    other.ok("import", "-", stdin=exported + "\n")
+    check_equal(other.ok("--db", "255", "get", "mine"), "precious", "the imported value")
+    a.ok("backup", str(lab.path / "all.backup"))
+    a.ok("redis", "FLUSHALL")
+    check_equal(a.ok("export"), "", "the keys after FLUSHALL")
+    check_equal(a.ok("redis", "EVALSHA", sha, "0"), "1", "the script after FLUSHALL")
+    a.ok("restore", str(lab.path / "all.backup"))
+    check_equal([a.ok("--db", "255", "get", "mine"), a.ok("--db", "255", "hget", "counts", "n")], ["precious", "5"], "the restored values")
+
+
 def first_column(text):
     """Whether a message stands in the first column of a table."""
     return any(text in line.split("|")[1] for line in TROUBLES.read_text().splitlines() if line.startswith("|"))

@@ -1,11 +1,20 @@
-// The database for the data of the cluster itself: scripts, functions and users.
+// The keys for the data of the cluster itself: scripts, functions and users.
 #pragma once
 
 #include <cstdint>
+#include <string_view>
 
 namespace starling::replica {
 
-// Redis clients cannot select it.
+// Redis clients cannot select it. Native clients may use its other keys.
 inline constexpr std::uint8_t internal_db = 255;
+
+inline constexpr std::string_view scripts_key = "scripts";
+inline constexpr std::string_view functions_key = "functions";
+inline constexpr std::string_view users_key = "users";
+
+[[nodiscard]] constexpr bool is_internal(std::uint8_t db, std::string_view key) {
+  return db == internal_db && (key == scripts_key || key == functions_key || key == users_key);
+}
 
 }  // namespace starling::replica

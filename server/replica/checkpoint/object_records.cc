@@ -44,7 +44,7 @@ void ObjectRecords::add_fields(const ObjectKey& object, const Rows& cells, std::
       continue;
     }
     std::vector<std::string> texts;
-    if (object.db == internal_db) {
+    if (is_internal(object.db, object.key.view())) {
       texts = mv_values(field.base);
     } else if (auto text = StringView(field.base, field.increments).text()) {
       texts.push_back(std::move(*text));

@@ -6,6 +6,7 @@
 #include "crdt/hash.h"
 #include "crdt/mutants.h"
 #include "crdt/varint.h"
+#include "server/replica/base/internal_db.h"
 #include "server/replica/base/row_keys.h"
 #include "server/replica/checkpoint/backup_page.h"
 #include "server/replica/checkpoint/checkpoint.h"
@@ -69,6 +70,9 @@ class ExportPage {
       // An object that began on an earlier page is written to its end, even if it has expired
       // since.
       const ObjectType type = continues ? lines.shown().stored_type() : lines.shown().type();
+      if (is_internal(object.db, object.key.view())) {
+        continue;
+      }
       const auto elements = large ? kind_of_elements(type) : std::nullopt;
       if (!elements) {
         lines.write(object, type, params_.now_ms, done_.items);
@@ -163,6 +167,7 @@ SnapshotJobDone SnapshotJob::run(const Store& store) const {
       done.next_cursor =
           walk_objects(reader, params_, [&](const ObjectKey& object, const VisibleType& shown) {
             if (object.db == params_.db && shown.type() != ObjectType::none &&
+                !is_internal(object.db, object.key.view()) &&
                 object.key.view().starts_with(params_.prefix) &&
                 !(mutant("scan_forgets") && done.items.size() + 1 == params_.limit)) {
               done.items.emplace_back(object.key);

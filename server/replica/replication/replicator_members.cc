@@ -81,7 +81,8 @@ std::optional<StreamRules> Replicator::new_stream_rules() {
     if (member.node != node_ && member.state == wire::MemberState::active &&
         (level == features_.end() || level->second < wire::streams_feature)) {
       rules.problem =
-          "streams, users and deadlines of hash fields work once every member knows them, and " +
+          "streams, users, functions and deadlines of hash fields work once every member knows "
+          "them, and " +
           member.name +
           (level == features_.end()
                ? " has not met this node: start it, write at a node that has met it,"

@@ -7,6 +7,19 @@
 #include "server/replica/state_machine/group.h"
 
 namespace starling::replica {
+namespace {
+
+// A program that knows only format 1 cannot decode streams and deadlines of fields. It would store
+// users and functions, but let everybody in, and delete them with FLUSHALL.
+bool needs_format_2(const Op& op) {
+  const auto& [db, key] = op.key.object;
+  return object_type(op.key.cell.kind()) == ObjectType::stream ||
+         op.key.cell.kind() == CellKind::field_deadline ||
+         (db == internal_db && std::holds_alternative<Assign>(op.change) &&
+          (key.view() == users_key || key.view() == functions_key));
+}
+
+}  // namespace
 
 std::vector<ObjectKey> Group::tell(std::span<const Op> ops) {
   std::vector<ObjectKey> gone;
@@ -73,8 +86,7 @@ void Group::apply(Entry& entry) {
       stream_arrivals_.wrote(op);
     }
     group_starts_.wrote(op);
-    if (!has_streams_ && (object_type(op.key.cell.kind()) == ObjectType::stream ||
-                          op.key.cell.kind() == CellKind::field_deadline)) {
+    if (!has_streams_ && needs_format_2(op)) {
       has_streams_ = true;
       write_streams_by(std::move(stream_rules_));
     }

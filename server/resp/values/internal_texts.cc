@@ -1,6 +1,7 @@
 #include "server/resp/values/internal_texts.h"
 
 #include <algorithm>
+#include <array>
 
 #include "server/replica/objects/counted_register.h"
 #include "server/replica/objects/keyspace.h"
@@ -10,6 +11,24 @@
 namespace starling::resp {
 
 using replica::CountedRegister;
+
+namespace {
+
+void erase_keys_beside_texts(replica::Transaction& transaction) {
+  constexpr std::size_t keys_per_page = 1000;
+  std::uint64_t cursor = 0;
+  do {
+    const auto page = replica::scan(transaction, replica::internal_db, cursor, keys_per_page);
+    for (const replica::ListedKey& listed : page.keys) {
+      if (!replica::is_internal(replica::internal_db, listed.key)) {
+        replica::Object(transaction, ObjectKey{replica::internal_db, listed.key}).erase();
+      }
+    }
+    cursor = page.next;
+  } while (cursor != 0 && !transaction.error() && !transaction.must_retry());
+}
+
+}  // namespace
 
 InternalTexts::InternalTexts(replica::Transaction& transaction, std::string_view key)
     : object_(transaction, ObjectKey{replica::internal_db, key}) {}
@@ -50,15 +69,17 @@ std::vector<std::pair<std::string, std::string>> InternalTexts::all() const {
 }
 
 void flush_users_keys(replica::Transaction& transaction) {
-  const auto has_texts = [&](std::string_view key) {
-    return InternalTexts(transaction, key).count() > 0;
-  };
-  if (has_texts(InternalTexts::scripts) || has_texts(InternalTexts::functions) ||
-      has_texts(InternalTexts::users)) {
-    replica::kill_all_databases_but(transaction, replica::internal_db);
-  } else {
+  const std::int64_t texts = std::ranges::count_if(
+      std::array{InternalTexts::scripts, InternalTexts::functions, InternalTexts::users},
+      [&](std::string_view key) { return InternalTexts(transaction, key).count() > 0; });
+  if (texts == 0) {
     replica::kill_group(transaction);
+    return;
   }
+  if (replica::key_count(transaction, replica::internal_db) > texts) {
+    erase_keys_beside_texts(transaction);
+  }
+  replica::kill_all_databases_but(transaction, replica::internal_db);
 }
 
 }  // namespace starling::resp

@@ -101,7 +101,6 @@ TEST_CASE("no client of the native protocol reaches the texts of scripts") {
     auto one = command(code, "scripts");
     one.db = 255;
     CHECK(cluster.refusal("a", one) == ErrorCode::bad_request);
-    one.db = 254;
     one.key = "k";
     cluster.ask("a", one);
   }
