@@ -56,63 +56,40 @@ starling_library(starling_migration
 # kvctl without main, so that its table, parser and readers can be tested.
 starling_library(starling_cli
   SOURCES
-    cli/aof_import.cc
     cli/bulk_commands.cc
-    cli/change_applier.cc
-    cli/change_applier_batches.cc
-    cli/change_applier_deletes.cc
+    cli/cert_command.cc
+    cli/certificate_files.cc
     cli/cluster_commands.cc
     cli/command_table.cc
     cli/completion.cc
     cli/data_commands.cc
     cli/demo.cc
-    cli/export_redis.cc
-    cli/follow.cc
-    cli/follow_notes.cc
-    cli/followed_server.cc
+    cli/doctor.cc
     cli/help.cc
-    cli/import_journal.cc
-    cli/import_options.cc
     cli/input.cc
     cli/json.cc
-    cli/json_records.cc
     cli/learning_commands.cc
     cli/line_editor.cc
-    cli/line_import.cc
-    cli/ndjson.cc
     cli/node_commands.cc
     cli/output.cc
     cli/parse.cc
-    cli/record_shape.cc
-    cli/redis_target.cc
-    cli/selection.cc
+    cli/password.cc
+    cli/redis_command.cc
+    cli/redis_door.cc
+    cli/requests.cc
     cli/session.cc
     cli/shell.cc
     cli/status_view.cc
-    cli/table_records.cc
     cli/terminal.cc
-    cli/transfer.cc
-    cli/key_loader.cc
-    cli/key_sample.cc
-    cli/migrate.cc
-    cli/value_commands.cc
-    cli/verify.cc
-    cli/requests.cc
-    cli/certificate_files.cc
-    cli/cert_command.cc
-    cli/password.cc
     cli/top.cc
     cli/trace.cc
-    cli/redis_command.cc
-    cli/redis_door.cc
-    cli/doctor.cc
-    cli/change_effects.cc
-    cli/function_libraries.cc
-    cli/postponed_deadlines.cc
+    cli/value_commands.cc
+    cli/verify.cc
   DEPS starling_client starling_migration starling_tls starling_trace_context lib::cli11 lib::edit lib::json lib::fmt)
 target_compile_definitions(starling_cli PRIVATE STARLING_VERSION="${PROJECT_VERSION}")
 
 add_subdirectory(backup)
+add_subdirectory(transfer)
 
 starling_executable(kvctl SOURCES cli/main.cc DEPS starling_cli)
 if(NOT STARLING_SANITIZE)

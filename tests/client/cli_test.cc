@@ -9,11 +9,11 @@
 #include "client/cli/help.h"
 #include "client/cli/input.h"
 #include "client/cli/json.h"
-#include "client/cli/ndjson.h"
 #include "client/cli/output.h"
 #include "client/cli/parse.h"
 #include "client/cli/status_view.h"
 #include "client/cli/terminal.h"
+#include "client/transfer/text/ndjson.h"
 
 namespace starling::cli {
 namespace {

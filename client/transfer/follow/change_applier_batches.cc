@@ -1,0 +1,270 @@
+// Sends the changes to the node in batches, each with the mark that says where they end.
+#include <algorithm>
+#include <iterator>
+#include <sstream>
+#include <utility>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include "client/cli/terminal.h"
+#include "client/migration/plain_changes.h"
+#include "client/transfer/follow/change_applier.h"
+#include "client/transfer/follow/follow_notes.h"
+
+namespace starling::cli {
+namespace {
+
+constexpr std::int64_t mark_days = 7;
+
+// Turns a lone MSET into a SET for each key, so that a refused value costs only its own key.
+void split_mset(std::vector<Command>& commands) {
+  if (commands.size() != 1 || commands.front().code != CommandCode::redis ||
+      !commands.front().args.front().starts_with("MSET") || commands.front().args.size() < 5) {
+    return;
+  }
+  Command all = std::move(commands.front());
+  commands.clear();
+  for (std::size_t i = 1; i + 1 < all.args.size(); i += 2) {
+    commands.push_back({.code = CommandCode::redis,
+                        .db = all.db,
+                        .key = {},
+                        .args = {"SET", std::move(all.args[i]), std::move(all.args[i + 1])}});
+  }
+}
+
+}  // namespace
+
+// ---------------------------------------------------------------- the mark
+
+std::expected<std::optional<ChangeMark>, Error> ChangeApplier::mark() {
+  const auto text = client_.call<std::optional<std::string>>(
+      {.code = CommandCode::get, .db = follow_notes_db, .key = options_.mark_key});
+  if (!text) {
+    return std::unexpected(text.error());
+  }
+  ChangeMark mark;
+  std::istringstream words(text->value_or(""));
+  if (!(words >> mark.stream >> mark.offset >> mark.db)) {
+    return std::nullopt;
+  }
+  std::string databases;
+  words >> databases;  // "0,3"
+  std::istringstream numbers(databases);
+  for (std::string number; std::getline(numbers, number, ',');) {
+    filled_.insert(static_cast<std::uint8_t>(std::strtoul(number.c_str(), nullptr, 10)));
+  }
+  std::uint64_t name = 0;
+  Ahead ahead;
+  while (words >> name >> ahead.until) {
+    ahead_[name] = ahead;
+  }
+  return mark;
+}
+
+void ChangeApplier::begin(ChangeMark at) {
+  applied_ = at.offset - 1;
+  at_ = std::move(at);
+}
+
+bool ChangeApplier::forget_mark() {
+  const auto reply = client_.execute(
+      {{.code = CommandCode::del, .db = follow_notes_db, .key = options_.mark_key}});
+  return reply ? true : fail(reply.error(), {{}});
+}
+
+std::expected<bool, Error> ChangeApplier::is_emptied() {
+  for (const std::uint8_t db : filled_) {
+    std::string cursor;
+    do {
+      auto page = client_.call<Page>(
+          {.code = CommandCode::scan, .db = db, .key = {}, .args = {cursor}, .number = 1});
+      if (!page) {
+        return std::unexpected(page.error());
+      }
+      if (!page->items.empty()) {
+        return false;
+      }
+      cursor = std::move(page->cursor);
+    } while (!cursor.empty());
+  }
+  return !filled_.empty();
+}
+
+// The changes, and then the mark, which vanishes by itself when it is too old to be of use.
+std::vector<Command> ChangeApplier::request(const Units& units) const {
+  std::vector<Command> commands;
+  for (const Unit& unit : units) {
+    commands.insert(commands.end(), unit.commands.begin(), unit.commands.end());
+  }
+  if (!options_.mark_key.empty()) {
+    const ChangeMark& at = units.back().after;
+    const std::string stream = is_resumable_ ? at.stream : "none";  // no server goes on with that
+    std::string text =
+        fmt::format("{} {} {} {},", stream, at.offset, at.db, fmt::join(filled_, ","));
+    for (const auto& [name, ahead] : ahead_) {
+      if (ahead.since < at.offset && ahead.until >= at.offset) {
+        text += fmt::format(" {} {}", name, ahead.until);
+      }
+    }
+    commands.push_back({.code = CommandCode::set,
+                        .db = follow_notes_db,
+                        .key = options_.mark_key,
+                        .args = {std::move(text)}});
+    commands.push_back({.code = CommandCode::expire,
+                        .db = follow_notes_db,
+                        .key = options_.mark_key,
+                        .args = {},
+                        .number = mark_days * 24 * 3600 * 1000});
+  }
+  return commands;
+}
+
+bool ChangeApplier::save_mark() {
+  const Units units{{.commands = {}, .after = at_}};
+  const auto reply = client_.execute(request(units));
+  return reply ? true : fail(reply.error(), units);
+}
+
+// ---------------------------------------------------------------- batches
+
+bool ChangeApplier::flush(bool waits) {
+  const bool can_wait_for_more = !waits && bytes_ < 4 * most_bytes;
+  if (reply_.valid() && can_wait_for_more &&
+      reply_.wait_for(std::chrono::seconds(0)) != std::future_status::ready) {
+    return true;
+  }
+  if (!settle()) {
+    return false;
+  }
+  if (options_.is_dry) {
+    units_.clear();
+    bytes_ = 0;
+  }
+  if (!units_.empty()) {
+    under_way_ = std::exchange(units_, {});
+    bytes_ = 0;
+    reply_ = client_.start(request(under_way_));
+  }
+  return waits ? settle() : true;
+}
+
+Result<Reply> ChangeApplier::execute(const Units& units) {
+  auto reply = client_.execute(request(units));
+  if (reply) {
+    note_replies(units, *reply);
+  }
+  return reply;
+}
+
+// Names the changes that took effect at the source, and found no key here.
+void ChangeApplier::note_replies(const Units& units, const Reply& reply) {
+  auto value = reply.values.begin();
+  for (const Unit& unit : units) {
+    for (auto command = unit.commands.begin();
+         command != unit.commands.end() && value != reply.values.end(); ++command, ++value) {
+      const std::vector<std::string>& words = command->args;
+      if (has_answer(*command, *value, "COPY", ":0\r\n")) {
+        left_out_.note("copy of a key that is not here", words[2]);
+      } else if (has_answer(*command, *value, "PEXPIREAT", ":0\r\n") && words.size() == 3 &&
+                 migration::integer_in(words[2]) > unix_ms()) {
+        left_out_.note("deadline of a key that is not here: it was left out, or expired here first",
+                       words[1]);
+      } else if (has_answer(*command, *value, "XCLAIM", "*0\r\n") &&
+                 words[words.size() - 2] !=
+                     "LASTID") {  // with it the source has dropped the entry, too
+        left_out_.note(migration::pending_without_entry, words[1]);
+      }
+    }
+  }
+}
+
+// Waits for the batch under way.
+bool ChangeApplier::settle() {
+  if (!reply_.valid()) {
+    return !failure_;
+  }
+  const auto reply = await_reply(std::move(reply_), options_.is_stopped);
+  Units units = std::exchange(under_way_, {});
+  const std::uint64_t end = units.back().after.offset - 1;
+  if (!reply && (options_.is_strict || !is_about_data(reply.error()))) {
+    return fail(reply.error(), units);
+  }
+  if (reply) {
+    note_replies(units, *reply);
+  } else if (!apply_apart(std::move(units))) {
+    return false;
+  }
+  applied_ = units_.empty() && unit_.commands.empty() ? std::max(end, at_.offset - 1) : end;
+  return true;
+}
+
+bool ChangeApplier::fail(const Error& error, const Units& units) {
+  failure_ = describe(error, "import", session_.where());
+  if (const auto& commands = units.front().commands; !commands.empty()) {
+    const auto& words = commands.front().args;
+    failure_->what = fmt::format("import: among the changes from {} on: {}",
+                                 escaped(words.empty() ? "DEL" : words.front()), error.message);
+  }
+  add_advice(*failure_, error, "run the same command again: it goes on where it stood");
+  return false;
+}
+
+// The node has refused a change because of its data. Halves the changes until it is found.
+bool ChangeApplier::apply_apart(Units units) {
+  if (units.size() == 1) {
+    return apply_alone(std::move(units.front()));
+  }
+  const auto middle = units.begin() + static_cast<std::ptrdiff_t>(units.size() / 2);
+  const Units halves[] = {Units(std::move_iterator(units.begin()), std::move_iterator(middle)),
+                          Units(std::move_iterator(middle), std::move_iterator(units.end()))};
+  for (const Units& half : halves) {
+    const auto reply = execute(half);
+    if (!reply && !is_about_data(reply.error())) {
+      return fail(reply.error(), half);
+    }
+    if (!reply && !apply_apart(half)) {
+      return false;
+    }
+  }
+  return true;
+}
+
+// Redis applies the rest of a MULTI, too, if one of its commands fails. A MULTI may also have more
+// commands than the node takes at once.
+bool ChangeApplier::apply_alone(Unit unit) {
+  split_mset(unit.commands);
+  if (unit.commands.size() > 1) {
+    const auto middle =
+        unit.commands.begin() + static_cast<std::ptrdiff_t>(unit.commands.size() / 2);
+    Unit second{.commands = {std::move_iterator(middle), std::move_iterator(unit.commands.end())},
+                .after = unit.after};
+    unit.commands.erase(middle, unit.commands.end());
+    for (Unit* const half : {&unit, &second}) {
+      const auto reply = execute({*half});
+      if (!reply && !is_about_data(reply.error())) {
+        return fail(reply.error(), {*half});
+      }
+      if (!reply && !apply_alone(std::move(*half))) {
+        return false;
+      }
+    }
+    return true;
+  }
+  const auto reply = execute({unit});  // again, for the reason
+  if (!reply && !is_about_data(reply.error())) {
+    return fail(reply.error(), {unit});
+  }
+  if (!reply) {
+    const Command& command = unit.commands.front();
+    const bool is_change = command.code == CommandCode::redis;
+    const auto keys =
+        is_change ? migration::keys_of_change(command.args) : std::vector<std::size_t>();
+    left_out_.note(fmt::format("{}, refused by the node: {}",
+                               is_change ? command.args.front() : "DEL", reply.error().message),
+                   keys.empty() ? command.key : command.args[keys.front()]);
+  }
+  return true;
+}
+
+}  // namespace starling::cli

@@ -1,0 +1,115 @@
+// Deletes of many keys: FLUSHALL, slots that have left, and keys that a new full copy lacks.
+#include <functional>
+#include <utility>
+
+#include "client/migration/glob.h"
+#include "client/migration/slot_imports.h"
+#include "client/transfer/follow/change_applier.h"
+
+namespace starling::cli {
+namespace {
+
+constexpr std::uint32_t last_source_database = 1'000'000;  // that --db may name
+
+}  // namespace
+
+// A flush in a file may be years old, so it deletes only the keys that came from the file.
+bool ChangeApplier::flush_databases(std::optional<std::uint32_t> db) {
+  return options_.replaces ? delete_own_keys(db) : empty(db);
+}
+
+// Keys that have moved to another master are deleted only if they came from this one.
+bool ChangeApplier::empty_slots(const std::vector<std::string>& words, bool have_moved) {
+  migration::SlotSet slots = migration::flushed_slots(words);
+  if (have_moved && options_.trimmed_slots) {
+    slots = options_.trimmed_slots(slots);
+  }
+  if (slots.none()) {
+    return end_change();
+  }
+  const bool spares_others = have_moved || options_.replaces;
+  return empty(std::nullopt, [&](std::uint8_t db, const std::string& key) {
+    return slots[migration::slot_of(key)] && (!spares_others || known_.contains(hash_of(db, key)));
+  });
+}
+
+bool ChangeApplier::empty(std::optional<std::uint32_t> db, const Choice& is_chosen) {
+  end_unit();
+  if (!flush(true)) {
+    return false;
+  }
+  for (std::uint32_t one = db.value_or(0); one <= db.value_or(last_source_database); ++one) {
+    const auto target = selection_.target(one);
+    if (!selection_.wants(one) || !target) {
+      continue;
+    }
+    if (!is_chosen) {
+      expiries_.forget_database(one);
+    }
+    if (!options_.is_dry && !delete_keys(*target, [&](const std::string& key) {
+          if (is_chosen && !is_chosen(*target, key)) {
+            return false;
+          }
+          std::vector<std::string> change{"DEL", key};  // a master of a cluster has only its slots
+          if (options_.filter) {
+            (void)options_.filter(one, change);
+          }
+          return !change.empty() && !is_ahead(*target, key);
+        })) {
+      return false;
+    }
+    std::erase_if(ahead_, [&](const auto& key) {
+      return key.second.db == *target && key.second.until == unknown_value &&
+             (!is_chosen || is_chosen(*target, key.second.key));
+    });
+  }
+  ++changes_;
+  applied_ = at_.offset - 1;
+  return true;
+}
+
+bool ChangeApplier::delete_own_keys(std::optional<std::uint32_t> db) {
+  return empty(db, [this](std::uint8_t place, const std::string& key) {
+    return known_.contains(hash_of(place, key));
+  });
+}
+
+bool ChangeApplier::delete_missing_keys() {
+  std::erase_if(missing_, [this](std::uint64_t key) { return known_.contains(key); });
+  for (std::uint32_t one = 0; one <= last_source_database && !missing_.empty(); ++one) {
+    const auto target = selection_.target(one);
+    if (selection_.wants(one) && target && !delete_keys(*target, [&](const std::string& key) {
+          return missing_.contains(hash_of(*target, key));
+        })) {
+      return false;
+    }
+  }
+  missing_.clear();
+  return true;
+}
+
+bool ChangeApplier::delete_keys(std::uint8_t db,
+                                const std::function<bool(const std::string& key)>& is_gone) {
+  std::string cursor;
+  do {
+    constexpr std::int64_t keys_a_page = 1000;
+    auto page = client_.call<Page>(
+        {.code = CommandCode::scan, .db = db, .key = {}, .args = {cursor}, .number = keys_a_page});
+    std::vector<Command> deletes;
+    for (std::string& key : page ? page->items : std::vector<std::string>()) {
+      if (migration::matches(selection_.pattern(), key) && is_gone(key)) {
+        deletes.push_back({.code = CommandCode::del, .db = db, .key = std::move(key)});
+      }
+    }
+    const auto reply =
+        page && !deletes.empty() ? client_.execute(std::move(deletes)) : Result<Reply>(Reply{});
+    if (!page || !reply) {
+      failure_ = describe(page ? reply.error() : page.error(), "import", session_.where());
+      return false;
+    }
+    cursor = std::move(page->cursor);
+  } while (!cursor.empty());
+  return true;
+}
+
+}  // namespace starling::cli

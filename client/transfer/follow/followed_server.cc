@@ -1,0 +1,450 @@
+#include "client/transfer/follow/followed_server.h"
+
+#include <algorithm>
+#include <set>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include <fmt/format.h>
+
+#include "client/cli/terminal.h"
+#include "client/migration/plain_changes.h"
+#include "client/migration/rdb_reader.h"
+#include "client/transfer/key_loader.h"
+#include "client/transfer/migrate.h"
+
+namespace starling::cli {
+
+using migration::RedisPart;
+using migration::Replica;
+
+constexpr std::chrono::seconds question_patience(2);  // for questions between the changes
+
+FollowedServer::FollowedServer(FollowContext& context, migration::RedisServer server)
+    : context_(context),
+      server_(std::move(server)),
+      name_(server_.url.address()),
+      applier_(context.session, context.options.selection,
+               {.retry_for = context.options.loader.retry_for,
+                .is_strict = context.options.loader.is_strict,
+                .is_stopped = context.is_stopped,
+                .mark_key = fmt::format("follow {} {}", name_, context.options.selection.name()),
+                .filter = [this](std::uint32_t db,
+                                 migration::Words& words) -> std::vector<migration::KeyName> {
+                  if (!context_.holders) {
+                    return {};
+                  }
+                  auto takeover = context_.holders->filter(name_, db, words, context_.reads);
+                  if (takeover.happened) {
+                    context_.apply_earlier_changes();
+                  }
+                  return std::move(takeover.new_keys);
+                },
+                .trimmed_slots =
+                    [this](const migration::SlotSet& slots) {
+                      imports_.restart(slots);
+                      return context_.holders ? context_.holders->stale_slots(name_, slots) : slots;
+                    },
+                .read = [this](std::uint32_t db,
+                               const std::string& key) { return read_key(db, key); }}) {}
+
+Failure FollowedServer::unreachable(const std::string& error) const {
+  return redis_failure("import", server_, error,
+                       "run the same command again: it goes on where it stood");
+}
+
+Failure FollowedServer::incomplete() const {
+  const std::string reason = replica_->error().empty() ? side_error_ : replica_->error();
+  return import_failure(
+      fmt::format("import: there is no connection to the Redis at {} ({}); all that it has sent is "
+                  "here, but changes that it may have written later are missing",
+                  address(), reason),
+      "when it answers again, run the same command again: it goes on where it stood");
+}
+
+Failure FollowedServer::stopped() const {
+  return import_failure(fmt::format("import: stopped during the full copy of {}", address()),
+                        "run the same command again: it begins the copy again");
+}
+
+FollowedServer::Ended FollowedServer::start(bool is_fresh) {
+  reader_.reset();  // the server may have closed it since the last start
+  const auto redis = ask(reader_, redis_patience);
+  const auto head = redis ? migration::ask_head(**redis) : std::unexpected(redis.error());
+  if (!head) {
+    return unreachable(head.error());
+  }
+  if (auto taken = context_.lease.take(head->stream); !taken) {
+    return taken.error();
+  }
+  head_at_start_ = head->offset;
+  std::optional<ChangeMark> mark;
+  if (!is_fresh) {
+    auto found = applier_.mark();
+    const auto is_emptied = found && *found ? applier_.is_emptied() : false;
+    if (!found || !is_emptied) {
+      return describe(found ? is_emptied.error() : found.error(), "import",
+                      context_.session.where());
+    }
+    if (*is_emptied) {
+      context_.tell("the keys of the last run were flushed here; copying everything again");
+    } else {
+      mark = std::move(*found);
+    }
+  }
+  replica_.reset();
+  parser_ = {};
+  imports_.clear();
+  applier_.set_resumable(true);
+  goal_.reset();
+  before_.reset();
+  head_.reset();
+  auto replica = Replica::start(
+      server_,
+      mark ? migration::StreamPosition{mark->stream, mark->offset} : migration::StreamPosition{},
+      {.retry_for = context_.options.loader.retry_for, .timeout = redis_patience});
+  if (!replica) {
+    return unreachable(replica.error());
+  }
+  replica_ = std::move(*replica);
+  if (auto taken = context_.lease.take(replica_->stream()); !taken) {  // the first copy begins one
+    return taken.error();
+  }
+  db_ = mark && !replica_->has_copy() ? mark->db : 0;
+  if (mark) {
+    context_.tell(replica_->has_copy()
+                      ? "the server has forgotten the changes since the last run; copying "
+                        "everything again. Keys that were deleted there meanwhile stay here"
+                      : "going on where the last run stood");
+  }
+  return std::nullopt;
+}
+
+FollowedServer::Ended FollowedServer::await_copy() {
+  while (replica_->has_copy()) {
+    if (context_.is_stopped()) {
+      return stopped();
+    }
+    if (!replica_->copy().is_complete()) {
+      std::this_thread::sleep_for(std::chrono::milliseconds(10));
+    } else if (!replica_->has_lost_copy()) {
+      break;
+    } else if (auto ended = begin_again()) {
+      return ended;
+    }
+  }
+  return std::nullopt;
+}
+
+FollowedServer::Ended FollowedServer::begin_again() {
+  constexpr int most_lost_copies = 3;  // in a row; the server may end each of them
+  const std::string problem = replica_->error();
+  if (++lost_copies_ == most_lost_copies) {
+    return unreachable(problem);
+  }
+  context_.tell(fmt::format("{}: {}; beginning the copy again", address(), problem));
+  const auto end = std::chrono::steady_clock::now() + context_.options.loader.retry_for;
+  auto ended = start(true);
+  while (ended && !context_.is_stopped() && std::chrono::steady_clock::now() < end) {
+    std::this_thread::sleep_for(std::chrono::milliseconds(200));
+    ended = start(true);
+  }
+  return ended;
+}
+
+FollowedServer::Ended FollowedServer::load(bool is_late) {
+  auto ended = load_copy(is_late);
+  while (ended && replica_->has_lost_copy() && !context_.is_stopped()) {
+    if (auto failed = begin_again()) {
+      return failed;
+    }
+    ended = load_copy(is_late);
+  }
+  lost_copies_ = 0;
+  return ended;
+}
+
+FollowedServer::Ended FollowedServer::load_copy(bool is_late) {
+  if (replica_->has_copy()) {
+    applier_.forget_keys();
+    if (!applier_.forget_mark()) {
+      return applier_.failure();
+    }
+    const Streams own{{replica_->stream()}};
+    if (auto others = forget_places(context_.session, own, context_.options.selection); !others) {
+      return others.error();
+    }
+    KeyLoader::Options options = context_.options.loader;
+    options.is_stopped = context_.is_stopped;
+    KeyLoader loader(context_.session, options);
+    Intake intake(context_.options.selection, loader);
+    migration::Spool& copy = replica_->copy();
+    const auto read = [&](char* to, std::size_t size) {
+      std::size_t got = 0;
+      while (got == 0 && !copy.is_finished() && copy.error().empty() && !context_.is_stopped()) {
+        got = copy.read(to, size, std::chrono::milliseconds(100));
+      }
+      return got;
+    };
+    if (context_.holders && is_late) {
+      context_.holders->refresh();
+    }
+    // Keys whose time is over are read, too: a later change may give them a new deadline.
+    const migration::RdbOptions reading{
+        .importing = [this](const auto& import) { (void)follow_slot_import(import); }};
+    const std::int64_t now_ms = unix_ms();
+    const auto loaded = migration::read_rdb(read, reading, [&](RedisPart part) {
+      if (imports_.is_open() && imports_.has(migration::slot_of(part.key))) {
+        const std::uint32_t db = part.db;
+        for (const migration::Words& words : migration::commands_of_part(std::move(part))) {
+          (void)imports_.hold(db, words);
+        }
+        return true;
+      }
+      if (context_.holders &&
+          !context_.holders->accepts_copy(name_, {part.db, part.key}, is_late)) {
+        return true;
+      }
+      context_.copied(loader.keys());
+      applier_.know(part);
+      if (part.expires_at_ms && *part.expires_at_ms <= now_ms) {
+        return true;
+      }
+      return intake.take(std::move(part));
+    });
+    if (auto failure = loader.finish()) {
+      return failure;
+    }
+    if (!loaded) {
+      const std::string lost = replica_->error();
+      return context_.is_stopped() ? stopped()
+                                   : unreachable(!copy.error().empty() ? copy.error()
+                                                 : lost.empty()        ? loaded.error()
+                                                                       : lost);
+    }
+    if (!context_.holders && !applier_.delete_missing_keys()) {
+      return applier_.failure();
+    }
+    db_ = loaded->stream_db;
+    applier_.libraries().load(loaded->libraries);
+    left_out_ = loaded->left_out;
+    left_out_.add(intake.left_out());
+    left_out_.add(loader.left_out());
+    keys_ = loader.keys() - loader.refused_keys();
+  }
+  const migration::StreamPosition begin = replica_->begin();
+  first_ = begin.offset;
+  applier_.begin({begin.stream, begin.offset, db_});
+  return applier_.save_mark() ? std::nullopt : applier_.failure();
+}
+
+FollowedServer::Ended FollowedServer::apply(std::chrono::milliseconds patience) {
+  std::vector<char> buffer(256u << 10);
+  const std::size_t got = replica_->changes().read(buffer.data(), buffer.size(), patience);
+  context_.reads += got > 0 ? 1 : 0;
+  parser_.feed({buffer.data(), got});
+  auto words = parser_.next();
+  for (; words && *words; words = parser_.next()) {
+    if (auto ended = take(std::move(**words), first_ + parser_.position() - 1)) {
+      return ended;
+    }
+  }
+  if (!words) {
+    return unreachable(words.error());
+  }
+  if (!applier_.flush(got == 0)) {
+    return applier_.failure();
+  }
+  replica_->applied(applier_.applied());
+  std::ranges::for_each(replica_->take_news(), context_.tell);
+  if (replica_->changes().is_finished() && !replica_->needs_copy()) {
+    return unreachable(replica_->error());
+  }
+  return std::nullopt;
+}
+
+FollowedServer::Ended FollowedServer::catch_up() {
+  Ended ended;
+  (void)look();
+  while (!ended && bytes_behind() > 0 && is_connected() && !context_.is_stopped()) {
+    ended = apply(std::chrono::milliseconds(5));
+  }
+  return ended;
+}
+
+FollowedServer::Ended FollowedServer::take(migration::Words words, std::uint64_t end) {
+  if (const auto event = migration::slot_import_event(words)) {
+    if (auto ended = follow_slot_import(*event)) {
+      return ended;
+    }
+  } else if (imports_.hold(applier_.db(), words)) {
+    words = {"PING"};  // only the offset moves on
+  }
+  return applier_.take(std::move(words), end) ? std::nullopt : applier_.failure();
+}
+
+FollowedServer::Ended FollowedServer::follow_slot_import(const migration::SlotImportEvent& event) {
+  using Kind = migration::SlotImportEvent::Kind;
+  if (!context_.holders) {
+    return std::nullopt;
+  }
+  if (event.kind == Kind::begin) {
+    imports_.begin(event);
+  } else {
+    if (auto ended = event.kind == Kind::success ? take_over_slots(event.name) : std::nullopt) {
+      return ended;
+    }
+    imports_.end(event.name);
+  }
+  applier_.set_resumable(!imports_.is_open());
+  return std::nullopt;
+}
+
+// Builds each key of the slots anew from the changes of the import. From then on the changes of the
+// old master do not count for the key, wherever its stream stands.
+FollowedServer::Ended FollowedServer::take_over_slots(const std::string& import) {
+  context_.apply_earlier_changes();
+  const migration::SlotSet slots = context_.holders->finish_import(
+      name_, imports_.slots(import), first_ + parser_.position() - 1 <= head_at_start_);
+  std::set<migration::KeyName> rebuilt;
+  const auto replayed = imports_.replay(import, [&](std::uint32_t db, migration::Words words) {
+    bool counts = true;
+    for (const migration::KeyUse& use : migration::uses_of_change(words, db)) {
+      const migration::KeyName key{use.db, words[use.word]};
+      if (use.is_pattern) {
+        continue;
+      }
+      if (!slots[migration::slot_of(key.key)]) {
+        counts = false;
+        if (context_.holders->give_up_if_gone(key)) {
+          (void)applier_.replay(key.db, {"DEL", key.key});
+        }
+      } else if (rebuilt.insert(key).second) {
+        context_.holders->hand_over(name_, key);
+        (void)applier_.replay(key.db, {"DEL", key.key});
+      }
+    }
+    return !counts || applier_.replay(db, std::move(words));
+  });
+  if (!replayed) {
+    return unreachable(replayed.error());
+  }
+  if (!rebuilt.empty() && rebuilt.rbegin()->db != 0) {  // its own replicas get them wrong, too
+    left_out_.note(
+        "move of whole slots with several databases, during which Valkey 9.1 may pass writes on "
+        "for the wrong database; import again with --fresh",
+        "");
+  }
+  return applier_.flush(true) ? std::nullopt : applier_.failure();
+}
+
+FollowedServer::Ended FollowedServer::retire() {
+  Ended ended;  // the end of its stream is no failure; one of the applier shows again below
+  for (std::uint64_t reads = context_.reads + 1; !ended && reads != context_.reads;) {
+    reads = context_.reads;
+    ended = apply({});
+  }
+  replica_.reset();
+  // Its last deletions may be lost with the connection. The keys that live on come from their new
+  // masters.
+  return applier_.delete_own_keys() && applier_.forget_mark() ? std::nullopt : applier_.failure();
+}
+
+void FollowedServer::move_to(migration::RedisServer server) {
+  server_ = std::move(server);
+  replica_->move_to(server_);
+  side_.reset();
+  reader_.reset();
+}
+
+FollowedServer::Ended FollowedServer::save() {
+  applier_.set_stream(replica_->stream());
+  if (!applier_.read_doubtful_keys()) {
+    return applier_.failure();
+  }
+  if (const auto redis = ask(side_, question_patience)) {
+    auto missing = sample_.missing(**redis, context_.options.selection, context_.session.client());
+    if (missing.count() > left_out().count()) {  // not only keys that the node has refused
+      missing_ = std::move(missing);
+    }
+    migration::note_lost_master(**redis, left_out_);
+  }
+  return applier_.flush(true) && applier_.save_mark() ? std::nullopt : applier_.failure();
+}
+
+FollowedServer::Asked FollowedServer::ask(std::unique_ptr<migration::RedisConnection>& redis,
+                                          std::chrono::milliseconds patience) const {
+  if (!redis || redis->is_broken()) {
+    auto opened = migration::RedisConnection::open(server_, patience);
+    if (!opened) {
+      redis.reset();
+      return std::unexpected(std::move(opened.error()));
+    }
+    redis = std::make_unique<migration::RedisConnection>(std::move(*opened));
+  }
+  return redis.get();
+}
+
+std::expected<std::optional<ValueOfSource>, Failure> FollowedServer::read_key(
+    std::uint32_t db, const std::string& key) {
+  const auto end = std::chrono::steady_clock::now() + context_.options.loader.retry_for;
+  while (true) {
+    const auto redis = ask(reader_, redis_patience);
+    auto value = redis ? migration::ask_value(**redis, db, key) : std::unexpected(redis.error());
+    if (value && !*value) {
+      return std::nullopt;
+    }
+    if (value) {
+      ValueOfSource found{.offset = (*value)->offset};
+      if ((*value)->dump) {
+        const std::int64_t left_ms = (*value)->left_ms;
+        found.restore = {std::to_string(left_ms < 0 ? 0 : unix_ms() + left_ms),
+                         std::move(*(*value)->dump), "REPLACE", "ABSTTL"};
+      }
+      return found;
+    }
+    const bool may_pass = !redis || (*redis)->is_broken();
+    if (!may_pass || migration::is_about_access(value.error()) || context_.is_stopped() ||
+        std::chrono::steady_clock::now() > end) {
+      return std::unexpected(unreachable(fmt::format(
+          "a change needs the value that \"{}\" has there, but {}", escaped(key), value.error())));
+    }
+    std::this_thread::sleep_for(std::chrono::milliseconds(100));
+  }
+}
+
+bool FollowedServer::look() {
+  const auto redis = ask(side_, question_patience);
+  const auto head = redis ? migration::ask_head(**redis) : std::unexpected(redis.error());
+  before_ = std::exchange(head_, head ? std::optional(head->offset) : std::nullopt);
+  if (is_connected()) {
+    (void)context_.lease.take(replica_->stream());  // it has a new id if the server was promoted
+  }
+  if (!head && std::exchange(side_error_, head.error()) != head.error() && is_connected()) {
+    context_.tell(fmt::format("{} does not say how far it is: {}", address(), head.error()));
+  }
+  return head.has_value();
+}
+
+bool FollowedServer::set_goal() {
+  if (const auto redis = ask(side_, question_patience)) {  // before the goal, so they are here then
+    sample_.take(**redis, context_.options.selection);
+  }
+  goal_ = look() ? head_ : std::nullopt;
+  return goal_.has_value();
+}
+
+std::uint64_t FollowedServer::bytes_behind() const {
+  const std::uint64_t head = head_.value_or(0);
+  return head - std::min(applier_.applied(), head);
+}
+
+migration::LeftOut FollowedServer::left_out() const {
+  migration::LeftOut all = left_out_;
+  all.add(applier_.left_out());
+  all.add(missing_);
+  return all;
+}
+
+}  // namespace starling::cli

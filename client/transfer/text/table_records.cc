@@ -1,0 +1,242 @@
+#include "client/transfer/text/table_records.h"
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "client/cli/terminal.h"
+
+namespace starling::cli {
+namespace {
+
+constexpr std::string_view blanks = " \t\r\n";
+constexpr std::string_view no_break_space = "\xC2\xA0";
+
+std::string trimmed(std::string_view text) {
+  while (true) {
+    if (text.starts_with(no_break_space)) {
+      text.remove_prefix(no_break_space.size());
+    } else if (text.ends_with(no_break_space)) {
+      text.remove_suffix(no_break_space.size());
+    } else if (!text.empty() && blanks.contains(text.front())) {
+      text.remove_prefix(1);
+    } else if (!text.empty() && blanks.contains(text.back())) {
+      text.remove_suffix(1);
+    } else {
+      return std::string(text);
+    }
+  }
+}
+
+// Names have commas, and hardly ever a tab. A tab beside another separator is only a blank.
+bool has_tab_between_names(std::string_view header) {
+  const auto is_name = [&](std::size_t at) {
+    return at != std::string_view::npos && !std::string_view(",;|\t\r\n").contains(header[at]);
+  };
+  bool quoted = false;
+  for (std::size_t i = 0; i < header.size(); ++i) {
+    quoted = quoted != (header[i] == '"');
+    if (!quoted && i > 0 && header[i] == '\t' && is_name(header.find_last_not_of(' ', i - 1)) &&
+        is_name(header.find_first_not_of(' ', i + 1))) {
+      return true;
+    }
+  }
+  return false;
+}
+
+char separator_of(std::string_view header) {
+  if (has_tab_between_names(header)) {
+    return '\t';
+  }
+  char best = ',';
+  std::ptrdiff_t most = 0;
+  for (const char candidate : {',', ';', '\t', '|'}) {
+    std::ptrdiff_t count = 0;
+    bool quoted = false;
+    for (const char letter : header) {
+      quoted = quoted != (letter == '"');
+      count += !quoted && letter == candidate ? 1 : 0;
+    }
+    if (count > most) {
+      most = count;
+      best = candidate;
+    }
+  }
+  return best;
+}
+
+// Spreadsheets write ="0012" to keep the zeros.
+void unwrap_formula(std::string& cell) {
+  if (cell.size() > 2 && cell.starts_with("=\"") && cell.ends_with('"')) {
+    cell = cell.substr(2, cell.size() - 3);
+  }
+}
+
+// Follows the quotes through the lines of a row. A quote opens a cell only at its beginning, so
+// that in `12" pizza` is a letter like any other.
+struct Quotes {
+  char separator;
+  bool is_open = false;
+  bool may_open = true;      // at the beginning of a cell, or behind a quote that may be doubled
+  bool has_lone_cr = false;  // outside of quotes
+
+  void read(std::string_view line) {
+    line = line.substr(0, line.find_last_not_of("\r\n") + 1);
+    for (const char letter : line) {
+      if (letter == '"' && (is_open || may_open)) {
+        is_open = !is_open;
+        may_open = true;
+      } else if (!is_open) {
+        may_open = letter == separator || (may_open && letter == ' ');
+        has_lone_cr = has_lone_cr || letter == '\r';
+      }
+    }
+  }
+};
+
+std::string with_line(std::uint64_t line, const std::string& problem) {
+  return fmt::format("line {}: {}", line, problem);
+}
+
+}  // namespace
+
+std::expected<std::optional<TableRecords::Row>, TableRecords::Problem> TableRecords::row() {
+  while (true) {
+    Row row{.line = lines_ + 1, .text = {}, .cells = {}};
+    Quotes quotes{.separator = separator_};
+    do {
+      const auto line = source_.line();
+      if (!line && row.text.empty()) {
+        return std::nullopt;
+      }
+      if (!line || row.text.size() > migration::longest_line) {
+        return std::unexpected(Problem{row.line, "a quote is opened and never closed"});
+      }
+      ++lines_;
+      row.text += *line;
+      quotes.read(*line);
+    } while (quotes.is_open && !quotes.has_lone_cr);
+    constexpr std::string_view end_of_dos_file = "\x1A";
+    std::string_view text = row.text;
+    while (!text.empty() && (text.back() == '\n' || text.back() == '\r')) {
+      text.remove_suffix(1);
+    }
+    if (text.find_first_not_of(std::string(blanks) + separator_) == std::string_view::npos ||
+        text == end_of_dos_file) {
+      continue;  // spreadsheets write empty rows as ;;;
+    }
+    if (quotes.has_lone_cr) {
+      return std::unexpected(
+          Problem{row.line, "the lines end with CR alone; convert them: tr '\\r' '\\n'"});
+    }
+    if (!is_utf8(text)) {
+      return std::unexpected(
+          Problem{row.line, "this is not UTF-8; a file of Windows wants --encoding windows-1252"});
+    }
+    row.text.resize(text.size());
+    if (auto done = split(row); !done) {
+      return std::unexpected(Problem{row.line, done.error()});
+    }
+    return row;
+  }
+}
+
+std::expected<void, std::string> TableRecords::split(Row& row) const {
+  std::string_view rest = row.text;
+  while (true) {
+    std::optional<std::string> cell;
+    if (const std::size_t begin = rest.find_first_not_of(' ');
+        begin != std::string_view::npos && rest[begin] == '"') {
+      rest.remove_prefix(begin + 1);
+      cell.emplace();
+      while (!rest.starts_with('"') || rest.starts_with("\"\"")) {
+        if (rest.empty()) {
+          return std::unexpected("a quote is opened and never closed");
+        }
+        *cell += rest.front();
+        rest.remove_prefix(rest.front() == '"' ? 2 : 1);
+      }
+      rest.remove_prefix(1);
+      rest.remove_prefix(std::min(rest.find_first_not_of(' '), rest.size()));
+      if (!rest.empty() && rest.front() != separator_) {
+        return std::unexpected(
+            "text follows a closing quote; a quote within a cell is written "
+            "twice");
+      }
+    } else {
+      const std::string_view text = rest.substr(0, rest.find(separator_));
+      rest.remove_prefix(text.size());
+      if (!text.empty()) {
+        cell.emplace(text);
+      }
+    }
+    if (cell) {
+      unwrap_formula(*cell);
+    }
+    row.cells.push_back(std::move(cell));
+    if (rest.empty()) {
+      return {};
+    }
+    rest.remove_prefix(1);
+  }
+}
+
+std::expected<std::vector<std::string>, std::string> TableRecords::header() {
+  std::string first(source_.peek(64u << 10));
+  first = first.substr(0, first.find('\n'));
+  if (first.starts_with("sep=") && first.size() > 4) {
+    separator_ = first[4];
+    (void)source_.line();
+    ++lines_;
+  } else {
+    separator_ = separator_of(first);
+  }
+  const auto names = row();
+  if (!names) {
+    return std::unexpected(with_line(names.error().line, names.error().what));
+  }
+  if (!*names) {
+    return std::unexpected("the file is empty");
+  }
+  for (const auto& name : (*names)->cells) {
+    names_.push_back(trimmed(name.value_or("")));
+    if (!names_.back().empty() && std::ranges::count(names_, names_.back()) > 1) {
+      return std::unexpected(with_line(
+          (*names)->line, fmt::format("two columns have the name \"{}\"", names_.back())));
+    }
+  }
+  return names_;
+}
+
+bool TableRecords::next(Record& record, RecordShape& shape) {
+  auto row = this->row();
+  if (!row) {
+    record.line = row.error().line;
+    record.content = std::unexpected(row.error().what);
+    return true;
+  }
+  if (!*row) {
+    return false;
+  }
+  record.line = (*row)->line;
+  record.text = std::move((*row)->text);
+  Fields fields;
+  for (std::size_t i = 0; i < (*row)->cells.size(); ++i) {
+    auto& cell = (*row)->cells[i];
+    if (!cell) {
+      continue;
+    }
+    if (i >= names_.size() || names_[i].empty()) {
+      record.content = std::unexpected(fmt::format(
+          "cell {} has no name in the first row; a cell with the separator in it needs quotes",
+          i + 1));
+      return true;
+    }
+    fields.emplace_back(names_[i], std::move(*cell));
+  }
+  record.content = shape.line(fields);
+  return true;
+}
+
+}  // namespace starling::cli

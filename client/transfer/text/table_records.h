@@ -1,0 +1,49 @@
+// Reads tables as spreadsheets and databases write them (CSV).
+#pragma once
+
+#include <cstdint>
+#include <expected>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "client/migration/byte_source.h"
+#include "client/transfer/text/record_shape.h"
+#include "client/transfer/text/records.h"
+
+namespace starling::cli {
+
+// The first row has the names. The separator is a tab if one stands between two names, else the one
+// of , ; and | that the first row has most, or that of a line "sep=;". Cells may be in double
+// quotes, with line ends in them. An empty cell without quotes has no value.
+class TableRecords {
+ public:
+  explicit TableRecords(migration::ByteSource& source) : source_(source) {}
+
+  // The names of the columns. The error is a sentence with the line.
+  [[nodiscard]] std::expected<std::vector<std::string>, std::string> header();
+  // False at the end.
+  bool next(Record& record, RecordShape& shape);
+
+ private:
+  struct Row {
+    std::uint64_t line = 0;
+    std::string text;
+    std::vector<std::optional<std::string>> cells;
+  };
+  struct Problem {
+    std::uint64_t line = 0;
+    std::string what;
+  };
+  // nullopt at the end.
+  std::expected<std::optional<Row>, Problem> row();
+  [[nodiscard]] std::expected<void, std::string> split(Row& row) const;
+
+  migration::ByteSource& source_;
+  char separator_ = ',';
+  std::vector<std::string> names_;
+  std::uint64_t lines_ = 0;
+};
+
+}  // namespace starling::cli

@@ -1,0 +1,340 @@
+// import and export: data into and out of a cluster.
+#include <algorithm>
+#include <cerrno>
+#include <cstdio>
+#include <cstring>
+#include <filesystem>
+#include <memory>
+#include <optional>
+#include <system_error>
+#include <utility>
+#include <vector>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include "client/cli/export_page.h"
+#include "client/cli/json.h"
+#include "client/cli/output.h"
+#include "client/cli/terminal.h"
+#include "client/migration/byte_source.h"
+#include "client/transfer/aof_import.h"
+#include "client/transfer/import_journal.h"
+#include "client/transfer/import_options.h"
+#include "client/transfer/migrate.h"
+#include "client/transfer/text/json_records.h"
+#include "client/transfer/text/line_import.h"
+#include "client/transfer/text/record_shape.h"
+#include "client/transfer/text/table_records.h"
+
+namespace starling::cli {
+namespace {
+
+struct CloseExport {
+  void operator()(std::FILE* file) const {
+    if (file != stdout) {
+      (void)std::fclose(file);
+    }
+  }
+};
+using File = std::unique_ptr<std::FILE, CloseExport>;
+
+Failure file_failure(std::string_view command, std::string_view what, const std::string& path,
+                     const std::string& problem = std::strerror(errno)) {
+  return {.exit = exit_failed,
+          .code = "file",
+          .what = fmt::format("{}: cannot {} {}: {}", command, what, path, problem),
+          .where = {},
+          .cause = {},
+          .advice = {}};
+}
+
+bool is_dump_of_redis(std::string_view first_bytes) {
+  return first_bytes.starts_with("REDIS0") || first_bytes.starts_with("VALKEY");
+}
+
+// The lines of an export.
+NextRecord exported_lines(migration::ByteSource& source, std::uint8_t db) {
+  return [&source, db, number = std::uint64_t{0}](Record& record) mutable {
+    while (const auto line = source.line()) {
+      ++number;
+      if (line->find_first_not_of(" \t\r\n") == std::string_view::npos) {
+        continue;
+      }
+      record.line = number;
+      record.text = *line;
+      record.content = line->size() > migration::longest_line
+                           ? std::unexpected(std::string("the line is longer than 64 MiB"))
+                           : parse_ndjson(*line, db);
+      return true;
+    }
+    return false;
+  };
+}
+
+enum class TextForm : std::uint8_t { exported, json, table };
+
+// An export is told by the names in its first line. A single object may have one of them by chance.
+TextForm form_of(std::string_view text) {
+  text.remove_prefix(std::min(text.find_first_not_of(" \t\r\n"), text.size()));
+  if (text.starts_with('[')) {
+    return TextForm::json;
+  }
+  if (!text.starts_with('{')) {
+    return text.empty() ? TextForm::exported : TextForm::table;
+  }
+  const auto names = names_of_first_record(text.substr(0, text.find('\n')));
+  const auto has = [&](const char* name) { return std::ranges::find(names, name) != names.end(); };
+  const int marks = (has("key") ? 1 : 0) + (has("type") ? 1 : 0);
+  const bool is_export = marks == 2 || (marks == 1 && (has("value") || has_several_values(text)));
+  return is_export ? TextForm::exported : TextForm::json;
+}
+
+// Tables and JSON of any shape. Without --key only an object whose names are the keys will do.
+int import_foreign_text(Session& session, const Invocation& call, migration::ByteSource& source,
+                        TextForm form, LineImportOptions options) {
+  const Globals& globals = session.globals();
+  std::optional<RecordShape> shape;
+  if (call.has("--key")) {
+    shape.emplace(call.option("--key"), call.option("--value"), globals.db);
+  }
+  TableRecords table(source);
+  JsonRecords json(source);
+  std::vector<std::string> names;
+  if (form == TextForm::table) {
+    auto header = table.header();
+    if (!header) {
+      return fail(globals, import_failure("import: " + header.error(), "mend the first row"));
+    }
+    names = std::move(*header);
+  } else {
+    names = names_of_first_record(source.peek(64u << 10));
+  }
+  const bool is_table = form == TextForm::table;
+  const bool has_records =
+      is_table || source.peek(1) == "[" || has_several_values(source.peek(64u << 10));
+  const std::string problem =
+      shape ? shape->problem_with(names)
+      : has_records
+          ? fmt::format("this is {}, and nothing says which {} is the key; there are: {}",
+                        is_table ? "a table" : "JSON", is_table ? "column" : "field",
+                        names.empty() ? "none" : fmt::format("{}", fmt::join(names, ", ")))
+          : "";
+  if (!problem.empty()) {
+    return fail(globals, import_failure("import: " + problem,
+                                        "name it: --key id, or --key 'user:{id}'; with --value "
+                                        "NAME the keys are strings instead of hashes"));
+  }
+  options.likely = "";
+  const NextRecord next = [&](Record& record) {
+    return form == TextForm::table ? table.next(record, *shape)
+                                   : json.next(record, shape ? &*shape : nullptr, globals.db);
+  };
+  const int exit = import_records(session, std::move(options), next, source);
+  if (shape && shape->repeated() > 0) {
+    fmt::print(
+        stderr,
+        "kvctl: import: records with the key of an earlier one: {}, such as \"{}\"; the last "
+        "value of a field counts\n",
+        shape->repeated(), escaped(shape->repeated_key()));
+  }
+  if (shape && shape->bare() > 0) {
+    tell_of_import(
+        fmt::format("left out: {} × record without a value besides its key, such as \"{}\"",
+                    shape->bare(), shape->bare_key()));
+  }
+  return exit;
+}
+
+// Fails before anything is loaded if an option does not fit, or if the journal is another file.
+std::optional<Failure> problem_of_call(const Invocation& call, ImportSource source) {
+  if (auto unused = unused_option(call, source)) {
+    return unused;
+  }
+  const std::string path = call.option("--journal");
+  const std::string problem = problem_of_journal(
+      path, source == ImportSource::text ? JournalKind::lines : JournalKind::positions);
+  if (path.empty() || problem.empty()) {
+    return std::nullopt;
+  }
+  return import_failure(fmt::format("import: {} cannot be the journal: {}", path, problem),
+                        "name a file that does not exist yet");
+}
+
+// Content that is no text of records, although it is no dump and no append-only file either.
+std::optional<Failure> problem_of_text(const std::string& path, migration::ByteSource& source) {
+  constexpr std::size_t magic_of_tar = 257;
+  const std::string_view first = source.peek(512);
+  if (first.size() > magic_of_tar && first.substr(magic_of_tar).starts_with("ustar")) {
+    return import_failure(fmt::format("import: {} is a tar archive", path),
+                          "unpack it, and name the dump or the folder of the append-only files");
+  }
+  if (first.empty() && source.error().empty()) {
+    if (path.contains(".rdb")) {
+      return import_failure(fmt::format("import: {} is empty, and a dump never is", path),
+                            "copy it again");
+    }
+    tell_of_import("the input is empty");  // as the export of an empty cluster is
+  }
+  return std::nullopt;
+}
+
+// A data directory of Redis has the folder of its append-only files, and a dump.
+Failure directory_failure(const std::string& path) {
+  std::vector<std::string> files;
+  std::error_code error;
+  for (std::filesystem::directory_iterator entry(path, error), end; !error && entry != end;
+       entry.increment(error)) {
+    if (is_append_only_folder(entry->path()) || entry->path().extension() == ".rdb") {
+      files.push_back("kvctl import " + entry->path().string());
+    }
+  }
+  if (error) {
+    return file_failure("import", "read", path, error.message());
+  }
+  std::ranges::sort(files);
+  return import_failure(fmt::format("import: {} is a directory, and no file", path),
+                        files.empty() ? "it has no dump and no append-only files of a Redis"
+                                      : fmt::format("{}", fmt::join(files, ", or ")));
+}
+
+// A sentence if an option would do nothing.
+std::string problem_of_export(const Invocation& call) {
+  if (!call.has("--to-redis")) {
+    const bool names_files =
+        call.has("--redis-ca") || call.has("--redis-cert") || call.has("--redis-key");
+    return names_files ? "--redis-ca, --redis-cert and --redis-key belong to --to-redis" : "";
+  }
+  if (!call.args.empty()) {
+    return "wants either a file or --to-redis URL";
+  }
+  return call.has("--db") ? "--db does not go with --to-redis, which copies all databases" : "";
+}
+
+}  // namespace
+
+int run_import(Session& session, const Invocation& call) {
+  const Globals& globals = session.globals();
+  if (call.args.empty() == !call.has("--from-redis")) {
+    return fail(globals, usage_failure("import: wants either a file or --from-redis ADDR"));
+  }
+  if (call.args.empty()) {
+    const auto problem =
+        problem_of_call(call, call.has("--follow") ? ImportSource::followed : ImportSource::server);
+    return problem ? fail(globals, *problem) : import_from_redis(session, call);
+  }
+  const std::string& path = call.args.front();
+  if (is_append_only_folder(path)) {
+    const auto problem = problem_of_call(call, ImportSource::commands);
+    return problem ? fail(globals, *problem) : import_append_only_folder(session, call, path);
+  }
+  std::error_code ignored;
+  if (std::filesystem::is_directory(path, ignored)) {
+    return fail(globals, directory_failure(path));
+  }
+  auto source = migration::ByteSource::open(path);
+  if (!source) {
+    return fail(globals, file_failure("import", "read", path, source.error()));
+  }
+  const ImportSource kind = is_dump_of_redis(source->peek(9))      ? ImportSource::dump
+                            : is_append_only_file(source->peek(9)) ? ImportSource::commands
+                                                                   : ImportSource::text;
+  if (const auto problem = problem_of_call(call, kind)) {
+    return fail(globals, *problem);
+  }
+  if (kind == ImportSource::dump) {
+    return import_dump_of_redis(session, call, path, std::move(*source));
+  }
+  source->read_once();
+  if (kind == ImportSource::commands) {
+    return import_append_only_file(session, call, path, std::move(*source));
+  }
+  if (const auto problem = problem_of_text(path, *source)) {
+    return fail(globals, *problem);
+  }
+  auto options = line_import_options(call);
+  if (!options) {
+    return fail(globals, options.error());
+  }
+  if (auto decoded = source->decode(call.option("--encoding")); !decoded) {
+    return fail(globals, usage_failure("import: " + decoded.error()));
+  }
+  const TextForm form = form_of(source->peek(64u << 10));
+  if (form != TextForm::exported || call.has("--key")) {
+    return import_foreign_text(session, call, *source,
+                               form == TextForm::table ? form : TextForm::json,
+                               std::move(*options));
+  }
+  return import_records(session, std::move(*options), exported_lines(*source, globals.db), *source);
+}
+
+int run_export(Session& session, const Invocation& call) {
+  const Globals& globals = session.globals();
+  const std::string problem = problem_of_export(call);
+  if (!problem.empty()) {
+    return fail(globals, {.exit = exit_usage,
+                          .code = "usage",
+                          .what = "export: " + problem,
+                          .where = {},
+                          .cause = {},
+                          .advice = "kvctl help export"});
+  }
+  if (call.has("--to-redis")) {
+    return export_to_redis(session, call);
+  }
+  const bool to_file = !call.args.empty() && call.args.front() != "-";
+  // An earlier export stays until the node has answered.
+  const File file(to_file ? std::fopen(call.args.front().c_str(), "ab") : stdout);
+  if (!file) {
+    return fail(globals, file_failure("export", "write", call.args.front()));
+  }
+  Progress progress(0);
+  std::uint64_t bytes = 0;
+  std::uint64_t lines = 0;
+  std::string cursor;
+  do {
+    auto page = export_page(session, cursor);
+    if (!page) {
+      progress.clear();
+      return fail(globals, session, "export", page.error());
+    }
+    if (to_file && cursor.empty()) {
+      std::error_code is_pipe;  // which has nothing to cut off
+      std::filesystem::resize_file(call.args.front(), 0, is_pipe);
+    }
+    if (call.has("--db")) {
+      const std::string begin = fmt::format(R"({{"db":{},)", globals.db);
+      std::erase_if(page->items, [&](const std::string& line) { return !line.starts_with(begin); });
+    }
+    for (std::string& line : page->items) {
+      if (!line.ends_with('\n')) {
+        line += '\n';
+      }
+      if (std::fwrite(line.data(), 1, line.size(), file.get()) != line.size()) {
+        progress.clear();
+        const bool reader_left = errno == EPIPE && !to_file;
+        return reader_left
+                   ? exit_ok
+                   : fail(globals, file_failure("export", "write",
+                                                to_file ? call.args.front() : "standard output"));
+      }
+      bytes += line.size();
+      ++lines;
+    }
+    if (to_file || !stdout_is_terminal()) {
+      progress.show(bytes, lines);
+    }
+    cursor = std::move(page->cursor);
+  } while (!cursor.empty());
+  progress.clear();
+  if (std::fflush(file.get()) != 0 && errno != EPIPE) {
+    return fail(globals,
+                file_failure("export", "write", to_file ? call.args.front() : "standard output"));
+  }
+  if (to_file && stderr_is_terminal()) {
+    fmt::print(stderr, "exported {} lines, {}\n", lines, human_bytes(bytes));
+  }
+  return exit_ok;
+}
+
+}  // namespace starling::cli
