@@ -3,14 +3,16 @@
 #   follow/  the stream of changes of a Redis, which an append-only file has, too
 target_sources(starling_cli PRIVATE
   aof_import.cc
+  dump_import.cc
   export_redis.cc
   function_libraries.cc
   import_journal.cc
+  import_messages.cc
   import_options.cc
   key_loader.cc
-  migrate.cc
   redis_target.cc
   selection.cc
+  server_import.cc
   transfer.cc
   follow/change_applier.cc
   follow/change_applier_batches.cc

@@ -17,9 +17,9 @@
 #include "client/migration/command_parser.h"
 #include "client/migration/rdb_reader.h"
 #include "client/transfer/follow/change_applier.h"
+#include "client/transfer/follow/follow_notes.h"
 #include "client/transfer/import_options.h"
 #include "client/transfer/key_loader.h"
-#include "client/transfer/migrate.h"
 
 namespace starling::cli {
 namespace {

@@ -1,4 +1,5 @@
-// export --to-redis
+#include "client/transfer/export_redis.h"
+
 #include <chrono>
 #include <cstdint>
 #include <expected>
@@ -15,8 +16,8 @@
 #include "client/cli/terminal.h"
 #include "client/migration/redis_source.h"
 #include "client/transfer/function_libraries.h"
+#include "client/transfer/import_messages.h"
 #include "client/transfer/import_options.h"
-#include "client/transfer/migrate.h"
 #include "client/transfer/redis_target.h"
 #include "client/transfer/text/ndjson.h"
 

@@ -18,6 +18,11 @@ namespace starling::cli {
 struct ImportOptions {
   Selection selection;
   KeyLoader::Options loader;
+
+  // All options that decide which data a page of keys brings, for the journal.
+  [[nodiscard]] std::string setting() const {
+    return selection.name() + (loader.ignore_ttl ? " true" : " false");
+  }
 };
 
 enum class ImportSource : std::uint8_t { server, followed, dump, commands, text };

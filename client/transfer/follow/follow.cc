@@ -16,7 +16,7 @@
 #include "client/cli/output.h"
 #include "client/cli/terminal.h"
 #include "client/transfer/follow/followed_server.h"
-#include "client/transfer/migrate.h"
+#include "client/transfer/import_messages.h"
 
 namespace starling::cli {
 namespace {

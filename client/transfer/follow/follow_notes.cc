@@ -13,6 +13,7 @@
 #include <fmt/format.h>
 
 #include "client/cli/export_page.h"
+#include "client/transfer/import_messages.h"
 #include "client/transfer/import_options.h"
 
 namespace starling::cli {
@@ -223,6 +224,21 @@ std::expected<std::size_t, Failure> forget_places(Session& session, const Stream
     }
   }
   return places;
+}
+
+std::optional<Failure> restart_follow(Session& session, const ImportOptions& options,
+                                      const Streams& streams) {
+  if (options.loader.is_dry) {
+    return std::nullopt;
+  }
+  const auto places = forget_places(session, streams, options.selection);
+  if (!places) {
+    return places.error();
+  }
+  if (*places > 0) {
+    tell_of_import("the next import of these keys with --follow begins with a full copy");
+  }
+  return std::nullopt;
 }
 
 }  // namespace starling::cli

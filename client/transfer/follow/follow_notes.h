@@ -21,6 +21,7 @@
 
 #include "client/cli/command_table.h"
 #include "client/cli/output.h"
+#include "client/transfer/import_options.h"
 #include "client/transfer/selection.h"
 
 namespace starling::cli {
@@ -72,5 +73,10 @@ using Streams = std::optional<std::vector<std::string>>;
 [[nodiscard]] std::expected<std::size_t, Failure> forget_places(Session& session,
                                                                 const Streams& streams,
                                                                 const Selection& selection);
+
+// An import with --follow must not go on where it stood after another one has replaced its keys: it
+// would repeat changes that the new values contain already.
+[[nodiscard]] std::optional<Failure> restart_follow(Session& session, const ImportOptions& options,
+                                                    const Streams& streams);
 
 }  // namespace starling::cli

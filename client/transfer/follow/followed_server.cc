@@ -11,8 +11,8 @@
 #include "client/cli/terminal.h"
 #include "client/migration/plain_changes.h"
 #include "client/migration/rdb_reader.h"
+#include "client/transfer/import_messages.h"
 #include "client/transfer/key_loader.h"
-#include "client/transfer/migrate.h"
 
 namespace starling::cli {
 
