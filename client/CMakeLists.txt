@@ -65,6 +65,7 @@ starling_library(starling_cli
     cli/data_commands.cc
     cli/demo.cc
     cli/doctor.cc
+    cli/explain_commands.cc
     cli/help.cc
     cli/input.cc
     cli/json.cc

@@ -239,6 +239,11 @@ class BackupRun {
       note(fmt::format(
           "warning: {} cannot reach {}, so the backup lacks writes that only the other side has",
           facts_.name, facts_.members_away));
+    } else if (facts_.stuck_ops > 0) {
+      note(
+          fmt::format("warning: {} takes no writes now, so the backup lacks operations that other "
+                      "members have ({} or more); see `kvctl health`",
+                      facts_.name, facts_.stuck_ops));
     }
   }
 

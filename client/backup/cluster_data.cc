@@ -176,9 +176,11 @@ Result<bool> ClusterData::admit_user(const std::string& name,
 // True, too, if this user may not scan: a cluster that has such a user is in use.
 Result<bool> ClusterData::has_keys() {
   std::string cursor;
-  for (std::uint8_t db = 0; db < cluster_db;) {
-    const auto page =
-        node_.ask_for<Page>({.code = CommandCode::scan, .db = db, .args = {cursor}, .number = 100});
+  for (unsigned db = 0; db <= cluster_db;) {
+    const auto page = node_.ask_for<Page>({.code = CommandCode::scan,
+                                           .db = static_cast<std::uint8_t>(db),
+                                           .args = {cursor},
+                                           .number = 100});
     if (!page && page.error().code != ErrorCode::refused) {
       return std::unexpected(page.error());
     }

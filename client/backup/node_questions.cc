@@ -1,5 +1,6 @@
 #include "client/backup/node_questions.h"
 
+#include <algorithm>
 #include <chrono>
 
 #include <fmt/format.h>
@@ -35,8 +36,11 @@ Result<NodeFacts> ask_facts(NodeQuestions& node) {
     return std::unexpected(status.error());
   }
   const cli::StatusView view = cli::parse_status(status.value_or("")).value_or(cli::StatusView());
-  NodeFacts facts{.cluster = view.cluster, .name = view.name, .members_away = {}};
+  NodeFacts facts{.cluster = view.cluster, .name = view.name, .members_away = {}, .stuck_ops = 0};
   for (const cli::MemberView& member : view.members) {
+    if (!view.ready_for_writes) {
+      facts.stuck_ops = std::max(facts.stuck_ops, member.ahead_ops);
+    }
     if (!member.reachable() && member.state != "left") {
       facts.members_away += (facts.members_away.empty() ? "" : ", ") + member.name;
     }

@@ -1,5 +1,6 @@
 #include "client/transfer/server_import.h"
 
+#include <algorithm>
 #include <chrono>
 #include <cstdlib>
 #include <optional>
@@ -10,6 +11,7 @@
 #include <fmt/format.h>
 
 #include "client/cli/output.h"
+#include "client/cli/status_view.h"
 #include "client/cli/terminal.h"
 #include "client/migration/live_source.h"
 #include "client/migration/replica.h"
@@ -88,7 +90,12 @@ std::optional<Failure> unfit_source(Session& session, RedisConnection& redis,
   const auto facts = migration::ask_facts(redis);
   const auto node = std::strtoull((facts ? facts->run_id : "").substr(0, 16).c_str(), nullptr, 16);
   const auto status = session.client().call<std::string>({.code = CommandCode::status});
-  if (status && status->contains(fmt::format(R"("node":"{}")", node))) {
+  const auto view = status ? parse_status(*status) : std::unexpected(std::string());
+  const auto is_source = [&](const MemberView& member) {
+    return member.node == std::to_string(node);
+  };
+  if (view &&
+      (view->node == std::to_string(node) || std::ranges::any_of(view->members, is_source))) {
     return import_failure(fmt::format("import: {} is a node of this cluster itself", address),
                           "name the port of the Redis, which is 6379 by default");
   }

@@ -99,6 +99,8 @@ def scenario_verify_and_a_member_that_lags(lab):
     found = a.kvctl("verify", "-o", "json")
     check_equal(found.returncode, 6, f"exit code of verify, which said {found.stdout} {found.stderr}")
     check_equal([json.loads(found.stdout)[part] for part in ("lagging", "diverged", "damaged")], [["b"], [], []], "the findings")
+    check_contains(b.kvctl("backup", str(lab.path / "b.backup")).stderr, "the backup lacks operations", "a backup at b")
+    check_contains(b.kvctl("status").stdout, "not ready", "the status of b")
 
 
 def scenario_room_by_deleting(lab):

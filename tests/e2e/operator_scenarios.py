@@ -137,6 +137,8 @@ def scenario_database_255(lab):
     a.ok("redis", "FLUSHALL")
     check_equal(a.ok("export"), "", "the keys after FLUSHALL")
     check_equal(a.ok("redis", "EVALSHA", sha, "0"), "1", "the script after FLUSHALL")
+    a.ok("restore", str(lab.path / "all.backup"), "--keys", "mine")
+    check_contains(a.ok("export"), "precious", "the data after a restore of one key")
     a.ok("restore", str(lab.path / "all.backup"))
     check_equal([a.ok("--db", "255", "get", "mine"), a.ok("--db", "255", "hget", "counts", "n")], ["precious", "5"], "the restored values")
 
