@@ -94,7 +94,7 @@ class SlowNodeMeasurement {
       const Brake brake(cluster_.first());
       measure("the first 2 s of a slow node", 2);
       measure("after these 2 s");
-      breaker_ = std::string(name(first_endpoint().breaker));
+      breaker_ = std::string(breaker_name(first_endpoint().breaker));
       reason_ = first_endpoint().reason;
     }
     const ClientStatus status = of_slow_.client.status();

@@ -1,6 +1,5 @@
 #include <asio/associated_executor.hpp>
 #include <asio/async_result.hpp>
-#include <asio/dispatch.hpp>
 #include <asio/post.hpp>
 #include <asio/prefer.hpp>
 #include <asio/use_awaitable.hpp>
@@ -32,8 +31,9 @@ asio::awaitable<Result<Reply>> execute_on(std::weak_ptr<Router> router,
         }
         alive->submit(std::move(todo), how,
                       [handler = std::move(handler), executor](Result<Reply> result) mutable {
-                        asio::dispatch(executor, [handler = std::move(handler),
-                                                  result = std::move(result)]() mutable {
+                        // Not inline: the caller may destroy the client, whose engine is in a loop.
+                        asio::post(executor, [handler = std::move(handler),
+                                              result = std::move(result)]() mutable {
                           std::move(handler)(std::move(result));
                         });
                       });

@@ -1,5 +1,8 @@
 #include <csignal>
 #include <thread>
+#include <tuple>
+#include <unistd.h>
+#include <utility>
 
 #include <asio/executor_work_guard.hpp>
 #include <asio/io_context.hpp>
@@ -29,6 +32,10 @@ struct Client::Thread {
   Thread(const Thread&) = delete;
   Thread& operator=(const Thread&) = delete;
 
+  // A child process has a copy of everything but the thread.
+  [[nodiscard]] bool is_inherited() const { return ::getpid() != process; }
+
+  const pid_t process = ::getpid();
   asio::io_context context{1};
   asio::executor_work_guard<asio::io_context::executor_type> work;
   std::shared_ptr<Router> router;
@@ -39,12 +46,21 @@ Client::Client(Options options) : thread_(std::make_unique<Thread>(std::move(opt
 
 Options Client::with_endpoint(std::string endpoint) { return {.endpoints = {std::move(endpoint)}}; }
 
-Client::~Client() = default;
+Client::~Client() {
+  if (thread_->is_inherited()) {
+    std::ignore = thread_.release();  // its sockets and its epoll instance are the parent's
+  }
+}
 
 std::future<Result<Reply>> Client::start(std::vector<Command> commands,
                                          const CallOptions& options) {
   std::promise<Result<Reply>> promise;
   auto future = promise.get_future();
+  if (thread_->is_inherited()) {
+    promise.set_value(std::unexpected(Error{
+        ErrorCode::closed, "the client was made before fork(); make a new one in the child"}));
+    return future;
+  }
   thread_->router->submit(std::move(commands), options,
                           [promise = std::move(promise)](Result<Reply> result) mutable {
                             promise.set_value(std::move(result));

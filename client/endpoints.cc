@@ -15,7 +15,7 @@ std::string in_ms(Endpoints::Duration time) {
 
 }  // namespace
 
-std::string_view name(Breaker state) {
+std::string_view breaker_name(Breaker state) {
   switch (state) {
     case Breaker::closed:
       return "closed";

@@ -105,6 +105,10 @@ void Engine::accept(Call call) {
     call.handler(Reply{});
     return;
   }
+  if (last_error_.code == ErrorCode::refused && call.submitted < next_login_) {
+    call.handler(std::unexpected(last_error_));
+    return;
+  }
   if (queued_bytes_ + call.bytes > options_.queue_bytes && !calls_.empty()) {
     call.handler(
         std::unexpected(Error{ErrorCode::busy, "more than " + std::to_string(options_.queue_bytes) +
@@ -218,6 +222,7 @@ void Engine::answered(wire::Response response) {
   {
     const std::lock_guard lock(session_->mutex);
     session_->token.join(response.token);
+    session_->peer_name = node_name_;
   }
   const auto call = calls_.find(response.id);
   const bool wanted = call != calls_.end() && call->second.sent;
@@ -402,7 +407,13 @@ void Engine::expired(Calls::iterator call) {
   // If no bytes arrived since the request was sent, the node or the network is down, not slow.
   const bool silent = call->second.sent && last_heard_ < call->second.sent_at;
   fail(call, why_expired(call->second));
-  if (silent && connected_) {
+  // Without another endpoint a new connection gains nothing for a write that still has time.
+  const auto write_waits = [&] {
+    return endpoints_.size() == 1 && std::ranges::any_of(calls_, [](const auto& other) {
+             return other.second.sent && other.second.writes;
+           });
+  };
+  if (silent && connected_ && !write_waits()) {
     drop_connection({ErrorCode::timeout, address() + " does not answer"});
   }
 }

@@ -174,6 +174,10 @@ class Engine : public std::enable_shared_from_this<Engine> {
   std::uint64_t node_ = 0;        // the id of the connected node
   std::uint64_t connection_ = 0;  // number of attempts; a handler of an older one does nothing
   std::optional<Error> drop_reason_;
+  std::string node_name_;
+  // A node slows down all clients of an address after wrong logins, so calls fail at once until
+  // then.
+  Clock::time_point next_login_;
   Error last_error_{ErrorCode::unreachable, "not connected yet"};
   // The latest answer `behind` or `not_ready`, until a node serves or this endpoint fails. It says
   // more about a call that no node serves than the failure of another endpoint.

@@ -243,6 +243,7 @@ std::optional<Error> Engine::greeted(const wire::ServerHello& hello) {
                                           std::to_string(wire::protocol_version)};
   }
   node_ = hello.node;
+  node_name_ = hello.name;
   connected_ = true;
   last_heard_ = Clock::now();
   {
@@ -365,6 +366,7 @@ Engine::Clock::duration Engine::attempt_failed(const Error& why) {
   }
   endpoints_.failed(current_, why.message, Clock::now());
   if (why.code == ErrorCode::refused) {  // the login: other nodes have the same users
+    next_login_ = Clock::now() + 1s;
     while (!calls_.empty()) {
       fail(calls_.begin(), why);
     }

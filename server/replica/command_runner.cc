@@ -127,8 +127,13 @@ bool CommandRunner::execute(const ClientRequest& request, Now now) {
       return !wire::is_write(command.code) || frees_room(command, group_.redis());
     });
   };
-  if (auto problem =
-          writes ? readiness_.cannot_write(payload_bytes(asked), frees()) : std::nullopt) {
+  // A refusal promises that nothing was applied, so a retry gets its first answer instead.
+  const auto is_retry = [&] {
+    return asked.op_id &&
+           group_.outcome_of(*asked.op_id, group_.stamp_ms(now)).value_or(std::nullopt).has_value();
+  };
+  if (auto problem = writes ? readiness_.cannot_write(payload_bytes(asked), frees()) : std::nullopt;
+      problem && !is_retry()) {
     pending_.refuse(request, std::move(*problem));
     return true;
   }

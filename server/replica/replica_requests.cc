@@ -107,7 +107,8 @@ bool Replica::Impl::serve_special(const ClientRequest& request, Now now) {
   }
   if (commands.size() > 1) {
     pending_.refuse(request,
-                    {wire::ErrorCode::bad_request, "this command must be alone in its request"});
+                    {wire::ErrorCode::bad_request,
+                     "a scan, an export or a command about the node must be alone in its request"});
     return true;
   }
   const wire::Command& command = commands.front();

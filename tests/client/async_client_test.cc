@@ -1,4 +1,5 @@
 #include <chrono>
+#include <memory>
 
 #include <asio/co_spawn.hpp>
 #include <asio/detached.hpp>
@@ -35,6 +36,29 @@ TEST_CASE("coroutines use the same handles; the context ends when the client doe
   asio::co_spawn(context, use_it(server.address(), &done), asio::detached);
   context.run();
   CHECK(done == 2);
+}
+
+asio::awaitable<void> destroy_after_failure(std::unique_ptr<AsyncClient>* client, int* failed) {
+  const auto sum = co_await (*client)->counter("c").add(1);
+  if (!sum) {
+    ++*failed;
+    client->reset();
+  }
+}
+
+TEST_CASE("a coroutine may destroy the client while other calls fail") {
+  FakeServer server;
+  server.stop();
+  asio::io_context context;
+  auto options = test::options_for({server.address()});
+  options.retry_for = 0ms;
+  auto client = std::make_unique<AsyncClient>(context.get_executor(), options);
+  int failed = 0;
+  for (int i = 0; i < 20; ++i) {
+    asio::co_spawn(context, destroy_after_failure(&client, &failed), asio::detached);
+  }
+  context.run();
+  CHECK(failed == 20);
 }
 
 asio::awaitable<void> remove_fields(std::string address, std::size_t* removed) {

@@ -1,7 +1,11 @@
 #include <atomic>
 #include <chrono>
+#include <future>
+#include <memory>
 #include <set>
+#include <sys/wait.h>
 #include <thread>
+#include <unistd.h>
 
 #include <doctest/doctest.h>
 #include <starling/client.h>
@@ -285,6 +289,44 @@ TEST_CASE("a node that went silent is called anew by the next call, also where r
     CHECK(client.string("hole").with({.deadline = 20ms}).get().error().code == ErrorCode::timeout);
     CHECK(client.string("k").get().has_value());
   }
+}
+
+TEST_CASE("the short deadline of a read does not cost a write its connection to the only node") {
+  FakeServer server;
+  std::promise<void> read_has_failed;
+  server.behave([may_answer = read_has_failed.get_future().share()](const wire::Request& request) {
+    if (request.commands[0].key == "slow") {
+      may_answer.wait();
+    }
+    return FakeServer::plain(request);
+  });
+  auto options = options_for({server.address()});
+  options.learn_endpoints = false;
+  Client client(options);
+  REQUIRE(client.string("k").get().has_value());
+  auto write = client.start({{.code = CommandCode::incr, .key = "slow", .number = 1}});
+  CHECK(client.string("k").with({.deadline = 50ms}).get().error().code == ErrorCode::timeout);
+  read_has_failed.set_value();
+  CHECK(write.get().has_value());
+  CHECK(server.requests().size() <= 3);  // the write was not sent again
+  CHECK(client.status().retries == 0);
+}
+
+TEST_CASE("a child process gets an error from the client of its parent, and may destroy it") {
+  FakeServer server;
+  auto client = std::make_unique<Client>(options_for({server.address()}));
+  REQUIRE(client->string("k").get().has_value());
+  const pid_t child = ::fork();
+  if (child == 0) {
+    ::alarm(10);
+    const auto value = client->string("k").get();
+    client.reset();
+    ::_exit(!value && value.error().code == ErrorCode::closed ? 0 : 1);
+  }
+  int status = -1;
+  REQUIRE(::waitpid(child, &status, 0) == child);
+  CHECK(status == 0);
+  CHECK(client->string("k").get().has_value());
 }
 
 TEST_CASE("with retrying on, a dead port is reported at the deadline") {

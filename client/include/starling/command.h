@@ -80,7 +80,7 @@ using Value =
 
 struct Reply {
   // True if the node had already applied a request with this OperationId. It did not apply it
-  // again, and the values are those of the first time.
+  // again, and the values of its writes are those of the first time.
   bool repeated = false;
   std::vector<Value> values{};  // one for each command
 };

@@ -15,7 +15,7 @@ enum class Breaker : std::uint8_t {
   open,       // the endpoint failed or is slow; it is used only if no other one works
   half_open,  // a single request finds out whether it works again
 };
-[[nodiscard]] std::string_view name(Breaker state);
+[[nodiscard]] std::string_view breaker_name(Breaker state);
 
 struct EndpointStatus {
   std::string address;

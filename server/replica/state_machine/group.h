@@ -115,6 +115,9 @@ class Group {
   // Sets how this node writes streams. Once the data has streams, `problem` does not matter any
   // more.
   void write_streams_by(StreamRules rules);
+  // The stored results of a request that was applied before; nullopt if there is none.
+  [[nodiscard]] StoreResult<std::optional<OpOutcome>> outcome_of(const OpId& id,
+                                                                 std::uint64_t unix_ms) const;
   // True if an entry or the state on disk may have streams.
   [[nodiscard]] bool has_streams() const { return has_streams_; }
   [[nodiscard]] bool peers_paused() const { return peers_paused_; }
@@ -253,8 +256,6 @@ class Group {
   [[nodiscard]] std::expected<Executed, wire::Error> repeat(const wire::Request& request,
                                                             const OpOutcome& outcome,
                                                             std::int64_t expiry_ms);
-  [[nodiscard]] StoreResult<std::optional<OpOutcome>> outcome_of(const OpId& id,
-                                                                 std::uint64_t unix_ms) const;
 
   const Store& store_;
   Limits limits_;

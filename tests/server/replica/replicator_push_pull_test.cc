@@ -236,6 +236,21 @@ TEST_CASE("a peer that does not acknowledge what it gets is connected to anew") 
   REQUIRE(cluster.converge());
 }
 
+TEST_CASE("a node whose disk is full answers the retry of a write that it has applied") {
+  TestCluster cluster;
+  cluster.add("a");
+  cluster.run_ms(1000);
+  wire::Request request;
+  request.commands = {set("k", "v")};
+  request.op_id = OpId{1, 1};
+  REQUIRE(cluster.ask("a", request));
+  cluster.at("a").store->full = true;
+  const auto again = cluster.ask("a", request);
+  REQUIRE(again);
+  CHECK(again->repeated);
+  CHECK(cluster.refusal("a", set("k", "w")) == ErrorCode::no_space);
+}
+
 TEST_CASE("a node whose memory is full takes nothing in, says credit 0, and goes on afterwards") {
   Config small;
   small.memory_bytes = 4u << 20;
