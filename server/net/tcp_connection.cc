@@ -21,7 +21,6 @@ using asio::ip::tcp;
 constexpr std::size_t read_per_turn = 256 << 10;
 constexpr std::uint64_t read_per_turn_us = 5'000;
 constexpr std::size_t idle_output = 64 << 10;  // a larger output buffer is freed once it is empty
-constexpr std::uint32_t stale_ms = 500;
 
 void set_option(int socket, int level, int name, int value) {
   (void)setsockopt(socket, level, name, &value,
@@ -44,12 +43,23 @@ std::string local_text(const tcp::socket& socket) {
   return text_of(endpoint, error);
 }
 
-// The kernel knows the time, also if this process was frozen meanwhile.
-bool has_stale_input(int socket) {
+// For a socket with unread bytes whose other side has closed: true if these bytes have waited long
+// without any reply. The kernel knows the times, also if this process was frozen meanwhile.
+// A client that closes right behind its first request, as `nc -N` does, has not given up.
+bool has_timed_out(int socket, bool had_replies) {
+  constexpr std::uint32_t stale_ms = 500;
+  constexpr std::uint32_t at_once_ms = 100;
   tcp_info info{};
   socklen_t size = sizeof info;
-  return ::getsockopt(socket, IPPROTO_TCP, TCP_INFO, &info, &size) == 0 &&
-         info.tcpi_last_data_recv >= stale_ms;
+  if (::getsockopt(socket, IPPROTO_TCP, TCP_INFO, &info, &size) != 0) {
+    return false;
+  }
+  const std::uint32_t age_ms = info.tcpi_last_data_recv;
+  // The FIN is the last packet with an ACK. After an RST the state is another one.
+  const bool closed_at_once =
+      info.tcpi_state == TCP_CLOSE_WAIT && age_ms < info.tcpi_last_ack_recv + at_once_ms;
+  return age_ms >= stale_ms && info.tcpi_last_data_sent >= age_ms &&
+         (had_replies || !closed_at_once);
 }
 
 bool is_for_later(int error) { return error == EAGAIN || error == EWOULDBLOCK || error == EINTR; }
@@ -170,7 +180,7 @@ class Stream final : public SocketSet::Member, public std::enable_shared_from_th
   // because some clients close their sending side behind it and go on reading.
   [[nodiscard]] bool is_abandoned() const {
     return reads() && !has_backlog_ && !finishing_ && handler_->serves_client() && has_unread() &&
-           has_stale_input(socket_);
+           has_timed_out(socket_, has_sent_);
   }
   // True if the connection should report a hang-up, once, although reading is paused.
   [[nodiscard]] bool looks_for_end() const {
@@ -225,6 +235,7 @@ class Stream final : public SocketSet::Member, public std::enable_shared_from_th
         fail();
         return;
       }
+      has_sent_ = true;
       sent_ += n > 0 ? static_cast<std::size_t>(n) : 0;
       if (sent_ < out_.size()) {
         wait_writable();
@@ -282,6 +293,7 @@ class Stream final : public SocketSet::Member, public std::enable_shared_from_th
   std::string out_;
   std::size_t sent_ = 0;  // bytes of out_ that were sent
   bool waits_writable_ = false;
+  bool has_sent_ = false;
   bool paused_ = false;
   bool has_backlog_ = false;  // this side has left bytes in the socket
   bool ended_ = false;

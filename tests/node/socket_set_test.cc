@@ -96,6 +96,8 @@ TEST_CASE("requests that a client has given up while the node was stalled are no
   Pair patient(loop.context, loop.sockets);
   Pair peer(loop.context, loop.sockets);
   Pair held_back(loop.context, loop.sockets);
+  Pair one_shot(loop.context, loop.sockets);
+  one_shot.heard.is_client = true;
   gone.heard.is_client = patient.heard.is_client = held_back.heard.is_client = true;
   held_back.connection->pause_reading();
   held_back.say("old");
@@ -103,6 +105,11 @@ TEST_CASE("requests that a client has given up while the node was stalled are no
   for (Pair* pair : {&gone, &patient, &peer}) {
     pair->say("old");
   }
+  const int on = 1;  // the request and the end travel in one packet
+  REQUIRE(::setsockopt(one_shot.client.native_handle(), IPPROTO_TCP, TCP_CORK, &on, sizeof on) ==
+          0);
+  one_shot.say("old");
+  one_shot.client.shutdown(tcp::socket::shutdown_send);
   std::this_thread::sleep_for(std::chrono::milliseconds(600));
   for (Pair* pair : {&gone, &peer, &held_back}) {
     pair->client.close();
@@ -112,6 +119,7 @@ TEST_CASE("requests that a client has given up while the node was stalled are no
   CHECK(gone.heard.text.empty());
   CHECK(gone.heard.is_broken);
   CHECK(patient.heard.text == "old");
+  CHECK(one_shot.heard.text == "old");
   CHECK(peer.heard.text == "old");
   CHECK(held_back.heard.text == "old");
 }

@@ -427,7 +427,7 @@ void Session::execute(Args args) {
   }
   if (server_.pause().holds(may_write(*command), now_.monotonic_us)) {
     server_.backend().wake_by(server_.pause().until_us);
-    awaits_ = Awaits::pause;
+    awaits_ = may_write(*command) ? Awaits::pause : Awaits::node;
     return;
   }
   if (server_.scripts().is_busy(now_.monotonic_us) && !command->facts->has(flag::allow_busy)) {

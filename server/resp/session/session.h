@@ -38,8 +38,8 @@ class Session {
   // The reason why the current command has no answer yet.
   enum class Awaits : std::uint8_t {
     nothing,
-    node,     // a full memory; it runs again in later ticks
-    pause,    // CLIENT PAUSE; it runs again in later ticks, unless its client has gone
+    node,     // a pause or a full memory; it runs again in later ticks
+    pause,    // a write in a pause; it runs again in later ticks, unless its client has gone
     keys,     // a long command has locked one of its keys; it runs again in later ticks
     others,   // it waits for other nodes, perhaps for ever; it runs again in later ticks
     element,  // it waits for an element, perhaps for ever; it runs again when Waiters offers one
@@ -62,7 +62,7 @@ class Session {
   // True if there will be no more output: close the connection after the last byte.
   [[nodiscard]] bool closing() const { return closing_; }
   [[nodiscard]] bool waits() const { return waits_; }
-  // True if the command waits for an element, for other nodes or for the end of a pause.
+  // True if the command waits for an element, for other nodes, or as a write in a pause.
   [[nodiscard]] bool may_wait_for_ever() const { return waits_ && is_open_ended(awaits_); }
   // The client has closed its sending side, and may be gone. Its requests are still answered, but
   // none of them waits for an event that may never happen. True if a command waits for one now; the
