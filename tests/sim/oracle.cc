@@ -102,18 +102,21 @@ bool Oracle::Object::has_any() const {
 }
 
 // The latest write of the string, or the latest header, lies more than two seconds after the
-// deadline, and not in the future.
+// deadline, and not in the future. Its node has not set the deadline.
 bool Oracle::Object::is_newer_than_deadline(const ExpiryTime& time) const {
   if (!deadline || *deadline > time.ms) {
     return false;
   }
-  Hlc newest = string.winner ? std::get<0>(string.rank) : 0;
-  for (const auto& [type, hlc] : headers) {
-    newest = has(type) ? std::max(newest, hlc) : newest;
-  }
   const std::int64_t wall_ahead_ms = time.clocks == nullptr ? 0 : time.clocks->wall_ms();
-  const std::int64_t newest_ms = static_cast<std::int64_t>(hlc_unix_ms(newest)) - wall_ahead_ms;
-  return newest > deadline_set && newest_ms - 2000 > *deadline && newest_ms - 2000 <= time.ms;
+  const auto is_newer = [&](const Rank& write) {
+    const auto& [hlc, origin, number] = write;
+    const std::int64_t at_ms = static_cast<std::int64_t>(hlc_unix_ms(hlc)) - wall_ahead_ms - 2000;
+    return hlc > deadline_set && !deadline_nodes.contains(origin.node) && at_ms > *deadline &&
+           at_ms <= time.ms;
+  };
+  return (string.winner && is_newer(string.rank)) ||
+         std::ranges::any_of(
+             creations, [&](const auto& one) { return has(one.first) && is_newer(one.second); });
 }
 
 // The creation time from the header. Without a header it is the time of the oldest sibling in the
@@ -283,6 +286,7 @@ void Oracle::show(Object& object, const Atom& atom, const ExpiryTime& time) cons
       const std::int64_t at = time.local(entry.origin, atom.delta);
       object.deadline = std::max(object.deadline.value_or(at), at);
       ++object.deadlines;
+      object.deadline_nodes.insert(entry.origin.node);
       object.deadline_set = std::max(object.deadline_set, hlc);
       return;
     }
@@ -295,6 +299,7 @@ void Oracle::show(Object& object, const Atom& atom, const ExpiryTime& time) cons
     case Part::header: {
       Hlc& created = object.headers[atom.type];
       created = std::max(created, hlc);
+      object.creations[atom.type] = std::max(object.creations[atom.type], rank);
     }
   }
 }

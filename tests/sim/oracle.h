@@ -228,6 +228,8 @@ class Oracle {
     Stream stream;
     std::optional<Registers> registers;
     std::map<ObjectType, Hlc> headers;
+    std::map<ObjectType, Rank> creations;  // the latest header of each type
+    std::set<std::uint64_t> deadline_nodes;
     std::optional<std::int64_t> deadline;  // the greatest number means PERSIST
     std::size_t deadlines = 0;             // number of concurrent deadlines
     Hlc deadline_set = 0;                  // the latest timestamp of them

@@ -51,7 +51,7 @@ void Act::make_way() {
   if (object_.expired) {
     erase();
     answer_.branches.emplace_back("branch write takes the expired key away first");
-  } else if (!exists() && object_.deadline) {
+  } else if ((!exists() || object_.outlived) && object_.deadline) {
     take_deadline();
   }
 }
@@ -128,6 +128,7 @@ void Act::set_deadline(std::int64_t unix_ms) {
   leave({.part = Part::deadline, .delta = unix_ms});
   answer_.deadlines.push_back(unix_ms);
   object_.deadline = unix_ms;
+  object_.outlived = false;
 }
 
 void Act::leave(Oracle::Atom atom) {

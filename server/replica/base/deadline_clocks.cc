@@ -74,11 +74,16 @@ std::int64_t from_wall(std::int64_t unix_ms, const DeadlineOffsets* offsets) {
 
 // A timestamp may be a second ahead of the cluster's time (R6.2), and clocks that agree still
 // differ. A timestamp that is further in the future comes from a wrong clock and proves nothing.
-bool outlives(Hlc written, const DottedCell& deadline, std::int64_t now_ms,
+// A node knows its own deadlines, whatever its timestamps say after its clock was set.
+bool outlives(Hlc written, std::uint64_t writer, const DottedCell& deadline, std::int64_t now_ms,
               const DeadlineOffsets* offsets) {
   constexpr std::int64_t doubt_ms = 2000;
   const auto at = deadline_of(deadline, offsets);
-  if (!at || written <= deadline.winner()->hlc || mutant("deadline_ends_later_value")) {
+  const auto may_apply = [&](const Sibling& one) {
+    return one.hlc >= written || one.dot.origin.node == writer;
+  };
+  if (!at || std::ranges::any_of(deadline.siblings(), may_apply) ||
+      mutant("deadline_ends_later_value")) {
     return false;
   }
   const std::int64_t written_ms =

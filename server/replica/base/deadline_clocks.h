@@ -60,9 +60,9 @@ using SharedOffsets = std::shared_ptr<const DeadlineOffsets>;
 
 // True if a value was written so long after the deadline that it starts a new life (R4.4). Its
 // writer cannot have known the deadline: it would have deleted the expired value first. `written`
-// is the timestamp of the value, `deadline` the cell, and `now_ms` is on the clock for deadlines.
-[[nodiscard]] bool outlives(Hlc written, const DottedCell& deadline, std::int64_t now_ms,
-                            const DeadlineOffsets* offsets);
+// and `writer` are the timestamp and the node of the value. `now_ms` is on the clock for deadlines.
+[[nodiscard]] bool outlives(Hlc written, std::uint64_t writer, const DottedCell& deadline,
+                            std::int64_t now_ms, const DeadlineOffsets* offsets);
 
 // The clock for the deadlines that this process writes, and the known clocks of other processes.
 // The clock begins with the wall clock and follows the monotonic clock. It approaches the wall

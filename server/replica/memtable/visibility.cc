@@ -46,7 +46,8 @@ MemTable::Walk VisibleType::see(const CellName& name, const CellValue& value) {
   if (!oldest && is_present(value)) {
     oldest = oldest_part(type, value);
     if (name.kind() == CellKind::string_register) {
-      string_written_ = std::get<DottedCell>(value).winner()->hlc;
+      const Sibling& latest = *std::get<DottedCell>(value).winner();
+      string_written_ = Creation{type, latest.hlc, latest.dot};
     }
   }
   return oldest ? MemTable::Walk::next_kind : MemTable::Walk::on;
@@ -70,13 +71,11 @@ std::optional<std::int64_t> VisibleType::deadline() const {
   if (!at || *at > now_ms_) {
     return at;
   }
-  Hlc newest = string_written_;
-  for (std::size_t type = 1; type < type_count; ++type) {
-    if (oldest_[type] && noted_[type]) {
-      newest = std::max(newest, noted_[type]->hlc);
-    }
-  }
-  return outlives(newest, deadline_, now_ms_, offsets_) ? std::nullopt : at;
+  const auto is_newer = [&](const std::optional<Creation>& write) {
+    return write && oldest_[static_cast<std::size_t>(write->type)] &&
+           outlives(write->hlc, write->dot.origin.node, deadline_, now_ms_, offsets_);
+  };
+  return is_newer(string_written_) || std::ranges::any_of(noted_, is_newer) ? std::nullopt : at;
 }
 
 ObjectType VisibleType::type() const {

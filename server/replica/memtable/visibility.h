@@ -48,7 +48,7 @@ class VisibleType {
   static constexpr std::size_t type_count = static_cast<std::size_t>(ObjectType::stream) + 1;
   std::array<std::optional<Creation>, type_count> noted_;   // from the headers
   std::array<std::optional<Creation>, type_count> oldest_;  // from the first visible cell
-  Hlc string_written_ = 0;
+  std::optional<Creation> string_written_;                  // the latest write of the string
   DottedCell deadline_;
   std::int64_t now_ms_ = std::numeric_limits<std::int64_t>::min();
   const DeadlineOffsets* offsets_ = nullptr;

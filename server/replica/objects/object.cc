@@ -33,6 +33,7 @@ void Object::look() {
   if (types_ != 0 && deadline_ && *deadline_ <= tx_.now_ms() && !mutant("shown_until_killed")) {
     if (outlives_deadline()) {
       deadline_.reset();
+      outlived_ = true;
     } else {
       types_ = 0;
       expired_ = true;
@@ -64,7 +65,7 @@ void Object::hide_ended_fields() {
     for (const std::string& field : *ended) {
       const auto at = field_deadline(field);  // this transaction may have changed it
       if (at && *at <= tx_.now_ms()) {
-        if (!field_outlives_deadline(field)) {
+        if (!is_newer(cell(CellKind::hash_field, field), cell(CellKind::field_deadline, field))) {
           CountedRegister::field(*this, field).erase();
         }
         clear_field_deadline(field);  // also if it was left of a deleted field
@@ -76,28 +77,27 @@ void Object::hide_ended_fields() {
   });
 }
 
-Hlc Object::latest_write(const CellKey& key) const {
-  const Sibling* winner = tx_.dotted(key).winner();
-  return winner != nullptr ? winner->hlc : 0;
+bool Object::is_newer(const CellKey& value, const CellKey& deadline) const {
+  const Sibling* latest = tx_.dotted(value).winner();
+  if (latest == nullptr) {
+    return false;
+  }
+  const Hlc written = latest->hlc;  // the next read ends the life of `latest`
+  const std::uint64_t writer = latest->dot.origin.node;
+  return outlives(written, writer, tx_.dotted(deadline), tx_.now_ms(), tx_.memtable().offsets());
 }
 
 // As VisibleType::deadline, but without a walk through the object.
 bool Object::outlives_deadline() const {
-  Hlc newest = 0;
   for (std::uint16_t left = types_; left != 0; left &= static_cast<std::uint16_t>(left - 1)) {
     const auto type = static_cast<ObjectType>(std::countr_zero(left));
-    const bool is_string = type == ObjectType::string;
-    newest =
-        std::max(newest, latest_write(is_string ? cell(CellKind::string_register) : header(type)));
+    const CellKey created =
+        type == ObjectType::string ? cell(CellKind::string_register) : header(type);
+    if (is_newer(created, cell(CellKind::deadline))) {
+      return true;
+    }
   }
-  return outlives(newest, tx_.dotted(cell(CellKind::deadline)), tx_.now_ms(),
-                  tx_.memtable().offsets());
-}
-
-bool Object::field_outlives_deadline(std::string_view field) const {
-  const Hlc written = latest_write(cell(CellKind::hash_field, field));
-  return outlives(written, tx_.dotted(cell(CellKind::field_deadline, field)), tx_.now_ms(),
-                  tx_.memtable().offsets());
+  return false;
 }
 
 std::optional<std::int64_t> Object::field_deadline(std::string_view field) const {
@@ -207,7 +207,7 @@ void Object::kill_expired() {
     expired_ = false;
     has_deadline_cell_ = false;
     deadline_.reset();
-  } else if (has_residue()) {
+  } else if (has_residue() || (outlived_ && has_deadline_cell_)) {
     tx_.remove(cell(CellKind::deadline));
     has_deadline_cell_ = false;
     deadline_.reset();
@@ -278,6 +278,7 @@ void Object::clear_for(ObjectType type, bool keep_deadline) {
 void Object::expire_at(std::int64_t unix_ms) {
   tx_.assign(cell(CellKind::deadline), encode_deadline(unix_ms));
   has_deadline_cell_ = true;
+  outlived_ = false;
   deadline_ = unix_ms == never_expires ? std::nullopt : std::optional(unix_ms);
 }
 

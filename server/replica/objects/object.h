@@ -84,10 +84,9 @@ class Object {
 
  private:
   void look();
-  [[nodiscard]] Hlc latest_write(const CellKey& key) const;  // 0 if the cell is empty
-  // True if the key, or the field, was created after its deadline (R4.4).
+  // True if the latest write of the cell `value` outlives the deadline (R4.4).
+  [[nodiscard]] bool is_newer(const CellKey& value, const CellKey& deadline) const;
   [[nodiscard]] bool outlives_deadline() const;
-  [[nodiscard]] bool field_outlives_deadline(std::string_view field) const;
   void show(ObjectType created);
   void hide(ObjectType gone);
   void choose();
@@ -107,7 +106,8 @@ class Object {
   std::optional<std::int64_t> first_field_ends_;  // as MemTable::Look
   bool has_increments_ = false;
   bool has_deadline_cell_ = false;
-  bool expired_ = false;  // an object is stored, but its deadline has passed
+  bool expired_ = false;   // an object is stored, but its deadline has passed
+  bool outlived_ = false;  // the object is newer than the stored deadline; a write removes that
 };
 
 }  // namespace starling::replica

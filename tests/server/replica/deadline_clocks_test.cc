@@ -56,16 +56,18 @@ TEST_CASE("a deadline is read on the clock of the process that wrote it") {
 
 TEST_CASE("a value outlives a deadline if it was clearly written after it") {
   constexpr std::int64_t ends_ms = 1'800'000'000'000;
-  const auto outlives = [](std::int64_t written_ms, std::int64_t set_ms, std::int64_t now_ms) {
+  const auto outlives = [](std::int64_t written_ms, std::int64_t set_ms, std::int64_t now_ms,
+                           std::uint64_t writer = us.node) {
     const auto stamp = [](std::int64_t after_ms) {
       return hlc_at(static_cast<std::uint64_t>(ends_ms + after_ms));
     };
     DottedCell deadline;
     deadline.assign({{peer, 1}, stamp(set_ms), encode_deadline(ends_ms)});
-    return replica::outlives(stamp(written_ms), deadline, ends_ms + now_ms, nullptr);
+    return replica::outlives(stamp(written_ms), writer, deadline, ends_ms + now_ms, nullptr);
   };
   CHECK(outlives(2001, -10'000, 5000));
-  CHECK_FALSE(outlives(2000, -10'000, 5000));    // within the doubt about timestamps
+  CHECK_FALSE(outlives(3000, -10'000, 5000, peer.node));  // its clock was set back before
+  CHECK_FALSE(outlives(2000, -10'000, 5000));             // within the doubt about timestamps
   CHECK_FALSE(outlives(3000, 4000, 5000));       // the deadline was set later, for a past time
   CHECK_FALSE(outlives(60'000, -10'000, 5000));  // stamped by a clock that is ahead
 }
