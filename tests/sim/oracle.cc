@@ -270,7 +270,7 @@ void Oracle::show(Object& object, const Atom& atom, const ExpiryTime& time) cons
     }
     case Part::registers: {
       if (!object.registers) {
-        object.registers.emplace();
+        object.registers = Registers{};
       }
       Registers& registers = *object.registers;
       if (!atom.sub.empty()) {
