@@ -56,8 +56,8 @@ struct NodeFacts {
   std::string cluster;
   std::string name;
   std::string members_away;  // "b, c": the node cannot reach these
-  std::int64_t stuck_ops =
-      0;  // a node with a full disk lacks at least so many operations of others
+  // The least number of operations that the node lacks while it takes no writes; else 0.
+  std::int64_t stuck_ops = 0;
 };
 // Fails only if no node answers.
 [[nodiscard]] Result<NodeFacts> ask_facts(NodeQuestions& node);

@@ -16,6 +16,7 @@
 #include <nlohmann/json.hpp>
 
 #include "client/cli/input.h"
+#include "client/cli/node_answers.h"
 #include "client/cli/output.h"
 #include "client/cli/status_view.h"
 #include "client/cli/terminal.h"
@@ -214,12 +215,7 @@ int run_verify(Session& session, const Invocation& call) {
   }
   const auto view = parse_status(*answer);
   if (!view) {
-    return fail(globals, {.exit = exit_failed,
-                          .code = "protocol",
-                          .what = "verify: " + view.error(),
-                          .where = session.where(),
-                          .cause = "kvctl and kvd are of different versions",
-                          .advice = "use the same version of both"});
+    return fail(globals, damaged_answer("verify", view.error(), session.where()));
   }
   std::vector<Checked> members = members_of(session, *view);
   Progress progress(0, Progress::Unit::keys);

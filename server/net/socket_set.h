@@ -31,9 +31,9 @@ class SocketSet {
     Member& operator=(const Member&) = delete;
     virtual ~Member() = default;
 
-    // `events` has EPOLLIN, EPOLLOUT and EPOLLRDHUP. An error or a hang-up sets all, and the next
-    // read or write returns the error. The call repeats each turn (level-triggered) until the
-    // member reads or writes, or no longer wants the event.
+    // `events` has some of EPOLLIN, EPOLLOUT and EPOLLRDHUP. An error or a hang-up sets all, and
+    // the next read or write returns the error. The call repeats each turn (level-triggered) until
+    // the member reads or writes, or no longer wants the event.
     virtual void ready(std::uint32_t events) = 0;
 
    private:

@@ -82,7 +82,7 @@ bool Object::is_newer(const CellKey& value, const CellKey& deadline) const {
   if (latest == nullptr) {
     return false;
   }
-  const Hlc written = latest->hlc;  // the next read ends the life of `latest`
+  const Hlc written = latest->hlc;  // the next read invalidates `latest`
   const std::uint64_t writer = latest->dot.origin.node;
   return outlives(written, writer, tx_.dotted(deadline), tx_.now_ms(), tx_.memtable().offsets());
 }
