@@ -334,9 +334,11 @@ set_tests_properties(simulation_tables simulation_tables_self_test metrics_table
 starling_test_target(simulation_tables simulation_tables_self_test metrics_table metrics_table_self_test)
 
 # The scenarios of tests/e2e, which run real processes.
-add_library(fault_shim MODULE e2e/support/fault_shim.cc)
-set_target_properties(fault_shim PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
-target_link_libraries(fault_shim PRIVATE ${CMAKE_DL_LIBS})
+foreach(shim fault_shim stall_shim)
+  add_library(${shim} MODULE e2e/support/${shim}.cc)
+  set_target_properties(${shim} PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+  target_link_libraries(${shim} PRIVATE ${CMAKE_DL_LIBS})
+endforeach()
 add_test(NAME e2e_faults COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run fault_scenarios)
 add_test(NAME e2e_faults_tls COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run fault_scenarios)  # the same with TLS between nodes
 add_test(NAME e2e_cluster COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run

@@ -9,6 +9,7 @@ const at = (address) => {
 };
 
 const queue = new Queue('orders', at(a));
+const queue_of_worker = new Queue('orders', at(b));
 const events = new QueueEvents('orders', at(a)); // reads a stream that the workers write at the other node
 const flows = new FlowProducer(at(a));
 const begun = []; // [name, time] of each attempt
@@ -66,7 +67,9 @@ await run({
   async repeated() {
     await queue.upsertJobScheduler('tick', { every: 200 }, { name: 'tick', data: { pieces: 0 } });
     await eventually('it has come four times', () => attempts('tick').length >= 4);
-    assert.equal(await queue.removeJobScheduler('tick'), true);
+    // The worker writes the scheduler again for each job. A removal at the other node could meet that write, and leave a part of it.
+    assert.equal(await queue_of_worker.removeJobScheduler('tick'), true);
+    await eventually('the scheduler has gone', async () => (await queue.getJobSchedulersCount()) === 0);
     await eventually('no more will come', async () => (await queue.getDelayedCount()) === 0);
   },
   async a_job_waits_for_its_children() {
