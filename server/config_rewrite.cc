@@ -9,9 +9,9 @@
 #include <system_error>
 #include <vector>
 
-#include "crdt/editor_text.h"
 #include "server/config_file.h"
 #include "server/text_file.h"
+#include "wire/editor_text.h"
 
 namespace starling {
 namespace {

@@ -2,8 +2,8 @@
 
 #include <utility>
 
-#include "crdt/editor_text.h"
 #include "server/text_file.h"
+#include "wire/editor_text.h"
 
 namespace starling {
 namespace {

@@ -6,7 +6,7 @@
 #include <memory>
 #include <system_error>
 
-#include "crdt/editor_text.h"
+#include "wire/editor_text.h"
 
 namespace starling {
 

@@ -113,9 +113,9 @@ inline constexpr std::string_view meta_prefix{"\xFF\xFF", 2};
 // The rows of the store itself begin with this prefix. The replica must not write there.
 inline constexpr std::string_view store_prefix{"\xFF\xFF\x00", 3};
 
-// The format of a data directory with streams or deadlines of hash fields. Programs that know only
-// format 1 refuse it.
-inline constexpr unsigned format_with_streams = 2;
+// The format of a data directory with streams, deadlines of hash fields, users or functions.
+// Programs that know only format 1 refuse it.
+inline constexpr unsigned format_2 = 2;
 
 // Threads: `append`, `read_record`, `get`, `put_fact`, `get_fact` on the core strand; `sync` on the
 // log-sync thread; `begin_checkpoint` and writers on the checkpoint thread; `snapshot`, `truncate`

@@ -22,9 +22,9 @@ namespace starling::wire {
 // could not understand the new one. All other additions use the feature level
 // (docs/peer-protocol.md, "Versions").
 inline constexpr std::uint32_t protocol_version = 1;
-// The features that this program knows: 1 adds streams.
-inline constexpr std::uint32_t streams_feature = 1;
-inline constexpr std::uint32_t feature_level = streams_feature;
+// The features that this program knows: 1 adds the data of format 2 (storage/store.h).
+inline constexpr std::uint32_t format_2_feature = 1;
+inline constexpr std::uint32_t feature_level = format_2_feature;
 
 // ---------------------------------------------------------------- peers (R6)
 

@@ -105,13 +105,13 @@ Result<std::set<std::string_view>> ClusterData::missing_fields(const ObjectRecor
 }
 
 Result<bool> ClusterData::admit(const ObjectRecord& record, const std::string& name) {
-  if (record.key == "functions") {
+  if (record.key == functions_key) {
     return admit_library(name, texts_of_field(record, name).front());
   }
-  if (record.key == "users") {
+  if (record.key == users_key) {
     return admit_user(name, texts_of_field(record, name));
   }
-  if (record.key == "scripts") {
+  if (record.key == scripts_key) {
     changes_.scripts.insert(name);
   }
   return true;
@@ -176,7 +176,7 @@ Result<bool> ClusterData::admit_user(const std::string& name,
 // True, too, if this user may not scan: a cluster that has such a user is in use.
 Result<bool> ClusterData::has_keys() {
   std::string cursor;
-  for (unsigned db = 0; db <= cluster_db;) {
+  for (unsigned db = 0; db <= internal_db;) {
     const auto page = node_.ask_for<Page>({.code = CommandCode::scan,
                                            .db = static_cast<std::uint8_t>(db),
                                            .args = {cursor},

@@ -10,15 +10,10 @@
 
 #include "client/backup/node_questions.h"
 #include "client/migration/redis_connection.h"
+#include "crdt/internal_db.h"
 #include "crdt/object_record.h"
 
 namespace starling::backup {
-
-// Has the hashes "scripts", "functions" and "users", with a field for each.
-inline constexpr std::uint8_t cluster_db = 255;
-[[nodiscard]] constexpr bool is_of_cluster(std::uint8_t db, std::string_view key) {
-  return db == cluster_db && (key == "scripts" || key == "functions" || key == "users");
-}
 
 // The part of database 255 that the cluster lacks and that comes back.
 struct ClusterChanges {

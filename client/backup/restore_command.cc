@@ -76,7 +76,7 @@ class RestoreRun {
     if (db_ && record.db != *db_) {
       return false;
     }
-    return !pattern_ || (!is_of_cluster(record.db, record.key) && matches(*pattern_, record.key));
+    return !pattern_ || (!is_internal(record.db, record.key) && matches(*pattern_, record.key));
   }
 
   void note(std::string_view sentence) const {
@@ -109,7 +109,7 @@ class RestoreRun {
   }
 
   bool add(const ObjectRecord& record, std::string_view bytes) {
-    const bool is_users = record.db == cluster_db && record.key == "users";
+    const bool is_users = record.db == internal_db && record.key == users_key;
     if (is_users || ConcurrentValues::may_hold(record)) {
       if (std::string rest = concurrent_.take(record, bytes); !rest.empty()) {
         users_.push_back(std::move(rest));
@@ -141,7 +141,7 @@ class RestoreRun {
   void count(const ObjectRecord& record, std::string_view bytes) {
     if (is_wanted(record)) {
       ++wanted_;
-      if (is_of_cluster(record.db, record.key)) {
+      if (is_internal(record.db, record.key)) {
         cluster_records_.emplace_back(bytes);
       }
     }
@@ -193,12 +193,11 @@ class RestoreRun {
       const std::size_t unit = i % count * step % count;
       const std::size_t end = unit + 1 == count ? blocks.size() : begins_[unit + 1];
       for (std::size_t block = begins_[unit]; block < end; ++block) {
-        const auto goes_on = read_block(backup_, blocks[block],
-                                        [&](const ObjectRecord& record, std::string_view bytes) {
-                                          return hash_key(record.db, record.key) % passes != pass ||
-                                                 is_of_cluster(record.db, record.key) ||
-                                                 !is_wanted(record) || add(record, bytes);
-                                        });
+        const auto goes_on = read_block(
+            backup_, blocks[block], [&](const ObjectRecord& record, std::string_view bytes) {
+              return hash_key(record.db, record.key) % passes != pass ||
+                     is_internal(record.db, record.key) || !is_wanted(record) || add(record, bytes);
+            });
         if (!goes_on || !*goes_on) {
           return goes_on ? FileResult<void>() : std::unexpected(goes_on.error());
         }
@@ -210,7 +209,7 @@ class RestoreRun {
   }
 
   void name(std::uint8_t db, const std::string& key) const {
-    if (!only_counts_ || is_of_cluster(db, key)) {
+    if (!only_counts_ || is_internal(db, key)) {
       return;
     }
     if (session_.globals().json) {

@@ -11,7 +11,7 @@
 #include <zlib.h>
 #include <zstd.h>
 
-#include "crdt/editor_text.h"
+#include "wire/editor_text.h"
 
 namespace starling::migration {
 namespace {

@@ -40,7 +40,7 @@ Replica::Impl::Impl(Store& store, Config config, RecoveredNode recovered)
       runner_(*group_, readiness_, checkpoints_, pending_),
       waiting_(config_.most_waiting()) {
   group_->be_alone(replicator_.members().size() == 1);
-  group_->write_streams_by(*replicator_.new_stream_rules());
+  group_->set_feature_rules(*replicator_.new_feature_rules());
 }
 
 // ---------------------------------------------------------------- the tick
@@ -96,8 +96,8 @@ Effects Replica::Impl::end_tick(Now now) {
   // Set this before messages of this tick leave: until then no other node has seen an entry that
   // was written as the only member.
   group_->be_alone(replicator_.members().size() == 1);
-  if (auto rules = replicator_.new_stream_rules()) {
-    group_->write_streams_by(std::move(*rules));
+  if (auto rules = replicator_.new_feature_rules()) {
+    group_->set_feature_rules(std::move(*rules));
   }
   collect_facts(effects);
   pending_.move_to(effects);
@@ -151,9 +151,10 @@ void Replica::Impl::transfer_state(Effects& effects, Now now) {
 
 // Writes the facts that have changed in this tick.
 void Replica::Impl::collect_facts(Effects& effects) {
-  const bool may_get_streams = effects.state_job != nullptr && replicator_.has_peer_with_streams();
-  if (group_->has_streams() || may_get_streams) {
-    effects.format = format_with_streams;
+  const bool may_get_format_2 =
+      effects.state_job != nullptr && replicator_.has_peer_with_format_2();
+  if (group_->has_format_2() || may_get_format_2) {
+    effects.format = format_2;
   }
   if (replicator_.features_changed()) {
     effects.facts.push_back({std::string(fact_features), encode_features(replicator_.features())});

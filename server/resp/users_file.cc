@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "crdt/editor_text.h"
+#include "wire/editor_text.h"
 
 namespace starling::resp {
 namespace {

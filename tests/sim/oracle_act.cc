@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/replica/base/internal_db.h"
+#include "crdt/internal_db.h"
 #include "server/scripts/sha1.h"
 #include "tests/sim/door_command.h"
 
@@ -332,7 +332,7 @@ void Act::replace_in_list(std::size_t place, const std::string& value) {
 
 void Act::flush(std::optional<std::uint8_t> db) {
   for (const auto& [key, atoms] : oracle_.by_key_) {
-    if (db ? key.db == *db : key.db != replica::internal_db) {
+    if (db ? key.db == *db : key.db != internal_db) {
       oracle_.take(key, view_, [](const Oracle::Atom&) { return true; });
     }
   }
@@ -350,7 +350,7 @@ wire::Result act(Oracle& oracle, const wire::Command& command, const Oracle::Vie
                  Oracle::Answer& answer) {
   if (is_door(command) && command.args.front() == "SCRIPT") {  // SCRIPT LOAD text
     const auto sha = scripts::sha1_hex(command.args.back());
-    Act texts(oracle, {replica::internal_db, "scripts"}, view, answer);
+    Act texts(oracle, {internal_db, "scripts"}, view, answer);
     std::string name(scripts::view(sha));
     if (!texts.object().fields.contains(name)) {
       (void)texts.set_fields(std::vector{name, command.args.back()});

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "crdt/hyperloglog.h"
+#include "crdt/internal_db.h"
 #include "crdt/list.h"
 #include "crdt/mv_register.h"
 #include "crdt/sorted_set.h"
@@ -13,7 +14,6 @@
 #include "crdt/string.h"
 #include "crdt/varint.h"
 #include "server/replica/base/deadline_clocks.h"
-#include "server/replica/base/internal_db.h"
 #include "server/replica/memtable/counts.h"
 
 namespace starling::replica {

@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "crdt/hash.h"
+#include "crdt/internal_db.h"
 #include "crdt/mutants.h"
 #include "crdt/varint.h"
-#include "server/replica/base/internal_db.h"
 #include "server/replica/base/row_keys.h"
 #include "server/replica/checkpoint/backup_page.h"
 #include "server/replica/checkpoint/checkpoint.h"

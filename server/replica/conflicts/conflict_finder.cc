@@ -4,6 +4,7 @@
 #include <limits>
 #include <utility>
 
+#include "crdt/internal_db.h"
 #include "crdt/mutants.h"
 #include "crdt/sorted_set.h"
 #include "crdt/stream.h"
@@ -45,8 +46,7 @@ bool merges(const CellKey& key, const Sibling& a, const Sibling& b) {
 // The hash in which the server keeps its users (decision 0049). The keys of passwords must not
 // appear in the journal.
 bool holds_users(const ObjectKey& object) {
-  constexpr std::uint8_t database_of_server = 255;
-  return object.db == database_of_server && object.key.view() == "users";
+  return object.db == internal_db && object.key.view() == users_key;
 }
 
 Total sum_of(const TotalPart& part) { return part.total - part.base; }

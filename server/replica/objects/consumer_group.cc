@@ -114,7 +114,7 @@ void ConsumerGroup::write(bool by_reader) {
 // A consumer on another node may have written cells while the group was destroyed. They are of no
 // use to the new group.
 void ConsumerGroup::create(const StreamId& last, std::int64_t entries_read) {
-  if (!tx_.may_write_streams()) {
+  if (!tx_.may_write_format_2()) {
     return;
   }
   if (!object_.holds(ObjectType::stream)) {

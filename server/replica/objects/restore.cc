@@ -9,13 +9,13 @@
 
 #include "crdt/deadline.h"
 #include "crdt/hyperloglog.h"
+#include "crdt/internal_db.h"
 #include "crdt/list.h"
 #include "crdt/object_record.h"
 #include "crdt/sorted_set.h"
 #include "crdt/stream_group.h"
 #include "crdt/varint.h"
 #include "server/replica/base/deadline_clocks.h"
-#include "server/replica/base/internal_db.h"
 #include "server/replica/objects/consumer_group.h"
 #include "server/replica/objects/counted_register.h"
 #include "server/replica/objects/hyperloglog.h"
@@ -118,7 +118,7 @@ class Restore {
   // A member of an older version does not know users, and would let everybody in.
   std::int64_t fields() {
     std::int64_t restored = 0;
-    if (writes_ && is_internal(record_.db, record_.key) && !tx_.may_write_streams()) {
+    if (writes_ && is_internal(record_.db, record_.key) && !tx_.may_write_format_2()) {
       return 0;
     }
     for (std::size_t i = 0; i < items_.size(); i += 3) {

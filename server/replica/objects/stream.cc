@@ -202,7 +202,7 @@ void Stream::for_each_back(const StreamId& first, const StreamId& last, const Vi
 
 void Stream::add(const StreamId& id, std::span<const std::string_view> fields,
                  const StreamState& before) {
-  if (tx_.may_write_streams()) {
+  if (tx_.may_write_format_2()) {
     object_.create(ObjectType::stream);
     tx_.assign(object_.cell(CellKind::stream_entry, stream_subkey(id)),
                encode_stream_entry(before.added + 1, fields), {.base = Presence::absent});
@@ -210,7 +210,7 @@ void Stream::add(const StreamId& id, std::span<const std::string_view> fields,
 }
 
 void Stream::put(const StreamId& id, const StreamEntry& entry, Seen seen) {
-  if (tx_.may_write_streams()) {
+  if (tx_.may_write_format_2()) {
     begins_as_stored_ = false;
     begin_.clear();
     object_.create(ObjectType::stream);
@@ -220,7 +220,7 @@ void Stream::put(const StreamId& id, const StreamEntry& entry, Seen seen) {
 }
 
 void Stream::set_state(const StreamState& state) {
-  if (tx_.may_write_streams()) {
+  if (tx_.may_write_format_2()) {
     object_.create(ObjectType::stream);
     tx_.assign(object_.cell(CellKind::stream_state), encode_stream_state(state));
   }
@@ -229,7 +229,7 @@ void Stream::set_state(const StreamState& state) {
 // The state comes first: a long command writes its changes as several entries, and the last ID must
 // not be forgotten between two of them.
 void Stream::remove_all(const std::vector<StreamId>& ids, const std::optional<StreamState>& state) {
-  if (!tx_.may_write_streams()) {
+  if (!tx_.may_write_format_2()) {
     return;
   }
   begins_as_stored_ = false;

@@ -268,13 +268,13 @@ void Transaction::hide(const std::function<void()>& work) {
   hidden_ops_ += ops_.size() - std::min(before, ops_.size());
 }
 
-const StreamRules Transaction::no_stream_rules{};
+const FeatureRules Transaction::no_feature_rules{};
 
-bool Transaction::may_write_streams() {
-  if (!stream_rules_->problem.empty() && !error_) {
-    fail({StoreError::Code::refused, stream_rules_->problem});
+bool Transaction::may_write_format_2() {
+  if (!feature_rules_->problem.empty() && !error_) {
+    fail({StoreError::Code::refused, feature_rules_->problem});
   }
-  return stream_rules_->problem.empty();
+  return feature_rules_->problem.empty();
 }
 
 // ---------------------------------------------------------------- long commands

@@ -34,10 +34,10 @@ class LongRun : public Yielder {
   std::vector<ObjectKey> written;
 };
 
-// How this node writes streams (decision 0047).
-struct StreamRules {
-  StreamTag tag = 1;    // of the IDs that it makes beside other members
-  std::string problem;  // why it may not write streams, for people; empty if it may
+// How this node writes the data of format 2, which older members do not know (decision 0047).
+struct FeatureRules {
+  StreamTag tag = 1;    // of the stream IDs that it makes beside other members
+  std::string problem;  // why it may not write such data, for people; empty if it may
 };
 
 // A transaction collects ops, and keeps the changed cells in an overlay over the memtable. Each op
@@ -98,12 +98,11 @@ class Transaction {
   // the transaction.
   void belongs_to(std::string_view trace) { trace_ = trace; }
   [[nodiscard]] std::string_view trace() const { return trace_; }
-  // `rules` must outlive the transaction. Without rules it may write streams.
-  void write_streams_by(const StreamRules& rules) { stream_rules_ = &rules; }
-  [[nodiscard]] StreamTag stream_tag() const { return alone_ ? 0 : stream_rules_->tag; }
-  // False if a member does not know streams and deadlines of fields yet. The transaction then has
-  // an error.
-  [[nodiscard]] bool may_write_streams();
+  // `rules` must outlive the transaction. Without rules it may write everything.
+  void set_feature_rules(const FeatureRules& rules) { feature_rules_ = &rules; }
+  [[nodiscard]] StreamTag stream_tag() const { return alone_ ? 0 : feature_rules_->tag; }
+  // False if a member does not know the data of format 2 yet. The transaction then has an error.
+  [[nodiscard]] bool may_write_format_2();
   // Where reads of consumer groups start; null: at the first entry. It must outlive the
   // transaction.
   void read_groups_from(GroupStarts& starts) { group_starts_ = &starts; }
@@ -287,8 +286,8 @@ class Transaction {
   unsigned walks_ = 0;  // nested walks and calls of `together`; no pause is allowed meanwhile
   bool alone_ = false;
   const VersionVector* applied_ = nullptr;
-  static const StreamRules no_stream_rules;
-  const StreamRules* stream_rules_ = &no_stream_rules;
+  static const FeatureRules no_feature_rules;
+  const FeatureRules* feature_rules_ = &no_feature_rules;
   GroupStarts* group_starts_ = nullptr;
   std::string_view trace_;
   std::vector<Op> ops_;

@@ -207,12 +207,12 @@ class Replicator {
   [[nodiscard]] const Channels& channels() const { return channels_; }
 
   // -- features --
-  // How this node may write streams. nullopt if that is as in the last call.
-  [[nodiscard]] std::optional<StreamRules> new_stream_rules();
+  // The rules for the present members. nullopt if they are as in the last call.
+  [[nodiscard]] std::optional<FeatureRules> new_feature_rules();
   [[nodiscard]] const FeatureLevels& features() const { return features_; }
   [[nodiscard]] bool features_changed();  // since the last call: persist them
-  // True if a connected peer may have streams.
-  [[nodiscard]] bool has_peer_with_streams() const;
+  // True if a connected peer may have data of format 2.
+  [[nodiscard]] bool has_peer_with_format_2() const;
 
   // -- queries --
   [[nodiscard]] const Members& members() const { return members_; }
@@ -395,7 +395,7 @@ class Replicator {
   bool members_changed_ = true;
   FeatureLevels features_;  // of members; survives the connection
   bool features_changed_ = false;
-  bool features_are_new_ = true;          // for `new_stream_rules`
+  bool features_are_new_ = true;          // for `new_feature_rules`
   std::uint64_t members_with_rules_ = 0;  // the hash of the member list at that time
   SealPromises promises_;
   bool closings_changed_ = false;

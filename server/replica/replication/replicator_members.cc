@@ -62,24 +62,24 @@ void Replicator::note_features(Link& link, std::uint32_t level) {
 
 bool Replicator::features_changed() { return std::exchange(features_changed_, false); }
 
-bool Replicator::has_peer_with_streams() const {
+bool Replicator::has_peer_with_format_2() const {
   return std::ranges::any_of(links_, [](const auto& one) {
-    return one.second.greeted && one.second.feature_level >= wire::streams_feature;
+    return one.second.greeted && one.second.feature_level >= wire::format_2_feature;
   });
 }
 
-// A node that does not know streams would take in nothing more of their writer (R6.2).
-std::optional<StreamRules> Replicator::new_stream_rules() {
+// A node that does not know format 2 would take in nothing more of their writer (R6.2).
+std::optional<FeatureRules> Replicator::new_feature_rules() {
   if (!features_are_new_ && members_with_rules_ == members_.hash()) {
     return std::nullopt;
   }
   features_are_new_ = false;
   members_with_rules_ = members_.hash();
-  StreamRules rules{members_.stream_tag(node_), {}};
+  FeatureRules rules{members_.stream_tag(node_), {}};
   for (const wire::Member& member : members_.all()) {
     const auto level = features_.find(member.node);
     if (member.node != node_ && member.state == wire::MemberState::active &&
-        (level == features_.end() || level->second < wire::streams_feature)) {
+        (level == features_.end() || level->second < wire::format_2_feature)) {
       rules.problem =
           "streams, users, functions and deadlines of hash fields work once every member knows "
           "them, and " +

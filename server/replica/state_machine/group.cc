@@ -70,7 +70,7 @@ Group::Group(const Store& store, const Limits& limits)
     : store_(store),
       limits_(limits),
       memtable_(store, origins_, limits.memtable, &deadline_clocks_),
-      has_streams_(store.format() >= format_with_streams),
+      has_format_2_(store.format() >= format_2),
       held_(limits.hold_bytes),
       log_(store),
       conflicts_(limits.conflicts) {}
@@ -149,7 +149,7 @@ Transaction Group::begin_transaction(std::uint64_t unix_ms, std::int64_t expiry_
   Transaction transaction(memtable_, self_, streams_[self_].n + 1, clock_.next(unix_ms), expiry_ms);
   transaction.be_alone(alone_);
   transaction.has_seen(applied_);
-  transaction.write_streams_by(stream_rules_);
+  transaction.set_feature_rules(feature_rules_);
   transaction.read_groups_from(group_starts_);
   transaction.reuse(own_entry_.ops);
   return transaction;

@@ -112,14 +112,13 @@ class Group {
   void pause_peers(bool paused) { peers_paused_ = paused; }
   // `alone`: no other node is known (see Transaction::alone).
   void be_alone(bool alone) { alone_ = alone; }
-  // Sets how this node writes streams. Once the data has streams, `problem` does not matter any
-  // more.
-  void write_streams_by(StreamRules rules);
+  // Once the data has format 2, `problem` does not matter any more.
+  void set_feature_rules(FeatureRules rules);
   // The stored results of a request that was applied before; nullopt if there is none.
   [[nodiscard]] StoreResult<std::optional<OpOutcome>> outcome_of(const OpId& id,
                                                                  std::uint64_t unix_ms) const;
-  // True if an entry or the state on disk may have streams.
-  [[nodiscard]] bool has_streams() const { return has_streams_; }
+  // True if an entry or the state on disk may have data of format 2.
+  [[nodiscard]] bool has_format_2() const { return has_format_2_; }
   [[nodiscard]] bool peers_paused() const { return peers_paused_; }
   // Applies the held entries that are ready now. Returns their number.
   std::uint64_t admit_held(std::uint64_t unix_ms);
@@ -271,8 +270,8 @@ class Group {
   bool recovering_ = false;
   bool peers_paused_ = false;
   bool alone_ = false;
-  bool has_streams_;
-  StreamRules stream_rules_;
+  bool has_format_2_;
+  FeatureRules feature_rules_;
   bool underived_ = false;
   bool replay_left_undecided_ = false;  // until the next checkpoint
   HoldBuffer held_;

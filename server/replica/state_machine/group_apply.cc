@@ -86,9 +86,9 @@ void Group::apply(Entry& entry) {
       stream_arrivals_.wrote(op);
     }
     group_starts_.wrote(op);
-    if (!has_streams_ && needs_format_2(op)) {
-      has_streams_ = true;
-      write_streams_by(std::move(stream_rules_));
+    if (!has_format_2_ && needs_format_2(op)) {
+      has_format_2_ = true;
+      set_feature_rules(std::move(feature_rules_));
     }
     const Dot dot = mutant("entry_single_dot") ? entry.dot(0) : entry.dot(i);
     if (auto* assign = std::get_if<Assign>(&op.change)) {
@@ -128,10 +128,10 @@ void Group::apply(Entry& entry) {
   applied_.advance({entry.origin, entry.last()});
 }
 
-void Group::write_streams_by(StreamRules rules) {
-  stream_rules_ = std::move(rules);
-  if (has_streams_) {
-    stream_rules_.problem.clear();
+void Group::set_feature_rules(FeatureRules rules) {
+  feature_rules_ = std::move(rules);
+  if (has_format_2_) {
+    feature_rules_.problem.clear();
   }
 }
 

@@ -10,7 +10,7 @@
 namespace starling::replica {
 
 StoreResult<void> Group::recover(std::uint64_t unix_ms) {
-  has_streams_ = has_streams_ || store_.format() >= format_with_streams;
+  has_format_2_ = has_format_2_ || store_.format() >= format_2;
   const auto stored = store_.get(checkpoint_key());
   if (!stored) {
     return std::unexpected(stored.error());

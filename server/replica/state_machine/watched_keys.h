@@ -8,7 +8,7 @@
 
 #include "crdt/cell_key.h"
 #include "crdt/entry.h"
-#include "server/replica/base/internal_db.h"
+#include "crdt/internal_db.h"
 #include "server/replica/memtable/memtable.h"
 
 namespace starling::replica {

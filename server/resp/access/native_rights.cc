@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/replica/base/internal_db.h"
+#include "crdt/internal_db.h"
 #include "server/resp/call.h"
 #include "server/resp/server.h"
 #include "server/resp/table/command_keys.h"
@@ -127,8 +127,7 @@ std::optional<NativeRefusal> refusal_of(const User& user, const CommandFacts& fa
 
 // A backup has the users with the keys of their passwords, and a restore can create users.
 std::optional<NativeRefusal> refusal_of_users(const User& user, const wire::Command& command) {
-  const bool writes_users =
-      command.code == CommandCode::restore && command.db == replica::internal_db;
+  const bool writes_users = command.code == CommandCode::restore && command.db == internal_db;
   if (command.code != CommandCode::backup && !writes_users) {
     return std::nullopt;
   }

@@ -16,7 +16,7 @@ constexpr std::string_view removed_user = "removed";
 
 UserStore::Versions UserStore::read() const {
   Versions versions;
-  const replica::Object object(tx_, ObjectKey{replica::internal_db, InternalTexts::users});
+  const replica::Object object(tx_, ObjectKey{internal_db, InternalTexts::users});
   for_each_element(object, ObjectType::hash, [&](const Element& field) {
     std::vector<std::string>& texts = versions[std::string(field.name)];
     for (const Sibling& sibling : field.base.siblings()) {
@@ -30,7 +30,7 @@ UserStore::Versions UserStore::read() const {
 // are users already, the writer of the first one has heard from every member.
 void UserStore::put(std::string_view name, std::string text) {
   InternalTexts users(tx_, InternalTexts::users);
-  if (users.count() > 0 || tx_.may_write_streams()) {
+  if (users.count() > 0 || tx_.may_write_format_2()) {
     users.set(name, std::move(text));
   }
 }

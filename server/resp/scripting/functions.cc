@@ -211,7 +211,7 @@ void Functions::load(Call& call) {
     }
     replaces = true;
   }
-  if (!call.tx->may_write_streams() || !refresh(call)) {  // FLUSHALL of an older member deletes it
+  if (!call.tx->may_write_format_2() || !refresh(call)) {  // FLUSHALL of an older member deletes it
     return;
   }
   auto library = compile(call.args.back(), libraries_, replaces);
@@ -391,7 +391,7 @@ void Functions::restore(Call& call) {
     call.reply.error(refusal_of_libraries(codes.error()));
     return;
   }
-  if (!call.tx->may_write_streams() || !refresh(call)) {
+  if (!call.tx->may_write_format_2() || !refresh(call)) {
     return;
   }
   // First all are compiled, because an error must leave everything as it is.

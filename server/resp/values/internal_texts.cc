@@ -18,10 +18,10 @@ void erase_keys_beside_texts(replica::Transaction& transaction) {
   constexpr std::size_t keys_per_page = 1000;
   std::uint64_t cursor = 0;
   do {
-    const auto page = replica::scan(transaction, replica::internal_db, cursor, keys_per_page);
+    const auto page = replica::scan(transaction, internal_db, cursor, keys_per_page);
     for (const replica::ListedKey& listed : page.keys) {
-      if (!replica::is_internal(replica::internal_db, listed.key)) {
-        replica::Object(transaction, ObjectKey{replica::internal_db, listed.key}).erase();
+      if (!is_internal(internal_db, listed.key)) {
+        replica::Object(transaction, ObjectKey{internal_db, listed.key}).erase();
       }
     }
     cursor = page.next;
@@ -31,7 +31,7 @@ void erase_keys_beside_texts(replica::Transaction& transaction) {
 }  // namespace
 
 InternalTexts::InternalTexts(replica::Transaction& transaction, std::string_view key)
-    : object_(transaction, ObjectKey{replica::internal_db, key}) {}
+    : object_(transaction, ObjectKey{internal_db, key}) {}
 
 std::size_t InternalTexts::count() const {
   return static_cast<std::size_t>(object_.size(ObjectType::hash));
@@ -76,10 +76,10 @@ void flush_users_keys(replica::Transaction& transaction) {
     replica::kill_group(transaction);
     return;
   }
-  if (replica::key_count(transaction, replica::internal_db) > texts) {
+  if (replica::key_count(transaction, internal_db) > texts) {
     erase_keys_beside_texts(transaction);
   }
-  replica::kill_all_databases_but(transaction, replica::internal_db);
+  replica::kill_all_databases_but(transaction, internal_db);
 }
 
 }  // namespace starling::resp

@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/replica/base/internal_db.h"
+#include "crdt/internal_db.h"
 #include "server/replica/objects/object.h"
 
 namespace starling::resp {
@@ -19,9 +19,9 @@ namespace starling::resp {
 // object per key at a time.
 class InternalTexts {
  public:
-  static constexpr std::string_view scripts = replica::scripts_key;
-  static constexpr std::string_view functions = replica::functions_key;
-  static constexpr std::string_view users = replica::users_key;  // see UserStore
+  static constexpr std::string_view scripts = scripts_key;
+  static constexpr std::string_view functions = functions_key;
+  static constexpr std::string_view users = users_key;  // see UserStore
 
   InternalTexts(replica::Transaction& transaction, std::string_view key);
 

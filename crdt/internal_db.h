@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <string_view>
 
-namespace starling::replica {
+namespace starling {
 
 // Redis clients cannot select it. Native clients may use its other keys.
 inline constexpr std::uint8_t internal_db = 255;
@@ -17,4 +17,4 @@ inline constexpr std::string_view users_key = "users";
   return db == internal_db && (key == scripts_key || key == functions_key || key == users_key);
 }
 
-}  // namespace starling::replica
+}  // namespace starling
