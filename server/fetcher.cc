@@ -20,12 +20,10 @@ void read(const Snapshot& snapshot, const std::string& prefix) {
   }
   const auto rows = snapshot.scan(prefix, replica::prefix_end(prefix));
   // The memtable loads no more of an object at once.
-  constexpr replica::MemTable::Limits most;
-  std::size_t bytes = 0;
-  for (std::size_t i = 0; i < most.whole_object_rows && rows->valid(); ++i, rows->next()) {
+  constexpr replica::MemTable::Limits limits;
+  for (std::size_t count = 1, bytes = 0; rows->valid(); ++count, rows->next()) {
     bytes += rows->value().size();
-    if (i >= replica::MemTable::Limits::few_rows &&
-        bytes > replica::MemTable::Limits::whole_object_bytes) {
+    if (limits.is_large(count, bytes)) {
       break;
     }
   }

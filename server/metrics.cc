@@ -37,7 +37,7 @@ std::string_view name(Rejection reason) {
   constexpr std::array<std::string_view, rejection_count> names{
       "bad_frame",   "bad_message", "wrong_protocol", "no_hello",     "too_many",
       "slow_reader", "memory",      "bad_request",    "unknown_path", "bad_method",
-      "slow_sender", "tls",         "login"};
+      "slow_sender", "tls",         "login",          "abandoned"};
   return names[static_cast<std::size_t>(reason)];
 }
 

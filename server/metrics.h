@@ -72,8 +72,9 @@ enum class Rejection : std::uint8_t {
   slow_sender,     // a request was not completed in time
   tls,             // no TLS where it is needed, or a handshake that failed
   login,           // wrong user or password
+  abandoned,       // the client had given up its requests before the node read them
 };
-inline constexpr std::size_t rejection_count = 13;
+inline constexpr std::size_t rejection_count = 14;
 
 [[nodiscard]] std::string_view name(Door door);
 [[nodiscard]] std::string_view name(Rejection reason);

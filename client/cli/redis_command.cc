@@ -14,6 +14,7 @@
 #include "client/cli/output.h"
 #include "client/cli/redis_door.h"
 #include "client/cli/terminal.h"
+#include "client/migration/words.h"
 
 namespace starling::cli {
 namespace {
@@ -216,11 +217,7 @@ int run_redis(Session& session, const Invocation& call) {
 }
 
 std::string redis_name(const std::vector<std::string>& words) {
-  std::string name = words.empty() ? std::string() : words.front();
-  std::ranges::transform(name, name.begin(), [](char c) {
-    return c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c;
-  });
-  return name;
+  return words.empty() ? std::string() : migration::upper_case(words.front());
 }
 
 bool has_endless_reply(const std::vector<std::string>& words) {

@@ -18,6 +18,7 @@
 #include "client/cli/parse.h"
 #include "client/cli/redis_door.h"
 #include "client/cli/terminal.h"
+#include "client/migration/words.h"
 
 namespace starling::cli {
 namespace {
@@ -31,7 +32,8 @@ std::string history_file() {
 bool may_have_secrets(const std::vector<std::string>& words) {
   constexpr std::array<std::string_view, 5> names{"ACL", "AUTH", "CONFIG", "HELLO", "MIGRATE"};
   const std::size_t name = !words.empty() && words.front() == "redis" ? 1 : 0;
-  return words.size() > name && std::ranges::find(names, redis_name({words[name]})) != names.end();
+  return words.size() > name &&
+         std::ranges::find(names, migration::upper_case(words[name])) != names.end();
 }
 
 // True for a line such as `set k v ex 10`: kvctl and Redis both have the name, and the line has
@@ -101,7 +103,7 @@ class Shell {
     if (auto redis = connection()) {
       if (const auto list = (*redis)->call({"COMMAND", "LIST"})) {
         for (const migration::RedisReply& name : list->parts) {
-          names.push_back(redis_name({name.text}));
+          names.push_back(migration::upper_case(name.text));
         }
       }
     }

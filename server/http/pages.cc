@@ -133,12 +133,6 @@ void write_peer_metrics(MetricsText& text, const replica::View& view) {
   per_peer(text, view, [](const PeerView& p) { return std::uint64_t{p.below_log ? 1u : 0u}; });
 }
 
-bool has_damaged_data(const replica::View& view) {
-  return std::ranges::any_of(view.not_ready_reasons, [](const std::string& reason) {
-    return reason.starts_with("stored data is damaged");
-  });
-}
-
 void write_core_metrics(MetricsText& text, const NodeStatus& snapshot) {
   const replica::View& view = snapshot.view;
   text.counter("starling_commands_total", "Commands of clients that were run or refused.")
@@ -185,7 +179,7 @@ void write_core_metrics(MetricsText& text, const NodeStatus& snapshot) {
       .sample(view.quarantined);
   text.gauge("starling_data_damaged",
              "1 if the node has found damage in its state files, such as a wrong checksum.")
-      .sample(std::uint64_t{has_damaged_data(view) ? 1u : 0u});
+      .sample(std::uint64_t{view.has_damaged_data ? 1u : 0u});
   text.gauge("starling_log_position", "Number of the last record of the log.")
       .sample(view.log_position);
   text.gauge("starling_log_bytes", "Size of the log on the disk, about.").sample(view.log_bytes);
@@ -292,13 +286,13 @@ void write_rejections(MetricsText& text, const Rejections& rejections, const Nod
   };
   using enum Rejection;
   list(Door::client, {bad_frame, bad_message, wrong_protocol, no_hello, too_many, slow_reader,
-                      memory, tls, login});
+                      memory, tls, login, abandoned});
   list(Door::peer, {bad_frame, bad_message, no_hello, too_many, slow_reader, tls});
   if (snapshot != nullptr) {
     write_refused_peers(text, snapshot->view);
   }
   list(Door::resp, {bad_frame, wrong_protocol, no_hello, too_many, slow_reader, memory, slow_sender,
-                    tls, login});
+                    tls, login, abandoned});
   list(Door::http, {bad_request, unknown_path, bad_method, slow_sender, tls, login});
 }
 

@@ -42,6 +42,7 @@ class ClientSession final : public ConnectionHandler {
   void received(std::string_view bytes) override;
   void ended() override;
   void broken() override;
+  void abandoned() override { cut_off(Rejection::abandoned, abandoned_text); }
   [[nodiscard]] bool serves_client() const override { return true; }
 
  private:

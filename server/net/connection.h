@@ -8,6 +8,10 @@
 
 namespace starling::net {
 
+// For the log, after `ConnectionHandler::abandoned`.
+inline constexpr std::string_view abandoned_text =
+    "the client had given up while this node stood still, so its requests did not run";
+
 // The session of a connection. All calls come on the core strand. Of the functions of Connection,
 // only `flush` may call the handler before it returns.
 class ConnectionHandler {
@@ -31,8 +35,10 @@ class ConnectionHandler {
   // the connection on: another call of `start` replaces the handler.
   virtual void secured() {}
   // True if the other side sends requests and repeats them elsewhere when no reply comes. Requests
-  // that it has given up are not passed on; the connection breaks instead.
+  // that it has given up are not passed on; the handler gets `abandoned` instead.
   [[nodiscard]] virtual bool serves_client() const { return false; }
+  // Like `broken`, if the connection was closed with such requests in it.
+  virtual void abandoned() { broken(); }
 };
 
 // Runs on: core strand.

@@ -69,7 +69,7 @@ struct Shared {
 // A message from the I/O thread to the core. The core sends `resumed` to itself, to process the
 // messages that arrived while it had paused the connection.
 struct IoEvent {
-  enum class Kind : std::uint8_t { bytes, ended, hung_up, broken, sent, resumed };
+  enum class Kind : std::uint8_t { bytes, ended, hung_up, broken, abandoned, sent, resumed };
   std::shared_ptr<Shared> connection;
   Kind kind = Kind::bytes;
   std::string bytes;
@@ -125,6 +125,7 @@ class FarEnd final : public ConnectionHandler {
   void hung_up() override { core_.put({shared_, IoEvent::Kind::hung_up, {}, 0}); }
   void ended() override { core_.put({shared_, IoEvent::Kind::ended, {}, 0}); }
   void broken() override { core_.put({shared_, IoEvent::Kind::broken, {}, 0}); }
+  void abandoned() override { core_.put({shared_, IoEvent::Kind::abandoned, {}, 0}); }
 
  private:
   // Updates `unsent` in one atomic step. With two steps the core could see 0 while bytes are
@@ -216,10 +217,10 @@ class NearEnd final : public Connection {
 
   // The handler may close or even destroy this object during a call. `near` is null afterwards.
   void handle(IoEvent event) {
-    if (event.kind == IoEvent::Kind::broken) {
+    if (event.kind == IoEvent::Kind::broken || event.kind == IoEvent::Kind::abandoned) {
       ConnectionHandler& handler = *handler_;
       close();
-      handler.broken();
+      event.kind == IoEvent::Kind::broken ? handler.broken() : handler.abandoned();
       return;
     }
     const auto shared = shared_;

@@ -84,6 +84,7 @@ class RespConnection final : public ConnectionHandler {
   }
 
   void broken() override { go(); }
+  void abandoned() override { cut_off(Rejection::abandoned, abandoned_text); }
   [[nodiscard]] bool serves_client() const override { return true; }
 
   [[nodiscard]] bool waits() const { return session_.waits(); }

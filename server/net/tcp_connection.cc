@@ -155,7 +155,8 @@ class Stream final : public SocketSet::Member, public std::enable_shared_from_th
       }
     }
     if ((events & EPOLLRDHUP) != 0 && is_abandoned()) {
-      fail();
+      shut();
+      std::exchange(handler_, nullptr)->abandoned();
     } else if ((events & EPOLLIN) != 0 && reads()) {
       read_some();
     } else if ((events & EPOLLIN) != 0) {

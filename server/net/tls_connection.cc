@@ -168,6 +168,7 @@ class TlsStream final : public ConnectionHandler,
     }
   }
   void broken() override { tell_broken(); }
+  void abandoned() override { tell_broken(&ConnectionHandler::abandoned); }
   bool serves_client() const override { return handler_ != nullptr && handler_->serves_client(); }
   void sent_all() override {
     const auto self = shared_from_this();
@@ -358,11 +359,11 @@ class TlsStream final : public ConnectionHandler,
     }
   }
 
-  void tell_broken() {
+  void tell_broken(void (ConnectionHandler::*tell)() = &ConnectionHandler::broken) {
     leave_loop();
     state_ = State::gone;
     if (ConnectionHandler* handler = std::exchange(handler_, nullptr)) {
-      handler->broken();
+      (handler->*tell)();
     }
   }
 

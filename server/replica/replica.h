@@ -37,6 +37,7 @@ struct View {
   bool ready = false;
   std::vector<std::string> not_ready_reasons;
   std::vector<std::string> degraded_reasons;
+  bool has_damaged_data = false;
   std::uint64_t node = 0;
   Origin origin;
   VersionVector applied;

@@ -79,8 +79,9 @@ std::vector<std::string> Replica::Impl::client_addresses() const {
 View Replica::Impl::view(Now now) const {
   View view;
   const std::string& refused = replicator_.refused_for_good();
+  view.has_damaged_data = store_.known_damage().any();
   view.ready = readiness_.joined() && !readiness_.stopping() && !checkpoints_.started_full() &&
-               refused.empty() && !store_.known_damage().any() && checkpoints_.failure().empty();
+               refused.empty() && !view.has_damaged_data && checkpoints_.failure().empty();
   if (!refused.empty()) {
     view.not_ready_reasons.push_back(refused);
   }
@@ -109,7 +110,7 @@ View Replica::Impl::view(Now now) const {
                      name + ", " + percent + " % compared");
     }
   }
-  if (store_.known_damage().any()) {
+  if (view.has_damaged_data) {
     const std::string& failure = transfer_.replacement_failure();
     const std::string next = view.state_sync ? ""
                              : failure.empty()

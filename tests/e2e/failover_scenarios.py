@@ -371,6 +371,8 @@ def scenario_a_frozen_node_drops_commands_that_were_given_up(lab):
             node.process.send_signal(signal.SIGCONT)
         check_equal(patient.read(), OK, "the reply to the client that has waited")
         check_equal(patient.ask(b"MGET", b"k", b"other"), [b"first", b"late"], f"the values at {node.name}")
+        eventually(lambda: node.metrics()['starling_rejected_total{door="resp",reason="abandoned"}'] == 1, "the drop is counted")
+        eventually(lambda: "its requests did not run" in node.log(), "the log names the drop")
 
 
 def scenario_haproxy_and_clients_for_redis_cluster(lab):

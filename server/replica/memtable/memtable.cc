@@ -425,8 +425,7 @@ StoreResult<std::optional<MemTable::StoredCells>> MemTable::stored_cells(
   const auto rows = snapshot->scan(from, prefix_end(from));
   for (std::size_t bytes = 0; rows->valid(); rows->next()) {
     bytes += rows->value().size();
-    if (stored.size() >= limits_.whole_object_rows ||
-        (stored.size() >= Limits::few_rows && bytes > Limits::whole_object_bytes)) {
+    if (limits_.is_large(stored.size() + 1, bytes)) {
       return std::nullopt;
     }
     auto key = decode_cell_key(rows->key());

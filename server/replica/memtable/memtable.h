@@ -56,12 +56,17 @@ class MemTable {
     std::uint64_t memory_bytes = 256u << 20;
     // An object with more stored rows than this is never loaded as a whole.
     std::size_t whole_object_rows = 4096;
-    // Nor is an object with more than a few rows and more bytes than this. If several such objects
-    // do not fit into memory together, each write would read one again.
-    static constexpr std::size_t whole_object_bytes = 1u << 20;
-    static constexpr std::size_t few_rows = 16;
     // A kill of an object with more cells in memory than this does not look at each of them.
     std::size_t wholesale_cells = 1000;
+
+    // True if an object is not loaded as a whole, after its first `rows` rows with `bytes` bytes.
+    // If several objects of many bytes do not fit into memory together, each write would read one
+    // again.
+    [[nodiscard]] constexpr bool is_large(std::size_t rows, std::size_t bytes) const {
+      constexpr std::size_t few_rows = 16;
+      constexpr std::size_t many_bytes = 1u << 20;
+      return rows > whole_object_rows || (rows > few_rows && bytes > many_bytes);
+    }
   };
   // Without `clocks`, all deadlines are on the clock of this process.
   MemTable(const Store& store, const OriginTable& origins, const Limits& limits,

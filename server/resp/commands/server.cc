@@ -64,7 +64,8 @@ const VersionVector& awaited_version(const Call& call) {
 
 // True if the command goes on waiting. False after its deadline or CLIENT UNBLOCK, and within
 // MULTI.
-bool waits_on(const Call& call, std::uint64_t deadline_us) {
+bool waits_on(const Call& call, std::uint64_t deadline_us,
+              Session::Awaits awaits = Session::Awaits::others) {
   const bool within_multi = call.tx != nullptr;
   if (within_multi || call.session.interruption() ||
       call.server.backend().now().monotonic_us >= deadline_us) {
@@ -72,7 +73,7 @@ bool waits_on(const Call& call, std::uint64_t deadline_us) {
   }
   call.server.backend().replica().hurry();
   call.server.backend().wake_by(deadline_us);
-  call.session.ask_again(Session::Awaits::others);
+  call.session.ask_again(awaits);
   return true;
 }
 
@@ -127,7 +128,7 @@ void save(Call& call) {
     replica.request_checkpoint();
   }
   constexpr std::uint64_t never = std::numeric_limits<std::uint64_t>::max();
-  if (replica.has_synced(awaited_version(call)) || !waits_on(call, never)) {
+  if (replica.has_synced(awaited_version(call)) || !waits_on(call, never, Session::Awaits::sync)) {
     call.session.waits_for.reset();
     call.reply.ok();
   }

@@ -253,7 +253,7 @@ bool Session::hang_up() {
 }
 
 bool Session::interrupt(Waiters::End how) {
-  if (!waits_ || awaits_ != Awaits::others || last_command == "save") {
+  if (!waits_ || awaits_ != Awaits::others) {
     return false;
   }
   interruption_ = how;

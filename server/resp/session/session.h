@@ -42,12 +42,14 @@ class Session {
     pause,    // a write in a pause; it runs again in later ticks, unless its client has gone
     keys,     // a long command has locked one of its keys; it runs again in later ticks
     others,   // it waits for other nodes, perhaps for ever; it runs again in later ticks
+    sync,     // it waits until the disk has the log; it runs again in later ticks
     element,  // it waits for an element, perhaps for ever; it runs again when Waiters offers one
     rows,     // it waits for the disk; it runs again when the rows are in the cache
   };
 
   [[nodiscard]] static bool is_open_ended(Awaits awaits) {
-    return awaits == Awaits::element || awaits == Awaits::others || awaits == Awaits::pause;
+    return awaits == Awaits::element || awaits == Awaits::others || awaits == Awaits::sync ||
+           awaits == Awaits::pause;
   }
 
   // -- called by the door --
