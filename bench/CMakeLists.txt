@@ -2,10 +2,12 @@
 starling_executable(kvbench
   SOURCES
     main.cc
+    all.cc
     cluster.cc
     converge.cc
     leftovers.cc
     load.cc
+    machine_load.cc
     memory.cc
     overload.cc
     reconcile.cc

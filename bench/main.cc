@@ -27,8 +27,8 @@ struct OutputOptions {
 };
 
 void add_format(CLI::App* app, OutputOptions& output) {
-  app->add_option("-o,--output", output.format, "table or json")
-      ->check(CLI::IsMember({"table", "json"}))
+  app->add_option("-o,--output", output.format, "table, json or markdown")
+      ->check(CLI::IsMember({"table", "json", "markdown"}))
       ->capture_default_str();
 }
 
@@ -137,6 +137,8 @@ bool is_in_memory(const std::string& directory) {
 int finish(const Report& report, const std::string& command, const OutputOptions& output) {
   if (output.format == "json") {
     print_json(report, command);
+  } else if (output.format == "markdown") {
+    print_markdown(report, command);
   } else {
     print_text(report, command);
   }
@@ -172,9 +174,9 @@ int run(int argc, char** argv) {
   CLI::App* load = add_load(app, load_options);
   add_format(load, output);
   const std::vector<Subcommand> subcommands{
-      add_redis(app),    add_converge(app),  add_sets(app),      add_memory(app),
-      add_start(app),    add_footprint(app), add_reconcile(app), add_leftovers(app),
-      add_overload(app), add_slow_node(app)};
+      add_all(app),       add_redis(app),    add_converge(app),  add_sets(app),
+      add_memory(app),    add_start(app),    add_footprint(app), add_reconcile(app),
+      add_leftovers(app), add_overload(app), add_slow_node(app)};
   for (const Subcommand& subcommand : subcommands) {
     add_common(subcommand.app, output, places, kvd_flags);
   }

@@ -13,6 +13,7 @@
 #include <fmt/format.h>
 
 #include "bench/failure.h"
+#include "bench/machine_load.h"
 #include "bench/resp.h"
 #include "bench/statistics.h"
 #include "bench/subcommands.h"
@@ -138,12 +139,12 @@ Cell measure(const RedisOptions& options, const Workload& workload, const Mode& 
     }
   }
   const double checkpoints_before = servers[0]->metric("starling_checkpoints_total");
-  StealMeter steal;
+  const LoadMeter meter;
   run_pairs(options, load, workload, servers, cell);
   if (spans(cell.throughput, options.bound) || spans(cell.cpu, options.bound)) {
     run_pairs(options, load, workload, servers, cell);
   }
-  cell.steal_percent = steal.percent();
+  cell.steal_percent = meter.steal_percent();
   cell.checkpoints = servers[0]->metric("starling_checkpoints_total") - checkpoints_before;
   for (const std::size_t side : {std::size_t{0}, std::size_t{1}}) {
     cell.sides[side].resident_bytes = servers[side]->resident_bytes();

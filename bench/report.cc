@@ -350,6 +350,24 @@ void print_text(const Report& report, const std::string& command) {
   }
 }
 
+void print_markdown(const Report& report, const std::string& command) {
+  for (const Table& table : report.tables) {
+    fmt::print("## {}\n\n| {} |\n|{}|\n", table.title, fmt::join(table.columns, " | "),
+               fmt::join(std::vector(table.columns.size(), "---"), "|"));
+    for (const auto& row : table.rows) {
+      fmt::print("| {} |\n", fmt::join(row, " | "));
+    }
+    fmt::print("\n{}{}", table.note, table.note.empty() ? "" : "\n\n");
+  }
+  const Json info = run_info(command);  // items() refers to it
+  for (const auto& [name, value] : info.items()) {
+    fmt::print("- {}: {}\n", name, plain(value));
+  }
+  for (const std::string& note : report.notes) {
+    fmt::print("- {}\n", note);
+  }
+}
+
 void print_json(const Report& report, const std::string& command) {
   Json out = run_info(command);
   out.update(report.results);

@@ -74,6 +74,7 @@ void check_file(const std::filesystem::path& file);
 void check_directory(const std::filesystem::path& directory);
 
 void print_text(const Report& report, const std::string& command);
+void print_markdown(const Report& report, const std::string& command);
 void print_json(const Report& report, const std::string& command);
 // Writes DIR/<title>.html and each line plot as DIR/<title>-N.svg, for use in documents. Returns
 // the path of the page. Throws Failure.

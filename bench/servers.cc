@@ -174,25 +174,6 @@ void pin_this_process(std::optional<int> core) {
   }
 }
 
-double StealMeter::percent() {
-  std::ifstream stat("/proc/stat");
-  std::string word;
-  stat >> word;
-  std::uint64_t all = 0;
-  std::uint64_t stolen = 0;
-  for (int field = 0; field < 8; ++field) {  // user nice system idle iowait irq softirq steal
-    std::uint64_t ticks = 0;
-    stat >> ticks;
-    all += ticks;
-    stolen = ticks;
-  }
-  const auto part = static_cast<double>(stolen - stolen_);
-  const auto whole = static_cast<double>(all - all_);
-  stolen_ = stolen;
-  all_ = all;
-  return whole > 0 ? 100 * part / whole : 0;
-}
-
 Nursery::Nursery(Places places) : places_(std::move(places)) {
   std::string path = (std::filesystem::path(places_.directory) / "kvbench-XXXXXX").string();
   if (mkdtemp(path.data()) == nullptr) {

@@ -24,18 +24,6 @@ struct Cores {
 [[nodiscard]] Cores two_cores();
 void pin_this_process(std::optional<int> core);
 
-// Measures steal time: the percentage of CPU time that the hypervisor gave to other machines since
-// the last call.
-class StealMeter {
- public:
-  StealMeter() { (void)percent(); }
-  double percent();
-
- private:
-  std::uint64_t stolen_ = 0;
-  std::uint64_t all_ = 0;
-};
-
 // The paths of the server programs, and the parent of the temporary directories.
 struct Places {
   std::string kvd;    // empty: the one beside kvbench

@@ -32,6 +32,7 @@ struct Subcommand {
   std::function<Report(const Context&)> run;
 };
 
+Subcommand add_all(CLI::App& app);
 Subcommand add_redis(CLI::App& app);
 Subcommand add_converge(CLI::App& app);
 Subcommand add_sets(CLI::App& app);

@@ -114,6 +114,37 @@ def scenario_bench_measures_nodes(lab):
         numbers(result[what][-1], "state_mb", "log_mb", "memory_mb")
 
 
+def scenario_bench_all_judges_targets(lab):
+    """kvbench all: each figure stands beside its target, and a busy machine gets no figures"""
+    need_program("redis-server", "redis-server")
+    result = results(lab, "all", "--trial", "--most-busy", "100", "--report", lab.path / "report")
+    targets = {target["name"]: target for target in result["targets"]}
+    cell = next(cell for cell in result["redis"]["cells"] if cell["name"] == "INCR P16")
+    ratio = cell["ratio"]["cpu"]["median"]
+    name = "INCR -P 16: CPU of Redis to kvd"
+    check_equal(targets[name], {"name": name, "value": ratio, "at_least": 1.2, "met": ratio >= 1.2}, "a target for speed")
+    memory = targets["string: memory of kvd to Redis"]
+    check_equal((memory["at_most"], memory["met"]), (1.15, memory["value"] <= 1.15), "a target for memory")
+    check_contains((lab.path / "report" / "all.html").read_text(), "with two peers to CPU alone", "the page")
+
+    with subprocess.Popen(["sh", "-c", "while :; do :; done"]) as other_program:
+        try:
+            done = bench(lab, "all", "--trial", "--most-busy", "0.1", "--report", lab.path / "refused")
+        finally:
+            other_program.kill()
+    check_equal((done.returncode, done.stdout, list((lab.path / "refused").iterdir())), (1, "", []), "code and figures on a busy machine")
+    check_contains(done.stderr, "the machine was busy at the start", "the reason")
+
+
+def scenario_bench_prints_markdown(lab):
+    """kvbench -o markdown prints tables for the manual"""
+    need_program("redis-server", "redis-server")
+    lines = bench(lab, "footprint", "--rounds", "1", "-o", "markdown").stdout.splitlines()
+    table = [line for line in lines if line.startswith("|")]
+    check(len(table) > 2 and set(table[1]) == set("|-") and len({line.count("|") for line in table}) == 1, f"no table in {lines}")
+    check(any(line.startswith("- machine: ") for line in lines), f"no machine in {lines}")
+
+
 def scenario_bench_overloads_a_node(lab):
     """kvbench overload has a row for each load, also on its page; it refuses a load of zero and an unknown workload"""
     result = results(lab, "overload", "--command", "get", "-c", "40", "-s", "1", "--warm-up", "0.2",

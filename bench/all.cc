@@ -1,0 +1,176 @@
+// kvbench all: does Starling meet its targets for speed and memory? Runs the subcommands that
+// measure them, and gives no figures if other programs used the machine meanwhile.
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <iterator>
+#include <memory>
+#include <string_view>
+#include <thread>
+#include <utility>
+
+#include <CLI/CLI.hpp>
+#include <fmt/format.h>
+
+#include "bench/failure.h"
+#include "bench/machine_load.h"
+#include "bench/subcommands.h"
+
+namespace starling::bench {
+namespace {
+
+struct AllOptions {
+  double most_busy_percent = 5;
+  bool is_trial = false;
+};
+
+// A figure and its bound.
+struct Target {
+  std::string name;
+  double value = 0;
+  double bound = 0;
+  enum class Is : std::uint8_t { at_least, at_most } is = Is::at_most;
+
+  [[nodiscard]] bool is_met() const { return is == Is::at_least ? value >= bound : value <= bound; }
+};
+using Targets = std::vector<Target>;
+
+Targets speed_targets(const Json& results) {
+  constexpr std::array<std::string_view, 4> fastest{"SET", "GET", "HSET", "ZADD"};
+  Targets targets;
+  for (const Json& cell : results.at("cells")) {
+    const std::string workload = cell.at("workload");
+    const unsigned pipeline = cell.at("pipeline");
+    const bool is_fastest = std::ranges::find(fastest, workload) != fastest.end();
+    const double bound_of_pipelines = is_fastest ? 1.5 : 1.2;
+    targets.push_back({.name = fmt::format("{} -P {}: CPU of Redis to kvd", workload, pipeline),
+                       .value = cell.at("ratio").at("cpu").at("median"),
+                       .bound = pipeline == 1 ? 1.1 : bound_of_pipelines,
+                       .is = Target::Is::at_least});
+  }
+  return targets;
+}
+
+Targets replication_targets(const Json& results) {
+  return {{.name = "SET: CPU with two peers to CPU alone",
+           .value = results.at("cpu").at("ratio").at("median"),
+           .bound = 1.2},
+          {.name = "visible on another node at half load: p99, ms",
+           .value = results.at("visible").at("loaded").at("p99_us").get<double>() / 1000,
+           .bound = 10}};
+}
+
+Targets memory_targets(const Json& results) {
+  Targets targets;
+  for (const Json& measured : results.at("types")) {
+    const std::string type = measured.at("type");
+    targets.push_back({.name = type + ": memory of kvd to Redis",
+                       .value = measured.at("resident_ratio"),
+                       .bound = type == "string" ? 1.15 : 1.3});
+  }
+  return targets;
+}
+
+// A subcommand with its arguments, and the targets that its results answer.
+struct Part {
+  Subcommand (*add)(CLI::App&);
+  const char* arguments;
+  const char* trial_arguments;
+  Targets (*targets)(const Json& results);
+};
+
+constexpr std::array parts{
+    Part{add_redis,
+         "--commands SET,GET,INCR,SADD,SADD-many,HSET,ZADD,EVALSHA,XADD,LPUSH,LPOP,LRANGE "
+         "-P 1,16,64 -s 2 --pairs 3",
+         "--commands SET,INCR -P 1,16 -n 200 -k 100 -c 5 --pairs 1", speed_targets},
+    Part{add_converge, "--parts visible,cpu",
+         "--parts visible,cpu --samples 20 --load-rate 100 --cpu-rate 200 -s 0.2 --pairs 1 -k 100",
+         replication_targets},
+    Part{add_memory, "-k 1000000", "-k 1000 --idle 0", memory_targets}};
+
+// Returns the load of other programs, and throws Failure if it is too high.
+double check_quiet(const LoadMeter& meter, const AllOptions& options, const std::string& when) {
+  const double percent = meter.foreign_percent();
+  if (percent > options.most_busy_percent) {
+    throw Failure(
+        fmt::format("the machine was busy {}: other programs and machines used {:.0f} % of its "
+                    "processors, so there are no figures",
+                    when, percent),
+        fmt::format("stop them and run it again; --most-busy allows more than {} %",
+                    options.most_busy_percent));
+  }
+  return percent;
+}
+
+void add_targets(const Targets& targets, Report& report) {
+  Table table{.title = "Targets", .columns = {"", "measured", "target", "met"}, .rows = {}};
+  for (const Target& target : targets) {
+    const bool is_least = target.is == Target::Is::at_least;
+    table.rows.push_back({target.name, fmt::format("{:.2f}", target.value),
+                          fmt::format("at {} {}", is_least ? "least" : "most", target.bound),
+                          target.is_met() ? "yes" : "no"});
+    report.results["targets"].push_back({{"name", target.name},
+                                         {"value", target.value},
+                                         {is_least ? "at_least" : "at_most", target.bound},
+                                         {"met", target.is_met()}});
+  }
+  table.note = fmt::format("{} of {} are met.", std::ranges::count_if(targets, &Target::is_met),
+                           targets.size());
+  report.tables.insert(report.tables.begin(), std::move(table));
+}
+
+void add_part(Report part, Report& report) {
+  report.results[part.title] = std::move(part.results);
+  std::ranges::move(part.tables, std::back_inserter(report.tables));
+  std::ranges::move(part.bars, std::back_inserter(report.bars));
+  std::ranges::move(part.notes, std::back_inserter(report.notes));
+  report.failed = report.failed || part.failed;
+}
+
+Report run_all(const Context& context, const AllOptions& options) {
+  const LoadMeter before;
+  std::this_thread::sleep_for(std::chrono::seconds(1));
+  double busy_percent = check_quiet(before, options, "at the start");
+  Report report{.title = "all"};
+  Targets targets;
+  for (const Part& part : parts) {
+    CLI::App app;
+    const Subcommand subcommand = part.add(app);
+    const std::string command = subcommand.app->get_name() + " " +
+                                (options.is_trial ? part.trial_arguments : part.arguments);
+    say_progress("kvbench " + command);
+    app.parse(command);
+    const LoadMeter meter;
+    Report measured = subcommand.run(context);
+    busy_percent =
+        std::max(busy_percent, check_quiet(meter, options, "during `" + measured.title + "`"));
+    std::ranges::move(part.targets(measured.results), std::back_inserter(targets));
+    add_part(std::move(measured), report);
+  }
+  add_targets(targets, report);
+  report.results["busy_percent"] = busy_percent;
+  report.notes.push_back(fmt::format(
+      "Other programs and machines used at most {:.1f} % of the processors.", busy_percent));
+  if (options.is_trial) {
+    report.notes.emplace_back("warning: the runs of a trial are too short for true figures");
+  }
+  return report;
+}
+
+}  // namespace
+
+Subcommand add_all(CLI::App& app) {
+  auto options = std::make_shared<AllOptions>();
+  CLI::App* all = app.add_subcommand(
+      "all",
+      "Speed, replication and memory against their targets, on a quiet machine: 20 minutes.");
+  all->add_option("--most-busy", options->most_busy_percent,
+                  "Give no figures if other programs use more percent of all processors")
+      ->check(CLI::Range(0.0, 100.0))
+      ->capture_default_str();
+  all->add_flag("--trial", options->is_trial, "Very short runs, to see whether the command works");
+  return {all, [options](const Context& context) { return run_all(context, *options); }};
+}
+
+}  // namespace starling::bench
