@@ -353,7 +353,7 @@ void print_text(const Report& report, const std::string& command) {
 void print_markdown(const Report& report, const std::string& command) {
   for (const Table& table : report.tables) {
     fmt::print("## {}\n\n| {} |\n|{}|\n", table.title, fmt::join(table.columns, " | "),
-               fmt::join(std::vector(table.columns.size(), "---"), "|"));
+               fmt::join(std::vector<std::string>(table.columns.size(), "---"), "|"));
     for (const auto& row : table.rows) {
       fmt::print("| {} |\n", fmt::join(row, " | "));
     }
