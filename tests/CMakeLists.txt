@@ -94,6 +94,7 @@ starling_test(test_replica LABEL unit
     server/replica/expiry_test.cc
     server/replica/export_test.cc
     server/replica/gate_test.cc
+    server/replica/object_rows_test.cc
     server/replica/object_table_test.cc
     server/replica/hold_buffer_test.cc
     server/replica/join_test.cc

@@ -132,18 +132,23 @@ void ObjectLines::write_hash(const ObjectKey& object, const Rows& rows, std::int
                              std::optional<std::int64_t> left,
                              std::vector<std::string>& lines) const {
   std::vector<std::pair<std::string, std::string>> texts;
+  std::map<std::string_view, std::int64_t> ttls_ms;
   for (const auto& [name, field] : counted(rows)) {
-    const auto at = field_deadlines_->find(name);
-    if (at == field_deadlines_->end() || at->second > now_ms) {
-      texts.emplace_back(name, text_of(field));
+    const auto at = field_deadline(name, field, now_ms);
+    if (at && *at <= now_ms) {
+      continue;
+    }
+    texts.emplace_back(name, text_of(field));
+    if (at) {
+      ttls_ms.emplace(name, *at - now_ms);
     }
   }
   const auto size = [](const auto& f) { return f.first.size() + f.second.size(); };
   for (const auto part : cut_into_lines(texts, size)) {
     std::vector<std::pair<std::string, std::string>> times;
     for (const auto& [name, text] : part) {
-      if (const auto at = field_deadlines_->find(name); at != field_deadlines_->end()) {
-        times.emplace_back(name, std::to_string(at->second - now_ms));
+      if (const auto ttl = ttls_ms.find(name); ttl != ttls_ms.end()) {
+        times.emplace_back(name, std::to_string(ttl->second));
       }
     }
     lines.push_back(object_line(object, ObjectType::hash, left, [&](JsonWriter& json) {

@@ -38,9 +38,8 @@ std::string score_item(double score) {
 void ObjectRecords::add_fields(const ObjectKey& object, const Rows& cells, std::int64_t now_ms,
                                std::vector<std::string>& items) const {
   for (const auto& [name, field] : counted(cells)) {
-    const auto at = field_deadlines_->find(name);
-    const bool ends = at != field_deadlines_->end();
-    if (ends && at->second <= now_ms) {
+    const auto at = field_deadline(name, field, now_ms);
+    if (at && *at <= now_ms) {
       continue;
     }
     std::vector<std::string> texts;
@@ -52,7 +51,7 @@ void ObjectRecords::add_fields(const ObjectKey& object, const Rows& cells, std::
     for (std::string& text : texts) {
       items.emplace_back(name);
       items.push_back(std::move(text));
-      items.push_back(ends ? deadline_item(to_wall(at->second, shown_.offsets())) : "");
+      items.push_back(at ? deadline_item(to_wall(*at, shown_.offsets())) : "");
     }
   }
 }

@@ -8,9 +8,7 @@ namespace starling::replica {
 
 void ObjectRows::add(const CellKey& key, const CellValue& value) {
   if (key.cell.kind() == CellKind::field_deadline) {
-    if (const auto at = deadline_of(std::get<DottedCell>(value), shown_.offsets())) {
-      field_deadlines_->emplace(key.cell.subkey(), *at);
-    }
+    field_deadlines_->emplace(key.cell.subkey(), std::get<DottedCell>(value));
     return;
   }
   (void)look_at(key, value);
@@ -37,6 +35,20 @@ std::map<std::string_view, ObjectRows::Counted> ObjectRows::counted(const Rows& 
     }
   }
   return found;
+}
+
+std::optional<std::int64_t> ObjectRows::field_deadline(std::string_view name, const Counted& field,
+                                                       std::int64_t now_ms) const {
+  const auto found = field_deadlines_->find(name);
+  if (found == field_deadlines_->end()) {
+    return std::nullopt;
+  }
+  const auto at = deadline_of(found->second, shown_.offsets());
+  const Sibling* latest = field.base.winner();
+  const bool is_outlived =
+      at && *at <= now_ms && latest != nullptr &&
+      outlives(latest->hlc, latest->dot.origin.node, found->second, now_ms, shown_.offsets());
+  return is_outlived ? std::nullopt : at;
 }
 
 std::string ObjectRows::registers(const Rows& rows) {

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -18,7 +19,7 @@ namespace starling::replica {
 class ObjectRows {
  public:
   explicit ObjectRows(const VisibleType& shown)
-      : shown_(shown), field_deadlines_(std::make_shared<FieldTimes>()) {}
+      : shown_(shown), field_deadlines_(std::make_shared<FieldDeadlineCells>()) {}
   // For a part of a large object, of which this one has seen the other rows.
   [[nodiscard]] ObjectRows for_a_part() const {
     ObjectRows part(shown_);
@@ -44,16 +45,20 @@ class ObjectRows {
     DottedCell base;
     OriginTotals increments;
   };
-  using FieldTimes = std::map<std::string, std::int64_t, std::less<>>;
+  using FieldDeadlineCells = std::map<std::string, DottedCell, std::less<>>;
 
   // By field or member.
   [[nodiscard]] static std::map<std::string_view, Counted> counted(const Rows& rows);
+  // On the clock of this process. nullopt if the field has no deadline, or outlives it (R4.4).
+  [[nodiscard]] std::optional<std::int64_t> field_deadline(std::string_view name,
+                                                           const Counted& field,
+                                                           std::int64_t now_ms) const;
   // The string that Redis has for a HyperLogLog.
   [[nodiscard]] static std::string registers(const Rows& rows);
 
   std::map<ObjectType, Rows> rows_;
   VisibleType shown_;
-  std::shared_ptr<FieldTimes> field_deadlines_;  // on the clock of this process
+  std::shared_ptr<FieldDeadlineCells> field_deadlines_;
   StreamId last_id_;  // as the state of a stream has it; an entry may have a greater one
 };
 
