@@ -107,12 +107,16 @@ void Node::Impl::flush() {
 void Node::Impl::serve_clients() {
   if (first_users) {
     const auto done = first_users->go_on();
-    if (!done) {
+    if (done && !*done) {
+      return;
+    }
+    if (!done && resp_door->server().users().is_open()) {
       log.error("the users that the flags ask for cannot be made", {{"error", done.error()}});
       ::_exit(exit_failed);
     }
-    if (!*done) {
-      return;
+    if (!done) {  // a full disk or a forgotten member needs an operator who can log in
+      log.warning("the stored users stay as they are, whatever the flags ask for",
+                  {{"error", done.error()}});
     }
     first_users.reset();
   }
