@@ -9,10 +9,12 @@ namespace starling::cli {
 Options Session::client_options() const {
   using namespace std::chrono_literals;
   const auto timeout = globals_.timeout_or(5s);
+  // A node that hangs must leave time for the next ones.
+  const auto nodes = static_cast<int>(std::max<std::size_t>(globals_.nodes.size(), 1));
   return {.endpoints = globals_.nodes,
           .learn_endpoints = false,
           .deadline = timeout,
-          .connect_timeout = timeout,
+          .connect_timeout = timeout / nodes,
           .retry_for = 0ms,
           .home_patience = std::min<std::chrono::milliseconds>(timeout, 1s),
           .name = "kvctl " STARLING_VERSION,
