@@ -86,6 +86,8 @@ constexpr Remark remarks[] = {
     {"differs", "acl|load acl|save", "the file of `kvd --acl-file`; `LOAD` holds on all nodes"},
     {"differs", "client|info client|list",
      "the clients of this node; `fd` is always -1, and sizes of buffers are those of this server"},
+    {"differs", "client|pause",
+     "the clients of this node; keys go on expiring, and writes of other nodes arrive"},
     {"differs", "client|reply", "`OFF` and `SKIP` are refused inside `MULTI`"},
     {"differs", "client|no-evict", "stored and shown, but without effect"},
     // the server

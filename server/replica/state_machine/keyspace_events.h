@@ -10,6 +10,7 @@
 #include "crdt/cell_key.h"
 #include "crdt/deadline.h"
 #include "crdt/entry.h"
+#include "crdt/internal_db.h"
 
 namespace starling::replica {
 
@@ -22,6 +23,7 @@ class KeyspaceEvents {
     What what = What::written;
     CellKind kind = CellKind::header;  // the kind of the written cell
     bool added = true;                 // false: removed; of a deadline: PERSIST
+    bool is_kill = false;              // a delete of the key, of all that its writer had seen
   };
   // Events until the next `take`; further events are dropped.
   static constexpr std::size_t most = 100'000;
@@ -53,6 +55,9 @@ inline void KeyspaceEvents::wrote(const Op& op) {
   if (!wanted_ || (kill != nullptr && kill->level != ScopeLevel::key)) {
     return;  // a kill of a whole database: Redis reports no keys for FLUSHDB either
   }
+  if (is_internal(op.key.object.db, op.key.object.key.view())) {
+    return;
+  }
   const CellKind kind = kill != nullptr ? CellKind::header : op.key.cell.kind();
   const auto* const assign = std::get_if<Assign>(&op.change);
   if (is_deadline(kind) && assign == nullptr) {
@@ -64,11 +69,11 @@ inline void KeyspaceEvents::wrote(const Op& op) {
   if (!changed_.empty()) {
     const Changed& last = changed_.back();
     if (last.key == op.key.object && last.kind == kind && last.added == added &&
-        last.what == What::written) {
+        last.what == What::written && last.is_kill == (kill != nullptr)) {
       return;
     }
   }
-  add({op.key.object, What::written, kind, added});
+  add({op.key.object, What::written, kind, added, kill != nullptr});
 }
 
 }  // namespace starling::replica

@@ -447,9 +447,13 @@ void KeyEvents::tell_changes() {
     if (const auto event = event_of(change)) {
       events.push_back(*event);
     }
+    // The writer removes the header with the last element that it knows. Elements of other nodes
+    // may be left, and then the key is still there.
+    const Changes::Changed& last = *last_of_key[change.key];
+    const bool is_emptied = change.kind == CellKind::header && !change.added;
     const bool is_delete =
-        is_write && ((change.kind == CellKind::header && !change.added) ||
-                     (last_of_key[change.key] == &change && !exists(backend_, change.key)));
+        is_write && (change.is_kill || (is_emptied && last.added) ||
+                     ((is_emptied || &last == &change) && !exists(backend_, change.key)));
     if (is_delete) {
       events.push_back({change.key, "del", 'g'});
     }
