@@ -18,7 +18,7 @@ set(debian ${PROJECT_SOURCE_DIR}/deploy/package/debian)
 set(CPACK_DEBIAN_SERVER_PACKAGE_NAME starling)
 set(CPACK_DEBIAN_SERVER_PACKAGE_SECTION database)
 set(CPACK_DEBIAN_SERVER_PACKAGE_SHLIBDEPS ON)
-set(CPACK_DEBIAN_SERVER_PACKAGE_DEPENDS adduser)
+set(CPACK_DEBIAN_SERVER_PACKAGE_DEPENDS "adduser, procps")  # /bin/kill of the unit
 set(CPACK_DEBIAN_SERVER_PACKAGE_SUGGESTS redis-tools)
 set(CPACK_DEBIAN_SERVER_PACKAGE_CONTROL_EXTRA
     ${debian}/conffiles ${debian}/postinst ${debian}/postrm ${debian}/prerm)

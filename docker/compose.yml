@@ -32,21 +32,21 @@ services:
   a:
     <<: *node
     command: >-
-      --name a --advertise a:7002 --default-password-file /certs/client/password
+      --name a --advertise a:7002 --default-password-file /certs/client/password --join a:7002,b:7002,c:7002
       --tls-cert /certs/a/tls.crt --tls-key /certs/a/tls.key --tls-ca /certs/a/ca.crt
     ports: ["127.0.0.1:7001:7001", "127.0.0.1:6380:6380", "127.0.0.1:7080:7080"]
     volumes: ["a:/var/lib/starling", "certs:/certs:ro"]
   b:
     <<: *node
     command: >-
-      --name b --advertise b:7002 --default-password-file /certs/client/password --join a:7002
+      --name b --advertise b:7002 --default-password-file /certs/client/password --join a:7002,b:7002,c:7002
       --tls-cert /certs/b/tls.crt --tls-key /certs/b/tls.key --tls-ca /certs/b/ca.crt
     ports: ["127.0.0.1:7011:7001", "127.0.0.1:6390:6380", "127.0.0.1:7090:7080"]
     volumes: ["b:/var/lib/starling", "certs:/certs:ro"]
   c:
     <<: *node
     command: >-
-      --name c --advertise c:7002 --default-password-file /certs/client/password --join a:7002
+      --name c --advertise c:7002 --default-password-file /certs/client/password --join a:7002,b:7002,c:7002
       --tls-cert /certs/c/tls.crt --tls-key /certs/c/tls.key --tls-ca /certs/c/ca.crt
     ports: ["127.0.0.1:7021:7001", "127.0.0.1:6400:6380", "127.0.0.1:7100:7080"]
     volumes: ["c:/var/lib/starling", "certs:/certs:ro"]

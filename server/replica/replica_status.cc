@@ -32,6 +32,11 @@ std::string cost_of(const PeerView& away) {
          "; if it will not return, say `kvctl forget " + away.name + "`";
 }
 
+std::string not_joined(const Replicator& replicator) {
+  const std::string problems = replicator.join_problems();
+  return "no member of --join was reached yet" + (problems.empty() ? "" : " (" + problems + ")");
+}
+
 // Describes clocks that differ by more than the delay of a heartbeat explains. If all peers agree
 // with each other, the clock of this node is the wrong one.
 std::vector<std::string> wrong_clocks(const std::vector<PeerView>& peers) {
@@ -89,13 +94,11 @@ View Replica::Impl::view(Now now) const {
     view.not_ready_reasons.emplace_back("shutting down");
   }
   if (!readiness_.joined()) {
-    const std::string problems = replicator_.join_problems();
     view.not_ready_reasons.push_back(
         replicator_.join_goal() ? "catching up with the member it joined"
         : config_.join.empty()  ? "its first start had --join, and it has not joined yet: start it "
                                   "with --join, or empty the directory to begin a new cluster"
-                                : "no member of --join was reached yet" +
-                                     (problems.empty() ? "" : " (" + problems + ")"));
+                                : not_joined(replicator_));
   }
   view.state_sync = transfer_.progress();
   if (view.state_sync) {
@@ -190,6 +193,11 @@ View Replica::Impl::view(Now now) const {
         view.degraded_reasons.push_back(cost_of(peer));
       }
     }
+  }
+  // A node whose first start had no --join serves at once, also if a later start has it.
+  if (readiness_.joined() && view.peers.empty() && !config_.join.empty()) {
+    view.degraded_reasons.push_back(not_joined(replicator_) +
+                                    "; this node serves only its own data");
   }
   for (std::string& clock : wrong_clocks(view.peers)) {
     view.degraded_reasons.push_back(std::move(clock));

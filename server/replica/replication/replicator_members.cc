@@ -144,7 +144,7 @@ std::string Replicator::forget(std::string_view name, bool force) {
   if (away.size() > 1 && !replaced) {
     return "several members called \"" + std::string(name) +
            "\" are away; one may have taken the place of another: say its node id, as in `kvctl "
-           "status --json`";
+           "status -o json`";
   }
   if (std::string problem = misses_most(); !problem.empty() && !force) {
     return problem;
