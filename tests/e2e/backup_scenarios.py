@@ -15,7 +15,7 @@ import threading
 import time
 
 import native
-from harness import BIN, PATIENCE, ROOT, check, check_contains, check_equal, cut_off, eventually, run_kvctl
+from harness import BIN, PATIENCE, ROOT, check, check_contains, check_equal, check_in_time, cut_off, eventually, run_kvctl
 from resp_client import OK, Connection, is_error
 
 
@@ -131,16 +131,17 @@ def scenario_merge(lab):
     r = redis(a)
     ask_all(
         r, ["SADD", "set", "a", "b"], ["SET", "deleted", "v"], ["SET", "changed", "old"], ["INCRBY", "counter", 5], ["RPUSH", "list", 1, 2],
-        ["SET", "other type", "v"], ["SET", "soon gone", "v", "PX", 300], ["HSET", "user:1", "name", "Ada"],
+        ["SET", "other type", "v"], ["SET", "soon gone", "v", "PX", 3000], ["HSET", "user:1", "name", "Ada"],
         ["HSET", "user:2", "name", "Bob"],
     )  # fmt: skip
     backups = lab.path / "backups"
     a.ok("backup", backups)
+    check_in_time(r.ask(b"EXISTS", b"soon gone"), "a key has expired before the backup was done")
     ask_all(
         r, ["SREM", "set", "a"], ["SADD", "set", "c"], ["DEL", "deleted", "user:1", "user:2", "other type"], ["SET", "changed", "new"],
         ["INCRBY", "counter", 5], ["RPUSH", "list", 3], ["SADD", "other type", "now a set"],
     )  # fmt: skip
-    time.sleep(0.3)
+    eventually(lambda: not r.ask(b"EXISTS", b"soon gone"), "the key expires")
     check_equal(sorted(a.ok("restore", backups, "--dry-run").splitlines()), ["deleted", "set", "user:1", "user:2"], "a dry run")
     check_equal(ask_all(r, ["EXISTS", "deleted"])[0], 0, "keys that a dry run wrote")
     check_equal(restored(a, backups, "--keys", "user:[1]")["restored"], 1, "keys like user:[1]")
@@ -180,6 +181,7 @@ def scenario_cut(lab):
     writer = threading.Thread(target=write)
     writer.start()
     try:
+        eventually(lambda: r.ask(b"EXISTS", b"one"), "the client writes")
         file = lab.path / "busy.backup"
         a.ok("backup", file)
     finally:
@@ -385,9 +387,9 @@ def scenario_node_apart(lab):
 
 
 @contextlib.contextmanager
-def running_kvctl(nodes, *words):
-    addresses = ",".join(node.doors["client"] for node in nodes)
-    with subprocess.Popen([BIN / "kvctl", "-n", addresses, *words], stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as kvctl:
+def running_kvctl(addresses, *words):
+    command = [BIN / "kvctl", "-n", ",".join(addresses), *words]
+    with subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as kvctl:
         try:
             yield kvctl
         finally:
@@ -399,23 +401,46 @@ def next_message(kvctl):
     return kvctl.stderr.readline()
 
 
+def relay_of_the_first_mib(node):
+    """An address for one client, of which the node gets only the first MiB. The connection ends with the node."""
+    listener = socket.create_server(("127.0.0.1", 0))
+    listener.settimeout(PATIENCE)
+
+    def relay():
+        with contextlib.suppress(OSError):
+            with listener:
+                client, _ = listener.accept()
+            with client, node.connect() as door:
+                passed = 0
+                while True:
+                    source = select.select([door, client] if passed < 1 << 20 else [door], [], [])[0][0]
+                    data = source.recv(1 << 16)
+                    if not data:
+                        return
+                    (door if source is client else client).sendall(data)
+                    passed += len(data) if source is client else 0
+
+    threading.Thread(target=relay, daemon=True).start()
+    return f"127.0.0.1:{listener.getsockname()[1]}"
+
+
 def scenario_node_goes_away(lab):
     """backup and restore say that they wait for a node, and a backup names the death of its node as the cause"""
-    a, b = nodes = lab.cluster("a", "b")
+    a, b = lab.cluster("a", "b")
     r = redis(a)
     for first in range(0, 60_000, 1000):
         ask_all(r, ["MSET", *[part for i in range(first, first + 1000) for part in (f"k{i}", os.urandom(100))]])
     file, partial = backup_into(a, lab.path / "x.backup"), lab.path / ".slow.backup.partial"
-    with running_kvctl(nodes, "backup", lab.path / "slow.backup", "--rate", "1") as kvctl:
+    with running_kvctl([a.doors["client"], b.doors["client"]], "backup", lab.path / "slow.backup", "--rate", "1") as kvctl:
         eventually(lambda: partial.exists() and partial.stat().st_size > 1000, "the backup has begun")
         a.process.send_signal(signal.SIGSTOP)
         check_contains(next_message(kvctl), "no answer from the node a yet", "a backup of a stopped node")
         a.kill()
         check_contains(next_message(kvctl), "the node went away during the backup", "a backup of a killed node")
     empty = lab.node("empty")
-    with running_kvctl([empty, b], "restore", file) as kvctl:
+    with running_kvctl([relay_of_the_first_mib(empty), b.doors["client"]], "restore", file) as kvctl:  # so that it cannot end first
         connection = redis(empty)
-        eventually(lambda: ask_all(connection, ["DBSIZE"])[0] > 0, "the restore has begun", step=0.001)
+        eventually(lambda: ask_all(connection, ["DBSIZE"])[0] > 0, "the restore has begun")
         empty.kill()
         check_contains(next_message(kvctl), "then goes on at another node of -n", "a restore to a killed node")
 

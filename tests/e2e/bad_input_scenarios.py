@@ -14,7 +14,7 @@ import threading
 import time
 
 from door_scenarios import MIB, ends, resident_mib
-from harness import check, check_contains, check_equal, eventually
+from harness import check, check_contains, check_equal, check_in_time, eventually
 from resp_scenarios import resp_client, speaks
 
 SECRET = b"do-not-log-me"
@@ -60,8 +60,8 @@ class Bystanders:
     def inspect(self):
         node = self.node
         check_equal((node.process.poll(), node.process.pid), (None, self.pid), f"the process\n{node.log_tail()}")
-        check(self.waited(95) < PATIENT, f"p95 of another client's PING: {self.waited(95) * 1000:.1f} ms")
-        check(max(self.waits) < 1, f"another client's PING took {max(self.waits):.1f} s")
+        check_in_time(self.waited(95) < PATIENT, f"p95 of another client's PING: {self.waited(95) * 1000:.1f} ms")
+        check_in_time(max(self.waits) < 1, f"another client's PING took {max(self.waits):.1f} s")
         eventually(lambda: self.open_files() <= self.files, f"file descriptors are back at {self.files}")
         eventually(lambda: resident_mib(node) < self.memory + 64, f"memory is given back ({self.memory} MiB before)")
         check_equal(node.digest(), self.digest, "what is stored")
@@ -202,7 +202,7 @@ def scenario_rows_a_thousand_times(lab):
             good = seconds(b"PING\r\n")
             bad = seconds(data)
             ratios.append(f"row {row} {bad / good:.1f}")
-            check(bad < 5 * good + 3, f"row {row}: {bad:.2f} s for 1000, where good ones take {good:.2f} s")
+            check_in_time(bad < 5 * good + 3, f"row {row}: {bad:.2f} s for 1000, where good ones take {good:.2f} s")
     warnings = sum("turned away" in entry for entry in node.log().splitlines())
     check(warnings < 100, f"{warnings} log lines about 4000 connections")
     return f"times of good ones: {', '.join(ratios)}; {said_of(bystanders)}"
@@ -221,11 +221,11 @@ def scenario_rows_slow_and_long(lab):
             half.shutdown(socket.SHUT_WR)
             check_equal(ends(half), b"", "row 19: half a command")
         script = words("ECHO", "a\r\nb") + line("PING") + words("GET", "text") + words("NOSUCH") + words("SCARD", "set")
+        script += line("QUIT")  # a node that has stood still would take a half-close for a client that has given up
         with node.connect("resp") as one:
             for byte in script:
                 one.sendall(bytes([byte]))
                 time.sleep(0.01)
-            one.shutdown(socket.SHUT_WR)
             slow = ends(one)
         with node.connect("resp") as whole:
             whole.sendall(script)
@@ -264,7 +264,7 @@ def scenario_rows_of_patterns(lab):
                 reply = client.ask(*command)
                 slowest = max(slowest, time.monotonic() - start)
                 check(not resp_client.is_error(reply), f"{command[0].decode()}: {resp_client.shown(reply)[:100]}")
-    check(slowest < PATIENT, f"a pattern over 100 keys of 1000 bytes took {slowest * 1000:.0f} ms")
+    check_in_time(slowest < PATIENT, f"a pattern over 100 keys of 1000 bytes took {slowest * 1000:.0f} ms")
     return f"slowest {slowest * 1000:.1f} ms for 100 keys of 1000 bytes; {said_of(bystanders)}"
 
 

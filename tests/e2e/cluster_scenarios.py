@@ -8,7 +8,7 @@ import threading
 import time
 
 import native
-from harness import Failed, check, check_contains, check_equal, count_up, cut_off, eventually, free_address
+from harness import Failed, check, check_contains, check_equal, check_in_time, count_up, cut_off, eventually, free_address
 from resp_scenarios import speaks
 
 
@@ -329,7 +329,9 @@ def scenario_session_tokens(lab):
                 raise Failed("b answered a session that has seen more than b")
             except native.NodeError as refusal:
                 check_equal(refusal.code, "behind", "what b says")
-        check(0.3 <= time.monotonic() - start < 3, "b does not keep to the deadline")
+        waited = time.monotonic() - start
+        check(waited >= 0.3, "b does not wait until the deadline")
+        check_in_time(waited < 3, "b does not keep to the deadline")
         check_equal(on_b.call("get", b"k"), b"199", "a session without demands")
         threading.Timer(0.3, lambda: a.ok("heal")).start()
         check_equal(on_b.call("get", b"k", token=token, deadline_ms=20_000), b"cut off", "k once b has caught up")

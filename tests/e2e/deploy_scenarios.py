@@ -246,6 +246,10 @@ class Writer(threading.Thread):
             time.sleep(0.001)
 
 
+def members_of(node, environment):
+    return json.loads(node.ok("status", "--no-digest", "-o", "json", env=environment))["members"]
+
+
 def scenario_rolling_restart(lab):
     """new nodes with one list of members find each other; a rolling restart loses no acknowledged write"""
     nodes, environment = start_pods(lab)  # all at once, as podManagementPolicy: Parallel
@@ -266,6 +270,7 @@ def scenario_rolling_restart(lab):
             writer.join()
     check_equal([writer.failures for writer in writers], [[], [], []], "writes that no node took")
     written = {element for writer in writers for element in writer.written}
+    eventually(lambda: all(member["state"] == "up" for member in members_of(nodes[0], environment)), "the last node is connected again")
     converged = nodes[0].kvctl("wait", "converged", "--timeout", "60s", env=environment)
     check_equal(converged.returncode, 0, f"kvctl wait converged: {converged.stderr}")
     for node in nodes:

@@ -11,7 +11,7 @@ import threading
 import time
 
 import native
-from harness import check, check_contains, check_equal, eventually, need_program
+from harness import check, check_contains, check_equal, check_in_time, eventually, need_program
 
 MIB = 1 << 20
 
@@ -31,7 +31,7 @@ def still_well(node, pid):
     check_equal(node.process.pid, pid, "pid")
     start = time.monotonic()
     check_equal(node.ok("get", "canary"), "sings", "what others read")
-    check(time.monotonic() - start < 5, "others wait")
+    check_in_time(time.monotonic() - start < 5, "others wait")
 
 
 def segment(*words):
@@ -195,8 +195,10 @@ def scenario_silent_and_greedy_clients(lab):
             silent = stack.enter_context(node.connect())
         check_equal(ends(silent)[8:16] != b"", True, "a silent client is told why")
     with contextlib.ExitStack() as stack:
-        connections = [stack.enter_context(node.connect()) for _ in range(80)]
-        said = ends(connections[-1])
+        for _ in range(79):
+            with contextlib.suppress(ConnectionError):  # the hello keeps a connection beyond --hello-timeout-ms
+                stack.enter_context(node.connect()).sendall(native.frame(native.client_hello()))
+        said = ends(stack.enter_context(node.connect()))
         check(said, "one connection too many is closed without a word")
         check_contains(node.kvctl("get", "canary").stderr, "turned us away", "what kvctl says then")
         check_equal(node.http("/livez")[0], 200, "the admin door meanwhile")
@@ -317,7 +319,7 @@ def scenario_slow_admin_clients(lab):
             slow.sendall(b"GET /livez HTTP/1.1\r\nHost:")
         start = time.monotonic()
         check_equal(node.http("/livez")[0], 200, "/livez")
-        check(time.monotonic() - start < 2, "health checks wait for slow clients")
+        check_in_time(time.monotonic() - start < 2, "health checks wait for slow clients")
 
 
 def scenario_metrics_are_well_formed(lab):

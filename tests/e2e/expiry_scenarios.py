@@ -3,7 +3,7 @@
 import pathlib
 import time
 
-from harness import Skip, check, check_equal, cut_off, eventually
+from harness import Skip, check, check_equal, check_in_time, count_up, cut_off, eventually
 from resp_scenarios import speaks
 
 HOUR = 3600
@@ -23,8 +23,8 @@ def three_nodes(lab, off_by):
     wrong.environment = clock_off(off_by)
     wrong.start()
     for node in (a, b, wrong):
-        eventually(lambda n=node: len(n.status()["members"]) == 2, f"{node.name} sees the others")
-    eventually(lambda: abs(abs(skew(wrong, "a")) - abs(off_by)) < 5, "the clock of c is off")
+        eventually(lambda n=node: count_up(n) == 2, f"{node.name} sees the others")
+    eventually(lambda: abs(abs(skew(wrong, "a") or 0) - abs(off_by)) < 5, "the clock of c is off")
     return a, b, wrong
 
 
@@ -84,11 +84,14 @@ def scenario_hidden_at_once_killed_once(lab):
         deadline = int((time.time() + 1.5) * 1000)
         on_b.send([[b"PEXPIREAT", key, b"%d" % deadline] for key in keys])
         check_equal([on_b.read() for _ in range(2 * len(keys))], [(b"+", b"OK")] * 50 + [1] * 50, "what b says")
-        check_equal(on_b.ask(b"EXISTS", *keys), 50, "before the deadline")
+        visible = on_b.ask(b"EXISTS", *keys)
+        check_in_time(time.time() * 1000 < deadline - 10, "the deadline came before b had answered")
+        check_equal(visible, 50, "before the deadline")
         is_past(deadline)
         check_equal(on_b.ask(b"EXISTS", *keys), 0, "right behind the deadline, on the node that is cut off")
         check_equal(on_b.ask(b"KEYS", b"*"), [], "what KEYS shows there")
         check_equal(on_a.ask(b"EXISTS", *keys), 0, "on the other side")
+        eventually(lambda: killed_by(b) == 50, "b kills them while it is alone")  # else a might do so, too
     for node in (a, b):
         node.wait_converged()
     eventually(lambda: killed_by(a, b) == 50, "each is killed, once")

@@ -17,8 +17,8 @@ import time
 
 from certificates import Authority
 from harness import (
-    PATIENCE, ROOT, Failed, Skip, check, check_contains, check_equal, count_up, eventually, free_address, need_program, need_redis_py,
-    need_root,
+    PATIENCE, ROOT, Failed, Skip, check, check_contains, check_equal, check_in_time, count_up, eventually, free_address, need_program,
+    need_redis_py, need_root,
 )  # fmt: skip
 from node_client_scenarios import installed
 from resp_client import OK, Closed, Connection
@@ -86,7 +86,7 @@ class Client:
         """The longest time between two acknowledged lines, which must be below the limit."""
         self.goes_on()
         pause = max(later - sooner for sooner, later in itertools.pairwise(self.times))
-        check(pause < limit, f"{self.name} got no answer for {pause:.1f} s; the page promises {limit} s")
+        check_in_time(pause < limit, f"{self.name} got no answer for {pause:.1f} s; the page promises {limit} s")
         self.times.clear()
         return f"{pause * 1000:.0f} ms"
 
@@ -178,7 +178,9 @@ def lose_nodes(lab, nodes, way, port, hosts, prefix=(), programs=PROGRAMS):
     try:
         for client in clients.values():
             client.goes_on()
-        check(json.loads(nodes[0].http("/health")[1])["load"]["resp_clients"] >= len(clients), "not all clients use the first node")
+        # A client leaves for good if the node takes a second to answer, so a long wait does not help.
+        eventually(lambda: json.loads(nodes[0].http("/health")[1])["load"]["resp_clients"] >= len(clients),
+                   "all clients use the first node", seconds=5)  # fmt: skip
         nodes[0].kill()
         pauses = {name: client.pause_until_it_goes_on(after_kill) for name, client in clients.items()}
         remarks.insert(0, f"pauses after a kill: {pauses}")
@@ -350,7 +352,7 @@ def scenario_haproxy_and_a_node_that_returns(lab):
         check_equal(node_of(old), b"b", "the node of the old connection")
         nodes[0].start()
         eventually(lambda: node_of(Connection(front, 2)) == b"a", "new clients come to a")
-        check_equal(node_of(old), None, "the node of the old connection")
+        eventually(lambda: node_of(old) is None, "HAProxy closes the old connection")
 
 
 def scenario_a_frozen_node_drops_commands_that_were_given_up(lab):

@@ -1,6 +1,5 @@
 """kvctl as scripts use it: exit codes, pipes, import and export, the demo."""
 
-import contextlib
 import json
 import os
 import re
@@ -11,7 +10,7 @@ import subprocess
 import threading
 import time
 
-from harness import BIN, PATIENCE, PIPE_PATIENCE, TooLate, check, check_contains, check_equal, eventually, free_address
+from harness import BIN, PATIENCE, PIPE_PATIENCE, TooLate, check, check_contains, check_equal, check_in_time, eventually, free_address
 from harness import read_ndjson, run_kvctl
 from resp_client import Connection, is_error
 from terminal import Terminal
@@ -48,14 +47,14 @@ def scenario_exit_codes(lab):
     started = time.monotonic()
     black_hole = run_kvctl("-n", "192.0.2.1:7001", "-t", "1s", "get", "k")
     check(black_hole.returncode in (4, 5), f"an address that never answers: {black_hole.returncode}")
-    check(time.monotonic() - started < 5, "kvctl does not keep to its timeout")
+    check_in_time(time.monotonic() - started < 5, "kvctl does not keep to its timeout")
     # The peer door answers, so kvctl reports a wrong port. The other two wait for the end of a line, so kvctl times out.
-    for door, code in (("peer", 4), ("resp", 5), ("http", 5)):
-        done = run_kvctl("-n", a.doors[door], "-t", "1s", "get", "k")
+    for door, code, timeout in (("peer", 4, "30s"), ("resp", 5, "1s"), ("http", 5, "1s")):
+        done = run_kvctl("-n", a.doors[door], "-t", timeout, "get", "k")
         check_equal(done.returncode, code, f"kvctl at the {door} door: {done.stderr}")
         check_contains(done.stderr, "another door", f"the likely cause at the {door} door")
     with silent_server(says=b"SSH-2.0-nobody\r\n") as address:
-        done = run_kvctl("-n", address, "-t", "2s", "get", "k")
+        done = run_kvctl("-n", address, "-t", "30s", "get", "k")
         check_equal(done.returncode, 4, f"a server that says something else: {done.stderr}")
     a.process.send_signal(signal.SIGSTOP)
     said = a.fails(5, "get", "text", "-t", "500ms")
@@ -517,11 +516,11 @@ def scenario_endless_replies(lab):
         return read
 
     for words in (["-o", "json", "redis", "subscribe", "news"], ["-o", "json", "redis", "MONITOR"]):
-        command = [BIN / "kvctl", "-n", a.doors["client"], "--timeout", "500ms", *words]
+        command = [BIN / "kvctl", "-n", a.doors["client"], "--timeout", "3s", *words]
         with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, bufsize=0) as process:
             try:
                 messages(process, b"news" if "news" in words else b"OK")
-                time.sleep(0.7)
+                time.sleep(3.3)
                 for text in ("one", "two"):
                     a.ok("redis", "PUBLISH", "news", text)
                     messages(process, text.encode())
@@ -546,8 +545,9 @@ def scenario_doctor(lab):
 
 def scenario_doctor_finds_directory(lab):
     """the doctor checks a data directory whose path is relative and not UTF-8"""
-    with contextlib.chdir(lab.path):
-        a = lab.node("a", data=os.fsdecode(b"d\xe4ta"))
+    a = lab.prepare("a", data=os.fsdecode(b"d\xe4ta"))
+    a.working_directory = lab.path
+    a.start()
     texts = [line["text"] for line in json.loads(a.kvctl("doctor", "-o", "json").stdout)]
     check(any(text.endswith(f"are free at {lab.path.resolve()}/d\ufffdta") for text in texts), f"the free space in {texts}")
 

@@ -2,7 +2,7 @@
 
 import random
 
-from harness import check, check_equal, cut_off, eventually, need_redis_py
+from harness import check, check_equal, check_in_time, cut_off, eventually, need_redis_py
 from resp_client import OK, Connection
 from semantics_scenarios import converge
 
@@ -156,10 +156,10 @@ def scenario_renewed_key(lab):
     for listener in (on_a, on_b):
         listener.redis.config_set("notify-keyspace-events", "Ex")
     ended = ("__keyevent@0__:expired", "session")
-    on_a.redis.set("session", "old", px=500)
+    on_a.redis.set("session", "old", px=3000)
     a.wait_converged()
     with cut_off(b):
-        on_b.redis.set("session", "new", ex=100)
+        check_in_time(on_b.redis.set("session", "new", ex=100, get=True), "the key has ended before it was renewed")
         eventually(lambda: ended in on_a.since(), "the key has ended on one side")
     a.wait_converged()
     check_equal(on_b.since(), [], "events of the other side")

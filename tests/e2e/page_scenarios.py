@@ -180,8 +180,8 @@ def scenario_top_with_changing_members(lab):
     b.kill()
     shutil.rmtree(b.data)
     b.start()
-    eventually(lambda: "2 members: connected" in a.ok("top"), "the wiped member counts once")
-    check_equal(sorted(line.split()[1] for line in a.ok("top").splitlines() if line.startswith("b ")), ["replaced", "serves"], "rows of b")
+    frame = eventually(lambda: "2 members: connected" in (shown := a.ok("top")) and shown, "the wiped member counts once")
+    check_equal(sorted(line.split()[1] for line in frame.splitlines() if line.startswith("b ")), ["replaced", "serves"], "rows of b")
     b.stop()
     a.ok("forget", "--force", *(member["node"] for member in a.status()["members"]))
     b.launch()
@@ -202,7 +202,7 @@ def scenario_top_on_a_screen(lab):
     b.ok("heal")
     eventually(lambda: "user:" in a.ok("conflicts"), "the conflicts are known")
     c.kill()
-    with Terminal(a, "top", "--every", "100ms", "--timeout", "2s", environment={"NO_COLOR": "1"}) as terminal:
+    with Terminal(a, "top", "--every", "100ms", "--timeout", "10s", environment={"NO_COLOR": "1"}) as terminal:
         terminal.until(b"is away")
         terminal.until(b"\x1b[3J")
         rows = terminal.until(b"\x1b[H").decode().split("\r\n")

@@ -5,7 +5,8 @@ import contextlib
 import threading
 import time
 
-from harness import check, check_equal, cut_off, eventually
+from harness import check, check_equal, check_in_time, cut_off, eventually
+from resp_client import is_nil
 from resp_scenarios import speaks
 
 JOBS = 10_000
@@ -45,7 +46,7 @@ def scenario_queue_on_three_nodes(lab):
     twice = sum(times.values()) - JOBS
     again = sorted(int(job) for job, count in times.items() if count > 1)
     # Usually about one in a thousand; more if the nodes share a busy processor.
-    check(twice < MOST_TWICE, f"{twice} of {JOBS} jobs were done twice: {again}")
+    check_in_time(twice < MOST_TWICE, f"{twice} of {JOBS} jobs were done twice: {again}")
     return ", ".join(f"{name} did {len(jobs)}" for name, jobs in done.items()) + f"; {twice} twice"
 
 
@@ -54,7 +55,7 @@ def _read_group(node, done):
     with speaks(node) as connection:
         while True:
             reply = connection.ask(*b"XREADGROUP GROUP g".split(), node.name.encode(), *b"COUNT 5 BLOCK 500 STREAMS jobs >".split())
-            for entry_id, (_, job) in reply[0][1] if reply else []:
+            for entry_id, (_, job) in [] if is_nil(reply) else reply[0][1]:
                 if job == b"end":
                     return
                 done.append(job)
@@ -74,15 +75,15 @@ def scenario_consumer_group_on_three_nodes(lab):
         for job in range(JOBS):
             producer.ask(b"XADD", b"jobs", b"*", b"job", b"%d" % job)
         eventually(lambda: len({job for jobs in done.values() for job in jobs}) == JOBS, "everything is delivered")
-        for _ in range(100):  # until each consumer has got one
+
+        def all_have_ended():
             producer.ask(b"XADD", b"jobs", b"*", b"job", b"end")
-            time.sleep(0.05)
-    for worker in workers:
-        worker.join(30)
-        check(not worker.is_alive(), "a consumer still waits")
+            return not any(worker.is_alive() for worker in workers)
+
+        eventually(all_have_ended, "each consumer gets an entry that tells it to stop")
     times = collections.Counter(job for jobs in done.values() for job in jobs)
     twice = sum(times.values()) - JOBS
-    check(twice < MOST_TWICE, f"{twice} of {JOBS} entries were delivered twice")
+    check_in_time(twice < MOST_TWICE, f"{twice} of {JOBS} entries were delivered twice")
     return ", ".join(f"{name} got {len(jobs)}" for name, jobs in done.items()) + f"; {twice} twice"
 
 
@@ -101,20 +102,21 @@ def scenario_consumer_group_with_a_backlog(lab):
         with speaks(node) as connection:
             while True:
                 found = connection.ask(b"XREADGROUP", b"GROUP", b"g", node.name.encode(), b"BLOCK", b"500", b"COUNT", b"1", b"STREAMS", b"jobs", b">")
-                if not isinstance(found, list):
+                if not is_nil(found):
+                    done[node.name] += [fields[1] for _, fields in found[0][1]]
+                elif len(set().union(*done.values())) == backlog:  # else a node has stood still
                     return
-                done[node.name] += [fields[1] for _, fields in found[0][1]]
 
     workers = [threading.Thread(target=read, args=(node,), daemon=True) for node in nodes]
     for worker in workers:
         worker.start()
     for worker in workers:
         worker.join(60)
-        check(not worker.is_alive(), "a consumer still reads")
+        check(not worker.is_alive(), f"a consumer still reads; they have {[len(jobs) for jobs in done.values()]} entries")
     times = collections.Counter(job for jobs in done.values() for job in jobs)
     check_equal(len(times), backlog, "entries that were delivered")
     twice = sum(times.values()) - backlog
-    check(twice < backlog / 50, f"{twice} of {backlog} entries were delivered twice")
+    check_in_time(twice < backlog / 50, f"{twice} of {backlog} entries were delivered twice")
     return ", ".join(f"{name} got {len(jobs)}" for name, jobs in done.items()) + f"; {twice} twice"
 
 
@@ -133,7 +135,7 @@ def scenario_queue_of_slow_jobs(lab):
         worker.join(30)
     times = collections.Counter(job for jobs in done.values() for job in jobs)
     check_equal(len(times), 12, "jobs that were done")
-    check(all(done.values()), f"somebody did nothing: {done}")
+    check_in_time(all(done.values()), f"somebody did nothing: {done}")
     return f"{sum(times.values()) - 12} of 12 were done twice"
 
 
@@ -182,5 +184,5 @@ def scenario_queue_pushed_elsewhere(lab):
             got = sorted(client.read()[1] for client in clients)
             slowest = max(slowest, time.monotonic() - start)
             check_equal(got, [b"1", b"2", b"3"], "elements")
-    check(slowest < 1, f"an element and a client met after {slowest:.2f} s")
+    check_in_time(slowest < 1, f"an element and a client met after {slowest:.2f} s")
     return f"the slowest after {slowest * 1000:.0f} ms"

@@ -8,7 +8,7 @@ import threading
 import time
 
 from door_scenarios import MIB, ends, resident_mib, still_well
-from harness import check, check_contains, check_equal, cut_off, eventually
+from harness import check, check_contains, check_equal, check_in_time, cut_off, eventually
 import resp_client
 
 
@@ -69,7 +69,7 @@ def scenario_resp_deaf_clients(lab):
         done.set()
         other.join()
     check(resident_mib(node) - before < 100, f"memory grew from {before} to {resident_mib(node)} MiB")
-    check(slowest < 5, f"another client waited {slowest:.1f} s")
+    check_in_time(slowest < 5, f"another client waited {slowest:.1f} s")
     gives_back(node, "the buffers of the deaf clients")
     still_well(node, pid)
     return f"slowest PING of another client {slowest * 1000:.0f} ms, memory +{resident_mib(node) - before} MiB"
@@ -241,7 +241,7 @@ def scenario_resp_large_answers(lab):
         check_equal(len(set(answers[0])), 200_000, "SMEMBERS")
         check_equal(len(set(answers[1])), 200_002, "KEYS")
         # How long exactly is measured by bench/large_collections.py, not on a machine that runs tests side by side.
-        check(slowest < 1, f"another client waited {slowest:.1f} s for a PING")
+        check_in_time(slowest < 1, f"another client waited {slowest:.1f} s for a PING")
     still_well(node, node.process.pid)
     return f"another client waited {slowest * 1000:.0f} ms at most for {pings} PINGs"
 

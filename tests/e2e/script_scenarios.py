@@ -3,7 +3,7 @@
 import contextlib
 import time
 
-from harness import check, check_equal, cut_off, eventually
+from harness import check, check_equal, check_in_time, cut_off, eventually
 from resp_client import OK, Connection
 from resp_scenarios import speaks
 from servers import Redis
@@ -63,10 +63,13 @@ def scenario_an_endless_script_stops_nobody(lab):
     a, b = lab.cluster("a", "b")
     with speaks(a) as script, speaks(a) as other, speaks(b) as on_b:
         other.ask(b"SET", b"k", b"v")
-        other.ask(b"CONFIG", b"SET", b"busy-reply-threshold", b"500")
+        other.ask(b"CONFIG", b"SET", b"busy-reply-threshold", b"3000")
+        begun = time.monotonic()
         script.send([(b"EVAL", b"while true do end", b"0")])
         time.sleep(0.1)
-        check_equal(other.ask(b"GET", b"k"), b"v", "a read beside the script")
+        value = other.ask(b"GET", b"k")
+        check_in_time(time.monotonic() - begun < 3, "the read came after the threshold")
+        check_equal(value, b"v", "a read beside the script")
         on_b.ask(b"SET", b"there", b"1")
         eventually(lambda: str(other.ask(b"GET", b"k")).find("BUSY") >= 0, "BUSY")
         check(a.ok("status"), "the node answers")

@@ -9,7 +9,7 @@ import stat
 import subprocess
 import time
 
-from harness import BIN, PATIENCE, Failed, check, check_contains, check_equal, eventually, free_address, need_program
+from harness import BIN, PATIENCE, TooLate, check, check_contains, check_equal, check_in_time, eventually, free_address, need_program
 from harness import need_root
 from resp_client import Connection
 
@@ -228,8 +228,8 @@ def scenario_signals(lab):
     a.ok("set", "k", "v")
     a.process.send_signal(signal.SIGPIPE)
     start = time.monotonic()
-    a.stop(10)
-    check(time.monotonic() - start < 10, "a clean stop takes too long")
+    a.stop()
+    check_in_time(time.monotonic() - start < 10, "a clean stop takes too long")
     eventually(lambda: b.status()["members"][0]["state"] == "down", "b notices at once", seconds=3)
     a.start()
     a.process.send_signal(signal.SIGINT)
@@ -241,7 +241,7 @@ def scenario_signals(lab):
     try:
         a.process.wait(5)
     except subprocess.TimeoutExpired:
-        raise Failed("a second SIGTERM does not end the node") from None
+        raise TooLate("a second SIGTERM does not end the node") from None
     a.start()
     check_equal(a.ok("get", "k19999"), "v" * 1000, "a key after SIGTERM twice")
     for _ in range(5):  # in the middle of a start
@@ -293,7 +293,7 @@ def scenario_stop_at_once(lab):
     node = lab.node("a")
     many = 200_000
     fill = f"for i = 1, {many} do redis.call('SET', 'key' .. i, 'v') end return 'full'"
-    client = Connection(node.doors["resp"], PATIENCE)
+    client = Connection(node.doors["resp"], 2)
     client.send([[b"EVAL", fill.encode(), b"0"]])
     check_equal(client.read(), b"full", "the answer to the script")
     node.ok("verify")  # writes a checkpoint

@@ -53,7 +53,7 @@ def scenario_three_nodes_with_tls(lab):
     for i in range(5_000):
         pipe.incr("n").get("k")
     check_equal(pipe.execute()[-2:], [5_000, b"v"], "a pipeline")
-    eventually(lambda: c.ok("get", "n") == "5000", "the writes arrive at c")
+    eventually(lambda: c.kvctl("get", "n").stdout == "5000\n", "the writes arrive at c")
     check_equal(c.http("/health")[0], 200, "/health over HTTPS")
     check(c.metrics()["starling_ready"] == 1, "/metrics over HTTPS")
     b.kill()
@@ -258,6 +258,7 @@ def scenario_turn_tls_on_in_a_running_cluster(lab):
             node.flags.remove("--tls-allow-plain")
             node.restart()
             eventually(lambda n=node: count_up(n) == 2, f"{node.name} is back with TLS only")
+        eventually(lambda: min(counts.values()) > 100, "every node has taken more than 100 writes")
     finally:
         stop.set()
         for writer in writers:
@@ -265,7 +266,6 @@ def scenario_turn_tls_on_in_a_running_cluster(lab):
     for node in nodes:
         node.wait_converged()
     for name, count in counts.items():
-        check(count > 100, f"{name} took only {count} writes")
         found = {int(node.ok("get", name)) for node in nodes}
         check(len(found) == 1 and count <= found.pop() <= count + 10, f"{name}: {count} writes were acknowledged, {found} are there")
 
@@ -294,7 +294,7 @@ def scenario_renewed_certificates(lab):
     authority.cert("sign", "a", "--days", "20")
     for door in ("resp", "client", "http"):
         eventually(lambda d=door: served_until(a.doors[d], context) != before, f"the {door} door shows the new certificate")
-    check_contains(a.http("/health")[1], "expires in 19 days", "/health")
+    eventually(lambda: "expires in 19 days" in a.http("/health")[1], "/health names the end")
     ends = [value for name, value in a.metrics().items() if name.startswith("starling_tls_certificate_expiry") and "tls.crt" in name]
     check(len(ends) == 1 and 19 < (ends[0] - time.time()) / 86_400 <= 20, f"the metric: {ends}")
     check_equal(client.ping(), True, "a connection that was open")

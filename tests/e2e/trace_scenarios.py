@@ -5,7 +5,7 @@ import time
 
 from certificates import Authority
 from collector import Collector
-from harness import check, check_contains, check_equal, eventually, free_address
+from harness import check, check_contains, check_equal, check_in_time, eventually, free_address
 from native import Connection
 from resp_client import OK, is_error
 from resp_client import Connection as RespConnection
@@ -61,7 +61,7 @@ def scenario_way_of_a_write(lab):
         check_equal(len({span.id for span in spans}), 6, "ids of spans")
         check_equal({span.trace for span in collector.spans}, {TRACE}, "traces that nobody has asked for")
         for node in (b, c):
-            eventually(lambda node=node: node.ok("get", "behind") == "1", f"{node.name} has the write behind")
+            eventually(lambda node=node: node.kvctl("get", "behind").stdout == "1\n", f"{node.name} has the write behind")
 
 
 def scenario_transaction_and_error(lab):
@@ -144,7 +144,7 @@ def scenario_collector_away(lab):
     begun = time.monotonic()
     a.ok("set", "k", "x")
     a.stop()
-    check(time.monotonic() - begun < 10, "a node stops although its collector is away")
+    check_in_time(time.monotonic() - begun < 10, "a node stops although its collector is away")
 
 
 def scenario_collector_with_tls(lab):
@@ -175,12 +175,12 @@ def scenario_slow_collector(lab):
                 begun = time.monotonic()
                 client.pipeline(commands)
                 slowest = max(slowest, time.monotonic() - begun)
-        check(slowest < 5, f"a pipeline of 100 commands took {slowest:.1f} s")
+        check_in_time(slowest < 5, f"a pipeline of 100 commands took {slowest:.1f} s")
         eventually(lambda: a.metrics()["starling_trace_spans_dropped_total"] > 0, "dropped spans")
         check_equal(a.metrics()["starling_trace_spans_sent_total"], 0, "spans that the collector has taken")
         begun = time.monotonic()
         a.stop()
-        check(time.monotonic() - begun < 10, "a node stops although its collector does not answer")
+        check_in_time(time.monotonic() - begun < 10, "a node stops although its collector does not answer")
 
 
 def scenario_some_nodes_without_traces(lab):

@@ -10,10 +10,12 @@ import subprocess
 import time
 
 from certificates import Authority
-from harness import check, check_contains, check_equal, count_up, eventually, free_address, need_program, need_redis_py, tls_environment
+from harness import check, check_contains, check_equal, check_in_time, count_up, eventually, free_address, need_program, need_redis_py
+from harness import tls_environment
 from node_client_scenarios import installed
 from packet_network import PacketNetwork
 from resp_client import OK, Closed, Connection, is_error
+from semantics_scenarios import converge
 from tls_scenarios import redis_cli, redis_py
 
 
@@ -127,6 +129,7 @@ def scenario_changes_apart(lab):
     check_equal(at_b.ask(b"PING"), (b"+", b"PONG"), "the other side goes on with the user")
     a.ok("heal")
     c.start()
+    converge(a, b, c)
     for node in (a, b, c):
         eventually(lambda n=node: connection(n).ask(b"ACL", b"USERS") == [b"default", b"y"], f"{node.name} has removed the user")
         check_contains(error_of(connection(node, b"y", b"pw").ask(b"SET", b"k", b"v")), "'set' command", f"{node.name}: what a revoked")
@@ -195,7 +198,7 @@ def scenario_slow_logins(lab):
         check_equal(other.ask(b"PING"), (b"+", b"PONG"), "PING")
         slowest = max(slowest, time.monotonic() - begin)
         time.sleep(0.002)
-    check(slowest < 0.2 * float(os.environ.get("STARLING_SLOWER", "1")), f"another client waited {slowest:.3f} s")
+    check_in_time(slowest < 0.2 * float(os.environ.get("STARLING_SLOWER", "1")), f"another client waited {slowest:.3f} s")
     host, port = a.doors["resp"].split(":")
     with socket.create_connection((host, int(port)), 10, source_address=("127.0.0.2", 0)) as elsewhere:
         elsewhere.sendall(b"AUTH x pw\r\n")

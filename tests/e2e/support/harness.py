@@ -19,7 +19,7 @@ import urllib.error
 import urllib.request
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
-BIN = pathlib.Path(os.environ.get("STARLING_BIN", ROOT / "build" / "bin"))
+BIN = pathlib.Path(os.environ.get("STARLING_BIN", ROOT / "build" / "bin")).absolute()
 PATIENCE = int(os.environ.get("STARLING_PATIENCE", 30))  # seconds: generous, because the machine may be busy
 IS_SLOW = "STARLING_PATIENCE" in os.environ  # kvctl gets longer timeouts, too
 PIPE_PATIENCE = 60
@@ -44,6 +44,12 @@ class TooLate(Failed):
 def check(truth, message):
     if not truth:
         raise Failed(message)
+
+
+def check_in_time(truth, message):
+    """For an upper bound on time, and for whatever else holds only while no process stands still."""
+    if not truth:
+        raise TooLate(message)
 
 
 def check_equal(actual, expected, what):
@@ -147,6 +153,7 @@ class Node:
         self.lab, self.name, self.data, self.join, self.flags = lab, name, data, join, flags
         self.doors = {door: free_address() for door in ("client", "peer", "resp", "http")}
         self.environment = {}  # added to ours
+        self.working_directory = None  # ours
         self.certificate = None  # of clients, if the node speaks TLS: a directory with ca.crt, tls.crt and tls.key
         self.process = None
         self.log_path = lab.path / f"{name}.log"
@@ -169,7 +176,8 @@ class Node:
         """Starts the process without waiting."""
         with open(self.log_path, "ab") as log:
             environment = {**os.environ, **self.environment}
-            self.process = subprocess.Popen(self.command(*more), stdout=subprocess.PIPE, stderr=log, env=environment)
+            self.process = subprocess.Popen(self.command(*more), stdout=subprocess.PIPE, stderr=log, env=environment,
+                                            cwd=self.working_directory)  # fmt: skip
 
     def await_ready_line(self):
         """Waits for the line that kvd prints once it serves clients. A new node has caught up by then."""
@@ -260,10 +268,20 @@ class Node:
 
     def wait_converged(self, seconds=PATIENCE):
         """Waits until all members that this node reaches are equal; others may be away."""
-        done = self.kvctl("wait", "converged", "--timeout", f"{seconds}s", timeout=seconds + 30)
-        if done.returncode == 9:  # a member that has just started may not be connected yet
+
+        def wait():
+            return self.kvctl("wait", "converged", "-o", "json", "--timeout", f"{seconds}s", timeout=seconds + 30)
+
+        def misses_a_running_node(told):
+            missed = set(told["unreachable"]) - set(told["members"])  # a replaced member has the name of its successor
+            return any(node.name in missed and node.alive() for node in self.lab.nodes)
+
+        done = wait()
+        for attempt in range(5):  # a member that has just started, or whose link was just healed, may not be connected yet
+            if done.returncode != 9 or (attempt > 0 and not misses_a_running_node(json.loads(done.stdout))):
+                break
             time.sleep(1)
-            done = self.kvctl("wait", "converged", "--timeout", f"{seconds}s", timeout=seconds + 30)
+            done = wait()
         check(done.returncode in (0, 9), f"kvctl wait converged on {self.name}: {done.returncode}: {done.stderr}")
 
     def export(self):

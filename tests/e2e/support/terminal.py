@@ -7,6 +7,7 @@ import select
 import signal
 import struct
 import termios
+import time
 
 from harness import BIN, PATIENCE, Failed, TooLate, eventually
 
@@ -26,9 +27,11 @@ class Terminal:
 
     def until(self, part):
         """Reads the output up to the next `part`, and returns the bytes before it."""
+        end = time.monotonic() + PATIENCE  # `kvctl top` never falls silent
         while part not in self.said:
-            if not select.select([self.file], [], [], PATIENCE)[0]:
-                raise TooLate(f"kvctl says {self.said}, without {part}")
+            left = end - time.monotonic()
+            if left <= 0 or not select.select([self.file], [], [], left)[0]:
+                raise TooLate(f"kvctl says {self.said[-4000:]}, without {part}")
             try:
                 self.said += os.read(self.file, 4096)
             except OSError:
