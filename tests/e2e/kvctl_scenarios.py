@@ -585,3 +585,17 @@ def scenario_stderr_gone(lab):
             command = ["sh", "-c", f'exec "$@" {redirection}', "sh", BIN / "kvctl", "-n", a.doors["client"], *words]
             check_equal(subprocess.run(command, capture_output=True, timeout=60).returncode, code, f"{words} {redirection}")
     check_equal(a.ok("get", "n"), "2", "the work")
+
+
+def scenario_first_node_hangs(lab):
+    """kvctl -n A,B goes to B in time if A hangs"""
+    a, b = lab.node("a"), lab.node("b")
+    b.ok("set", "k", "of b")
+    a.process.send_signal(signal.SIGSTOP)
+    try:
+        done = run_kvctl("-n", f"{a.doors['client']},{b.doors['client']}", "--timeout", "4s", "get", "k")
+    finally:
+        a.process.send_signal(signal.SIGCONT)
+    if done.returncode == 5:
+        raise TooLate(f"b has not answered in time: {done.stderr}")
+    check_equal((done.returncode, done.stdout), (0, "of b\n"), "the answer")

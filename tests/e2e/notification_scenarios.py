@@ -221,3 +221,20 @@ def scenario_near_caches(lab):
         eventually(is_right, "the cache is right on one side of a cut")
     a.wait_converged()
     eventually(is_right, "the cache is right after the cut")
+
+
+def scenario_no_false_events(lab):
+    """a set that keeps the elements of another node gives no del; scripts and users give no events at all"""
+    a, b = lab.cluster("a", "b")
+    at_a, on_b = client(a.doors["resp"]), Listener(b.doors["resp"])
+    at_a.sadd("s", "x")
+    converge(a, b)
+    with cut_off(a):
+        at_a.srem("s", "x")
+        on_b.redis.sadd("s", "y")
+        on_b.redis.config_set("notify-keyspace-events", "EA")
+    converge(a, b)
+    at_a.script_load("return 1")
+    at_a.execute_command("ACL", "SETUSER", "app", "on")
+    converge(a, b)
+    check_equal((on_b.since(), on_b.redis.smembers("s")), ([("__keyevent@0__:srem", "s")], {b"y"}), "events and elements at b")

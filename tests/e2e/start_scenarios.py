@@ -300,3 +300,16 @@ def scenario_stop_at_once(lab):
     for _ in range(5):
         node.restart()  # checks the exit code
     check_equal(node.ok("redis", "DBSIZE").strip(), str(many), "keys")
+
+
+def scenario_join_after_a_start_alone(lab):
+    """a node that first ran alone, as the package starts it, says so if a later --join reaches nobody"""
+    a, b = lab.node("a"), lab.node("b")
+    check_equal(b.status()["reasons"], [], "the reasons of a single node")
+    a.stop()
+    b.join = [a.doors["peer"]]
+    b.restart()
+    eventually(lambda: "refused" in "".join(b.status()["reasons"]), "kvctl status names the problem of --join")
+    check_contains(b.status()["reasons"][0], "this node serves only its own data", "the reason")
+    a.start()
+    eventually(lambda: b.status()["reasons"] == [], "the reason has gone")

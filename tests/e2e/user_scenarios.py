@@ -4,6 +4,7 @@ import base64
 import hashlib
 import os
 import select
+import shutil
 import socket
 import ssl
 import subprocess
@@ -275,3 +276,42 @@ def scenario_categories_of_redis(lab):
     check(len(both) > 300, f"only {len(both)} commands are on both sides")
     check_equal({name: here[name] for name in both}, {name: there[name] for name in both}, "categories")
     return f"{len(both)} commands"
+
+
+def scenario_password_file_on_a_full_disk(lab):
+    """a node with --default-password-file starts on a full disk if it has users, and never without a login"""
+    disk = lab.tmpfs("small", 64)
+    a = lab.node("a", data=disk / "a")
+    a.stop()
+
+    def fill():
+        (disk / "other").write_bytes(bytes(shutil.disk_usage(disk).free - (12 << 20)))
+
+    fill()
+    flag = ("--default-password-file", password_file(lab))
+    check_contains(a.refuses_to_start(1, *flag), "the disk is nearly full", "the start of a node without users")
+    (disk / "other").unlink()
+    a.start(*flag)
+    check_equal(connection(a, b"top").ask(b"SET", b"k", b"v"), OK, "a write")
+    a.stop()
+    fill()
+    a.launch(*flag)
+    eventually(lambda: "the stored users stay as they are" in a.log(), "the log tells of the flag")
+    check_contains(error_of(connection(a).ask(b"GET", b"k")), "NOAUTH", "a client without a login")
+    check_equal(connection(a, b"top").ask(b"DEL", b"k"), 1, "the delete that makes room")
+
+
+def scenario_password_file_of_a_forgotten_member(lab):
+    """a forgotten member with --default-password-file starts, so that an operator can reach it"""
+    a, _, c = lab.cluster("a", "b", "c")
+    c.restart("--default-password-file", password_file(lab))
+    login = {"env": {"KVCTL_USER": "default", "KVCTL_PASSWORD": "top"}}
+    c.ok("wait", "converged", "--timeout", "30s", **login)
+    c.stop()
+    eventually(lambda: a.kvctl("forget", "c", **login).returncode == 0, "c is forgotten")
+    c.launch()
+    eventually(lambda: "refuse this node for good" in c.kvctl("status", "--no-digest", "-o", "json", **login).stdout, "c learns of it")
+    c.stop()
+    c.launch("--default-password-file", password_file(lab))
+    eventually(lambda: "the stored users stay as they are" in c.log(), "the log tells of the flag")
+    check_contains(c.kvctl("status", "--no-digest", "-o", "json", **login).stdout, "refuse this node for good", "kvctl status")
