@@ -69,7 +69,7 @@ def scenario_celery(lab):
 
 
 def send_tasks(lab, a, b):
-    shop = Application(a)
+    shop, r = Application(a), client_of(b)
     with worker(lab, b) as first:
         counts = [shop.send("count_words", text) for text in TEXTS]
         check_equal([result.get(PATIENCE)["the"] for result in counts], [2] * len(TEXTS), "words of each text")
@@ -84,8 +84,8 @@ def send_tasks(lab, a, b):
         check_equal([type(quotient.get(PATIENCE, propagate=False)), quotient.state], [ZeroDivisionError, "FAILURE"], "an error")
         film = shop.send("render", 600)
         eventually(lambda: film.state == "PROGRESS", "the worker has begun")
+        eventually(lambda: r.hlen("unacked") <= 1, "the worker has acknowledged the earlier tasks")
         os.killpg(first.pid, signal.SIGKILL)
-    r = client_of(b)
     check_equal([r.hlen("unacked"), film.state], [1, "PROGRESS"], "the task of the worker that died")
     # The next worker looks for such tasks when it starts, and then every 100 seconds.
     eventually(lambda: r.zrange("unacked_index", 0, 0, withscores=True)[0][1] < time.time() - 2, "the task may be repeated")

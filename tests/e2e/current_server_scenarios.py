@@ -137,7 +137,7 @@ def scenario_following_valkey(lab):
 def scenario_deadlines_that_were_extended(lab):
     """keys and fields whose first deadline is over live on if the source has extended it: in an AOF, and while --follow is behind"""
     a, b = lab.node("a"), lab.node("b")
-    with server(REDIS, "--appendonly", "yes", "--enable-debug-command", "yes") as redis:
+    with server(REDIS, "--appendonly", "yes", "--appendfsync", "no", "--enable-debug-command", "yes") as redis:
         door = Door(redis.address)
         follower = Follower(lab, a, redis.address)
         follower.await_line("following the changes")
@@ -200,12 +200,12 @@ class Cluster:
         self.servers.close_slot(slot, target)
         self.owners[tag] = target
 
-    def begin_move(self, tag, target, is_slow=False):
+    def begin_move(self, tag, target, ms_a_key=0):
         source, slot = self.doors[self.owners[tag]], self.slots[tag]
         owner = self.servers.nodes[self.owners[tag]].address.encode()
         eventually(lambda: owner in self.doors[target].run(f"EXISTS {{{tag}}}")[0][1], "the new master knows the old one")
         self.moving = True
-        source.ok(f"CONFIG SET rdb-key-save-delay {50_000 if is_slow else 0}")
+        source.ok(f"CONFIG SET rdb-key-save-delay {ms_a_key * 1000}")
         if self.name == REDIS:
             self.doors[target].ok(f"CLUSTER MIGRATION IMPORT {slot} {slot}")
         else:
@@ -237,6 +237,7 @@ class Cluster:
         door = self.doors[target if self.name == REDIS else self.owners[tag]]
         door.ok("CLUSTER MIGRATION CANCEL ALL" if self.name == REDIS else "CLUSTER CANCELSLOTMIGRATIONS")
         eventually(self.moves_rest, "the move is cancelled")
+        self.doors[self.owners[tag]].ok("CONFIG SET rdb-key-save-delay 0")
         self.moving = False
 
     def add_master(self):
@@ -256,13 +257,13 @@ def moving_slots(lab, name):
         cluster.write(150)
 
         target = following("a")  # the full copy of this master has a part of a slot
-        cluster.begin_move("a", target, is_slow=True)
+        cluster.begin_move("a", target, ms_a_key=50)
         time.sleep(0.2)
         follower = Follower(lab, a, address)
         stack.callback(follower.process.kill)
         cluster.finish_move("a", target)
         follower.await_line("following the changes")
-        cluster.begin_move("b", following("b"), is_slow=True)
+        cluster.begin_move("b", following("b"), ms_a_key=1000)  # it must not end before it is cancelled
         for _ in range(4):
             cluster.write()
             time.sleep(0.05)

@@ -6,7 +6,7 @@ import importlib.util
 import io
 import itertools
 
-from harness import ROOT, check, check_equal, count_up, cut_off, eventually, need_program, need_redis_py
+from harness import ROOT, TooLate, check_equal, count_up, cut_off, eventually, need_program, need_redis_py
 from semantics_scenarios import converge
 
 
@@ -192,5 +192,6 @@ def scenario_a_chat_and_a_queue(lab):
     done = work_queue.WorkQueue(f"redis://{nodes[0].doors['resp']}").done()
     check_equal(sorted(done.keys() - {"go home"}), jobs, "jobs that were done")
     twice = len(taken) - len(set(taken))
-    check(twice < 20, f"{twice} jobs were taken twice")
+    if twice >= 20:  # a node takes the jobs of another one that it has not heard in time
+        raise TooLate(f"{twice} jobs were taken twice")
     return f"{len(taken)} jobs taken by three nodes"

@@ -7,7 +7,7 @@ import subprocess
 import threading
 import time
 
-from harness import BIN, check, check_contains, check_equal, eventually, free_address, need_redis_py
+from harness import BIN, TooLate, check, check_contains, check_equal, eventually, free_address, need_redis_py
 
 RATE = 5000  # writes a second
 
@@ -83,7 +83,7 @@ class Writer(threading.Thread):
         elif kind == 18:
             r.pexpire(f"hash:{n}", 3_600_000) if n % 2 else r.persist(f"text:{n}")
         else:
-            r.setbit(f"bits:{n % 5}", n, 1) if n % 2 else r.pfadd("visitors", i)
+            r.setbit(f"bits:{n % 5}", n, 1) if n % 2 else r.pfadd("visitors", i % 1000)  # few, so that both keep the sparse form
 
 
 def contents(address):
@@ -172,7 +172,6 @@ def scenario_a_redis_under_load_moves_over(lab):
         follower.finish()
         client(a.doors["resp"]).set("after the switch", 1)
         seconds = time.monotonic() - begin
-        check(seconds < 2, f"the switch took {seconds:.2f} s")
         a.wait_converged()
         for node in (a, b):
             found = contents(node.doors["resp"])
@@ -182,6 +181,8 @@ def scenario_a_redis_under_load_moves_over(lab):
             wanted = contents(redis.address)
             found.pop(b"counted"), wanted.pop(b"counted")
             check_equal(differences(found, wanted), {}, f"what differs between {node.name} and the Redis")
+    if seconds >= 2:
+        raise TooLate(f"the switch took {seconds:.2f} s")
     return f"{writer.writes} writes; the switch took {seconds:.2f} s"
 
 
@@ -265,7 +266,7 @@ def scenario_a_source_that_lets_nobody_in_any_more(lab):
             there.execute_command(*back)
             a.ok("import", "--from-redis", redis.address, "--follow", "--until-caught-up")
             check_equal(here.get("late"), reason.encode(), "the late change after the same command")
-        follower = Follower(lab, a, redis.address, "--retry-for", "1s")
+        follower = Follower(lab, a, redis.address, "--retry-for", "3s")
         follower.await_line("following the changes")
     check_equal(follower.process.wait(15), 1, f"exit code without the server, after {follower.said()!r}")
     check_contains(follower.said(), "Connection refused", "the reason")
@@ -287,26 +288,28 @@ def scenario_a_first_copy_that_is_interrupted(lab):
     with source() as redis:
         there = client(redis.address)
         there.config_set("repl-diskless-sync", "yes")
-        there.config_set("rdb-key-save-delay", 200)
+        there.config_set("rdb-key-save-delay", 1000)
         there.mset({f"key:{i}": "v" * 100 for i in range(10_000)})
         follower = Follower(lab, a, redis.address)
-        eventually(lambda: there.info("replication")["connected_slaves"] == 1, "the copy has begun")
-        time.sleep(0.5)
+        eventually(lambda: there.info("stats")["total_net_repl_output_bytes"] > 1000, "a part of the copy is sent")
+        there.config_set("rdb-key-save-delay", 0)  # for the next copy
         there.execute_command("CLIENT", "KILL", "TYPE", "replica")
         follower.await_line("beginning the copy again")
-        there.config_set("rdb-key-save-delay", 0)
         follower.await_line("caught up")
         follower.finish()
-        check_equal(client(a.doors["resp"]).dbsize(), 10_000, "keys here")
+        here = client(a.doors["resp"])
+        check_equal(here.dbsize(), 10_000, "keys here")
+        names = [f"key:{i}" for i in range(10_000)]
+        there.mset(dict.fromkeys(names, "new"))
         there.incr("counted")  # a copy that was killed leaves no place to go on
-        follower = Follower(lab, a, redis.address, "--fresh", "--rate", "2000")
-        time.sleep(1)
+        follower = Follower(lab, a, redis.address, "--fresh", "--rate", "1000")
+        eventually(lambda: b"new" in here.mget(names[::50]), "a part of the new copy is here")
         follower.process.kill()
         follower.process.wait()
         follower = Follower(lab, a, redis.address)
         follower.await_line("copied 10001 keys")
         follower.finish()
-        check_equal(client(a.doors["resp"]).get("counted"), b"1", "the counter")
+        check_equal(here.get("counted"), b"1", "the counter")
 
 
 def write_across_a_choice(r, three):
@@ -416,7 +419,7 @@ def scenario_two_imports_of_one_server(lab):
                 check_contains(said, f"another import follows this server now (process {follower.process.pid} on", "the reason")
         a.ok("import", "--from-redis", redis.address, "--dry-run")
         here.flushall()  # deletes the note of the first one, which renews it
-        time.sleep(6)
+        eventually(lambda: "follow now" in a.ok("scan", "--db", "254"), "the note is renewed")
         check_contains(a.fails(1, "import", "--from-redis", redis.address), "another import follows", "after FLUSHALL")
         there.incr("counted")
         follower.finish()

@@ -70,7 +70,7 @@ def scenario_packed_files_and_append_only_files(lab):
         r.rpush("list", "x", "a", "b")
         r.lpop("list")
 
-    with Redis("--appendonly", "yes", "--aof-timestamp-enabled", "yes") as redis:
+    with Redis("--appendonly", "yes", "--appendfsync", "no", "--aof-timestamp-enabled", "yes") as redis:
         there = client(redis.address)
         there.mset({f"key:{i}": "v" * 50 for i in range(1000)})
         write(there)
@@ -245,7 +245,7 @@ def scenario_a_dump_goes_on_where_it_was(lab):
         there.save()
         dump = pathlib.Path(redis.directory) / "dump.rdb"
         command = [BIN / "kvctl", "-n", a.doors["client"], "import", dump, "--journal", journal]
-        with subprocess.Popen([*command, "--rate", "60000"], stderr=subprocess.DEVNULL) as process:
+        with subprocess.Popen([*command, "--rate", "15000"], stderr=subprocess.DEVNULL) as process:
             eventually(lambda: journal.exists() and journal.read_text().count("\n") > 4, "a part is loaded", step=0.005)
             process.kill()
         said = subprocess.run([*command, "-o", "json"], capture_output=True, text=True, timeout=60, check=True).stdout

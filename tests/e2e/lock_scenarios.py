@@ -43,6 +43,7 @@ def scenario_redis_py_lock(lab):
     converge(a, b)
     check_equal([other.acquire(blocking=False), error_of(lock.release)], [True, "LockError"], "after the release")
     other.release()
+    converge(a, b)
 
     brief = on_a.lock("door", timeout=0.05)
     check(brief.acquire(), "a brief lock")
@@ -88,6 +89,7 @@ def scenario_django_cache(lab):
     """django-redis: cache.incr and cache.lock of six threads lose nothing, and the other node has the same cache"""
     a, b = lab.cluster("a", "b")
     cache = django_cache(a)
+    start = time.monotonic()
     cache.set_many({"visits": 0, "free": 100, "sales": []})
 
     def buy(number):
@@ -98,7 +100,8 @@ def scenario_django_cache(lab):
                 mine.set_many({"free": mine.get("free") - 1, "sales": mine.get("sales") + [(number, i)]})
 
     in_threads(6, buy)
-    check(590 < cache.ttl("visits") <= 600, f"INCR kept {cache.ttl('visits')} s")
+    left = cache.ttl("visits")
+    check(599 - (time.monotonic() - start) <= left <= 600, f"INCR kept {left} s")
     converge(a, b)
     for each in (cache, django_cache(b)):
         found = each.get_many(["visits", "free"])

@@ -162,7 +162,7 @@ def scenario_an_import_that_was_interrupted(lab):
         for i in range(300_000):
             pipe.set(f"key:{i}", i)
         pipe.execute()
-        with subprocess.Popen([*command, redis.address], stderr=subprocess.DEVNULL) as process:
+        with subprocess.Popen([*command, redis.address, "--rate", "20000"], stderr=subprocess.DEVNULL) as process:
             eventually(lambda: journal.exists() and journal.read_text().count("\n") > 6, "some pages are loaded", step=0.001)
             process.kill()
         here = client(a.doors["resp"])
@@ -208,10 +208,10 @@ def scenario_a_connection_that_is_lost_during_an_import(lab):
         for i in range(20_000):
             pipe.set(f"key:{i}", i)
         pipe.execute()
-        command = [BIN / "kvctl", "-n", a.doors["client"], "import", "--rate", "20000", "--from-redis", redis.address]
+        command = [BIN / "kvctl", "-n", a.doors["client"], "import", "--rate", "4000", "--from-redis", redis.address]
         with subprocess.Popen(command, stderr=subprocess.PIPE, text=True) as process:
             here = client(a.doors["resp"])
-            for wanted in 3000, 9000:
+            for wanted in 2000, 6000:
                 eventually(lambda: here.dbsize() > wanted, "a part is loaded", step=0.001)
                 redis.client.execute_command("CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes")
             said = process.stderr.read()
@@ -274,7 +274,7 @@ def scenario_chosen_keys_of_an_append_only_file(lab):
 
     a = lab.node("a")
     here = client(a.doors["resp"])
-    with Redis("--appendonly", "yes") as redis:
+    with Redis("--appendonly", "yes", "--appendfsync", "no") as redis:
         there, three = client(redis.address), client(redis.address, db=3)
         there.mset({"user:1": 1, "user:2": 2, "other": "theirs"})
         there.rename("user:1", "away")

@@ -2,10 +2,10 @@
 
 import contextlib
 import fcntl
-import shutil
 import subprocess
 
-from harness import BIN, PIPE_PATIENCE, ROOT, Failed, count_up, eventually, need_program
+from harness import BIN, PIPE_PATIENCE, ROOT, Failed, TooLate, need_program
+from redis_py_scenarios import await_cluster_nodes
 
 PROGRAMS = ROOT / "tests" / "npm"
 
@@ -20,7 +20,9 @@ def installed():
         wanted, there = PROGRAMS / "package-lock.json", directory / "package-lock.json"
         fresh = there.exists() and there.read_bytes() == wanted.read_bytes() and (directory / "complete").exists()
         for file in PROGRAMS.iterdir():
-            shutil.copy(file, directory)
+            copy = directory / file.name
+            if not copy.exists() or copy.read_bytes() != file.read_bytes():  # another scenario may be reading it
+                copy.write_bytes(file.read_bytes())
         if not fresh:
             (directory / "complete").unlink(missing_ok=True)
             done = subprocess.run(["npm", "ci", "--cache", directory / "cache"], cwd=directory, capture_output=True, text=True, timeout=600)
@@ -33,14 +35,15 @@ def installed():
 def start(node, other):
     """Both see each other afterwards. Else clients of a cluster would soon learn of a change, and ask for the nodes again."""
     node.start()
-    for one in (node, other):
-        eventually(lambda one=one: count_up(one) == 1, f"{one.name} sees the other one")
+    await_cluster_nodes(node, other)
 
 
 def run(lab, program, *arguments, flags=()):
     """Each step is a line; `restart`, `kill` and `start` are requests."""
     directory = installed()
     a, b = lab.cluster("a", "b", flags=flags)
+    if "--redis-cluster" in flags:
+        await_cluster_nodes(a, b)
     orders = {"restart\n": a.restart, "kill\n": a.kill, "start\n": lambda: start(a, b)}
     command = ["node", directory / program, a.doors["resp"], b.doors["resp"], *arguments]
     steps = 0
@@ -53,7 +56,7 @@ def run(lab, program, *arguments, flags=()):
                 elif line.startswith("ok: "):
                     steps += 1
                 else:
-                    raise Failed(line + process.stdout.read())
+                    raise (TooLate if line.startswith("late: ") else Failed)(line + process.stdout.read())
             if process.wait(PIPE_PATIENCE) != 0:
                 raise Failed(f"{program} ended with {process.returncode}")
         finally:

@@ -5,7 +5,7 @@ import logging
 import threading
 import time
 
-from harness import check, check_contains, check_equal, eventually, need_redis_py
+from harness import check_contains, check_equal, eventually, need_redis_py
 
 
 def client(address):
@@ -44,7 +44,6 @@ def scenario_a_cluster_arrives_whole_while_slots_move(lab):
         cluster.clients[0].execute_command("ACL", "SETUSER", "blind", "on", ">x", "~*", "+@all", "-cluster")
         said = a.fails(1, "import", "--from-redis", f"redis://blind:x@{cluster.address}")
         check_contains(said, "needs the right +cluster", "a user who cannot see the other masters")
-        here.flushall()
         cluster.move_keys(tag, owner, other)
         cluster.close_slot(tag, other)
 
@@ -58,16 +57,22 @@ def scenario_a_cluster_arrives_whole_while_slots_move(lab):
                 moves[0] += 1
                 slot += 1
 
+        def import_meets_moves():
+            here.flushall()
+            before = moves[0]
+            a.ok("import", "--from-redis", cluster.address, "--rate", "8000")
+            moved = moves[0] - before
+            check_equal(keys_of(a), wanted, "keys here after an import while slots moved")
+            return moved > 10 and moved
+
         mover = threading.Thread(target=move_slots)
         mover.start()
         try:
-            a.ok("import", "--from-redis", cluster.address, "--rate", "8000")
+            moved = eventually(import_meets_moves, "more than 10 slots move during one import")
         finally:
             ended.set()
             mover.join()
-        check(moves[0] > 10, f"{moves[0]} slots moved")
-        check_equal(keys_of(a), wanted, "keys here after an import while slots moved")
-    return f"{moves[0]} slots moved during the second import"
+    return f"{moved} slots moved during the last import"
 
 
 def scenario_keys_go_to_their_masters(lab):

@@ -1,12 +1,15 @@
 """python3-redis, unmodified, as applications use it: against redis-server for the same replies, and on a cluster."""
 
 import asyncio
+import contextlib
 import random
 import threading
 import time
 
 from an_application import error_of, steps, steps_with_any_bytes
 from harness import check, check_equal, count_up, cut_off, eventually, need_redis_py
+from resp_client import Connection
+from semantics_scenarios import converge
 
 MIB = 1 << 20
 PATIENCE = 60  # seconds that a client waits for one reply
@@ -20,6 +23,13 @@ def client(address, **options):
 
 def client_of(node, **options):
     return client(node.doors["resp"], **options)
+
+
+def await_cluster_nodes(*nodes):
+    """Waits until each node names all of them in CLUSTER NODES. A node names a member once it has heard that this one is ready."""
+    for node in nodes:
+        with contextlib.closing(Connection(node.doors["resp"], 2)) as door:
+            eventually(lambda: door.ask(b"CLUSTER", b"NODES").count(b"\n") == len(nodes), f"{node.name} names all nodes")
 
 
 def scenario_an_application_cannot_tell_the_difference(lab):
@@ -147,6 +157,7 @@ def scenario_expiry(lab):
     on_a.set("lasting", "v", ex=1000)
     on_a.set("kept", "v", ex=1000)
     check(on_a.persist("kept"), "PERSIST")
+    a.wait_converged()  # else b may have two keys because the others are still on their way
     for r in (on_a, on_b):
         eventually(lambda r=r: r.dbsize() == 2, "all other keys go")
         check_equal(set(r.scan_iter()), {"lasting", "kept"}, "keys that stay")
@@ -186,7 +197,7 @@ def scenario_publish_and_subscribe(lab):
     leaving = r.pubsub()
     leaving.subscribe("news")
     eventually(lambda: publisher.pubsub_numsub("news") == [("news", 2)], "both listen")
-    check_equal(publisher.pubsub_numpat(), 1, "patterns")
+    eventually(lambda: publisher.pubsub_numpat() == 1, "the pattern is counted")
     check_equal(sorted(publisher.pubsub_channels()), ["news", "weather"], "channels")
     for i in range(500):
         check_equal(publisher.publish("log.app", f"line {i}"), 1, "listeners of a pattern")
@@ -224,9 +235,9 @@ def scenario_publish_to_other_nodes(lab):
     listeners = []
     for node in (a, b, c):
         listener = client_of(node, decode_responses=False).pubsub(ignore_subscribe_messages=True)
-        listener.subscribe("news")
         if node is c:
-            listener.psubscribe("lo*")
+            listener.psubscribe("lo*")  # first, so that a knows of the pattern when it counts this subscriber
+        listener.subscribe("news")
         listeners.append(listener)
         wanted = (len(listeners), int(node is c))
         eventually(lambda n=node, w=wanted: (client_of(n).pubsub_numsub("news")[0][1], client_of(n).pubsub_numpat()) == w, "all listen")
@@ -392,7 +403,7 @@ def scenario_a_node_is_killed_under_its_clients(lab):
             thread.join()
     check_equal(problems, [], "problems of the writers")
     eventually(a.is_ready, "a is ready")
-    a.wait_converged()
+    converge(a, b)
     for node in (a, b):
         r = client_of(node)
         for name, last in acknowledged.items():
@@ -440,6 +451,7 @@ def scenario_redis_cluster(lab):
     """RedisCluster uses the node that it asked; made again, it uses another one when that dies"""
     redis = need_redis_py()
     a, b = lab.cluster("a", "b", flags=["--redis-cluster"])
+    await_cluster_nodes(a, b)
     seeds = [node.doors["resp"].rsplit(":", 1) for node in (a, b)]
 
     def cluster():
@@ -471,7 +483,7 @@ def scenario_replicas_tell_that_a_member_has_gone(lab):
     eventually(lambda: count_up(b) == 0, "b misses a")
     time.sleep(1.1)  # b looks at its members once a second
     a.start()
-    eventually(lambda: count_up(b) == 1, "b sees a")
+    await_cluster_nodes(a, b)
     with client_of(b).client() as client:
         client.execute_command("READONLY")
         check_equal(client.get("k"), "7", "a read at a replica")

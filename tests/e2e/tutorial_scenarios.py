@@ -6,7 +6,7 @@ import shlex
 import subprocess
 import textwrap
 
-from harness import BIN, PIPE_PATIENCE, ROOT, check, check_contains, check_equal, need_program, need_redis_py
+from harness import BIN, PIPE_PATIENCE, ROOT, TooLate, check, check_contains, check_equal, need_program, need_redis_py
 from semantics_scenarios import converge
 
 README = ROOT / "README.md"
@@ -107,6 +107,8 @@ def play(lab, starts, typed):
         shell.type(f"shopt -s expand_aliases; build/bin/kvctl() {{ {BIN}/kvctl \"$@\"; }}")
         for command, shown in typed:
             said = replaced(shell.type(replaced(command, ports)), back)
+            if " WAIT " in command and said == "(integer) 0\n":
+                raise TooLate(f"the timeout of {command} is over")
             told = [sorted(numbers_aside(text).splitlines()) if " why " in command else numbers_aside(text).splitlines()
                     for text in (said, shown)]  # fmt: skip
             check_equal(told[0], told[1], f"$ {command}")

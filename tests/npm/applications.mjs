@@ -14,14 +14,15 @@ const on_a = new Redis(at(a));
 const on_b = new Redis(at(b));
 const pause = (ms) => new Promise((done) => setTimeout(done, ms));
 
-// The most of 20 tasks that were at work at the same moment.
-async function most_at_once(lock) {
+// The most of 20 tasks that were at work at the same moment. The first ones stay until all places are taken.
+async function most_at_once(places, lock) {
   let inside = 0;
   let most = 0;
   await Promise.all(times(20, async () => {
     const mine = lock();
     await mine.acquire();
     most = Math.max(most, ++inside);
+    await eventually('all places are taken', () => most >= places);
     await pause(2);
     --inside;
     await mine.release();
@@ -59,7 +60,7 @@ await run({
     }, /refused/);
   },
   async redis_semaphore() {
-    assert.equal(await most_at_once(() => new Mutex(on_a, 'door', patience)), 1);
-    assert.equal(await most_at_once(() => new Semaphore(on_a, 'seats', 3, patience)), 3);
+    assert.equal(await most_at_once(1, () => new Mutex(on_a, 'door', patience)), 1);
+    assert.equal(await most_at_once(3, () => new Semaphore(on_a, 'seats', 3, patience)), 3);
   },
 });

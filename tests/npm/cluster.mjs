@@ -16,6 +16,7 @@ await run({
     assert.deepEqual(cluster.nodes('slave').map((node) => node.options.port), [split(b).port]);
     const near = await cluster.nodes('master')[0].dbsize();
     assert.equal(near, 50);
+    assert.equal(await cluster.nodes('master')[0].wait(1, 0), 1); // the other node has the keys before this one dies
     globalThis.io = cluster;
   },
   async ioredis_goes_to_another_node_when_it_dies() {

@@ -46,13 +46,16 @@ await run({
     const heard = [];
     listener.on('message', (channel, text) => heard.push([channel, text]));
     listener.on('pmessageBuffer', (pattern, channel, bytes) => heard.push([pattern, bytes]));
+    const known = (count) => eventually(`a counts ${count} subscribers`, async () => (await r.pubsub('NUMSUB', 'news'))[1] === count);
     await listener.subscribe('news');
+    await known(1);
     times(500, (i) => r.publish('news', i));
     await eventually('all is heard', () => heard.length >= 500);
     assert.deepEqual(heard, times(500, (i) => ['news', `${i}`]));
     heard.length = 0;
-    await listener.unsubscribe('news');
     await listener.psubscribe('bytes.*');
+    await listener.unsubscribe('news');
+    await known(0); // so a knows of the pattern, too
     await r.publish('bytes.all', all_bytes);
     await eventually('bytes are heard', () => heard.length > 0);
     assert.deepEqual(heard, [['bytes.*', all_bytes]]);

@@ -55,12 +55,14 @@ await run({
     const listener = await client(b);
     const heard = [];
     await listener.subscribe('news', (text, channel) => heard.push([channel, text]));
+    await eventually('a counts the subscriber', async () => (await r.pubSubNumSub('news')).news === 1);
     await Promise.all(times(500, (i) => r.publish('news', `${i}`)));
     await eventually('all is heard', () => heard.length >= 500);
     assert.deepEqual(heard, times(500, (i) => ['news', `${i}`]));
     heard.length = 0;
     await listener.pSubscribe('bytes.*', (bytes) => heard.push(bytes), true);
     await listener.sSubscribe('shard', (text) => heard.push(text));
+    await eventually('a knows of both', async () => (await r.pubSubShardNumSub('shard')).shard === 1); // they arrive in order
     await r.publish('bytes.all', all_bytes);
     await r.sPublish('shard', 'of all');
     await eventually('both are heard', () => heard.length >= 2);

@@ -42,7 +42,7 @@ await run({
   async ioredis_scripts() {
     await on_a.hset('stock', 'apple', 100, 'pear', 5);
     assert.deepEqual(await Promise.all(times(50, () => on_a.take('stock', 'apple', 2))), times(50, (i) => 98 - 2 * i));
-        assert.deepEqual(await on_a.multi().take('stock', 'pear', 1).hget('stock', 'pear').exec(), [[null, 4], [null, '4']]);
+    assert.deepEqual(await on_a.multi().take('stock', 'pear', 1).hget('stock', 'pear').exec(), [[null, 4], [null, '4']]);
     await on_a.script('FLUSH');
     assert.equal(await on_a.take('stock', 'apple', 1), -1);
     await eventually('b has the stock', async () => (await on_b.hget('stock', 'pear')) === '4');
@@ -79,15 +79,15 @@ await run({
 
     const at_a = new Redlock([on_a], { retryCount: 0 });
     const at_b = new Redlock([on_b], { retryCount: 0 });
-    const lock = await at_a.lock('door', 1000);
-    await lock.extend(60_000);
-    assert((await on_a.pttl('door')) > 50_000);
-    await assert.rejects(at_a.lock('door', 1000), Redlock.LockError);
+    const lock = await at_a.lock('door', 60_000);
+    await lock.extend(600_000);
+    assert((await on_a.pttl('door')) > 500_000);
+    await assert.rejects(at_a.lock('door', 60_000), Redlock.LockError);
     await eventually('b has the lock', () => on_b.exists('door'));
-    await assert.rejects(at_b.lock('door', 1000), Redlock.LockError);
+    await assert.rejects(at_b.lock('door', 60_000), Redlock.LockError);
     await lock.unlock();
     await assert.rejects(lock.unlock(), Redlock.LockError);
     await eventually('b has it no longer', async () => !(await on_b.exists('door')));
-    await (await at_b.lock('door', 1000)).unlock();
+    await (await at_b.lock('door', 60_000)).unlock();
   },
 });
