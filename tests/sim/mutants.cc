@@ -48,6 +48,8 @@ constexpr std::array all = {
            200},
     Mutant{"stamps_by_own_clock", "a node stamps entries by its own clock, however wrong",
            "one_clock_ahead", 0},
+    Mutant{"late_heartbeat_sets_clock", "one late heartbeat sets the cluster's clock back",
+           "late_heartbeat", 0},
     Mutant{"clock_stays_ahead", "a restart goes on from a time when the clock was ahead",
            "clock_once_ahead", 0},
     Mutant{"hint_believed", "expiry deletes a key without looking at its deadline again", "", 50},

@@ -371,6 +371,22 @@ void clock_once_ahead(Stage& stage) {
   stage.expect_value(n1, "k", "newer");
 }
 
+// The last heartbeats that n0 gets before a cut are a second late.
+void late_heartbeat(Stage& stage) {
+  const NodeIndex n0 = stage.node();
+  const NodeIndex n1 = stage.node();
+  stage.settle();
+  stage.cluster().network.slow(n1, second);
+  stage.run(second + 300 * ms);
+  stage.isolate(n0);
+  stage.cluster().network.slow(n1, 0);
+  (void)stage.redis(n0, "SET k v PXAT " + std::to_string(stage.cluster().expiry(n0).ms + 300));
+  stage.expect_value(n0, "k", "v");
+  stage.run(500 * ms);
+  stage.expect_redis(n0, "EXISTS k", wire::Result(std::int64_t{0}));
+  stage.heal();
+}
+
 // An expired key, and a field that has ended, is hidden before any node has deleted it, and reads
 // do not delete it.
 void hidden_at_once(Stage& stage) {
@@ -458,6 +474,7 @@ constexpr std::array rows_of_keys = {
              clock_not_adopted},
     Scenario{"clock_once_ahead", "a clock that was once ahead wins no later conflicts",
              clock_once_ahead},
+    Scenario{"late_heartbeat", "a heartbeat that comes late moves no deadline", late_heartbeat},
     Scenario{"hidden_at_once", "reads hide expired keys and fields at once, and write nothing",
              hidden_at_once},
     Scenario{"write_after_expiry", "a write to an expired key deletes the old value first",

@@ -160,7 +160,7 @@ void Replicator::note_clock(Link& link, std::uint64_t clock_ms, Now now) {
   clock_ms = std::min(clock_ms, DeadlineClocks::latest_ms);
   link.clock_skew_ms = static_cast<std::int64_t>(clock_ms) - static_cast<std::int64_t>(now.unix_ms);
   link.clock_ms = clock_ms;
-  link.clock_ahead_ms = group_.deadline_clocks().ahead_ms(clock_ms, now);
+  link.clock.heard(group_.deadline_clocks().ahead_ms(clock_ms, now), now.monotonic_us);
   agree_on_time(now);
 }
 
@@ -207,7 +207,7 @@ void Replicator::agree_on_time(Now now) {
   SmallVector<std::int64_t, 8> ahead_ms;
   for (const auto& [connection, link] : links_) {
     if (link.greeted) {
-      ahead_ms.push_back(link.clock_ahead_ms);
+      ahead_ms.push_back(link.clock.ahead_ms());
     }
   }
   if (ahead_ms.empty()) {

@@ -18,6 +18,7 @@
 #include "server/replica/replication/channels.h"
 #include "server/replica/replication/members.h"
 #include "server/replica/replication/peer_breaker.h"
+#include "server/replica/replication/peer_clock.h"
 #include "server/replica/replication/peer_effects.h"
 #include "server/replica/replication/peer_view.h"
 #include "server/replica/replication/seal_promises.h"
@@ -47,9 +48,9 @@ struct Link {
   std::uint64_t last_heard_us = 0;
   std::uint64_t last_heartbeat_us = 0;  // sent
   std::int64_t clock_skew_ms = 0;
-  std::uint64_t clock_ms = 0;       // its wall clock, as last reported
-  std::int64_t clock_ahead_ms = 0;  // as DeadlineClocks::ahead_ms
-  std::uint64_t told_clocks = 0;    // revision of our deadline clocks that the peer has
+  std::uint64_t clock_ms = 0;  // its wall clock, as last reported
+  PeerClock clock;
+  std::uint64_t told_clocks = 0;  // revision of our deadline clocks that the peer has
   std::uint64_t members_hash = 0;
   std::uint64_t members_sent_us = 0;
 
