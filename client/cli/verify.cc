@@ -170,7 +170,9 @@ bool lags_behind(const Checked& member, const Checked& source) {
     return false;
   }
   const auto answer = reader.client().execute({look});
-  return !answer && answer.error().code == ErrorCode::behind;
+  // The node says `behind` shortly before the deadline, so on a busy machine that comes too late.
+  return !answer &&
+         (answer.error().code == ErrorCode::behind || answer.error().code == ErrorCode::timeout);
 }
 
 std::vector<Checked> members_of(Session& session, const StatusView& view) {
