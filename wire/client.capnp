@@ -108,7 +108,9 @@ struct CommandCode {
   # Scans, which read a snapshot.
   const scan :UInt16 = 60;    # key = prefix, args[0] = cursor ("" to begin), number = max keys
                               # -> list: next cursor, keys ...
-  const export :UInt16 = 61;  # args[0] = cursor, number = max bytes -> list: next cursor, NDJSON lines
+  # args[0] = cursor, number = max bytes -> list: next cursor, NDJSON lines. Times to live count from now, or from the Unix
+  # ms in args[1] if that was within the last minute.
+  const export :UInt16 = 61;
   const backup :UInt16 = 62;  # args[0] = cursor, args[1] = hashes of known blocks, number = max bytes
                               # -> list: next cursor, time and version vector, blocks
   # Explanations, as JSON.

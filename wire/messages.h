@@ -287,11 +287,13 @@ enum class CommandCode : std::uint16_t {
   // streams
   stream_put = 58,  // args = ID, field, value, … -> ok; replaces the entry that has this ID
   // scans, which read a snapshot
-  scan = 60,     // key = prefix, args[0] = cursor ("" to begin), number = max keys -> list: next
-                 // cursor, keys…
-  export_ = 61,  // args[0] = cursor, number = max bytes -> list: next cursor, NDJSON lines
-  backup = 62,   // args[0] = cursor, args[1] = hashes of known blocks, number = max bytes -> list:
-                 // next cursor, time and V of the snapshot, blocks
+  scan = 60,  // key = prefix, args[0] = cursor ("" to begin), number = max keys -> list: next
+              // cursor, keys…
+  // args[0] = cursor, args[1] = Unix ms from which times to live count (optional), number = max
+  // bytes -> list: next cursor, NDJSON lines
+  export_ = 61,
+  backup = 62,  // args[0] = cursor, args[1] = hashes of known blocks, number = max bytes -> list:
+                // next cursor, time and V of the snapshot, blocks
   // explanations, as JSON
   why = 70,
   explain = 71,

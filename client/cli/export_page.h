@@ -27,11 +27,17 @@ inline Result<Page> key_page(Session& session, std::uint8_t db, std::string pref
                                      {.deadline = session.globals().timeout_or(page_patience)});
 }
 
-// Returns the next lines of NDJSON, about 1 MiB. The notes of imports are left out.
-inline Result<Page> export_page(Session& session, const std::string& cursor) {
-  auto page = session.client().call<Page>(
-      {.code = CommandCode::export_, .db = 0, .key = {}, .args = {cursor}, .number = 1 << 20},
-      {.deadline = session.globals().timeout_or(page_patience)});
+// Returns the next lines of NDJSON, about 1 MiB. The notes of imports are left out. Times to
+// live count from `since_ms` (Unix time); without it from the moment at which the node reads.
+inline Result<Page> export_page(Session& session, const std::string& cursor,
+                                std::int64_t since_ms = 0) {
+  auto page =
+      session.client().call<Page>({.code = CommandCode::export_,
+                                   .db = 0,
+                                   .key = {},
+                                   .args = {cursor, std::to_string(since_ms)},
+                                   .number = 1 << 20},
+                                  {.deadline = session.globals().timeout_or(page_patience)});
   if (page) {
     std::erase_if(page->items, [](const std::string& line) {
       return line.starts_with(R"({"db":254,"key":"follow )");

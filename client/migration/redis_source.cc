@@ -182,31 +182,47 @@ RedisSource::Done RedisSource::database(ScanPosition& at) {
   return {};
 }
 
+// Servers before Redis 7 tell only a time to live. That is late by the time that its reply waits.
+RedisSource::Done RedisSource::try_deadlines(const std::string& name) {
+  ask({"PEXPIRETIME", name});
+  const auto reply = answer();
+  if (!reply) {
+    return std::unexpected(reply.error());
+  }
+  has_deadlines_ = !reply->is_error("ERR") && !reply->is_error("NOPERM");
+  return {};
+}
+
 RedisSource::Done RedisSource::page(std::span<const std::string> names) {
+  if (!has_deadlines_ && !names.empty()) {
+    if (auto tried = try_deadlines(names.front()); !tried) {
+      return tried;
+    }
+  }
   for (const std::string& name : names) {
     ask({"TYPE", name});
-    ask({"PTTL", name});
+    ask({*has_deadlines_ ? "PEXPIRETIME" : "PTTL", name});
   }
   std::vector<Key> keys;
   for (const std::string& name : names) {
     const auto type = answer();
-    const auto left_ms = type ? answer() : type;
-    if (!left_ms) {
-      return std::unexpected(left_ms.error());
+    const auto ends = type ? answer() : type;
+    if (!ends) {
+      return std::unexpected(ends.error());
     }
-    if (has_moved(*type, name) || has_moved(*left_ms, name) || type->text == "none") {
+    if (has_moved(*type, name) || has_moved(*ends, name) || type->text == "none") {
       continue;  // the key was moved or deleted meanwhile
     }
-    if (type->is_error() || left_ms->is_error()) {
-      return std::unexpected("\"" + name + "\": " + (type->is_error() ? *type : *left_ms).text);
+    if (type->is_error() || ends->is_error()) {
+      return std::unexpected("\"" + name + "\": " + (type->is_error() ? *type : *ends).text);
     }
     if (known(type->text) == nullptr) {
       left_out_.note("value of the type " + type->text, name);
       continue;
     }
     Key& key = keys.emplace_back(Key{.name = name, .type = type->text, .expires_at_ms = {}});
-    if (left_ms->integer >= 0) {
-      key.expires_at_ms = options_.now_ms() + left_ms->integer;
+    if (ends->integer >= 0) {
+      key.expires_at_ms = ends->integer + (*has_deadlines_ ? 0 : options_.now_ms());
     }
   }
   for (std::size_t i = 0; i < keys.size(); i += keys_at_once) {

@@ -84,6 +84,7 @@ class RedisSource {
   Done pages(std::span<Key*> keys);
   void ask_value(const Key& key);
   [[nodiscard]] std::expected<std::optional<RedisPart>, std::string> value_page(Key& key);
+  Done try_deadlines(const std::string& name);
   Done add_field_deadlines(std::span<RedisPart*> hashes);
   Done rest_of_stream(Key& key);
   Done groups_of_stream(RedisPart& part);
@@ -96,7 +97,8 @@ class RedisSource {
   Options options_;
   std::uint32_t db_ = 0;
   bool asks_ = false;
-  bool has_field_deadlines_ = true;  // until the server does not know HPEXPIRETIME
+  std::optional<bool> has_deadlines_;  // the server answers PEXPIRETIME; unknown at first
+  bool has_field_deadlines_ = true;    // until the server does not know HPEXPIRETIME
   bool stopped_ = false;
   std::set<std::uint16_t> moved_slots_;
   LeftOut left_out_;

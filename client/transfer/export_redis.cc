@@ -101,8 +101,8 @@ int export_to_redis(Session& session, const Invocation& call) {
   Progress progress(0, Progress::Unit::keys);
   std::string cursor;
   do {
-    const std::int64_t asked_at_ms = unix_ms();  // the node counts times to live from here on
-    auto page = export_page(session, cursor);
+    const std::int64_t asked_at_ms = unix_ms();
+    auto page = export_page(session, cursor, asked_at_ms);
     if (!page) {
       progress.clear();
       return fail(globals, session, "export", page.error());

@@ -17,12 +17,29 @@ namespace {
 
 constexpr std::uint64_t idle_snapshot_us = 30'000'000;  // for an export that is not continued
 
-std::optional<std::uint16_t> bucket_named(const std::string& text) {
-  std::uint16_t bucket = 0;
+template <typename Number>
+std::optional<Number> number_in(const std::string& text) {
+  Number number = 0;
   const char* const end = text.data() + text.size();
-  const auto [stop, error] = std::from_chars(text.data(), end, bucket);
-  return error == std::errc() && stop == end && bucket < bucket_count ? std::optional(bucket)
-                                                                      : std::nullopt;
+  const auto [stop, error] = std::from_chars(text.data(), end, number);
+  return error == std::errc() && stop == end ? std::optional(number) : std::nullopt;
+}
+
+std::optional<std::uint16_t> bucket_named(const std::string& text) {
+  const auto bucket = number_in<std::uint16_t>(text);
+  return bucket && *bucket < bucket_count ? bucket : std::nullopt;
+}
+
+// Times to live count from the moment at which the client has asked, so that it can compute the
+// deadlines however long its request has waited. A time that is not plausible comes from a wrong
+// clock, and is ignored.
+void count_from(const std::string& unix_ms, SnapshotJob::Params& job) {
+  constexpr std::int64_t longest_wait_ms = 60'000;
+  const std::int64_t wall_ms = to_wall(job.now_ms, job.clocks.get());
+  const auto asked_ms = number_in<std::int64_t>(unix_ms);
+  if (asked_ms && *asked_ms <= wall_ms && *asked_ms >= wall_ms - longest_wait_ms) {
+    job.now_ms -= wall_ms - *asked_ms;
+  }
 }
 
 // `range`: the first key hash of the part, and the first one behind it; 0: the part has all the
@@ -77,6 +94,9 @@ void SnapshotPages::read(const ClientRequest& request, const wire::Command& comm
     if (job.kind == SnapshotJobKind::backup) {
       job.limit = std::min<std::uint64_t>(job.limit, static_cast<std::uint64_t>(command.number));
       job.known = command.args.size() > 1 ? command.args[1] : std::string();
+    }
+    if (job.kind == SnapshotJobKind::export_ && command.args.size() > 1) {
+      count_from(command.args[1], job);
     }
     if (verifies && command.args.size() > 1) {
       job.bucket = bucket_named(command.args[1]);

@@ -301,31 +301,33 @@ def scenario_chosen_keys_of_an_append_only_file(lab):
 
 
 def scenario_deadlines_stay_while_the_import_waits(lab):
-    """a node, and then a Redis, that stands still for 2 s during the transfer gets keys that expire at the same moment"""
+    """keys expire at the same moment after a transfer in which the node, the Redis or kvctl has stood still"""
     need_redis_py()
     a = lab.node("a")
     here = client(a.doors["resp"])
     with source() as redis:
         pipe = redis.client.pipeline(transaction=False)
-        for i in range(30_000):
+        for i in range(60_000):
             pipe.set(f"key:{i}", i, px=1_000_000)
         pipe.execute()
-        names = [f"key:{i}" for i in range(0, 30_000, 100)]
+        names = [f"key:{i}" for i in range(0, 60_000, 50)]
 
         def deadlines(r):
             return [r.execute_command("PEXPIRETIME", name) for name in names]
 
         wanted = deadlines(redis.client)
-        for process, target, command in [
-            (a.process, here, ["import", "--from-redis", redis.address]),
-            (redis.process, redis.client, ["export", "--to-redis", redis.address]),
+        for target, command in [
+            (here, ["import", "--from-redis", redis.address]),
+            (redis.client, ["export", "--to-redis", redis.address]),
         ]:
-            target.flushall() if target is here else None
+            target.flushall()
             running = subprocess.Popen([BIN / "kvctl", "-n", a.doors["client"], *command], stderr=subprocess.DEVNULL)
-            time.sleep(0.1)
-            process.send_signal(signal.SIGSTOP)
-            time.sleep(2)
-            process.send_signal(signal.SIGCONT)
+            eventually(target.dbsize, "the transfer has begun", step=0.001)
+            for process in (a.process, running, redis.process) * 2:
+                process.send_signal(signal.SIGSTOP)
+                time.sleep(0.7)
+                process.send_signal(signal.SIGCONT)
+                time.sleep(0.005)
             check_equal(running.wait(60), 0, f"exit code of {command[0]}")
             late = max(abs(found - at) for found, at in zip(deadlines(target), wanted))
-            check(late < 1000, f"a deadline has moved by {late} ms in the {command[0]}")
+            check(late < 300, f"a deadline has moved by {late} ms in the {command[0]}")
