@@ -1,6 +1,7 @@
 #include "server/first_users.h"
 
 #include <utility>
+#include <vector>
 
 #include "server/text_file.h"
 #include "wire/editor_text.h"
@@ -18,34 +19,82 @@ std::string request_of(const std::vector<std::string>& words) {
 
 }  // namespace
 
-FirstUsers::FirstUsers(resp::Server& server, std::string_view password, bool load)
-    : server_(server), password_(password), load_(load) {}
+FirstUsers::FirstUsers(resp::Server& server, Log& log, std::string_view password, bool load)
+    : server_(server), log_(log), password_(password), load_(load) {
+  server_.users().override_default(std::make_shared<const resp::User>("default"));
+}
 
-std::expected<bool, std::string> FirstUsers::go_on() {
+std::expected<FirstUsers::State, std::string> FirstUsers::go_on() {
+  constexpr std::uint64_t retry_us = 1'000'000;
+  const std::uint64_t now_us = server_.backend().now().monotonic_us;
+  resp::Users& users = server_.users();
+  users.refresh();
   if (!session_) {
-    server_.users().refresh();
-    if (!server_.users().are_known()) {
-      return false;
+    if (key_ == Key::under_way || !users.are_known() || now_us < retry_at_us_) {
+      return wait();
     }
-    session_ = std::make_unique<resp::Session>(server_, "kvd:0", "kvd:0");
-    session_->trust();
-    if (load_ && server_.users().generation() == 0) {
-      ++replies_;
-      session_->received(request_of({"ACL", "LOAD"}));
-    }
-    if (!password_.empty()) {
-      ++replies_;
-      session_->received(request_of(
-          {"ACL", "SETUSER", "default", "on", "resetpass", ">" + password_, "~*", "&*", "+@all"}));
-    }
+    send_commands();
   }
   const std::string& output = session_->output();
   if (output.starts_with('-') || output.contains("\n-")) {
     const std::size_t begin = output.find('-') + 1;
-    return std::unexpected(output.substr(begin, output.find('\r', begin) - begin));
+    std::string error = output.substr(begin, output.find('\r', begin) - begin);
+    if (!users.are_stored()) {
+      return std::unexpected(std::move(error));
+    }
+    if (std::exchange(retry_at_us_, now_us + retry_us) == 0) {
+      log_.warning("the password of the flag holds only at this node, until the node can write",
+                   {{"error", error}});
+    }
+    session_.reset();
+    return wait();
   }
   constexpr std::string_view ok = "+OK\r\n";
-  return output.size() == replies_ * ok.size();
+  if (output.size() < replies_ * ok.size()) {
+    return State::working;
+  }
+  users.override_default(nullptr);
+  return State::done;
+}
+
+void FirstUsers::send_commands() {
+  session_ = std::make_unique<resp::Session>(server_, "kvd:0", "kvd:0");
+  session_->trust();
+  replies_ = 0;
+  if (load_ && !server_.users().are_stored()) {
+    ++replies_;
+    session_->received(request_of({"ACL", "LOAD"}));
+  }
+  if (!password_.empty()) {
+    ++replies_;
+    session_->received(request_of(
+        {"ACL", "SETUSER", "default", "on", "resetpass", ">" + password_, "~*", "&*", "+@all"}));
+  }
+}
+
+// The key of the password takes time to derive, so only a node that has to wait derives it.
+FirstUsers::State FirstUsers::wait() {
+  if (!password_.empty() && key_ == Key::missing) {
+    key_ = Key::under_way;
+    resp::PasswordKeys& keys = server_.users().keys();
+    const std::string digest = keys.digest(password_);
+    const std::string salt = keys.new_salt("default");
+    keys.tools().derive(digest, salt, [this, digest, salt](const std::string& key) {
+      auto user = std::make_shared<resp::User>(resp::User::usual_default());
+      const auto key_of = [&](std::string_view /*digest*/, std::string_view /*salt*/) {
+        return resp::Password::Key{salt, key};
+      };
+      if (user->apply(">" + password_, digest, key_of)) {
+        server_.users().override_default(std::move(user));
+      }
+      key_ = Key::known;
+      server_.backend().want_tick(0);
+    });
+  }
+  if (server_.users().are_known() && retry_at_us_ != 0) {
+    server_.backend().wake_by(retry_at_us_);
+  }
+  return key_ == Key::under_way ? State::working : State::waiting;
 }
 
 std::expected<std::string, std::string> read_password_file(const std::string& path) {

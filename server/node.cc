@@ -134,7 +134,7 @@ void Node::Impl::build_doors(Sockets sockets, const FileBudget& files) {
   resp::use_settings(resp_door->server(), config.redis);
   set_overload_mode();
   if (!default_password.empty() || !config.acl_file.empty()) {
-    first_users.emplace(resp_door->server(), default_password, !config.acl_file.empty());
+    first_users.emplace(resp_door->server(), log, default_password, !config.acl_file.empty());
   }
   core->serve_redis(native_commands.emplace(resp_door->server()));
 

@@ -164,8 +164,10 @@ class Node::Impl final : public net::Core, public Doors, public resp::Backend {
   std::optional<resp::NativeCommands> native_commands;
   PageQuestions page_questions{*this};
   FaultLog faults;
-  std::optional<FirstUsers> first_users;  // until they exist; clients wait meanwhile
-  std::uint64_t users_generation = 0;     // that the HTTP door knows
+  std::optional<FirstUsers> first_users;  // until they are stored
+  bool makes_users = false;               // `first_users` needs a moment more
+  bool accepts_clients = false;
+  std::uint64_t users_generation = 0;  // that the HTTP door knows
   std::optional<Driver> driver;
   std::optional<net::Acceptor> client_acceptor;
   std::optional<net::Acceptor> peer_acceptor;

@@ -45,6 +45,7 @@ void Node::Impl::run(const std::function<void(const std::string&)>& ready,
   if (peer_acceptor) {
     peer_acceptor->start();
   }
+  resp_door->server().users().refresh();
   guard_pages();
   serve_clients();
   cpu_seconds_at_sweep =
@@ -106,19 +107,18 @@ void Node::Impl::flush() {
 // Connections that came earlier are accepted now.
 void Node::Impl::serve_clients() {
   if (first_users) {
-    const auto done = first_users->go_on();
-    if (done && !*done) {
-      return;
-    }
-    if (!done && resp_door->server().users().is_open()) {
-      log.error("the users that the flags ask for cannot be made", {{"error", done.error()}});
+    const auto state = first_users->go_on();
+    if (!state) {
+      log.error("the users that the flags ask for cannot be made", {{"error", state.error()}});
       ::_exit(exit_failed);
     }
-    if (!done) {  // a full disk or a forgotten member needs an operator who can log in
-      log.warning("the stored users stay as they are, whatever the flags ask for",
-                  {{"error", done.error()}});
+    makes_users = *state == FirstUsers::State::working;
+    if (*state == FirstUsers::State::done) {
+      first_users.reset();
     }
-    first_users.reset();
+  }
+  if (makes_users || std::exchange(accepts_clients, true)) {
+    return;
   }
   if (client_acceptor) {
     client_acceptor->start();
@@ -156,7 +156,7 @@ void Node::Impl::guard_pages() {
 }
 
 void Node::Impl::announce_if_ready() {
-  if (on_ready && !first_users && core->view(loop.now()).ready) {
+  if (on_ready && accepts_clients && !makes_users && core->view(loop.now()).ready) {
     std::exchange(on_ready, nullptr)(ready_line);
     tell_service_manager("READY=1");
   }

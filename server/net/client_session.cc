@@ -11,6 +11,9 @@
 namespace starling::net {
 namespace {
 
+constexpr std::string_view login_advice =
+    "this cluster has users: log in with a name and a password (kvctl --user NAME)";
+
 replica::RequestId request_id(std::uint32_t serial, std::uint32_t number) {
   return (std::uint64_t{serial} << 32) | number;
 }
@@ -119,10 +122,10 @@ void ClientSession::log_in(const wire::ClientHello& hello) {
   if (hello.user.empty()) {
     if (users.is_open()) {
       logged_in({users.default_user()});
+    } else if (!users.are_known()) {
+      logged_in({});
     } else {
-      refuse(Rejection::login,
-             {wire::ErrorCode::refused,
-              "this cluster has users: log in with a name and a password (kvctl --user NAME)"});
+      refuse(Rejection::login, {wire::ErrorCode::refused, std::string(login_advice)});
     }
     return;
   }
@@ -146,16 +149,20 @@ void ClientSession::logged_in(const resp::Logins::Result& result) {
   if (state_ != State::greeting && !had_to_wait) {
     return;
   }
+  const resp::Users& users = door_.users_->users();
+  if (!result.user && !users.are_known()) {
+    refuse(Rejection::login, {wire::ErrorCode::not_ready, std::string(users.why_unknown())});
+    return;
+  }
   if (!result.user) {
-    const bool is_new = !door_.users_->users().are_known();
     refuse(Rejection::login,
-           {is_new ? wire::ErrorCode::not_ready : wire::ErrorCode::refused,
-            is_new           ? "this node is new and does not know the users of the cluster yet"
-            : result.is_busy ? "too many logins from this address wait for their check"
-                             : "wrong user or password, or the user is off"});
+           {wire::ErrorCode::refused, result.is_busy
+                                          ? "too many logins from this address wait for their check"
+                                          : "wrong user or password, or the user is off"});
     return;
   }
   user_ = result.user;
+  is_guest_ = user_->is_open() && !users.are_known();
   has_all_rights_ = user_->allows_everything();
   welcome();
   if (had_to_wait) {
@@ -173,6 +180,11 @@ void ClientSession::users_changed() {
     refuse(Rejection::login, {wire::ErrorCode::refused, "the user of this connection was removed"});
     return;
   }
+  if (is_guest_ && !user_->is_open()) {
+    refuse(Rejection::login, {wire::ErrorCode::refused, std::string(login_advice)});
+    return;
+  }
+  is_guest_ = is_guest_ && !door_.users_->users().are_known();
   has_all_rights_ = user_->allows_everything();
 }
 

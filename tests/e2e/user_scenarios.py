@@ -1,8 +1,11 @@
 """Users: one cluster on three machines with mutual TLS, logins of every kind of client, and changes that nodes make apart."""
 
 import base64
+import contextlib
 import hashlib
+import json
 import os
+import random
 import select
 import shutil
 import socket
@@ -32,6 +35,10 @@ def connection(node, *login):
     if login:
         check_equal(client.ask(b"AUTH", *login), OK, f"AUTH {login[0]}")
     return client
+
+
+def status_for(node, password):
+    return json.loads(node.ok("status", "--no-digest", "-o", "json", env={"KVCTL_USER": "default", "KVCTL_PASSWORD": password}))
 
 
 def error_of(reply):
@@ -295,10 +302,16 @@ def scenario_password_file_on_a_full_disk(lab):
     check_equal(connection(a, b"top").ask(b"SET", b"k", b"v"), OK, "a write")
     a.stop()
     fill()
-    a.launch(*flag)
-    eventually(lambda: "the stored users stay as they are" in a.log(), "the log tells of the flag")
+    a.launch("--default-password-file", password_file(lab, "new"))
+    eventually(lambda: "holds only at this node" in a.log(), "the log tells of the flag")
     check_contains(error_of(connection(a).ask(b"GET", b"k")), "NOAUTH", "a client without a login")
-    check_equal(connection(a, b"top").ask(b"DEL", b"k"), 1, "the delete that makes room")
+    check_contains(error_of(connection(a).ask(b"AUTH", b"top")), "WRONGPASS", "the old password")
+    check_equal(connection(a, b"new").ask(b"DEL", b"k"), 1, "the delete that makes room")
+    position = status_for(a, "new")["position"]
+    (disk / "other").unlink()
+    eventually(lambda: status_for(a, "new")["position"] > position, "the node has stored the password")
+    a.restart()
+    connection(a, b"new")
 
 
 def scenario_password_file_of_a_forgotten_member(lab):
@@ -313,5 +326,74 @@ def scenario_password_file_of_a_forgotten_member(lab):
     eventually(lambda: "refuse this node for good" in c.kvctl("status", "--no-digest", "-o", "json", **login).stdout, "c learns of it")
     c.stop()
     c.launch("--default-password-file", password_file(lab))
-    eventually(lambda: "the stored users stay as they are" in c.log(), "the log tells of the flag")
+    eventually(lambda: "holds only at this node" in c.log(), "the log tells of the flag")
     check_contains(c.kvctl("status", "--no-digest", "-o", "json", **login).stdout, "refuse this node for good", "kvctl status")
+
+
+def damage_users(node, name):
+    """Stops the node, and flips a bit in the row of this user. Other keys fill the blocks before and behind it."""
+    values = random.Random(1)
+    writer = connection(node, b"top")
+    writer.send([[b"SET", b"key %d" % i, values.randbytes(50)] for i in range(3000)])
+    check_equal({writer.read() for _ in range(3000)}, {OK}, "the other keys")
+    node.ok("wait", "converged", "--timeout", "30s", env={"KVCTL_USER": "default", "KVCTL_PASSWORD": "top"})
+    node.stop()
+    tables = [table for table in (node.data / "state").glob("*.sst") if name in table.read_bytes()]
+    check(tables, f"no table has the user {name}")
+    for table in tables:
+        table.write_bytes(table.read_bytes().replace(name, name.upper()))
+
+
+def accepts(node):
+    with contextlib.suppress(OSError), node.connect("resp"):
+        return True
+    return False
+
+
+def scenario_users_that_cannot_be_read(lab):
+    """a node whose stored users are damaged lets nobody in but the operator; a member heals it, and --acl-file changes no user"""
+    a, b = lab.cluster("a", "b")
+    connection(a).ask(b"ACL", b"SETUSER", b"zqxjkvw", b"on", b">pw")
+    connection(a).ask(b"ACL", b"SETUSER", b"default", b">top")
+    damage_users(a, b"zqxjkvw")
+    b.stop()
+    a.launch()
+    eventually(lambda: accepts(a), "a listens")
+    for words in ((b"SET", b"k", b"v"), (b"ACL", b"LIST"), (b"AUTH", b"default", b"any")):
+        check_contains(error_of(connection(a).ask(*words)), "cannot read its users", f"{words[0]} without a login")
+    check_contains(a.kvctl("get", "key 1").stderr, "cannot read its users", "kvctl without a login")
+    check_equal(a.http("/health")[0], 401, "/health without a login")
+    a.stop()
+
+    a.launch("--default-password-file", password_file(lab, "way in"))
+    eventually(lambda: accepts(a), "a listens")
+    connection(a, b"way in")
+    check_contains(" ".join(status_for(a, "way in")["reasons"]), "damaged", "kvctl status")
+    a.stop()
+
+    file = lab.path / "users.acl"
+    file.write_text("user default on nopass ~* +@all\n")
+    b.start()
+    a.start("--acl-file", file)
+    check_equal(connection(a, b"top").ask(b"ACL", b"USERS"), [b"default", b"zqxjkvw"], "the users after the repair")
+
+
+def scenario_new_node_and_users(lab):
+    """a new node tells the operator why it waits, and closes connections without a login once it knows the users"""
+    a = lab.node("a", "--default-password-file", password_file(lab))
+    a.stop()
+    b, c = lab.prepare("b", join=[a]), lab.prepare("c", "--default-password-file", password_file(lab), join=[a])
+    for node in (b, c):
+        node.launch()
+        eventually(lambda node=node: accepts(node), f"{node.name} listens")
+    check_contains(status_for(c, "top")["reasons"][0], "no member of --join was reached yet", "kvctl status")
+    check_equal(c.http("/health")[0], 401, "/health without a login")
+    early = [connection(b), connection(b, b"default", b"any")]
+    for client in early:
+        check_contains(error_of(client.ask(b"GET", b"k")), "LOADING", "a client of the new node")
+    a.start()
+    for node in (b, c):
+        node.await_ready_line()
+    for client in early:
+        with contextlib.suppress(Closed, OSError):
+            check(False, f"a connection without a login got {client.ask(b'SET', b'k', b'v')}")

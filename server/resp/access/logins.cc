@@ -41,7 +41,7 @@ std::uint64_t Logins::now_us() const { return server_.backend().now().monotonic_
 void Logins::ask(std::string_view remote, std::string_view user, std::string_view password,
                  Done done) {
   const auto known = users_.find(user);
-  if (known && known->enabled && known->needs_no_password) {
+  if (known && known->is_open()) {
     done({known});
     return;
   }

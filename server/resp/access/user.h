@@ -41,6 +41,7 @@ struct User {
                                                             const std::string& digest,
                                                             const KeyOfPassword& key_of);
 
+  [[nodiscard]] bool is_open() const { return enabled && needs_no_password; }  // to everybody
   [[nodiscard]] bool allows_everything() const;
   [[nodiscard]] Verdict check(const CommandFacts& facts,
                               std::span<const std::string_view> args) const;

@@ -24,35 +24,60 @@ void Users::refresh() {
   Backend& backend = server_.backend();
   replica::Replica& replica = backend.replica();
   const std::uint64_t writes = replica.watched_keys().internal_writes();
-  if (seen_writes_ == writes && known_) {
+  if ((seen_writes_ == writes && known_) || backend.now().monotonic_us < retry_at_us_) {
     return;
   }
-  const bool was_known = std::exchange(known_, replica.has_joined());
+  bool has_changed = false;
   if (seen_writes_ != writes) {
     UserStore::Versions texts;
     const auto outcome = replica.run(
         [&](replica::Transaction& transaction) { texts = UserStore(transaction).read(); },
         {.is_internal = true}, backend.now());
-    if (outcome.refusal) {
-      return;  // the disk cannot be read; the next tick tries again
-    }
-    seen_writes_ = writes;
-    if (texts != texts_) {
-      texts_ = std::move(texts);
-      ByName changed;
-      for (auto& [name, user] : users_of(texts_)) {
-        changed.emplace(name, std::make_shared<const User>(std::move(user)));
+    if (outcome.refusal) {  // users that were read before stay
+      constexpr std::uint64_t retry_us = 100'000;
+      retry_at_us_ = backend.now().monotonic_us + retry_us;
+      if (!seen_writes_ && !std::exchange(unreadable_, true)) {
+        publish();
       }
-      users_ = std::move(changed);
-      default_ = users_.find("default")->second;
-      ++generation_;
-      tell_sessions();
       return;
     }
+    seen_writes_ = writes;
+    has_changed = std::exchange(unreadable_, false) || texts != texts_;
+    texts_ = std::move(texts);
   }
-  if (known_ != was_known) {
+  const bool was_known = std::exchange(known_, replica.has_joined());
+  if (has_changed) {
+    publish();
+  } else if (known_ != was_known) {
     tell_sessions();
   }
+}
+
+std::string_view Users::why_unknown() const {
+  return unreadable_
+             ? "this node cannot read its users, because stored data is damaged; wait until "
+               "another member has replaced it, or start kvd with --default-password-file"
+             : "this node is new and does not know the users of the cluster yet";
+}
+
+void Users::override_default(Shared user) {
+  override_ = std::move(user);
+  publish();
+}
+
+void Users::publish() {
+  ByName changed;
+  for (auto& [name, user] : users_of(texts_)) {
+    changed.emplace(name, std::make_shared<const User>(std::move(user)));
+  }
+  Shared& usual = changed.at("default");
+  if (override_ || unreadable_) {
+    usual = override_ ? override_ : std::make_shared<const User>("default");
+  }
+  default_ = usual;
+  users_ = std::move(changed);
+  ++generation_;
+  tell_sessions();
 }
 
 void Users::tell_sessions() {

@@ -40,15 +40,21 @@ class Users {
   [[nodiscard]] Shared find(std::string_view name) const;  // null if there is none
   [[nodiscard]] const Shared& default_user() const { return default_; }
   // True if connections need no login.
-  [[nodiscard]] bool is_open() const { return default_->enabled && default_->needs_no_password; }
-  // False while a new node copies the data of the cluster, and with it the users.
+  [[nodiscard]] bool is_open() const { return default_->is_open(); }
+  // False while a new node copies the data of the cluster, and with it the users, and while the
+  // stored users cannot be read. In the second case the user `default` is off.
   [[nodiscard]] bool are_known() const { return known_; }
+  [[nodiscard]] std::string_view why_unknown() const;  // for people
+  [[nodiscard]] bool are_stored() const { return !texts_.empty(); }
+  // Makes this the user `default` of this node, whatever is stored. Null ends that.
+  void override_default(Shared user);
 
   [[nodiscard]] PasswordKeys& keys() { return keys_; }
   [[nodiscard]] Logins& logins() { return logins_; }
   [[nodiscard]] DenialLog& denials() { return denials_; }
 
  private:
+  void publish();
   void tell_sessions();
 
   Server& server_;
@@ -58,9 +64,12 @@ class Users {
   UserStore::Versions texts_;
   ByName users_;
   Shared default_;
+  Shared override_;
   std::optional<std::uint64_t> seen_writes_;  // WatchedKeys::internal_writes()
   std::uint64_t generation_ = 0;
+  std::uint64_t retry_at_us_ = 0;  // after a read that has failed
   bool known_ = false;
+  bool unreadable_ = false;  // no read has succeeded, and one has failed
 };
 
 }  // namespace starling::resp

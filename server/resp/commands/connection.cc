@@ -92,7 +92,7 @@ std::shared_ptr<const User> check_password(Call& call, std::string_view user,
   }
   Logins::Result result = *std::exchange(session.login, std::nullopt)->result;
   if (!result.user && !call.server.users().are_known()) {
-    call.reply.error("LOADING this node is new and does not know the users of the cluster yet");
+    call.reply.error("LOADING " + std::string(call.server.users().why_unknown()));
   } else if (!result.user) {
     session.note_denial("auth", "toplevel", call[0], user);
     if (AccessTools* const tools = call.server.options().access_tools) {

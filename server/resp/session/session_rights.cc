@@ -49,6 +49,7 @@ bool Session::needs_login() const { return !logged_in_ && !server_.users().is_op
 void Session::log_out() {
   user_ = server_.users().default_user();
   logged_in_ = server_.users().is_open();
+  is_guest_ = logged_in_ && !server_.users().are_known();
   login.reset();
   take_rights();
 }
@@ -56,6 +57,7 @@ void Session::log_out() {
 void Session::log_in(std::shared_ptr<const User> user) {
   user_ = std::move(user);
   logged_in_ = true;
+  is_guest_ = user_->is_open() && !server_.users().are_known();
   take_rights();
 }
 
@@ -71,7 +73,8 @@ void Session::take_rights() {
   parser_.set_limits(is_stranger ? RequestParser::Limits::of_stranger() : server_.parser_limits());
 }
 
-// Ends the session if its user was removed, or may no longer hear what it has subscribed to.
+// Ends the session if its user was removed, has turned out to need a password, or may no longer
+// hear what it has subscribed to.
 void Session::users_changed() {
   if (is_trusted_) {
     return;
@@ -81,7 +84,7 @@ void Session::users_changed() {
     return std::ranges::all_of(
         names, [&](const std::string& name) { return user->allows_channel(name, are_patterns); });
   };
-  if (!user ||
+  if (!user || (is_guest_ && !user->is_open()) ||
       !(may_hear(channels, false) && may_hear(shards, false) && may_hear(patterns, true))) {
     user_ = server_.users().default_user();
     logged_in_ = false;
@@ -91,6 +94,7 @@ void Session::users_changed() {
     return;
   }
   user_ = std::move(user);
+  is_guest_ = is_guest_ && !server_.users().are_known();
   take_rights();
 }
 
@@ -114,10 +118,12 @@ bool Session::is_forbidden(const Command& command, Args args) {
   }
   const CommandFacts& facts = *command.facts;
   std::string problem;
-  if (needs_login() && !facts.has(flag::no_auth)) {
+  const bool lacks_login = needs_login() && !facts.has(flag::no_auth);
+  if (!server_.users().are_known() &&
+      (lacks_login || facts.has(flag::admin) || facts.has(flag::pubsub))) {
+    problem = "LOADING " + std::string(server_.users().why_unknown());
+  } else if (lacks_login) {
     problem = "NOAUTH Authentication required.";
-  } else if (!server_.users().are_known() && (facts.has(flag::admin) || facts.has(flag::pubsub))) {
-    problem = "LOADING this node is new and does not know the users of the cluster yet";
   } else if (const Verdict verdict = user_->check(facts, args); verdict.denial != Denial::none) {
     const bool is_command = verdict.denial == Denial::command;
     const std::string_view reason = reason_of(verdict.denial);
