@@ -481,3 +481,23 @@ def scenario_format_1(lab):
         "counts and deadlines",
     )
     check_equal(ask_all(r, ["XPENDING", "stream", "g"])[0][:3], [1, b"1-1", b"1-1"], "the pending entry")
+
+
+def scenario_merged_values(lab):
+    """values that only a merge makes: a restore doubles no entries of one ID, and DUMP ignores a hidden hash"""
+    a, b = lab.cluster("a", "b")
+    at_a, at_b = Connection(a.doors["resp"], 2), Connection(b.doors["resp"], 2)
+    with cut_off(a):
+        at_a.ask(b"XADD", b"s", b"1-1", b"from", b"a")
+        at_b.ask(b"XADD", b"s", b"1-1", b"from", b"b")
+        at_b.ask(b"XADD", b"s", b"1-2", b"from", b"b again")
+        at_a.ask(b"HSET", b"k", b"f", b"1")
+        at_a.ask(b"HEXPIRE", b"k", b"900", b"FIELDS", b"1", b"f")
+        time.sleep(0.01)
+        at_b.ask(b"RPUSH", b"k", b"a", b"b", b"12345678")
+    a.wait_converged()
+    a.ok("backup", lab.path / "merged.backup")
+    a.ok("restore", lab.path / "merged.backup")
+    check_equal(len(at_a.ask(b"XRANGE", b"s", b"-", b"+")), 3, "entries after a restore")
+    check_equal(at_a.ask(b"RESTORE", b"copy", b"0", at_a.ask(b"DUMP", b"k")), OK, "RESTORE")
+    check_equal(at_a.ask(b"LRANGE", b"copy", b"0", b"-1"), [b"a", b"b", b"12345678"], "the copy")

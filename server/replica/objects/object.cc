@@ -108,7 +108,7 @@ std::optional<std::int64_t> Object::field_deadline(std::string_view field) const
 
 std::vector<std::pair<std::string, std::int64_t>> Object::field_deadlines() const {
   std::vector<std::pair<std::string, std::int64_t>> found;
-  if (!has_field_deadlines()) {
+  if (!has_field_deadlines() || type() != ObjectType::hash) {
     return found;
   }
   tx_.for_each(

@@ -74,7 +74,7 @@ class Object {
   [[nodiscard]] bool has_field_deadlines() const { return first_field_ends_.has_value(); }
   // Unix ms; nullopt if the field does not expire. Requires that the field exists.
   [[nodiscard]] std::optional<std::int64_t> field_deadline(std::string_view field) const;
-  // Of all fields that expire.
+  // Of all fields that expire; none if the hash is hidden behind another type.
   [[nodiscard]] std::vector<std::pair<std::string, std::int64_t>> field_deadlines() const;
   // never_expires: HPERSIST. Does nothing but note an error if a member does not know such
   // deadlines.

@@ -1,6 +1,7 @@
 #include "server/replica/objects/restore.h"
 
 #include <algorithm>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -191,6 +192,23 @@ class Restore {
     }
   }
 
+  // Where an ID has several entries, a backup has them under the next free IDs. Returns the entries
+  // of the stream in the range of this record, by the IDs that they have in a backup.
+  std::map<StreamId, std::string> entries_apart(const Stream& stream) const {
+    constexpr std::uint64_t furthest_move = 1024;
+    std::map<StreamId, std::string> apart;
+    if (!existed_ || items_.size() < 2) {
+      return apart;
+    }
+    StreamId from = stream_id(items_.front());
+    from.seq -= std::min(from.seq, furthest_move);
+    for_each_apart(stream, from, stream_id(items_[items_.size() - 2]),
+                   [&](const StreamId& id, const StreamEntry& entry) {
+                     apart.emplace(id, encode_stream_entry(entry));
+                   });
+    return apart;
+  }
+
   // Groups that are here have delivered the entries before they were removed, and do not deliver
   // them again.
   std::int64_t entries() {
@@ -203,10 +221,14 @@ class Restore {
     Stream stream(object_);
     std::int64_t restored = 0;
     StreamId first = last_stream_id;
+    const std::map<StreamId, std::string> apart = entries_apart(stream);
     for (std::size_t i = 0; i < items_.size(); i += 2) {
       const StreamId id = stream_id(items_[i]);
       const CellKey cell = object_.cell(CellKind::stream_entry, items_[i]);
       if (object_.holds(ObjectType::stream) && !tx_.dotted(cell).empty()) {
+        continue;
+      }
+      if (const auto here = apart.find(id); here != apart.end() && here->second == items_[i + 1]) {
         continue;
       }
       ++restored;

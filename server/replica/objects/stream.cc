@@ -274,10 +274,10 @@ std::uint64_t Stream::trim(const StreamTrim& rule) {
 }
 
 void for_each_apart(
-    const Stream& stream,
+    const Stream& stream, const StreamId& first, const StreamId& last,
     const std::function<void(const StreamId& id, const StreamEntry& entry)>& visit) {
   StreamId least;
-  stream.for_each({}, last_stream_id, [&](const StreamId& id, const DottedCell& cell) {
+  stream.for_each(first, last, [&](const StreamId& id, const DottedCell& cell) {
     least = std::max(least, id);
     for (const StreamEntry& entry : stream_entries(cell)) {
       visit(least, entry);

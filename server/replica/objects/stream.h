@@ -72,9 +72,10 @@ class Stream {
   std::string begin_;  // no entry has a lesser subkey
 };
 
-// Calls `visit` with every entry, in order, each under an ID of its own: where an ID has several
-// entries, the others get the next free IDs. For copies, which have one entry for each ID.
-void for_each_apart(const Stream& stream,
+// Calls `visit` with every entry from `first` to `last`, in order, each under an ID of its own:
+// where an ID has several entries, the others get the next free IDs. For copies, which have one
+// entry for each ID.
+void for_each_apart(const Stream& stream, const StreamId& first, const StreamId& last,
                     const std::function<void(const StreamId& id, const StreamEntry& entry)>& visit);
 
 }  // namespace starling::replica

@@ -54,10 +54,11 @@ std::string dump_of(Object object) {
       const replica::Stream stream(object);
       dump.add({});
       dump.add(encode_stream_state(stream.state()));
-      replica::for_each_apart(stream, [&](const StreamId& id, const StreamEntry& entry) {
-        dump.add(stream_subkey(id));
-        dump.add(encode_stream_entry(entry));
-      });
+      replica::for_each_apart(stream, {}, last_stream_id,
+                              [&](const StreamId& id, const StreamEntry& entry) {
+                                dump.add(stream_subkey(id));
+                                dump.add(encode_stream_entry(entry));
+                              });
       break;
     }
     case ObjectType::mv_register: {

@@ -57,9 +57,10 @@ void copy_stream(Object from, Object& to) {
   const replica::Stream source(from);
   const StreamState state = source.state();
   std::vector<std::pair<StreamId, std::string>> entries;
-  replica::for_each_apart(source, [&](const StreamId& id, const StreamEntry& entry) {
-    entries.emplace_back(id, encode_stream_entry(entry));
-  });
+  replica::for_each_apart(source, {}, last_stream_id,
+                          [&](const StreamId& id, const StreamEntry& entry) {
+                            entries.emplace_back(id, encode_stream_entry(entry));
+                          });
   to.clear_for(ObjectType::stream);
   replica::Stream target(to);
   target.set_state(state);

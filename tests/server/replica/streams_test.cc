@@ -294,9 +294,10 @@ TEST_CASE("a copy gives each of two entries under one ID an ID of its own") {
   std::string copied;
   a.work([&](Transaction& tx) {
     Object object(tx, a_stream);
-    replica::for_each_apart(Stream(object), [&](const StreamId& id, const StreamEntry& entry) {
-      copied += stream_id_text(id) + std::string(stream_fields(entry.fields)[1]) + " ";
-    });
+    replica::for_each_apart(
+        Stream(object), {}, last_stream_id, [&](const StreamId& id, const StreamEntry& entry) {
+          copied += stream_id_text(id) + std::string(stream_fields(entry.fields)[1]) + " ";
+        });
   });
   CHECK(copied == "5-1x 5-2y 5-3z ");
 }
