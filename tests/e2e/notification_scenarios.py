@@ -115,7 +115,8 @@ def scenario_changes_from_elsewhere(lab):
     check_equal(both(lambda: writer.hdel("h", "a", "b")), [[event("hdel", "h"), event("del", "h")]] * 2, "HDEL")
     check_equal(both(lambda: b.ok("set-add", "s", "x")), [[event("sadd", "s")]] * 2, "kvctl")
     check_equal(both(lambda: writer.delete("k")), [[event("del", "k")]] * 2, "DEL")
-    for line in ("SET m 1|SET x 1|SET m 2|SET x 2|DEL m", "DEL x|SET m 1|SET x 2", "DEL s|SADD s y", "INCR m|DEL m"):
+    for line in ("SET m 1|SET x 1|SET m 2|SET x 2|DEL m", "DEL x|SET m 1|SET x 2", "DEL s|SADD s y", "INCR m|DEL m",
+                 "SREM s y|SADD s u v|SREM s u"):
         pipe = writer.pipeline()
         for command in line.split("|"):
             pipe.execute_command(*command.split())

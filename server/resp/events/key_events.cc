@@ -433,9 +433,14 @@ void KeyEvents::tell_changes() {
   }
   using Changes = replica::KeyspaceEvents;
   const std::vector<Changes::Changed> changes = backend_.replica().keyspace_events().take();
-  std::unordered_map<ObjectKey, const Changes::Changed*, replica::ObjectKeyHash> last_of_key;
+  struct Last {
+    const Changes::Changed* change = nullptr;
+    const Changes::Changed* addition = nullptr;
+  };
+  std::unordered_map<ObjectKey, Last, replica::ObjectKeyHash> last_of_key;
   for (const Changes::Changed& change : changes) {
-    last_of_key[change.key] = &change;
+    Last& last = last_of_key[change.key];
+    last = {&change, change.added ? &change : last.addition};
   }
   std::vector<KeyEvent> events;
   const ObjectKey* deleted = nullptr;  // by the changes just before
@@ -449,11 +454,12 @@ void KeyEvents::tell_changes() {
     }
     // The writer removes the header with the last element that it knows. Elements of other nodes
     // may be left, and then the key is still there.
-    const Changes::Changed& last = *last_of_key[change.key];
+    const Last& last = last_of_key[change.key];
+    const bool is_made_anew = last.addition != nullptr && last.addition > &change;
     const bool is_emptied = change.kind == CellKind::header && !change.added;
     const bool is_delete =
-        is_write && (change.is_kill || (is_emptied && last.added) ||
-                     ((is_emptied || &last == &change) && !exists(backend_, change.key)));
+        is_write && (change.is_kill || (is_emptied && is_made_anew) ||
+                     ((is_emptied || last.change == &change) && !exists(backend_, change.key)));
     if (is_delete) {
       events.push_back({change.key, "del", 'g'});
     }
