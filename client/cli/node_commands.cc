@@ -283,9 +283,15 @@ int run_forget(Session& session, const Invocation& call) {
 }
 
 // The address for clients of the member with this name. Other text is an address already.
-std::string address_of(Session& session, const std::string& member) {
+Result<std::string> address_of(Session& session, const std::string& member) {
+  if (member.contains(':')) {
+    return member;
+  }
   const auto answer = ask(session, {.code = CommandCode::status});
-  if (const auto view = answer ? parse_status(*answer) : std::unexpected(std::string()); view) {
+  if (!answer) {
+    return answer;
+  }
+  if (const auto view = parse_status(*answer)) {
     for (const MemberView& known : view->members) {
       if (known.name == member && !known.client.empty()) {
         return known.client;
@@ -298,8 +304,12 @@ std::string address_of(Session& session, const std::string& member) {
 // Works in pages, so that neither side has to keep everything in memory.
 int run_salvage(Session& session, const Invocation& call) {
   const Globals& globals = session.globals();
+  const auto address = address_of(session, call.args.front());
+  if (!address) {
+    return fail(globals, session, "salvage", address.error());
+  }
   Globals of_member = globals;
-  of_member.nodes = {address_of(session, call.args.front())};
+  of_member.nodes = {*address};
   Session member(std::move(of_member));
   const auto coverage = ask(member, {.code = CommandCode::taken});
   if (!coverage) {

@@ -10,11 +10,11 @@ Options Session::client_options() const {
   using namespace std::chrono_literals;
   const auto timeout = globals_.timeout_or(5s);
   // A node that hangs must leave time for the next ones.
-  const auto nodes = static_cast<int>(std::max<std::size_t>(globals_.nodes.size(), 1));
+  const auto connect_timeout = globals_.nodes.size() > 1 ? timeout - timeout / 2 : timeout;
   return {.endpoints = globals_.nodes,
           .learn_endpoints = false,
           .deadline = timeout,
-          .connect_timeout = timeout / nodes,
+          .connect_timeout = connect_timeout,
           .retry_for = 0ms,
           .home_patience = std::min<std::chrono::milliseconds>(timeout, 1s),
           .name = "kvctl " STARLING_VERSION,

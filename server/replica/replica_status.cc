@@ -195,7 +195,7 @@ View Replica::Impl::view(Now now) const {
     }
   }
   // A node whose first start had no --join serves at once, also if a later start has it.
-  if (readiness_.joined() && view.peers.empty() && !config_.join.empty()) {
+  if (readiness_.joined() && replicator_.members().all().size() == 1 && !config_.join.empty()) {
     view.degraded_reasons.push_back(not_joined(replicator_) +
                                     "; this node serves only its own data");
   }

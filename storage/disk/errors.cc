@@ -9,7 +9,8 @@
 namespace starling {
 
 std::string_view restore_advice() {
-  return "restore this node from its peers: start it with an empty directory and --join";
+  return "restore this node from its peers: start it with an empty directory and --join; a sole "
+         "member needs `kvctl restore` of a backup into an empty directory";
 }
 
 std::string_view restore_log_advice() {

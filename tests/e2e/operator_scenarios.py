@@ -181,7 +181,7 @@ def scenario_troubles_at_the_start(lab):
     check_contains(a.refuses_to_start(1, "--cluster", "other"), "this directory belongs to cluster", "another cluster")
     lonely = lab.prepare("lonely")
     lonely.launch("--join", lonely.doors["peer"])
-    eventually(lambda: "empty its directory and leave out --join" in lonely.log(), "the node says that it has reached itself")
+    eventually(lambda: "an empty directory and no --join" in lonely.log(), "the node says that it has reached itself")
     lonely.stop()
     lonely.launch()
     eventually(lambda: "its first start had --join" in lonely.kvctl("health").stderr, "the node says why it is not ready")

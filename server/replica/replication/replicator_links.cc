@@ -15,8 +15,8 @@ constexpr std::size_t max_conflicts = 16;
 constexpr const char* is_no_peer_door =
     "name the address that a member has for other nodes (--peer)";
 constexpr const char* leads_to_itself =
-    "that is this node itself; name another member. If this is the first node of a new cluster, "
-    "empty its directory and leave out --join";
+    "that is this node itself; name another member. A new cluster begins with a node that has "
+    "an empty directory and no --join";
 
 }  // namespace
 
