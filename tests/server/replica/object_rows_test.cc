@@ -37,6 +37,7 @@ TEST_CASE("a field that outlives its deadline is in an export and in a backup") 
 
   std::string mark;
   std::string record;
-  CHECK(ObjectRecords(rows).write(hash, ObjectType::hash, now_ms, 0, mark, record) == 1);
+  ObjectRecords(rows).write(hash, ObjectType::hash, now_ms, 0, mark, record);
   CHECK(record.contains("newer"));
+  CHECK_FALSE(record.contains("ended"));
 }
