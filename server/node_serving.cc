@@ -85,6 +85,7 @@ void Node::Impl::flush() {
   if (tracing) {
     tracing->end_tick(now_us());  // first: clients that are resumed below belong to the next tick
   }
+  resp_door->server().users().refresh();  // for both doors
   // Clients that waited for room in a tick are resumed here. The doors take turns in going first.
   if (std::exchange(resp_goes_first, !resp_goes_first)) {
     resp_door->flush();

@@ -11,8 +11,11 @@
 namespace starling::net {
 namespace {
 
-constexpr std::string_view login_advice =
-    "this cluster has users: log in with a name and a password (kvctl --user NAME)";
+// For a provisional login. Only a node with --allow-faults obeys the last two.
+bool is_harmless(const wire::Command& command) {
+  using enum wire::CommandCode;
+  return command.code == status || command.code == partition || command.code == heal;
+}
 
 replica::RequestId request_id(std::uint32_t serial, std::uint32_t number) {
   return (std::uint64_t{serial} << 32) | number;
@@ -125,7 +128,9 @@ void ClientSession::log_in(const wire::ClientHello& hello) {
     } else if (!users.are_known()) {
       logged_in({});
     } else {
-      refuse(Rejection::login, {wire::ErrorCode::refused, std::string(login_advice)});
+      refuse(Rejection::login,
+             {wire::ErrorCode::refused,
+              "this cluster has users: log in with a name and a password (kvctl --user NAME)"});
     }
     return;
   }
@@ -162,7 +167,7 @@ void ClientSession::logged_in(const resp::Logins::Result& result) {
     return;
   }
   user_ = result.user;
-  is_guest_ = user_->is_open() && !users.are_known();
+  is_provisional_ = users.is_provisional(user_);
   has_all_rights_ = user_->allows_everything();
   welcome();
   if (had_to_wait) {
@@ -175,16 +180,20 @@ void ClientSession::users_changed() {
   if (!user_ || (state_ != State::open && state_ != State::draining)) {
     return;
   }
-  user_ = door_.users_->users().find(user_->name);
+  const resp::Users& users = door_.users_->users();
+  const auto before = std::exchange(user_, users.find(user_->name));
   if (!user_) {
     refuse(Rejection::login, {wire::ErrorCode::refused, "the user of this connection was removed"});
     return;
   }
-  if (is_guest_ && !user_->is_open()) {
-    refuse(Rejection::login, {wire::ErrorCode::refused, std::string(login_advice)});
+  if (is_provisional_ && user_->describe() != before->describe()) {
+    refuse(
+        Rejection::login,
+        {wire::ErrorCode::not_ready,
+         "this node is new and has learnt more about the user of this connection; log in again"});
     return;
   }
-  is_guest_ = is_guest_ && !door_.users_->users().are_known();
+  is_provisional_ = users.is_provisional(user_);
   has_all_rights_ = user_->allows_everything();
 }
 
@@ -202,6 +211,13 @@ void ClientSession::on_request(wire::Request request, std::size_t bytes) {
                            [](const auto& command) { return wire::is_known(command.code); })) {
     connection_->write(refusal(request.id, {wire::ErrorCode::unsupported,
                                             "this node does not know a command of the request"}));
+    connection_->flush();
+    return;
+  }
+  if (is_provisional_ && !std::ranges::all_of(request.commands, is_harmless)) {
+    connection_->write(
+        refusal(request.id, {wire::ErrorCode::not_ready,
+                             "this node is new and still catching up with the member it joined"}));
     connection_->flush();
     return;
   }

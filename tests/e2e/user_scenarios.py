@@ -367,7 +367,7 @@ def scenario_users_that_cannot_be_read(lab):
 
     a.launch("--default-password-file", password_file(lab, "way in"))
     eventually(lambda: accepts(a), "a listens")
-    connection(a, b"way in")
+    check_equal(connection(a, b"way in").ask(b"CONFIG", b"GET", b"appendonly"), [b"appendonly", b"yes"], "a command of the operator")
     check_contains(" ".join(status_for(a, "way in")["reasons"]), "damaged", "kvctl status")
     a.stop()
 
@@ -391,9 +391,31 @@ def scenario_new_node_and_users(lab):
     early = [connection(b), connection(b, b"default", b"any")]
     for client in early:
         check_contains(error_of(client.ask(b"GET", b"k")), "LOADING", "a client of the new node")
+    check_contains(b.kvctl("forget", "a").stderr, "still catching up", "kvctl forget without a login")
     a.start()
     for node in (b, c):
         node.await_ready_line()
     for client in early:
         with contextlib.suppress(Closed, OSError):
             check(False, f"a connection without a login got {client.ask(b'SET', b'k', b'v')}")
+
+
+def scenario_old_password_at_a_new_node(lab):
+    """a password that a new node passes while it catches up gives no lasting login"""
+    a = lab.node("a")
+    writer, values = connection(a), random.Random(1)
+    writer.ask(b"ACL", b"SETUSER", b"default", b">old")
+    for i in range(160):
+        writer.ask(b"SET", b"key %d" % i, values.randbytes(250_000))
+    writer.ask(b"ACL", b"SETUSER", b"default", b"resetpass", b">new")
+    disk = lab.tmpfs("small", 256)
+    (disk / "other").write_bytes(bytes(216 << 20))  # b stops on its way from one password to the other
+    b = lab.prepare("b", join=[a], data=disk / "b")
+    b.launch()
+    eventually(lambda: "does not know the users" in b.kvctl("status", "--no-digest").stderr, "b has the old password")
+    early = connection(b, b"old")
+    (disk / "other").unlink()
+    b.await_ready_line()
+    with contextlib.suppress(Closed, ConnectionError):
+        check(False, f"a connection with the old password got {early.ask(b'SET', b'k', b'v')}")
+    connection(b, b"new")

@@ -24,7 +24,8 @@ void Users::refresh() {
   Backend& backend = server_.backend();
   replica::Replica& replica = backend.replica();
   const std::uint64_t writes = replica.watched_keys().internal_writes();
-  if ((seen_writes_ == writes && known_) || backend.now().monotonic_us < retry_at_us_) {
+  if ((seen_writes_ == writes && known_) ||
+      (failed_writes_ == writes && backend.now().monotonic_us < retry_at_us_)) {
     return;
   }
   bool has_changed = false;
@@ -35,6 +36,7 @@ void Users::refresh() {
         {.is_internal = true}, backend.now());
     if (outcome.refusal) {  // users that were read before stay
       constexpr std::uint64_t retry_us = 100'000;
+      failed_writes_ = writes;
       retry_at_us_ = backend.now().monotonic_us + retry_us;
       if (!seen_writes_ && !std::exchange(unreadable_, true)) {
         publish();
@@ -46,10 +48,8 @@ void Users::refresh() {
     texts_ = std::move(texts);
   }
   const bool was_known = std::exchange(known_, replica.has_joined());
-  if (has_changed) {
+  if (has_changed || known_ != was_known) {
     publish();
-  } else if (known_ != was_known) {
-    tell_sessions();
   }
 }
 

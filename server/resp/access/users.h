@@ -45,6 +45,11 @@ class Users {
   // stored users cannot be read. In the second case the user `default` is off.
   [[nodiscard]] bool are_known() const { return known_; }
   [[nodiscard]] std::string_view why_unknown() const;  // for people
+  // True if a login as this user may turn out to be wrong: a new node passes through old states of
+  // the users. Such a session may do little, and ends if its user changes before all are known.
+  [[nodiscard]] bool is_provisional(const Shared& user) const {
+    return !known_ && user != override_;
+  }
   [[nodiscard]] bool are_stored() const { return !texts_.empty(); }
   // Makes this the user `default` of this node, whatever is stored. Null ends that.
   void override_default(Shared user);
@@ -65,9 +70,10 @@ class Users {
   ByName users_;
   Shared default_;
   Shared override_;
-  std::optional<std::uint64_t> seen_writes_;  // WatchedKeys::internal_writes()
+  std::optional<std::uint64_t> seen_writes_;    // WatchedKeys::internal_writes()
+  std::optional<std::uint64_t> failed_writes_;  // the same at the last read that has failed
+  std::uint64_t retry_at_us_ = 0;               // of that read, unless the data changes before
   std::uint64_t generation_ = 0;
-  std::uint64_t retry_at_us_ = 0;  // after a read that has failed
   bool known_ = false;
   bool unreadable_ = false;  // no read has succeeded, and one has failed
 };

@@ -49,7 +49,7 @@ bool Session::needs_login() const { return !logged_in_ && !server_.users().is_op
 void Session::log_out() {
   user_ = server_.users().default_user();
   logged_in_ = server_.users().is_open();
-  is_guest_ = logged_in_ && !server_.users().are_known();
+  is_provisional_ = server_.users().is_provisional(user_);
   login.reset();
   take_rights();
 }
@@ -57,7 +57,7 @@ void Session::log_out() {
 void Session::log_in(std::shared_ptr<const User> user) {
   user_ = std::move(user);
   logged_in_ = true;
-  is_guest_ = user_->is_open() && !server_.users().are_known();
+  is_provisional_ = server_.users().is_provisional(user_);
   take_rights();
 }
 
@@ -68,12 +68,11 @@ void Session::trust() {
 
 void Session::take_rights() {
   const bool is_stranger = needs_login() && !is_trusted_;
-  has_all_rights_ =
-      is_trusted_ || (!is_stranger && server_.users().are_known() && user_->allows_everything());
+  has_all_rights_ = is_trusted_ || (!is_stranger && !is_provisional_ && user_->allows_everything());
   parser_.set_limits(is_stranger ? RequestParser::Limits::of_stranger() : server_.parser_limits());
 }
 
-// Ends the session if its user was removed, has turned out to need a password, or may no longer
+// Ends the session if its user was removed, has changed since a provisional login, or may no longer
 // hear what it has subscribed to.
 void Session::users_changed() {
   if (is_trusted_) {
@@ -84,7 +83,7 @@ void Session::users_changed() {
     return std::ranges::all_of(
         names, [&](const std::string& name) { return user->allows_channel(name, are_patterns); });
   };
-  if (!user || (is_guest_ && !user->is_open()) ||
+  if (!user || (is_provisional_ && logged_in_ && user->describe() != user_->describe()) ||
       !(may_hear(channels, false) && may_hear(shards, false) && may_hear(patterns, true))) {
     user_ = server_.users().default_user();
     logged_in_ = false;
@@ -94,7 +93,7 @@ void Session::users_changed() {
     return;
   }
   user_ = std::move(user);
-  is_guest_ = is_guest_ && !server_.users().are_known();
+  is_provisional_ = server_.users().is_provisional(user_);
   take_rights();
 }
 
@@ -119,8 +118,8 @@ bool Session::is_forbidden(const Command& command, Args args) {
   const CommandFacts& facts = *command.facts;
   std::string problem;
   const bool lacks_login = needs_login() && !facts.has(flag::no_auth);
-  if (!server_.users().are_known() &&
-      (lacks_login || facts.has(flag::admin) || facts.has(flag::pubsub))) {
+  if (lacks_login ? !server_.users().are_known()
+                  : is_provisional_ && (facts.has(flag::admin) || facts.has(flag::pubsub))) {
     problem = "LOADING " + std::string(server_.users().why_unknown());
   } else if (lacks_login) {
     problem = "NOAUTH Authentication required.";
