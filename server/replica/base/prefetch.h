@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 
 namespace starling::replica {
 
@@ -9,6 +10,15 @@ namespace starling::replica {
 inline void prefetch_line(const void* address) {
   __builtin_prefetch(address);
   asm volatile("");
+}
+
+inline void prefetch_bytes(const void* first, std::size_t size) {
+  constexpr std::uintptr_t line = 64;
+  const auto* const begin = static_cast<const char*>(first);
+  const std::uintptr_t skew = reinterpret_cast<std::uintptr_t>(first) % line;
+  for (std::uintptr_t at = 0; at < skew + size; at += line) {
+    prefetch_line(begin - skew + at);
+  }
 }
 
 template <typename T>

@@ -6,6 +6,7 @@
 
 #include "crdt/mutants.h"
 #include "crdt/varint.h"
+#include "server/replica/base/prefetch.h"
 #include "server/replica/base/row_keys.h"
 #include "server/replica/checkpoint/checkpoint_cells.h"
 #include "server/replica/checkpoint/checkpoint_sweep.h"
@@ -106,7 +107,17 @@ class CheckpointRun {
     return {};
   }
 
+  // Neighbours in the order of the file lie anywhere in memory.
+  void prefetch_ahead() const {
+    constexpr std::size_t ahead = 8;
+    constexpr std::size_t usual_bytes = 160;  // of a packed string with its key
+    if (next_ + ahead < frozen_.size() && frozen_[next_ + ahead].string != nullptr) {
+      prefetch_bytes(frozen_[next_ + ahead].string, usual_bytes);
+    }
+  }
+
   StoreResult<void> write_next() {
+    prefetch_ahead();
     const Frozen& frozen = frozen_[next_++];
     if (residue_.has_found()) {
       const std::string prefix = frozen.prefix();

@@ -172,6 +172,18 @@ SortedCells::SortedCells(const Cells& cells) {
   }
 }
 
+// The name and the payload of a cell are allocations of their own, unless they are short.
+void SortedCells::const_iterator::prefetch_texts(const value_type& cell) {
+  constexpr std::size_t most_bytes = 128;  // the processor follows longer ones by itself
+  prefetch_line(cell.first.subkey().data());
+  const auto* const dotted =
+      cell.second.is_whole() ? std::get_if<DottedCell>(&cell.second.value()) : nullptr;
+  if (dotted != nullptr && !dotted->empty()) {
+    const std::string& payload = dotted->siblings().front().bytes;
+    prefetch_bytes(payload.data(), std::min(payload.size(), most_bytes));
+  }
+}
+
 SortedCells::const_iterator SortedCells::lower_bound(const CellName& name) const {
   const auto found = std::ranges::lower_bound(
       cells_, name, {}, [](const auto* cell) -> const CellName& { return cell->first; });

@@ -182,6 +182,7 @@ class SortedCells {
     const_iterator& operator++() {
       if (end_ - ++at_ > cells_ahead) {
         prefetch_object(at_[cells_ahead]);
+        prefetch_texts(*at_[cells_ahead / 2]);
       }
       return *this;
     }
@@ -195,6 +196,8 @@ class SortedCells {
     }
 
    private:
+    static void prefetch_texts(const value_type& cell);
+
     const value_type* const* at_ = nullptr;
     const value_type* const* end_ = nullptr;
   };
