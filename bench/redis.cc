@@ -78,9 +78,14 @@ using Pair = std::array<Server*, 2>;
 
 // Runs the load on one server. Then waits for the work that it causes later, such as a checkpoint.
 // That work counts for this server and does not disturb the run of the other one.
-void run_side(const Server& server, const RespLoad& load, const NextCommand& next, Side& side) {
+// A run ends before it has emptied its list, and the list is filled again afterwards.
+void run_side(const Server& server, RespLoad load, const Workload& workload, std::uint64_t seed,
+              Side& side) {
+  if (workload.removes && load.requests == 0) {
+    load.most_requests = workload.preload_count;
+  }
   const double before = server.cpu_us();
-  const RespLoadReport report = run_resp_load(server.port(), load, next);
+  const RespLoadReport report = run_resp_load(server.port(), load, workload.commands(seed));
   server.settle();
   const double cpu_us = server.cpu_us() - before;
   side.per_second.push_back(report.per_second());
@@ -90,6 +95,10 @@ void run_side(const Server& server, const RespLoad& load, const NextCommand& nex
   side.replies += report.replies;
   side.first_error = side.errors == 0 ? report.first_error : side.first_error;
   side.errors += report.errors;
+  if (workload.removes) {
+    fill(server, std::min(report.replies, workload.preload_count), workload.preload());
+    server.settle();
+  }
 }
 
 // Adds pairs of runs to a cell and computes its ratios again, from all pairs.
@@ -100,7 +109,7 @@ void run_pairs(const RedisOptions& options, const RespLoad& load, const Workload
     // Alternate the server that runs first, so that a drift in machine speed favours neither.
     for (const std::size_t turn : {std::size_t{0}, std::size_t{1}}) {
       const std::size_t side = (turn + pair) % 2;
-      run_side(*servers[side], load, workload.commands(100 + pair), cell.sides[side]);
+      run_side(*servers[side], load, workload, 100 + pair, cell.sides[side]);
     }
   }
   std::vector<double> throughput;
@@ -135,7 +144,7 @@ Cell measure(const RedisOptions& options, const Workload& workload, const Mode& 
   if (options.requests == 0 || warm_up.requests > 0) {
     for (const Server* server : servers) {
       Side ignored;
-      run_side(*server, warm_up, workload.commands(1), ignored);
+      run_side(*server, warm_up, workload, 1, ignored);
     }
   }
   const double checkpoints_before = servers[0]->metric("starling_checkpoints_total");

@@ -198,7 +198,8 @@ void add_list_reader(std::vector<Workload>& list, const WorkloadSizes& sizes,
            push(out, random, index % keys);
          }),
          .preload_count = keys * each,
-         .needs_preload = true});
+         .needs_preload = true,
+         .removes = command == "LPOP"});
   }
 }
 

@@ -60,6 +60,7 @@ struct Workload {
   std::function<NextCommand()> preload;
   std::uint64_t preload_count = 0;
   bool needs_preload = false;  // the workload reads existing data
+  bool removes = false;        // each command takes away what one command of `preload` has written
 };
 
 [[nodiscard]] std::vector<Workload> workloads(const WorkloadSizes& sizes);
