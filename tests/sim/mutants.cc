@@ -45,7 +45,7 @@ constexpr std::array all = {
     Mutant{"deadline_of_any_clock", "a deadline is taken for a time on the reader's own clock", "",
            200},
     Mutant{"deadlines_follow_wall_clock", "a key expires when somebody sets the wall clock", "",
-           200},
+           200, "TTL a key lives as long"},
     Mutant{"stamps_by_own_clock", "a node stamps entries by its own clock, however wrong",
            "one_clock_ahead", 0},
     Mutant{"late_heartbeat_sets_clock", "one late heartbeat sets the cluster's clock back",
@@ -200,7 +200,8 @@ void try_to_kill(const Mutant& mutant, std::FILE* out) {
     if (!result.violation) {
       continue;
     }
-    const bool is_wanted = mutant.rule.empty() || result.violation->rule == mutant.rule;
+    const bool is_wanted =
+        result.violation->rule == mutant.rule || result.violation->checker.starts_with(mutant.rule);
     if (found.empty() || is_wanted) {
       found = "seed " + std::to_string(seed) + " of " + std::to_string(mutant.seeds) + "|" +
               sentence(*result.violation) + "|" + result.violation->checker;

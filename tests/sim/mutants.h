@@ -15,7 +15,7 @@ struct Mutant {
   std::string_view scenario;  // the scenario that must find it; empty: random seeds do …
   std::uint64_t seeds = 0;    // … within this number of seeds
   // If another rule is found broken first, the search goes on for this one. For a checker that no
-  // other mutant tests.
+  // other mutant tests; if a rule has several, the first words of the checker follow.
   std::string_view rule = {};
 };
 
