@@ -32,7 +32,7 @@ def checkers(source: str) -> list[tuple[str, ...]]:
 
 
 def mutants(source: str) -> list[tuple[str, ...]]:
-    found = re.findall(rf"Mutant\{{\s*{TEXT},\s*{TEXT},\s*{TEXT},\s*(\d+)(?:,\s*\"\w+\")?\}}", source)
+    found = re.findall(rf"Mutant\{{\s*{TEXT},\s*{TEXT},\s*{TEXT},\s*(\d+)(?:,\s*\"[^\"]+\")?\}}", source)
     return [(f"`{joined(name)}`", joined(mistake), f"`{joined(scenario)}`" if joined(scenario) else f"{seeds} seeds")
             for name, mistake, scenario, seeds in found]
 
