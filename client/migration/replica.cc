@@ -230,8 +230,10 @@ std::expected<void, std::string> Replica::receive_copy() {
   while (!ended && !stop_) {
     std::size_t size = 0;
     if (has_mark) {
-      ended = bytes_.ends_with(mark);  // the server says no more until we acknowledge
-      size = bytes_.size() - std::min(mark.size(), bytes_.size());
+      // Changes may follow the mark at once: an acknowledgement during the copy can start them.
+      const std::size_t at = bytes_.find(mark);
+      ended = at != std::string::npos;
+      size = ended ? at : bytes_.size() - std::min(mark.size(), bytes_.size());
     } else {
       size = std::min<std::uint64_t>(left, bytes_.size());
       left -= size;
