@@ -182,7 +182,7 @@ RedisSource::Done RedisSource::database(ScanPosition& at) {
   return {};
 }
 
-// Servers before Redis 7 tell only a time to live. That is late by the time that its reply waits.
+// Finds out whether the server has PEXPIRETIME. A deadline from PTTL is late if its reply waits.
 RedisSource::Done RedisSource::try_deadlines(const std::string& name) {
   ask({"PEXPIRETIME", name});
   const auto reply = answer();

@@ -79,7 +79,7 @@ class ClientSession final : public ConnectionHandler {
   State state_ = State::greeting;
   std::shared_ptr<const resp::User> user_;  // null if the door has no users
   bool has_all_rights_ = true;
-  bool is_provisional_ = false;  // its login is (Users::is_provisional)
+  bool is_provisional_ = false;  // see Users::is_provisional
   bool throttled_ = false;    // too many requests, or the tick is full; continues at the next flush
   bool has_refused_ = false;  // requests that came too late; their errors are not flushed yet
   bool lingers_ = false;      // included in the door's lingering_

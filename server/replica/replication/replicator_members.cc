@@ -68,7 +68,7 @@ bool Replicator::has_peer_with_format_2() const {
   });
 }
 
-// A node that does not know format 2 would take in nothing more of their writer (R6.2).
+// An older node would refuse an entry of format 2, and all later ones of its writer (R6.2).
 std::optional<FeatureRules> Replicator::new_feature_rules() {
   if (!features_are_new_ && members_with_rules_ == members_.hash()) {
     return std::nullopt;

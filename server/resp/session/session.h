@@ -252,7 +252,7 @@ class Session {
   Server& server_;
   bool has_all_rights_ = false;  // no command needs a check
   bool logged_in_ = false;
-  bool is_provisional_ = false;  // its login is (Users::is_provisional)
+  bool is_provisional_ = false;  // see Users::is_provisional
   bool is_trusted_ = false;
   std::shared_ptr<const User> user_;
   std::uint64_t id_;
