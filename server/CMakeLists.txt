@@ -43,15 +43,15 @@ starling_library(starling_replica SIMULATED
     replica/memtable/memtable_kills.cc
     replica/memtable/memtable_lists.cc
     replica/memtable/memtable_packed.cc
-    replica/memtable/memtable_positions.cc
-    replica/memtable/memtable_scores.cc
     replica/memtable/memtable_strings.cc
     replica/memtable/memtable_walk.cc
     replica/memtable/object_table.cc
     replica/memtable/object_walk.cc
     replica/memtable/packed_object.cc
     replica/memtable/position_index.cc
+    replica/memtable/position_indexes.cc
     replica/memtable/score_index.cc
+    replica/memtable/score_indexes.cc
     replica/memtable/visibility.cc
     replica/objects/commands.cc
     replica/objects/consumer_group.cc

@@ -12,7 +12,6 @@
 #include <span>
 #include <string>
 #include <string_view>
-#include <unordered_map>
 #include <utility>
 #include <vector>
 
@@ -23,7 +22,6 @@
 #include "crdt/small_vector.h"
 #include "server/replica/base/deadline_clocks.h"
 #include "server/replica/base/lazy_free.h"
-#include "server/replica/base/object_key_hash.h"
 #include "server/replica/base/yielder.h"
 #include "server/replica/memtable/counts.h"
 #include "server/replica/memtable/deadlines.h"
@@ -31,8 +29,8 @@
 #include "server/replica/memtable/generation.h"
 #include "server/replica/memtable/key_lists.h"
 #include "server/replica/memtable/object_table.h"
-#include "server/replica/memtable/position_index.h"
-#include "server/replica/memtable/score_index.h"
+#include "server/replica/memtable/position_indexes.h"
+#include "server/replica/memtable/score_indexes.h"
 #include "server/replica/memtable/stored_filter.h"
 #include "storage/store.h"
 
@@ -72,6 +70,8 @@ class MemTable {
   MemTable(const Store& store, const OriginTable& origins, const Limits& limits,
            const DeadlineClocks* clocks = nullptr)
       : store_(store), origins_(origins), limits_(limits), clocks_(clocks), stored_(new_filter()) {}
+  MemTable(const MemTable&) = delete;
+  MemTable& operator=(const MemTable&) = delete;
 
   // Notes that the state database is empty.
   void begin_empty() { stored_.begin_empty(); }
@@ -94,21 +94,15 @@ class MemTable {
   [[nodiscard]] StoreResult<void> for_each(const ObjectKey& object, const CellName& first,
                                            CellKind last, const Visit& visit,
                                            Yielder* turns = nullptr);
+  // Like `for_each` for the kind of `first`. Up to 256 KiB of the cells from the disk stay in
+  // memory.
+  [[nodiscard]] StoreResult<void> for_each_and_cache(const ObjectKey& object, const CellName& first,
+                                                     const Visit& visit);
   // The numbers of elements and fields of the object. The checkpoint has stored them for W, and
   // each change since has updated them (R4.1). Reads the base of a partial cell at most once.
   [[nodiscard]] StoreResult<Counts> counts(const ObjectKey& object);
-  // The index of a sorted set by score. The first call reads all members; from then on each change
-  // updates the index. The pointer is valid until the next change or `evict`. With `turns`, the
-  // index is built in turns, and is pinned until the caller calls `release_scores`.
-  [[nodiscard]] StoreResult<ScoreIndex*> scores(const ObjectKey& object, Yielder* turns = nullptr);
-  void release_scores(const ObjectKey& object);
-  [[nodiscard]] bool has_scores(const ObjectKey& object) const { return scored_.contains(object); }
-  // The index of a list by element number. It is read from each end as far as `reach` says, and
-  // each change updates it. It is pinned and released like the index of scores.
-  [[nodiscard]] StoreResult<PositionIndex*> positions(const ObjectKey& object,
-                                                      const ListReach& reach,
-                                                      Yielder* turns = nullptr);
-  void release_positions(const ObjectKey& object);
+  [[nodiscard]] ScoreIndexes& scores() { return scores_; }
+  [[nodiscard]] PositionIndexes& positions() { return positions_; }
   // The element at an end of a list; nullopt if a short search in memory does not find it. The
   // result is valid until the next change. Both of its members are empty if the list is empty.
   struct Element {
@@ -132,9 +126,6 @@ class MemTable {
                                                                       const std::string& before,
                                                                       std::size_t count,
                                                                       const Visit& visit);
-  // The number of elements that `positions` would have to read. nullopt: the list is so short that
-  // it needs no index.
-  [[nodiscard]] std::optional<std::size_t> unread(const ObjectKey& object, const ListReach& reach);
 
   // The number of keys of a database, including expired keys that are not deleted yet. The
   // checkpoint has stored it for W, and each change since has updated it. A dirty object whose
@@ -356,6 +347,9 @@ class MemTable {
   bool evict_clean(bool spare);
   void evict_beside_changes(std::size_t goal);
   bool evict_clean_cells(ObjectEntry& entry, std::size_t goal);
+  // Drops the least recently used indexes until all together have at most `goal` bytes.
+  void evict_indexes(std::size_t goal);
+  [[nodiscard]] std::size_t index_bytes() const { return scores_.bytes() + positions_.bytes(); }
   // -- strings, written in one piece (memtable_strings.cc) --
   struct Below {  // a string as it was before the live generation
     bool existed = false;
@@ -426,6 +420,8 @@ class MemTable {
   template <typename Change>
   void edit(ObjectEntry& entry, Cells::value_type& cell, const Change& change);
   Cells::node_type extract(ObjectEntry& entry, Cells::iterator& cell);
+  // Updates the index of a sorted set or a list, and the known ends of a list or a stream.
+  void follow_order(ObjectEntry& entry, const CellKey& key, Presence now);
   // Notes when expiry has to look at the key again.
   void follow_deadline(const ObjectKey& object, const CellValue& deadline);
   void follow_field_deadline(const CellKey& key, const CellValue& deadline);
@@ -470,47 +466,6 @@ class MemTable {
   [[nodiscard]] StoreResult<void> count_anew(ObjectEntry& entry);
   StoreResult<std::optional<Counts>> stored_counts(ObjectEntry& entry);
   StoreResult<Counts> walk_counts(ObjectEntry& entry);
-
-  // -- order --
-  // The common facts about an index of scores or positions.
-  struct Order {
-    std::size_t counted = 0;  // bytes, in `order_bytes_`
-    std::uint64_t used = 0;   // the value of `order_uses_` at its last use
-    unsigned keepers = 0;     // the long commands that have pinned it
-  };
-  // Counts the memory of an index again, after a change.
-  template <typename Indexed>
-  void weigh(Indexed& order) {
-    constexpr std::size_t entry_size = 256;
-    const std::size_t bytes = entry_size + order.index.bytes();
-    order_bytes_ = order_bytes_ - std::exchange(order.counted, bytes) + bytes;
-  }
-  // The index of a sorted set, and the members that have changed since it was updated.
-  struct Scored : Order {
-    ScoreIndex index;
-    std::vector<std::string> noted;
-    std::size_t follow_at = 0;  // with so many noted members, `follow` updates the index
-  };
-  void note_member(const CellKey& key);
-  void follow(const ObjectKey& object, Scored& scored);
-  StoreResult<void> catch_up(const ObjectKey& object, Scored& scored);
-  static void set_score(Scored& scored, const std::string& name, const CellValue& base,
-                        const CellValue& increments);
-  StoreResult<ScoreIndex> make_scores(const ObjectKey& object, Yielder* turns);
-  void drop_scores(const ObjectKey& object);
-  // Drops the least recently used indexes until all together have at most `goal` bytes.
-  void shrink_orders(std::size_t goal);
-  // -- of lists (memtable_positions.cc) --
-  struct Listed : Order {
-    PositionIndex index;
-    std::vector<std::string> noted;  // changed positions; only the disk tells whether they exist
-  };
-  [[nodiscard]] Listed* listed(const ObjectKey& object);  // null if there is none
-  void note_position(ObjectEntry& entry, const CellKey& key, const CellDelta& cell);
-  StoreResult<void> catch_up(const ObjectKey& object, Listed& listed);
-  StoreResult<void> read_on(const ObjectKey& object, PositionIndex& index);
-  StoreResult<void> read_back(const ObjectKey& object, PositionIndex& index);
-  void drop_positions(const ObjectKey& object);
 
   // -- counting keys (memtable_key_count.cc) --
   // Whether the object exists, and whether it existed before its first change in the live
@@ -560,11 +515,10 @@ class MemTable {
   std::uint64_t evicted_bytes_ = 0;
   std::size_t undecided_ = 0;  // objects of the live generation
   std::size_t frozen_undecided_ = 0;
-  std::unordered_map<ObjectKey, Scored, ObjectKeyHash> scored_;
-  std::unordered_map<ObjectKey, Listed, ObjectKeyHash> listed_;
-  std::pair<const ObjectKey, Listed>* last_listed_ = nullptr;
-  std::size_t order_bytes_ = 0;  // of both
-  std::uint64_t order_uses_ = 0;
+  LazyFree garbage_;
+  std::uint64_t index_uses_ = 0;
+  ScoreIndexes scores_{*this, garbage_, index_uses_};
+  PositionIndexes positions_{*this, garbage_, index_uses_};
   RangeTombstones tombstones_;
   KeyLists key_lists_;
   std::map<std::uint8_t, std::int64_t> keys_below_;  // before the live generation, if known
@@ -602,7 +556,6 @@ class MemTable {
   Increments increments_;  // the cache of `increments`: a write follows most reads
   // Where the next eviction goes on in the first object of the live generation.
   std::optional<CellName> evicted_up_to_;
-  LazyFree garbage_;
 };
 
 template <typename Change>

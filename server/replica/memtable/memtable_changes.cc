@@ -83,8 +83,19 @@ void MemTable::change(const CellKey& key, const Change& change, bool is_new) {
   } else if (key.cell.kind() == CellKind::field_deadline) {
     follow_field_deadline(key, cell.second.value());
   }
-  note_member(key);
-  note_position(entry, key, cell.second);
+  follow_order(entry, key, presence_of(cell.second));
+}
+
+void MemTable::follow_order(ObjectEntry& entry, const CellKey& key, Presence now) {
+  const CellKind kind = key.cell.kind();
+  if (ListBounds* const bounds = entry.bounds(kind); bounds != nullptr && now != Presence::absent) {
+    bounds->include(key.cell.subkey());
+  }
+  if (kind == CellKind::list_element) {
+    positions_.note_change(key, now);
+  } else if (object_type(kind) == ObjectType::sorted_set) {
+    scores_.note_change(key);
+  }
 }
 
 Cells::node_type MemTable::extract(ObjectEntry& entry, Cells::iterator& cell) {
@@ -171,9 +182,7 @@ bool MemTable::pop_element(const CellKey& key, const VersionVector& context) {
   const auto gone = extract(*entry, found);
   count_known_change(*entry, key.cell, Presence::present, Presence::absent);
   note_existence(*entry, key.cell);
-  note_member(key);
-  static const CellDelta nothing = CellDelta::empty(CellKind::list_element);
-  note_position(*entry, key, nothing);
+  follow_order(*entry, key, Presence::absent);
   return true;
 }
 

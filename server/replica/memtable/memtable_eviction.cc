@@ -13,7 +13,7 @@ std::size_t MemTable::bytes() const {
   };
   return cell_bytes_ + kept_bytes_ + beside_cells(live_) + beside_cells(written_) +
          (frozen_ ? beside_cells(frozen_->changes) : 0) + objects_.bytes() + packed_bytes_ +
-         stored_.bytes() + order_bytes_ +
+         stored_.bytes() + index_bytes() +
          (deadlines_.size() + frozen_deadlines_.size()) * deadline_size;
 }
 
@@ -40,7 +40,7 @@ void MemTable::evict() {
   const std::size_t goal = limits_.memory_bytes - limits_.memory_bytes / 128;
   // Indexes of scores and positions are evicted first, but only if they use more than half of the
   // memory. To build an index again costs more than to read a few cells.
-  shrink_orders(limits_.memory_bytes / 2);
+  evict_indexes(limits_.memory_bytes / 2);
   // At most this many objects are spared in a row, so that no eviction takes long.
   constexpr int most_spared = 32;
   const auto any = [&] {
@@ -69,7 +69,21 @@ void MemTable::evict() {
   evicted_bytes_ += before - std::min(now, before);
   if (now > limits_.memory_bytes) {
     const std::size_t excess = now - limits_.memory_bytes;
-    shrink_orders(order_bytes_ - std::min(excess, order_bytes_));
+    evict_indexes(index_bytes() - std::min(excess, index_bytes()));
+  }
+}
+
+void MemTable::evict_indexes(std::size_t goal) {
+  while (index_bytes() > goal) {
+    const auto of_scores = scores_.oldest();
+    const auto of_positions = positions_.oldest();
+    if (of_scores && (!of_positions || of_scores->first < of_positions->first)) {
+      scores_.drop(of_scores->second);
+    } else if (of_positions) {
+      positions_.drop(of_positions->second);
+    } else {
+      return;
+    }
   }
 }
 

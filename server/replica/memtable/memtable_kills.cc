@@ -22,21 +22,8 @@ void MemTable::kill_scope(ScopeLevel level, const ObjectKey& scope, const Versio
   const RangeTombstone marker{level, scope, context};
   thaw(SIZE_MAX);
   kill_strings(marker, everything);
-  const auto covered_in = [&](const auto& orders) {
-    std::vector<ObjectKey> covered;
-    for (const auto& [object, index] : orders) {
-      if (marker.covers(object)) {
-        covered.push_back(object);
-      }
-    }
-    return covered;
-  };
-  for (const ObjectKey& object : covered_in(scored_)) {
-    drop_scores(object);
-  }
-  for (const ObjectKey& object : covered_in(listed_)) {
-    drop_positions(object);
-  }
+  scores_.drop(marker);
+  positions_.drop(marker);
   for (auto next = clean_.begin(); next != clean_.end();) {
     ObjectEntry& entry = *next++;
     if (marker.covers(entry.key)) {
@@ -69,8 +56,8 @@ void MemTable::kill_key(const ObjectKey& object, const VersionVector& context, b
   if (everything && kill_whole_string(object)) {
     return;
   }
-  drop_scores(object);
-  drop_positions(object);
+  scores_.drop(object);
+  positions_.drop(object);
   if (field_deadlines_.knows(object)) {
     constexpr std::size_t all = std::numeric_limits<std::size_t>::max();
     if (everything) {

@@ -100,6 +100,28 @@ StoreResult<void> MemTable::for_each(const ObjectKey& object, const CellName& fi
   }
 }
 
+StoreResult<void> MemTable::for_each_and_cache(const ObjectKey& object, const CellName& first,
+                                               const Visit& visit) {
+  constexpr std::size_t most_bytes = 256u << 10;
+  StoredCells cold;
+  std::size_t cold_bytes = 0;
+  auto walked =
+      for_each(object, first, first.kind(), [&](const CellName& name, const CellValue& value) {
+        if (&value == &scratch_ && cold_bytes < most_bytes) {  // it comes from the disk
+          cold_bytes += sizeof(CellValue) + heap_size(value);
+          cold.emplace_back(name, value);
+        }
+        return visit(name, value);
+      });
+  ObjectEntry* const entry = walked ? this->entry(object) : nullptr;
+  for (auto& [name, value] : cold) {
+    if (entry != nullptr && !entry->cells.contains(name) && bytes() < limits_.memory_bytes) {
+      (void)put_clean(*entry, name, std::move(value));
+    }
+  }
+  return walked;
+}
+
 StoreResult<void> MemTable::walk(const ObjectKey& object, const CellName& first, CellKind last,
                                  const Visit& visit) {
   if (const PackedObject* packed = find(object).packed; packed != nullptr && packed->is_string()) {

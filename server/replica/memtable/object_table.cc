@@ -2,15 +2,26 @@
 
 #include <algorithm>
 #include <bit>
+#include <cstdlib>
 
 #include "server/replica/base/prefetch.h"
 
 namespace starling::replica {
 namespace {
 
+constexpr std::uint64_t low_bits(unsigned count) { return (std::uint64_t{1} << count) - 1; }
+
 std::size_t heap_bytes(const KeyText& key) { return key.is_short() ? 0 : key.size(); }
 
 }  // namespace
+
+ObjectTable::Slot::Slot(std::uint64_t key_hash, EntryHeader& header)
+    : key_hash_(key_hash & low_bits(key_hash_bits)),
+      address_(std::bit_cast<std::uintptr_t>(&header) & low_bits(address_bits)) {
+  if (this->header() != &header) {
+    std::abort();
+  }
+}
 
 // The slot is found by proportion, so that the number of slots need not be a power of two, and the
 // slots are nearly in the order of key hashes.
@@ -31,17 +42,17 @@ ObjectTable::Found ObjectTable::find(const ObjectKey& key, std::uint64_t key_has
   }
   for (std::size_t i = home(shard, key_hash);; i = next(shard, i)) {
     const Slot& slot = shard.slots[i];
-    if (slot.header == nullptr) {
+    if (slot.is_free()) {
       return {};
     }
-    if (slot.key_hash != key_hash) {
+    if (slot.key_hash() != key_hash) {
       continue;
     }
-    if (slot.header->packed) {
-      if (auto* packed = static_cast<PackedObject*>(slot.header); packed->is(key)) {
+    if (slot.header()->packed) {
+      if (auto* packed = static_cast<PackedObject*>(slot.header()); packed->is(key)) {
         return {.packed = packed};
       }
-    } else if (auto* entry = static_cast<ObjectEntry*>(slot.header); entry->key == key) {
+    } else if (auto* entry = static_cast<ObjectEntry*>(slot.header()); entry->key == key) {
       return {.entry = entry};
     }
   }
@@ -61,8 +72,8 @@ const EntryHeader* ObjectTable::at(std::uint64_t key_hash) const {
   }
   for (std::size_t i = home(shard, key_hash);; i = next(shard, i)) {
     const Slot& slot = shard.slots[i];
-    if (slot.header == nullptr || slot.key_hash == key_hash) {
-      return slot.header;
+    if (slot.is_free() || slot.key_hash() == key_hash) {
+      return slot.header();
     }
   }
 }
@@ -80,9 +91,9 @@ std::uint64_t ObjectTable::list(std::uint64_t from, std::vector<Slot>& objects) 
   // Probing may have moved objects of the last slot to free slots behind it.
   std::size_t i = home(shard, from);
   const std::size_t homes = home(shard, end - 1) - i + 1;
-  for (std::size_t n = 0; n < slots && (n < homes || shard.slots[i].header != nullptr); ++n) {
+  for (std::size_t n = 0; n < slots && (n < homes || !shard.slots[i].is_free()); ++n) {
     if (const Slot& slot = shard.slots[i];
-        slot.header != nullptr && slot.key_hash >= from && slot.key_hash < end) {
+        !slot.is_free() && slot.key_hash() >= from && slot.key_hash() < end) {
       objects.push_back(slot);
     }
     i = next(shard, i);
@@ -95,8 +106,8 @@ std::uint64_t ObjectTable::list(std::uint64_t from, std::vector<Slot>& objects) 
 // taken.
 std::size_t ObjectTable::put(Shard& shard, Slot slot) {
   std::size_t probes = 0;
-  std::size_t i = home(shard, slot.key_hash);
-  for (; shard.slots[i].header != nullptr; i = next(shard, i)) {
+  std::size_t i = home(shard, slot.key_hash());
+  for (; !shard.slots[i].is_free(); i = next(shard, i)) {
     ++probes;
   }
   shard.slots[i] = slot;
@@ -116,7 +127,7 @@ void ObjectTable::make_room(Shard& shard) {
       std::exchange(shard.slots, std::vector<Slot>(std::max(least, slots + slots / 4)));
   shard.used = 0;
   for (const Slot& slot : old) {
-    if (slot.header != nullptr) {
+    if (!slot.is_free()) {
       put(shard, slot);
     }
   }
@@ -143,14 +154,14 @@ void ObjectTable::split(std::uint64_t key_hash) {
   const std::vector<Slot> old = std::exchange(lower.slots, {});
   const std::size_t used = std::exchange(lower.used, 0);
   const auto is_upper = [&](const Slot& slot) {
-    return slot.header != nullptr && &shard_of(slot.key_hash) == &upper;
+    return !slot.is_free() && &shard_of(slot.key_hash()) == &upper;
   };
   const auto moved = static_cast<std::size_t>(std::ranges::count_if(old, is_upper));
   upper.slots.resize(old.size() * moved / used + 1);
   lower.slots.resize(old.size() * (used - moved) / used + 1);
   for (const Slot& slot : old) {
-    if (slot.header != nullptr) {
-      Shard& shard = shard_of(slot.key_hash);
+    if (!slot.is_free()) {
+      Shard& shard = shard_of(slot.key_hash());
       make_room(shard);
       put(shard, slot);
     }
@@ -166,7 +177,7 @@ void ObjectTable::insert(EntryHeader& header, std::uint64_t key_hash) {
   constexpr unsigned small_depth = 16;  // half a megabyte of directory
   Shard& shard = shard_of(key_hash);
   make_room(shard);
-  const std::size_t probes = put(shard, {key_hash, &header});
+  const std::size_t probes = put(shard, {key_hash, header});
   ++size_;
   const bool is_crowded = shard.used > least_in_shard && probes > longest_probe;
   if ((shard.used > most_in_shard || is_crowded) &&
@@ -192,15 +203,19 @@ PackedObject& ObjectTable::add(PackedObject::Ptr packed, std::uint64_t key_hash)
 std::size_t ObjectTable::index_of(const Shard& shard, const EntryHeader& header,
                                   std::uint64_t key_hash) {
   std::size_t i = home(shard, key_hash);
-  while (shard.slots[i].header != &header) {
+  while (shard.slots[i].header() != &header) {
     i = next(shard, i);
   }
   return i;
 }
 
+void ObjectTable::replace(const EntryHeader& old, EntryHeader& header, std::uint64_t key_hash) {
+  Shard& shard = shard_of(key_hash);
+  shard.slots[index_of(shard, old, key_hash)] = {key_hash, header};
+}
+
 PackedObject& ObjectTable::replace(ObjectEntry& entry, PackedObject::Ptr packed) {
-  Shard& shard = shard_of(entry.key_hash);
-  shard.slots[index_of(shard, entry, entry.key_hash)].header = packed.get();
+  replace(entry, *packed, entry.key_hash);
   key_bytes_ -= heap_bytes(entry.key.key);
   ++packed_;
   delete &entry;  // NOLINT(cppcoreguidelines-owning-memory): the table owns it
@@ -208,18 +223,15 @@ PackedObject& ObjectTable::replace(ObjectEntry& entry, PackedObject::Ptr packed)
 }
 
 PackedObject& ObjectTable::replace(PackedObject& old, PackedObject::Ptr packed) {
-  const std::uint64_t key_hash = hash_key(old.db(), old.key());
-  Shard& shard = shard_of(key_hash);
-  shard.slots[index_of(shard, old, key_hash)].header = packed.get();
+  replace(old, *packed, hash_key(old.db(), old.key()));
   return *packed.release();
 }
 
 ObjectEntry& ObjectTable::replace(PackedObject& packed) {
   const std::uint64_t key_hash = hash_key(packed.db(), packed.key());
-  Shard& shard = shard_of(key_hash);
   // NOLINTNEXTLINE(cppcoreguidelines-owning-memory): the table owns it
   auto* const entry = new ObjectEntry(packed.object(), key_hash);
-  shard.slots[index_of(shard, packed, key_hash)].header = entry;
+  replace(packed, *entry, key_hash);
   key_bytes_ += heap_bytes(entry->key.key);
   --packed_;
   return *entry;
@@ -245,9 +257,9 @@ void ObjectTable::erase(Shard& shard, std::size_t hole) {
   const auto behind = [&](std::size_t slot, std::size_t other) {
     return slot >= other ? slot - other : slot + shard.slots.size() - other;
   };
-  shard.slots[hole].header = nullptr;
-  for (std::size_t i = next(shard, hole); shard.slots[i].header != nullptr; i = next(shard, i)) {
-    if (behind(i, home(shard, shard.slots[i].key_hash)) >= behind(i, hole)) {
+  shard.slots[hole] = {};
+  for (std::size_t i = next(shard, hole); !shard.slots[i].is_free(); i = next(shard, i)) {
+    if (behind(i, home(shard, shard.slots[i].key_hash())) >= behind(i, hole)) {
       shard.slots[hole] = std::exchange(shard.slots[i], {});
       hole = i;
     }
@@ -259,13 +271,13 @@ void ObjectTable::erase(Shard& shard, std::size_t hole) {
 ObjectTable::~ObjectTable() {
   for (const Shard& shard : shards_) {
     for (const Slot& slot : shard.slots) {
-      if (slot.header == nullptr) {
+      if (slot.is_free()) {
         continue;
       }
-      if (slot.header->packed) {
-        PackedObject::Delete()(static_cast<PackedObject*>(slot.header));
+      if (slot.header()->packed) {
+        PackedObject::Delete()(static_cast<PackedObject*>(slot.header()));
       } else {
-        delete static_cast<ObjectEntry*>(slot.header);  // NOLINT(cppcoreguidelines-owning-memory)
+        delete static_cast<ObjectEntry*>(slot.header());  // NOLINT(cppcoreguidelines-owning-memory)
       }
     }
   }

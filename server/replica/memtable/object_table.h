@@ -2,6 +2,7 @@
 #pragma once
 
 #include <array>
+#include <bit>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -115,10 +116,26 @@ class ObjectTable {
   void prefetch(std::uint64_t key_hash) const;
   // The first object with this key hash, or null.
   [[nodiscard]] const EntryHeader* at(std::uint64_t key_hash) const;
-  struct Slot {
-    std::uint64_t key_hash = 0;
-    EntryHeader* header = nullptr;  // owned by the table
+  // A key hash and an address have 48 bits each, so a slot has 12 bytes instead of 16. Linux gives
+  // a process higher addresses only if it asks for them.
+  class __attribute__((packed, aligned(4))) Slot {
+   public:
+    Slot() = default;
+    Slot(std::uint64_t key_hash, EntryHeader& header);
+
+    [[nodiscard]] bool is_free() const { return address_ == 0; }
+    [[nodiscard]] std::uint64_t key_hash() const { return key_hash_; }
+    // Owned by the table. Null if the slot is free.
+    [[nodiscard]] EntryHeader* header() const {
+      return std::bit_cast<EntryHeader*>(std::uintptr_t{address_});
+    }
+
+   private:
+    static constexpr unsigned address_bits = 48;
+    std::uint64_t key_hash_ : key_hash_bits = 0;
+    std::uint64_t address_ : address_bits = 0;
   };
+  static_assert(sizeof(Slot) == 12);
   // Lists the next objects from a key hash on, by key hash. Returns the key hash where the next
   // part of the list begins.
   std::uint64_t list(std::uint64_t from, std::vector<Slot>& objects) const;
@@ -142,6 +159,7 @@ class ObjectTable {
   [[nodiscard]] static std::size_t next(const Shard& shard, std::size_t slot);
   [[nodiscard]] static std::size_t index_of(const Shard& shard, const EntryHeader& header,
                                             std::uint64_t key_hash);
+  void replace(const EntryHeader& old, EntryHeader& header, std::uint64_t key_hash);
   void erase(Shard& shard, std::size_t hole);
   void insert(EntryHeader& header, std::uint64_t key_hash);
   static std::size_t put(Shard& shard, Slot slot);

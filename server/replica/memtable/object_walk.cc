@@ -33,16 +33,16 @@ void ObjectWalk::read_dirty() {
   while (any && next_dirty_ == dirty_.size() && dirty_from_ >> key_hash_bits == 0) {
     std::vector<ObjectTable::Slot> objects;
     dirty_from_ = memtable_.objects_.list(dirty_from_, objects);
-    for (const auto& [place, object] : objects) {
-      prefetch_line(object);
+    for (const ObjectTable::Slot& object : objects) {
+      prefetch_line(object.header());
     }
     dirty_.clear();
     next_dirty_ = 0;
-    for (const auto& [place, object] : objects) {
-      if (auto key = memtable_.dirty_key(*object)) {
-        dirty_.push_back({place, std::move(*key)});
+    for (const ObjectTable::Slot& object : objects) {
+      if (auto key = memtable_.dirty_key(*object.header())) {
+        dirty_.push_back({object.key_hash(), std::move(*key)});
       } else {
-        memtable_.drop_if_gone(*object);
+        memtable_.drop_if_gone(*object.header());
       }
     }
     std::ranges::sort(dirty_, [](const Dirty& a, const Dirty& b) {

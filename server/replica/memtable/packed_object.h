@@ -84,7 +84,7 @@ class PackedObject : public boost::intrusive::list_base_hook<
   }
   void for_each(const std::function<void(const Row&)>& visit) const;
   [[nodiscard]] std::size_t bytes() const {
-    constexpr std::size_t slot = 24;  // a slot of the object table, with its share of free slots
+    constexpr std::size_t slot = 20;  // a slot of the object table, with its share of free slots
     return allocated(sizeof(PackedObject) + key_size_ + rows_size_) + slot;
   }
 

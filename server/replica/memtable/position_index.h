@@ -55,6 +55,7 @@ class PositionIndex {
   // The number of known positions.
   [[nodiscard]] std::size_t size() const { return size_; }
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
+  [[nodiscard]] std::size_t allocations() const { return 2 * pages_.size(); }
   // The number of positions from this end to the gap, or of all positions if there is no gap.
   [[nodiscard]] std::size_t from_left() const { return gap_ ? before_gap_ : size_; }
   [[nodiscard]] std::size_t from_right() const { return gap_ ? size_ - before_gap_ : size_; }

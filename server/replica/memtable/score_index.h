@@ -33,6 +33,7 @@ class ScoreIndex {
 
   [[nodiscard]] std::size_t size() const;
   [[nodiscard]] std::size_t bytes() const;
+  [[nodiscard]] std::size_t allocations() const { return size(); }
   [[nodiscard]] std::optional<double> score(std::string_view member) const;
   // Sets the score of a member; nullopt removes the member.
   void put(std::string_view member, std::optional<double> score);

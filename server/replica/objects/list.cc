@@ -41,7 +41,7 @@ Subkey List::last(ListEnd end) const {
   const ListReach reach = left ? ListReach{.left = 1} : ListReach{.right = 1};
   std::string found;
   // The list has so few elements that a walk is cheaper than an index.
-  if (!tx_.has_touched(object_.key()) && !tx_.memtable().unread(object_.key(), reach)) {
+  if (!tx_.has_touched(object_.key()) && !tx_.memtable().positions().unread(object_.key(), reach)) {
     tx_.for_each(object_.key(), CellName::first_at(CellKind::list_element), CellKind::list_element,
                  [&](const CellName& name, const CellValue& value) {
                    if (is_present(value)) {

@@ -75,7 +75,7 @@ void Transaction::by_score(const ObjectKey& object,
     use_few(ScoreIndex());
     return;
   }
-  if (!memtable_.has_scores(object)) {
+  if (!memtable_.scores().has(object)) {
     const auto counts = memtable_.counts(object);
     if (!counts) {
       error_ = counts.error();
@@ -88,7 +88,7 @@ void Transaction::by_score(const ObjectKey& object,
     }
   }
   Yielder* const in_turns = turns();
-  const auto lent = memtable_.scores(object, in_turns);
+  const auto lent = memtable_.scores().get(object, in_turns);
   if (!lent) {
     error_ = lent.error();
     use_few(ScoreIndex());
@@ -96,7 +96,7 @@ void Transaction::by_score(const ObjectKey& object,
   }
   use_few(**lent);
   if (in_turns != nullptr) {
-    memtable_.release_scores(object);
+    memtable_.scores().unpin(object);
   }
 }
 
@@ -125,7 +125,7 @@ std::string Transaction::position(const ObjectKey& object, ListEnd end, std::siz
   }
   ListReach reach;
   (end == ListEnd::left ? reach.left : reach.right) = number + 1 + changes.removed();
-  const auto unread = memtable_.unread(object, reach);
+  const auto unread = memtable_.positions().unread(object, reach);
   if (!unread) {
     return changes.position(few_positions(object), end, number);
   }
@@ -133,14 +133,14 @@ std::string Transaction::position(const ObjectKey& object, ListEnd end, std::siz
     return {};
   }
   Yielder* const in_turns = turns();
-  const auto lent = memtable_.positions(object, reach, in_turns);
+  const auto lent = memtable_.positions().get(object, reach, in_turns);
   if (!lent) {
     error_ = lent.error();
     return {};
   }
   std::string found = changes.position(**lent, end, number);
   if (in_turns != nullptr) {
-    memtable_.release_positions(object);
+    memtable_.positions().unpin(object);
   }
   return found;
 }

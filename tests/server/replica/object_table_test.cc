@@ -79,7 +79,7 @@ TEST_CASE("objects are listed by key hash, each once, from any key hash on") {
         const std::uint64_t next = table.list(at, objects);
         REQUIRE(next > at);
         for (const ObjectTable::Slot& slot : objects) {
-          listed.push_back(slot.key_hash);
+          listed.push_back(slot.key_hash());
         }
         at = next;
       }

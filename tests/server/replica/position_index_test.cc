@@ -156,7 +156,7 @@ class ListedTables {
   void check(std::size_t left, std::size_t right) {
     CAPTURE(left);
     CAPTURE(right);
-    const auto index = memtable_.positions(object, {left, right});
+    const auto index = memtable_.positions().get(object, {left, right});
     REQUIRE(index);
     const std::vector<std::string> all(list_.begin(), list_.end());
     for (std::size_t i = 0; i < std::min(left, all.size()); ++i) {
@@ -169,7 +169,7 @@ class ListedTables {
     }
   }
   [[nodiscard]] std::size_t known() {
-    const auto index = memtable_.positions(object, {});
+    const auto index = memtable_.positions().get(object, {});
     REQUIRE(index);
     return (*index)->size();
   }
@@ -266,7 +266,7 @@ TEST_CASE("with an index goes what was counted of it, neither more nor less") {
     for (int i = 0; i < 3000; ++i) {
       l.assign(other, i);
     }
-    REQUIRE(l.memtable().positions(other, {3000, 0}));
+    REQUIRE(l.memtable().positions().get(other, {3000, 0}));
     work(l);
     l.kill_all();
     return l.memtable().bytes();
@@ -274,7 +274,7 @@ TEST_CASE("with an index goes what was counted of it, neither more nor less") {
   const std::size_t quiet = left_by([](ListedTables& l) { l.check(3000, 0); });
   const std::size_t undone = left_by([](ListedTables& l) {
     l.check(3000, 0);
-    const auto index = l.memtable().positions(l.object, {});
+    const auto index = l.memtable().positions().get(l.object, {});
     for (const bool present : {true, false}) {
       for (int i = 3000; i < 3100; ++i) {
         (*index)->put(position_name(i), present);
@@ -287,8 +287,8 @@ TEST_CASE("with an index goes what was counted of it, neither more nor less") {
       l.check(3000, 0);
       return true;
     });
-    REQUIRE(l.memtable().positions(l.object, {3000, 0}, &other));
-    l.memtable().release_positions(l.object);
+    REQUIRE(l.memtable().positions().get(l.object, {3000, 0}, &other));
+    l.memtable().positions().unpin(l.object);
   });
   CHECK(by_two == quiet);
 }
@@ -296,21 +296,21 @@ TEST_CASE("with an index goes what was counted of it, neither more nor less") {
 TEST_CASE("an index stays with who reads a list in turns, though another one is stopped") {
   ListedTables l(5000, {.whole_object_rows = 8});
   TestTurns patient([] { return true; });
-  REQUIRE(l.memtable().positions(l.object, {1000, 0}, &patient));
+  REQUIRE(l.memtable().positions().get(l.object, {1000, 0}, &patient));
   const std::size_t known = l.known();
   CHECK(known >= 1000);
 
   TestTurns gone([] { return false; });  // like a client that has disconnected
-  CHECK_FALSE(l.memtable().positions(l.object, {5000, 0}, &gone));
+  CHECK_FALSE(l.memtable().positions().get(l.object, {5000, 0}, &gone));
   CHECK(l.known() >= known);
 
   l.fail_reads(true);
-  CHECK_FALSE(l.memtable().positions(l.object, {5000, 0}));
-  CHECK_FALSE(l.memtable().positions(l.object, {0, 5000}));
+  CHECK_FALSE(l.memtable().positions().get(l.object, {5000, 0}));
+  CHECK_FALSE(l.memtable().positions().get(l.object, {0, 5000}));
   CHECK(l.known() >= known);
   l.fail_reads(false);
   l.check(5000, 5000);
-  l.memtable().release_positions(l.object);
+  l.memtable().positions().unpin(l.object);
 }
 
 TEST_CASE("an index of positions outlives a read that fails, and misses nothing") {
@@ -319,7 +319,7 @@ TEST_CASE("an index of positions outlives a read that fails, and misses nothing"
   l.change(500, false);
   l.change(1500, false);  // its cell was never read
   l.fail_reads(true);
-  CHECK_FALSE(l.memtable().positions(l.object, {}));
+  CHECK_FALSE(l.memtable().positions().get(l.object, {}));
   l.fail_reads(false);
   l.check(600, 600);
 }

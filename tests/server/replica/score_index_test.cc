@@ -141,7 +141,7 @@ class OrderedTables {
   void kill_all() { memtable_.kill_scope(ScopeLevel::key, object, seen_, true); }
 
   Order order() {
-    const auto index = memtable_.scores(object);
+    const auto index = memtable_.scores().get(object);
     REQUIRE(index);
     return order_of(**index);
   }
@@ -174,7 +174,7 @@ TEST_CASE("tables keep an index up with what others write") {
   CHECK(z.order().size() == 302);
   CHECK(z.order().back() == std::pair<double, std::string>(999, "m99"));
   z.kill_all();
-  CHECK_FALSE(z.memtable().has_scores(z.object));
+  CHECK_FALSE(z.memtable().scores().has(z.object));
   CHECK(z.order() == Order{{0.5, "b"}, {7, "c"}});
 }
 
@@ -187,7 +187,7 @@ TEST_CASE("changes to cold members are followed when the order is asked for") {
   }
   z.add("m900", 0.5);
   z.kill("m901");
-  CHECK(z.memtable().has_scores(z.object));
+  CHECK(z.memtable().scores().has(z.object));
   const Order order = z.order();
   CHECK(order.size() == 999);
   CHECK(order.front() == std::pair<double, std::string>(700, "m700"));
@@ -202,8 +202,8 @@ TEST_CASE("an index outlives a read that fails, and misses nothing") {
   z.add("m2", 5000);
   z.kill("m1");
   z.fail_reads(true);
-  CHECK_FALSE(z.memtable().scores(z.object));
-  CHECK(z.memtable().has_scores(z.object));
+  CHECK_FALSE(z.memtable().scores().get(z.object));
+  CHECK(z.memtable().scores().has(z.object));
   z.fail_reads(false);
   const Order order = z.order();
   CHECK(order.size() == 999);
@@ -218,7 +218,7 @@ TEST_CASE("an index that has fallen far behind is made anew") {
   for (int i = 0; i < 20'000; ++i) {
     z.assign("new" + std::to_string(i), i);
   }
-  CHECK_FALSE(z.memtable().has_scores(z.object));
+  CHECK_FALSE(z.memtable().scores().has(z.object));
   CHECK(z.order().size() == 20'100);
 }
 
@@ -230,16 +230,16 @@ TEST_CASE("an index stays until the last who reads it in turns has done") {
     z.assign("m" + std::to_string(i), i);
   }
   TestTurns yielder([] { return true; });
-  const auto index = z.memtable().scores(z.object, &yielder);
+  const auto index = z.memtable().scores().get(z.object, &yielder);
   REQUIRE(index);
-  REQUIRE(z.memtable().scores(z.object, &yielder));
-  z.memtable().release_scores(z.object);
+  REQUIRE(z.memtable().scores().get(z.object, &yielder));
+  z.memtable().scores().unpin(z.object);
   z.memtable().evict();
-  CHECK(z.memtable().has_scores(z.object));
+  CHECK(z.memtable().scores().has(z.object));
   CHECK(order_of(**index).size() == 2000);
-  z.memtable().release_scores(z.object);
+  z.memtable().scores().unpin(z.object);
   z.memtable().evict();
-  CHECK_FALSE(z.memtable().has_scores(z.object));
+  CHECK_FALSE(z.memtable().scores().has(z.object));
 }
 
 TEST_CASE("an index is counted as memory, and goes when that is short") {
@@ -249,12 +249,12 @@ TEST_CASE("an index is counted as memory, and goes when that is short") {
   }
   CHECK(z.order().size() == 6000);
   z.memtable().evict();
-  CHECK_FALSE(z.memtable().has_scores(z.object));
+  CHECK_FALSE(z.memtable().scores().has(z.object));
   const std::size_t cells = z.memtable().bytes();
   CHECK(z.order().size() == 6000);
   CHECK(z.memtable().bytes() > cells + 6000 * 100);
   z.memtable().evict();
-  CHECK_FALSE(z.memtable().has_scores(z.object));
+  CHECK_FALSE(z.memtable().scores().has(z.object));
   CHECK(z.memtable().bytes() <= cells + 1000);
   CHECK(z.order().size() == 6000);  // the index is built again
 }

@@ -1,0 +1,126 @@
+// The indexes of one kind that memory has, by object.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <unordered_map>
+#include <utility>
+#include <vector>
+
+#include "crdt/cell_key.h"
+#include "server/replica/base/lazy_free.h"
+#include "server/replica/base/object_key_hash.h"
+#include "server/replica/memtable/range_tombstones.h"
+
+namespace starling::replica {
+
+// An index is derived from the cells of its object, so it can be dropped at any time, unless a long
+// command has pinned it. The cache counts the memory of its indexes and knows the one that was used
+// least recently. Runs on: core strand.
+template <typename Index>
+class IndexCache {
+ public:
+  // `uses` counts the uses of all caches that compete for the same memory.
+  IndexCache(LazyFree& garbage, std::uint64_t& uses) : garbage_(garbage), uses_(uses) {}
+
+  [[nodiscard]] std::size_t bytes() const { return bytes_; }
+  [[nodiscard]] bool has(const ObjectKey& object) const { return indexes_.contains(object); }
+  void unpin(const ObjectKey& object) {
+    if (Cached* const cached = find(object); cached != nullptr && cached->pins > 0) {
+      --cached->pins;
+    }
+  }
+
+  void drop(const ObjectKey& object) {
+    if (const auto found = indexes_.find(object); found != indexes_.end()) {
+      erase(found);
+    }
+  }
+  void drop(const RangeTombstone& tombstone) {
+    for (auto next = indexes_.begin(); next != indexes_.end();) {
+      next = tombstone.covers(next->first) ? erase(next) : std::next(next);
+    }
+  }
+  // The last use and the object of the index to drop first; nullopt if all are pinned.
+  [[nodiscard]] std::optional<std::pair<std::uint64_t, ObjectKey>> oldest() const {
+    const auto found = std::ranges::min_element(indexes_, {}, [](const auto& entry) {
+      return std::pair(entry.second.pins > 0, entry.second.last_use);
+    });
+    if (found == indexes_.end() || found->second.pins > 0) {
+      return std::nullopt;
+    }
+    return std::pair(found->second.last_use, found->first);
+  }
+
+ protected:
+  struct Cached {
+    Index index;
+    // The subkeys of changed cells that the index does not show yet. The code that applies changes
+    // does not wait for the disk (R4.2), so the next reader looks them up.
+    std::vector<std::string> pending;
+    std::size_t pending_on_disk = 0;  // so many of them were found to need the disk
+    std::size_t bytes = 0;            // its part of `bytes_`
+    std::uint64_t last_use = 0;
+    unsigned pins = 0;
+  };
+
+  // Null if the object has no index. Nearly always the same object is asked for again.
+  [[nodiscard]] Cached* find(const ObjectKey& object) {
+    if (indexes_.empty()) {
+      return nullptr;
+    }
+    if (last_found_ == nullptr || last_found_->first != object) {
+      const auto found = indexes_.find(object);
+      if (found == indexes_.end()) {
+        return nullptr;
+      }
+      last_found_ = &*found;
+    }
+    return &last_found_->second;
+  }
+  // Keeps an index that the object has already. The result does not move until it is dropped.
+  Cached& add(const ObjectKey& object, Index index) {
+    const auto [found, is_new] = indexes_.try_emplace(object);
+    if (is_new) {
+      found->second.index = std::move(index);
+    }
+    return found->second;
+  }
+  void use(Cached& cached, bool pins) {
+    cached.last_use = ++uses_;
+    cached.pins += pins ? 1 : 0;
+  }
+  // Counts the memory of an index again, after a change.
+  void weigh(Cached& cached) {
+    constexpr std::size_t entry_bytes = 256;
+    const std::size_t bytes = entry_bytes + cached.index.bytes();
+    bytes_ = bytes_ - std::exchange(cached.bytes, bytes) + bytes;
+  }
+  // With so many pending cells, an update costs as much as a new index.
+  [[nodiscard]] static bool is_far_behind(const Cached& cached) {
+    return cached.pending.size() > cached.index.size() / 8 + 4096;
+  }
+
+ private:
+  using Indexes = std::unordered_map<ObjectKey, Cached, ObjectKeyHash>;
+
+  typename Indexes::iterator erase(typename Indexes::iterator found) {
+    Index& index = found->second.index;
+    const std::size_t allocations = index.allocations();
+    garbage_.add(std::move(index), allocations);
+    bytes_ -= found->second.bytes;
+    last_found_ = nullptr;
+    return indexes_.erase(found);
+  }
+
+  LazyFree& garbage_;
+  std::uint64_t& uses_;
+  Indexes indexes_;
+  typename Indexes::value_type* last_found_ = nullptr;
+  std::size_t bytes_ = 0;
+};
+
+}  // namespace starling::replica

@@ -1,0 +1,122 @@
+#include "server/replica/memtable/score_indexes.h"
+
+#include <utility>
+
+#include "crdt/mutants.h"
+#include "crdt/sorted_set.h"
+#include "server/replica/memtable/memtable.h"
+
+namespace starling::replica {
+namespace {
+
+using Walk = MemTable::Walk;
+
+void set_score(ScoreIndex& index, const std::string& member, const CellValue& base,
+               const CellValue& increments) {
+  const ScoreView view(std::get<DottedCell>(base), std::get<OriginTotals>(increments));
+  if (view.exists() || !mutant("score_kept")) {
+    index.put(member, view.score());
+  }
+}
+
+}  // namespace
+
+StoreResult<ScoreIndex*> ScoreIndexes::get(const ObjectKey& object, Yielder* turns) {
+  Cached* cached = find(object);
+  if (cached == nullptr) {
+    auto built = build(object, turns);
+    if (!built) {
+      return std::unexpected(built.error());
+    }
+    cached = &add(object, std::move(*built));  // another command may have been faster
+  }
+  if (const auto caught = catch_up(object, *cached); !caught) {
+    return std::unexpected(caught.error());
+  }
+  weigh(*cached);
+  use(*cached, turns != nullptr);
+  return &cached->index;
+}
+
+StoreResult<ScoreIndex> ScoreIndexes::build(const ObjectKey& object, Yielder* turns) {
+  ScoreIndexBuilder builder;
+  auto walked = cells_.for_each(
+      object, CellName::first_at(CellKind::scored_totals), CellKind::scored_totals,
+      [&](const CellName& name, const CellValue& value) {
+        builder.increments(name, value);
+        return Walk::on;
+      },
+      turns);
+  if (walked) {
+    walked = cells_.for_each(
+        object, CellName::first_at(CellKind::scored_member), CellKind::scored_member,
+        [&](const CellName& name, const CellValue& value) {
+          builder.member(name, value);
+          return Walk::on;
+        },
+        turns);
+  }
+  if (!walked) {
+    return std::unexpected(walked.error());
+  }
+  auto made = builder.finish(turns);
+  return made ? StoreResult<ScoreIndex>(std::move(*made)) : std::unexpected(stopped());
+}
+
+// A changed cell may be partial, and its other half may be on disk. So its new score is looked up
+// later.
+void ScoreIndexes::note_change(const CellKey& key) {
+  Cached* const cached = find(key.object);
+  if (cached == nullptr) {
+    return;
+  }
+  // The two halves of a member arrive one after the other.
+  if (cached->pending.empty() || cached->pending.back() != key.cell.subkey()) {
+    cached->pending.emplace_back(key.cell.subkey());
+  }
+  // The index is updated after so many changes, so that the next reader has little to do.
+  constexpr std::size_t most_pending = 256;
+  if (cached->pending.size() < 2 * cached->pending_on_disk + most_pending) {
+    return;
+  }
+  catch_up_in_memory(key.object, *cached);
+  if (is_far_behind(*cached)) {
+    drop(key.object);
+  }
+}
+
+// Updates the index for the pending members whose cells are in memory.
+void ScoreIndexes::catch_up_in_memory(const ObjectKey& object, Cached& cached) {
+  std::erase_if(cached.pending, [&](const std::string& member) {
+    const CellValue* base = cells_.in_memory({object, {CellKind::scored_member, member}});
+    const CellValue* increments = cells_.in_memory({object, {CellKind::scored_totals, member}});
+    if (base == nullptr || increments == nullptr) {
+      return false;
+    }
+    set_score(cached.index, member, *base, *increments);
+    return true;
+  });
+  cached.pending_on_disk = cached.pending.size();
+  weigh(cached);
+}
+
+// Updates the index for all pending members. If a read fails, they stay for the next command.
+StoreResult<void> ScoreIndexes::catch_up(const ObjectKey& object, Cached& cached) {
+  for (const std::string& member : cached.pending) {
+    const auto read_base = cells_.read(object, {CellKind::scored_member, member});
+    if (!read_base) {
+      return std::unexpected(read_base.error());
+    }
+    const CellValue base = **read_base;
+    const auto increments = cells_.read(object, {CellKind::scored_totals, member});
+    if (!increments) {
+      return std::unexpected(increments.error());
+    }
+    set_score(cached.index, member, base, **increments);
+  }
+  cached.pending.clear();
+  cached.pending_on_disk = 0;
+  return {};
+}
+
+}  // namespace starling::replica
