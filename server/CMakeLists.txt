@@ -283,6 +283,7 @@ starling_library(starling_node
     fetcher.cc
     fault_log.cc
     first_users.cc
+    freed_memory.cc
     host.cc
     log.cc
     metrics.cc
@@ -339,7 +340,6 @@ endif()
 starling_executable(kvd
   SOURCES
     config_check.cc
-    freed_memory.cc
     main.cc
   DEPS starling_node)
 if(NOT STARLING_SANITIZE)

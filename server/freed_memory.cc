@@ -2,7 +2,7 @@
 
 #include <mimalloc.h>
 
-// Builds with a sanitizer keep their own allocator.
+// Tests and builds with a sanitizer keep their own allocator.
 #pragma weak mi_option_set
 #pragma weak mi_collect
 
@@ -16,12 +16,15 @@ void FreedMemory::after_second(double busy_cores) {
   constexpr long while_busy_ms = 1500;
   // With a delay mimalloc returns a page only when one near it is freed later.
   constexpr long while_idle_ms = 0;
-  constexpr int idle_seconds = 6;  // the checkpoint after a load has ended by then
   const bool is_busy = busy_cores > busy;
   mi_option_set(mi_option_decommit_delay, is_busy ? while_busy_ms : while_idle_ms);
   idle_seconds_ = is_busy ? 0 : idle_seconds_ + 1;
-  if (idle_seconds_ == idle_seconds) {
+  // A large checkpoint counts as load. A small one has ended six seconds after the load.
+  if (idle_seconds_ == 2 || idle_seconds_ == 6) {
     mi_collect(/*force=*/true);  // a few milliseconds for each GiB
+    for (Executor* thread : threads_) {
+      thread->run([] { mi_collect(/*force=*/true); });
+    }
   }
 }
 

@@ -1,18 +1,27 @@
 // How long kvd keeps freed memory before it returns it to the system.
 #pragma once
 
+#include <utility>
+#include <vector>
+
+#include "server/loop.h"
+
 namespace starling {
 
 // A checkpoint frees what the writes of the next second need, and to get it again from the system
 // costs a page fault for every 4 KiB. So a busy node keeps freed memory for a while. Once it has
 // been idle for some seconds, it returns all of it.
-// Runs on: core strand, whose memory is most of the memory.
+// Does nothing in a program without mimalloc. Runs on: core strand.
 class FreedMemory {
  public:
+  // Each thread has a heap of its own, and only this thread can return its pages.
+  explicit FreedMemory(std::vector<Executor*> threads) : threads_(std::move(threads)) {}
+
   // Called once a second with the processor time that the process took in it, in cores.
   void after_second(double busy_cores);
 
  private:
+  std::vector<Executor*> threads_;
   int idle_seconds_ = 0;
 };
 

@@ -10,7 +10,6 @@
 
 #include "server/config.h"
 #include "server/config_check.h"
-#include "server/freed_memory.h"
 #include "server/host.h"
 #include "server/log.h"
 #include "server/node.h"
@@ -48,9 +47,7 @@ int main(int argc, char** argv) {
       say(stderr, "kvd: " + node.error() + "\n");
       return starling::exit_failed;
     }
-    starling::FreedMemory freed_memory;
-    (*node)->run([](const std::string& line) { say(stdout, line + "\n"); },
-                 [&](double busy_cores) { freed_memory.after_second(busy_cores); });
+    (*node)->run([](const std::string& line) { say(stdout, line + "\n"); });
     return 0;
   } catch (const std::exception& error) {
     say(stderr, std::string("kvd: ") + error.what() + "\n");

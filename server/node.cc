@@ -194,10 +194,7 @@ std::expected<std::unique_ptr<Node>, std::string> Node::open(Config config, Log&
   return std::unique_ptr<Node>(new Node(std::move(impl)));
 }
 
-void Node::run(const std::function<void(const std::string&)>& ready,
-               const std::function<void(double)>& each_second) {
-  impl_->run(ready, each_second);
-}
+void Node::run(const std::function<void(const std::string&)>& ready) { impl_->run(ready); }
 
 void Node::stop() {
   asio::post(impl_->context, [impl = impl_.get()] { impl->begin_stop("asked"); });

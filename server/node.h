@@ -28,10 +28,8 @@ class Node {
   ~Node();
 
   // Serves until SIGTERM, SIGINT or `stop`, and then shuts down cleanly. Calls `ready` once, with
-  // the ready line, when the node begins to serve clients. Calls `each_second` with the processor
-  // time of the process in that second, in cores.
-  void run(const std::function<void(const std::string&)>& ready,
-           const std::function<void(double)>& each_second = {});
+  // the ready line, when the node begins to serve clients.
+  void run(const std::function<void(const std::string&)>& ready);
   // May be called from any thread.
   void stop();
 

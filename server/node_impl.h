@@ -24,6 +24,7 @@
 #include "server/fault_log.h"
 #include "server/fetcher.h"
 #include "server/first_users.h"
+#include "server/freed_memory.h"
 #include "server/host.h"
 #include "server/http/admin_server.h"
 #include "server/net/acceptor.h"
@@ -50,8 +51,7 @@ class Node::Impl final : public net::Core, public Doors, public resp::Backend {
   ~Impl() override { end_background(); }
 
   std::expected<void, std::string> open();
-  void run(const std::function<void(const std::string&)>& ready,
-           const std::function<void(double)>& each_second);
+  void run(const std::function<void(const std::string&)>& ready);
 
   // -- net::Core --
   void step(replica::Input input, std::size_t bytes) override {
@@ -180,7 +180,7 @@ class Node::Impl final : public net::Core, public Doors, public resp::Backend {
   asio::signal_set reloads{context};
 
   std::function<void(const std::string&)> on_ready;  // empty after the call
-  std::function<void(double)> on_sweep;
+  FreedMemory freed_memory{{&checkpoints, &urgent, &readers}};
   bool resp_goes_first = false;
   std::chrono::steady_clock::time_point stop_begun;
   bool stopping = false;

@@ -33,10 +33,8 @@ http::PageRight page_right(const resp::User& user) {
 
 }  // namespace
 
-void Node::Impl::run(const std::function<void(const std::string&)>& ready,
-                     const std::function<void(double)>& each_second) {
+void Node::Impl::run(const std::function<void(const std::string&)>& ready) {
   on_ready = ready;
-  on_sweep = each_second;
   watch_signals();
   if (tls_files || !config.file.empty()) {  // else SIGHUP stays ignored
     reloads.add(SIGHUP);
@@ -289,9 +287,7 @@ void Node::Impl::sweep() {
     return static_cast<double>(count - std::exchange(before, count)) / seconds;
   };
   cpu_cores = rate(process_cpu_seconds(), cpu_seconds_at_sweep);
-  if (on_sweep) {
-    on_sweep(cpu_cores);
-  }
+  freed_memory.after_second(cpu_cores);
   resp_commands_per_second = rate(counters.resp_commands, commands_at_sweep);
   constexpr double kib = 1024;
   resp_kib_received_per_second = rate(counters.resp_bytes_received, received_at_sweep) / kib;
