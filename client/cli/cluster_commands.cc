@@ -38,12 +38,12 @@ std::vector<CommandSpec> cluster_commands() {
        .group = "Cluster",
        .summary = "wait until all reachable members are equal",
        .positionals = {{.name = "converged", .kind = ArgKind::word, .words = "converged"}},
-       .options = {},
+       .options = {{"--all", "", "exit with 9 if a member is away or cut off"}},
        .details =
-           "Equal means: equal version vectors and equal digests. Exit code 0 if all members are "
-           "equal, 9 if all reachable ones are but a member is away or cut off, and 6 if that is "
-           "not so after --timeout (10s), with the names of those that lag.",
-       .examples = "kvctl wait converged --timeout 30s",
+           "Equal means: equal version vectors and equal digests. Members that are not reachable "
+           "are named. Exit code 6 if the others are not equal after --timeout (10s), with the "
+           "names of those that lag.",
+       .examples = "kvctl wait converged --all --timeout 30s",
        .run = run_wait},
       {.name = "why",
        .group = "Cluster",

@@ -258,7 +258,7 @@ int run_wait(Session& session, const Invocation& call) {
   const auto equal = names(last, [](const MemberView& m) { return m.reachable(); });
   const auto away =
       names(last, [](const MemberView& m) { return !m.reachable() && m.state != "left"; });
-  const int exit = away.empty() ? exit_ok : exit_member_away;
+  const int exit = !away.empty() && call.has("--all") ? exit_member_away : exit_ok;
   if (globals.json) {
     print_line(Json{
         {"converged", true},

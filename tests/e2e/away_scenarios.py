@@ -29,7 +29,7 @@ def takes_over(node):
 
 def check_same(nodes):
     # Exit code 9: a member is not here yet, as one that still takes over a state.
-    eventually(lambda: nodes[0].kvctl("wait", "converged", "--timeout", "120s", timeout=150).returncode == 0, "all nodes agree", 120)
+    eventually(lambda: nodes[0].kvctl("wait", "converged", "--all", "--timeout", "120s", timeout=150).returncode == 0, "all nodes agree", 120)
     digests = {node.name: node.digest() for node in nodes}
     check(len(set(digests.values())) == 1, f"different digests: {digests}")
 

@@ -143,7 +143,7 @@ def check_clients(nodes, certificate, password, environment):
             return run_kvctl("-n", node.doors["client"], *command, env=environment)
         health = ask("health", "--timeout", "4s")
         check_equal(health.returncode, 0, f"health check of {node.name}: {health.stderr}")
-        eventually(lambda: ask("wait", "converged").returncode == 0, f"{node.name} agrees with all others")
+        eventually(lambda: ask("wait", "converged", "--all").returncode == 0, f"{node.name} agrees with all others")
         members = json.loads(ask("status", "-o", "json").stdout)["members"]
         check_equal([member["state"] for member in members], ["up"] * (len(nodes) - 1), f"other members at {node.name}")
     first, last = nodes[0], nodes[-1]
@@ -271,7 +271,7 @@ def scenario_rolling_restart(lab):
     check_equal([writer.failures for writer in writers], [[], [], []], "writes that no node took")
     written = {element for writer in writers for element in writer.written}
     eventually(lambda: all(member["state"] == "up" for member in members_of(nodes[0], environment)), "the last node is connected again")
-    converged = nodes[0].kvctl("wait", "converged", "--timeout", "60s", env=environment)
+    converged = nodes[0].kvctl("wait", "converged", "--all", "--timeout", "60s", env=environment)
     check_equal(converged.returncode, 0, f"kvctl wait converged: {converged.stderr}")
     for node in nodes:
         kept = client_of(node).smembers("all")

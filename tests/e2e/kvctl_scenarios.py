@@ -98,19 +98,20 @@ def scenario_not_converged(lab):
 
 
 def scenario_agreement_without_a_member(lab):
-    """wait converged exits with 9 while a member is cut off or down, and with 0 when all agree"""
+    """wait converged names a member that is cut off or down, and with --all it then exits with 9"""
     a, b, c = lab.cluster("a", "b", "c")
     a.ok("wait", "converged")
     a.ok("partition", "b")
-    done = a.kvctl("wait", "converged")
+    check_contains(a.ok("wait", "converged"), "not reachable: b", "wait converged without b")
+    done = a.kvctl("wait", "converged", "--all")
     check_equal(done.returncode, 9, f"wait converged without b: {done.stdout}{done.stderr}")
     check_contains(done.stdout, "not reachable: b", "wait converged without b")
     told = json.loads(a.kvctl("wait", "converged", "-o", "json").stdout)
     check_equal((set(told["members"]), told["unreachable"]), ({"a", "c"}, ["b"]), "wait converged as JSON")
     a.ok("heal", "b")
-    a.ok("wait", "converged")
+    a.ok("wait", "converged", "--all")
     c.kill()
-    eventually(lambda: a.kvctl("wait", "converged").returncode == 9, "c is missed")
+    eventually(lambda: a.kvctl("wait", "converged", "--all").returncode == 9, "c is missed")
 
 
 def scenario_heal_of_one_link(lab):

@@ -207,7 +207,7 @@ def scenario_mends(lab):
         "doctor": ((6,), "c is away"),
         "status": ((0,), "is away"),
         "health": ((0,), "ready"),
-        "wait converged": ((9,), ""),
+        "wait converged": ((0,), "not reachable: c"),
         "why KEY": ((0,), "written by a"),
         "conflicts KEY": ((0,), ""),
         "heal": ((0,), "links"),

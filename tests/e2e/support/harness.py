@@ -270,7 +270,7 @@ class Node:
         """Waits until all members that this node reaches are equal; others may be away."""
 
         def wait():
-            return self.kvctl("wait", "converged", "-o", "json", "--timeout", f"{seconds}s", timeout=seconds + 30)
+            return self.kvctl("wait", "converged", "--all", "-o", "json", "--timeout", f"{seconds}s", timeout=seconds + 30)
 
         def misses_a_running_node(told):
             missed = set(told["unreachable"]) - set(told["members"])  # a replaced member has the name of its successor
