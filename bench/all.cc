@@ -55,6 +55,9 @@ Targets replication_targets(const Json& results) {
   return {{.name = "SET: CPU with two peers to CPU alone",
            .value = results.at("cpu").at("ratio").at("median"),
            .bound = 1.2},
+          {.name = "SET -P 16: CPU with two peers to CPU alone",
+           .value = results.at("cpu").at("pipelined").at("ratio").at("median"),
+           .bound = 1.2},
           {.name = "visible on another node at half load: p99, ms",
            .value = results.at("visible").at("loaded").at("p99_us").get<double>() / 1000,
            .bound = 10}};
@@ -84,8 +87,9 @@ constexpr std::array parts{
          "--commands SET,GET,INCR,SADD,SADD-many,HSET,ZADD,EVALSHA,XADD,LPUSH,LPOP,LRANGE "
          "-P 1,16,64 -s 2 --pairs 3",
          "--commands SET,INCR -P 1,16 -n 200 -k 100 -c 5 --pairs 1", speed_targets},
-    Part{add_converge, "--parts visible,cpu",
-         "--parts visible,cpu --samples 20 --load-rate 100 --cpu-rate 200 -s 0.2 --pairs 1 -k 100",
+    Part{add_converge, "--parts visible,cpu --compare -s 4",
+         "--parts visible,cpu --compare --samples 20 --load-rate 100 --cpu-rate 200 -s 0.2 "
+         "--pairs 1 -k 100",
          replication_targets},
     Part{add_memory, "-k 1000000", "-k 1000 --idle 0", memory_targets}};
 
@@ -164,7 +168,7 @@ Subcommand add_all(CLI::App& app) {
   auto options = std::make_shared<AllOptions>();
   CLI::App* all = app.add_subcommand(
       "all",
-      "Speed, replication and memory against their targets, on a quiet machine: 15 minutes.");
+      "Speed, replication and memory against their targets, on a quiet machine: 20 minutes.");
   all->add_option("--most-busy", options->most_busy_percent,
                   "Give no figures if other programs use more percent of all processors")
       ->check(CLI::Range(0.0, 100.0))

@@ -24,12 +24,19 @@ void change_links_of(const Server& server, CommandCode code) {
 
 }  // namespace
 
-Cluster::Cluster(const Context& context, unsigned nodes) {
+Cluster::Cluster(const Context& context, unsigned nodes, ServerKind kind) {
   for (unsigned i = 0; i < nodes; ++i) {
-    ServerOptions options = context.kvd(std::string(1, static_cast<char>('a' + i)),
-                                        i == 0 ? context.cores.server : context.cores.load,
-                                        i == 0 ? std::string() : first().peer_door());
-    options.flags.emplace_back("--allow-faults");
+    const std::optional<int> core = i == 0 ? context.cores.server : context.cores.load;
+    ServerOptions options = context.redis(core);
+    if (kind == ServerKind::kvd) {
+      options = context.kvd(std::string(1, static_cast<char>('a' + i)), core,
+                            i == 0 ? std::string() : first().peer_door());
+      options.flags.emplace_back("--allow-faults");
+    } else if (i == 0) {
+      options.flags = {"--repl-diskless-sync-delay", "0"};
+    } else {
+      options.flags = {"--replicaof", "127.0.0.1", std::to_string(first().port())};
+    }
     nodes_.push_back(std::make_unique<Server>(context.nursery, options));
     nodes_.back()->start();
     connections_.push_back(RespConnection::open(nodes_.back()->port()));
@@ -65,7 +72,9 @@ void Cluster::return_last() {
 
 Cluster::Usage Cluster::usage() const {
   Usage usage;
-  usage.sent_bytes = first().metric("starling_peer_sent_bytes_total");  // first, for it may wait
+  if (first().options().kind == ServerKind::kvd) {
+    usage.sent_bytes = first().metric("starling_peer_sent_bytes_total");  // first, for it may wait
+  }
   for (const auto& node : nodes_) {
     usage.cpu_us.push_back(node->cpu_us());
   }
@@ -78,7 +87,10 @@ std::chrono::steady_clock::time_point wait_for_text(RespConnection& connection,
                                                     std::chrono::microseconds pause) {
   const auto end = std::chrono::steady_clock::now() + convergence_patience;
   for (;;) {
-    const RespReply reply = connection.must(words);
+    const RespReply reply = connection.ask(words);
+    if (reply.is_error() && !reply.text.starts_with("LOADING")) {  // a new replica of Redis
+      throw Failure(fmt::format("a server refused {}: {}", words.front(), reply.text));
+    }
     const auto now = std::chrono::steady_clock::now();
     if (reply.kind != '_' && reply.text == wanted) {
       return now;

@@ -1,4 +1,4 @@
-// A cluster of a few kvd processes, for the benchmarks of convergence.
+// A cluster of a few servers, for the benchmarks of convergence.
 #pragma once
 
 #include <chrono>
@@ -15,7 +15,8 @@ namespace starling::bench {
 // share the second core. The constructor returns when all nodes are started.
 class Cluster {
  public:
-  Cluster(const Context& context, unsigned nodes);
+  // Of Redis, the other nodes are replicas of the first one, and links cannot be cut.
+  Cluster(const Context& context, unsigned nodes, ServerKind kind = ServerKind::kvd);
 
   [[nodiscard]] const Server& node(std::size_t i) const { return *nodes_[i]; }
   [[nodiscard]] const Server& first() const { return *nodes_.front(); }

@@ -30,6 +30,7 @@ struct ConvergeOptions {
   double cpu_rate = 10'000;
   double seconds = 5;
   unsigned pairs = 5;
+  bool compares = false;
   WorkloadSizes sizes;
 
   [[nodiscard]] bool wants(std::string_view part) const {
@@ -178,19 +179,17 @@ void measure_heal(const Context& context, const ConvergeOptions& options, Report
        .note = "Payload: keys and values. From the command `heal` until B shows the last write."});
 }
 
-// Runs a load at a fixed rate until all nodes have converged. Returns the CPU time per operation of
-// each node.
-std::vector<double> cpu_per_op(Cluster& cluster, const ConvergeOptions& options,
-                               const NextCommand& next, std::vector<std::string>& notes) {
+// Runs a load until all nodes have converged. Returns the CPU time per operation of each node.
+std::vector<double> cpu_per_op(Cluster& cluster, const RespLoad& load, const NextCommand& next,
+                               std::vector<std::string>& notes) {
   const Cluster::Usage before = cluster.usage();
-  const RespLoadReport sent = run_resp_load(
-      cluster.first().port(), {.rate = options.cpu_rate, .seconds = options.seconds}, next);
+  const RespLoadReport sent = run_resp_load(cluster.first().port(), load, next);
   cluster.converge();
   const Cluster::Usage after = cluster.usage();
-  if (sent.seconds > options.seconds * 1.1) {
+  if (load.rate > 0 && sent.seconds > load.seconds * 1.1) {
     notes.push_back(
         fmt::format("cpu: {} node(s) did not sustain {:.0f}/s: {:.1f} s instead of {:.1f}",
-                    cluster.size(), options.cpu_rate, sent.seconds, options.seconds));
+                    cluster.size(), load.rate, sent.seconds, load.seconds));
   }
   std::vector<double> cpu;
   for (std::size_t i = 0; i < cluster.size(); ++i) {
@@ -199,9 +198,18 @@ std::vector<double> cpu_per_op(Cluster& cluster, const ConvergeOptions& options,
   return cpu;
 }
 
-void measure_cpu(const Context& context, const ConvergeOptions& options, Report& report) {
-  Cluster alone(context, 1);
-  Cluster three(context, 3);
+// CPU time per operation: the medians of interleaved pairs.
+struct ReplicaCost {
+  double alone_us = 0;
+  double accepting_us = 0;  // of the node that takes the writes and has two peers
+  double peers_us = 0;      // of both together
+  Spread ratio;             // of accepting to alone
+};
+
+ReplicaCost replica_cost(const Context& context, const ConvergeOptions& options, ServerKind kind,
+                         const RespLoad& load, std::vector<std::string>& notes) {
+  Cluster alone(context, 1, kind);
+  Cluster three(context, 3, kind);
   const Workload set = set_workload(options);
   std::vector<double> alone_us;
   std::vector<double> accepting_us;
@@ -209,8 +217,8 @@ void measure_cpu(const Context& context, const ConvergeOptions& options, Report&
   std::vector<double> ratio;
   // The first pair is a warm-up, in which tables grow and keys are created.
   for (unsigned pair = 0; pair <= options.pairs; ++pair) {
-    const double single = cpu_per_op(alone, options, set.commands(pair), report.notes).front();
-    const std::vector<double> all = cpu_per_op(three, options, set.commands(pair), report.notes);
+    const double single = cpu_per_op(alone, load, set.commands(pair), notes).front();
+    const std::vector<double> all = cpu_per_op(three, load, set.commands(pair), notes);
     if (pair == 0) {
       continue;
     }
@@ -221,25 +229,39 @@ void measure_cpu(const Context& context, const ConvergeOptions& options, Report&
     say_progress(fmt::format("cpu: alone {:.1f} µs/op, with two peers {:.1f}, the peers {:.1f}",
                              single, all[0], all[1] + all[2]));
   }
-  const Spread spread = spread_of(ratio);
-  report.results["cpu"] = {
-      {"rate", options.cpu_rate},
-      {"pairs", options.pairs},
-      {"alone_us_per_op", median_of(alone_us)},
-      {"accepting_us_per_op", median_of(accepting_us)},
-      {"peers_us_per_op", median_of(peers_us)},
-      {"ratio", {{"median", spread.median}, {"q1", spread.q1}, {"q3", spread.q3}}}};
-  report.tables.push_back(
-      {.title = fmt::format("CPU per SET at {:.0f}/s, medians of {} interleaved pairs",
-                            options.cpu_rate, options.pairs),
-       .columns = {"", "alone µs", "accepting, two peers µs", "ratio", "q1-q3", "both peers µs",
-                   "all three µs"},
-       .rows = {{"SET", fmt::format("{:.2f}", median_of(alone_us)),
-                 fmt::format("{:.2f}", median_of(accepting_us)),
-                 fmt::format("{:.2f}", spread.median),
-                 fmt::format("{:.2f}-{:.2f}", spread.q1, spread.q3),
-                 fmt::format("{:.2f}", median_of(peers_us)),
-                 fmt::format("{:.2f}", median_of(accepting_us) + median_of(peers_us))}}});
+  return {median_of(alone_us), median_of(accepting_us), median_of(peers_us), spread_of(ratio)};
+}
+
+void measure_cpu(const Context& context, const ConvergeOptions& options, Report& report) {
+  Table table{
+      .title = fmt::format("CPU per SET, medians of {} interleaved pairs", options.pairs),
+      .columns = {"", "alone µs", "accepting, two peers µs", "ratio", "q1-q3", "both peers µs"},
+      .rows = {}};
+  const auto measure = [&](ServerKind kind, const RespLoad& load) -> Json {
+    const auto [alone_us, accepting_us, peers_us, ratio] =
+        replica_cost(context, options, kind, load, report.notes);
+    table.rows.push_back({fmt::format("{}, {}", kind == ServerKind::kvd ? "kvd" : "redis",
+                                      load.rate > 0 ? fmt::format("{:.0f}/s", load.rate) : "P16"),
+                          fmt::format("{:.2f}", alone_us), fmt::format("{:.2f}", accepting_us),
+                          fmt::format("{:.2f}", ratio.median),
+                          fmt::format("{:.2f}-{:.2f}", ratio.q1, ratio.q3),
+                          fmt::format("{:.2f}", peers_us)});
+    return {{"alone_us_per_op", alone_us},
+            {"accepting_us_per_op", accepting_us},
+            {"peers_us_per_op", peers_us},
+            {"ratio", {{"median", ratio.median}, {"q1", ratio.q1}, {"q3", ratio.q3}}}};
+  };
+  const RespLoad steady{.rate = options.cpu_rate, .seconds = options.seconds};
+  const RespLoad full{.pipeline = 16, .seconds = options.seconds / 2};
+  Json cpu = measure(ServerKind::kvd, steady);
+  cpu.update({{"rate", options.cpu_rate}, {"pairs", options.pairs}});
+  if (options.compares) {
+    cpu["pipelined"] = measure(ServerKind::kvd, full);
+    cpu["redis"] = measure(ServerKind::redis, steady);
+    cpu["redis"]["pipelined"] = measure(ServerKind::redis, full);
+  }
+  report.results["cpu"] = std::move(cpu);
+  report.tables.push_back(std::move(table));
 }
 
 }  // namespace
@@ -275,6 +297,8 @@ Subcommand add_converge(CLI::App& app) {
   converge->add_option("--pairs", options->pairs, "Such runs, alone and with peers in turn")
       ->check(CLI::Range(1, 1000))
       ->capture_default_str();
+  converge->add_flag("--compare", options->compares,
+                     "CPU also at full load, and of Redis with two replicas");
   converge->add_option("-k,--keys", options->sizes.keys, "Different keys")
       ->check(CLI::Range(std::uint64_t{1}, std::uint64_t{1} << 32))
       ->capture_default_str();

@@ -72,7 +72,7 @@ asio::awaitable<void> work(Shared* state, AsyncClient* connection) {
         co_await timer.async_wait(asio::use_awaitable);
       }
     }
-    if (due >= shared.end) {
+    if (std::max(due, SteadyClock::now()) >= shared.end) {  // also if the node cannot keep up
       co_return;
     }
     std::vector<Command> commands;

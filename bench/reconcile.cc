@@ -143,6 +143,9 @@ Cost reconcile(Store& asks, Store& lends) {
 }
 
 Report run_reconcile(const ReconcileOptions& options, const std::filesystem::path& directory) {
+  if (std::ranges::max(options.differences) > options.keys) {
+    throw Failure("--differences must be at most --keys");
+  }
   Report report{.title = "reconcile"};
   report.results = {{"keys", options.keys}};
   Table table{.title = fmt::format("Two states of {} keys, on disk", options.keys),

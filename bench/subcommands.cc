@@ -19,7 +19,10 @@ ServerOptions Context::redis(std::optional<int> core) const {
 }
 
 void add_seconds(CLI::App* app, const std::string& name, double& seconds, const std::string& help) {
-  app->add_option(name, seconds, help)->check(CLI::Range(0.1, 86'400.0))->capture_default_str();
+  app->add_option(name, seconds, help)
+      ->check(check_positive)
+      ->check(CLI::Range(0.1, 86'400.0))
+      ->capture_default_str();
 }
 
 std::string check_positive(const std::string& number) {

@@ -123,6 +123,7 @@ def scenario_bench_all_judges_targets(lab):
     ratio = cell["ratio"]["cpu"]["median"]
     name = "INCR -P 16: CPU of Redis to kvd"
     check_equal(targets[name], {"name": name, "value": ratio, "at_least": 1.2, "met": ratio >= 1.2}, "a target for speed")
+    numbers(result["converge"]["cpu"]["redis"]["pipelined"], "alone_us_per_op", "accepting_us_per_op", "peers_us_per_op")
     memory = targets["string: memory of kvd to Redis"]
     check_equal((memory["at_most"], memory["met"]), (1.15, memory["value"] <= 1.15), "a target for memory")
     check_contains((lab.path / "report" / "all.html").read_text(), "with two peers to CPU alone", "the page")
