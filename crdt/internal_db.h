@@ -17,4 +17,9 @@ inline constexpr std::string_view users_key = "users";
   return db == internal_db && (key == scripts_key || key == functions_key || key == users_key);
 }
 
+// A program that knows only disk format 1 would take these for ordinary hashes.
+[[nodiscard]] constexpr bool is_internal_of_format_2(std::uint8_t db, std::string_view key) {
+  return db == internal_db && (key == functions_key || key == users_key);
+}
+
 }  // namespace starling

@@ -194,6 +194,7 @@ std::unique_ptr<MemoryStore> MemoryStore::clone() const {
   copy->state_ = state_;
   copy->state_position_ = state_position_;
   copy->facts_ = facts_;
+  copy->format_ = format_;
   copy->crash();
   return copy;
 }

@@ -1,6 +1,7 @@
 // A store in memory, for tests and the simulator.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -61,6 +62,11 @@ class MemoryStore final : public Store {
   }
   bool checkpoint_stalled() const override { return false; }
 
+  unsigned format() const override { return format_; }
+  StoreResult<void> raise_format(unsigned format) override {
+    format_ = std::max(format_, format);
+    return {};
+  }
   StoreResult<void> put_fact(std::string_view name, std::string_view value) override;
   StoreResult<std::optional<std::string>> get_fact(std::string_view name) const override;
 
@@ -86,6 +92,7 @@ class MemoryStore final : public Store {
   std::shared_ptr<const char> reads_ = std::make_shared<char>();
   std::uint64_t state_position_ = 0;
   std::map<std::string, std::string, std::less<>> facts_;
+  unsigned format_ = 1;
   bool full_ = false;
   bool low_ = false;
   bool far_ = false;

@@ -178,7 +178,7 @@ class Store {
   // -- the version of the data (docs/storage-format.md, "Versions") --
   [[nodiscard]] virtual unsigned format() const { return 1; }
   // Makes older programs refuse the data, before the first record or row that they would misread.
-  // Durable on return. A store in memory outlives no program, and does nothing.
+  // Durable on return.
   [[nodiscard]] virtual StoreResult<void> raise_format(unsigned format) {
     (void)format;
     return {};

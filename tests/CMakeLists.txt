@@ -113,10 +113,12 @@ starling_test(test_replica LABEL unit
     server/replica/replicator_handshake_test.cc
     server/replica/replicator_links_test.cc
     server/replica/replicator_members_test.cc
+    server/replica/push_pace_test.cc
     server/replica/replicator_push_pull_test.cc
     server/replica/position_index_test.cc
     server/replica/memtable_lists_test.cc
     server/replica/streams_test.cc
+    server/replica/upgrade_test.cc
     server/replica/consumer_groups_test.cc
     server/replica/score_index_test.cc
     server/replica/state_comparison_test.cc

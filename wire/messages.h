@@ -88,6 +88,8 @@ struct Hello {
 struct Push {
   Run run;
   bool answers_pull = false;
+  bool ack_may_wait = false;  // more pushes follow, and no client waits for the Ack
+  bool has_format_2 = false;  // the sender has data that only feature level 1 knows
   friend bool operator==(const Push&, const Push&) = default;
 };
 
@@ -159,14 +161,15 @@ struct StatePull {
   friend bool operator==(const StatePull&, const StatePull&) = default;
 };
 struct StateRows {
-  std::uint64_t cut = 0;   // the snapshot; 0: the requested one has ended
-  std::string after;       // as in the request
-  std::string about;       // with the first rows: the checkpoint row of the snapshot
-  std::string symbols;     // the requested symbols, instead of rows
-  std::string rows;        // (bytes key, bytes value)*, ascending
-  bool complete = false;   // true after the last row
-  std::string ends;        // with the first rows: the ends of sealed origins, encoded
-  std::uint64_t salt = 0;  // as in the request; 0: the peer does not know this field
+  std::uint64_t cut = 0;      // the snapshot; 0: the requested one has ended
+  std::string after;          // as in the request
+  std::string about;          // with the first rows: the checkpoint row of the snapshot
+  std::string symbols;        // the requested symbols, instead of rows
+  std::string rows;           // (bytes key, bytes value)*, ascending
+  bool complete = false;      // true after the last row
+  std::string ends;           // with the first rows: the ends of sealed origins, encoded
+  std::uint64_t salt = 0;     // as in the request; 0: the peer does not know this field
+  bool has_format_2 = false;  // the state may have data that only feature level 1 knows
   friend bool operator==(const StateRows&, const StateRows&) = default;
 };
 
@@ -355,6 +358,9 @@ struct Trace {
   bool begins = false;  // nobody records the span that `traceparent` names
   friend bool operator==(const Trace&, const Trace&) = default;
 };
+
+// A client measures a node by `exists` of this key.
+inline constexpr std::string_view probe_key = "probe";
 
 struct Request {
   std::uint64_t id = 0;           // chosen by the client, returned in the response

@@ -19,6 +19,8 @@ struct PeerMessage {
       # of the union, because this message must be small.
       run @1 :Data;           # origin, first, last, h before, deps before, entries
       answersPull @2 :Bool;
+      ackMayWait @16 :Bool;   # more follow, and no client waits for the Ack
+      hasFormat2 @17 :Bool;   # the sender has streams, users, functions or deadlines of hash fields
     }
 
     pull @3 :Pull;
@@ -171,6 +173,7 @@ struct StateRows {
   symbols @5 :Data;      # the requested symbols, instead of rows (crdt/coded_symbols.h)
   ends @6 :Data;         # with the first rows: the ends of sealed origins (sealed_origins.h)
   salt @7 :UInt64;       # as in the request, because an answer may come after a newer request
+  hasFormat2 @8 :Bool;   # the state may have streams, users, functions or deadlines of hash fields
 }
 
 struct Interest {

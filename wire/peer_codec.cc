@@ -143,6 +143,8 @@ struct PeerEncoder {
       std::memcpy(run.begin(), header.data(), header.size());
       std::memcpy(run.begin() + header.size(), entries.data(), entries.size());
       out.setAnswersPull(push.answers_pull);
+      out.setAckMayWait(push.ack_may_wait);
+      out.setHasFormat2(push.has_format_2);
     });
   }
 
@@ -256,6 +258,7 @@ struct PeerEncoder {
       out.setComplete(slice.complete);
       out.setEnds(as_data(slice.ends));
       out.setSalt(slice.salt);
+      out.setHasFormat2(slice.has_format_2);
     });
   }
 
@@ -432,7 +435,7 @@ class PeerDecoder {
   Push push(schema::PeerMessage::Push::Reader in) {
     const capnp::Data::Reader bytes = in.getRun();
     ByteReader reader({reinterpret_cast<const char*>(bytes.begin()), bytes.size()});
-    Push out{read_run(reader), in.getAnswersPull()};
+    Push out{read_run(reader), in.getAnswersPull(), in.getAckMayWait(), in.getHasFormat2()};
     if (!reader.complete()) {
       checker_.fail(CodecError::bad_bytes);
     }
@@ -482,7 +485,8 @@ class PeerDecoder {
             checker_.bytes(in.getRows()),
             in.getComplete(),
             checker_.bytes(in.getEnds()),
-            in.getSalt()};
+            in.getSalt(),
+            in.getHasFormat2()};
   }
 
   std::vector<std::uint16_t> numbers(capnp::Data::Reader data) {

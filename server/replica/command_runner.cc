@@ -155,7 +155,7 @@ bool CommandRunner::is_unlocked(const wire::Request& request) {
   KeyLocks& locks = group_.locks();
   return !locks.any() || std::ranges::all_of(request.commands, [&](const wire::Command& command) {
     if (command.code == wire::CommandCode::redis || command.code == wire::CommandCode::redis_read) {
-      return false;  // its keys are among its arguments, so it waits for all long commands
+      return group_.redis() == nullptr || group_.redis()->keys_are_unlocked(command);
     }
     return locks.allows(command.key,
                         wire::is_write(command.code) ? KeyLocks::Use::write : KeyLocks::Use::read);

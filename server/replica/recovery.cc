@@ -6,6 +6,7 @@
 #include <string_view>
 #include <utility>
 
+#include "crdt/internal_db.h"
 #include "crdt/mutants.h"
 #include "crdt/varint.h"
 #include "server/replica/base/splitmix.h"
@@ -69,6 +70,21 @@ StoreResult<void> begin_origin(Store& store, const Config& config,
   return {};
 }
 
+// In a directory of format 1, the keys of users and functions belong to an application. Read as
+// users, they could lock everybody out.
+StoreResult<void> check_internal_keys(const Store& store, Group& group) {
+  for (const std::string_view key : {users_key, functions_key}) {
+    if (store.format() < format_2 && group.memtable().exists({internal_db, key}).value_or(false)) {
+      return std::unexpected(StoreError{
+          StoreError::Code::refused,
+          "database 255 has the key `" + std::string(key) +
+              "`, under which this version keeps its own data; start the older program again, "
+              "and move the key to another name or database"});
+    }
+  }
+  return {};
+}
+
 }  // namespace
 
 StoreResult<RecoveredNode> recover_node(Store& store, const Config& config, Now now) {
@@ -127,6 +143,9 @@ StoreResult<RecoveredNode> recover_node(Store& store, const Config& config, Now 
   group.deadline_clocks().recover(clocks->value_or(""), now);
   if (auto recovered = group.recover(now.unix_ms); !recovered) {
     return std::unexpected(recovered.error());
+  }
+  if (auto checked = check_internal_keys(store, group); !checked) {
+    return std::unexpected(checked.error());
   }
   if (auto begun = begin_origin(store, config, previous, found.node, group, now); !begun) {
     return std::unexpected(begun.error());

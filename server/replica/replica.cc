@@ -151,9 +151,7 @@ void Replica::Impl::transfer_state(Effects& effects, Now now) {
 
 // Writes the facts that have changed in this tick.
 void Replica::Impl::collect_facts(Effects& effects) {
-  const bool may_get_format_2 =
-      effects.state_job != nullptr && replicator_.has_peer_with_format_2();
-  if (group_->has_format_2() || may_get_format_2) {
+  if (group_->has_format_2()) {
     effects.format = format_2;
   }
   if (replicator_.features_changed()) {

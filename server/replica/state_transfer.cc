@@ -280,6 +280,9 @@ void StateTransfer::take_rows(Now now) {
     // This node gets no log entry about these ends, but must send them with its own state later.
     ends_changed_ = ends_.join(*ends) || ends_changed_;
   }
+  if (rows.has_format_2) {
+    group_.note_format_2();  // the directory gets the format before it gets the rows
+  }
   transfer.heard_us = now.monotonic_us;
   transfer.bytes += rows.rows.size() + rows.symbols.size();
   // If the peer's snapshot has seen an entry that this node has, our snapshot must have it, too

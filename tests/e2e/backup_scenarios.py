@@ -336,6 +336,19 @@ def scenario_taken_function(lab):
     check_equal(ask_all(r, ["FCALL", "f", 0], ["FCALL", "g", 0], library("app_v2", "f", 2)), [2, 3, b"app_v2"], "the functions")
 
 
+def scenario_concurrent_libraries(lab):
+    """of two libraries that nodes have loaded under one name while apart, the one that runs comes back"""
+    a, b = lab.cluster("a", "b")
+    with cut_off(b):
+        for node, name, answer in ((a, "one", 1), (b, "one", 2), (b, "two", 1), (a, "two", 2)):
+            ask_all(redis(node), library(name, name, answer))
+    a.wait_converged()
+    empty = lab.node("empty")
+    empty.ok("restore", backup_into(a, lab.path / "x.backup"))
+    calls = (["FCALL", "one", 0], ["FCALL", "two", 0])
+    check_equal(ask_all(redis(empty), *calls), ask_all(redis(a), *calls), "the answers of the functions")
+
+
 def scenario_default_user(lab):
     """the password of default comes back into an empty cluster, into one with keys only on request, and kvctl says so"""
     a, living, empty = (lab.node(name) for name in ("a", "living", "empty"))

@@ -108,6 +108,8 @@ class NotingStore final : public Store {
   }
   std::uint64_t log_bytes(std::uint64_t behind) const override { return store_.log_bytes(behind); }
   bool checkpoint_stalled() const override { return false; }
+  unsigned format() const override { return store_.format(); }
+  StoreResult<void> raise_format(unsigned format) override { return store_.raise_format(format); }
   StoreResult<void> put_fact(std::string_view name, std::string_view value) override {
     return store_.put_fact(name, value);
   }

@@ -90,6 +90,7 @@ class MemoryNode final : public resp::Backend {
     run_checkpoint();
     while (replica_->wants_tick()) {
       replica::Effects effects = replica_->end_tick(time);
+      must(store.raise_format(effects.format));
       for (const auto& fact : effects.facts) {
         must(store.put_fact(fact.name, fact.value));
       }

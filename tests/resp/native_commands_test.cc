@@ -63,5 +63,25 @@ TEST_CASE("an error refuses the request; commands that concern a connection are 
   }
 }
 
+TEST_CASE("XREAD with BLOCK is refused, because it would not wait") {
+  TestServer redis;
+  CHECK(run(redis, {"XREAD", "block", "0", "STREAMS", "s", "$"}).contains("cannot wait here"));
+  CHECK(run(redis, {"XREAD", "STREAMS", "block", "0"}) == "*-1\r\n");
+}
+
+TEST_CASE("a native command waits only for long commands on its own keys") {
+  TestServer redis;
+  const resp::NativeCommands commands(redis.server);
+  const auto runs = [&](std::vector<std::string> words) {
+    return commands.keys_are_unlocked({wire::CommandCode::redis, 0, "", std::move(words), 0});
+  };
+  const std::vector<std::string> keys{"big"};
+  redis.backend.replica().locks().lock(keys, replica::KeyLocks::Use::read);
+  CHECK(runs({"LPUSH", "l", "big"}));
+  CHECK(runs({"SCARD", "big"}));
+  CHECK_FALSE(runs({"SMOVE", "other", "big", "e"}));
+  CHECK(runs({"SMOVE"}));  // to be refused
+}
+
 }  // namespace
 }  // namespace starling::test

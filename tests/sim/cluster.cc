@@ -292,6 +292,9 @@ bool Cluster::perform(Node& node, Effects& effects, const std::vector<DoorAnswer
 }
 
 bool Cluster::commit(Node& node, const Effects& effects) {
+  if (!done(node, node.disk.raise_format(effects.format))) {
+    return false;
+  }
   for (const auto& fact : effects.facts) {
     if (!done(node, node.disk.put_fact(fact.name, fact.value))) {
       return false;

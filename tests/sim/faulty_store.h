@@ -69,6 +69,8 @@ class FaultyStore final : public Store {
   }
   std::uint64_t log_bytes(std::uint64_t behind) const override { return disk_->log_bytes(behind); }
   bool checkpoint_stalled() const override { return stalled_; }
+  unsigned format() const override { return disk_->format(); }
+  StoreResult<void> raise_format(unsigned format) override { return disk_->raise_format(format); }
   StoreResult<void> put_fact(std::string_view name, std::string_view value) override;
   StoreResult<std::optional<std::string>> get_fact(std::string_view name) const override {
     return disk_->get_fact(name);

@@ -129,7 +129,7 @@ class RandomMessages {
   std::vector<wire::ProcessClock> clocks() {
     return list(3, [&] { return wire::ProcessClock{origin(), number()}; });
   }
-  wire::Push fill(const wire::Push&) { return {run(), maybe()}; }
+  wire::Push fill(const wire::Push&) { return {run(), maybe(), maybe(), maybe()}; }
   wire::Pull fill(const wire::Pull&) { return {origin(), number(), number()}; }
   wire::PullNack fill(const wire::PullNack&) { return {origin(), number()}; }
   wire::Ack fill(const wire::Ack&) { return {vector(), vector(), number(), number(), number()}; }
@@ -150,7 +150,7 @@ class RandomMessages {
     return {number(), bytes(), static_cast<std::uint32_t>(number()), number(), bytes()};
   }
   wire::StateRows fill(const wire::StateRows&) {
-    return {number(), bytes(), bytes(), bytes(), bytes(), maybe(), bytes(), number()};
+    return {number(), bytes(), bytes(), bytes(), bytes(), maybe(), bytes(), number(), maybe()};
   }
 
   wire::Interest fill(const wire::Interest&) {

@@ -43,7 +43,7 @@ void ObjectRecords::add_fields(const ObjectKey& object, const Rows& cells, std::
       continue;
     }
     std::vector<std::string> texts;
-    if (is_internal(object.db, object.key.view())) {
+    if (object.db == internal_db && object.key.view() == users_key) {
       texts = mv_values(field.base);
     } else if (auto text = StringView(field.base, field.increments).text()) {
       texts.push_back(std::move(*text));

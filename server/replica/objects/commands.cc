@@ -55,7 +55,7 @@ class Execution {
     }
     Result result = dispatch();
     if (const auto& error = tx_.error()) {
-      return Error{ErrorCode::storage, error->message};
+      return client_error(*error);
     }
     return result;
   }
@@ -501,8 +501,13 @@ class Execution {
 
 }  // namespace
 
-wire::Result run_command(Transaction& transaction, const wire::Command& command,
-                         const CommandLimits& limits) {
+Error client_error(const StoreError& error) {
+  return {error.code == StoreError::Code::refused ? ErrorCode::refused : ErrorCode::storage,
+          error.message};
+}
+
+Result run_command(Transaction& transaction, const wire::Command& command,
+                   const CommandLimits& limits) {
   return Execution(transaction, command, limits).run();
 }
 

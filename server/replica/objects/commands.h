@@ -20,10 +20,9 @@ class RedisCommands {
   [[nodiscard]] virtual wire::Result run(Transaction& transaction,
                                          const wire::Command& command) = 0;
   // True for a write that adds hardly anything, such as DEL.
-  [[nodiscard]] virtual bool frees_room(const wire::Command& command) const {
-    (void)command;
-    return false;
-  }
+  [[nodiscard]] virtual bool frees_room(const wire::Command& command) const = 0;
+  // True if the command need not wait for a long command.
+  [[nodiscard]] virtual bool keys_are_unlocked(const wire::Command& command) const = 0;
 };
 
 struct CommandLimits {
@@ -31,6 +30,9 @@ struct CommandLimits {
   std::size_t max_subkey_bytes = 1u << 20;
   RedisCommands* redis = nullptr;  // without it such commands are refused
 };
+
+// The answer to a client whose command has met this error.
+[[nodiscard]] wire::Error client_error(const StoreError& error);
 
 // Runs one command on a key. If the result is an Error, the caller must discard the transaction.
 [[nodiscard]] wire::Result run_command(Transaction& transaction, const wire::Command& command,

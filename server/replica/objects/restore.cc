@@ -119,7 +119,7 @@ class Restore {
   // A member of an older version does not know users, and would let everybody in.
   std::int64_t fields() {
     std::int64_t restored = 0;
-    if (writes_ && is_internal(record_.db, record_.key) && !tx_.may_write_format_2()) {
+    if (writes_ && is_internal_of_format_2(record_.db, record_.key) && !tx_.may_write_format_2()) {
       return 0;
     }
     for (std::size_t i = 0; i < items_.size(); i += 3) {

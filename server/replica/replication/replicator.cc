@@ -85,7 +85,8 @@ void Replicator::received(PeerReceived&& input, Now now) {
     on(link, *goodbye, now);
     return;
   }
-  if (!link.greeted || is_cut(link.node)) {
+  if (!link.greeted || is_cut(link.node) ||
+      refuses_as_outdated(link, link.name, link.feature_level, now)) {
     return;
   }
   if (auto* push = std::get_if<wire::Push>(&input.message)) {
@@ -324,7 +325,9 @@ void Replicator::send_due(Now now, bool ready) {
     if (!link.greeted || is_cut(link.node)) {
       continue;
     }
-    if (std::exchange(link.ack_due, false)) {
+    if (link.ack_due || (link.late_ack_us && *link.late_ack_us <= now.monotonic_us)) {
+      link.ack_due = false;
+      link.late_ack_us.reset();
       wire::Ack ack;
       ack.applied = group_.applied();
       ack.durable = mutant("ack_volatile") ? group_.applied() : group_.durable();
@@ -333,6 +336,8 @@ void Replicator::send_due(Now now, bool ready) {
       ack.credit_bytes =
           full_ ? 0 : window_ - std::min<std::uint64_t>(group_.held().bytes(), window_ / 2);
       say(connection, std::move(ack));
+    } else if (link.late_ack_us) {
+      due(*link.late_ack_us);
     }
     if (link.members_hash != 0 && link.members_hash != members_hash &&
         now.monotonic_us >= link.members_sent_us + second_us) {

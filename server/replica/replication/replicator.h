@@ -21,6 +21,7 @@
 #include "server/replica/replication/peer_clock.h"
 #include "server/replica/replication/peer_effects.h"
 #include "server/replica/replication/peer_view.h"
+#include "server/replica/replication/push_pace.h"
 #include "server/replica/replication/seal_promises.h"
 #include "server/replica/state_machine/group.h"
 
@@ -58,7 +59,7 @@ struct Link {
   std::uint64_t cursor = 0;
   std::uint64_t confirmed = 0;  // the last own op that the peer has applied
   std::uint64_t cursor_moved_us = 0;
-  std::uint64_t pushed_us = 0;  // when the last entries were sent
+  PushPace pace;
   std::uint64_t sent_bytes = 0;
   std::uint64_t acknowledged_bytes = 0;
   std::uint64_t credit = 0;
@@ -73,6 +74,7 @@ struct Link {
   // Entries from the peer.
   std::uint64_t received_bytes = 0;
   bool ack_due = false;
+  std::optional<std::uint64_t> late_ack_us;  // when to acknowledge pushes whose Ack may wait
 
   // Published messages: the number sent, the number received, and the bytes received.
   std::uint64_t messages_sent = 0;
@@ -213,7 +215,6 @@ class Replicator {
   [[nodiscard]] const FeatureLevels& features() const { return features_; }
   [[nodiscard]] bool features_changed();  // since the last call: persist them
   // True if a connected peer may have data of format 2.
-  [[nodiscard]] bool has_peer_with_format_2() const;
 
   // -- queries --
   [[nodiscard]] const Members& members() const { return members_; }
@@ -314,6 +315,7 @@ class Replicator {
   void on(Link& link, const wire::Closed& message, Now now);
 
   [[nodiscard]] bool acceptable(Link& link, const wire::Hello& hello, Now now);
+  bool refuses_as_outdated(Link& link, const std::string& name, std::uint32_t level, Now now);
   [[nodiscard]] std::string name_conflict(std::uint64_t other) const;
   // A connected process that has the same node id and started later. Null if there is none.
   [[nodiscard]] const Link* later_process(const Link& link) const;
@@ -331,6 +333,7 @@ class Replicator {
   void reconsider_join_goal(const VersionVector& applied);
 
   void push_all(Now now);
+  void drop_recent_own(std::uint64_t upto);
   // Sends own entries up to `end`, the last own op.
   void push(Link& link, std::uint64_t end, Now now);
   [[nodiscard]] bool has_room(Link& link, std::uint64_t bytes, Now now) const;
@@ -413,9 +416,10 @@ class Replicator {
   DialId last_dial_ = 0;
   std::map<Origin, PullState> pulls_;
   std::size_t pull_round_ = 0;
-  std::deque<Run> recent_own_;  // the latest own runs, in order
+  std::deque<Run> recent_own_;  // the latest own runs that a connected peer lacks, in order
   std::size_t recent_own_bytes_ = 0;
   bool hurries_ = false;
+  std::uint64_t prompt_acks_until_us_ = 0;  // a client has waited for peers, and may do so again
   std::set<std::uint64_t> cut_;
   bool cut_all_ = false;
   bool stopping_ = false;

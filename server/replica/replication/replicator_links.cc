@@ -18,6 +18,14 @@ constexpr const char* leads_to_itself =
     "that is this node itself; name another member. A new cluster begins with a node that has "
     "an empty directory and no --join";
 
+constexpr const char* is_outdated =
+    "its program is too old for this cluster, which has streams, users, functions or deadlines of "
+    "hash fields; upgrade it";
+
+std::string refusal_as_outdated(const std::string& name) {
+  return "node " + name + " is refused: " + is_outdated;
+}
+
 }  // namespace
 
 // The delay before the next attempt to connect. It doubles with every failure, up to a limit.
@@ -241,6 +249,9 @@ bool Replicator::acceptable(Link& link, const wire::Hello& hello, Now now) {
     end(link, Reason::ended, why, now);
     return false;
   }
+  if (refuses_as_outdated(link, hello.name, hello.feature_level, now)) {
+    return false;
+  }
   for (const wire::StreamHash& theirs : hello.hashes) {
     const auto stream = group_.streams().find(theirs.origin);
     if (stream != group_.streams().end() && stream->second.n == theirs.n && theirs.n > 0 &&
@@ -254,6 +265,21 @@ bool Replicator::acceptable(Link& link, const wire::Hello& hello, Now now) {
       return false;
     }
   }
+  return true;
+}
+
+// Ends the link to a node that does not know the data of the cluster (R6.2). Such a node would
+// store the users, but serve everything without a login, and its FLUSHALL would delete them
+// everywhere.
+bool Replicator::refuses_as_outdated(Link& link, const std::string& name, std::uint32_t level,
+                                     Now now) {
+  if (level >= wire::format_2_feature || !group_.has_format_2()) {
+    return false;
+  }
+  const std::string text = refusal_as_outdated(name);
+  note_conflict(text, now);
+  event(Severity::error, text);
+  end(link, wire::Goodbye::Reason::wrong_protocol, is_outdated, now);
   return true;
 }
 
@@ -271,6 +297,7 @@ void Replicator::on(Link& link, const wire::Hello& message, Now now) {
     event(Severity::error, name_conflict(message.node));
   }
   link.greeted = true;
+  conflicts_.erase(refusal_as_outdated(message.name));
   join_problems_.erase(link.dialed);
   led_to_members_.insert(link.dialed);
   link.node = message.node;

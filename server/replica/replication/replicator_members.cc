@@ -62,12 +62,6 @@ void Replicator::note_features(Link& link, std::uint32_t level) {
 
 bool Replicator::features_changed() { return std::exchange(features_changed_, false); }
 
-bool Replicator::has_peer_with_format_2() const {
-  return std::ranges::any_of(links_, [](const auto& one) {
-    return one.second.greeted && one.second.feature_level >= wire::format_2_feature;
-  });
-}
-
 // An older node would refuse an entry of format 2, and all later ones of its writer (R6.2).
 std::optional<FeatureRules> Replicator::new_feature_rules() {
   if (!features_are_new_ && members_with_rules_ == members_.hash()) {

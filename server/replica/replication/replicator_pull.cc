@@ -11,8 +11,16 @@ namespace starling::replica {
 
 void Replicator::on(Link& link, wire::Push& message, Now now) {
   link.received_bytes += message.run.entries.size() * (mutant("received_twice") ? 2 : 1);
-  link.ack_due = true;
+  if (!message.ack_may_wait) {
+    link.ack_due = true;
+  } else if (!link.late_ack_us) {
+    constexpr std::uint64_t ack_delay_us = 5000;
+    link.late_ack_us = now.monotonic_us + ack_delay_us;
+  }
   wants_tick_ = true;
+  if (message.has_format_2) {
+    group_.note_format_2();
+  }
   const Origin origin = message.run.origin;
   if (message.answers_pull) {
     has_answered(link, origin, now);
@@ -280,6 +288,7 @@ std::vector<Replicator::StateQuestion> Replicator::take_state_questions() {
 
 void Replicator::answer_state(ConnectionId to, wire::StateRows slice) {
   if (links_.contains(to)) {
+    slice.has_format_2 = group_.has_format_2();
     say(to, std::move(slice));
   }
 }

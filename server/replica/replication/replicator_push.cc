@@ -11,22 +11,30 @@ namespace {
 // Entries that are read from the log at once, and the most that one tick sends to a peer.
 constexpr std::size_t push_bytes = 1u << 20;
 constexpr std::size_t recent_own_capacity = 8u << 20;
-// Small runs of own entries share a message, and while writes follow each other closely, a message
-// waits for more of them. So 10,000 single writes a second are 2,000 messages to each peer, each
-// with its acknowledgement. The first write after a pause never waits.
+// Small runs of own entries share a message.
 constexpr std::size_t joined_bytes = 64u << 10;
-constexpr std::uint64_t most_gathered = 64;  // ops
-constexpr std::uint64_t gather_us = 500;
+
+// A late Ack must not keep credit from the next pushes.
+bool has_spare_credit(const Link& link) {
+  return link.under_way() < std::min<std::uint64_t>(link.credit / 4, joined_bytes);
+}
+
+// The run of a small command takes several times the memory of its entry.
+std::size_t bytes_of(const Run& run) { return sizeof(Run) + 64 + run.entries.capacity(); }
 
 }  // namespace
 
 void Replicator::wrote(Run own) {
-  // The run of a small command takes several times the memory of its entry.
-  const auto bytes_of = [](const Run& run) { return sizeof(Run) + 64 + run.entries.capacity(); };
   const std::size_t capacity = std::min(recent_own_capacity, config_.memory_bytes / 16);
   recent_own_bytes_ += bytes_of(own);
   recent_own_.push_back(std::move(own));
   while (recent_own_bytes_ > capacity && recent_own_.size() > 1) {
+    drop_recent_own(recent_own_.front().last);
+  }
+}
+
+void Replicator::drop_recent_own(std::uint64_t upto) {
+  while (!recent_own_.empty() && recent_own_.front().last <= upto) {
     recent_own_bytes_ -= bytes_of(recent_own_.front());
     recent_own_.pop_front();
   }
@@ -35,18 +43,22 @@ void Replicator::wrote(Run own) {
 void Replicator::push_all(Now now) {
   const std::uint64_t end = group_.applied().at(group_.self());
   const bool hurries = std::exchange(hurries_, false);
+  if (hurries) {
+    prompt_acks_until_us_ = now.monotonic_us + 10 * second_us;
+  }
+  std::uint64_t confirmed_by_all = end;
   for (auto& [connection, link] : links_) {
     if (!link.greeted || is_cut(link.node)) {
       continue;
     }
-    const std::uint64_t gathered_us = link.pushed_us + gather_us;
-    if (!hurries && end > link.cursor && end - link.cursor < most_gathered &&
-        now.monotonic_us < gathered_us) {
-      due(gathered_us);
+    if (!hurries && end > link.cursor && link.pace.gathers(end - link.cursor, now.monotonic_us)) {
+      due(link.pace.latest_push_us());
     } else {
       push(link, end, now);
     }
+    confirmed_by_all = std::min(confirmed_by_all, link.confirmed);
   }
+  drop_recent_own(confirmed_by_all);
 }
 
 // True if the peer lacks entries of an earlier origin of this node. All entries of the current
@@ -100,8 +112,12 @@ void Replicator::push(Link& link, std::uint64_t end, Now now) {
       link.next_bytes = 0;
       link.sent_bytes += bytes;
       link.cursor = run.last;
-      link.pushed_us = now.monotonic_us;
-      say(link.connection, wire::Push{std::move(run), false});
+      link.pace.pushed(run.last - run.first + 1, now.monotonic_us);
+      const bool ack_may_wait = link.pace.is_steady() && has_spare_credit(link) &&
+                                now.monotonic_us >= prompt_acks_until_us_;
+      say(link.connection, wire::Push{.run = std::move(run),
+                                      .ack_may_wait = ack_may_wait,
+                                      .has_format_2 = group_.has_format_2()});
     }
   }
 }
@@ -177,7 +193,9 @@ void Replicator::on(Link& link, const wire::Pull& message, Now now) {
     link.sent_bytes += run.entries.size();
     // Only the last run is marked as an answer, because the mark makes the peer pull more.
     const bool is_last = &run == &found->runs.back();
-    say(link.connection, wire::Push{std::move(run), is_last});
+    say(link.connection,
+        wire::Push{
+            .run = std::move(run), .answers_pull = is_last, .has_format_2 = group_.has_format_2()});
   }
 }
 

@@ -135,7 +135,7 @@ std::expected<void, wire::Error> Group::run(const CommandFn& work, std::uint64_t
   Transaction transaction = begin_transaction(unix_ms, expiry_ms);
   work(transaction);
   if (const auto& error = transaction.error()) {
-    return std::unexpected(wire::Error{wire::ErrorCode::storage, error->message});
+    return std::unexpected(client_error(*error));
   }
   if (transaction.writes_nothing()) {
     transaction.take_ops(own_entry_.ops);

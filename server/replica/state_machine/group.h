@@ -119,6 +119,11 @@ class Group {
                                                                  std::uint64_t unix_ms) const;
   // True if an entry or the state on disk may have data of format 2.
   [[nodiscard]] bool has_format_2() const { return has_format_2_; }
+  // The cluster has data of format 2, so all of its members know the format.
+  void note_format_2() {
+    has_format_2_ = true;
+    feature_rules_.problem.clear();
+  }
   [[nodiscard]] bool peers_paused() const { return peers_paused_; }
   // Applies the held entries that are ready now. Returns their number.
   std::uint64_t admit_held(std::uint64_t unix_ms);

@@ -11,12 +11,14 @@ namespace {
 
 // A program that knows only format 1 cannot decode streams and deadlines of fields. It would store
 // users and functions, but let everybody in, and delete them with FLUSHALL.
-bool needs_format_2(const Op& op) {
+// An application may have used their keys with such a program. So only own writes of these keys
+// count; a peer that sends users or functions says so in its message.
+bool needs_format_2(const Op& op, bool is_own) {
   const auto& [db, key] = op.key.object;
   return object_type(op.key.cell.kind()) == ObjectType::stream ||
          op.key.cell.kind() == CellKind::field_deadline ||
-         (db == internal_db && std::holds_alternative<Assign>(op.change) &&
-          (key.view() == users_key || key.view() == functions_key));
+         (is_own && is_internal_of_format_2(db, key.view()) &&
+          std::holds_alternative<Assign>(op.change));
 }
 
 }  // namespace
@@ -86,9 +88,8 @@ void Group::apply(Entry& entry) {
       stream_arrivals_.wrote(op);
     }
     group_starts_.wrote(op);
-    if (!has_format_2_ && needs_format_2(op)) {
-      has_format_2_ = true;
-      set_feature_rules(std::move(feature_rules_));
+    if (!has_format_2_ && needs_format_2(op, entry.origin == self_ && !recovering_)) {
+      note_format_2();
     }
     const Dot dot = mutant("entry_single_dot") ? entry.dot(0) : entry.dot(i);
     if (auto* assign = std::get_if<Assign>(&op.change)) {

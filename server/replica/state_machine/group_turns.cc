@@ -21,7 +21,7 @@ class Group::RunInTurns final : public LongRun {
       return std::unexpected(*refusal_);
     }
     if (const auto& error = transaction_->error()) {
-      return std::unexpected(wire::Error{wire::ErrorCode::storage, error->message});
+      return std::unexpected(client_error(*error));
     }
     return transaction_->writes_nothing() ? std::expected<void, wire::Error>()
                                           : group_.write(*transaction_);

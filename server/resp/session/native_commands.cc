@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "server/resp/session/session.h"
+#include "server/resp/session/session_turns.h"
 #include "server/resp/table/command_keys.h"
 #include "server/resp/table/registry.h"
 
@@ -36,6 +37,17 @@ bool is_read(const CommandFacts& facts) {
   return !facts.has(flag::write) && facts.name != "pfcount";  // it may store what it has counted
 }
 
+// The other commands that wait are refused by their flags.
+bool asks_for_block(const CommandFacts& facts, std::span<const std::string_view> words) {
+  const std::size_t first_option = facts.name == "xreadgroup" ? 4 : 1;
+  const auto options = words.subspan(std::min(first_option, words.size()));
+  const auto streams =
+      std::ranges::find_if(options, [](std::string_view word) { return is_word(word, "STREAMS"); });
+  return facts.name.starts_with("xread") &&
+         std::any_of(options.begin(), streams,
+                     [](std::string_view word) { return is_word(word, "BLOCK"); });
+}
+
 std::string problem_of(const Command* command, std::span<const std::string_view> words,
                        bool only_reads) {
   if (command == nullptr) {
@@ -48,6 +60,9 @@ std::string problem_of(const Command* command, std::span<const std::string_view>
   }
   if (!command->on_data || !takes_keys(facts) || facts.has(flag::noscript)) {
     return name + " runs only for Redis clients; here are those that read or write named keys";
+  }
+  if (asks_for_block(facts, words)) {
+    return name + " cannot wait here; leave out BLOCK, or use a Redis client";
   }
   if (only_reads && !is_read(facts)) {
     return name + " writes; send it with the code for writes";
@@ -67,6 +82,14 @@ bool NativeCommands::frees_room(const wire::Command& command) const {
   return found != nullptr && resp::frees_room(*found->facts);
 }
 
+bool NativeCommands::keys_are_unlocked(const wire::Command& command) const {
+  const std::vector<std::string_view> words(command.args.begin(), command.args.end());
+  const Command* const found = find(server_.registry(), words);
+  const bool is_refused = !problem_of(found, words, /*only_reads=*/false).empty();
+  return is_refused ||
+         resp::keys_are_unlocked(server_.backend().replica().locks(), *found->facts, words);
+}
+
 wire::Result NativeCommands::run(replica::Transaction& transaction, const wire::Command& command) {
   const std::vector<std::string_view> words(command.args.begin(), command.args.end());
   const Command* const found = find(server_.registry(), words);
@@ -83,7 +106,7 @@ wire::Result NativeCommands::run(replica::Transaction& transaction, const wire::
   Call call{server_, session, *found->facts, words, reply, &transaction, command.db};
   found->run(call);
   if (const auto& error = transaction.error()) {
-    return wire::Error{ErrorCode::storage, error->message};
+    return replica::client_error(*error);
   }
   if (reply.overflowed()) {
     return wire::Error{ErrorCode::too_large, "the reply would have more than " +

@@ -16,6 +16,7 @@ class NativeCommands final : public replica::RedisCommands {
   [[nodiscard]] wire::Result run(replica::Transaction& transaction,
                                  const wire::Command& command) override;
   [[nodiscard]] bool frees_room(const wire::Command& command) const override;
+  [[nodiscard]] bool keys_are_unlocked(const wire::Command& command) const override;
 
  private:
   Server& server_;

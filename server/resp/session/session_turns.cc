@@ -29,6 +29,15 @@ bool needs_all_keys(const CommandFacts& facts) {
 
 }  // namespace
 
+bool keys_are_unlocked(const replica::KeyLocks& locks, const CommandFacts& facts,
+                       std::span<const std::string_view> args) {
+  return std::ranges::all_of(
+             places_of_keys(facts, args),
+             [&](std::size_t place) { return locks.allows(args[place], use_of(facts)); }) &&
+         std::ranges::all_of(patterns_to_lock(facts, args),
+                             [&](const auto& pattern) { return locks.allows(pattern); });
+}
+
 bool is_one_entry(const CommandFacts& facts) {
   return facts.name == "mset" || facts.name == "msetnx" ||
          (facts.has(flag::write) && !takes_keys(facts));
@@ -185,11 +194,7 @@ bool Session::may_touch_keys(const CommandFacts& facts, Args args) const {
   if (!takes_keys(facts)) {
     return !facts.has(flag::write);  // a flush
   }
-  return std::ranges::all_of(
-             places_of_keys(facts, args),
-             [&](std::size_t place) { return locks.allows(args[place], use_of(facts)); }) &&
-         std::ranges::all_of(patterns_to_lock(facts, args),
-                             [&](const auto& pattern) { return locks.allows(pattern); });
+  return keys_are_unlocked(locks, facts, args);
 }
 
 }  // namespace starling::resp

@@ -34,6 +34,9 @@ struct Session::Long {
 
 // True if the command must stay one entry, however large, for example MSET and FLUSHALL.
 [[nodiscard]] bool is_one_entry(const CommandFacts& facts);
+// True if no long command holds a key of this command against it.
+[[nodiscard]] bool keys_are_unlocked(const replica::KeyLocks& locks, const CommandFacts& facts,
+                                     std::span<const std::string_view> args);
 // True if the command writes a key that it also reads. If its writes were split, a crash between
 // two parts could lose data that it has read.
 [[nodiscard]] bool reads_its_target(const CommandFacts& facts,

@@ -45,6 +45,8 @@ class CountedCommands final : public replica::RedisCommands {
     transaction.assign(object.cell(CellKind::flag), {});
     return std::string(command.args.size() > 1 ? 5000 : 1, static_cast<char>('0' + ++runs));
   }
+  bool frees_room(const Command&) const override { return false; }
+  bool keys_are_unlocked(const Command&) const override { return true; }
   int runs = 0;
 };
 

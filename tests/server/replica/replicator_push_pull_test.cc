@@ -35,6 +35,30 @@ TEST_CASE(
   CHECK(pushes() == 2);
 }
 
+// Ten writes in each millisecond. Returns the Acks that b has sent meanwhile.
+std::size_t acks_of_flow(TestCluster& cluster, int ms) {
+  cluster.sent.clear();
+  for (int i = 0; i < 10 * ms; ++i) {
+    cluster.ask("a", set("k", std::to_string(i)));
+    cluster.run_ms(i % 10 == 9 ? 1 : 0);
+  }
+  return cluster.messages<wire::Ack>("b", "a").size();
+}
+
+TEST_CASE("in a steady flow one Ack answers several pushes, unless a client waits for peers") {
+  TestCluster cluster;
+  meet(cluster, {"b"});
+  acks_of_flow(cluster, 30);
+  CHECK(acks_of_flow(cluster, 100) <= 25);
+  CHECK(cluster.messages<wire::Push>("a", "b").size() >= 90);
+  cluster.run_ms(10);
+  CHECK(cluster.at("a").replica->members_with(cluster.view("a").applied) == 1);
+
+  cluster.at("a").replica->hurry();
+  acks_of_flow(cluster, 30);
+  CHECK(acks_of_flow(cluster, 100) >= 90);
+}
+
 TEST_CASE("a node that writes all the time still tells its peers what it has") {
   TestCluster cluster;
   meet(cluster, {"b", "c"});

@@ -245,6 +245,7 @@ class TestCluster {
 
   void perform(const std::string& name, replica::Effects effects) {
     Node& node = at(name);
+    REQUIRE(node.store->raise_format(effects.format));
     for (const auto& fact : effects.facts) {
       REQUIRE(node.store->put_fact(fact.name, fact.value));
     }

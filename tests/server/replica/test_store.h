@@ -62,6 +62,8 @@ class TestStore final : public Store {
   StoreResult<std::optional<std::string>> read_record(std::uint64_t position) const override {
     return store_->read_record(position);
   }
+  unsigned format() const override { return store_->format(); }
+  StoreResult<void> raise_format(unsigned format) override { return store_->raise_format(format); }
   LogBounds bounds() const override { return store_->bounds(); }
   StoreResult<void> truncate(std::uint64_t first_kept) override {
     return store_->truncate(first_kept);

@@ -115,7 +115,7 @@ TEST_CASE("the writes under way to a member are bounded, and the oldest go out o
   for (std::size_t i = 0; i < bound + 10; ++i) {
     write(cluster, "a", std::to_string(i));
   }
-  cluster.run_ms(1);  // the last ones have waited for more
+  cluster.run_ms(3);  // the last ones have waited for more
   const Steps all = steps(cluster, "a");
   CHECK(std::ranges::count_if(
             all, [](const std::string& step) { return step.ends_with(", out of sight"); }) == 10);

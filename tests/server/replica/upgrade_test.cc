@@ -1,0 +1,128 @@
+// A cluster in which a member runs the program that knows only format 1 (R6.2).
+#include <string>
+
+#include "crdt/internal_db.h"
+#include "tests/server/replica/test_cluster.h"
+
+namespace starling::test {
+namespace {
+
+wire::Command new_entry() { return command(CommandCode::stream_put, "s", {"1-1", "f", "v"}); }
+
+// Three members with a log so short that a member that was away takes over a state.
+struct MixedCluster : TestCluster {
+  explicit MixedCluster(bool is_old) : c_is_old(is_old) {
+    network = [this](const std::string& from, const std::string&, wire::PeerMessage& message) {
+      if (auto* hello = std::get_if<wire::Hello>(&message); hello != nullptr && from == "c") {
+        hello->feature_level = c_is_old ? 0 : wire::feature_level;
+      }
+      return true;
+    };
+    Config config;
+    config.log_budget_bytes = 0;
+    config.checkpoint_bytes = 1u << 10;
+    meet(*this, {"b", "c"}, config);
+  }
+
+  void let_b_take_over_a_state() {
+    for (int i = 0; i < 200; ++i) {
+      ask("a", set("k" + std::to_string(i), std::string(100, 'x')));
+      run_ms(20);
+    }
+    restart("b");
+    REQUIRE(converge(60'000));
+    REQUIRE(messages<wire::StatePull>("b", "a").size() +
+                messages<wire::StatePull>("b", "c").size() >
+            0);
+  }
+
+  bool c_is_old;
+};
+
+TEST_CASE("a state transfer during an upgrade leaves the directory to the older program") {
+  MixedCluster cluster(true);
+  cluster.kill("b");
+  cluster.let_b_take_over_a_state();
+  CHECK(cluster.at("b").store->format() == 1);
+  cluster.restart("b");
+  cluster.run_ms(1000);
+  CHECK(cluster.refusal("b", new_entry()) == ErrorCode::refused);
+}
+
+TEST_CASE("a state with a stream raises the format of the node that takes it over") {
+  MixedCluster cluster(false);
+  cluster.kill("b");
+  REQUIRE_FALSE(cluster.refusal("a", new_entry()));
+  cluster.let_b_take_over_a_state();
+  CHECK(cluster.at("b").store->format() == 2);
+}
+
+TEST_CASE("a member that goes back to the older program is refused once there are new data") {
+  MixedCluster cluster(false);
+  cluster.kill("c");
+  REQUIRE_FALSE(cluster.refusal("a", new_entry()));
+  cluster.c_is_old = true;
+  cluster.restart("c");
+  cluster.ask("c", set("k", "of c"));
+  cluster.run_ms(3000);
+  CHECK(cluster.said("a", "node c is refused: its program is too old"));
+  CHECK(cluster.said("c", "refused this node: its program is too old"));
+  CHECK(cluster.text("a", get("k")).empty());
+  CHECK(cluster.text("c", type("s")) == "none");
+
+  cluster.c_is_old = false;
+  cluster.restart("c");
+  REQUIRE(cluster.converge(60'000));
+  CHECK(cluster.text("a", get("k")) == "of c");
+}
+
+const CellKey alice{{internal_db, users_key}, {CellKind::hash_field, "alice"}};
+
+// Writes as the older program does, which raises no format.
+void write_in_format_1(TestCluster& cluster, const Replica::CommandFn& work) {
+  TestCluster::Node& node = cluster.at("a");
+  REQUIRE_FALSE(node.replica->run(work, {.writes = true}, cluster.now).refusal);
+  const auto record = node.replica->end_tick(cluster.now).record;
+  REQUIRE(record);
+  REQUIRE(node.store->append(record->position, record->record));
+}
+
+TEST_CASE("a key `users` that an application has deleted is no new data, also for a new member") {
+  TestCluster cluster;
+  cluster.add("a");
+  write_in_format_1(cluster, [](replica::Transaction& tx) { tx.assign(alice, "42"); });
+  write_in_format_1(cluster, [](replica::Transaction& tx) { tx.remove(alice); });
+  cluster.restart("a");
+  cluster.add("b", {"a"});
+  REQUIRE(cluster.converge());
+  CHECK(cluster.at("a").store->format() == 1);
+  CHECK(cluster.at("b").store->format() == 1);
+}
+
+TEST_CASE("users raise the format of every member, also of one that pulls them") {
+  TestCluster cluster;
+  meet(cluster, {"b"});
+  const auto make_user = [](replica::Transaction& tx) { tx.assign(alice, "on"); };
+  REQUIRE_FALSE(cluster.at("a").replica->run(make_user, {.writes = true}, cluster.now).refusal);
+  cluster.settle();
+  cluster.kill("a");
+  cluster.add("c", {"b"});
+  REQUIRE(cluster.converge());
+  for (const char* name : {"a", "b", "c"}) {
+    CHECK(cluster.at(name).store->format() == 2);
+  }
+}
+
+TEST_CASE("a node does not take the key `users` of an application for the users of the cluster") {
+  TestCluster cluster;
+  TestCluster::Node& node = cluster.add("a");
+  write_in_format_1(cluster, [](replica::Transaction& tx) { tx.assign(alice, "42"); });
+  cluster.kill("a");
+  const auto opened = Replica::open(*node.store, node.config, cluster.now);
+  REQUIRE_FALSE(opened);
+  CHECK(opened.error().message.contains("database 255 has the key `users`"));
+  CHECK(node.store->format() == 1);
+}
+
+}  // namespace
+}  // namespace starling::test
