@@ -165,8 +165,8 @@ void Engine::send(Call& call) {
   // A node that lags behind this session may wait until it has caught up. Leave time for its answer
   // to arrive, and for an attempt at another endpoint if there is one.
   const std::uint32_t left = milliseconds_until(call.deadline);
-  const std::uint32_t wait = std::max(1u, left - std::min(left / 10, 50u));
-  request.deadline_ms = endpoints_.size() > 1 ? std::min(wait, 1'000u) : wait;
+  request.deadline_ms = std::max(
+      1u, endpoints_.size() > 1 ? std::min(left / 2, 1'000u) : left - std::min(left / 10, 50u));
   {
     const std::lock_guard lock(session_->mutex);
     request.token = session_->token;

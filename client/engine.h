@@ -126,6 +126,7 @@ class Engine : public std::enable_shared_from_this<Engine> {
   [[nodiscard]] Clock::duration attempt_failed(const Error& why);
   void drop_connection(Error why);
   [[nodiscard]] Clock::duration backoff(Clock::duration cap);
+  [[nodiscard]] bool has_logged_in() const;
   void next_endpoint();
   [[nodiscard]] std::string address() const;  // with the port
 

@@ -365,12 +365,18 @@ Engine::Clock::duration Engine::attempt_failed(const Error& why) {
     refusal_.reset();
   }
   endpoints_.failed(current_, why.message, Clock::now());
-  if (why.code == ErrorCode::refused) {  // the login: other nodes have the same users
-    next_login_ = Clock::now() + 1s;
-    while (!calls_.empty()) {
-      fail(calls_.begin(), why);
+  if (why.code == ErrorCode::refused) {  // the login
+    // A password that has worked before may be unknown only at this node, if it is cut off.
+    if (!has_logged_in() || tried_ + 1 >= endpoints_.size()) {
+      next_login_ = Clock::now() + 1s;
+      while (!calls_.empty()) {
+        fail(calls_.begin(), why);
+      }
+      tried_ = 0;
+      next_endpoint();
+      return Clock::duration::zero();
     }
-    return Clock::duration::zero();
+    refusal_ = {.error = why, .endpoint = current_, .at = Clock::now()};
   }
   const auto now = Clock::now();
   if (has_calls_bound_home()) {
@@ -399,6 +405,11 @@ Engine::Clock::duration Engine::backoff(Clock::duration cap) {
   const auto full = std::min<Clock::duration>(cap, 25ms * (1 << std::min(failures_, 10u)));
   return std::chrono::nanoseconds(std::uniform_int_distribution<std::int64_t>(
       std::chrono::nanoseconds(full).count() / 2, std::chrono::nanoseconds(full).count())(random_));
+}
+
+bool Engine::has_logged_in() const {
+  const std::lock_guard lock(session_->mutex);
+  return !session_->peer_name.empty();
 }
 
 void Engine::next_endpoint() { current_ = endpoints_.next(current_); }

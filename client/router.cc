@@ -45,10 +45,11 @@ Options bounded(Options options) {
   return options;
 }
 
-// True if the node has answered as a node that serves clients. It may refuse the request of a probe
-// to a user without rights.
-bool is_served(const Result<Reply>& result) {
-  return result || result.error().code == ErrorCode::refused;
+// True if the node has answered as a node that serves this client. It may refuse the request of a
+// probe to a user without rights, but not the login.
+bool is_served(const Result<Reply>& result, EngineSession& session) {
+  const std::lock_guard lock(session.mutex);
+  return result || (result.error().code == ErrorCode::refused && !session.peer_name.empty());
 }
 
 }  // namespace
@@ -274,24 +275,25 @@ std::shared_ptr<Router::Probe> Router::probe(std::size_t endpoint) {
   Options options = options_;
   options.endpoints = {session_->endpoints.address(endpoint)};
   options.learn_endpoints = false;
-  options.token.clear();
+  options.token = token();  // a node that lacks writes of this session is of no use to it
   options.retry_for = 0ms;
   options.connect_timeout =
       std::min<std::chrono::milliseconds>(options.connect_timeout, probe_patience);
   const auto probe = std::make_shared<Probe>();
   probe->endpoint = endpoint;
   probe->began = Clock::now();
-  probe->engine = Engine::start(strand_, options, std::make_shared<EngineSession>(options), 0);
+  const auto session = std::make_shared<EngineSession>(options);
+  probe->engine = Engine::start(strand_, options, session, 0);
   Engine::Call call;
   call.submitted = probe->began;
   call.deadline = probe->began + probe_patience;
   call.retry_until = probe->began;
   call.request.commands.emplace_back().code = wire::CommandCode::exists;
-  call.request.commands.back().key = "probe";
-  call.handler = [weak = std::weak_ptr(probe)](const Result<Reply>& result) {
+  call.request.commands.back().key = wire::probe_key;
+  call.handler = [weak = std::weak_ptr(probe), session](const Result<Reply>& result) {
     if (const auto one = weak.lock()) {  // the probe owns the engine, and that owns this handler
       one->ended = true;
-      if (is_served(result)) {
+      if (is_served(result, *session)) {
         one->latency = Clock::now() - one->began;
       }
     }

@@ -8,6 +8,7 @@
 #include <starling/client.h>
 
 #include "tests/client/fake_server.h"
+#include "wire/codec.h"
 
 namespace starling {
 namespace {
@@ -282,6 +283,39 @@ TEST_CASE("a slow node is left for a faster one, and probed until it is fast aga
   CHECK(
       comes_true(client, [&] { return client.status().endpoints[0].breaker == Breaker::closed; }));
   CHECK(client.connected_to() == "fake-2");  // there is no reason to go back
+}
+
+TEST_CASE("a slow node is not left for one that lacks the writes of the session") {
+  FakeServer first(1);
+  FakeServer second(2);
+  first.behave([](const wire::Request& request) {
+    std::this_thread::sleep_for(request.token.empty() ? 0ms : 50ms);
+    wire::Response response = FakeServer::plain(request);
+    response.token.advance({{1, 1, 1}, 7});
+    return response;
+  });
+  second.behave([](const wire::Request& request) {
+    return request.token.empty() ? FakeServer::plain(request)
+                                 : FakeServer::error(request, wire::ErrorCode::behind);
+  });
+  Client client(options_for({first.address(), second.address()}));
+  CHECK(comes_true(client, [&] { return client.status().endpoints[1].openings > 0; }));
+  CHECK(std::ranges::all_of(second.requests(), [](const wire::Request& request) {
+    return request.commands.front().key == wire::probe_key;
+  }));
+}
+
+TEST_CASE("a client that has logged in before passes over a node that refuses its password") {
+  FakeServer first(1);
+  FakeServer second(2);
+  FakeServer third(3);
+  second.garbage_instead_of_greeting(
+      wire::encode(wire::ClientMessage(FakeServer::error({}, wire::ErrorCode::refused))));
+  Client client(options_for({first.address(), second.address(), third.address()}));
+  CHECK(client.string("k").get().has_value());
+  first.stop();
+  CHECK(client.string("k").get().has_value());
+  CHECK(client.connected_to() == "fake-3");
 }
 
 TEST_CASE("a write that a slow node may have applied waits for the answer of that node") {
