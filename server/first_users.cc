@@ -39,7 +39,7 @@ std::expected<FirstUsers::State, std::string> FirstUsers::go_on() {
   if (output.starts_with('-') || output.contains("\n-")) {
     const std::size_t begin = output.find('-') + 1;
     std::string error = output.substr(begin, output.find('\r', begin) - begin);
-    if (!users.are_stored()) {
+    if (load_ && !users.are_stored()) {  // only one password can hold in memory
       return std::unexpected(std::move(error));
     }
     if (std::exchange(retry_at_us_, now_us + retry_us) == 0) {

@@ -21,11 +21,12 @@ class ClientDoor {
   struct Limits {
     std::size_t clients = 10'000;    // further clients get an error and are disconnected
     std::size_t in_flight = 10'000;  // requests of one client; above it we stop reading its socket
-    std::size_t unsent = 64u << 20;  // reply bytes of one client; above it the client is cut off
+    std::size_t unsent = 64u << 20;  // reply bytes of one client; above it its requests wait
     std::size_t held = 512u << 20;   // buffers of all clients; above it the largest is cut off
-    std::uint64_t hello_us = 10'000'000;  // from connection to the first message
-    std::uint64_t linger_us = 2'000'000;  // time for a client to read the last reply
-    std::size_t lingering = 64;           // clients in that state; others are closed at once
+    std::uint64_t hello_us = 10'000'000;   // from connection to the first message
+    std::uint64_t unread_us = 60'000'000;  // a client that reads none of these is cut off
+    std::uint64_t linger_us = 2'000'000;   // time for a client to read the last reply
+    std::size_t lingering = 64;            // clients in that state; others are closed at once
   };
 
   ClientDoor(Core& core, Limits limits, ShellCounters& counters, Rejections& rejections);

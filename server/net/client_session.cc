@@ -17,6 +17,12 @@ bool is_harmless(const wire::Command& command) {
   return command.code == status || command.code == partition || command.code == heal;
 }
 
+// The client library sends it for any user, so a refusal is no sign of misuse.
+bool is_probe(const wire::Request& request) {
+  return request.commands.size() == 1 && request.commands[0].code == wire::CommandCode::exists &&
+         request.commands[0].key == wire::probe_key;
+}
+
 replica::RequestId request_id(std::uint32_t serial, std::uint32_t number) {
   return (std::uint64_t{serial} << 32) | number;
 }
@@ -63,7 +69,7 @@ void ClientSession::decode() {
 
 void ClientSession::decode_all() {
   while (state_ == State::greeting || state_ == State::open) {
-    if (in_flight() >= door_.limits_.in_flight || door_.core_.tick_is_full()) {
+    if (in_flight() >= door_.limits_.in_flight || door_.core_.tick_is_full() || has_much_unread()) {
       throttled_ = true;
       connection_->pause_reading();
       door_.flush_after_tick(*this);
@@ -223,8 +229,10 @@ void ClientSession::on_request(wire::Request request, std::size_t bytes) {
   }
   if (!has_all_rights_) {
     if (auto refused = resp::native_refusal(*user_, request)) {
-      resp::note_denial(*door_.users_, refused->reason, std::move(refused->object), user_->name,
-                        connection_->remote());
+      if (!is_probe(request)) {
+        resp::note_denial(*door_.users_, refused->reason, std::move(refused->object), user_->name,
+                          connection_->remote());
+      }
       connection_->write(refusal(request.id, std::move(refused->error)));
       connection_->flush();
       return;
@@ -327,11 +335,14 @@ void ClientSession::flush(std::uint64_t now_us) {
   if (state_ == State::gone) {
     return;  // the write failed and ended the session
   }
-  if (connection_->unsent() > door_.limits_.unsent) {
-    cut_off(Rejection::slow_reader, "it does not read the replies to its requests");
-    return;
-  }
-  if (throttled_ && in_flight() <= door_.limits_.in_flight / 2) {
+  go_on();
+}
+
+// Decodes the requests that had to wait, unless they have to wait on.
+void ClientSession::go_on() {
+  if (has_much_unread()) {
+    connection_->call_when_sent();
+  } else if (throttled_ && in_flight() <= door_.limits_.in_flight / 2) {
     throttled_ = false;
     decode();
     if (!throttled_ && (state_ == State::greeting || state_ == State::open)) {
@@ -340,6 +351,17 @@ void ClientSession::flush(std::uint64_t now_us) {
   }
   leave_when_answered();
   door_.account(*this);
+}
+
+bool ClientSession::has_much_unread() const { return connection_->unsent() > door_.limits_.unsent; }
+
+// True if the client has read none of its many replies for too long. Called once a second.
+bool ClientSession::reads_nothing(std::uint64_t now_us) {
+  const std::size_t unsent = connection_->unsent();
+  if (unsent != std::exchange(unsent_at_sweep_, unsent) || !has_much_unread()) {
+    read_us_ = now_us;
+  }
+  return now_us >= read_us_ + door_.limits_.unread_us;
 }
 
 // The client has closed its sending side. Its open requests are still answered.
@@ -400,6 +422,8 @@ void ClientSession::sweep(std::uint64_t now_us) {
     refuse(Rejection::no_hello, {wire::ErrorCode::timeout, "no ClientHello came in time"});
   } else if (state_ == State::leaving && now_us >= since_us_ + door_.limits_.linger_us) {
     go();
+  } else if (reads_nothing(now_us)) {
+    cut_off(Rejection::slow_reader, "it does not read the replies to its requests");
   }
 }
 

@@ -42,6 +42,7 @@ class ClientSession final : public ConnectionHandler {
   void received(std::string_view bytes) override;
   void ended() override;
   void broken() override;
+  void sent_all() override { go_on(); }
   void abandoned() override { cut_off(Rejection::abandoned, abandoned_text); }
   [[nodiscard]] bool serves_client() const override { return true; }
 
@@ -57,6 +58,9 @@ class ClientSession final : public ConnectionHandler {
 
   void decode();
   void decode_all();
+  void go_on();
+  [[nodiscard]] bool has_much_unread() const;
+  [[nodiscard]] bool reads_nothing(std::uint64_t now_us);
   void on_message(wire::ClientMessage message, std::size_t bytes);
   void on_hello(const wire::ClientHello& hello);
   void log_in(const wire::ClientHello& hello);
@@ -80,11 +84,13 @@ class ClientSession final : public ConnectionHandler {
   std::shared_ptr<const resp::User> user_;  // null if the door has no users
   bool has_all_rights_ = true;
   bool is_provisional_ = false;  // see Users::is_provisional
-  bool throttled_ = false;    // too many requests, or the tick is full; continues at the next flush
-  bool has_refused_ = false;  // requests that came too late; their errors are not flushed yet
-  bool lingers_ = false;      // included in the door's lingering_
+  bool throttled_ = false;       // too many requests or unread replies, or the tick is full
+  bool has_refused_ = false;     // requests that came too late; their errors are not flushed yet
+  bool lingers_ = false;         // included in the door's lingering_
   bool begins_as_tls_ = false;
-  std::uint64_t since_us_;  // time of the connection; in `leaving`, time of the last message
+  std::uint64_t since_us_;     // time of the connection; in `leaving`, time of the last message
+  std::uint64_t read_us_ = 0;  // when the client last read, or had little to read
+  std::size_t unsent_at_sweep_ = 0;
   // The lower 32 bits of request ids, ascending but for overflow. The entries before index
   // `answered_` are answered.
   std::vector<std::uint32_t> in_flight_;

@@ -213,16 +213,20 @@ def be_greedy(node):
     with native.Connection(node.doors["client"]) as client:
         client.call("set", b"big", b"x" * MIB)
     before = resident_mib(node)
-    with native.Connection(node.doors["client"]) as greedy, contextlib.suppress(OSError):
+    rejected = node.rejected("client")
+    with native.Connection(node.doors["client"]) as greedy:
         greedy.socket.settimeout(10)
-        for i in range(400):  # would be 400 MiB of replies, none of them read
+        for i in range(400):  # 400 MiB of replies
             greedy.socket.sendall(native.frame(native.request(i, [("get", b"big", [], 0)])))
-        eventually(lambda: node.rejected("client") > 0 and slow_readers(node) > 0, "the greedy client is cut off")
-    check(resident_mib(node) - before < 150, f"memory grew from {before} to {resident_mib(node)} MiB")
+        eventually(lambda: buffered(node) > MIB, "replies wait for the greedy client")
+        check(resident_mib(node) - before < 150, f"memory grew from {before} to {resident_mib(node)} MiB")
+        for _ in range(400):
+            greedy.receive()
+    check_equal(node.rejected("client"), rejected, "clients that were cut off")
 
 
-def slow_readers(node):
-    return sum(v for name, v in node.metrics().items() if "starling_rejected_total" in name and "slow_reader" in name)
+def buffered(node):
+    return sum(v for name, v in node.metrics().items() if "buffered_bytes" in name)
 
 
 def resident_mib(node):

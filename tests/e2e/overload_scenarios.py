@@ -80,6 +80,10 @@ def scenario_overload(lab):
             check(not is_error(one.ask(*command)), f"{command} of a transaction")
         results = one.ask(b"EXEC")
         check_equal((results[0], type(results[1])), (b"v", int), "EXEC")
+        with node.connect("resp") as silent:
+            silent.sendall(encoded([b"CLIENT", b"REPLY", b"OFF"]) + encoded([b"INCR", b"n"]) * 64 + encoded([b"CLIENT", b"REPLY", b"ON"]))
+            check_equal(silent.recv(100), b"+OK\r\n", "CLIENT REPLY ON")
+        check_equal(one.ask(b"EVAL", b"return redis.call('GET', 'n')", b"0"), b"64", "increments whose refusal nobody would read")
         check(node.is_ready(), "the node is ready")
         refused = 'starling_overload_refused_total{door="resp"}'
         eventually(lambda: node.metrics()[refused] > 0, "the metric counts the refused requests")

@@ -225,7 +225,28 @@ TEST_CASE("beyond the cap on requests in flight the socket is not read until hal
   CHECK(client_messages(remote->sent).size() == 11);
 }
 
-TEST_CASE("who does not read is cut off alone") {
+TEST_CASE("the requests of a client wait until it has read its replies") {
+  ClientDoor::Limits limits;
+  limits.unsent = 1000;
+  ClientBench bench(limits);
+  const auto slow = bench.connects_and_greets();
+  slow->stuck = true;
+  for (std::uint64_t id = 0; id < 40; ++id) {
+    slow->says(request(id));
+  }
+  bench.answer_all();
+  slow->says(request(40));
+  bench.answer_all();
+  CHECK(slow->paused);
+  CHECK(bench.counters.client_requests == 40);
+  slow->stuck = false;
+  slow->takes();
+  bench.answer_all();
+  CHECK_FALSE(slow->paused);
+  CHECK(client_messages(slow->sent).size() == 42);
+}
+
+TEST_CASE("a client that reads nothing for a minute is cut off alone") {
   ClientDoor::Limits limits;
   limits.unsent = 1000;
   ClientBench bench(limits);
@@ -237,6 +258,11 @@ TEST_CASE("who does not read is cut off alone") {
   }
   other->says(request(1));
   bench.answer_all();
+  for (int second = 0; second <= 60; ++second) {
+    CHECK_FALSE(slow->closed);
+    bench.door.sweep();
+    bench.core.clock_us += 1'000'000;
+  }
   CHECK(slow->closed);
   CHECK_FALSE(other->closed);
   CHECK(bench.rejected(Rejection::slow_reader) == 1);
