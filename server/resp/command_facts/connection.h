@@ -51,7 +51,7 @@ inline constexpr CommandFacts client_subcommands[] = {
     {"client|setname", 3, noscript | loading | stale, 0, 0, 0, Group::connection, "2.6.9",
      "Names this connection", ReplyShape::ok, {},
      "name"},
-    {"client|traceparent", -3, noscript | loading | stale, 0, 0, 0, Group::starling, "0.1.0",
+    {"client|traceparent", -3, noscript | loading | stale, 0, 0, 0, Group::starling, "0.2.0",
      "Gives the next command or transaction its place in a trace, in the words of W3C", ReplyShape::ok, {},
      "traceparent [baggage]"},
     {"client|tracking", -3, noscript | loading | stale, 0, 0, 0, Group::connection, "6.0.0",
