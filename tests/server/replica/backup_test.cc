@@ -11,6 +11,7 @@
 #include <doctest/doctest.h>
 #include <zstd.h>
 
+#include "crdt/internal_db.h"
 #include "crdt/object_record.h"
 #include "crdt/sorted_set.h"
 #include "server/replica/checkpoint/backup_page.h"
@@ -168,6 +169,21 @@ TEST_CASE("a restore into an empty database brings back every type, and a second
   });
   CHECK(restore(to, saved.records) == 0);
   CHECK(to->applied() == after);
+}
+
+TEST_CASE("beside an older member a restore brings back scripts, and refuses users") {
+  const auto saved_field_of = [](std::string_view key) {
+    TestGroup from(1);
+    from.work([&](Transaction& transaction) {
+      transaction.assign({{internal_db, key}, {CellKind::hash_field, "name"}}, "text");
+    });
+    return save(from).records;
+  };
+  TestGroup to(2);
+  to->set_feature_rules({.problem = "b is older"});
+  CHECK(restore(to, saved_field_of(scripts_key)) == 1);
+  CHECK(to.refusal({CommandCode::restore, internal_db, std::string(users_key),
+                    saved_field_of(users_key), 0}) == ErrorCode::refused);
 }
 
 TEST_CASE("a restore into a living database returns what was deleted and keeps what was written") {
