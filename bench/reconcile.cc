@@ -143,8 +143,8 @@ Cost reconcile(Store& asks, Store& lends) {
 }
 
 Report run_reconcile(const ReconcileOptions& options, const std::filesystem::path& directory) {
-  if (std::ranges::max(options.differences) > options.keys) {
-    throw Failure("--differences must be at most --keys");
+  if (std::ranges::max(options.differences) / 2 > options.keys) {
+    throw Failure("half of --differences are deleted keys, so it may be at most twice --keys");
   }
   Report report{.title = "reconcile"};
   report.results = {{"keys", options.keys}};
