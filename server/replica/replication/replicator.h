@@ -214,7 +214,6 @@ class Replicator {
   [[nodiscard]] std::optional<FeatureRules> new_feature_rules();
   [[nodiscard]] const FeatureLevels& features() const { return features_; }
   [[nodiscard]] bool features_changed();  // since the last call: persist them
-  // True if a connected peer may have data of format 2.
 
   // -- queries --
   [[nodiscard]] const Members& members() const { return members_; }

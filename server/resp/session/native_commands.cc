@@ -39,12 +39,14 @@ bool is_read(const CommandFacts& facts) {
 
 // The other commands that wait are refused by their flags.
 bool asks_for_block(const CommandFacts& facts, std::span<const std::string_view> words) {
+  if (!facts.name.starts_with("xread")) {
+    return false;
+  }
   const std::size_t first_option = facts.name == "xreadgroup" ? 4 : 1;
   const auto options = words.subspan(std::min(first_option, words.size()));
   const auto streams =
       std::ranges::find_if(options, [](std::string_view word) { return is_word(word, "STREAMS"); });
-  return facts.name.starts_with("xread") &&
-         std::any_of(options.begin(), streams,
+  return std::any_of(options.begin(), streams,
                      [](std::string_view word) { return is_word(word, "BLOCK"); });
 }
 

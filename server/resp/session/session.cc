@@ -449,7 +449,8 @@ void Session::execute(Args args) {
 
 // Refuses a command on data while the node is overloaded. Scripts, transactions and commands that
 // wait on purpose are served: a part of a transaction would be wrong, and a client that was told to
-// wait cannot tell that wait from another one. So is a client that has turned replies off.
+// wait cannot tell that wait from another one. A client that has turned replies off is served, too,
+// because it would not see the refusal.
 bool Session::is_too_late(const Command& command) {
   LoadShedder& shedder = server_.load_shedder();
   if (!shedder.is_on() || multi || !command.on_data || !takes_keys(*command.facts) ||
