@@ -111,14 +111,14 @@ Answer::Kind Judge::kind_of(const NodeHistory& node, const Ran& ran) {
 Oracle::Answer Judge::wanted(const Ran& ran, const Written* entry, const VersionVector& seen) {
   Oracle& oracle = history_.oracle();
   std::size_t kills = 0;
-  std::vector<std::int64_t> deadlines;
+  std::map<ObjectKey, std::int64_t> deadlines;
   static const std::vector<Op> none;
   for (const Op& op : entry != nullptr ? entry->entry.ops : none) {
     const auto* kill = std::get_if<Kill>(&op.change);
     const auto* assign = std::get_if<Assign>(&op.change);
     kills += kill != nullptr && kill->level == ScopeLevel::key ? 1 : 0;
     if (assign != nullptr && op.key.cell.kind() == CellKind::deadline) {
-      deadlines.push_back(decode_deadline(assign->bytes));
+      deadlines[op.key.object] = decode_deadline(assign->bytes);
     }
   }
   Oracle::Answer answer;

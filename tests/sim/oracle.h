@@ -67,8 +67,8 @@ class Oracle {
   struct Answer {
     std::vector<wire::Result> results;  // or one Error
     bool wrote = false;
-    std::size_t kills = 0;                // of everything under a key
-    std::vector<std::int64_t> deadlines;  // those that the commands set
+    std::size_t kills = 0;                        // of everything under a key
+    std::map<ObjectKey, std::int64_t> deadlines;  // the last that the commands gave each key
     bool known = true;            // false: the specification does not know one of the commands
     std::string leaves;           // `shown` of the key after a command that was only tried
     bool leaves_the_same = true;  // true if the effect is the same as that of the compared entry

@@ -245,6 +245,26 @@ void deadline_in_turns(Stage& stage) {
                "PEXPIRE has deleted a key, because time passed while it ran");
 }
 
+// SET over two types is a long command. Its entry has the old deadline and then the new one, which
+// counts from the first turn. The judge once found no turn that gives both, and took the last.
+void deadline_replaced_in_turns(Stage& stage) {
+  stage.cluster().in_turns =
+      InTurns{.long_cells = 2, .ops_per_part = 100, .longest_pause_us = 1'500 * ms};
+  constexpr std::uint64_t keys = 10;  // the pauses are random
+  TwoSides two(stage);
+  for (std::uint64_t i = 0; i < keys; ++i) {
+    two.a("SADD k" + std::to_string(i) + " a b c");
+    two.b("HSET k" + std::to_string(i) + " f 1 g 2");
+    two.a("PEXPIRE k" + std::to_string(i) + " 600000");
+  }
+  two.heal();
+  for (std::uint64_t i = 0; i < keys; ++i) {
+    two.a("SET k" + std::to_string(i) + " v PX 10000");
+  }
+  stage.run(20 * second);
+  two.agree("DBSIZE", 0);
+}
+
 // A fast clock alone neither hides nor deletes keys.
 void fast_clock(Stage& stage) {
   const NodeIndex n0 = stage.node();
@@ -454,6 +474,9 @@ constexpr std::array rows_of_keys = {
     Scenario{"expiry_of_two_types", "expiry deletes all types under the key", expiry_of_two_types},
     Scenario{"deadline_in_turns", "a long command runs at one time, however long it pauses",
              deadline_in_turns},
+    Scenario{"deadline_replaced_in_turns",
+             "the time to live of a long SET counts from its first turn",
+             deadline_replaced_in_turns},
     Scenario{"conflicts_are_noted", "a lost value is in the journals of both nodes, once",
              conflicts_are_noted},
     Scenario{"conflict_in_failed_checkpoint",
