@@ -100,9 +100,9 @@ struct Link {
 // A node pushes its own entries to every member, within the credit that the member grants. It pulls
 // entries of other origins from any peer that has them. The log is the buffer: each peer has a
 // cursor and no queue (R6.1, I8).
-// Files: replicator_links.cc has the connections, _push.cc the outgoing and _pull.cc the incoming
-// entries, _members.cc the member list, _seals.cc the ended origins, _messages.cc the published
-// messages. replicator.cc has the parts that they share.
+// Files: replicator_links.cc has the connections, _hello.cc their first and last message, _push.cc
+// the outgoing and _pull.cc the incoming entries, _members.cc the member list, _seals.cc the ended
+// origins, _messages.cc the published messages. replicator.cc has the parts that they share.
 // Runs on: core strand.
 class Replicator {
  public:
@@ -324,6 +324,7 @@ class Replicator {
   // Also logs the problem, unless it is known or `is_logged`.
   void note_join_problem(const std::string& address, const std::string& why,
                          bool is_logged = false);
+  void note_join_to_itself(const std::string& address);
   // Closes duplicate connections to one process. Both sides keep the same one.
   void drop_duplicates(Link& link, Now now);
   void learn(const std::vector<wire::Member>& facts);
