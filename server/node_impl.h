@@ -111,6 +111,7 @@ class Node::Impl final : public net::Core, public Doors, public resp::Backend {
   void serve_clients();
   void guard_pages();
   void publish_snapshot();
+  void shrink_idle_log();
   void sweep();
   void note_faults();
   void watch_signals();
@@ -187,6 +188,8 @@ class Node::Impl final : public net::Core, public Doors, public resp::Backend {
   std::uint64_t requests_at_sweep = 0;
   std::uint64_t commands_at_sweep = 0;
   double requests_per_second = 0;  // of both doors
+  std::uint64_t log_position_at_sweep = 0;
+  int sweeps_without_writes = 0;
   double cpu_seconds_at_sweep = 0;
   double cpu_cores = 0;
   mutable std::uint64_t memory_peak_bytes = 0;  // the peak that INFO has shown last

@@ -227,6 +227,7 @@ resp::NodeFacts Node::Impl::facts() const {
   const replica::Now now = loop.now();
   facts.durable_until_unix_s =
       (now.unix_ms - (now.monotonic_us - driver->durable_until_us()) / 1000) / 1000;
+  facts.native_requests_shed = counters.client_requests_shed;
   facts.bytes_received = counters.resp_bytes_received;
   facts.bytes_sent = counters.resp_bytes_sent;
   facts.reads = counters.resp_reads;
@@ -273,6 +274,25 @@ void Node::Impl::note_faults() {
   }
 }
 
+// A node without writes deletes the spare files of its log. On a full disk it keeps them, because
+// the deletes that make room need a log.
+void Node::Impl::shrink_idle_log() {
+  constexpr int idle_sweeps = 5;
+  const std::uint64_t position = store->bounds().last;
+  sweeps_without_writes = position == std::exchange(log_position_at_sweep, position)
+                              ? std::min(sweeps_without_writes + 1, idle_sweeps)
+                              : 0;
+  if (sweeps_without_writes == idle_sweeps && store->has_spare_log_files() &&
+      store->has_room_to_grow(0)) {
+    sweeps_without_writes = 0;
+    checkpoints.run([this] {
+      if (auto deleted = store->delete_spare_log_files(); !deleted) {
+        log.warning("the log could not be truncated", {{"error", deleted.error().message}});
+      }
+    });
+  }
+}
+
 void Node::Impl::sweep() {
   tell_service_manager("WATCHDOG=1");
   client_door->sweep();
@@ -288,6 +308,7 @@ void Node::Impl::sweep() {
   };
   cpu_cores = rate(process_cpu_seconds(), cpu_seconds_at_sweep);
   freed_memory.after_second(cpu_cores);
+  shrink_idle_log();
   resp_commands_per_second = rate(counters.resp_commands, commands_at_sweep);
   constexpr double kib = 1024;
   resp_kib_received_per_second = rate(counters.resp_bytes_received, received_at_sweep) / kib;

@@ -206,6 +206,13 @@ int run_cert(Session& session, const Invocation& call) {
   tls::Request request{
       .name = rest.front(), .names = {rest.begin() + 1, rest.end()}, .life = days(*life)};
   if (!call.has("--client")) {
+    if (request.names.empty() && !has_node(directory, request.name)) {
+      print_note(
+          globals, "cert",
+          fmt::format("no host is named, so clients accept this certificate only at localhost "
+                      "or under the name {0}; for another host: kvctl cert sign {0} HOST",
+                      request.name));
+    }
     request.names = names_of_node(directory, request.name, cluster, request.names);
   } else if (tls::names_cluster(rest, cluster)) {
     return cert_failure(

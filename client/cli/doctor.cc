@@ -141,24 +141,28 @@ class Examination {
     return reply->parts.size() == 2 ? reply->parts[1].text : std::string();
   }
 
+  // The number behind `name` in the answer to INFO; 0 if it is not there.
+  static std::int64_t number_behind(std::string_view info, std::string_view name) {
+    const auto at = info.find(name);
+    const std::string_view rest = at == std::string_view::npos ? "" : info.substr(at + name.size());
+    return parse_count(rest.substr(0, rest.find_first_not_of("0123456789"))).value_or(0);
+  }
+
   void look_at_load(RedisConnection& redis) {
-    constexpr std::string_view count = "errorstat_TRYAGAIN:count=";
-    const auto errors = redis.call({"INFO", "errorstats"});
-    if (!errors) {
-      unchecked("the load", errors.error());
+    const auto info = redis.call({"INFO", "errorstats", "stats"});
+    if (!info) {
+      unchecked("the load", info.error());
       return;
     }
-    const auto at = errors->text.find(count);
-    if (at == std::string::npos) {
+    const std::int64_t refused = number_behind(info->text, "errorstat_TRYAGAIN:count=") +
+                                 number_behind(info->text, "rejected_native_requests:");
+    if (refused == 0) {
       return;
     }
-    const std::string number = errors->text.substr(at + count.size());
-    trouble(
-        fmt::format("{} commands of Redis clients were refused because the node got more than it "
-                    "could serve",
-                    number.substr(0, number.find_first_not_of("0123456789"))),
-        "send a part of them to other members, or use faster processors; CONFIG RESETSTAT "
-        "begins a new count");
+    trouble(fmt::format("{} requests were refused because the node got more than it could serve",
+                        refused),
+            "send a part of them to other members, or use faster processors; CONFIG RESETSTAT "
+            "begins a new count");
   }
 
   void look_at_client_limit(RedisConnection& redis) {

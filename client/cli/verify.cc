@@ -317,6 +317,14 @@ int run_repair(Session& session, const Invocation& /*call*/) {
   const Globals& globals = session.globals();
   const auto done = session.client().execute(
       {{.code = CommandCode::repair, .db = 0, .key = {}, .args = {}, .number = 0}});
+  if (!done && done.error().message.starts_with("no other member")) {
+    Failure failure = describe(done.error(), "repair", session.where());
+    failure.cause = "a node repairs its state only by that of another member";
+    failure.advice =
+        "start another member; a sole member needs `kvctl restore` of a backup into an empty "
+        "directory";
+    return fail(globals, failure);
+  }
   if (!done) {
     return fail(globals, session, "repair", done.error());
   }

@@ -32,6 +32,14 @@ bool is_ordinary(const wire::Command& command) {
   return command.code < wire::CommandCode::scan && command.code != wire::CommandCode::restore;
 }
 
+bool may_write(const wire::Command& command, const resp::Registry& registry) {
+  if (command.code != wire::CommandCode::redis || command.args.empty()) {
+    return wire::is_write(command.code);
+  }
+  const resp::Command* known = registry.find(command.args.front());
+  return known == nullptr || !known->facts->has(resp::flag::readonly);
+}
+
 std::string refusal(std::uint64_t request, wire::Error error) {
   wire::Response response;
   response.id = request;
@@ -238,10 +246,11 @@ void ClientSession::on_request(wire::Request request, std::size_t bytes) {
       return;
     }
   }
-  if (is_too_late(request)) {
+  if (const bool paused = is_paused(request); paused || is_too_late(request)) {
     connection_->write(refusal(
-        request.id,
-        {wire::ErrorCode::busy, "this node gets more requests than it can serve; retry later"}));
+        request.id, {wire::ErrorCode::busy,
+                     paused ? "the clients of this node are paused (CLIENT PAUSE); retry later"
+                            : "this node gets more requests than it can serve; retry later"}));
     has_refused_ = true;
     return;
   }
@@ -282,6 +291,20 @@ void ClientSession::end_trace(std::uint32_t number, const wire::Response& respon
     door_.traces_->end(std::move(traced->request), traced->name, failed);
     traced_.erase(traced);
   }
+}
+
+// True if CLIENT PAUSE holds for the request. It is refused and does not wait, so that the client
+// library goes to another node. Questions about the node are answered.
+bool ClientSession::is_paused(const wire::Request& request) const {
+  if (door_.users_ == nullptr || door_.users_->pause().until_us == 0) {
+    return false;
+  }
+  const resp::Pause& pause = door_.users_->pause();
+  const std::uint64_t now_us = door_.core_.now_us();
+  return std::ranges::any_of(request.commands, [&](const wire::Command& command) {
+    const bool writes = may_write(command, door_.users_->registry());
+    return (writes || is_ordinary(command)) && pause.holds(writes, now_us);
+  });
 }
 
 // True if the node is overloaded and the request has waited for too long to be served.

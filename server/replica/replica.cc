@@ -79,7 +79,7 @@ Effects Replica::Impl::end_tick(Now now) {
   }
   if (!transfer_.installs_replacement()) {
     filter_walk_.run();
-    snapshot_queue_.start_jobs(effects);
+    snapshot_queue_.start_jobs(effects, now);
   }
   transfer_state(effects, now);
   if (truncation_.is_due(now)) {

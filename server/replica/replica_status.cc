@@ -113,8 +113,13 @@ View Replica::Impl::view(Now now) const {
                      name + ", " + percent + " % compared");
     }
   }
+  const std::string& failure = transfer_.failure();
+  if (!view.has_damaged_data && !failure.empty() &&
+      (view.state_sync || !replicator_.state_sources().empty())) {
+    (readiness_.joined() ? view.degraded_reasons : view.not_ready_reasons)
+        .push_back("the last attempt failed to take over the state of " + failure);
+  }
   if (view.has_damaged_data) {
-    const std::string& failure = transfer_.replacement_failure();
     const std::string next = view.state_sync ? ""
                              : failure.empty()
                                  ? "; the state of another member replaces it once one is connected"

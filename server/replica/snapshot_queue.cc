@@ -14,15 +14,25 @@ void SnapshotQueue::add(SnapshotJob::Params job, OnDone on_done) {
     after_checkpoint = group_.checkpoint_number() + 1;
     checkpoints_.request_now();
   }
-  waiting_.push_back({std::move(job), std::move(on_done), after_checkpoint});
+  waiting_.push_back(
+      {std::move(job), std::move(on_done), after_checkpoint, checkpoints_.failures()});
 }
 
-void SnapshotQueue::start_jobs(Effects& effects) {
+void SnapshotQueue::start_jobs(Effects& effects, Now now) {
   for (std::size_t left = waiting_.size(); left > 0; --left) {
     WaitingJob next = std::move(waiting_.front());
     waiting_.pop_front();
     // If nothing is dirty, the last checkpoint had all of it, and no other will come.
     if (next.after_checkpoint > checkpoints_.ingested() && group_.dirty()) {
+      if (checkpoints_.failures() >= next.failures_before + most_failures &&
+          !checkpoints_.failure().empty()) {
+        fail(next,
+             {StoreError::Code::io,
+              "the latest writes cannot be read from the disk, because checkpoints fail: " +
+                  checkpoints_.failure()},
+             now);
+        continue;
+      }
       if (!group_.checkpointing()) {
         checkpoints_.request();
       }
@@ -48,13 +58,18 @@ void SnapshotQueue::release_snapshots(Now now) {
     }
   }
   for (WaitingJob& waiting : ended) {
-    waiting.job.snapshot.reset();
-    SnapshotJobDone done;
-    done.kind = waiting.job.kind;
-    done.error = {StoreError::Code::refused,
-                  "the damaged state of this node was replaced; start again"};
-    waiting.on_done(std::move(done), now);
+    fail(waiting,
+         {StoreError::Code::refused, "the damaged state of this node was replaced; start again"},
+         now);
   }
+}
+
+void SnapshotQueue::fail(WaitingJob& waiting, StoreError error, Now now) {
+  waiting.job.snapshot.reset();
+  SnapshotJobDone done;
+  done.kind = waiting.job.kind;
+  done.error = std::move(error);
+  waiting.on_done(std::move(done), now);
 }
 
 void SnapshotQueue::done(SnapshotJobDone done, Now now) {

@@ -16,7 +16,7 @@ namespace starling::replica {
 
 // A job that needs a new snapshot waits for a checkpoint, so that the snapshot has everything that
 // this node had applied when the job was added. A job that continues an older snapshot begins in
-// the same tick.
+// the same tick. A job fails if three checkpoints fail while it waits.
 // Runs on: core strand.
 class SnapshotQueue {
  public:
@@ -29,7 +29,7 @@ class SnapshotQueue {
   [[nodiscard]] bool full() const { return waiting_.size() + running_.size() >= most_jobs; }
   // The queue gives the job its number.
   void add(SnapshotJob::Params job, OnDone on_done);
-  void start_jobs(Effects& effects);
+  void start_jobs(Effects& effects, Now now);
   // Ends the waiting jobs that continue an older snapshot, because the state will be replaced. A
   // scan waits for the new state instead.
   void release_snapshots(Now now);
@@ -37,12 +37,16 @@ class SnapshotQueue {
 
  private:
   static constexpr std::size_t most_jobs = 64;
+  static constexpr std::uint64_t most_failures = 3;
 
   struct WaitingJob {
     SnapshotJob::Params job;
     OnDone on_done;
     std::uint64_t after_checkpoint = 0;  // the job begins once this checkpoint is ingested
+    std::uint64_t failures_before = 0;   // of checkpoints, when the job was added
   };
+
+  static void fail(WaitingJob& waiting, StoreError error, Now now);
 
   const Group& group_;
   CheckpointScheduler& checkpoints_;

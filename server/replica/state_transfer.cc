@@ -351,7 +351,7 @@ void StateTransfer::job_done(StateJobDone done, Now now) {
 void StateTransfer::give_up(const std::string& why, Now now) {
   pending_.report(Severity::warning, "taking over the state of " + transfer_->name +
                                          " did not succeed and begins anew: " + why);
-  replacement_failure_ = replaces() ? transfer_->name + ": " + why : std::string();
+  failure_ = transfer_->name + ": " + why;
   ++failures_;
   not_before_us_ = now.monotonic_us + std::min(longest_sync_rest_us,
                                                sync_rest_us << std::min<std::size_t>(failures_, 5));
@@ -388,12 +388,12 @@ StoreResult<bool> StateTransfer::install(Now now) {
   if (auto reloaded = group_.reload(group_.stamp_ms(now)); !reloaded) {
     return std::unexpected(reloaded.error());
   }
+  failure_.clear();
   VersionVector leapt;  // entries that came with the state and not through our log
   if (transfer->copy != nullptr) {
     leapt = transfer->copy->seen();  // the index of our log is gone with the old state
     store_.known_damage().clear();
     copy_place_.reset();
-    replacement_failure_.clear();
   } else {
     group_.note_conflicts_in(transfer->comparison->met());
     for (const auto& c : group_.applied().components()) {

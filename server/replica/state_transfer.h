@@ -72,8 +72,8 @@ class StateTransfer {
 
   [[nodiscard]] std::optional<View::StateSync> progress() const;
   [[nodiscard]] bool replaces() const;  // false: a join; requires is_under_way()
-  // Why the latest replacement failed, with the name of the peer; empty: none has failed.
-  [[nodiscard]] const std::string& replacement_failure() const { return replacement_failure_; }
+  // Why the latest transfer failed, with the name of the peer; empty: it has not failed.
+  [[nodiscard]] const std::string& failure() const { return failure_; }
   [[nodiscard]] std::uint64_t completed() const { return completed_; }
 
  private:
@@ -109,7 +109,7 @@ class StateTransfer {
   bool finished_ = false;
   bool ends_changed_ = false;
   std::shared_ptr<const CopyPlace> copy_place_;  // where a replacement joins our log
-  std::string replacement_failure_;
+  std::string failure_;
 };
 
 }  // namespace starling::replica

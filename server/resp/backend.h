@@ -34,6 +34,7 @@ struct NodeFacts {
   std::uint64_t io_threads = 0;  // --io-threads
   std::uint64_t process = 0;
   std::uint64_t durable_until_unix_s = 0;  // everything accepted up to then is on disk
+  std::uint64_t native_requests_shed = 0;  // refused because of overload
   // The following figures belong to the RESP door alone.
   std::uint64_t bytes_received = 0;
   std::uint64_t bytes_sent = 0;

@@ -9,13 +9,15 @@
 namespace starling {
 
 std::string_view restore_advice() {
-  return "restore this node from its peers: start it with an empty directory and --join; a sole "
-         "member needs `kvctl restore` of a backup into an empty directory";
+  return "restore this node from its peers: keep this directory, and start with an empty one and "
+         "--join; the cluster then lacks the writes that only this node had; a sole member needs "
+         "`kvctl restore` of a backup into an empty directory";
 }
 
 std::string_view restore_log_advice() {
-  return "restore this node from its peers: start it with an empty directory and --join; a sole "
-         "member can continue with what is left of the log: --accept-loss";
+  return "restore this node from its peers: keep this directory, and start with an empty one and "
+         "--join; the cluster then lacks the writes that only this node had; a sole member can "
+         "continue with what is left of the log: --accept-loss";
 }
 
 StoreError error_from_errno(std::string_view doing, const std::filesystem::path& path) {
@@ -35,8 +37,7 @@ StoreError io_or_no_space(bool no_space, std::string what) {
 }
 
 StoreError corrupted(std::string what) {
-  return {StoreError::Code::corruption,
-          fmt::format("{}; the bytes on disk are damaged; {}", what, restore_advice())};
+  return {StoreError::Code::corruption, std::move(what) + "; the bytes on disk are damaged"};
 }
 
 StoreError refused(std::string message) { return {StoreError::Code::refused, std::move(message)}; }

@@ -585,4 +585,21 @@ StoreResult<void> SegmentLog::retire(const fs::path& file) {
   return remove_file(file);
 }
 
+bool SegmentLog::has_spares() const {
+  const std::lock_guard lock(mutex_);
+  return !spares_.empty();
+}
+
+StoreResult<void> SegmentLog::delete_spares() {
+  std::unique_lock lock(mutex_);
+  const std::vector<fs::path> files = std::exchange(spares_, {});
+  lock.unlock();
+  for (const fs::path& file : files) {
+    if (auto removed = remove_file(file); !removed) {
+      return removed;
+    }
+  }
+  return {};
+}
+
 }  // namespace starling

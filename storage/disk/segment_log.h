@@ -25,7 +25,7 @@ namespace starling {
 // Records below the floor count as deleted, even if their segment still exists.
 //
 // Runs on: core strand for `append`, `read_record` and `bytes_behind`; log-sync thread for `sync`,
-// one call at a time; any thread for `bounds` and `truncate`, one truncation at a time.
+// one call at a time; any thread for `bounds`, the spares and `truncate`, one truncation at a time.
 class SegmentLog {
  public:
   struct Options {
@@ -64,6 +64,9 @@ class SegmentLog {
   [[nodiscard]] std::uint64_t bytes_behind(std::uint64_t position) const;
   // If the floor cannot be stored, nothing changes, and the log can be truncated later.
   [[nodiscard]] StoreResult<void> truncate(std::uint64_t first_kept);
+  // Spare files are those that a truncation has kept for the next records.
+  [[nodiscard]] bool has_spares() const;
+  [[nodiscard]] StoreResult<void> delete_spares();
 
  private:
   // The start of a record.

@@ -15,7 +15,7 @@ namespace {
 
 using std::chrono::seconds;
 
-constexpr std::string_view full_text = "a compaction needs more room than the disk has";
+constexpr std::string_view full_text = "the disk has no room for a file of the state";
 
 // After new deletes the next attempt waits ten times as long as the last one took, but not longer
 // than this.

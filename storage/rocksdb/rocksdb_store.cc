@@ -156,8 +156,8 @@ std::shared_ptr<rocksdb::Cache> new_block_cache(std::size_t bytes) {
 // Corrupted bytes make the whole directory unusable.
 StoreError as_refusal(StoreError error, const std::filesystem::path& directory) {
   if (error.code == StoreError::Code::corruption) {
-    return refused(
-        fmt::format("data directory {} is damaged: {}", directory.string(), error.message));
+    return refused(fmt::format("data directory {} is damaged: {}; {}", directory.string(),
+                               error.message, restore_advice()));
   }
   return error;
 }
@@ -295,6 +295,10 @@ LogBounds RocksDbStore::bounds() const { return parts_->log->bounds(); }
 std::uint64_t RocksDbStore::log_bytes(std::uint64_t behind) const {
   return parts_->log->bytes_behind(behind);
 }
+
+bool RocksDbStore::has_spare_log_files() const { return parts_->log->has_spares(); }
+
+StoreResult<void> RocksDbStore::delete_spare_log_files() { return parts_->log->delete_spares(); }
 
 StoreResult<void> RocksDbStore::truncate(std::uint64_t first_kept) {
   // Records behind W are only in the log (R5.7).

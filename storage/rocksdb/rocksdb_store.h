@@ -53,6 +53,9 @@ class RocksDbStore final : public Store {
 
   // The damage that was accepted under `accept_loss`, as text.
   [[nodiscard]] const std::optional<std::string>& accepted_damage() const;
+  // The log keeps files for reuse, which a node without writes does not need. Any thread.
+  [[nodiscard]] bool has_spare_log_files() const;
+  [[nodiscard]] StoreResult<void> delete_spare_log_files();
 
   StoreResult<void> append(std::uint64_t position, std::string_view record) override;
   StoreResult<std::uint64_t> sync() override;

@@ -72,6 +72,24 @@ def scenario_damaged_tables_heal(lab):
     return f"{len(tables(a))} tables"
 
 
+def scenario_damaged_log_is_bypassed(lab):
+    """a member that needs a damaged record of the log gets the state instead, and nobody is told to wipe a node"""
+    a, b = lab.cluster("a", "b")
+    b.stop()
+    a.ok("set", "early", "a value to find in the log")
+    a.ok("set", "late", "too")
+    a.digest()  # a checkpoint
+    a.stop()
+    segment = next(path for path in (a.data / "log").glob("*.segment") if b"to find in the log" in path.read_bytes())
+    segment.write_bytes(segment.read_bytes().replace(b"to find in the log", b"to find in the fog"))
+    a.start()
+    b.start()
+    a.wait_converged()
+    check_equal([b.ok("get", "early"), b.ok("get", "late")], ["a value to find in the log", "too"], "the keys at b")
+    check_contains(a.log(), "cannot read the log for b", "the log of a")
+    check("--join" not in a.log(), f"advice to start anew in {a.log()}")
+
+
 def scenario_verify_names_damage(lab):
     """kvctl verify reads on behind damage and names keys; a sole member goes on serving what it can read"""
     a = lab.node("a", *SMALL_TABLES)

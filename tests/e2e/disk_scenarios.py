@@ -10,6 +10,7 @@ import time
 
 import native
 from harness import check, check_contains, check_equal, eventually
+from power_cuts import Resp
 
 MIB = 1 << 20
 
@@ -170,6 +171,24 @@ def take_the_rest(path):
 
 def incompressible(number):
     return random.Random(number).randbytes(65536)
+
+
+def scenario_idle_log_shrinks(lab):
+    """a node without writes keeps one file of its log, and goes on writing afterwards"""
+    node = lab.node("a")
+    with Resp(node) as client:
+        for i in range(30):
+            client.ask(b"SET", b"big %d" % i, b"x" * (1 << 20))
+    segments = node.data / "log"
+    check(len(list(segments.glob("*.segment"))) > 3, "the writes fill several files")
+    eventually(lambda: len(list(segments.glob("*.segment"))) == 1, "one file is left")
+    with Resp(node) as client:
+        for i in range(30, 40):
+            client.ask(b"SET", b"big %d" % i, b"x" * (1 << 20))
+    node.kill()
+    node.start()
+    with Resp(node) as client:
+        check_equal(client.ask(b"DBSIZE"), 40, "keys after a crash")
 
 
 def scenario_flipped_byte(lab):

@@ -96,6 +96,21 @@ def scenario_overload(lab):
     crowd.close()
 
 
+def scenario_pause_holds_native_clients(lab):
+    """CLIENT PAUSE refuses the writes of native clients, and with ALL their reads; questions about the node are answered"""
+    node = lab.node("a")
+    node.ok("set", "k", "before")
+    operator = Connection(node.doors["resp"], 2)
+    operator.ask(b"CLIENT", b"PAUSE", b"600000", b"WRITE")
+    check_contains(node.kvctl("-t", "1s", "set", "k", "during").stderr, "CLIENT PAUSE", "a write in a pause")
+    check_equal(node.ok("get", "k"), "before", "a read in a pause of writes")
+    operator.ask(b"CLIENT", b"UNPAUSE")
+    node.ok("set", "k", "after")
+    operator.ask(b"CLIENT", b"PAUSE", b"600000", b"ALL")
+    check_contains(node.kvctl("-t", "1s", "get", "k").stderr, "CLIENT PAUSE", "a read in a pause of all")
+    check_equal(node.status()["reasons"], [], "the status in a pause")
+
+
 def scenario_overload_waits(lab):
     """with --overload wait the same crowd gets no error; after CONFIG SET overload refuse it does"""
     node = lab.node("a", "--overload", "wait")

@@ -38,6 +38,8 @@ class FaultyStore final : public Store {
   // Rows with this key prefix cannot be read until the state is replaced. A scan that began before
   // them skips them without an error.
   void spoil(std::string rows) { spoiled_ = std::move(rows); }
+  // The log record at this position cannot be read any more.
+  void spoil_record(std::uint64_t position) { spoiled_record_ = position; }
   [[nodiscard]] bool damaged() const { return damaged_; }
   [[nodiscard]] bool has_damaged_rows() const { return !spoiled_.empty(); }
 
@@ -47,6 +49,9 @@ class FaultyStore final : public Store {
   StoreResult<void> append(std::uint64_t position, std::string_view record) override;
   StoreResult<std::uint64_t> sync() override;
   StoreResult<std::optional<std::string>> read_record(std::uint64_t position) const override {
+    if (position == spoiled_record_) {
+      return std::unexpected(StoreError{StoreError::Code::corruption, "a damaged record"});
+    }
     return disk_->read_record(position);
   }
   LogBounds bounds() const override { return disk_->bounds(); }
@@ -98,6 +103,7 @@ class FaultyStore final : public Store {
   bool stalled_ = false;
   bool damaged_ = false;
   std::string spoiled_;
+  std::optional<std::uint64_t> spoiled_record_;
   std::uint64_t synced_ = 0;
   mutable std::uint64_t cached_snapshots_ = 0;
 };

@@ -130,6 +130,7 @@ constexpr std::array all = {
     Mutant{"waiting_unbounded", "the queue of waiting requests has no bound", "", 50},
     Mutant{"messages_repeated", "a published message that arrives twice is delivered twice", "",
            50},
+    Mutant{"damaged_log_is_silent", "a pull of a damaged record gets no answer", "damaged_log", 0},
     Mutant{"breaker_ignored", "a peer that answers no pulls is asked as often as the others",
            "silent_source", 0},
     Mutant{"pull_storm", "a pull whose answer was useless is repeated at once", "pull_storm", 0},

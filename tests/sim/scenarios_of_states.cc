@@ -253,6 +253,28 @@ void expect_unready(Stage& stage, NodeIndex node) {
                "a node with a damaged state says that it is ready");
 }
 
+// The only log with the entries that n1 lacks has a damaged record. Its node once left the pulls of
+// n1 without an answer, so that n1 got none of its later writes either.
+void damaged_log(Stage& stage) {
+  const NodeIndex n0 = stage.node();
+  const NodeIndex n1 = stage.node();
+  stage.settle();
+  stage.isolate(n1);
+  stage.set(n0, "k", "v");
+  const std::uint64_t position = stage.cluster().disk(n0).bounds().last;
+  stage.fill(n0, 20);
+  stage.checkpoint(n0);
+  stage.kill(n0);  // otherwise it would push the entries from memory
+  stage.cluster().disk(n0).spoil_record(position);
+  stage.start(n0);
+  stage.heal();
+  stage.set(n0, "later", "w");
+  stage.run(30 * second);
+  stage.expect_value(n1, "k", "v");
+  stage.expect_value(n1, "later", "w");
+  expect_taken_over(stage, n1);
+}
+
 // The damaged node has writes that the other one gets late. They must survive the repair.
 void damaged_state(Stage& stage) {
   const NodeIndex n0 = stage.node();
@@ -429,6 +451,8 @@ constexpr std::array of_states = {
     Scenario{"expires_after_takeover",
              "keys of a transferred state expire, even if nobody writes any more",
              expires_after_takeover},
+    Scenario{"damaged_log", "a peer gets the state if a record that it needs cannot be read",
+             damaged_log},
     Scenario{"damaged_state", "a damaged state is replaced, and nothing that was written is lost",
              damaged_state},
     Scenario{"damaged_state_in_use", "a damaged state is replaced while clients read all of it",

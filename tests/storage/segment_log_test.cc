@@ -95,6 +95,25 @@ TEST_CASE("files of truncated records are used again, and their old records are 
   CHECK(segment_files(dir / "log").size() < 20);
 }
 
+TEST_CASE("spare files are deleted, and the log goes on without them") {
+  TempDir dir;
+  auto log = open_log(dir / "log");
+  append_many(*log, 300);
+  must(log->sync());
+  CHECK_FALSE(log->has_spares());
+  must(log->truncate(300));
+  REQUIRE(log->has_spares());
+  must(log->delete_spares());
+  CHECK_FALSE(log->has_spares());
+  CHECK(segment_files(dir / "log").size() == 1);
+  append_many(*log, 300);
+  log.reset();
+  log = open_log(dir / "log", 299);
+  for (std::uint64_t position = 300; position <= 600; ++position) {
+    CHECK(must(log->read_record(position)) == random_record(position));
+  }
+}
+
 TEST_CASE("a record that is longer than a segment has a file of its own") {
   TempDir dir;
   auto log = open_log(dir / "log");

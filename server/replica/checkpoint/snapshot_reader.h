@@ -98,8 +98,7 @@ class SnapshotReader {
                      : std::expected<CellValue, std::string>(std::unexpected("damaged key"));
     if (!value) {
       fail({StoreError::Code::corruption,
-            "a stored cell does not decode (" + value.error() +
-                "); the disk is likely damaged; restore this node from its peers"});
+            "a stored cell does not decode (" + value.error() + "); the disk is likely damaged"});
       return std::nullopt;
     }
     return SnapshotRow{std::string(stored_key), *key, std::move(*value),

@@ -12,9 +12,9 @@ namespace starling::replica {
 namespace {
 
 StoreError damaged_cell(const ObjectKey& object, const std::string& why) {
-  return {StoreError::Code::corruption,
-          "a stored cell of key \"" + std::string(object.key) + "\" does not decode (" + why +
-              "); the disk is likely damaged; restore this node from its peers"};
+  return {StoreError::Code::corruption, "a stored cell of key \"" + std::string(object.key) +
+                                            "\" does not decode (" + why +
+                                            "); the disk is likely damaged"};
 }
 
 // For a set of kinds that are no elements.
@@ -30,7 +30,7 @@ StoreError stopped() {
 
 StoreError damaged_row() {
   return {StoreError::Code::corruption,
-          "a row of the state database has a damaged key; restore this node from its peers"};
+          "a row of the state database has a damaged key; the disk is likely damaged"};
 }
 
 // ---------------------------------------------------------------- objects

@@ -29,8 +29,8 @@ class PeerBreaker {
     return state(now_us) == Breaker::half_open && late_us_ == 0;
   }
 
-  // The peer gets a pull although the breaker is not closed. `patience_us`: an answer after that
-  // time is too late.
+  // The peer gets the pull that `wants_probe` asks for. `patience_us`: an answer after that time is
+  // too late.
   void probe(std::uint64_t now_us, std::uint64_t patience_us) { late_us_ = now_us + patience_us; }
   void answered(std::uint64_t now_us) {
     if (now_us < late_us_) {
@@ -39,8 +39,12 @@ class PeerBreaker {
       late_us_ = 0;
     }
   }
-  // A pull had no answer in time.
+  // A pull had no answer in time. A peer that alone has the entries is also asked while its breaker
+  // is open. These pulls change nothing, because their answers may be those of earlier pulls.
   void missed(std::uint64_t now_us) {
+    if (!is_closed_ && late_us_ == 0) {
+      return;
+    }
     pause_us_ = is_closed_ ? first_pause_us : std::min(2 * pause_us_, longest_pause_us);
     is_closed_ = false;
     probe_us_ = now_us + pause_us_;

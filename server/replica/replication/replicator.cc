@@ -344,10 +344,12 @@ void Replicator::send_due(Now now, bool ready) {
       link.members_sent_us = now.monotonic_us;
       say(connection, wire::MemberFacts{members_.all()});
     }
-    if (now.monotonic_us >= link.last_heartbeat_us + interval_us) {
+    // All heartbeats are due at the same moments, so that one tick sends them.
+    const std::uint64_t period = now.monotonic_us / interval_us;
+    if (period > link.last_heartbeat_us / interval_us) {
       say_heartbeat(link, ready, now);
     }
-    due(link.last_heartbeat_us + interval_us);
+    due((period + 1) * interval_us);
   }
 }
 

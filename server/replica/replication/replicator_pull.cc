@@ -229,7 +229,7 @@ void Replicator::ask(const Origin& origin, PullState& pull, const std::vector<Li
   const std::uint64_t n = group_.applied().at(origin);
   const std::uint64_t patience_us = 4 * heartbeat_us();
   const auto say_pull = [&](Link& link) {
-    if (!link.breaker.is_closed()) {
+    if (link.breaker.wants_probe(now.monotonic_us)) {
       link.breaker.probe(now.monotonic_us, patience_us);
     }
     say(link.connection, wire::Pull{origin, n, link.applied.at(origin)});

@@ -145,7 +145,8 @@ void Replicator::note_blocked(Link& link, Now now) {
   }
 }
 
-// The own entries behind the cursor: at least one run, or none if the log no longer has them.
+// The own entries behind the cursor: at least one run, or none if the log no longer has them or
+// cannot be read. The peer then pulls them, and gets a PullNack.
 std::vector<Run> Replicator::runs_behind(const Link& link) const {
   const auto recent = std::ranges::upper_bound(recent_own_, link.cursor, {}, &Run::last);
   if (recent != recent_own_.end() && recent->first <= link.cursor + 1) {
@@ -177,10 +178,16 @@ void Replicator::on(Link& link, const wire::Pull& message, Now now) {
   }
   auto found = group_.log().read(message.origin, message.after, upto, config_.pull_answer());
   if (!found) {
-    event(Severity::error, "cannot read the log for " + link.name + ": " + found.error().message);
-    return;
+    // The state has these entries, too. The peer asks other peers first (scenario damaged_log).
+    event(Severity::error, "cannot read the log for " + link.name +
+                               ", which gets these writes from another member or with the state "
+                               "of this node: " +
+                               found.error().message);
+    if (mutant("damaged_log_is_silent")) {
+      return;
+    }
   }
-  if (found->below_floor) {
+  if (!found || found->below_floor) {
     say(link.connection, wire::PullNack{message.origin, upto});
     return;
   }

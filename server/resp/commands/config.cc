@@ -95,6 +95,7 @@ void config_resetstat(Call& call) {
       .reads = facts.reads,
       .writes = facts.writes,
       .connections_rejected = facts.connections_rejected,
+      .native_requests_shed = facts.native_requests_shed,
       .expired_keys = backend.replica().view(backend.now()).expired_keys,
   };
   call.reply.ok();

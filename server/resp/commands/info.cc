@@ -241,6 +241,8 @@ void stats_section(Report& out) {
   out.line("instantaneous_input_kbps", with_decimals(out.facts.kib_received_per_second, 2));
   out.line("instantaneous_output_kbps", with_decimals(out.facts.kib_sent_per_second, 2));
   out.line("rejected_connections", out.facts.connections_rejected - before.connections_rejected);
+  out.line("rejected_native_requests",
+           out.facts.native_requests_shed - before.native_requests_shed);
   out.line("expired_keys", out.view.expired_keys - before.expired_keys);
   zeros(out, {"expired_stale_perc",
               "expired_time_cap_reached_count",

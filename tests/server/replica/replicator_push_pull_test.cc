@@ -166,6 +166,22 @@ TEST_CASE("a peer that does not answer pulls is probed now and then, and others 
   CHECK(breaker() == replica::Breaker::closed);
 }
 
+TEST_CASE("pulls to a peer with an open breaker neither close it nor put off its probe") {
+  constexpr std::uint64_t ms = 1000;
+  replica::PeerBreaker breaker;
+  breaker.missed(400 * ms);
+  for (std::uint64_t now = 800 * ms; now < 2400 * ms; now += 400 * ms) {
+    breaker.missed(now);
+    breaker.answered(now + ms);
+    CHECK(breaker.state(now + ms) == replica::Breaker::open);
+  }
+  REQUIRE(breaker.wants_probe(2400 * ms));
+  breaker.probe(2400 * ms, 400 * ms);
+  breaker.missed(2800 * ms);
+  CHECK_FALSE(breaker.wants_probe(6799 * ms));
+  CHECK(breaker.wants_probe(6800 * ms));
+}
+
 TEST_CASE("no more is under way than the credit allows (I8)") {
   Config small;
   small.memory_bytes = 32u << 20;  // a sixteenth of it is 2 MiB

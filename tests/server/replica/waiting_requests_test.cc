@@ -84,5 +84,25 @@ TEST_CASE("while memory is full the writes that wait are bounded, and the others
   CHECK(cluster.view("a").table_bytes <= small.memory_bytes);
 }
 
+TEST_CASE("a read of the stored state fails while checkpoints fail, and does not wait for ever") {
+  TestCluster cluster;
+  auto& node = cluster.add("a");
+  cluster.run_ms(10);
+  node.store->fail_checkpoints = true;
+  cluster.ask("a", set("k", "v"));
+  const auto verify = [&](replica::RequestId id) {
+    wire::Request request;
+    request.commands = {{CommandCode::verify, 0, "", {""}, 100}};
+    node.replica->step(replica::ClientRequest{id, std::move(request), {}}, cluster.now);
+    REQUIRE(cluster.within_ms(10'000, [&] { return node.responses.contains(id); }));
+    return node.responses.at(id).results.at(0);
+  };
+  const wire::Result refused = verify(1'000'001);
+  REQUIRE(std::holds_alternative<wire::Error>(refused));
+  CHECK(std::get<wire::Error>(refused).message.contains("checkpoints fail"));
+  node.store->fail_checkpoints = false;
+  CHECK_FALSE(std::holds_alternative<wire::Error>(verify(1'000'002)));
+}
+
 }  // namespace
 }  // namespace starling::test
