@@ -4,6 +4,7 @@ starling_executable(kvbench
     main.cc
     all.cc
     cluster.cc
+    cold.cc
     converge.cc
     leftovers.cc
     load.cc
@@ -15,11 +16,13 @@ starling_executable(kvbench
     report.cc
     resp.cc
     resp_load.cc
+    scale.cc
     servers.cc
     sets.cc
     slow_node.cc
     start.cc
     subcommands.cc
+    threads.cc
     workloads.cc
   DEPS starling_client starling_replica starling_rocksdb lib::cli11 lib::json lib::fmt lib::asio)
 execute_process(COMMAND git -C ${PROJECT_SOURCE_DIR} describe --always --dirty

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <chrono>
+#include <cmath>
 #include <iterator>
 #include <memory>
 #include <string_view>
@@ -70,6 +71,49 @@ Targets memory_targets(const Json& results) {
     targets.push_back({.name = type + ": memory of kvd to Redis",
                        .value = measured.at("resident_ratio"),
                        .bound = type == "string" ? 1.15 : 1.3});
+    targets.push_back({.name = type + ": disk of kvd to Redis",
+                       .value = measured.at("disk_ratio"),
+                       .bound = 1.2});
+  }
+  return targets;
+}
+
+// If Redis needs more CPU with more keys, too, the caches of the processor explain that part.
+Targets scale_targets(const Json& results) {
+  Targets targets;
+  for (const Json& row : results.at("rows")) {
+    const double of_redis = row.contains("redis") ? row["redis"].at("ratio").get<double>() : 1;
+    targets.push_back({.name = row.at("name").get<std::string>() + ": growth of CPU",
+                       .value = row.at("kvd").at("ratio"),
+                       .bound = std::round(115 * std::max(of_redis, 1.0)) / 100});
+  }
+  return targets;
+}
+
+Targets cold_targets(const Json& results) {
+  const Json& writes = results.at("writes");
+  return {{.name = "beyond memory: writes of kvd to RocksDB",
+           .value = writes.at("ratio"),
+           .bound = 1,
+           .is = Target::Is::at_least},
+          {.name = "beyond memory: longest stall, ms",
+           .value = writes.at("others").at("max_us").get<double>() / 1000,
+           .bound = 50},
+          {.name = "new member: time to a copy of the files",
+           .value = results.at("new_member").at("ratio"),
+           .bound = 2}};
+}
+
+Targets threads_targets(const Json& results) {
+  Targets targets;
+  for (const Json& row : results.at("rows")) {
+    if (row.at("connections") > 1) {
+      targets.push_back(
+          {.name = row.at("name").get<std::string>() + ": with an I/O thread to without",
+           .value = row.at("ratio"),
+           .bound = row.at("pipeline") == 1 ? 1.6 : 1,
+           .is = Target::Is::at_least});
+    }
   }
   return targets;
 }
@@ -91,7 +135,10 @@ constexpr std::array parts{
          "--parts visible,cpu --compare --samples 20 --load-rate 100 --cpu-rate 200 -s 0.2 "
          "--pairs 1 -k 100",
          replication_targets},
-    Part{add_memory, "-k 1000000", "-k 1000 --idle 0", memory_targets}};
+    Part{add_memory, "-k 1000000", "-k 1000 --idle 0", memory_targets},
+    Part{add_scale, "", "--commands SET -k 100 -c 60 --members 4 -s 0.1 --pairs 1", scale_targets},
+    Part{add_cold, "", "-k 1000", cold_targets},
+    Part{add_threads, "", "-k 100 -s 0.1 --pairs 1", threads_targets}};
 
 // Returns the load of other programs, and throws Failure if it is too high.
 double check_quiet(const LoadMeter& meter, const AllOptions& options, const std::string& when) {
@@ -166,9 +213,9 @@ Report run_all(const Context& context, const AllOptions& options) {
 
 Subcommand add_all(CLI::App& app) {
   auto options = std::make_shared<AllOptions>();
-  CLI::App* all = app.add_subcommand(
-      "all",
-      "Speed, replication and memory against their targets, on a quiet machine: 20 minutes.");
+  CLI::App* all = app.add_subcommand("all",
+                                     "Speed, replication, memory and scale against their targets, "
+                                     "on a quiet machine: 35 minutes.");
   all->add_option("--most-busy", options->most_busy_percent,
                   "Give no figures if other programs use more percent of all processors")
       ->check(CLI::Range(0.0, 100.0))

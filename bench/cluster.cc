@@ -10,7 +10,12 @@
 namespace starling::bench {
 namespace {
 
-constexpr auto convergence_patience = std::chrono::minutes(2);
+// "a" to "z", then "a1" and so on.
+std::string name_of(unsigned node) {
+  constexpr unsigned letters = 26;
+  const std::string letter(1, static_cast<char>('a' + node % letters));
+  return node < letters ? letter : letter + std::to_string(node / letters);
+}
 
 // Sends the command of `kvctl partition` or `kvctl heal`.
 void change_links_of(const Server& server, CommandCode code) {
@@ -29,8 +34,7 @@ Cluster::Cluster(const Context& context, unsigned nodes, ServerKind kind) {
     const std::optional<int> core = i == 0 ? context.cores.server : context.cores.load;
     ServerOptions options = context.redis(core);
     if (kind == ServerKind::kvd) {
-      options = context.kvd(std::string(1, static_cast<char>('a' + i)), core,
-                            i == 0 ? std::string() : first().peer_door());
+      options = context.kvd(name_of(i), core, i == 0 ? std::string() : first().peer_door());
       options.flags.emplace_back("--allow-faults");
     } else if (i == 0) {
       options.flags = {"--repl-diskless-sync-delay", "0"};
@@ -52,7 +56,7 @@ void Cluster::converge() {
     wait_for_text(connection, {"GET", "kvbench:mark"}, mark, std::chrono::milliseconds(1));
   }
   for (std::size_t i = 0; i < size(); ++i) {
-    nodes_[i]->settle();
+    nodes_[i]->settle(Server::usual_patience, size() - 1);
   }
 }
 
@@ -81,11 +85,24 @@ Cluster::Usage Cluster::usage() const {
   return usage;
 }
 
+Cluster::Run Cluster::run(const RespLoad& load, const NextCommand& next) {
+  const Usage before = usage();
+  const RespLoadReport sent = run_resp_load(first().port(), load, next);
+  converge();
+  const Usage after = usage();
+  Run run{.seconds = sent.seconds, .cpu_us = {}};
+  for (std::size_t i = 0; i < size(); ++i) {
+    run.cpu_us.push_back((after.cpu_us[i] - before.cpu_us[i]) / static_cast<double>(sent.replies));
+  }
+  return run;
+}
+
 std::chrono::steady_clock::time_point wait_for_text(RespConnection& connection,
                                                     const std::vector<std::string_view>& words,
                                                     std::string_view wanted,
-                                                    std::chrono::microseconds pause) {
-  const auto end = std::chrono::steady_clock::now() + convergence_patience;
+                                                    std::chrono::microseconds pause,
+                                                    std::chrono::minutes patience) {
+  const auto end = std::chrono::steady_clock::now() + patience;
   for (;;) {
     const RespReply reply = connection.ask(words);
     if (reply.is_error() && !reply.text.starts_with("LOADING")) {  // a new replica of Redis
@@ -96,7 +113,8 @@ std::chrono::steady_clock::time_point wait_for_text(RespConnection& connection,
       return now;
     }
     if (now > end) {
-      throw Failure("a write did not become visible on another node within two minutes");
+      throw Failure(fmt::format("a write did not become visible on another node within {} minutes",
+                                patience.count()));
     }
     if (pause.count() > 0) {
       std::this_thread::sleep_for(pause);

@@ -43,6 +43,13 @@ class Cluster {
   };
   [[nodiscard]] Usage usage() const;
 
+  // Sends a load to the first node, and waits until all nodes have it.
+  struct Run {
+    double seconds = 0;          // of the load
+    std::vector<double> cpu_us;  // of each node, for each command
+  };
+  Run run(const RespLoad& load, const NextCommand& next);
+
  private:
   std::vector<std::unique_ptr<Server>> nodes_;
   std::vector<RespConnection> connections_;
@@ -50,10 +57,9 @@ class Cluster {
 };
 
 // Repeats a command until the reply is `wanted`, and returns the time of that reply. Throws Failure
-// after two minutes. `pause` between two commands keeps the polling from loading the server.
-std::chrono::steady_clock::time_point wait_for_text(RespConnection& connection,
-                                                    const std::vector<std::string_view>& words,
-                                                    std::string_view wanted,
-                                                    std::chrono::microseconds pause);
+// after `patience`. `pause` between two commands keeps the polling from loading the server.
+std::chrono::steady_clock::time_point wait_for_text(
+    RespConnection& connection, const std::vector<std::string_view>& words, std::string_view wanted,
+    std::chrono::microseconds pause, std::chrono::minutes patience = std::chrono::minutes(2));
 
 }  // namespace starling::bench

@@ -1,9 +1,8 @@
 #!/usr/bin/env python3
-"""How fast is a node whose data is larger than its memory, and how long does a new member take to copy it?
+"""How fast are reads and writes of a node whose data is larger than its memory?
 
 usage: cold_keys.py [KEYS] [MEMORY]    writes so many random keys (4,000,000 strings of 100 bytes, and a quarter as many
-                                       hashes; two thirds of them differ) to a node with --memory MEMORY (64MiB); the new
-                                       member has 512MiB
+                                       hashes; two thirds of them differ) to a node with --memory MEMORY (64MiB)
 """
 
 import os
@@ -50,11 +49,6 @@ def main(keys: str = "4000000", memory: str = "64MiB") -> None:
             measure(node, "HGET", commands, pipeline, count // 4, "HGET", "h__rand_int__", "field")
             measure(node, "SET", commands, pipeline, count, "SET", "k__rand_int__", VALUE)
             measure(node, "INCR of a new key", commands, pipeline, 10**9, "INCR", f"n{pipeline}-__rand_int__")
-        time.sleep(5)
-        begun = time.monotonic()
-        member = lab.node("b", "--memory", "512MiB", join=[node])
-        member.wait_converged(600)
-        print(f"a new member has everything after {time.monotonic() - begun:.1f} s")
 
 
 if __name__ == "__main__":

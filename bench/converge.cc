@@ -182,20 +182,13 @@ void measure_heal(const Context& context, const ConvergeOptions& options, Report
 // Runs a load until all nodes have converged. Returns the CPU time per operation of each node.
 std::vector<double> cpu_per_op(Cluster& cluster, const RespLoad& load, const NextCommand& next,
                                std::vector<std::string>& notes) {
-  const Cluster::Usage before = cluster.usage();
-  const RespLoadReport sent = run_resp_load(cluster.first().port(), load, next);
-  cluster.converge();
-  const Cluster::Usage after = cluster.usage();
+  const Cluster::Run sent = cluster.run(load, next);
   if (load.rate > 0 && sent.seconds > load.seconds * 1.1) {
     notes.push_back(
         fmt::format("cpu: {} node(s) did not sustain {:.0f}/s: {:.1f} s instead of {:.1f}",
                     cluster.size(), load.rate, sent.seconds, load.seconds));
   }
-  std::vector<double> cpu;
-  for (std::size_t i = 0; i < cluster.size(); ++i) {
-    cpu.push_back((after.cpu_us[i] - before.cpu_us[i]) / static_cast<double>(sent.replies));
-  }
-  return cpu;
+  return sent.cpu_us;
 }
 
 // CPU time per operation: the medians of interleaved pairs.

@@ -68,6 +68,23 @@ double metadata_of(const Server& kvd, const std::string& key) {
   return bytes / static_cast<double>(explained["cells"].size());
 }
 
+// Leaves the smallest append-only file that Redis can make of its data.
+void rewrite_log(const Server& redis) {
+  RespConnection connection = RespConnection::open(redis.port());
+  const auto await_end = [&] {
+    for (;; std::this_thread::sleep_for(std::chrono::milliseconds(10))) {
+      const std::string info = connection.must({"INFO", "persistence"}).text;
+      if (info.contains("aof_rewrite_in_progress:0") && info.contains("aof_rewrite_scheduled:0")) {
+        return;
+      }
+    }
+  };
+  await_end();  // of a rewrite that Redis has begun by itself
+  connection.must({"BGREWRITEAOF"});
+  await_end();
+  redis.settle();
+}
+
 MemoryUse measure_memory(Server& server, const MemoryType& type, const Workload& workload,
                          std::chrono::seconds idle) {
   server.start();
@@ -83,8 +100,11 @@ MemoryUse measure_memory(Server& server, const MemoryType& type, const Workload&
   const auto each = [&](double before, double after) {
     return std::max(after - before, 0.0) / count;
   };
-  return {each(before_resident, static_cast<double>(server.resident_bytes())),
-          each(before_disk, static_cast<double>(server.disk_bytes())),
+  const double resident = each(before_resident, static_cast<double>(server.resident_bytes()));
+  if (!kvd) {
+    rewrite_log(server);
+  }
+  return {resident, each(before_disk, static_cast<double>(server.disk_bytes())),
           kvd ? each(before_tables, server.metric("starling_table_bytes")) : 0,
           kvd ? metadata_of(server, type.sample_key) : 0};
 }
@@ -95,36 +115,37 @@ Report run_memory(const Context& context, const MemoryOptions& options) {
                             .many_keys = std::max<std::uint64_t>(1, options.keys / 100),
                             .members = 100,
                             .value_bytes = options.value_bytes};
-  const std::vector<Workload> all = workloads(sizes);
   const std::chrono::seconds idle(options.idle_seconds);
   Report report{.title = "memory"};
   Json types = Json::array();
   Table table{.title = fmt::format("Bytes for each key or element, {} of them", options.keys),
               .columns = {"type", "payload", "kvd RSS", "redis RSS", "ratio", "kvd tables",
-                          "kvd disk", "redis disk", "metadata", "share %"},
+                          "kvd disk", "redis disk", "ratio", "metadata", "share %"},
               .rows = {},
               .note =
-                  "Payload: key or member, and value; 100 members on each of many keys. Ratio: "
-                  "of RSS, below 1 we are smaller. Metadata: of a stored cell, as `kvctl "
+                  "Payload: key or member, and value; 100 members on each of many keys. Ratios: "
+                  "below 1 we are smaller. Redis's disk: after BGREWRITEAOF. Metadata: of a stored "
+                  "cell, as `kvctl "
                   "explain` counts it; share: of it and payload."};
   BarPlot plot{.title = "Resident bytes for each key or element",
                .labels = {},
                .series = {"payload", "kvd", "redis"},
                .bars = {}};
   for (const MemoryType& type : memory_types(options.value_bytes)) {
-    const auto workload = std::ranges::find(all, type.workload, &Workload::name);
+    const Workload workload = workload_named(type.workload, sizes);
     std::array<MemoryUse, 2> use;  // run one server at a time, so that both have all the memory
     {
       Server kvd(context.nursery, context.kvd("kvd", context.cores.server));
-      use[0] = measure_memory(kvd, type, *workload, idle);
+      use[0] = measure_memory(kvd, type, workload, idle);
     }
     {
       Server redis(context.nursery, context.redis(context.cores.server));
-      use[1] = measure_memory(redis, type, *workload, idle);
+      use[1] = measure_memory(redis, type, workload, idle);
     }
     const auto& [ours, theirs] = use;
     const auto payload = static_cast<double>(type.payload_bytes);
     const double ratio = theirs.resident > 0 ? ours.resident / theirs.resident : 0;
+    const double disk_ratio = theirs.disk > 0 ? ours.disk / theirs.disk : 0;
     const double share = 100 * ours.metadata / (ours.metadata + payload);
     types.push_back({{"type", type.name},
                      {"payload_bytes", payload},
@@ -135,6 +156,7 @@ Report run_memory(const Context& context, const MemoryOptions& options) {
                        {"metadata_bytes", ours.metadata}}},
                      {"redis", {{"resident_bytes", theirs.resident}, {"disk_bytes", theirs.disk}}},
                      {"resident_ratio", ratio},
+                     {"disk_ratio", disk_ratio},
                      {"metadata_percent", share}});
     std::vector<std::string> row{type.name, fmt::format("{:.0f}", payload)};
     for (const double bytes : {ours.resident, theirs.resident}) {
@@ -144,6 +166,7 @@ Report run_memory(const Context& context, const MemoryOptions& options) {
     for (const double bytes : {ours.tables, ours.disk, theirs.disk}) {
       row.push_back(fmt::format("{:.0f}", bytes));
     }
+    row.push_back(fmt::format("{:.2f}", disk_ratio));
     row.push_back(fmt::format("{:.1f}", ours.metadata));
     row.push_back(fmt::format("{:.0f}", share));
     table.rows.push_back(row);

@@ -15,6 +15,7 @@
 #include <poll.h>
 #include <sstream>
 #include <sys/prctl.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 #include <thread>
@@ -143,6 +144,34 @@ bool wait_for_end(pid_t process, SteadyClock::duration patience, int* status = n
   return true;
 }
 
+// The last lines of a log. The very last one may only be advice.
+std::string last_lines_of(const std::filesystem::path& log) {
+  constexpr std::size_t most = 3;
+  std::ifstream in(log);
+  std::deque<std::string> last;
+  for (std::string line; std::getline(in, line);) {
+    if (!line.empty()) {
+      last.push_back(line);
+    }
+    if (last.size() > most) {
+      last.pop_front();
+    }
+  }
+  return last.empty() ? "it said nothing" : fmt::format("{}", fmt::join(last, "; "));
+}
+
+void run_on_cores(const std::vector<int>& cores) {
+  cpu_set_t set;
+  CPU_ZERO(&set);
+  for (const int core : cores) {
+    CPU_SET(static_cast<std::size_t>(core), &set);
+  }
+  if (sched_setaffinity(0, sizeof set, &set) != 0) {
+    throw Failure(
+        fmt::format("cannot run on core {}: {}", fmt::join(cores, ", "), std::strerror(errno)));
+  }
+}
+
 }  // namespace
 
 Cores two_cores() {
@@ -150,28 +179,53 @@ Cores two_cores() {
   CPU_ZERO(&set);
   std::vector<int> usable;
   if (sched_getaffinity(0, sizeof set, &set) == 0) {
-    for (int core = 0; core < CPU_SETSIZE && usable.size() < 2; ++core) {
+    for (int core = 0; core < CPU_SETSIZE; ++core) {
       if (CPU_ISSET(static_cast<std::size_t>(core), &set)) {
         usable.push_back(core);
       }
     }
   }
   if (usable.size() < 2) {
-    return {};
+    return {std::nullopt, std::nullopt, usable};
   }
-  return {usable[0], usable[1]};
+  return {usable[0], usable[1], usable};
 }
 
 void pin_this_process(std::optional<int> core) {
-  if (!core) {
-    return;
+  if (core) {
+    run_on_cores({*core});
   }
-  cpu_set_t set;
-  CPU_ZERO(&set);
-  CPU_SET(static_cast<std::size_t>(*core), &set);
-  if (sched_setaffinity(0, sizeof set, &set) != 0) {
-    throw Failure(fmt::format("cannot run on core {}: {}", *core, std::strerror(errno)));
+}
+
+void unpin_this_process(const Cores& cores) {
+  if (!cores.all.empty()) {
+    run_on_cores(cores.all);
   }
+}
+
+void allow_connections(unsigned connections) {
+  const rlim_t wanted = rlim_t{connections} + 1024;  // a server has files, too
+  rlimit limit{};
+  getrlimit(RLIMIT_NOFILE, &limit);
+  limit.rlim_cur = std::max(limit.rlim_cur, wanted);
+  if (setrlimit(RLIMIT_NOFILE, &limit) != 0) {
+    throw Failure(fmt::format("{} connections need {} open files, and the limit is {}", connections,
+                              wanted, limit.rlim_max),
+                  "raise it with `ulimit -Hn` as root, or take fewer connections");
+  }
+}
+
+std::string program_in_path(std::string_view name, std::string_view package) {
+  const char* const path = std::getenv("PATH");
+  std::istringstream folders(path == nullptr ? "/usr/bin" : path);
+  for (std::string folder; std::getline(folders, folder, ':');) {
+    std::string program = fmt::format("{}/{}", folder, name);
+    if (access(program.c_str(), X_OK) == 0) {
+      return program;
+    }
+  }
+  throw Failure(fmt::format("there is no {} in $PATH, and this benchmark compares with it", name),
+                fmt::format("apt-get install {}", package));
 }
 
 Nursery::Nursery(Places places) : places_(std::move(places)) {
@@ -201,16 +255,7 @@ std::string Nursery::redis() const {
     }
     return places_.redis;
   }
-  const char* const path = std::getenv("PATH");
-  std::istringstream folders(path == nullptr ? "/usr/bin" : path);
-  for (std::string folder; std::getline(folders, folder, ':');) {
-    const std::string program = folder + "/redis-server";
-    if (access(program.c_str(), X_OK) == 0) {
-      return program;
-    }
-  }
-  throw Failure("there is no redis-server in $PATH, and Redis is what we compare with",
-                "apt-get install redis-server, or name one with --redis");
+  return program_in_path("redis-server", "redis-server, or name one with --redis");
 }
 
 std::filesystem::path Nursery::new_directory(std::string_view name) {
@@ -242,6 +287,19 @@ pid_t Nursery::spawn(const std::vector<std::string>& command, int output, const 
   }
   processes_.push_back(process);
   return process;
+}
+
+void Nursery::run(const std::vector<std::string>& command) {
+  const std::filesystem::path log = new_directory("program") / "log";
+  const int nowhere = ::open("/dev/null", O_WRONLY | O_CLOEXEC);
+  const pid_t process = spawn(command, nowhere, log, std::nullopt);
+  ::close(nowhere);
+  int status = 0;
+  waitpid(process, &status, 0);
+  forget(process);
+  if (status != 0) {
+    throw Failure(fmt::format("{} failed: {}", command.front(), last_lines_of(log)));
+  }
 }
 
 void Nursery::forget(pid_t process) {
@@ -303,7 +361,7 @@ Server::~Server() {
 }
 
 std::chrono::duration<double> Server::start() {
-  const std::string data = directory_ / "data";
+  const std::string data = data_directory();
   std::filesystem::create_directory(data);
   const auto begin = SteadyClock::now();
   if (options_.kind == ServerKind::redis) {
@@ -467,8 +525,7 @@ std::uint64_t Server::private_bytes() const {
 std::uint64_t Server::disk_bytes(std::string_view directory) const {
   std::uint64_t bytes = 0;
   std::error_code error;
-  for (std::filesystem::recursive_directory_iterator at(directory_ / "data" / directory, error),
-       end;
+  for (std::filesystem::recursive_directory_iterator at(data_directory() / directory, error), end;
        !error && at != end; at.increment(error)) {
     std::error_code gone;
     bytes += at->is_regular_file(gone) ? written_bytes(at->path()) : 0;
@@ -489,35 +546,22 @@ double Server::metric(std::string_view name) const {
   return 0;
 }
 
-void Server::settle(std::chrono::milliseconds patience) const {
+void Server::settle(std::chrono::milliseconds patience, std::size_t peers) const {
   constexpr auto look = 100ms;
+  const double quiet = 0.03 + 0.003 * static_cast<double>(peers);
   const auto end = SteadyClock::now() + patience;
   double before = cpu_us();
   while (SteadyClock::now() < end) {
     std::this_thread::sleep_for(look);
     const double after = cpu_us();
-    if (after - before < 0.03 * static_cast<double>(std::chrono::microseconds(look).count())) {
+    if (after - before < quiet * static_cast<double>(std::chrono::microseconds(look).count())) {
       return;
     }
     before = after;
   }
 }
 
-// The last lines of the log. The very last one may only be advice.
-std::string Server::last_words() const {
-  constexpr std::size_t most = 3;
-  std::ifstream in(directory_ / "log");
-  std::deque<std::string> last;
-  for (std::string line; std::getline(in, line);) {
-    if (!line.empty()) {
-      last.push_back(line);
-    }
-    if (last.size() > most) {
-      last.pop_front();
-    }
-  }
-  return last.empty() ? "it said nothing" : fmt::format("{}", fmt::join(last, "; "));
-}
+std::string Server::last_words() const { return last_lines_of(directory_ / "log"); }
 
 void clear_on_signals(Nursery& nursery) {
   sigset_t signals;

@@ -20,9 +20,17 @@ namespace starling::bench {
 struct Cores {
   std::optional<int> server;
   std::optional<int> load;
+  std::vector<int> all;  // that this process may use
 };
 [[nodiscard]] Cores two_cores();
 void pin_this_process(std::optional<int> core);
+// Lets this process, and the servers that have no core of their own, use all cores again.
+void unpin_this_process(const Cores& cores);
+
+// Raises the limit of open files for this process and its servers. Throws Failure.
+void allow_connections(unsigned connections);
+// Returns the path of a program. Throws a Failure that names its Debian package.
+[[nodiscard]] std::string program_in_path(std::string_view name, std::string_view package);
 
 // The paths of the server programs, and the parent of the temporary directories.
 struct Places {
@@ -47,6 +55,8 @@ class Nursery {
   // Standard output goes to `output`, a descriptor, standard error to `log`.
   pid_t spawn(const std::vector<std::string>& command, int output, const std::string& log,
               std::optional<int> core);
+  // Waits for the end of the program. Throws Failure unless it succeeds.
+  void run(const std::vector<std::string>& command);
   void forget(pid_t process);  // call it after waitpid
   // The servers that ended although nobody stopped them, for example "a ended by signal 9". Empty
   // if there are none.
@@ -98,6 +108,7 @@ class Server {
   [[nodiscard]] std::uint16_t port() const { return port_; }  // for Redis clients
   [[nodiscard]] const std::string& client_door() const { return client_; }
   [[nodiscard]] const std::string& peer_door() const { return peer_; }
+  [[nodiscard]] std::filesystem::path data_directory() const { return directory_ / "data"; }
   [[nodiscard]] const ServerOptions& options() const { return options_; }
 
   // The user and system time of the process, with ended threads and ended child processes. Redis
@@ -112,8 +123,9 @@ class Server {
   [[nodiscard]] double metric(std::string_view name) const;
 
   // Waits until the server has finished its background work, that is, uses at most 3 % of a core
-  // for a tenth of a second. Gives up after `patience`.
-  void settle(std::chrono::milliseconds patience = std::chrono::seconds(20)) const;
+  // for a tenth of a second, and 0.3 % for the heartbeats of each peer. Gives up after `patience`.
+  void settle(std::chrono::milliseconds patience = usual_patience, std::size_t peers = 0) const;
+  static constexpr std::chrono::seconds usual_patience{20};
 
  private:
   void launch(const std::vector<std::string>& command, int output);

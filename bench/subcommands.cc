@@ -44,17 +44,20 @@ void say_progress(const std::string& line) {
   std::fflush(stderr);
 }
 
+void check_answered(const Server& server, const RespLoadReport& load) {
+  if (load.errors > 0) {
+    throw Failure(fmt::format("{} refused {} of {} commands, the first with: {}",
+                              server.options().name, load.errors, load.replies, load.first_error));
+  }
+}
+
 RespLoadReport fill(const Server& server, std::uint64_t count, const NextCommand& next) {
   if (count == 0) {
     return {};
   }
   RespLoadReport report =
       run_resp_load(server.port(), {.connections = 4, .pipeline = 64, .requests = count}, next);
-  if (report.errors > 0) {
-    throw Failure(
-        fmt::format("{} refused {} of {} commands while it was filled, the first with: {}",
-                    server.options().name, report.errors, count, report.first_error));
-  }
+  check_answered(server, report);
   return report;
 }
 

@@ -43,6 +43,9 @@ Subcommand add_reconcile(CLI::App& app);
 Subcommand add_leftovers(CLI::App& app);
 Subcommand add_overload(CLI::App& app);
 Subcommand add_slow_node(CLI::App& app);
+Subcommand add_scale(CLI::App& app);
+Subcommand add_cold(CLI::App& app);
+Subcommand add_threads(CLI::App& app);
 
 // An option for the length of a run: from 0.1 seconds to a day.
 void add_seconds(CLI::App* app, const std::string& name, double& seconds, const std::string& help);
@@ -53,6 +56,9 @@ void add_seconds(CLI::App* app, const std::string& name, double& seconds, const 
 
 // Prints a progress line to standard error, because a run takes minutes.
 void say_progress(const std::string& line);
+
+// Throws Failure if the server has refused a command of this load.
+void check_answered(const Server& server, const RespLoadReport& load);
 
 // Sends `count` commands as fast as the server takes them. Throws Failure for an error reply.
 RespLoadReport fill(const Server& server, std::uint64_t count, const NextCommand& next);

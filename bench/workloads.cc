@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "bench/failure.h"
 #include "bench/resp.h"
 
 namespace starling::bench {
@@ -298,6 +299,15 @@ std::vector<Workload> workloads(const WorkloadSizes& sizes) {
   add_queue(list, sizes, values);
   add_list_reader(list, sizes, values, "LRANGE", {"0", "99"}, 1000);
   return list;
+}
+
+Workload workload_named(std::string_view name, const WorkloadSizes& sizes) {
+  const std::vector<Workload> all = workloads(sizes);
+  const auto found = std::ranges::find(all, name, &Workload::name);
+  if (found == all.end()) {
+    throw Failure(fmt::format("there is no workload {}", name));
+  }
+  return *found;
 }
 
 }  // namespace starling::bench

@@ -64,5 +64,7 @@ struct Workload {
 };
 
 [[nodiscard]] std::vector<Workload> workloads(const WorkloadSizes& sizes);
+// Throws Failure if there is none of this name.
+[[nodiscard]] Workload workload_named(std::string_view name, const WorkloadSizes& sizes);
 
 }  // namespace starling::bench

@@ -117,6 +117,7 @@ def scenario_bench_measures_nodes(lab):
 def scenario_bench_all_judges_targets(lab):
     """kvbench all: each figure stands beside its target, and a busy machine gets no figures"""
     need_program("redis-server", "redis-server")
+    need_program("db_bench", "rocksdb-tools")
     result = results(lab, "all", "--trial", "--most-busy", "100", "--report", lab.path / "report")
     targets = {target["name"]: target for target in result["targets"]}
     cell = next(cell for cell in result["redis"]["cells"] if cell["name"] == "INCR P16")
@@ -126,6 +127,14 @@ def scenario_bench_all_judges_targets(lab):
     numbers(result["converge"]["cpu"]["redis"]["pipelined"], "alone_us_per_op", "accepting_us_per_op", "peers_us_per_op")
     memory = targets["string: memory of kvd to Redis"]
     check_equal((memory["at_most"], memory["met"]), (1.15, memory["value"] <= 1.15), "a target for memory")
+    for row in result["scale"]["rows"]:
+        numbers(row["kvd"], "small_us_per_op", "large_us_per_op", "ratio")
+        check(targets[row["name"] + ": growth of CPU"]["at_most"] >= 1.15, f"the target of {row}")
+    check_equal(["redis" in row for row in result["scale"]["rows"]], [True] * 5 + [False] * 2, "rows with Redis beside them")
+    numbers(result["cold"]["writes"], "kvd_per_second", "rocksdb_per_second")
+    check(700 < result["cold"]["new_member"]["keys"] < 850, f"1,500 writes over 1,000 keys leave {result['cold']['new_member']}")
+    check_equal(targets["SET P1: with an I/O thread to without"]["at_least"], 1.6, "a target for threads")
+    check_equal(targets["counter: disk of kvd to Redis"]["at_most"], 1.2, "a target for the disk")
     check_contains((lab.path / "report" / "all.html").read_text(), "with two peers to CPU alone", "the page")
 
     with subprocess.Popen(["sh", "-c", "while :; do :; done"]) as other_program:

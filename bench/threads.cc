@@ -1,0 +1,115 @@
+// kvbench threads: how many more commands does a node serve with a thread for its sockets?
+#include <memory>
+
+#include <CLI/CLI.hpp>
+#include <fmt/format.h>
+
+#include "bench/statistics.h"
+#include "bench/subcommands.h"
+#include "bench/workloads.h"
+
+namespace starling::bench {
+namespace {
+
+struct ThreadsOptions {
+  unsigned threads = 1;
+  std::uint64_t keys = 100'000;
+  double seconds = 2;
+  unsigned pairs = 3;
+};
+
+// Medians of interleaved pairs.
+struct Gain {
+  double without = 0;  // commands a second
+  double with = 0;
+  Spread ratio;
+};
+
+Gain gain_of(const Server& plain, const Server& threaded, const RespLoad& load,
+             const Workload& workload, unsigned pairs) {
+  const auto per_second = [&](const Server& server, std::uint64_t seed) {
+    const RespLoadReport sent = run_resp_load(server.port(), load, workload.commands(seed));
+    check_answered(server, sent);
+    server.settle();
+    return sent.per_second();
+  };
+  std::vector<double> without;
+  std::vector<double> with;
+  std::vector<double> ratio;
+  for (unsigned pair = 0; pair < pairs; ++pair) {
+    without.push_back(per_second(plain, pair));
+    with.push_back(per_second(threaded, pair));
+    ratio.push_back(with.back() / without.back());
+  }
+  return {median_of(without), median_of(with), spread_of(ratio)};
+}
+
+Report run_threads(const Context& context, const ThreadsOptions& options) {
+  unpin_this_process(context.cores);
+  const auto node = [&](const std::string& name, unsigned threads) {
+    ServerOptions server = context.kvd(name, std::nullopt);
+    server.flags.insert(server.flags.end(), {"--io-threads", std::to_string(threads)});
+    return server;
+  };
+  Server plain(context.nursery, node("plain", 0));
+  Server threaded(context.nursery, node("threaded", options.threads));
+  const Workload data = workload_named("SET", {.keys = options.keys});
+  for (Server* server : {&plain, &threaded}) {
+    server->start();
+    fill(*server, data.preload_count, data.preload());
+    server->settle();
+  }
+  Report report{.title = "threads", .results = {{"threads", options.threads}}};
+  Table table{.title = fmt::format("Commands a second with --io-threads {}", options.threads),
+              .columns = {"", "without", "with", "ratio", "q1-q3"},
+              .rows = {}};
+  for (const char* command : {"SET", "GET"}) {
+    for (const auto& [connections, pipeline] : {std::pair{1U, 1U}, {50U, 1U}, {50U, 16U}}) {
+      const Gain gain =
+          gain_of(plain, threaded,
+                  {.connections = connections, .pipeline = pipeline, .seconds = options.seconds},
+                  workload_named(command, {.keys = options.keys}), options.pairs);
+      const std::string name =
+          fmt::format("{} P{}{}", command, pipeline, connections == 1 ? ", one client" : "");
+      report.results["rows"].push_back({{"name", name},
+                                        {"connections", connections},
+                                        {"pipeline", pipeline},
+                                        {"without_per_second", gain.without},
+                                        {"with_per_second", gain.with},
+                                        {"ratio", gain.ratio.median}});
+      table.rows.push_back({name, fmt::format("{:.0f}", gain.without),
+                            fmt::format("{:.0f}", gain.with),
+                            fmt::format("{:.2f}", gain.ratio.median),
+                            fmt::format("{:.2f}-{:.2f}", gain.ratio.q1, gain.ratio.q3)});
+      say_progress(fmt::format("{}: {:.2f} times as many", name, gain.ratio.median));
+    }
+  }
+  report.tables.push_back(std::move(table));
+  if (const std::size_t wanted = options.threads + 2; context.cores.all.size() < wanted) {
+    report.notes.push_back(
+        fmt::format("warning: the node and the load want {} cores together, and have {}", wanted,
+                    context.cores.all.size()));
+  }
+  return report;
+}
+
+}  // namespace
+
+Subcommand add_threads(CLI::App& app) {
+  auto options = std::make_shared<ThreadsOptions>();
+  CLI::App* threads =
+      app.add_subcommand("threads", "Commands a second of a node with and without --io-threads.");
+  threads->add_option("--io-threads", options->threads, "Threads for sockets")
+      ->check(CLI::Range(1, 64))
+      ->capture_default_str();
+  threads->add_option("-k,--keys", options->keys, "Different keys")
+      ->check(CLI::Range(std::uint64_t{1}, std::uint64_t{1} << 32))
+      ->capture_default_str();
+  add_seconds(threads, "-s,--seconds", options->seconds, "Length of a run");
+  threads->add_option("--pairs", options->pairs, "Runs, without and with the threads in turn")
+      ->check(CLI::Range(1, 1000))
+      ->capture_default_str();
+  return {threads, [options](const Context& context) { return run_threads(context, *options); }};
+}
+
+}  // namespace starling::bench
