@@ -46,6 +46,25 @@ TEST_CASE("expiry deletes ended fields, and tells what is left of the others") {
   CHECK(ops() == after);
 }
 
+TEST_CASE("expiry catches up at once if a command has had to hide many fields") {
+  TestServer redis;
+  constexpr int count = 3000;
+  std::string fields;
+  std::string pairs;
+  for (int i = 0; i < count; ++i) {
+    fields += " f" + std::to_string(i);
+    pairs += " f" + std::to_string(i) + " v";
+  }
+  CHECK(redis.ask("HSET h stays v" + pairs) == "3001");
+  (void)redis.ask("HPEXPIRE h 1000 FIELDS 3000" + fields);
+  const auto ops = [&] { return redis.backend.replica().applied().components().front().n; };
+  const auto before = ops();
+  redis.backend.idle_ms(1000);
+  CHECK(redis.ask("HLEN h") == "1");
+  redis.backend.pass_ms(1);
+  CHECK(ops() - before == 2 * count);  // each field and its deadline
+}
+
 TEST_CASE("ended fields stay hidden after a restart, and expiry finds them on the disk") {
   TestServer redis;
   CHECK(redis.ask("HSET h a 1 b 2") == "2");

@@ -108,6 +108,8 @@ constexpr std::array all = {
     Mutant{"locks_ignored", "entries of peers change keys that a long command is reading", "", 200,
            "0008"},
     Mutant{"part_drops_op", "each part of a long command lacks its last operation", "", 50},
+    Mutant{"partial_field_deadline", "a remove hides the concurrent deadline of a field on disk",
+           "field_deadline_on_disk", 0},
     Mutant{"time_passes_in_turns", "keys expire between the turns of a long command",
            "deadline_in_turns", 0},
     Mutant{"loser_blamed", "the conflict journal names the first value as the winner", "", 50},

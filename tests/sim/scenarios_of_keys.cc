@@ -431,6 +431,35 @@ void hidden_at_once(Stage& stage) {
   stage.cluster().disk(n0).set_full(false);
 }
 
+// The HSET of n1 removes only the deadline that it has seen. It reaches n0 while the other one is
+// on disk there, and n0 once took the field for one without a deadline.
+void field_deadline_on_disk(Stage& stage) {
+  const NodeIndex n0 = stage.node([](replica::Config& config) { config.whole_object_rows = 2; });
+  const NodeIndex n1 = stage.node();
+  stage.settle();
+  (void)stage.redis(n0, "HSET h f old a 1 b 2 c 3");
+  (void)stage.redis(n0, "HPEXPIRE h 1000000 FIELDS 1 f");
+  stage.settle();
+  stage.isolate(n1);
+  (void)stage.redis(n0, "HPEXPIRE h 600000 FIELDS 1 f");
+  (void)stage.redis(n1, "HSET h f new");
+  stage.checkpoint(n0);
+  stage.kill(n0);
+  stage.start(n0);
+  stage.run(second);
+  stage.expect_redis(n0, "HLEN h", wire::Result(std::int64_t{4}));
+  stage.heal();
+  stage.settle();
+  for (const NodeIndex node : {n0, n1}) {
+    stage.cluster().disk(node).set_full(true);  // so that no node deletes the field
+  }
+  stage.run(610 * second);
+  for (const NodeIndex node : {n0, n1}) {
+    stage.expect_redis(node, "HLEN h", wire::Result(std::int64_t{3}));
+    stage.cluster().disk(node).set_full(false);
+  }
+}
+
 // Expired content never mixes with new content, even if it was a counter or had another type.
 void write_after_expiry(Stage& stage) {
   TwoSides two(stage, {"INCRBY n 5", "PEXPIRE n 1000", "SADD k old", "PEXPIRE k 1000"});
@@ -467,6 +496,9 @@ constexpr std::array rows_of_keys = {
     Scenario{"flushall_write", "FLUSHALL || write: only the values that FLUSHALL saw are deleted",
              flushall_write},
     Scenario{"flushdb_spares_others", "FLUSHDB deletes one database only", flushdb_spares_others},
+    Scenario{"field_deadline_on_disk",
+             "a concurrent deadline of a field holds, also if only the disk has it",
+             field_deadline_on_disk},
     Scenario{"merged_deadlines", "a key lives until the deadline on which both sides agree",
              merged_deadlines},
     Scenario{"written_after_deadline", "a deadline does not end a key that was created after it",

@@ -44,6 +44,10 @@ struct Counts {
   [[nodiscard]] bool zero() const { return *this == Counts{}; }
   // The number of items of one type.
   [[nodiscard]] std::int64_t of(ObjectType type) const;
+  // The number of totals that belong to registers of this kind: fields or members.
+  [[nodiscard]] std::int64_t totals_beside(CellKind kind) const {
+    return kind == CellKind::hash_field ? field_totals : member_totals;
+  }
   // The counts after a kill of every register. Items with totals stay until a reset names them.
   [[nodiscard]] Counts without_registers() const;
   Counts& operator+=(const Counts& other);
@@ -76,6 +80,11 @@ struct Item {
   Presence totals_now = Presence::absent;
   bool totals_touched = false;  // false: the totals did not change, known or not
 
+  // An item of which the half of this kind has changed, and the other half, `twin`, has not.
+  [[nodiscard]] static Item of_half(CellKind kind, Presence was, Presence now, Presence twin) {
+    return is_totals(kind) ? Item{twin_of(kind), twin, twin, was, now, true}
+                           : Item{kind, was, now, twin, twin, false};
+  }
   // The change of the counts of the object; nullopt if a presence that matters is unknown.
   [[nodiscard]] std::optional<Counts> change() const;
 };

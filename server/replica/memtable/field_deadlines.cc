@@ -1,53 +1,127 @@
 #include "server/replica/memtable/field_deadlines.h"
 
-namespace starling::replica {
+#include <iterator>
 
-void FieldDeadlines::know(const ObjectKey& hash, const Fields& fields) {
-  if (fields_ > most || hashes_.size() > most) {
-    hashes_.clear();
-    fields_ = 0;
-  }
-  hashes_.try_emplace(hash);
-  for (const auto& [field, at] : fields) {
-    set(hash, field, at);
-  }
+#include "crdt/mutants.h"
+#include "server/replica/memtable/memtable.h"
+
+namespace starling::replica {
+namespace {
+
+// A node of the tree, a node and a bucket of the hash table, and a name that is too long to lie in
+// its string.
+std::size_t bytes_of(std::string_view field) {
+  constexpr std::size_t nodes = 80 + 48 + 16;
+  constexpr std::size_t short_name = 15;
+  return nodes + (field.size() > short_name ? field.size() + 16 : 0);
 }
 
-void FieldDeadlines::set(const ObjectKey& hash, std::string_view field,
-                         std::optional<std::int64_t> unix_ms) {
-  const auto found = hashes_.find(hash);
-  if (found == hashes_.end()) {
+}  // namespace
+
+void FieldDeadlineIndex::set(std::string_view field, std::optional<std::int64_t> unix_ms) {
+  if (const auto old = at_.find(field); old != at_.end()) {
+    erase(old->second);
+  }
+  if (!unix_ms || !reaches(*unix_ms)) {
     return;
   }
-  Hash& known = found->second;
-  const std::string name(field);
-  if (const auto old = known.at.find(name); old != known.at.end()) {
-    known.by_time.erase({old->second, name});
-    known.at.erase(old);
-    --fields_;
-  }
-  if (unix_ms) {
-    known.at.emplace(name, *unix_ms);
-    known.by_time.emplace(*unix_ms, name);
-    ++fields_;
+  const auto node = by_time_.emplace(*unix_ms, field).first;
+  at_.emplace(node->second, node);
+  bytes_ += bytes_of(field);
+  if (const auto last = std::prev(by_time_.end());
+      bytes_ > most_bytes_ && last->first > through_ms_) {
+    horizon_ms_ = last->first;
+    erase(last);
   }
 }
 
-std::optional<std::int64_t> FieldDeadlines::first(const ObjectKey& hash) const {
-  const Hash& known = hashes_.at(hash);
-  return known.by_time.empty() ? std::nullopt : std::optional(known.by_time.begin()->first);
+void FieldDeadlineIndex::erase(ByTime::iterator node) {
+  bytes_ -= bytes_of(node->second);
+  at_.erase(node->second);
+  by_time_.erase(node);
 }
 
-std::vector<std::string> FieldDeadlines::ended(const ObjectKey& hash, std::int64_t now_ms,
-                                               std::size_t count) const {
+std::optional<std::int64_t> FieldDeadlineIndex::first() const {
+  const std::int64_t first = by_time_.empty() ? horizon_ms_ : by_time_.begin()->first;
+  return first == never_expires ? std::nullopt : std::optional(first);
+}
+
+std::vector<std::string> FieldDeadlineIndex::ended(std::int64_t now_ms, std::size_t count) const {
   std::vector<std::string> fields;
-  for (const auto& [at, field] : hashes_.at(hash).by_time) {
+  for (const auto& [at, field] : by_time_) {
     if (at > now_ms || fields.size() == count) {
       break;
     }
     fields.push_back(field);
   }
   return fields;
+}
+
+std::optional<std::int64_t> FieldDeadlines::end_of(const CellValue& deadline) const {
+  return deadline_of(std::get<DottedCell>(deadline), cells_.offsets());
+}
+
+StoreResult<const FieldDeadlineIndex*> FieldDeadlines::get(const ObjectKey& hash,
+                                                           std::int64_t now_ms) {
+  Cached* cached = find(hash);
+  if (cached != nullptr) {
+    if (const auto caught = catch_up(hash, *cached); !caught) {
+      return std::unexpected(caught.error());
+    }
+  }
+  if (cached == nullptr || !cached->index.reaches(now_ms)) {
+    drop(hash);
+    FieldDeadlineIndex index(most_bytes_, now_ms);
+    const auto walked = cells_.for_each(hash, CellName::first_at(CellKind::field_deadline),
+                                        CellKind::field_deadline,
+                                        [&](const CellName& name, const CellValue& value) {
+                                          index.set(name.subkey(), end_of(value));
+                                          return MemTable::Walk::on;
+                                        });
+    if (!walked) {
+      return std::unexpected(walked.error());
+    }
+    cached = &add(hash, std::move(index));
+  }
+  weigh(*cached);
+  use(*cached, false);
+  return &cached->index;
+}
+
+// If a read fails, the rest stays for the next command.
+StoreResult<void> FieldDeadlines::catch_up(const ObjectKey& hash, Cached& cached) {
+  for (; !cached.pending.empty(); cached.pending.pop_back()) {
+    const std::string& field = cached.pending.back();
+    const auto deadline = cells_.read(hash, {CellKind::field_deadline, field});
+    if (!deadline) {
+      return std::unexpected(deadline.error());
+    }
+    cached.index.set(field, end_of(**deadline));
+  }
+  return {};
+}
+
+std::optional<std::int64_t> FieldDeadlines::first_known(const ObjectKey& hash) {
+  const Cached* const cached = find(hash);
+  return cached != nullptr ? cached->index.first() : std::nullopt;
+}
+
+// A partial cell lacks the concurrent deadlines that are on disk. So it is looked up later
+// (scenario field_deadline_on_disk).
+void FieldDeadlines::note_change(const CellKey& key, const CellDelta& deadline) {
+  Cached* const cached = find(key.object);
+  if (cached == nullptr) {
+    return;
+  }
+  if (deadline.is_whole() || mutant("partial_field_deadline")) {
+    cached->index.set(key.cell.subkey(), end_of(deadline.value()));
+    weigh(*cached);
+    return;
+  }
+  cached->pending.emplace_back(key.cell.subkey());
+  if (is_far_behind(*cached)) {
+    drop(key.object);
+  }
 }
 
 }  // namespace starling::replica

@@ -2,9 +2,9 @@
 // (R4.1).
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <functional>
 #include <optional>
 #include <set>
 #include <string>
@@ -13,39 +13,79 @@
 #include <utility>
 #include <vector>
 
+#include "crdt/cell.h"
 #include "crdt/cell_key.h"
-#include "server/replica/base/object_key_hash.h"
+#include "crdt/deadline.h"
+#include "server/replica/memtable/index_cache.h"
+#include "storage/store.h"
 
 namespace starling::replica {
 
-// Knows all deadlines of a hash, or nothing of it. A hash becomes known when somebody has read its
-// deadlines, and every change keeps it up. If the table gets too large, it forgets all other
-// hashes.
-class FieldDeadlines {
- public:
-  static constexpr std::size_t most = 200'000;  // fields, besides those of the latest hash
+class MemTable;
 
-  using Fields = std::vector<std::pair<std::string, std::int64_t>>;
-  void know(const ObjectKey& hash, const Fields& fields);
-  [[nodiscard]] bool knows(const ObjectKey& hash) const {
-    return !hashes_.empty() && hashes_.contains(hash);
-  }
-  // nullopt: the field does not expire. Does nothing if the hash is not known.
-  void set(const ObjectKey& hash, std::string_view field, std::optional<std::int64_t> unix_ms);
-  // When the first field ends; nullopt: no field expires. Requires that the hash is known.
-  [[nodiscard]] std::optional<std::int64_t> first(const ObjectKey& hash) const;
-  // Up to `count` fields whose deadline has come, the earliest first. Requires that the hash is
-  // known.
-  [[nodiscard]] std::vector<std::string> ended(const ObjectKey& hash, std::int64_t now_ms,
-                                               std::size_t count) const;
+// The deadlines of the fields of one hash. If there are too many, it has only the earliest ones.
+class FieldDeadlineIndex {
+ public:
+  FieldDeadlineIndex() = default;
+  // Keeps all deadlines up to `through_ms`, and later ones while it has at most `most_bytes`.
+  FieldDeadlineIndex(std::size_t most_bytes, std::int64_t through_ms)
+      : most_bytes_(most_bytes), through_ms_(through_ms) {}
+  FieldDeadlineIndex(FieldDeadlineIndex&&) = default;  // a copy would point into the original
+  FieldDeadlineIndex& operator=(FieldDeadlineIndex&&) = default;
+
+  // nullopt: the field does not expire.
+  void set(std::string_view field, std::optional<std::int64_t> unix_ms);
+  // No field ends before this time; nullopt: no field expires.
+  [[nodiscard]] std::optional<std::int64_t> first() const;
+  // True if the index has all deadlines up to this time.
+  [[nodiscard]] bool reaches(std::int64_t unix_ms) const { return unix_ms < horizon_ms_; }
+  // Up to `count` fields whose deadline has come, the earliest first. Requires reaches(now_ms).
+  [[nodiscard]] std::vector<std::string> ended(std::int64_t now_ms, std::size_t count) const;
+
+  [[nodiscard]] std::size_t size() const { return at_.size(); }
+  [[nodiscard]] std::size_t allocations() const { return 2 * size(); }
+  [[nodiscard]] std::size_t bytes() const { return bytes_; }
 
  private:
-  struct Hash {
-    std::set<std::pair<std::int64_t, std::string>> by_time;
-    std::unordered_map<std::string, std::int64_t> at;
-  };
-  std::unordered_map<ObjectKey, Hash, ObjectKeyHash> hashes_;
-  std::size_t fields_ = 0;  // of all known hashes
+  using ByTime = std::set<std::pair<std::int64_t, std::string>>;
+  void erase(ByTime::iterator node);
+
+  ByTime by_time_;
+  std::unordered_map<std::string_view, ByTime::iterator> at_;  // the names are in `by_time_`
+  std::size_t bytes_ = 0;
+  std::size_t most_bytes_ = SIZE_MAX;
+  std::int64_t through_ms_ = 0;
+  std::int64_t horizon_ms_ = never_expires;  // deadlines from here on may be missing
+};
+
+// The first command on a hash builds its index from all deadlines. From then on each change updates
+// it. Runs on: core strand.
+class FieldDeadlines : public IndexCache<FieldDeadlineIndex> {
+ public:
+  // `most_bytes`: of one index, apart from the deadlines that have come.
+  FieldDeadlines(MemTable& cells, LazyFree& garbage, std::uint64_t& uses, std::size_t most_bytes)
+      : IndexCache(garbage, uses), cells_(cells), most_bytes_(most_bytes) {}
+
+  // Returns an index that reaches `now_ms`. The pointer is valid until the next change or eviction.
+  [[nodiscard]] StoreResult<const FieldDeadlineIndex*> get(const ObjectKey& hash,
+                                                           std::int64_t now_ms = INT64_MIN);
+  // When the first field ends, as far as memory knows. Reads nothing.
+  [[nodiscard]] std::optional<std::int64_t> first_known(const ObjectKey& hash);
+  // Follows the change of the deadline of a field.
+  void note_change(const CellKey& key, const CellDelta& deadline);
+
+  // A command has had to hide so many fields, because expiry has not deleted them yet.
+  void note_hidden(std::size_t fields) { most_hidden_ = std::max(most_hidden_, fields); }
+  // The most of these since the last call.
+  [[nodiscard]] std::size_t take_most_hidden() { return std::exchange(most_hidden_, 0); }
+
+ private:
+  [[nodiscard]] StoreResult<void> catch_up(const ObjectKey& hash, Cached& cached);
+  [[nodiscard]] std::optional<std::int64_t> end_of(const CellValue& deadline) const;
+
+  MemTable& cells_;
+  std::size_t most_bytes_;
+  std::size_t most_hidden_ = 0;
 };
 
 }  // namespace starling::replica

@@ -10,6 +10,8 @@
 #include <utility>
 #include <vector>
 
+#include <boost/intrusive/list.hpp>
+
 #include "crdt/cell_key.h"
 #include "server/replica/base/lazy_free.h"
 #include "server/replica/base/object_key_hash.h"
@@ -46,17 +48,14 @@ class IndexCache {
   }
   // The last use and the object of the index to drop first; nullopt if all are pinned.
   [[nodiscard]] std::optional<std::pair<std::uint64_t, ObjectKey>> oldest() const {
-    const auto found = std::ranges::min_element(indexes_, {}, [](const auto& entry) {
-      return std::pair(entry.second.pins > 0, entry.second.last_use);
-    });
-    if (found == indexes_.end() || found->second.pins > 0) {
-      return std::nullopt;
-    }
-    return std::pair(found->second.last_use, found->first);
+    const auto found = std::ranges::find(by_use_, 0U, &Cached::pins);
+    return found == by_use_.end() ? std::nullopt
+                                  : std::optional(std::pair(found->last_use, *found->object));
   }
 
  protected:
-  struct Cached {
+  struct Cached : boost::intrusive::list_base_hook<> {
+    const ObjectKey* object = nullptr;
     Index index;
     // The subkeys of changed cells that the index does not show yet. The code that applies changes
     // does not wait for the disk (R4.2), so the next reader looks them up.
@@ -86,11 +85,14 @@ class IndexCache {
     const auto [found, is_new] = indexes_.try_emplace(object);
     if (is_new) {
       found->second.index = std::move(index);
+      found->second.object = &found->first;
+      by_use_.push_back(found->second);
     }
     return found->second;
   }
   void use(Cached& cached, bool pins) {
     cached.last_use = ++uses_;
+    by_use_.splice(by_use_.end(), by_use_, by_use_.iterator_to(cached));
     cached.pins += pins ? 1 : 0;
   }
   // Counts the memory of an index again, after a change.
@@ -112,6 +114,7 @@ class IndexCache {
     const std::size_t allocations = index.allocations();
     garbage_.add(std::move(index), allocations);
     bytes_ -= found->second.bytes;
+    by_use_.erase(by_use_.iterator_to(found->second));
     last_found_ = nullptr;
     return indexes_.erase(found);
   }
@@ -119,6 +122,7 @@ class IndexCache {
   LazyFree& garbage_;
   std::uint64_t& uses_;
   Indexes indexes_;
+  boost::intrusive::list<Cached> by_use_;  // the least recently used first
   typename Indexes::value_type* last_found_ = nullptr;
   std::size_t bytes_ = 0;
 };

@@ -142,7 +142,7 @@ class MemTable {
     bool has_deadline_cell = false;
     std::optional<std::int64_t> deadline;
     std::int64_t list_elements = 0;
-    // Set if fields of the hash have deadlines: the first one ends then (never_expires: none does).
+    // Set if fields of the hash may have deadlines: none ends before (never_expires: none does).
     std::optional<std::int64_t> first_field_ends;
   };
   [[nodiscard]] static constexpr std::uint16_t bit_of(ObjectType type) {
@@ -212,12 +212,13 @@ class MemTable {
     deadlines_.set_earlier(object, unix_ms);
   }
 
-  // When the first field of a hash ends; nullopt: none expires.
-  [[nodiscard]] StoreResult<std::optional<std::int64_t>> first_field_end(const ObjectKey& object);
-  // Up to `count` fields of a hash whose deadline has come.
-  [[nodiscard]] StoreResult<std::vector<std::string>> ended_fields(const ObjectKey& object,
-                                                                   std::int64_t now_ms,
-                                                                   std::size_t count);
+  [[nodiscard]] FieldDeadlines& field_deadlines() { return field_deadlines_; }
+  // No field of the hash ends before this time; nullopt: none expires.
+  [[nodiscard]] StoreResult<std::optional<std::int64_t>> first_field_end(const ObjectKey& object) {
+    const auto index = field_deadlines_.get(object);
+    return index ? StoreResult<std::optional<std::int64_t>>((*index)->first())
+                 : std::unexpected(index.error());
+  }
 
   // -- conflicts (memtable_conflicts.cc) --
   // The cells of an object that are in memory. `complete`: the disk has no others.
@@ -349,7 +350,9 @@ class MemTable {
   bool evict_clean_cells(ObjectEntry& entry, std::size_t goal);
   // Drops the least recently used indexes until all together have at most `goal` bytes.
   void evict_indexes(std::size_t goal);
-  [[nodiscard]] std::size_t index_bytes() const { return scores_.bytes() + positions_.bytes(); }
+  [[nodiscard]] std::size_t index_bytes() const {
+    return scores_.bytes() + positions_.bytes() + field_deadlines_.bytes();
+  }
   // -- strings, written in one piece (memtable_strings.cc) --
   struct Below {  // a string as it was before the live generation
     bool existed = false;
@@ -424,8 +427,7 @@ class MemTable {
   void follow_order(ObjectEntry& entry, const CellKey& key, Presence now);
   // Notes when expiry has to look at the key again.
   void follow_deadline(const ObjectKey& object, const CellValue& deadline);
-  void follow_field_deadline(const CellKey& key, const CellValue& deadline);
-  [[nodiscard]] StoreResult<void> know_field_deadlines(const ObjectKey& object);
+  void follow_field_deadline(const CellKey& key, const CellDelta& deadline);
   // True if no cell of this name was ever here: a list element names the op that made it, and
   // nothing lies behind the last entry of a stream.
   [[nodiscard]] bool is_new_element(const CellKey& key, const Dot& dot) const;
@@ -447,9 +449,12 @@ class MemTable {
   [[nodiscard]] static Presence presence_in(ObjectEntry& entry, const CellName& name);
   // The same for the other half of a hash field or member.
   [[nodiscard]] static Presence presence_of_twin(ObjectEntry& entry, const CellName& name);
+  // The same as `entry.counts` has it, which may lack the latest change. Requires `entry.counts`.
+  [[nodiscard]] Presence counted_twin(ObjectEntry& entry, const Cells::value_type& cell) const;
   // Follows the change of a dirty cell, which had a value `before` or had none.
   void count_change(ObjectEntry& entry, const Cells::value_type& cell, Presence before);
-  void count_known_change(ObjectEntry& entry, const CellName& name, Presence before, Presence now);
+  static void count_known_change(ObjectEntry& entry, CellKind kind, Presence before, Presence now,
+                                 Presence twin);
   [[nodiscard]] static bool has_uncounted(const ObjectEntry& entry) {
     const auto [one, other] = entry.changes;
     return (one != nullptr && one->has_uncounted()) || (other != nullptr && other->has_uncounted());
@@ -459,6 +464,8 @@ class MemTable {
                                                    const CellName& name) const;
   StoreResult<void> count_rest(ObjectEntry& entry);
   StoreResult<void> count_rest(ObjectEntry& entry, ObjectChanges& changes, const Snapshot& rows);
+  StoreResult<Presence> read_twin(ObjectEntry& entry, Cells::value_type& cell,
+                                  const Snapshot& rows);
   // Makes `entry.counts` known and up to date.
   [[nodiscard]] StoreResult<void> know_counts(ObjectEntry& entry) {
     return entry.counts && !has_uncounted(entry) ? StoreResult<void>() : count_anew(entry);
@@ -519,11 +526,11 @@ class MemTable {
   std::uint64_t index_uses_ = 0;
   ScoreIndexes scores_{*this, garbage_, index_uses_};
   PositionIndexes positions_{*this, garbage_, index_uses_};
+  FieldDeadlines field_deadlines_{*this, garbage_, index_uses_, limits_.memory_bytes / 16};
   RangeTombstones tombstones_;
   KeyLists key_lists_;
   std::map<std::uint8_t, std::int64_t> keys_below_;  // before the live generation, if known
-  FieldDeadlines field_deadlines_;
-  Deadlines deadlines_;         // of the live generation
+  Deadlines deadlines_;                              // of the live generation
   Deadlines frozen_deadlines_;  // of the frozen one; its checkpoint writes them
   // The index on the disk is in the order of the clocks that wrote the deadlines. Each clock that
   // differs from the others needs a cursor of its own.

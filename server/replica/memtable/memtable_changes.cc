@@ -81,7 +81,7 @@ void MemTable::change(const CellKey& key, const Change& change, bool is_new) {
   if (key.cell.kind() == CellKind::deadline) {
     follow_deadline(key.object, cell.second.value());
   } else if (key.cell.kind() == CellKind::field_deadline) {
-    follow_field_deadline(key, cell.second.value());
+    follow_field_deadline(key, cell.second);
   }
   follow_order(entry, key, presence_of(cell.second));
 }
@@ -108,10 +108,15 @@ Cells::node_type MemTable::extract(ObjectEntry& entry, Cells::iterator& cell) {
 
 void MemTable::follow_deadline(const ObjectKey& object, const CellValue& deadline) {
   deadlines_.set(object, deadline_of(std::get<DottedCell>(deadline), offsets()));
-  if (field_deadlines_.knows(object)) {
-    if (const auto first = field_deadlines_.first(object)) {
-      deadlines_.set_earlier(object, *first);
-    }
+  if (const auto first = field_deadlines_.first_known(object)) {
+    deadlines_.set_earlier(object, *first);
+  }
+}
+
+void MemTable::follow_field_deadline(const CellKey& key, const CellDelta& deadline) {
+  field_deadlines_.note_change(key, deadline);
+  if (const auto at = deadline_of(std::get<DottedCell>(deadline.value()), offsets())) {
+    deadlines_.set_earlier(key.object, *at);
   }
 }
 
@@ -179,8 +184,11 @@ bool MemTable::pop_element(const CellKey& key, const VersionVector& context) {
     return false;
   }
   live_.remove(*object, *found);
+  if (entry->counts) {
+    count_known_change(*entry, kind, Presence::present, Presence::absent,
+                       counted_twin(*entry, *found));
+  }
   const auto gone = extract(*entry, found);
-  count_known_change(*entry, key.cell, Presence::present, Presence::absent);
   note_existence(*entry, key.cell);
   follow_order(*entry, key, Presence::absent);
   return true;

@@ -70,9 +70,33 @@ Presence MemTable::presence_of_twin(ObjectEntry& entry, const CellName& name) {
   if (here != Presence::unknown || is_totals(name.kind()) || !entry.counts) {
     return here;
   }
-  const std::int64_t totals = name.kind() == CellKind::hash_field ? entry.counts->field_totals
-                                                                  : entry.counts->member_totals;
-  return totals == 0 ? Presence::absent : Presence::unknown;
+  return entry.counts->totals_beside(name.kind()) == 0 ? Presence::absent : Presence::unknown;
+}
+
+Presence MemTable::counted_twin(ObjectEntry& entry, const Cells::value_type& cell) const {
+  const CellKind kind = cell.first.kind();
+  if (!has_twin(kind) || (!is_totals(kind) && entry.counts->totals_beside(kind) == 0)) {
+    return Presence::absent;
+  }
+  const ObjectChanges* const live = live_.object(&entry);
+  for (const ObjectChanges* const changes : entry.changes) {
+    if (changes != nullptr && changes != live && changes->has_uncounted()) {
+      return Presence::unknown;  // the twin may be among them
+    }
+  }
+  if (const auto twin = entry.cells.find(twin_of(cell.first)); twin != entry.cells.end()) {
+    const TableCell& other = twin->second;
+    if (!live_.has(other) || other.index < live->counted) {
+      return presence_of(other);
+    }
+    if (other.was != Presence::unknown) {
+      return other.was;
+    }
+  } else if (entry.has_all(twin_of(kind))) {
+    return Presence::absent;
+  }
+  // No change of the twin was counted since this cell became dirty, unless by a range tombstone.
+  return marked(entry.key) ? Presence::unknown : cell.second.twin_was;
 }
 
 // An entry of another node changes cells of a large object that are not in memory. Whether they had
@@ -85,33 +109,26 @@ void MemTable::count_change(ObjectEntry& entry, const Cells::value_type& cell, P
   }
   const auto& [name, change] = cell;
   ObjectChanges& live = *live_.object(&entry);
-  if (change.index == live.counted &&
-      (change.was != Presence::unknown || !is_counted(name.kind()))) {
-    ++live.counted;
-  }
-  if (change.index < live.counted) {
-    count_known_change(entry, name, before, presence_of(change));
-  } else if (has_twin(name.kind()) &&
-             (is_totals(name.kind()) || presence_of_twin(entry, name) != Presence::absent)) {
-    entry.counts.reset();
-  }
-}
-
-void MemTable::count_known_change(ObjectEntry& entry, const CellName& name, Presence before,
-                                  Presence now) {
-  if (!entry.counts || !is_counted(name.kind()) || (before == now && now != Presence::unknown)) {
+  if (change.index > live.counted) {
     return;
   }
-  const bool totals = is_totals(name.kind());
-  const Presence twin = presence_of_twin(entry, name);
-  const Item item{.kind = item_kind(name.kind()),
-                  .base_was = totals ? twin : before,
-                  .base_now = totals ? twin : now,
-                  .totals_was = totals ? before : twin,
-                  .totals_now = totals ? now : twin,
-                  .totals_touched = totals};
-  const auto change = item.change();
-  if (change && !(totals && has_uncounted(entry))) {
+  const Presence twin = counted_twin(entry, cell);
+  if (change.index == live.counted) {
+    if (is_counted(name.kind()) && (change.was == Presence::unknown || twin == Presence::unknown)) {
+      return;
+    }
+    ++live.counted;
+    before = change.was;
+  }
+  count_known_change(entry, name.kind(), before, presence_of(change), twin);
+}
+
+void MemTable::count_known_change(ObjectEntry& entry, CellKind kind, Presence before, Presence now,
+                                  Presence twin) {
+  if (!is_counted(kind) || (before == now && now != Presence::unknown)) {
+    return;
+  }
+  if (const auto change = Item::of_half(kind, before, now, twin).change()) {
     *entry.counts += *change;
   } else {
     entry.counts.reset();
@@ -164,13 +181,9 @@ StoreResult<void> MemTable::count_rest(ObjectEntry& entry, ObjectChanges& change
     if (!is_counted(name.kind())) {
       continue;
     }
-    Item item{.kind = name.kind(),
-              .base_was = change.was,
-              .base_now = presence_of(change),
-              .totals_was = Presence::absent,
-              .totals_now = Presence::absent,
-              .totals_touched = false};
-    if (!item.change()) {
+    Presence was = change.was;
+    Presence now = presence_of(change);
+    if (was == Presence::unknown || now == Presence::unknown) {
       if (is_live && change.is_copy) {  // its base is a cell that a checkpoint writes
         entry.counts.reset();
         return {};
@@ -179,19 +192,48 @@ StoreResult<void> MemTable::count_rest(ObjectEntry& entry, ObjectChanges& change
       if (!below) {
         return std::unexpected(below.error());
       }
-      item.base_was = presence_of(*below);
+      was = presence_of(*below);
       CellDelta joined = change;
       joined.join_onto(CellDelta::whole(std::move(*below)));
-      item.base_now = presence_of(joined);
+      now = presence_of(joined);
       if (is_live) {
-        cell.second.was = item.base_was;
+        cell.second.was = was;
         edit(entry, cell,
-             [&](TableCell& now) { static_cast<CellDelta&>(now) = std::move(joined); });
+             [&](TableCell& whole) { static_cast<CellDelta&>(whole) = std::move(joined); });
       }
     }
-    *entry.counts += *item.change();
+    StoreResult<Presence> twin = counted_twin(entry, cell);
+    if (*twin == Presence::unknown && is_live) {
+      twin = read_twin(entry, cell, rows);
+    }
+    if (!twin) {
+      return std::unexpected(twin.error());
+    }
+    count_known_change(entry, name.kind(), was, now, *twin);
+    if (!entry.counts) {
+      return {};
+    }
   }
   return {};
+}
+
+// The other half of a live cell on disk; `unknown` if a checkpoint is writing a newer version.
+// Requires that no range tombstone covers the object.
+StoreResult<Presence> MemTable::read_twin(ObjectEntry& entry, Cells::value_type& cell,
+                                          const Snapshot& rows) {
+  const CellName name = twin_of(cell.first);
+  const auto twin = entry.cells.find(name);
+  const bool is_here = twin != entry.cells.end();
+  if (is_here &&
+      (!live_.has(twin->second) || twin->second.is_copy || twin->second.was != Presence::unknown)) {
+    return Presence::unknown;
+  }
+  const auto stored = stored_cell(rows, entry.key, name);
+  if (!stored) {
+    return std::unexpected(stored.error());
+  }
+  cell.second.twin_was = presence_of(*stored);
+  return presence_of(*stored);
 }
 
 // The stored counts at W plus the changes since. nullopt: the stored rows have another version.
@@ -246,6 +288,11 @@ StoreResult<std::optional<Counts>> MemTable::stored_counts(ObjectEntry& entry) {
           cell != entry.cells.end() && live_.has(cell->second)) {
         cell->second.was = presence_of(joined);
         join(entry, cell, joined.value());
+      }
+      if (const auto twin =
+              has_twin(name.kind()) ? entry.cells.find(twin_of(name)) : entry.cells.end();
+          twin != entry.cells.end() && live_.has(twin->second)) {
+        twin->second.twin_was = presence_of(joined);
       }
       return joined.value();
     };

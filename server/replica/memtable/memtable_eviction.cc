@@ -38,8 +38,8 @@ void MemTable::evict() {
     return;
   }
   const std::size_t goal = limits_.memory_bytes - limits_.memory_bytes / 128;
-  // Indexes of scores and positions are evicted first, but only if they use more than half of the
-  // memory. To build an index again costs more than to read a few cells.
+  // Indexes of scores, positions and deadlines are evicted first, but only if they use more than
+  // half of the memory. To build an index again costs more than to read a few cells.
   evict_indexes(limits_.memory_bytes / 2);
   // At most this many objects are spared in a row, so that no eviction takes long.
   constexpr int most_spared = 32;
@@ -75,15 +75,16 @@ void MemTable::evict() {
 
 void MemTable::evict_indexes(std::size_t goal) {
   while (index_bytes() > goal) {
-    const auto of_scores = scores_.oldest();
-    const auto of_positions = positions_.oldest();
-    if (of_scores && (!of_positions || of_scores->first < of_positions->first)) {
-      scores_.drop(of_scores->second);
-    } else if (of_positions) {
-      positions_.drop(of_positions->second);
-    } else {
+    const std::array oldest{scores_.oldest(), positions_.oldest(), field_deadlines_.oldest()};
+    const auto* const first = std::ranges::min_element(
+        oldest, {}, [](const auto& one) { return one ? one->first : UINT64_MAX; });
+    if (!*first) {
       return;
     }
+    const ObjectKey& object = (*first)->second;
+    first == &oldest[0]   ? scores_.drop(object)
+    : first == &oldest[1] ? positions_.drop(object)
+                          : field_deadlines_.drop(object);
   }
 }
 

@@ -155,48 +155,4 @@ std::optional<std::int64_t> MemTable::next_deadline() const {
   return next;
 }
 
-// ---------------------------------------------------------------- fields of hashes
-
-void MemTable::follow_field_deadline(const CellKey& key, const CellValue& deadline) {
-  const auto at = deadline_of(std::get<DottedCell>(deadline), offsets());
-  field_deadlines_.set(key.object, key.cell.subkey(), at);
-  if (at) {
-    deadlines_.set_earlier(key.object, *at);
-  }
-}
-
-StoreResult<void> MemTable::know_field_deadlines(const ObjectKey& object) {
-  if (field_deadlines_.knows(object)) {
-    return {};
-  }
-  FieldDeadlines::Fields fields;
-  const auto walked =
-      for_each(object, CellName::first_at(CellKind::field_deadline), CellKind::field_deadline,
-               [&](const CellName& name, const CellValue& value) {
-                 if (const auto at = deadline_of(std::get<DottedCell>(value), offsets())) {
-                   fields.emplace_back(name.subkey(), *at);
-                 }
-                 return Walk::on;
-               });
-  if (walked) {
-    field_deadlines_.know(object, fields);
-  }
-  return walked;
-}
-
-StoreResult<std::optional<std::int64_t>> MemTable::first_field_end(const ObjectKey& object) {
-  const auto known = know_field_deadlines(object);
-  return known ? StoreResult<std::optional<std::int64_t>>(field_deadlines_.first(object))
-               : std::unexpected(known.error());
-}
-
-StoreResult<std::vector<std::string>> MemTable::ended_fields(const ObjectKey& object,
-                                                             std::int64_t now_ms,
-                                                             std::size_t count) {
-  const auto known = know_field_deadlines(object);
-  return known
-             ? StoreResult<std::vector<std::string>>(field_deadlines_.ended(object, now_ms, count))
-             : std::unexpected(known.error());
-}
-
 }  // namespace starling::replica

@@ -1,5 +1,4 @@
 // Kills of a whole object, of a database, or of everything (R3.6).
-#include <limits>
 #include <string>
 #include <utility>
 #include <vector>
@@ -16,7 +15,6 @@ void MemTable::kill_scope(ScopeLevel level, const ObjectKey& scope, const Versio
     kill_key(scope, context, everything);
     return;
   }
-  field_deadlines_ = {};  // they are read again
   // Clean objects are dropped. A later read loads them again and applies the range tombstone. So a
   // flush makes no clean object dirty.
   const RangeTombstone marker{level, scope, context};
@@ -24,6 +22,7 @@ void MemTable::kill_scope(ScopeLevel level, const ObjectKey& scope, const Versio
   kill_strings(marker, everything);
   scores_.drop(marker);
   positions_.drop(marker);
+  field_deadlines_.drop(marker);
   for (auto next = clean_.begin(); next != clean_.end();) {
     ObjectEntry& entry = *next++;
     if (marker.covers(entry.key)) {
@@ -58,16 +57,7 @@ void MemTable::kill_key(const ObjectKey& object, const VersionVector& context, b
   }
   scores_.drop(object);
   positions_.drop(object);
-  if (field_deadlines_.knows(object)) {
-    constexpr std::size_t all = std::numeric_limits<std::size_t>::max();
-    if (everything) {
-      for (const std::string& field : field_deadlines_.ended(object, never_expires, all)) {
-        field_deadlines_.set(object, field, std::nullopt);
-      }
-    } else {
-      field_deadlines_ = {};  // some may survive, so they are read again
-    }
-  }
+  field_deadlines_.drop(object);
   ObjectEntry& entry = hold(object);
   if (has_uncounted(entry)) {
     entry.counts.reset();

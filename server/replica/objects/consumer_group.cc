@@ -123,11 +123,13 @@ void ConsumerGroup::create(const StreamId& last, std::int64_t entries_read) {
   remove_all(consumers_prefix(name_));
   remove_all(pending_prefix(name_));
   group_ = StreamGroup::begin_at(skipped(last), entries_read, tx_.hlc());
+  note_start(last);
   write(false);
 }
 
 void ConsumerGroup::set(const StreamId& last, std::int64_t entries_read) {
   group_.set(skipped(last), entries_read, tx_.hlc());
+  note_start(last);
   write(false);
 }
 
@@ -231,9 +233,29 @@ StreamId ConsumerGroup::start() const {
   return start;
 }
 
+void ConsumerGroup::note_start(const StreamId& from) {
+  if (!tx_.error() && tx_.group_starts() != nullptr) {
+    tx_.group_starts()->note(object_.key(), name_, group_.since(), from);
+  }
+}
+
+// False if this transaction has changed a group of the stream, or removed entries. It may still be
+// discarded, and these entries would then be left to deliver.
+bool ConsumerGroup::sees_committed_deliveries() const {
+  return std::ranges::none_of(tx_.ops(), [&](const Op& op) {
+    if (std::holds_alternative<Kill>(op.change)) {
+      return true;
+    }
+    const CellName& name = op.key.cell;
+    return op.key.object == object_.key() &&
+           (name.kind() == CellKind::stream_entry ? std::holds_alternative<Remove>(op.change)
+                                                  : name.subkey().starts_with(group_prefix));
+  });
+}
+
 std::uint64_t ConsumerGroup::read(const Read& read, const Stream::Visit& visit) {
   constexpr std::size_t most_passed = 1000;  // entries of other nodes
-  const bool committed = tx_.empty();
+  const bool committed = sees_committed_deliveries();
   const StreamId from = start();
   std::optional<StreamId> first_new;
   StreamId reached = from;
@@ -262,8 +284,8 @@ std::uint64_t ConsumerGroup::read(const Read& read, const Stream::Visit& visit) 
     to_end = visit(id, entry) && ids.size() != read.count;
     return to_end;
   });
-  if (committed && !tx_.error() && tx_.group_starts() != nullptr) {
-    tx_.group_starts()->note(object_.key(), name_, group_.since(), first_new.value_or(reached));
+  if (committed) {
+    note_start(first_new.value_or(reached));
   }
   if (ids.empty() || tx_.error()) {
     return 0;

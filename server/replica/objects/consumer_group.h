@@ -94,6 +94,8 @@ class ConsumerGroup {
   [[nodiscard]] DeliveredEntries known(const StreamId& upto, StreamSlots slots) const;
   [[nodiscard]] DeliveredEntries skipped(const StreamId& last) const;
   [[nodiscard]] StreamId start() const;
+  void note_start(const StreamId& from);
+  [[nodiscard]] bool sees_committed_deliveries() const;
 
   Object& object_;
   Transaction& tx_;

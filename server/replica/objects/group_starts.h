@@ -51,7 +51,9 @@ class GroupStarts {
     }
     const CellKind kind = op.key.cell.kind();
     if (const auto* kill = std::get_if<Kill>(&op.change)) {
-      kill->level == ScopeLevel::key ? forget(op.key.object) : clear();
+      kill->level == ScopeLevel::key        ? forget(op.key.object)
+      : kill->level == ScopeLevel::database ? forget_database(op.key.object.db)
+                                            : clear();
     } else if (std::holds_alternative<Remove>(op.change)) {
       if (kind == CellKind::stream_state && op.key.cell.subkey().starts_with(group_prefix)) {
         forget(op.key.object);
@@ -78,6 +80,13 @@ class GroupStarts {
       count_ -= groups->second.size();
       keys_.erase(groups);
     }
+  }
+
+  void forget_database(std::uint8_t db) {
+    std::erase_if(keys_, [&](const auto& one) {
+      count_ -= one.first.db == db ? one.second.size() : 0;
+      return one.first.db == db;
+    });
   }
 
   struct Start {

@@ -355,7 +355,10 @@ std::uint64_t reset_totals_in(Transaction& transaction,
 void kill_scope(Transaction& transaction, ScopeLevel level, std::uint8_t db) {
   const auto scope = level == ScopeLevel::group ? std::nullopt : std::optional(db);
   // The resets come before the kill, so that the context of the kill covers them.
-  if (!mutant("flush_leaves_totals")) {
+  // An empty database has no totals, and the search would pass over the keys of all others.
+  const bool is_empty =
+      scope && rough_key_count(transaction, db) == 0 && key_count(transaction, db) == 0;
+  if (!is_empty && !mutant("flush_leaves_totals")) {
     (void)reset_totals(transaction, scope, 0, SIZE_MAX);
   }
   if (!transaction.error()) {

@@ -70,6 +70,7 @@ class Object {
   void expire_at(std::int64_t unix_ms);  // never_expires: PERSIST
 
   // -- deadlines of the fields of a hash --
+  static constexpr std::size_t fields_per_expiry = 500;  // that one entry of expiry deletes
   // False if surely no field has one.
   [[nodiscard]] bool has_field_deadlines() const { return first_field_ends_.has_value(); }
   // Unix ms; nullopt if the field does not expire. Requires that the field exists.

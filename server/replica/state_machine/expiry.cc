@@ -29,14 +29,21 @@ StoreResult<void> Expiry::step(Group& group, const Rank& rank, Now now, std::int
     next_ms_ = *next;  // a command has set an earlier deadline than those before
     due_us_ = std::min(due_us_, now.monotonic_us + std::max(wait_us(expiry_ms), step_us));
   }
-  if (now.monotonic_us < due_us_) {
+  // Each command on a hash pays for all of its fields that have ended. Such commands would leave
+  // expiry few steps, so it catches up at once, which takes about as long as one of them.
+  std::size_t behind =
+      group.memtable().field_deadlines().take_most_hidden() / Object::fields_per_expiry;
+  if (now.monotonic_us < due_us_ && behind == 0) {
     return {};
   }
   due_us_ = now.monotonic_us + step_us;
-  if (auto found = find_due(group, rank, now, expiry_ms); !found) {
-    return found;
-  }
-  auto done = expire_keys(group, now, expiry_ms);
+  StoreResult<void> done;
+  do {
+    if (auto found = find_due(group, rank, now, expiry_ms); !found) {
+      return found;
+    }
+    done = expire_keys(group, now, expiry_ms);
+  } while (done && behind-- > 0 && !group.full());
   if (done && large_) {
     done = expire_part(group, now, expiry_ms);
   }

@@ -23,7 +23,8 @@ class Expiry {
   // The number of connected nodes that rank before this one for a key.
   using Rank = std::function<std::uint64_t(const ObjectKey&)>;
 
-  // Writes at most two entries. `expiry_ms` is the current time on the clock for deadlines.
+  // Writes at most two entries, unless commands have met many fields that have ended. `expiry_ms`
+  // is the current time on the clock for deadlines.
   [[nodiscard]] StoreResult<void> step(Group& group, const Rank& rank, Now now,
                                        std::int64_t expiry_ms);
   // The monotonic time at which the next step may find work.

@@ -127,6 +127,69 @@ TEST_CASE("nodes that were cut off may both deliver an entry, and one consumer k
   CHECK(pending(b).empty());
 }
 
+// The entries that a read of the group passes over, at most.
+std::uint64_t steps_of_read(TestGroup& node) {
+  for (std::uint64_t steps = 4;; steps *= 2) {
+    bool too_long = false;
+    (void)node->run(
+        [&](Transaction& tx) {
+          Object object(tx, shared_stream);
+          const ConsumerGroup group(object, "g");
+          tx.limit_steps(steps);
+          (void)group.delivered_upto();
+          too_long = tx.too_long();
+        },
+        node.now_ms, static_cast<std::int64_t>(node.now_ms));
+    if (!too_long) {
+      return steps;
+    }
+  }
+}
+
+TEST_CASE("a group does not pass over the entries that it has delivered or skipped") {
+  TestGroup a(1);
+  for (std::uint64_t i = 1; i <= 200; ++i) {
+    add_to(a, {i, 0});
+  }
+  on_group(a, [](ConsumerGroup& group) { group.create({100, 0}, StreamGroup::unknown); });
+  CHECK(steps_of_read(a) <= 16);
+  for (std::uint64_t i = 101; i <= 200; ++i) {
+    on_group(a, [&](ConsumerGroup& group) {  // as MULTI, XACK, XREADGROUP, EXEC
+      if (i > 101) {
+        group.acknowledge({i - 1, 0});
+      }
+      CHECK(group.read({"c", 1, true, {}},
+                       [&](const StreamId& id, const DottedCell&) { return id.ms == i; }) == 1);
+    });
+  }
+  CHECK(steps_of_read(a) <= 16);
+  a.work([](Transaction& tx) { tx.kill_all(ScopeLevel::database, 1); });
+  CHECK(steps_of_read(a) <= 16);
+  a.restart();
+  CHECK(steps_of_read(a) >= 200);
+}
+
+TEST_CASE("entries are left to deliver if the transaction that has read them is discarded") {
+  TestGroup a(1);
+  add_to(a, {1, 0});
+  add_to(a, {2, 0});
+  add_to(a, {3, 0});
+  on_group(a, [](ConsumerGroup& group) { group.create({}, StreamGroup::unknown); });
+  const auto ran = a->run(
+      [](Transaction& tx) {
+        Object object(tx, shared_stream);
+        ConsumerGroup group(object, "g");
+        for (int i = 0; i < 2; ++i) {
+          (void)group.read({"c", 1, true, {}},
+                           [](const StreamId&, const DottedCell&) { return true; });
+        }
+        tx.fail({StoreError::Code::stopped, "on purpose"});
+      },
+      a.now_ms, static_cast<std::int64_t>(a.now_ms));
+  REQUIRE_FALSE(ran);
+  CHECK(read(a, "c") == "1 2 3 ");
+}
+
 TEST_CASE("a group that is created again delivers everything again") {
   TestGroup a(1);
   add_to(a, {1, 0});

@@ -249,6 +249,33 @@ TEST_CASE("after writes of another node a count reads the base of each new chang
   }
 }
 
+TEST_CASE("increments and deletes of another node are counted once each, too") {
+  TestGroup a(1, small_objects(8));
+  TestGroup b(2, small_objects(8));
+  for (const std::string& field : names(0, 100)) {
+    a.run(hset("h", field));
+  }
+  b.pull_from(a);
+  b.checkpoint();
+  b.restart();
+  std::int64_t size = b.number(hash_size("h"));
+  const auto after = [&](const Command& command, std::int64_t more) {
+    a.run(command);
+    b.pull_from(a);
+    b.store().snapshot_reads = 0;
+    CHECK(b.number(hash_size("h")) == (size += more));
+    CHECK(b.store().snapshot_reads <= (more < 0 ? 1 : 2));  // the halves that it has not read yet
+  };
+  for (const std::string& field : names(0, 10)) {
+    after(hash_incr("h", field), 0);
+    after(hash_incr("h", "new " + field), 1);
+  }
+  for (const std::string& field : names(0, 10)) {
+    after(hdel("h", field), -1);
+    after(hdel("h", "new " + field), -1);
+  }
+}
+
 TEST_CASE("rows of another version are derived anew by the next checkpoint, right until then too") {
   TestGroup a(1, small_objects(8));
   a.run(set_add("s", names(0, 100)));

@@ -208,6 +208,54 @@ std::int64_t keys_at(TestCluster& cluster, const std::string& name) {
   return count;
 }
 
+TEST_CASE("the indexes of field deadlines count as memory, and the least recently used one goes") {
+  constexpr std::uint64_t memory = 200'000;
+  TestGroup group(1, small_objects(8, memory));
+  const auto now = static_cast<std::int64_t>(group.now_ms);
+  replica::FieldDeadlines& indexes = group->memtable().field_deadlines();
+  const std::vector<std::string> keys = names(0, 20);
+  for (const std::string& key : keys) {
+    for (const std::string& field : names(0, 100)) {
+      group.run(hash_set(key, {field, "v"}));
+      group.work([&](Transaction& transaction) {
+        transaction.assign({{0, key}, {CellKind::field_deadline, field}},
+                           encode_deadline(now + 1'000'000));
+      });
+    }
+    group.checkpoint();
+    CHECK(group.number(hash_size(keys.front())) == 100);
+    group->memtable().evict();
+    CHECK(group->memtable().bytes() <= memory);
+    CHECK(indexes.has({0, key}));
+  }
+  CHECK(indexes.has({0, keys.front()}));
+  CHECK_FALSE(indexes.has({0, keys.at(1)}));
+  CHECK(group->memtable().first_field_end({0, keys.at(1)}) == now + 1'000'000);
+}
+
+TEST_CASE("a hash with more deadlines than its index may keep hides each field in time") {
+  TestGroup group(1, small_objects(8, 16'000));  // room for six deadlines
+  const std::uint64_t begin = group.now_ms + 10'000;
+  constexpr std::int64_t fields = 60;
+  const auto expire = [&](std::int64_t field, std::uint64_t at_ms) {
+    group.work([&](Transaction& transaction) {
+      transaction.assign({{0, "h"}, {CellKind::field_deadline, std::to_string(field)}},
+                         encode_deadline(static_cast<std::int64_t>(at_ms)));
+    });
+  };
+  for (std::int64_t i = 0; i < fields; ++i) {
+    const std::int64_t field = i * 7 % fields;
+    group.run(hash_set("h", {std::to_string(field), "v"}));
+    expire(field, begin + 100 * static_cast<std::uint64_t>(field / 10));  // ten at a time
+  }
+  CHECK(group->memtable().field_deadlines().bytes() < 2'000);
+  expire(fields - 1, begin - 100);
+  for (std::int64_t left = fields - 1; left >= 0; left -= 10) {
+    group.now_ms = begin - 100 + 10 * static_cast<std::uint64_t>(fields - 1 - left);
+    CHECK(group.number(hash_size("h")) == left);
+  }
+}
+
 TEST_CASE("one node takes an expired key away; the others find nothing left to do") {
   TestCluster cluster;
   cluster.add("a");

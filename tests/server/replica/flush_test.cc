@@ -48,6 +48,21 @@ TEST_CASE("a flush takes away what it sees, hot or cold, and nothing of other da
   }
 }
 
+TEST_CASE("a flush of an empty database does not pass over the keys of others") {
+  TestGroup a(1);
+  a.work([&](Transaction& transaction) {
+    for (const std::string& name : names(0, 100)) {
+      put_string(transaction, name, "v");
+    }
+  });
+  a.checkpoint();
+  a.restart();
+  a.store().scans = 0;
+  a.work([&](Transaction& transaction) { replica::kill_database(transaction, 3); });
+  CHECK(a.store().scans == 0);
+  CHECK(counted(a) == 100);
+}
+
 TEST_CASE("later commands of the transaction that flushed find nothing, and may begin anew") {
   TestGroup a(1, small_objects(4));
   a.work([&](Transaction& transaction) {

@@ -15,8 +15,8 @@ namespace starling::test {
 
 class CountingSnapshot final : public Snapshot {
  public:
-  CountingSnapshot(std::unique_ptr<Snapshot> snapshot, std::uint64_t& reads)
-      : snapshot_(std::move(snapshot)), reads_(reads) {}
+  CountingSnapshot(std::unique_ptr<Snapshot> snapshot, std::uint64_t& reads, std::uint64_t& scans)
+      : snapshot_(std::move(snapshot)), reads_(reads), scans_(scans) {}
 
   std::uint64_t position() const override { return snapshot_->position(); }
   StoreResult<std::optional<std::string>> get(std::string_view key) const override {
@@ -24,6 +24,7 @@ class CountingSnapshot final : public Snapshot {
     return snapshot_->get(key);
   }
   std::unique_ptr<RowIterator> scan(std::string_view from, std::string_view to) const override {
+    ++scans_;
     return snapshot_->scan(from, to);
   }
   StoreResult<std::vector<std::string>> last_keys(std::string_view from, std::string_view to,
@@ -34,6 +35,7 @@ class CountingSnapshot final : public Snapshot {
  private:
   std::unique_ptr<Snapshot> snapshot_;
   std::uint64_t& reads_;
+  std::uint64_t& scans_;
 };
 
 class TestStore final : public Store {
@@ -45,6 +47,7 @@ class TestStore final : public Store {
   bool full = false;                         // the disk is full
   mutable std::uint64_t reads = 0;           // point reads of the state
   mutable std::uint64_t snapshot_reads = 0;  // the same, by snapshots
+  mutable std::uint64_t scans = 0;
   std::uint64_t failed_checkpoints = 0;
 
   // The store as the next process finds it, after a power cut if requested.
@@ -74,7 +77,7 @@ class TestStore final : public Store {
     return store_->get(key);
   }
   std::unique_ptr<Snapshot> snapshot() const override {
-    return std::make_unique<CountingSnapshot>(store_->snapshot(), snapshot_reads);
+    return std::make_unique<CountingSnapshot>(store_->snapshot(), snapshot_reads, scans);
   }
   StoreResult<std::unique_ptr<CheckpointWriter>> begin_checkpoint(std::uint64_t position) override {
     if (fail_checkpoints) {
