@@ -45,8 +45,14 @@ class StreamGroup {
   void add(DeliveredEntries more);
   // The greatest ID that was delivered or skipped.
   [[nodiscard]] StreamId last() const;
-  // Changes when entries may count as new again.
-  [[nodiscard]] Hlc since() const { return since_; }
+  // Changes when entries may count as new again. Both times are needed, because an XGROUP SETID
+  // wins over a concurrent creation, also over a later one.
+  struct Era {
+    Hlc set = 0;
+    Hlc since = 0;
+    friend bool operator==(const Era&, const Era&) = default;
+  };
+  [[nodiscard]] Era era() const { return {set_, since_}; }
   [[nodiscard]] const std::vector<DeliveredEntries>& delivered() const { return delivered_; }
 
   // The number of entries in the stream up to `last`, as Redis counts them; `unknown` if a removal

@@ -45,7 +45,7 @@ Hint hint(ErrorCode code) {
       return {"this node has not yet received what you have seen elsewhere",
               "wait a moment, or see `kvctl status` for its lag"};
     case ErrorCode::not_ready:
-      return {"it is starting, catching up for the first time, or stopping",
+      return {"it is starting, catching up for the first time, paused or stopping",
               "wait, or name another node with -n ADDR"};
     case ErrorCode::wrong_type:
       return {"a command for one type was given a key of another",

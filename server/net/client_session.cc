@@ -246,11 +246,8 @@ void ClientSession::on_request(wire::Request request, std::size_t bytes) {
       return;
     }
   }
-  if (const bool paused = is_paused(request); paused || is_too_late(request)) {
-    connection_->write(refusal(
-        request.id, {wire::ErrorCode::busy,
-                     paused ? "the clients of this node are paused (CLIENT PAUSE); retry later"
-                            : "this node gets more requests than it can serve; retry later"}));
+  if (const auto error = why_not_now(request)) {
+    connection_->write(refusal(request.id, *error));
     has_refused_ = true;
     return;
   }
@@ -293,8 +290,20 @@ void ClientSession::end_trace(std::uint32_t number, const wire::Response& respon
   }
 }
 
-// True if CLIENT PAUSE holds for the request. It is refused and does not wait, so that the client
-// library goes to another node. Questions about the node are answered.
+// The client library goes to another node after `not_ready`, and slows down after `busy`.
+std::optional<wire::Error> ClientSession::why_not_now(const wire::Request& request) {
+  if (is_paused(request)) {
+    return wire::Error{wire::ErrorCode::not_ready,
+                       "the clients of this node are paused (CLIENT PAUSE); retry later"};
+  }
+  if (is_too_late(request)) {
+    return wire::Error{wire::ErrorCode::busy,
+                       "this node gets more requests than it can serve; retry later"};
+  }
+  return std::nullopt;
+}
+
+// True if CLIENT PAUSE holds for the request. Questions about the node are answered.
 bool ClientSession::is_paused(const wire::Request& request) const {
   if (door_.users_ == nullptr || door_.users_->pause().until_us == 0) {
     return false;

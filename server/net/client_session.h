@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string_view>
 #include <vector>
 
@@ -70,6 +71,7 @@ class ClientSession final : public ConnectionHandler {
   // Returns the trace that the writes of the request carry; empty if it is not recorded.
   [[nodiscard]] std::string begin_trace(const wire::Request& request);
   void end_trace(std::uint32_t number, const wire::Response& response);
+  [[nodiscard]] std::optional<wire::Error> why_not_now(const wire::Request& request);
   [[nodiscard]] bool is_paused(const wire::Request& request) const;
   [[nodiscard]] bool is_too_late(const wire::Request& request);
   void leave();

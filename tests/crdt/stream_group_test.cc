@@ -64,7 +64,7 @@ TEST_CASE("what two nodes have delivered is united, slot by slot") {
   CHECK(both.has_delivered(one, written({on_a, 2})));
   CHECK(both.has_delivered(two, written({on_a, 3})));
   CHECK_FALSE(at_a.has_delivered(two, written({on_a, 3})));
-  CHECK(both.since() == 7);
+  CHECK(both.era().since == 7);
 }
 
 TEST_CASE("a group that was set back forgets what others delivered before") {
@@ -74,7 +74,7 @@ TEST_CASE("a group that was set back forgets what others delivered before") {
   const StreamGroup both(siblings(group.encode(true), back.encode(false)));
   CHECK(both.last() == StreamId{2, 0});
   CHECK(both.entries_read == 2);
-  CHECK(both.since() == 8);
+  CHECK(both.era().since == 8);
 }
 
 TEST_CASE("a damaged payload of a group is passed over") {

@@ -87,7 +87,8 @@ constexpr Remark remarks[] = {
     {"differs", "client|info client|list",
      "the clients of this node; `fd` is always -1, and sizes of buffers are those of this server"},
     {"differs", "client|pause",
-     "the clients of this node; native ones get the error `busy`. Keys go on expiring, and writes "
+     "the clients of this node; native ones get the error `not_ready`. Keys go on expiring, and "
+     "writes "
      "of other nodes arrive. Of scripts, `WRITE` serves only the `_RO` forms"},
     {"differs", "client|reply", "`OFF` and `SKIP` are refused inside `MULTI`"},
     {"differs", "client|no-evict", "stored and shown, but without effect"},

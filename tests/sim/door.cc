@@ -49,9 +49,11 @@ wire::Error error_of(std::string_view text) {
   const auto says = [&](std::string_view part) {
     return text.find(part) != std::string_view::npos;
   };
+  // BUSY: a script has taken turns for five seconds (seed 3118).
+  const bool is_later = text.starts_with("NOSCRIPT") || text.starts_with("BUSY ");
   const ErrorCode code = text.starts_with("WRONGTYPE")                    ? ErrorCode::wrong_type
                          : text.starts_with("LOADING")                    ? ErrorCode::not_ready
-                         : text.starts_with("NOSCRIPT")                   ? ErrorCode::busy
+                         : is_later                                       ? ErrorCode::busy
                          : says("disk is nearly full")                    ? ErrorCode::no_space
                          : says("work once every member knows")           ? ErrorCode::refused
                          : says("would overflow")                         ? ErrorCode::overflow

@@ -1,5 +1,6 @@
 #include "server/replica/memtable/field_deadlines.h"
 
+#include <algorithm>
 #include <iterator>
 
 #include "crdt/mutants.h"
@@ -29,7 +30,7 @@ void FieldDeadlineIndex::set(std::string_view field, std::optional<std::int64_t>
   at_.emplace(node->second, node);
   bytes_ += bytes_of(field);
   if (const auto last = std::prev(by_time_.end());
-      bytes_ > most_bytes_ && last->first > through_ms_) {
+      bytes_ > most_bytes_ && size() > 1 && last->first > through_ms_) {
     horizon_ms_ = last->first;
     erase(last);
   }
@@ -61,31 +62,80 @@ std::optional<std::int64_t> FieldDeadlines::end_of(const CellValue& deadline) co
   return deadline_of(std::get<DottedCell>(deadline), cells_.offsets());
 }
 
-StoreResult<const FieldDeadlineIndex*> FieldDeadlines::get(const ObjectKey& hash,
-                                                           std::int64_t now_ms) {
-  Cached* cached = find(hash);
-  if (cached != nullptr) {
+StoreResult<std::optional<std::int64_t>> FieldDeadlines::first_end(const ObjectKey& hash) {
+  const auto cached = get(hash);
+  if (!cached) {
+    return std::unexpected(cached.error());
+  }
+  return (*cached)->index.first();
+}
+
+StoreResult<std::vector<std::string>> FieldDeadlines::all_ended(const ObjectKey& hash,
+                                                                std::int64_t now_ms) {
+  auto cached = get(hash);
+  if (cached && !(*cached)->index.reaches(now_ms)) {
+    cached = build(hash, now_ms);
+  }
+  if (!cached) {
+    return std::unexpected(cached.error());
+  }
+  std::vector<std::string> fields = (*cached)->index.ended(now_ms, SIZE_MAX);
+  most_hidden_ = std::max(most_hidden_, fields.size());
+  return fields;
+}
+
+StoreResult<std::vector<std::string>> FieldDeadlines::some_ended(const ObjectKey& hash,
+                                                                 std::int64_t now_ms,
+                                                                 std::size_t count) {
+  auto cached = get(hash);
+  if (cached && (*cached)->index.size() == 0 && !(*cached)->index.reaches(now_ms)) {
+    cached = build(hash, INT64_MIN);
+  }
+  if (!cached) {
+    return std::unexpected(cached.error());
+  }
+  return (*cached)->index.ended(now_ms, count);
+}
+
+StoreResult<FieldDeadlines::Cached*> FieldDeadlines::get(const ObjectKey& hash) {
+  Cached* const cached = find(hash);
+  if (cached == nullptr) {
+    return build(hash, INT64_MIN);
+  }
+  if (!cached->pending.empty()) {
     if (const auto caught = catch_up(hash, *cached); !caught) {
       return std::unexpected(caught.error());
     }
+    account(*cached);
   }
-  if (cached == nullptr || !cached->index.reaches(now_ms)) {
-    drop(hash);
-    FieldDeadlineIndex index(most_bytes_, now_ms);
-    const auto walked = cells_.for_each(hash, CellName::first_at(CellKind::field_deadline),
-                                        CellKind::field_deadline,
-                                        [&](const CellName& name, const CellValue& value) {
-                                          index.set(name.subkey(), end_of(value));
-                                          return MemTable::Walk::on;
-                                        });
-    if (!walked) {
-      return std::unexpected(walked.error());
-    }
-    cached = &add(hash, std::move(index));
-  }
-  weigh(*cached);
   use(*cached, false);
-  return &cached->index;
+  return cached;
+}
+
+StoreResult<FieldDeadlines::Cached*> FieldDeadlines::build(const ObjectKey& hash,
+                                                           std::int64_t through_ms) {
+  drop(hash);
+  FieldDeadlineIndex index(most_bytes_, through_ms);
+  const auto walked =
+      cells_.for_each(hash, CellName::first_at(CellKind::field_deadline), CellKind::field_deadline,
+                      [&](const CellName& name, const CellValue& value) {
+                        index.set(name.subkey(), end_of(value));
+                        return MemTable::Walk::on;
+                      });
+  if (!walked) {
+    return std::unexpected(walked.error());
+  }
+  Cached& cached = add(hash, std::move(index));
+  account(cached);
+  use(cached, false);
+  return &cached;
+}
+
+// Only deadlines that have come make an index so large. It stays while expiry deletes them, because
+// each step would build it again.
+void FieldDeadlines::account(Cached& cached) {
+  weigh(cached);
+  cached.pins = cached.index.size() > 1 && cached.index.bytes() > most_bytes_ ? 1 : 0;
 }
 
 // If a read fails, the rest stays for the next command.
@@ -115,7 +165,7 @@ void FieldDeadlines::note_change(const CellKey& key, const CellDelta& deadline) 
   }
   if (deadline.is_whole() || mutant("partial_field_deadline")) {
     cached->index.set(key.cell.subkey(), end_of(deadline.value()));
-    weigh(*cached);
+    account(*cached);
     return;
   }
   cached->pending.emplace_back(key.cell.subkey());

@@ -2,7 +2,6 @@
 // (R4.1).
 #pragma once
 
-#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -39,7 +38,8 @@ class FieldDeadlineIndex {
   [[nodiscard]] std::optional<std::int64_t> first() const;
   // True if the index has all deadlines up to this time.
   [[nodiscard]] bool reaches(std::int64_t unix_ms) const { return unix_ms < horizon_ms_; }
-  // Up to `count` fields whose deadline has come, the earliest first. Requires reaches(now_ms).
+  // Up to `count` fields whose deadline has come, the earliest first. Some may be missing unless
+  // the index reaches `now_ms`.
   [[nodiscard]] std::vector<std::string> ended(std::int64_t now_ms, std::size_t count) const;
 
   [[nodiscard]] std::size_t size() const { return at_.size(); }
@@ -66,20 +66,27 @@ class FieldDeadlines : public IndexCache<FieldDeadlineIndex> {
   FieldDeadlines(MemTable& cells, LazyFree& garbage, std::uint64_t& uses, std::size_t most_bytes)
       : IndexCache(garbage, uses), cells_(cells), most_bytes_(most_bytes) {}
 
-  // Returns an index that reaches `now_ms`. The pointer is valid until the next change or eviction.
-  [[nodiscard]] StoreResult<const FieldDeadlineIndex*> get(const ObjectKey& hash,
-                                                           std::int64_t now_ms = INT64_MIN);
+  // No field of the hash ends before this time; nullopt: none expires.
+  [[nodiscard]] StoreResult<std::optional<std::int64_t>> first_end(const ObjectKey& hash);
+  // All fields whose deadline has come, for a command that has to hide them.
+  [[nodiscard]] StoreResult<std::vector<std::string>> all_ended(const ObjectKey& hash,
+                                                                std::int64_t now_ms);
+  // Up to `count` of them, and at least one if there is any.
+  [[nodiscard]] StoreResult<std::vector<std::string>> some_ended(const ObjectKey& hash,
+                                                                 std::int64_t now_ms,
+                                                                 std::size_t count);
   // When the first field ends, as far as memory knows. Reads nothing.
   [[nodiscard]] std::optional<std::int64_t> first_known(const ObjectKey& hash);
   // Follows the change of the deadline of a field.
   void note_change(const CellKey& key, const CellDelta& deadline);
 
-  // A command has had to hide so many fields, because expiry has not deleted them yet.
-  void note_hidden(std::size_t fields) { most_hidden_ = std::max(most_hidden_, fields); }
-  // The most of these since the last call.
+  // The most fields that `all_ended` has returned since the last call.
   [[nodiscard]] std::size_t take_most_hidden() { return std::exchange(most_hidden_, 0); }
 
  private:
+  [[nodiscard]] StoreResult<Cached*> get(const ObjectKey& hash);
+  [[nodiscard]] StoreResult<Cached*> build(const ObjectKey& hash, std::int64_t through_ms);
+  void account(Cached& cached);
   [[nodiscard]] StoreResult<void> catch_up(const ObjectKey& hash, Cached& cached);
   [[nodiscard]] std::optional<std::int64_t> end_of(const CellValue& deadline) const;
 

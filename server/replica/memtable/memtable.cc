@@ -332,7 +332,7 @@ StoreResult<MemTable::Look> MemTable::look(const ObjectKey& object) {
   // Deadlines may be left of deleted fields.
   const bool entry_is_complete = entry.complete;
   if (entry_is_complete ? (perhaps & kind_bit(CellKind::field_deadline)) != 0 : items) {
-    const auto first = first_field_end(object);
+    const auto first = field_deadlines_.first_end(object);
     if (!first) {
       return std::unexpected(first.error());
     }

@@ -213,12 +213,6 @@ class MemTable {
   }
 
   [[nodiscard]] FieldDeadlines& field_deadlines() { return field_deadlines_; }
-  // No field of the hash ends before this time; nullopt: none expires.
-  [[nodiscard]] StoreResult<std::optional<std::int64_t>> first_field_end(const ObjectKey& object) {
-    const auto index = field_deadlines_.get(object);
-    return index ? StoreResult<std::optional<std::int64_t>>((*index)->first())
-                 : std::unexpected(index.error());
-  }
 
   // -- conflicts (memtable_conflicts.cc) --
   // The cells of an object that are in memory. `complete`: the disk has no others.

@@ -70,6 +70,10 @@ Presence MemTable::presence_of_twin(ObjectEntry& entry, const CellName& name) {
   if (here != Presence::unknown || is_totals(name.kind()) || !entry.counts) {
     return here;
   }
+  // Partial totals in memory may not be counted yet.
+  if (has_uncounted(entry) && entry.cells.find(twin_of(name)) != entry.cells.end()) {
+    return Presence::unknown;
+  }
   return entry.counts->totals_beside(name.kind()) == 0 ? Presence::absent : Presence::unknown;
 }
 
@@ -217,16 +221,19 @@ StoreResult<void> MemTable::count_rest(ObjectEntry& entry, ObjectChanges& change
   return {};
 }
 
-// The other half of a live cell on disk; `unknown` if a checkpoint is writing a newer version.
+// The other half of a live cell on disk; `unknown` if the counts have a newer version.
 // Requires that no range tombstone covers the object.
 StoreResult<Presence> MemTable::read_twin(ObjectEntry& entry, Cells::value_type& cell,
                                           const Snapshot& rows) {
   const CellName name = twin_of(cell.first);
   const auto twin = entry.cells.find(name);
-  const bool is_here = twin != entry.cells.end();
-  if (is_here &&
-      (!live_.has(twin->second) || twin->second.is_copy || twin->second.was != Presence::unknown)) {
-    return Presence::unknown;
+  if (twin != entry.cells.end()) {
+    const TableCell& other = twin->second;
+    const bool counts_as_stored = live_.has(other) && other.index > cell.second.index &&
+                                  !other.is_copy && other.was == Presence::unknown;
+    if (!counts_as_stored) {
+      return Presence::unknown;
+    }
   }
   const auto stored = stored_cell(rows, entry.key, name);
   if (!stored) {

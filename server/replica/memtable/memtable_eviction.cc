@@ -75,7 +75,10 @@ void MemTable::evict() {
 
 void MemTable::evict_indexes(std::size_t goal) {
   while (index_bytes() > goal) {
-    const std::array oldest{scores_.oldest(), positions_.oldest(), field_deadlines_.oldest()};
+    // Every command on a hash needs its deadlines, so they keep a share even if memory is full.
+    const bool keeps_deadlines = field_deadlines_.bytes() <= limits_.memory_bytes / 4;
+    const std::array oldest{scores_.oldest(), positions_.oldest(),
+                            keeps_deadlines ? std::nullopt : field_deadlines_.oldest()};
     const auto* const first = std::ranges::min_element(
         oldest, {}, [](const auto& one) { return one ? one->first : UINT64_MAX; });
     if (!*first) {

@@ -224,7 +224,7 @@ std::uint64_t ConsumerGroup::remove_consumer(std::string_view consumer) {
 StreamId ConsumerGroup::start() const {
   const GroupStarts* const starts = tx_.group_starts();
   StreamId start =
-      starts == nullptr ? StreamId{} : starts->find(object_.key(), name_, group_.since());
+      starts == nullptr ? StreamId{} : starts->find(object_.key(), name_, group_.era());
   for (const Op& op : tx_.ops()) {  // `starts` does not know these yet
     if (op.key.cell.kind() == CellKind::stream_entry && op.key.object == object_.key()) {
       start = std::min(start, stream_id(op.key.cell.subkey()));
@@ -235,7 +235,7 @@ StreamId ConsumerGroup::start() const {
 
 void ConsumerGroup::note_start(const StreamId& from) {
   if (!tx_.error() && tx_.group_starts() != nullptr) {
-    tx_.group_starts()->note(object_.key(), name_, group_.since(), from);
+    tx_.group_starts()->note(object_.key(), name_, group_.era(), from);
   }
 }
 

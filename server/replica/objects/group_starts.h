@@ -23,17 +23,19 @@ namespace starling::replica {
 // Runs on: core strand.
 class GroupStarts {
  public:
-  // `since` tells a group from an earlier one of the same name (StreamGroup::since).
-  [[nodiscard]] StreamId find(const ObjectKey& key, std::string_view group, Hlc since) const {
+  // `era` tells a group from an earlier one of the same name.
+  [[nodiscard]] StreamId find(const ObjectKey& key, std::string_view group,
+                              StreamGroup::Era era) const {
     const auto groups = keys_.find(key);
     if (groups == keys_.end()) {
       return {};
     }
     const auto start = groups->second.find(group);
-    return start == groups->second.end() || start->second.since != since ? StreamId{}
-                                                                         : start->second.from;
+    return start == groups->second.end() || start->second.era != era ? StreamId{}
+                                                                     : start->second.from;
   }
-  void note(const ObjectKey& key, std::string_view group, Hlc since, const StreamId& from) {
+  void note(const ObjectKey& key, std::string_view group, StreamGroup::Era era,
+            const StreamId& from) {
     constexpr std::size_t most = 100'000;
     if (count_ >= most) {
       clear();
@@ -41,7 +43,7 @@ class GroupStarts {
     auto& groups = keys_[key];
     const auto [start, is_new] = groups.try_emplace(std::string(group));
     count_ += is_new ? 1 : 0;
-    start->second = {since, from};
+    start->second = {era, from};
   }
   // An entry may have come with an ID below others. A removal may also take away what one of
   // several nodes has noted about a group.
@@ -90,7 +92,7 @@ class GroupStarts {
   }
 
   struct Start {
-    Hlc since = 0;
+    StreamGroup::Era era;
     StreamId from;
   };
   std::unordered_map<ObjectKey, std::map<std::string, Start, std::less<>>, ObjectKeyHash> keys_;

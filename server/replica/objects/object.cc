@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <bit>
-#include <limits>
 #include <vector>
 
 #include "crdt/deadline.h"
@@ -51,22 +50,18 @@ void Object::look() {
 // deadlines. A transaction that writes deletes them for all. Expiry deletes a bounded number.
 void Object::hide_ended_fields() {
   FieldDeadlines& deadlines = tx_.memtable().field_deadlines();
-  const auto index = deadlines.get(key_, tx_.now_ms());
-  if (!index) {
-    tx_.fail(index.error());
+  const auto ended = tx_.keeps_hidden()
+                         ? deadlines.some_ended(key_, tx_.now_ms(), fields_per_expiry)
+                         : deadlines.all_ended(key_, tx_.now_ms());
+  if (!ended) {
+    tx_.fail(ended.error());
     return;
-  }
-  const std::vector<std::string> ended =
-      (*index)->ended(tx_.now_ms(), tx_.keeps_hidden() ? fields_per_expiry
-                                                       : std::numeric_limits<std::size_t>::max());
-  if (!tx_.keeps_hidden()) {
-    deadlines.note_hidden(ended.size());
   }
   if (mutant("ended_fields_shown")) {
     return;
   }
   tx_.hide([&] {
-    for (const std::string& field : ended) {
+    for (const std::string& field : *ended) {
       const auto at = field_deadline(field);  // this transaction may have changed it
       if (at && *at <= tx_.now_ms()) {
         if (!is_newer(cell(CellKind::hash_field, field), cell(CellKind::field_deadline, field))) {

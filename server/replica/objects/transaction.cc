@@ -108,7 +108,7 @@ MemTable::Look Transaction::look_at_changed(const ObjectKey& object) {
                look.first_field_ends = never_expires;
                return MemTable::Walk::stop;
              });
-    if (const auto first = look.first_field_ends ? memtable_.first_field_end(object)
+    if (const auto first = look.first_field_ends ? memtable_.field_deadlines().first_end(object)
                                                  : StoreResult<std::optional<std::int64_t>>();
         first && *first) {
       look.first_field_ends = *first;

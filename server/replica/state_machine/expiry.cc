@@ -159,7 +159,7 @@ StoreResult<void> Expiry::expire_keys(Group& group, Now now, std::int64_t expiry
     group.memtable().hint_deadline(key, at);
   }
   for (const ObjectKey& key : hashes) {
-    if (const auto next = group.memtable().first_field_end(key); next && *next) {
+    if (const auto next = group.memtable().field_deadlines().first_end(key); next && *next) {
       // Nothing has ended although the time has come: a concurrent deadline is later. Do not spin.
       const bool too_early = std::ranges::find(changed, key) == changed.end();
       constexpr std::int64_t pause_ms = 1000;

@@ -190,6 +190,22 @@ TEST_CASE("entries are left to deliver if the transaction that has read them is 
   CHECK(read(a, "c") == "1 2 3 ");
 }
 
+TEST_CASE("entries that a new group has skipped are delivered if a concurrent SETID wins") {
+  TestGroup a(1);
+  TestGroup b(2);
+  for (std::uint64_t i = 1; i <= 3; ++i) {
+    add_to(a, {i, 0});
+  }
+  on_group(a, [](ConsumerGroup& group) { group.create({3, 0}, StreamGroup::unknown); });
+  b.pull_from(a);
+  on_group(b, [](ConsumerGroup& group) { group.set({}, StreamGroup::unknown); });
+  a.now_ms += 1000;
+  on_group(a, [](ConsumerGroup& group) { group.destroy(); });
+  on_group(a, [](ConsumerGroup& group) { group.create({3, 0}, StreamGroup::unknown); });
+  a.pull_from(b);
+  CHECK(read(a, "c") == "1 2 3 ");
+}
+
 TEST_CASE("a group that is created again delivers everything again") {
   TestGroup a(1);
   add_to(a, {1, 0});

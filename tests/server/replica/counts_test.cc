@@ -1,6 +1,7 @@
 // The number of elements and fields of an object, which is known without a scan (R4.1).
 #include "server/replica/memtable/counts.h"
 
+#include <array>
 #include <map>
 #include <random>
 #include <set>
@@ -273,6 +274,70 @@ TEST_CASE("increments and deletes of another node are counted once each, too") {
   for (const std::string& field : names(0, 10)) {
     after(hdel("h", field), -1);
     after(hdel("h", "new " + field), -1);
+  }
+}
+
+TEST_CASE("a field is counted once if a checkpoint writes its increments while its value arrives") {
+  TestGroup a(1, small_objects(8));
+  TestGroup b(2, small_objects(8));
+  TestGroup c(3, small_objects(8));
+  for (const std::string& field : names(0, 20)) {
+    a.run(hset("h", field));
+  }
+  b.pull_from(a);
+  c.pull_from(a);
+  b.checkpoint();
+  b.restart();
+  REQUIRE(b.number(hash_size("h")) == 20);
+  a.run(hash_incr("h", "new"));
+  c.run(hset("h", "new"));
+  b.pull_from(a);
+  b.freeze();
+  b.pull_from(c);
+  b.write();
+  b.told();
+  CHECK(b.number(hash_size("h")) == 21);
+  b.checkpoint();
+  CHECK(derived_rows(b.store()) == counted(b.store()));
+}
+
+// Three groups write few fields of one large hash, which mostly has no increments on disk.
+TEST_CASE("counts of fields are exact after any history of three writers") {
+  for (std::uint32_t seed = 3000; seed < 3400; ++seed) {  // 3192 once failed
+    CAPTURE(seed);
+    std::mt19937 random(seed);
+    std::array groups{TestGroup(1, small_objects(8, seed % 2 == 0 ? 4'000 : 1u << 30)),
+                      TestGroup(2), TestGroup(3)};
+    TestGroup& cold = groups[0];
+    for (const std::string& field : names(0, 12)) {
+      cold.run(hset("h", field));
+    }
+    groups[1].pull_from(cold);
+    groups[2].pull_from(cold);
+    cold.checkpoint();
+    cold.restart();
+    const std::vector<std::string> fields = names(9, 15);
+    for (int step = 0; step < 60; ++step) {
+      TestGroup& other = groups[1 + random() % 2];
+      const std::string& field = fields[random() % fields.size()];
+      const std::array writes{hash_incr("h", field), hset("h", field), hdel("h", field)};
+      const auto choice = step == 0 ? 7 : random() % 10;
+      if (choice < 4) {
+        other.run(writes[random() % writes.size()]);
+        cold.pull_from(other);
+      } else if (choice < 6) {
+        cold.step_checkpoint([&] { return random() % 5 == 0; });
+      } else if (choice == 6) {
+        random() % 2 == 0 ? other.pull_from(cold) : (void)cold.run(writes[random() % 3]);
+      } else if (choice < 9) {
+        TestGroup witness(4);
+        witness.pull_from(cold);
+        REQUIRE(cold.number(hash_size("h")) == witness.number(hash_size("h")));
+      } else {
+        cold->memtable().evict();
+      }
+      REQUIRE(derived_rows(cold.store()) == counted(cold.store()));
+    }
   }
 }
 

@@ -230,7 +230,7 @@ TEST_CASE("the indexes of field deadlines count as memory, and the least recentl
   }
   CHECK(indexes.has({0, keys.front()}));
   CHECK_FALSE(indexes.has({0, keys.at(1)}));
-  CHECK(group->memtable().first_field_end({0, keys.at(1)}) == now + 1'000'000);
+  CHECK(indexes.first_end({0, keys.at(1)}) == now + 1'000'000);
 }
 
 TEST_CASE("a hash with more deadlines than its index may keep hides each field in time") {
@@ -254,6 +254,25 @@ TEST_CASE("a hash with more deadlines than its index may keep hides each field i
     group.now_ms = begin - 100 + 10 * static_cast<std::uint64_t>(fields - 1 - left);
     CHECK(group.number(hash_size("h")) == left);
   }
+}
+
+TEST_CASE("many fields that end together do not make each step read all deadlines") {
+  TestGroup group(1, small_objects(8, 160'000));  // room for 69 deadlines
+  const auto end = static_cast<std::int64_t>(group.now_ms) + 10'000;
+  for (const std::string& field : names(0, 1000)) {
+    group.run(hash_set("h", {field, "v"}));
+    group.work([&](Transaction& transaction) {
+      transaction.assign({{0, "h"}, {CellKind::field_deadline, field}}, encode_deadline(end));
+    });
+  }
+  group.checkpoint();
+  replica::FieldDeadlines& indexes = group->memtable().field_deadlines();
+  CHECK(indexes.some_ended({0, "h"}, end, 500)->size() == 69);
+  CHECK(indexes.all_ended({0, "h"}, end)->size() == 1000);
+  group->memtable().evict();
+  group.store().scans = 0;
+  CHECK(indexes.some_ended({0, "h"}, end, 500)->size() == 500);
+  CHECK(group.store().scans == 0);
 }
 
 TEST_CASE("one node takes an expired key away; the others find nothing left to do") {
