@@ -126,6 +126,7 @@ Report run_cold(const Context& context, const ColdOptions& options) {
   first.start();
   first.settle(5min);
   const std::int64_t keys = RespConnection::open(first.port()).must({"DBSIZE"}).number;
+  say_progress(fmt::format("a new member gets {} keys", keys));
   Server member(context.nursery, node("b", first.peer_door()));
   const double join_s = seconds_to_join(member, first);
 
@@ -167,7 +168,7 @@ Subcommand add_cold(CLI::App& app) {
   auto options = std::make_shared<ColdOptions>();
   CLI::App* cold = app.add_subcommand(
       "cold", "Data that is larger than memory: writes beside RocksDB alone, and a new member.");
-  cold->add_option("-k,--keys", options->keys, "Different keys; there are half as many writes more")
+  cold->add_option("-k,--keys", options->keys, "Different keys; there are 1.5 times as many writes")
       ->check(CLI::Range(std::uint64_t{1000}, std::uint64_t{1} << 32))
       ->capture_default_str();
   cold->add_option("-d,--value-bytes", options->value_bytes, "Size of values")

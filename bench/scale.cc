@@ -45,18 +45,32 @@ struct Growth {
   Spread ratio;  // of large to small
 };
 
-Growth growth_of(const Run& small, const Run& large, unsigned pairs) {
-  std::vector<double> small_us;
-  std::vector<double> large_us;
-  std::vector<double> ratio;
+class Pairs {
+ public:
+  void add(double small_us, double large_us) {
+    small_us_.push_back(small_us);
+    large_us_.push_back(large_us);
+    ratio_.push_back(large_us / small_us);
+  }
+  [[nodiscard]] Growth growth() const {
+    return {median_of(small_us_), median_of(large_us_), spread_of(ratio_)};
+  }
+
+ private:
+  std::vector<double> small_us_;
+  std::vector<double> large_us_;
+  std::vector<double> ratio_;
+};
+
+Growth growth_of(const Run& small, const Run& large, unsigned count) {
+  Pairs pairs;
   small(0);  // a warm-up
   large(0);
-  for (unsigned pair = 1; pair <= pairs; ++pair) {
-    small_us.push_back(small(pair));
-    large_us.push_back(large(pair));
-    ratio.push_back(large_us.back() / small_us.back());
+  for (unsigned pair = 1; pair <= count; ++pair) {
+    const double small_us = small(pair);
+    pairs.add(small_us, large(pair));
   }
-  return {median_of(small_us), median_of(large_us), spread_of(ratio)};
+  return pairs.growth();
 }
 
 Run run_on(const Server& server, const RespLoad& load, const Workload& workload) {
@@ -178,17 +192,22 @@ void measure_members(const Context& context, const ScaleOptions& options, Growth
   Cluster large(context, options.members);
   write_everywhere(small);
   write_everywhere(large);
-  const auto measure = [&](const char* whose, double (*pick)(const std::vector<double>&)) {
-    const auto run = [&](Cluster& cluster) -> Run {
-      return [&](std::uint64_t seed) { return pick(cluster.run(load, set.commands(seed)).cpu_us); };
-    };
-    growths.add(fmt::format("SET P16, {} to {} members, {}", few_members, options.members, whose),
-                growth_of(run(small), run(large), options.pairs));
-  };
-  measure("the one that takes it", [](const std::vector<double>& us) { return us.front(); });
-  measure("each other one", [](const std::vector<double>& us) {
+  Pairs first;
+  Pairs others;
+  const auto mean_of_others = [](const std::vector<double>& us) {
     return std::accumulate(us.begin() + 1, us.end(), 0.0) / static_cast<double>(us.size() - 1);
-  });
+  };
+  for (unsigned pair = 0; pair <= options.pairs; ++pair) {
+    const std::vector<double> small_us = small.run(load, set.commands(pair)).cpu_us;
+    const std::vector<double> large_us = large.run(load, set.commands(pair)).cpu_us;
+    if (pair > 0) {  // the first is a warm-up
+      first.add(small_us.front(), large_us.front());
+      others.add(mean_of_others(small_us), mean_of_others(large_us));
+    }
+  }
+  const std::string name = fmt::format("SET P16, {} to {} members", few_members, options.members);
+  growths.add(name + ", the one that takes it", first.growth());
+  growths.add(name + ", each other one", others.growth());
 }
 
 Report run_scale(const Context& context, const ScaleOptions& options) {
