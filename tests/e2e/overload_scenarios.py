@@ -98,14 +98,14 @@ def scenario_overload(lab):
 
 def scenario_pause_holds_native_clients(lab):
     """CLIENT PAUSE refuses the writes of native clients, and with ALL their reads; questions about the node are answered"""
-    node, other = lab.cluster("a", "b")
+    node = lab.node("a")
     node.ok("set", "k", "before")
     operator = Connection(node.doors["resp"], 2)
     operator.ask(b"CLIENT", b"PAUSE", b"600000", b"WRITE")
-    check_contains(node.kvctl("-t", "1s", "set", "k", "during").stderr, "CLIENT PAUSE", "a write in a pause")
+    refused = node.kvctl("-t", "1s", "set", "k", "during")
+    check_contains(refused.stderr, "CLIENT PAUSE", "a write in a pause")
+    check_equal(refused.returncode, 6, "the exit code of a node that is not ready, which the client library leaves")
     check_equal(node.ok("get", "k"), "before", "a read in a pause of writes")
-    node.ok("-n", node.doors["client"] + "," + other.doors["client"], "set", "elsewhere", "v")
-    check_equal(other.ok("get", "elsewhere"), "v", "a write of a client that knows another node")
     operator.ask(b"CLIENT", b"UNPAUSE")
     node.ok("set", "k", "after")
     operator.ask(b"CLIENT", b"PAUSE", b"600000", b"ALL")

@@ -61,7 +61,7 @@ TEST_CASE("expiry catches up at once if a command has had to hide many fields") 
   const auto before = ops();
   redis.backend.idle_ms(1000);
   CHECK(redis.ask("HLEN h") == "1");
-  redis.backend.pass_ms(1);
+  redis.backend.pass_ms(20);           // one step; a long command has held its key until now
   CHECK(ops() - before == 2 * count);  // each field and its deadline
 }
 

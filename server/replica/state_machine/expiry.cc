@@ -31,19 +31,26 @@ StoreResult<void> Expiry::step(Group& group, const Rank& rank, Now now, std::int
   }
   // Each command on a hash pays for all of its fields that have ended. Such commands would leave
   // expiry few steps, so it catches up at once, which takes about as long as one of them.
-  std::size_t behind =
-      group.memtable().field_deadlines().take_most_hidden() / Object::fields_per_expiry;
-  if (now.monotonic_us < due_us_ && behind == 0) {
+  const std::size_t hidden = group.memtable().field_deadlines().take_most_hidden();
+  steps_behind_ = std::max(steps_behind_, hidden / Object::fields_per_expiry);
+  if (now.monotonic_us < due_us_ && hidden < Object::fields_per_expiry) {
     return {};
   }
   due_us_ = now.monotonic_us + step_us;
   StoreResult<void> done;
-  do {
+  for (;; --steps_behind_) {
     if (auto found = find_due(group, rank, now, expiry_ms); !found) {
       return found;
     }
+    if (turns_.empty() || turns_.begin()->first > now.monotonic_us) {
+      steps_behind_ = turns_.empty() ? 0 : steps_behind_;  // the hash may be locked now
+      break;
+    }
     done = expire_keys(group, now, expiry_ms);
-  } while (done && behind-- > 0 && !group.full());
+    if (!done || steps_behind_ == 0 || group.full()) {
+      break;
+    }
+  }
   if (done && large_) {
     done = expire_part(group, now, expiry_ms);
   }

@@ -54,6 +54,7 @@ class Expiry {
   std::size_t one_by_one_ = 0;  // the number of keys that are still to be tried one by one
   std::int64_t next_ms_ = never_expires;  // the earliest deadline that `due_us_` takes into account
   std::uint64_t due_us_ = 0;
+  std::size_t steps_behind_ = 0;  // that may follow each other without a pause
   std::uint64_t expired_ = 0;
 };
 
