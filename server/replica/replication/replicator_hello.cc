@@ -265,9 +265,10 @@ void Replicator::drop_duplicates(Link& link, Now now) {
 }
 
 void Replicator::refuse_for_good(const std::string& why) {
-  fence_ = "the other members refuse this node for good: " + why +
-           ". What only this node has can be saved: `kvctl salvage MEMBER` gives it to one of "
-           "them. Then start with an empty directory and --join";
+  fence_ =
+      "the other members refuse this node for good: " + why +
+      ". The writes that only this node has can be saved: `kvctl salvage MEMBER` gives them to "
+      "a member. Then start with an empty directory and --join";
   fence_changed_ = wants_tick_ = true;
   for (auto it = links_.begin(); it != links_.end();) {
     closes_.push_back({it->first});
