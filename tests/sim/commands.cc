@@ -153,7 +153,19 @@ std::string CommandMix::score() {
   return text.data();
 }
 
+// Returns a score beyond all earlier ones for one member. So each such command writes, and two of
+// them are often concurrent.
+Command CommandMix::break_record() {
+  const bool raises = random_.chance(0.5);
+  const std::string record = std::to_string(20 + ++records_);
+  return door_command(Words{"ZADD", key_for(ObjectType::sorted_set), raises ? "GT" : "LT",
+                            raises ? record : "-" + record, raises ? "m0" : "m1"});
+}
+
 Command CommandMix::add_scores() {
+  if (random_.chance(0.25)) {
+    return break_record();
+  }
   Words words{"ZADD", scores_key()};
   const char* option = one_of({"", "", "", "GT", "GT", "LT", "LT", "NX", "XX"});
   if (*option != 0) {

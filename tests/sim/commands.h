@@ -46,6 +46,7 @@ class CommandMix {
   [[nodiscard]] std::string score();
   [[nodiscard]] std::string lifetime_ms();
   [[nodiscard]] const char* one_of(std::initializer_list<const char*> words);
+  [[nodiscard]] wire::Command break_record();
   [[nodiscard]] wire::Command add_scores();
   [[nodiscard]] wire::Command set_with_options();
   [[nodiscard]] wire::Command expire();
@@ -56,6 +57,7 @@ class CommandMix {
 
   Random& random_;
   Taste taste_;
+  unsigned records_ = 0;
 };
 
 }  // namespace starling::sim
