@@ -11,7 +11,7 @@
 
 #include "bench/cluster.h"
 #include "bench/failure.h"
-#include "bench/statistics.h"
+#include "bench/pairs.h"
 #include "bench/subcommands.h"
 #include "bench/workloads.h"
 
@@ -193,10 +193,8 @@ std::vector<double> cpu_per_op(Cluster& cluster, const RespLoad& load, const Nex
 
 // CPU time per operation: the medians of interleaved pairs.
 struct ReplicaCost {
-  double alone_us = 0;
-  double accepting_us = 0;  // of the node that takes the writes and has two peers
-  double peers_us = 0;      // of both together
-  Spread ratio;             // of accepting to alone
+  Contrast accepting;   // the node that takes the writes, alone and with two peers
+  double peers_us = 0;  // of both together
 };
 
 ReplicaCost replica_cost(const Context& context, const ConvergeOptions& options, ServerKind kind,
@@ -204,10 +202,8 @@ ReplicaCost replica_cost(const Context& context, const ConvergeOptions& options,
   Cluster alone(context, 1, kind);
   Cluster three(context, 3, kind);
   const Workload set = set_workload(options);
-  std::vector<double> alone_us;
-  std::vector<double> accepting_us;
+  Pairs accepting;
   std::vector<double> peers_us;
-  std::vector<double> ratio;
   // The first pair is a warm-up, in which tables grow and keys are created.
   for (unsigned pair = 0; pair <= options.pairs; ++pair) {
     const double single = cpu_per_op(alone, load, set.commands(pair), notes).front();
@@ -215,14 +211,12 @@ ReplicaCost replica_cost(const Context& context, const ConvergeOptions& options,
     if (pair == 0) {
       continue;
     }
-    alone_us.push_back(single);
-    accepting_us.push_back(all[0]);
+    accepting.add(single, all[0]);
     peers_us.push_back(all[1] + all[2]);
-    ratio.push_back(all[0] / single);
     say_progress(fmt::format("cpu: alone {:.1f} µs/op, with two peers {:.1f}, the peers {:.1f}",
                              single, all[0], all[1] + all[2]));
   }
-  return {median_of(alone_us), median_of(accepting_us), median_of(peers_us), spread_of(ratio)};
+  return {accepting.contrast(), median_of(peers_us)};
 }
 
 void measure_cpu(const Context& context, const ConvergeOptions& options, Report& report) {
@@ -231,8 +225,8 @@ void measure_cpu(const Context& context, const ConvergeOptions& options, Report&
       .columns = {"", "alone µs", "accepting, two peers µs", "ratio", "q1-q3", "both peers µs"},
       .rows = {}};
   const auto measure = [&](ServerKind kind, const RespLoad& load) -> Json {
-    const auto [alone_us, accepting_us, peers_us, ratio] =
-        replica_cost(context, options, kind, load, report.notes);
+    const auto [accepting, peers_us] = replica_cost(context, options, kind, load, report.notes);
+    const auto& [alone_us, accepting_us, ratio] = accepting;
     table.rows.push_back({fmt::format("{}, {}", kind == ServerKind::kvd ? "kvd" : "redis",
                                       load.rate > 0 ? fmt::format("{:.0f}/s", load.rate) : "P16"),
                           fmt::format("{:.2f}", alone_us), fmt::format("{:.2f}", accepting_us),

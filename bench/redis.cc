@@ -76,21 +76,15 @@ constexpr std::array<const char*, 2> side_names{"kvd", "redis"};
 
 using Pair = std::array<Server*, 2>;
 
-// Runs the load on one server. Then waits for the work that it causes later, such as a checkpoint.
-// That work counts for this server and does not disturb the run of the other one.
 // A run ends before it has emptied its list, and the list is filled again afterwards.
 void run_side(const Server& server, RespLoad load, const Workload& workload, std::uint64_t seed,
               Side& side) {
   if (workload.removes && load.requests == 0) {
     load.most_requests = workload.preload_count;
   }
-  const double before = server.cpu_us();
-  const RespLoadReport report = run_resp_load(server.port(), load, workload.commands(seed));
-  server.settle();
-  const double cpu_us = server.cpu_us() - before;
+  const auto [report, cpu_us_per_op] = cost_of(server, load, workload.commands(seed));
   side.per_second.push_back(report.per_second());
-  side.cpu_us_per_op.push_back(cpu_us /
-                               static_cast<double>(std::max<std::uint64_t>(report.replies, 1)));
+  side.cpu_us_per_op.push_back(cpu_us_per_op);
   side.latency_us.merge(report.latency_us);
   side.replies += report.replies;
   side.first_error = side.errors == 0 ? report.first_error : side.first_error;

@@ -354,8 +354,13 @@ class LoadRun {
 
 }  // namespace
 
-RespLoadReport run_resp_load(std::uint16_t port, const RespLoad& load, const NextCommand& next) {
-  return LoadRun(port, load, next).run();
+RespLoadReport run_resp_load(std::uint16_t port, const RespLoad& load, const NextCommand& next,
+                             const LoadEvents& events) {
+  LoadRun run(port, load, next);
+  events.connected();
+  RespLoadReport report = run.run();
+  events.answered();
+  return report;
 }
 
 }  // namespace starling::bench

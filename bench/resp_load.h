@@ -41,7 +41,14 @@ struct RespLoadReport {
 // Appends one command.
 using NextCommand = std::function<void(std::string& out)>;
 
+// Lets a caller measure a server without the work of opening and closing connections.
+struct LoadEvents {
+  std::function<void()> connected = [] {};  // before the first command
+  std::function<void()> answered = [] {};   // after the last reply
+};
+
 // Throws Failure if a connection breaks, or if nothing is answered for a minute.
-RespLoadReport run_resp_load(std::uint16_t port, const RespLoad& load, const NextCommand& next);
+RespLoadReport run_resp_load(std::uint16_t port, const RespLoad& load, const NextCommand& next,
+                             const LoadEvents& events = {});
 
 }  // namespace starling::bench

@@ -11,7 +11,7 @@
 
 #include "bench/cluster.h"
 #include "bench/failure.h"
-#include "bench/statistics.h"
+#include "bench/pairs.h"
 #include "bench/subcommands.h"
 #include "bench/workloads.h"
 
@@ -35,51 +35,11 @@ struct ScaleOptions {
   }
 };
 
-// Runs a load with this seed, and returns the CPU time for each command in µs.
-using Run = std::function<double(std::uint64_t seed)>;
-
-// Medians of interleaved pairs.
-struct Growth {
-  double small_us = 0;
-  double large_us = 0;
-  Spread ratio;  // of large to small
-};
-
-class Pairs {
- public:
-  void add(double small_us, double large_us) {
-    small_us_.push_back(small_us);
-    large_us_.push_back(large_us);
-    ratio_.push_back(large_us / small_us);
-  }
-  [[nodiscard]] Growth growth() const {
-    return {median_of(small_us_), median_of(large_us_), spread_of(ratio_)};
-  }
-
- private:
-  std::vector<double> small_us_;
-  std::vector<double> large_us_;
-  std::vector<double> ratio_;
-};
-
-Growth growth_of(const Run& small, const Run& large, unsigned count) {
-  Pairs pairs;
-  small(0);  // a warm-up
-  large(0);
-  for (unsigned pair = 1; pair <= count; ++pair) {
-    const double small_us = small(pair);
-    pairs.add(small_us, large(pair));
-  }
-  return pairs.growth();
-}
-
-Run run_on(const Server& server, const RespLoad& load, const Workload& workload) {
+Trial cpu_per_op(const Server& server, const RespLoad& load, const Workload& workload) {
   return [&server, load, &workload](std::uint64_t seed) {
-    const double before = server.cpu_us();
-    const RespLoadReport sent = run_resp_load(server.port(), load, workload.commands(seed));
-    check_answered(server, sent);
-    server.settle();
-    return (server.cpu_us() - before) / static_cast<double>(sent.replies);
+    const LoadCost cost = cost_of(server, load, workload.commands(seed));
+    check_answered(server, cost.sent);
+    return cost.cpu_us_per_op;
   };
 }
 
@@ -88,19 +48,14 @@ ServerOptions options_of(const Context& context, ServerKind kind) {
                                  : context.redis(context.cores.server);
 }
 
-void start_with_data(Server& server, const Workload& workload) {
-  server.start();
-  fill(server, workload.preload_count, workload.preload());
-  server.settle();
-}
-
 class Growths {
  public:
   // `redis` is empty where Redis has nothing that compares.
-  void add(const std::string& name, const Growth& kvd, const std::optional<Growth>& redis = {}) {
-    const auto json = [](const Growth& growth) -> Json {
-      return {{"small_us_per_op", growth.small_us},
-              {"large_us_per_op", growth.large_us},
+  void add(const std::string& name, const Contrast& kvd,
+           const std::optional<Contrast>& redis = {}) {
+    const auto json = [](const Contrast& growth) -> Json {
+      return {{"small_us_per_op", growth.base},
+              {"large_us_per_op", growth.other},
               {"ratio", growth.ratio.median}};
     };
     Json row{{"name", name}, {"kvd", json(kvd)}};
@@ -108,8 +63,7 @@ class Growths {
       row["redis"] = json(*redis);
     }
     rows_.push_back(std::move(row));
-    table_.rows.push_back({name, fmt::format("{:.2f}", kvd.small_us),
-                           fmt::format("{:.2f}", kvd.large_us),
+    table_.rows.push_back({name, fmt::format("{:.2f}", kvd.base), fmt::format("{:.2f}", kvd.other),
                            fmt::format("{:.2f}", kvd.ratio.median),
                            fmt::format("{:.2f}-{:.2f}", kvd.ratio.q1, kvd.ratio.q3),
                            redis ? fmt::format("{:.2f}", redis->ratio.median) : ""});
@@ -136,9 +90,10 @@ void measure_keys(const Context& context, const ScaleOptions& options, Growths& 
       Server large(context.nursery, options_of(context, kind));
       start_with_data(small, few);
       start_with_data(large, many);
-      return growth_of(run_on(small, load, few), run_on(large, load, many), options.pairs);
+      return contrast_of(cpu_per_op(small, load, few), cpu_per_op(large, load, many),
+                         options.pairs);
     };
-    const Growth kvd = measure(ServerKind::kvd);
+    const Contrast kvd = measure(ServerKind::kvd);
     growths.add(fmt::format("{} P16, {} to {} keys or elements", command,
                             short_number(static_cast<double>(few.preload_count)),
                             short_number(static_cast<double>(many.preload_count))),
@@ -157,14 +112,14 @@ void measure_connections(const Context& context, const ScaleOptions& options, Gr
     for (const unsigned pipeline : {1U, 16U}) {
       const auto measure = [&](const Server& server) {
         const auto run = [&](unsigned connections) {
-          return run_on(
+          return cpu_per_op(
               server,
               {.connections = connections, .pipeline = pipeline, .seconds = options.seconds},
               workload);
         };
-        return growth_of(run(few_connections), run(options.connections), options.pairs);
+        return contrast_of(run(few_connections), run(options.connections), options.pairs);
       };
-      const Growth ours = measure(kvd);
+      const Contrast ours = measure(kvd);
       growths.add(fmt::format("{} P{}, {} to {} connections", command, pipeline, few_connections,
                               options.connections),
                   ours, measure(redis));
@@ -206,8 +161,8 @@ void measure_members(const Context& context, const ScaleOptions& options, Growth
     }
   }
   const std::string name = fmt::format("SET P16, {} to {} members", few_members, options.members);
-  growths.add(name + ", the one that takes it", first.growth());
-  growths.add(name + ", each other one", others.growth());
+  growths.add(name + ", the one that takes it", first.contrast());
+  growths.add(name + ", each other one", others.contrast());
 }
 
 Report run_scale(const Context& context, const ScaleOptions& options) {

@@ -51,6 +51,20 @@ void check_answered(const Server& server, const RespLoadReport& load) {
   }
 }
 
+LoadCost cost_of(const Server& server, const RespLoad& load, const NextCommand& next) {
+  const auto cpu_us_when_quiet = [&] {
+    server.settle();
+    return server.cpu_us();
+  };
+  double before = 0;
+  double after = 0;
+  RespLoadReport sent = run_resp_load(server.port(), load, next,
+                                      {.connected = [&] { before = cpu_us_when_quiet(); },
+                                       .answered = [&] { after = cpu_us_when_quiet(); }});
+  const auto replies = static_cast<double>(std::max<std::uint64_t>(sent.replies, 1));
+  return {std::move(sent), (after - before) / replies};
+}
+
 RespLoadReport fill(const Server& server, std::uint64_t count, const NextCommand& next) {
   if (count == 0) {
     return {};
@@ -59,6 +73,12 @@ RespLoadReport fill(const Server& server, std::uint64_t count, const NextCommand
       run_resp_load(server.port(), {.connections = 4, .pipeline = 64, .requests = count}, next);
   check_answered(server, report);
   return report;
+}
+
+void start_with_data(Server& server, const Workload& workload) {
+  server.start();
+  fill(server, workload.preload_count, workload.preload());
+  server.settle();
 }
 
 }  // namespace starling::bench

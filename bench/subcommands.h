@@ -10,6 +10,7 @@
 #include "bench/report.h"
 #include "bench/resp_load.h"
 #include "bench/servers.h"
+#include "bench/workloads.h"
 
 namespace CLI {
 class App;
@@ -60,7 +61,19 @@ void say_progress(const std::string& line);
 // Throws Failure if the server has refused a command of this load.
 void check_answered(const Server& server, const RespLoadReport& load);
 
+struct LoadCost {
+  RespLoadReport sent;
+  double cpu_us_per_op = 0;  // of the server
+};
+
+// Runs a load, and waits for the work that it causes later, such as a checkpoint. That work counts
+// for this run and does not disturb the next one. Opening and closing connections does not count.
+[[nodiscard]] LoadCost cost_of(const Server& server, const RespLoad& load, const NextCommand& next);
+
 // Sends `count` commands as fast as the server takes them. Throws Failure for an error reply.
 RespLoadReport fill(const Server& server, std::uint64_t count, const NextCommand& next);
+
+// Starts a server, writes every key or member of the workload, and waits until it is quiet.
+void start_with_data(Server& server, const Workload& workload);
 
 }  // namespace starling::bench

@@ -4,7 +4,7 @@
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
 
-#include "bench/statistics.h"
+#include "bench/pairs.h"
 #include "bench/subcommands.h"
 #include "bench/workloads.h"
 
@@ -18,30 +18,12 @@ struct ThreadsOptions {
   unsigned pairs = 3;
 };
 
-// Medians of interleaved pairs.
-struct Gain {
-  double without = 0;  // commands a second
-  double with = 0;
-  Spread ratio;
-};
-
-Gain gain_of(const Server& plain, const Server& threaded, const RespLoad& load,
-             const Workload& workload, unsigned pairs) {
-  const auto per_second = [&](const Server& server, std::uint64_t seed) {
-    const RespLoadReport sent = run_resp_load(server.port(), load, workload.commands(seed));
+Trial per_second(const Server& server, const RespLoad& load, const Workload& workload) {
+  return [&server, load, &workload](std::uint64_t seed) {
+    const RespLoadReport sent = cost_of(server, load, workload.commands(seed)).sent;
     check_answered(server, sent);
-    server.settle();
     return sent.per_second();
   };
-  std::vector<double> without;
-  std::vector<double> with;
-  std::vector<double> ratio;
-  for (unsigned pair = 0; pair < pairs; ++pair) {
-    without.push_back(per_second(plain, pair));
-    with.push_back(per_second(threaded, pair));
-    ratio.push_back(with.back() / without.back());
-  }
-  return {median_of(without), median_of(with), spread_of(ratio)};
 }
 
 Report run_threads(const Context& context, const ThreadsOptions& options) {
@@ -54,31 +36,29 @@ Report run_threads(const Context& context, const ThreadsOptions& options) {
   Server plain(context.nursery, node("plain", 0));
   Server threaded(context.nursery, node("threaded", options.threads));
   const Workload data = workload_named("SET", {.keys = options.keys});
-  for (Server* server : {&plain, &threaded}) {
-    server->start();
-    fill(*server, data.preload_count, data.preload());
-    server->settle();
-  }
+  start_with_data(plain, data);
+  start_with_data(threaded, data);
   Report report{.title = "threads", .results = {{"threads", options.threads}}};
   Table table{.title = fmt::format("Commands a second with --io-threads {}", options.threads),
               .columns = {"", "without", "with", "ratio", "q1-q3"},
               .rows = {}};
   for (const char* command : {"SET", "GET"}) {
+    const Workload workload = workload_named(command, {.keys = options.keys});
     for (const auto& [connections, pipeline] : {std::pair{1U, 1U}, {50U, 1U}, {50U, 16U}}) {
-      const Gain gain =
-          gain_of(plain, threaded,
-                  {.connections = connections, .pipeline = pipeline, .seconds = options.seconds},
-                  workload_named(command, {.keys = options.keys}), options.pairs);
+      const RespLoad load{
+          .connections = connections, .pipeline = pipeline, .seconds = options.seconds};
+      const Contrast gain = contrast_of(per_second(plain, load, workload),
+                                        per_second(threaded, load, workload), options.pairs);
       const std::string name =
           fmt::format("{} P{}{}", command, pipeline, connections == 1 ? ", one client" : "");
       report.results["rows"].push_back({{"name", name},
                                         {"connections", connections},
                                         {"pipeline", pipeline},
-                                        {"without_per_second", gain.without},
-                                        {"with_per_second", gain.with},
+                                        {"without_per_second", gain.base},
+                                        {"with_per_second", gain.other},
                                         {"ratio", gain.ratio.median}});
-      table.rows.push_back({name, fmt::format("{:.0f}", gain.without),
-                            fmt::format("{:.0f}", gain.with),
+      table.rows.push_back({name, fmt::format("{:.0f}", gain.base),
+                            fmt::format("{:.0f}", gain.other),
                             fmt::format("{:.2f}", gain.ratio.median),
                             fmt::format("{:.2f}-{:.2f}", gain.ratio.q1, gain.ratio.q3)});
       say_progress(fmt::format("{}: {:.2f} times as many", name, gain.ratio.median));
