@@ -12,6 +12,8 @@ starling_library(starling_disk
     disk/page_writer.cc
     disk/position_file.cc
     disk/segment_log.cc
+    disk/segment_log_reading.cc
+    disk/segment_log_recovery.cc
     disk/small_file.cc
   DEPS starling_storage lib::xxhash lib::fmt)
 

@@ -69,6 +69,8 @@ class SegmentLog {
   [[nodiscard]] StoreResult<void> delete_spares();
 
  private:
+  static constexpr std::string_view segment_extension = ".segment";
+
   // The start of a record.
   struct Mark {
     std::uint64_t position = 0;

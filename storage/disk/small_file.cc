@@ -14,6 +14,21 @@ FileDescriptor::~FileDescriptor() {
   }
 }
 
+StoreResult<FileDescriptor> open_file(const std::filesystem::path& path, int flags) {
+  FileDescriptor file(::open(path.c_str(), flags | O_CLOEXEC, 0644));
+  if (!file.is_open()) {
+    return std::unexpected(error_from_errno("opening", path));
+  }
+  return file;
+}
+
+StoreResult<void> remove_file(const std::filesystem::path& path) {
+  if (::unlink(path.c_str()) != 0) {
+    return std::unexpected(error_from_errno("removing", path));
+  }
+  return {};
+}
+
 StoreResult<std::string> read_small_file(const std::filesystem::path& path, std::size_t limit) {
   const FileDescriptor file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
   if (!file.is_open()) {

@@ -30,6 +30,9 @@ class FileDescriptor {
   int fd_;
 };
 
+// `flags` are those of open(2).
+[[nodiscard]] StoreResult<FileDescriptor> open_file(const std::filesystem::path& path, int flags);
+[[nodiscard]] StoreResult<void> remove_file(const std::filesystem::path& path);
 // Reads at most `limit` bytes from the start of the file.
 [[nodiscard]] StoreResult<std::string> read_small_file(const std::filesystem::path& path,
                                                        std::size_t limit = 4096);
