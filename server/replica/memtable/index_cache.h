@@ -46,12 +46,12 @@ class IndexCache {
       next = tombstone.covers(next->first) ? erase(next) : std::next(next);
     }
   }
-  // The last use and the object of the index to drop first; nullopt if all are pinned.
-  [[nodiscard]] std::optional<std::pair<std::uint64_t, ObjectKey>> oldest() const {
-    const auto found = std::ranges::find(by_use_, 0U, &Cached::pins);
-    return found == by_use_.end() ? std::nullopt
-                                  : std::optional(std::pair(found->last_use, *found->object));
+  // The last use of the index to drop first; UINT64_MAX if all are pinned.
+  [[nodiscard]] std::uint64_t oldest_use() const {
+    const auto found = oldest();
+    return found == by_use_.end() ? UINT64_MAX : found->last_use;
   }
+  void drop_oldest() { erase(indexes_.find(*oldest()->object)); }  // requires that there is one
 
  protected:
   struct Cached : boost::intrusive::list_base_hook<> {
@@ -108,6 +108,10 @@ class IndexCache {
 
  private:
   using Indexes = std::unordered_map<ObjectKey, Cached, ObjectKeyHash>;
+
+  [[nodiscard]] typename boost::intrusive::list<Cached>::const_iterator oldest() const {
+    return std::ranges::find(by_use_, 0U, &Cached::pins);
+  }
 
   typename Indexes::iterator erase(typename Indexes::iterator found) {
     Index& index = found->second.index;

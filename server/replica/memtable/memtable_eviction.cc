@@ -77,17 +77,19 @@ void MemTable::evict_indexes(std::size_t goal) {
   while (index_bytes() > goal) {
     // Every command on a hash needs its deadlines, so they keep a share even if memory is full.
     const bool keeps_deadlines = field_deadlines_.bytes() <= limits_.memory_bytes / 4;
-    const std::array oldest{scores_.oldest(), positions_.oldest(),
-                            keeps_deadlines ? std::nullopt : field_deadlines_.oldest()};
-    const auto* const first = std::ranges::min_element(
-        oldest, {}, [](const auto& one) { return one ? one->first : UINT64_MAX; });
-    if (!*first) {
+    const std::uint64_t oldest =
+        std::min({scores_.oldest_use(), positions_.oldest_use(),
+                  keeps_deadlines ? UINT64_MAX : field_deadlines_.oldest_use()});
+    if (oldest == UINT64_MAX) {
       return;
     }
-    const ObjectKey& object = (*first)->second;
-    first == &oldest[0]   ? scores_.drop(object)
-    : first == &oldest[1] ? positions_.drop(object)
-                          : field_deadlines_.drop(object);
+    if (oldest == scores_.oldest_use()) {
+      scores_.drop_oldest();
+    } else if (oldest == positions_.oldest_use()) {
+      positions_.drop_oldest();
+    } else {
+      field_deadlines_.drop_oldest();
+    }
   }
 }
 

@@ -37,25 +37,33 @@ StoreResult<void> Expiry::step(Group& group, const Rank& rank, Now now, std::int
     return {};
   }
   due_us_ = now.monotonic_us + step_us;
-  StoreResult<void> done;
-  for (;; --steps_behind_) {
-    if (auto found = find_due(group, rank, now, expiry_ms); !found) {
-      return found;
-    }
-    if (turns_.empty() || turns_.begin()->first > now.monotonic_us) {
-      steps_behind_ = turns_.empty() ? 0 : steps_behind_;  // the hash may be locked now
-      break;
-    }
-    done = expire_keys(group, now, expiry_ms);
-    if (!done || steps_behind_ == 0 || group.full()) {
-      break;
-    }
-  }
+  StoreResult<void> done = expire_due(group, rank, now, expiry_ms);
   if (done && large_) {
     done = expire_part(group, now, expiry_ms);
   }
   schedule(group.memtable(), now, expiry_ms);
   return done;
+}
+
+// Does the work of one step, and of those that expiry is behind.
+StoreResult<void> Expiry::expire_due(Group& group, const Rank& rank, Now now,
+                                     std::int64_t expiry_ms) {
+  for (;; --steps_behind_) {
+    if (auto found = find_due(group, rank, now, expiry_ms); !found) {
+      return found;
+    }
+    if (turns_.empty()) {
+      steps_behind_ = 0;
+      return {};
+    }
+    if (turns_.begin()->first > now.monotonic_us) {
+      return {};  // the steps are kept, because the hash may be locked now
+    }
+    auto done = expire_keys(group, now, expiry_ms);
+    if (!done || steps_behind_ == 0 || group.full()) {
+      return done;
+    }
+  }
 }
 
 StoreResult<void> Expiry::find_due(Group& group, const Rank& rank, Now now,
@@ -90,6 +98,20 @@ std::vector<Expiry::Turn> Expiry::take_turns(Group& group, Now now) {
   return mine;
 }
 
+// The keys of one step, by what was found under them.
+struct Expiry::Findings {
+  std::vector<ObjectKey> gone;
+  std::vector<ObjectKey> changed;                         // hashes of which fields have ended
+  std::vector<ObjectKey> hashes;                          // with fields that may end later
+  std::vector<std::pair<ObjectKey, std::int64_t>> later;  // with their deadlines
+  // Keys that a row of the deadline index named too early, and that no row will name again, with
+  // the milliseconds that they have left.
+  // Each clock has a cursor over these rows. Normally the cursor of the clock that wrote the
+  // deadline names the key again at the right time. It does not if the two clocks share a cursor,
+  // or if the key has several concurrent deadlines, because only one of them has a row.
+  std::vector<std::pair<ObjectKey, std::int64_t>> waiting;
+};
+
 // Deletes all keys of a step with one entry. If that entry would be too large, the keys are tried
 // one by one. A key that is too large by itself is deleted in parts.
 StoreResult<void> Expiry::expire_keys(Group& group, Now now, std::int64_t expiry_ms) {
@@ -97,88 +119,96 @@ StoreResult<void> Expiry::expire_keys(Group& group, Now now, std::int64_t expiry
   if (mine.empty()) {
     return {};
   }
-  std::vector<ObjectKey> gone;
-  std::vector<std::pair<ObjectKey, std::int64_t>> later;
-  // Keys that a row of the deadline index named too early, and that no row will name again. They
-  // wait here.
-  // Each clock has a cursor over these rows. Normally the cursor of the clock that wrote the
-  // deadline names the key again at the right time. It does not if the two clocks share a cursor,
-  // or if the key has several concurrent deadlines, because only one of them has a row.
-  std::vector<std::pair<ObjectKey, std::int64_t>> waiting;
-  std::vector<ObjectKey> changed;  // hashes of which fields have ended
-  std::vector<ObjectKey> hashes;   // with fields that may end later
+  Findings findings;
   bool too_long = false;
   const auto ran = group.run(
       [&](Transaction& transaction) {
         transaction.limit_steps(cells_per_step);
         transaction.keep_hidden();
-        for (const auto& [key, by_row] : mine) {
-          const std::size_t before = transaction.op_count();
-          Object object(transaction, key);  // deletes the fields that have ended
-          if (transaction.op_count() > before) {
-            changed.push_back(key);
-          }
-          if (object.has_field_deadlines()) {
-            hashes.push_back(key);
-          }
-          if (object.expired() || (mutant("hint_believed") && object.exists())) {
-            object.erase();
-            gone.push_back(key);
-            continue;
-          }
-          const DottedCell& cell = transaction.dotted(object.cell(CellKind::deadline));
-          const bool has_several = cell.siblings().size() > 1;
-          const auto at = deadline_of(cell, group.memtable().offsets());
-          if (at && !object.deadline()) {
-            // It belongs to no key, or the value is newer (R4.4).
-            transaction.remove(object.cell(CellKind::deadline));
-          } else if (at && (!by_row || group.memtable().offsets() == nullptr)) {
-            later.emplace_back(key, *at);
-          } else if (at && (has_several || *at - expiry_ms < shared_cursor_ms)) {
-            waiting.emplace_back(key, *at - expiry_ms);
-          }
+        for (const Turn& turn : mine) {
+          expire_key(transaction, group.memtable(), turn, expiry_ms, findings);
         }
         too_long = transaction.too_long();
       },
       group.stamp_ms(now), expiry_ms);
-  if (!ran) {
-    if (mine.size() == 1 && too_long && !large_) {
-      large_ = Large{std::move(mine.front().key), CellName::first_at(CellKind{0})};
-      return {};
-    }
-    // Nothing was written. Try the same keys again.
-    const std::uint64_t again_us = now.monotonic_us + (mine.size() == 1 ? idle_us : 0);
-    one_by_one_ = mine.size() == 1 ? one_by_one_ : mine.size();
-    const bool failed = mine.size() == 1 && !too_long;  // otherwise the key waits for `large_`
-    for (Turn& turn : mine) {
-      turns_.emplace(again_us, std::move(turn));
-    }
-    return failed ? StoreResult<void>(
-                        std::unexpected(StoreError{StoreError::Code::io, ran.error().message}))
-                  : StoreResult<void>();
+  if (ran) {
+    follow_up(group, std::move(findings), now, expiry_ms);
+    return {};
   }
-  expired_ += gone.size();
-  std::ranges::for_each(gone, [&](const ObjectKey& key) { group.keyspace_events().expired(key); });
-  for (const ObjectKey& key : changed) {
+  if (mine.size() == 1 && too_long && !large_) {
+    large_ = Large{std::move(mine.front().key), CellName::first_at(CellKind{0})};
+    return {};
+  }
+  // Nothing was written. Try the same keys again.
+  const std::uint64_t again_us = now.monotonic_us + (mine.size() == 1 ? idle_us : 0);
+  one_by_one_ = mine.size() == 1 ? one_by_one_ : mine.size();
+  const bool failed = mine.size() == 1 && !too_long;  // otherwise the key waits for `large_`
+  for (Turn& turn : mine) {
+    turns_.emplace(again_us, std::move(turn));
+  }
+  if (failed) {
+    return std::unexpected(StoreError{StoreError::Code::io, ran.error().message});
+  }
+  return {};
+}
+
+void Expiry::expire_key(Transaction& transaction, const MemTable& memtable, const Turn& turn,
+                        std::int64_t expiry_ms, Findings& findings) {
+  const auto& [key, by_row] = turn;
+  const std::size_t before = transaction.op_count();
+  Object object(transaction, key);  // deletes the fields that have ended
+  if (transaction.op_count() > before) {
+    findings.changed.push_back(key);
+  }
+  if (object.has_field_deadlines()) {
+    findings.hashes.push_back(key);
+  }
+  if (object.expired() || (mutant("hint_believed") && object.exists())) {
+    object.erase();
+    findings.gone.push_back(key);
+    return;
+  }
+  const DottedCell& cell = transaction.dotted(object.cell(CellKind::deadline));
+  const bool has_several = cell.siblings().size() > 1;
+  const auto at = deadline_of(cell, memtable.offsets());
+  if (!at) {
+    return;
+  }
+  if (!object.deadline()) {
+    // It belongs to no key, or the value is newer (R4.4).
+    transaction.remove(object.cell(CellKind::deadline));
+  } else if (!by_row || memtable.offsets() == nullptr) {
+    findings.later.emplace_back(key, *at);
+  } else if (has_several || *at - expiry_ms < shared_cursor_ms) {
+    findings.waiting.emplace_back(key, *at - expiry_ms);
+  }
+}
+
+// Reports the deletes of a step, and arranges the next look at the keys that are left.
+void Expiry::follow_up(Group& group, Findings findings, Now now, std::int64_t expiry_ms) {
+  MemTable& memtable = group.memtable();
+  expired_ += findings.gone.size();
+  for (const ObjectKey& key : findings.gone) {
+    group.keyspace_events().expired(key);
+  }
+  for (const ObjectKey& key : findings.changed) {
     group.keyspace_events().wrote({{key, {CellKind::hash_field, {}}}, Remove{}});
   }
-  for (const auto& [key, at] : later) {
-    group.memtable().hint_deadline(key, at);
+  for (const auto& [key, at] : findings.later) {
+    memtable.hint_deadline(key, at);
   }
-  for (const ObjectKey& key : hashes) {
-    if (const auto next = group.memtable().field_deadlines().first_end(key); next && *next) {
+  for (const ObjectKey& key : findings.hashes) {
+    if (const auto next = memtable.field_deadlines().first_end(key); next && *next) {
       // Nothing has ended although the time has come: a concurrent deadline is later. Do not spin.
-      const bool too_early = std::ranges::find(changed, key) == changed.end();
+      const bool too_early = std::ranges::find(findings.changed, key) == findings.changed.end();
       constexpr std::int64_t pause_ms = 1000;
-      group.memtable().hint_deadline(key,
-                                     too_early ? std::max(**next, expiry_ms + pause_ms) : **next);
+      memtable.hint_deadline(key, too_early ? std::max(**next, expiry_ms + pause_ms) : **next);
     }
   }
-  for (auto& [key, wait_ms] : waiting) {
+  for (auto& [key, wait_ms] : findings.waiting) {
     const auto wait_us = static_cast<std::uint64_t>(std::max<std::int64_t>(wait_ms, 1)) * 1000;
     turns_.emplace(now.monotonic_us + wait_us, Turn{std::move(key), true});
   }
-  return {};
 }
 
 // Deletes the next part of a large collection. Counters are reset by name, so a collection with

@@ -41,10 +41,17 @@ class Expiry {
     ObjectKey key;
     CellName from;  // counters before this one are reset
   };
+  struct Findings;
+
+  [[nodiscard]] StoreResult<void> expire_due(Group& group, const Rank& rank, Now now,
+                                             std::int64_t expiry_ms);
   [[nodiscard]] StoreResult<void> find_due(Group& group, const Rank& rank, Now now,
                                            std::int64_t expiry_ms);
   [[nodiscard]] std::vector<Turn> take_turns(Group& group, Now now);
   [[nodiscard]] StoreResult<void> expire_keys(Group& group, Now now, std::int64_t expiry_ms);
+  static void expire_key(Transaction& transaction, const MemTable& memtable, const Turn& turn,
+                         std::int64_t expiry_ms, Findings& findings);
+  void follow_up(Group& group, Findings findings, Now now, std::int64_t expiry_ms);
   [[nodiscard]] StoreResult<void> expire_part(Group& group, Now now, std::int64_t expiry_ms);
   void schedule(const MemTable& memtable, Now now, std::int64_t expiry_ms);
   [[nodiscard]] std::uint64_t wait_us(std::int64_t expiry_ms) const;
