@@ -87,6 +87,9 @@ class CheckpointWriter {
 
   [[nodiscard]] virtual StoreResult<void> put(std::string_view key, std::string_view value) = 0;
   [[nodiscard]] virtual StoreResult<void> erase(std::string_view key) = 0;
+  // Ends the rows and writes them to the disk, so that `ingest` takes little time. They are not
+  // visible yet. The call is optional, and no `put` or `erase` may follow.
+  [[nodiscard]] virtual StoreResult<void> finish() { return {}; }
   // Does not sync the log, which must already be durable up to the checkpoint's position.
   [[nodiscard]] virtual StoreResult<void> ingest() = 0;
 };

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string_view>
 
+#include "crdt/mutants.h"
 #include "crdt/varint.h"
 #include "server/replica/base/splitmix.h"
 #include "server/replica/checkpoint/state_comparison.h"
@@ -40,26 +41,27 @@ ConflictRows all_conflict_rows(const ConflictJournal& journal) {
 
 struct StateTransfer::Transfer {
   enum class Step : std::uint8_t {
-    asking,      // requests the rows behind `after` from the peer
-    settling,    // rows have arrived; the first ones wait for a checkpoint up to `position`
-    comparing,   // a job compares the rows with ours, or copies them
-    closing,     // all rows were compared; one more checkpoint shortens the replay
-    resolving,   // a job writes the file that joins both states; no checkpoint may begin
+    asking,     // requests the rows behind `after` from the peer
+    settling,   // rows have arrived; the first ones wait for a checkpoint up to `position`
+    comparing,  // a job compares the rows with ours, or copies them; the next ones are on their way
+    closing,    // all rows were compared; one more checkpoint shortens the replay
+    resolving,  // a job writes the file that joins both states; no checkpoint may begin
     installing,  // the file waits for the end of long commands
   };
   std::uint64_t node = 0;
   std::string name;
   Step step = Step::asking;
   std::uint64_t snapshot = 0;  // its id at the peer
-  std::string after;
+  std::string after;           // the last key that has arrived
   std::uint64_t salt = 0;
   std::uint32_t symbols = 0;   // number of coded symbols to request; they tell which rows differ
   std::string only;            // the rows that differ; the peer sends no others
   wire::StateRows rows;        // the latest slice
   std::uint64_t position = 0;  // in the log: a checkpoint must reach it first
   std::shared_ptr<StateComparison> comparison;  // null while a job has it
-  std::shared_ptr<const CopyPlace> replaces;    // the new state replaces ours; null: it is joined
-  std::shared_ptr<StateCopy> copy;              // instead of the comparison, for a replacement
+  std::shared_ptr<const CopyPlace>
+      place;                        // where a copy joins our log; null: the states are joined
+  std::shared_ptr<StateCopy> copy;  // instead of the comparison
   std::shared_ptr<CheckpointWriter> file;
   std::uint64_t begun_us = 0;
   std::uint64_t asked_us = 0;  // 0: not yet
@@ -93,10 +95,19 @@ bool StateTransfer::installs() const {
 bool StateTransfer::installs_replacement() const { return installs() && replaces(); }
 
 bool StateTransfer::blocks_checkpoints() const {
-  return transfer_ != nullptr && transfer_->step >= Transfer::Step::resolving;
+  return transfer_ != nullptr && (transfer_->step >= Transfer::Step::resolving || is_first_copy());
 }
 
-bool StateTransfer::replaces() const { return transfer_->replaces != nullptr; }
+bool StateTransfer::replaces() const {
+  return transfer_->place != nullptr && transfer_->place->replaces;
+}
+
+bool StateTransfer::is_first_copy() const { return transfer_->place != nullptr && !replaces(); }
+
+bool StateTransfer::has_nothing() const {
+  return (group_.applied().empty() || mutant("copy_over_own_state")) && !group_.dirty() &&
+         !group_.checkpointing();
+}
 
 std::uint64_t StateTransfer::needed_position() const {
   return copy_place_ != nullptr ? copy_place_->position : UINT64_MAX;
@@ -115,6 +126,10 @@ std::optional<View::StateSync> StateTransfer::progress() const {
 
 void StateTransfer::run(bool in_turns, Effects& effects, Now now) {
   using Step = Transfer::Step;
+  if (transfer_ != nullptr && is_first_copy() && transfer_->step != Step::comparing &&
+      !has_nothing()) {
+    end();  // the write needs checkpoints, and the copy has their file
+  }
   if (transfer_ == nullptr) {
     damage_.is_noted() ? begin_replacement(now) : begin(now);
   }
@@ -130,21 +145,13 @@ void StateTransfer::run(bool in_turns, Effects& effects, Now now) {
       ask_for_rows(now);
       break;
     case Step::settling:
-      if (replaces()) {
-        transfer.step = Step::comparing;
-        auto journal = transfer.copy ? ConflictRows() : all_conflict_rows(group_.conflicts());
-        effects.state_job =
-            std::make_unique<StateJob>(std::move(transfer.copy), std::move(transfer.rows),
-                                       transfer.replaces, std::move(journal));
-      } else if (settled(effects)) {
-        transfer.step = Step::comparing;
-        effects.state_job = std::make_unique<StateJob>(std::move(transfer.comparison),
-                                                       std::move(transfer.rows), transfer.salt);
+      if (transfer.place != nullptr || settled(effects)) {
+        start_job(effects);
       }
       break;
     case Step::closing:
-      if (replaces()) {
-        transfer.file = transfer.copy->file();
+      if (transfer.place != nullptr) {
+        transfer.file = transfer.copy->take_file();
         transfer.step = Step::installing;
         pending_.want_tick();
       } else if (settled(effects)) {
@@ -164,7 +171,7 @@ void StateTransfer::run(bool in_turns, Effects& effects, Now now) {
       }
       if (!in_turns && !group_.locks().any()) {
         effects.install_state = true;
-      } else if (group_.full()) {
+      } else if (group_.full() && transfer.place == nullptr) {
         // The long commands wait for a checkpoint, which waits for this file. To end this deadlock,
         // drop the file and write it again after the checkpoint.
         transfer.file.reset();
@@ -176,6 +183,19 @@ void StateTransfer::run(bool in_turns, Effects& effects, Now now) {
     case Step::resolving:
       break;  // a job is at work
   }
+}
+
+void StateTransfer::start_job(Effects& effects) {
+  Transfer& transfer = *transfer_;
+  transfer.step = Transfer::Step::comparing;
+  if (transfer.place == nullptr) {
+    effects.state_job = std::make_unique<StateJob>(std::move(transfer.comparison),
+                                                   std::move(transfer.rows), transfer.salt);
+    return;
+  }
+  auto journal = transfer.copy ? ConflictRows() : all_conflict_rows(group_.conflicts());
+  effects.state_job = std::make_unique<StateJob>(std::move(transfer.copy), std::move(transfer.rows),
+                                                 transfer.place, std::move(journal));
 }
 
 void StateTransfer::begin(Now now) {
@@ -195,6 +215,9 @@ void StateTransfer::begin(Now now) {
   transfer.begun_us = transfer.heard_us = now.monotonic_us;
   transfer.salt = splitmix64(config_.random_seed ^ now.monotonic_us);
   transfer.symbols = group_.applied().empty() ? 0 : first_symbols;  // a new node needs all rows
+  if (has_nothing()) {
+    transfer.place = std::make_shared<const CopyPlace>(CopyPlace{store_.state_position(), {}});
+  }
   group_.pause_peers(true);
   pending_.report(
       Severity::warning,
@@ -221,8 +244,8 @@ void StateTransfer::begin_replacement(Now now) {
   // them later, so the place stays the same for some tries.
   constexpr std::size_t tries = 8;
   if (copy_place_ == nullptr || failures_ % tries == 0) {
-    copy_place_ =
-        std::make_shared<const CopyPlace>(CopyPlace{store_.state_position(), group_.applied()});
+    copy_place_ = std::make_shared<const CopyPlace>(
+        CopyPlace{store_.state_position(), group_.applied(), true});
   }
   const Link& source = *sources[failures_ % sources.size()];
   transfer_ = std::make_unique<Transfer>();
@@ -231,7 +254,7 @@ void StateTransfer::begin_replacement(Now now) {
   transfer.name = source.name;
   transfer.begun_us = transfer.heard_us = now.monotonic_us;
   transfer.salt = splitmix64(config_.random_seed ^ now.monotonic_us);
-  transfer.replaces = copy_place_;
+  transfer.place = copy_place_;
   pending_.report(Severity::warning, "the damaged state is replaced by that of " + transfer.name);
 }
 
@@ -293,6 +316,12 @@ void StateTransfer::take_rows(Now now) {
   transfer.snapshot = rows.cut;
   transfer.rows = std::move(rows);
   transfer.step = Transfer::Step::settling;
+  transfer.asked_us = 0;
+  // The peer reads the next slice while a job works on this one.
+  if (transfer.symbols == 0 && !transfer.rows.complete) {
+    transfer.after = last_key_of(transfer.rows.rows);
+    ask_for_rows(now);
+  }
 }
 
 bool StateTransfer::settled(const Effects& effects) {
@@ -316,12 +345,10 @@ void StateTransfer::job_done(StateJobDone done, Now now) {
     give_up(done.error->message, now);
     return;
   }
+  transfer.heard_us = now.monotonic_us;
   if (done.copy != nullptr) {
     transfer.copy = std::move(done.copy);
     transfer.different = transfer.copy->rows();
-    transfer.after = transfer.copy->last_key();
-    transfer.asked_us = 0;
-    transfer.heard_us = now.monotonic_us;
     transfer.step = transfer.copy->complete() ? Step::closing : Step::asking;
     return;
   }
@@ -332,13 +359,10 @@ void StateTransfer::job_done(StateJobDone done, Now now) {
     transfer.step = Step::installing;
     return;
   }
-  transfer.after = transfer.comparison->last_key();
   if (transfer.symbols > 0) {
     transfer.symbols = done.symbols;
     transfer.only = std::move(done.wanted);
   }
-  transfer.asked_us = 0;
-  transfer.heard_us = now.monotonic_us;
   transfer.step = Step::asking;
   if (transfer.comparison->complete()) {
     transfer.position = group_.log_position();
@@ -383,6 +407,10 @@ StoreResult<bool> StateTransfer::install(Now now) {
     give_up(ingested.error().message, now);
     return false;
   }
+  if (replaces()) {
+    store_.known_damage().clear();
+    copy_place_.reset();
+  }
   const std::unique_ptr<Transfer> transfer = std::move(transfer_);
   const VersionVector before = group_.applied();
   if (auto reloaded = group_.reload(group_.stamp_ms(now)); !reloaded) {
@@ -392,8 +420,6 @@ StoreResult<bool> StateTransfer::install(Now now) {
   VersionVector leapt;  // entries that came with the state and not through our log
   if (transfer->copy != nullptr) {
     leapt = transfer->copy->seen();  // the index of our log is gone with the old state
-    store_.known_damage().clear();
-    copy_place_.reset();
   } else {
     group_.note_conflicts_in(transfer->comparison->met());
     for (const auto& c : group_.applied().components()) {
@@ -413,9 +439,10 @@ StoreResult<bool> StateTransfer::install(Now now) {
                       std::to_string(transfer->different) + " rows were different, " +
                       std::to_string(transfer->bytes) + " bytes came in " +
                       std::to_string((now.monotonic_us - transfer->begun_us) / 1000) + " ms");
-  transfer->file.reset();
-  constexpr std::size_t many_files = 1000;  // the old state has many files to delete
-  group_.memtable().garbage().add(std::move(transfer->copy), many_files);
+  if (transfer->place != nullptr && transfer->place->replaces) {
+    constexpr std::size_t many_files = 1000;  // the old state has many files to delete
+    group_.memtable().garbage().add(std::move(transfer->file), many_files);
+  }
   return true;
 }
 

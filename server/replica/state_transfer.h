@@ -25,9 +25,11 @@
 
 namespace starling::replica {
 
-// There are two kinds of transfer:
+// There are three kinds of transfer:
 // - A join begins when no log reaches back to the entries that this node lacks. The state of a peer
 //   is joined with ours. Meanwhile this node takes in no entries of peers.
+// - A first copy begins instead if this node has nothing. The rows of the peer go straight into the
+//   file of a checkpoint. A write of a client ends it, and a join begins.
 // - A replacement begins when our state is damaged. The state of a peer takes its place, and our
 //   log is replayed onto it.
 // There is at most one transfer at a time. After a failure the next one uses another peer.
@@ -71,7 +73,7 @@ class StateTransfer {
   [[nodiscard]] bool ends_changed() { return std::exchange(ends_changed_, false); }
 
   [[nodiscard]] std::optional<View::StateSync> progress() const;
-  [[nodiscard]] bool replaces() const;  // false: a join; requires is_under_way()
+  [[nodiscard]] bool replaces() const;  // requires is_under_way()
   // Why the latest transfer failed, with the name of the peer; empty: it has not failed.
   [[nodiscard]] const std::string& failure() const { return failure_; }
   [[nodiscard]] std::uint64_t completed() const { return completed_; }
@@ -81,6 +83,9 @@ class StateTransfer {
 
   void begin(Now now);
   void begin_replacement(Now now);
+  [[nodiscard]] bool has_nothing() const;
+  [[nodiscard]] bool is_first_copy() const;
+  void start_job(Effects& effects);
   void ask_for_rows(Now now);
   void take_rows(Now now);
   // True if our state on disk reaches the position of the transfer and no checkpoint is running.

@@ -55,8 +55,8 @@ StoreResult<void> CheckpointFile::erase(std::string_view key) {
 }
 
 StoreResult<void> CheckpointFile::accept(std::string_view key, std::size_t row_size) {
-  if (done_) {
-    return std::unexpected(refused("this checkpoint was ingested or has failed"));
+  if (stage_ != Stage::writing) {
+    return std::unexpected(refused("this checkpoint is complete or has failed"));
   }
   if (rows_ > 0 && key <= last_key_) {
     return std::unexpected(refused("checkpoint rows must be in ascending key order"));
@@ -75,7 +75,7 @@ StoreResult<void> CheckpointFile::accept(std::string_view key, std::size_t row_s
     state_.free_space_.ask_again();
     state_.incoming_bytes_ = writer_.FileSize();
     if (state_.free_space_.exhausted()) {
-      done_ = true;
+      stage_ = Stage::ended;
       return std::unexpected(StoreError{
           StoreError::Code::no_space,
           fmt::format("checkpoint {} was given up: the disk is nearly full; free space", file_)});
@@ -96,26 +96,33 @@ StoreResult<void> CheckpointFile::put_position() {
   return checked(writer_.Put(slice(position_key), row));
 }
 
-StoreResult<void> CheckpointFile::ingest() {
-  if (done_) {
-    return std::unexpected(refused("this checkpoint was ingested or has failed"));
+StoreResult<void> CheckpointFile::finish() {
+  if (stage_ != Stage::writing) {
+    return std::unexpected(refused("this checkpoint is complete or has failed"));
   }
   if (!position_written_) {
     if (auto written = put_position(); !written) {
       return written;
     }
   }
-  if (auto finished = checked(writer_.Finish()); !finished) {  // syncs the file
-    return finished;
+  stage_ = Stage::finished;
+  return checked(writer_.Finish());  // syncs the file
+}
+
+StoreResult<void> CheckpointFile::ingest() {
+  if (stage_ != Stage::finished) {
+    if (auto finished = finish(); !finished) {
+      return finished;
+    }
   }
-  done_ = true;
+  stage_ = Stage::ended;
   hit(state_.options_.failpoint, "checkpoint file ready");
   return state_.ingest(file_, position_);
 }
 
 StoreResult<void> CheckpointFile::checked(const rocksdb::Status& status) {
   if (!status.ok()) {
-    done_ = true;
+    stage_ = Stage::ended;
     return std::unexpected(error_from(status, fmt::format("writing checkpoint {}", file_)));
   }
   return {};

@@ -25,9 +25,12 @@ class CheckpointFile final : public CheckpointWriter {
 
   StoreResult<void> put(std::string_view key, std::string_view value) override;
   StoreResult<void> erase(std::string_view key) override;
+  StoreResult<void> finish() override;
   StoreResult<void> ingest() override;
 
  private:
+  enum class Stage : std::uint8_t { writing, finished, ended };  // ended: ingested, or failed
+
   [[nodiscard]] StoreResult<void> accept(std::string_view key, std::size_t row_size);
   [[nodiscard]] StoreResult<void> put_position();
   [[nodiscard]] StoreResult<void> checked(const rocksdb::Status& status);
@@ -40,7 +43,7 @@ class CheckpointFile final : public CheckpointWriter {
   std::uint64_t rows_ = 0;
   std::size_t bytes_since_space_check_ = 0;
   bool position_written_ = false;
-  bool done_ = false;  // ingested, or failed: no more calls
+  Stage stage_ = Stage::writing;
 };
 
 }  // namespace starling

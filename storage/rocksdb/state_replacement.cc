@@ -45,7 +45,7 @@ StoreResult<void> StateReplacement::erase(std::string_view key) {
   return rows_ ? rows_->erase(key) : std::unexpected(refused("this state is complete"));
 }
 
-StoreResult<void> StateReplacement::ingest() {
+StoreResult<void> StateReplacement::finish() {
   if (rows_) {
     if (auto ingested = rows_->ingest(); !ingested) {
       return ingested;
@@ -53,7 +53,12 @@ StoreResult<void> StateReplacement::ingest() {
     rows_.reset();
     fresh_.reset();
   }
-  return state_.exchange_with(folder_ / "state");
+  return {};
+}
+
+StoreResult<void> StateReplacement::ingest() {
+  const auto finished = finish();
+  return finished ? state_.exchange_with(folder_ / "state") : finished;
 }
 
 }  // namespace starling

@@ -20,6 +20,7 @@ class StateReplacement final : public CheckpointWriter {
 
   StoreResult<void> put(std::string_view key, std::string_view value) override;
   StoreResult<void> erase(std::string_view key) override;
+  StoreResult<void> finish() override;
   StoreResult<void> ingest() override;
 
  private:

@@ -27,6 +27,10 @@ class FaultyCheckpoint final : public CheckpointWriter {
     auto room = row();
     return room ? writer_->erase(key) : room;
   }
+  StoreResult<void> finish() override {
+    auto room = row();
+    return room ? writer_->finish() : room;
+  }
   StoreResult<void> ingest() override {
     if (!store_.lives()) {
       return died();

@@ -146,6 +146,20 @@ TEST_CASE_TEMPLATE("a checkpoint shows all its rows and its position at once", H
   CHECK(rows_of(harness.store()) == Rows{{apple, "1"}, {pear, "2"}});
 }
 
+TEST_CASE_TEMPLATE("a finished checkpoint shows nothing until it is ingested", Harness,
+                   EVERY_STORE) {
+  Harness harness;
+  Store& store = with_records(harness, 2);
+  must(written(store, 1, {{apple, "1"}})->finish());
+  auto writer = written(store, 2, {{pear, "2"}});
+  must(writer->finish());
+  CHECK(store.state_position() == 0);
+  CHECK(rows_of(store).empty());
+  must(writer->ingest());
+  CHECK(store.state_position() == 2);
+  CHECK(rows_of(store) == Rows{{pear, "2"}});
+}
+
 TEST_CASE_TEMPLATE("a checkpoint that is dropped leaves nothing behind", Harness, EVERY_STORE) {
   Harness harness;
   Store& store = with_records(harness, 2);

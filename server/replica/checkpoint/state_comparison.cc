@@ -291,6 +291,9 @@ StoreResult<std::unique_ptr<CheckpointWriter>> StateComparison::resolve(Store& s
   if (written) {
     written = kept->status();
   }
+  if (written) {
+    written = (*writer)->finish();
+  }
   if (!written) {
     return std::unexpected(written.error());
   }
@@ -343,6 +346,14 @@ StoreResult<bool> read_state_rows(const Snapshot& snapshot, const OriginTable& o
         return all;
       });
   return read ? StoreResult<bool>(all) : std::unexpected(read.error());
+}
+
+std::string_view last_key_of(std::string_view rows) {
+  std::string_view key;
+  for (ByteReader in(rows); in.ok() && !in.at_end(); (void)in.bytes()) {
+    key = in.bytes();
+  }
+  return key;
 }
 
 StoreResult<CodedSymbols> code_rows(const Snapshot& snapshot, const OriginTable& origins,

@@ -67,7 +67,6 @@ class StateComparison {
   [[nodiscard]] StoreResult<std::unique_ptr<CheckpointWriter>> resolve(Store& store);
 
   // -- progress; call these functions between two steps --
-  [[nodiscard]] const std::string& last_key() const { return last_key_; }
   [[nodiscard]] bool complete() const { return own_rows_ == nullptr; }
   // The first thousand registers and totals to which both sides contributed. Valid after `resolve`.
   [[nodiscard]] const std::vector<CellKey>& met() const { return met_; }
@@ -107,5 +106,7 @@ class StateComparison {
                                                 const OriginTable& origins,
                                                 const std::string& after, const RowNumbers* only,
                                                 std::size_t bytes, std::string& rows);
+// The key at which the next slice continues. It means nothing if the rows do not decode.
+[[nodiscard]] std::string_view last_key_of(std::string_view rows);
 
 }  // namespace starling::replica

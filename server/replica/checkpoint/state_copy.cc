@@ -5,6 +5,7 @@
 #include "crdt/mutants.h"
 #include "crdt/varint.h"
 #include "server/replica/base/row_keys.h"
+#include "server/replica/memtable/counts.h"
 
 namespace starling::replica {
 namespace {
@@ -28,12 +29,18 @@ StoreResult<std::unique_ptr<StateCopy>> StateCopy::begin(Store& store, std::stri
     return std::unexpected(StoreError{StoreError::Code::refused,
                                       "it has not seen yet what this node had when it asked"});
   }
-  auto file = store.begin_new_state(place.position);
+  auto file = place.replaces ? store.begin_new_state(place.position)
+                             : store.begin_checkpoint(place.position);
   if (!file) {
     return std::unexpected(file.error());
   }
+  ConflictRows own_rows = std::move(journal);
+  theirs->row.hlc = 0;  // a start restores this clock in full, and that of the peer may be ahead
+  own_rows[checkpoint_key()] = theirs->row.encode();
+  // Without this version, the next checkpoint derives counts and deadlines from the cells (R4.1).
+  own_rows[derived_version_key()] = std::nullopt;
   return std::unique_ptr<StateCopy>(
-      new StateCopy(std::move(*file), std::move(*theirs), std::string(about), std::move(journal)));
+      new StateCopy(std::move(*file), std::move(*theirs), std::move(own_rows)));
 }
 
 StoreResult<void> StateCopy::take(std::string_view rows, bool last) {
@@ -52,11 +59,12 @@ StoreResult<void> StateCopy::take(std::string_view rows, bool last) {
   if (!in.ok()) {
     return undecodable();
   }
-  if (last) {
-    complete_ = true;
-    return put_own_rows();
+  if (!last) {
+    return {};
   }
-  return {};
+  complete_ = true;
+  const auto put = put_own_rows();
+  return put ? file_->finish() : put;
 }
 
 StoreResult<void> StateCopy::take_row(std::string_view key, std::string_view value) {
@@ -75,17 +83,10 @@ StoreResult<void> StateCopy::take_row(std::string_view key, std::string_view val
   return file_->put(key, value);
 }
 
-// Writes the checkpoint row and the conflict journal. Their keys lie between the cells and the
-// answers for retries. The next checkpoint derives counts and deadlines from the cells (R4.1).
+// The keys of these rows lie between the cells and the answers for retries.
 StoreResult<void> StateCopy::put_own_rows() {
-  if (about_.empty()) {
-    return {};
-  }
-  if (auto put = file_->put(checkpoint_key(), std::exchange(about_, {})); !put) {
-    return put;
-  }
-  for (const auto& [key, value] : journal_) {
-    if (auto put = value ? file_->put(key, *value) : StoreResult<void>(); !put) {
+  for (const auto& [key, value] : std::exchange(own_rows_, {})) {
+    if (auto put = value ? file_->put(key, *value) : file_->erase(key); !put) {
       return put;
     }
   }

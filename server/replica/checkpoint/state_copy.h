@@ -1,4 +1,4 @@
-// Replaces a damaged state by a copy of the state of a peer (R7.1).
+// Copies the state of a peer to a node whose own state is empty or damaged (R7.1).
 #pragma once
 
 #include <cstdint>
@@ -13,12 +13,13 @@
 
 namespace starling::replica {
 
-// Says how a copied state fits our log. The copy gets the log position of the damaged state, and
+// Says how a copied state fits our log. The copy gets the log position of our own state, and
 // the records behind it are replayed onto the copy. The peer must have applied everything in
 // `seen`, the V of this node when it chose the position.
 struct CopyPlace {
   std::uint64_t position = 0;
   VersionVector seen;
+  bool replaces = false;  // our state is damaged; false: it is empty
 };
 
 // The rows of the peer arrive in slices, in the order of their keys, and are written unchanged.
@@ -37,28 +38,22 @@ class StateCopy {
   // Takes the next rows of the peer, as in wire::StateRows. `last`: there are no more.
   [[nodiscard]] StoreResult<void> take(std::string_view rows, bool last);
 
-  [[nodiscard]] const std::string& last_key() const { return last_key_; }
   [[nodiscard]] bool complete() const { return complete_; }
   [[nodiscard]] std::uint64_t rows() const { return rows_; }
   [[nodiscard]] const VersionVector& seen() const { return theirs_.seen; }
-  // The file to ingest after the last row.
-  [[nodiscard]] std::shared_ptr<CheckpointWriter> file() const { return file_; }
+  // Hands over the file to ingest. Call this once, after the last row.
+  [[nodiscard]] std::unique_ptr<CheckpointWriter> take_file() { return std::move(file_); }
 
  private:
-  StateCopy(std::shared_ptr<CheckpointWriter> file, StateMeaning theirs, std::string about,
-            ConflictRows journal)
-      : file_(std::move(file)),
-        theirs_(std::move(theirs)),
-        about_(std::move(about)),
-        journal_(std::move(journal)) {}
+  StateCopy(std::unique_ptr<CheckpointWriter> file, StateMeaning theirs, ConflictRows own_rows)
+      : file_(std::move(file)), theirs_(std::move(theirs)), own_rows_(std::move(own_rows)) {}
 
   [[nodiscard]] StoreResult<void> take_row(std::string_view key, std::string_view value);
   [[nodiscard]] StoreResult<void> put_own_rows();
 
-  std::shared_ptr<CheckpointWriter> file_;
+  std::unique_ptr<CheckpointWriter> file_;
   StateMeaning theirs_;
-  std::string about_;  // the checkpoint row of the peer; empty once it is written
-  ConflictRows journal_;
+  ConflictRows own_rows_;  // the rows that are not in the slices; empty once they are written
   std::string last_key_;
   std::uint64_t rows_ = 0;
   bool complete_ = false;
