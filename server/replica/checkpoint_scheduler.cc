@@ -43,6 +43,14 @@ void CheckpointScheduler::request_now() {
   not_before_us_ = 0;
 }
 
+bool CheckpointScheduler::request_unless_running() {
+  if (group_.checkpointing()) {
+    return true;
+  }
+  requested_ = true;
+  return !postponed_ && failure_.empty() && !store_.checkpoint_stalled();
+}
+
 void CheckpointScheduler::note_memory() {
   was_full_ = was_full_ || group_.full();
   started_full_ = started_full_ && group_.full();
@@ -75,6 +83,7 @@ bool CheckpointScheduler::has_waste(Now now) {
 }
 
 void CheckpointScheduler::run(bool postponed, Effects& effects, Now now) {
+  postponed_ = postponed;
   if (!group_.dirty() && !has_waste(now)) {
     dirty_since_us_ = 0;
     requested_ = false;

@@ -29,6 +29,8 @@ class CheckpointScheduler {
   void request() { requested_ = true; }
   // Also skips the pause after a failed checkpoint.
   void request_now();
+  // Returns false if checkpoints fail or are held up. Then nobody should wait for one.
+  [[nodiscard]] bool request_unless_running();
   [[nodiscard]] bool is_requested() const { return requested_; }
 
   // Notes whether memory is full. Call this in each tick, after the requests of clients.
@@ -64,7 +66,8 @@ class CheckpointScheduler {
   PendingEffects& pending_;
 
   bool requested_;
-  bool was_full_ = false;  // at some time since the last checkpoint began
+  bool postponed_ = false;  // in the latest tick
+  bool was_full_ = false;   // at some time since the last checkpoint began
   bool started_full_;
   std::uint64_t dirty_since_us_ = 0;  // 0: clean
   std::uint64_t written_us_ = 0;      // when the log has grown to `log_position_`

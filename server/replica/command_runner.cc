@@ -39,7 +39,7 @@ bool frees_room(const wire::Command& command, const RedisCommands* redis) {
 class CheckedTurns final : public Yielder {
  public:
   CheckedTurns(bool writes, bool frees, Yielder& turns, const Readiness& readiness,
-               const CheckpointScheduler& checkpoints, PendingEffects& pending)
+               CheckpointScheduler& checkpoints, PendingEffects& pending)
       : writes_(writes),
         frees_(frees),
         turns_(turns),
@@ -56,6 +56,9 @@ class CheckedTurns final : public Yielder {
   }
   std::optional<Now> run_off_thread(const std::function<void()>& work) override {
     return checked(turns_.run_off_thread(work));
+  }
+  bool ask_for_checkpoint() override {
+    return checkpoints_.request_unless_running();
   }
 
   std::optional<wire::Error> refusal;
@@ -90,7 +93,7 @@ class CheckedTurns final : public Yielder {
   bool frees_;
   Yielder& turns_;
   const Readiness& readiness_;
-  const CheckpointScheduler& checkpoints_;
+  CheckpointScheduler& checkpoints_;
   PendingEffects& pending_;
 };
 

@@ -32,6 +32,8 @@ class Yielder {
   // Like `yield`, and runs `work` on another thread meanwhile. `work` may only use data that it
   // owns.
   [[nodiscard]] virtual std::optional<Now> run_off_thread(const std::function<void()>& work) = 0;
+  // Makes sure that a checkpoint runs or begins soon. Returns false if that is not possible now.
+  [[nodiscard]] virtual bool ask_for_checkpoint() { return false; }
 };
 
 }  // namespace starling::replica

@@ -166,8 +166,27 @@ class CheckpointRun {
         return written;
       }
     }
-    derived_.follow_key(string.db(), string.existed, string.is_visible);
+    key_.resize(prefix);
+    const auto existed = has_existed(string);
+    if (!existed) {
+      return std::unexpected(existed.error());
+    }
+    derived_.follow_key(string.db(), *existed, string.is_visible);
     return {};
+  }
+
+  // Requires that `key_` is the prefix of the string. A damaged row that a blind write replaces
+  // counts as a key, because checkpoints must go on.
+  [[nodiscard]] StoreResult<bool> has_existed(const PackedObject& string) {
+    if (string.existed != Presence::unknown) {
+      return string.existed == Presence::present;
+    }
+    append_cell_name(key_, {CellKind::string_register, {}});
+    const auto row = base_.snapshot().get(key_);
+    if (!row && row.error().code != StoreError::Code::corruption) {
+      return std::unexpected(row.error());
+    }
+    return !row || row->has_value();
   }
 
   // Decodes a cell of a frozen string. This process has encoded it.

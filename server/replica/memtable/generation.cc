@@ -17,7 +17,10 @@ std::int64_t difference(const ObjectChanges& object) {
 }
 
 std::int64_t difference(const PackedObject& piece) {
-  return (piece.is_visible ? 1 : 0) - (piece.existed ? 1 : 0);
+  if (piece.existed == Presence::unknown) {
+    return 0;
+  }
+  return (piece.is_visible ? 1 : 0) - (piece.existed == Presence::present ? 1 : 0);
 }
 
 }  // namespace
@@ -108,13 +111,35 @@ void Generation::take_in(PackedObject& piece) {
   piece.mark = mark_ & mark_bits;
   pieces_.push_back(piece);
   piece_bytes_ += piece.bytes();
-  keys_[piece.db()].sum += difference(piece);
+  KeyChange& keys = keys_[piece.db()];
+  keys.sum += difference(piece);
+  keys.blind += piece.existed == Presence::unknown ? 1 : 0;
 }
 
 void Generation::let_go(PackedObject& piece) {
   piece.unlink();
   piece_bytes_ -= piece.bytes();
-  keys_[piece.db()].sum -= difference(piece);
+  KeyChange& keys = keys_[piece.db()];
+  keys.sum -= difference(piece);
+  keys.blind -= piece.existed == Presence::unknown ? 1 : 0;
+}
+
+void Generation::note_existence(PackedObject& piece, Presence existed) {
+  let_go(piece);
+  piece.existed = existed;
+  take_in(piece);
+}
+
+std::vector<PackedObject*> Generation::blind_writes(std::uint8_t db) {
+  std::vector<PackedObject*> found;
+  const std::size_t count = keys_[db].blind;
+  // The latest ones are at the end of the list.
+  for (auto piece = pieces_.rbegin(); found.size() < count; ++piece) {
+    if (piece->existed == Presence::unknown && piece->db() == db) {
+      found.push_back(&*piece);
+    }
+  }
+  return found;
 }
 
 void Generation::note_existence(ObjectChanges& object, Presence existed, Presence exists) {

@@ -90,9 +90,12 @@ class Generation {
   struct KeyChange {
     std::int64_t sum = 0;  // over the objects whose existence before and after is known
     std::vector<ObjectChanges*>
-        open;  // all other objects, and perhaps some that were decided since
+        open;               // all other objects, and perhaps some that were decided since
+    std::size_t blind = 0;  // strings whose `existed` is unknown; `sum` leaves them out
     // A kill of the whole database belongs to this generation. So no key existed before it.
     bool emptied = false;
+
+    [[nodiscard]] std::size_t unknown() const { return open.size() + blind; }
   };
 
   // The changes of the object in this generation, or null.
@@ -125,6 +128,9 @@ class Generation {
   // -- packed strings --
   void take_in(PackedObject& piece);
   void let_go(PackedObject& piece);
+  void note_existence(PackedObject& piece, Presence existed);
+  // The strings of a database whose `existed` is unknown.
+  [[nodiscard]] std::vector<PackedObject*> blind_writes(std::uint8_t db);
   [[nodiscard]] Pieces& pieces() { return pieces_; }
   [[nodiscard]] const Pieces& pieces() const { return pieces_; }
   [[nodiscard]] std::size_t piece_bytes() const { return piece_bytes_; }

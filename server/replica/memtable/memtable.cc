@@ -135,8 +135,8 @@ void MemTable::drop(ObjectEntry& entry) {
 }
 
 bool MemTable::came_and_went(const PackedObject& packed) const {
-  return where_is(packed) == Where::live && !packed.is_visible && !packed.existed &&
-         packed.stored_rows == 0;
+  return where_is(packed) == Where::live && !packed.is_visible &&
+         packed.existed == Presence::absent && packed.stored_rows == 0;
 }
 
 void MemTable::drop_if_gone(EntryHeader& object) {

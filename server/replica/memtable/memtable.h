@@ -131,10 +131,16 @@ class MemTable {
   // checkpoint has stored it for W, and each change since has updated it. A dirty object whose
   // existence is unknown is looked up on disk, once.
   [[nodiscard]] StoreResult<std::int64_t> key_count(std::uint8_t db);
-  // Like `key_count`, but looks up at most a few hundred objects. If there are more, it assumes
-  // that each existed before. That is nearly always true: another node has overwritten a key that
-  // is on disk here.
-  [[nodiscard]] StoreResult<std::int64_t> rough_key_count(std::uint8_t db);
+  // Reads at most a few hundred objects. Assumes that each dirty object whose existence is unknown
+  // existed before. That is nearly always true: another node has overwritten a key that is on disk
+  // here. If the stored count is out of date, the estimate comes from a sample.
+  struct KeyEstimate {
+    std::int64_t keys = 0;
+    std::size_t reads = 0;  // about so many objects would `key_count` read
+  };
+  [[nodiscard]] StoreResult<KeyEstimate> estimate_keys(std::uint8_t db);
+  // The number of keys at W. Requires that the derived rows are up to date.
+  [[nodiscard]] StoreResult<std::int64_t> stored_key_count(std::uint8_t db) const;
   // The types and the deadline of a key. Every command asks for them first.
   struct Look {
     std::uint16_t types = 0;      // the types that have a value, as bits of `bit_of`
@@ -151,6 +157,8 @@ class MemTable {
   // The types that have elements, fields or members, as bits of `bit_of`.
   [[nodiscard]] static std::uint16_t types_with_items(const Counts& counts);
   [[nodiscard]] StoreResult<Look> look(const ObjectKey& object);
+  // True if a new text should be written without a `look` (decision 0037).
+  [[nodiscard]] bool prefers_blind_write(const ObjectKey& object) const;
   // The rows that a command on this object reads from the disk: the key of one, or a prefix of
   // several. Nullopt if it reads none.
   [[nodiscard]] std::optional<std::string> missing_rows(const ObjectKey& object) const;
@@ -349,10 +357,12 @@ class MemTable {
   }
   // -- strings, written in one piece (memtable_strings.cc) --
   struct Below {  // a string as it was before the live generation
-    bool existed = false;
+    Presence existed = Presence::absent;
     std::uint8_t stored_rows = 0;  // the rows that it may have on disk
   };
   [[nodiscard]] static Below below_live(const PackedObject* packed, Where where);
+  // True if memory has nothing of the object, and the disk may have a text but nothing else.
+  [[nodiscard]] bool allows_blind_write(const ObjectKey& object) const;
   [[nodiscard]] std::optional<PackedObject*> string_to_change(const ObjectKey& object);
   // These change a string that is packed, or can be packed, and return false for other objects.
   // They require that the writer had seen every op that was applied here. `edit` gets the encoded
@@ -368,6 +378,8 @@ class MemTable {
   bool kill_whole_string(const ObjectKey& object);
   void write_string(const ObjectKey& object, PackedObject* old, const StringCells& cells,
                     bool is_visible);
+  void write_blindly(const ObjectKey& object, const Sibling& text);
+  void put_string(PackedObject::Ptr made, std::uint64_t key_hash, PackedObject* old);
   void kill_strings(const RangeTombstone& marker, bool everything);
   std::size_t thaw_strings(std::size_t most);
   void unfreeze_strings(Generation& frozen);
@@ -479,9 +491,13 @@ class MemTable {
   void forget_existence(ObjectChanges& dirty);
   void freeze_key_counts();
   void unfreeze_key_counts(const Generation& frozen);
-  StoreResult<std::int64_t> count_keys_below(std::uint8_t db, bool looks);
-  StoreResult<std::int64_t> walk_keys(std::uint8_t db);
+  StoreResult<void> know_keys_below(std::uint8_t db);
+  StoreResult<std::optional<std::int64_t>> count_keys_below(std::uint8_t db, bool looks);
+  StoreResult<KeyEstimate> walk_keys(std::uint8_t db, std::size_t most);
   StoreResult<void> settle_existence(std::uint8_t db);
+  StoreResult<void> settle_blind_writes(std::uint8_t db);
+  [[nodiscard]] static StoreResult<bool> has_stored_text(const Snapshot& snapshot,
+                                                         const PackedObject& string);
   [[nodiscard]] static std::vector<ObjectChanges*> in_place_order(
       std::vector<ObjectChanges*> objects);
   [[nodiscard]] StoreResult<Existence> existence_below(const ObjectEntry& entry,

@@ -88,8 +88,10 @@ void MemTable::freeze_key_counts() {
   for (auto below = keys_below_.begin(); below != keys_below_.end();) {
     const Generation::KeyChange& keys = live_.keys()[below->first];
     below->second += keys.sum;
-    const bool known = std::ranges::none_of(
-        keys.open, [](const ObjectChanges* object) { return object->existence_is_open(); });
+    const bool known =
+        keys.blind == 0 && std::ranges::none_of(keys.open, [](const ObjectChanges* object) {
+          return object->existence_is_open();
+        });
     below = known ? std::next(below) : keys_below_.erase(below);
   }
 }
@@ -125,11 +127,9 @@ StoreResult<bool> MemTable::exists(const ObjectKey& object) {
 
 StoreResult<std::int64_t> MemTable::key_count(std::uint8_t db) {
   if (!keys_below_.contains(db)) {
-    const auto below = count_keys_below(db, true);
-    if (!below) {
-      return below;
+    if (auto counted = know_keys_below(db); !counted) {
+      return std::unexpected(counted.error());
     }
-    keys_below_[db] = *below;
   }
   if (auto settled = settle_existence(db); !settled) {
     return std::unexpected(settled.error());
@@ -137,22 +137,52 @@ StoreResult<std::int64_t> MemTable::key_count(std::uint8_t db) {
   return keys_below_.at(db) + live_.keys()[db].sum;
 }
 
-StoreResult<std::int64_t> MemTable::rough_key_count(std::uint8_t db) {
-  constexpr std::size_t few = 1'000;
+StoreResult<MemTable::KeyEstimate> MemTable::estimate_keys(std::uint8_t db) {
+  constexpr std::size_t sample = 256;
   const Generation::KeyChange& keys = live_.keys()[db];
-  const bool is_known_below = keys_below_.contains(db);
-  if (keys.open.size() < few &&
-      (is_known_below || frozen_ == nullptr || frozen_->changes.keys()[db].open.size() < few)) {
-    return key_count(db);
+  if (const auto below = keys_below_.find(db); below != keys_below_.end()) {
+    return KeyEstimate{below->second + keys.sum, keys.unknown()};
   }
-  const StoreResult<std::int64_t> below =
-      is_known_below ? keys_below_.at(db) : count_keys_below(db, false);
-  return below ? StoreResult<std::int64_t>(*below + keys.sum) : below;
+  const auto below = count_keys_below(db, false);
+  if (!below) {
+    return std::unexpected(below.error());
+  }
+  if (!*below) {
+    return walk_keys(db, sample);
+  }
+  const std::size_t frozen = frozen_ != nullptr ? frozen_->changes.keys()[db].unknown() : 0;
+  return KeyEstimate{**below + keys.sum, keys.unknown() + frozen};
+}
+
+StoreResult<std::int64_t> MemTable::stored_key_count(std::uint8_t db) const {
+  const auto row = store_.get(key_count_key(db));
+  return row ? StoreResult<std::int64_t>(decode_key_count(*row)) : std::unexpected(row.error());
+}
+
+StoreResult<void> MemTable::know_keys_below(std::uint8_t db) {
+  const auto below = count_keys_below(db, true);
+  if (!below) {
+    return std::unexpected(below.error());
+  }
+  if (*below) {
+    keys_below_[db] = **below;
+    return {};
+  }
+  if (auto settled = settle_existence(db); !settled) {
+    return settled;
+  }
+  const auto all = walk_keys(db, SIZE_MAX);
+  if (!all) {
+    return std::unexpected(all.error());
+  }
+  keys_below_[db] = all->keys - live_.keys()[db].sum;
+  return {};
 }
 
 // The keys before the live generation: the stored count, and the change by the frozen generation.
 // `looks`: finds out which frozen objects have come or gone. Otherwise they count as before.
-StoreResult<std::int64_t> MemTable::count_keys_below(std::uint8_t db, bool looks) {
+// nullopt: only a walk can tell.
+StoreResult<std::optional<std::int64_t>> MemTable::count_keys_below(std::uint8_t db, bool looks) {
   const auto snapshot = store_.snapshot();
   const auto version = snapshot->get(derived_version_key());
   const auto row = snapshot->get(key_count_key(db));
@@ -168,7 +198,7 @@ StoreResult<std::int64_t> MemTable::count_keys_below(std::uint8_t db, bool looks
   if (tombstones_.any_wide_over(db) ||
       (!emptied &&
        (*version != derived_version || (is_frozen && frozen_->tombstones.any_wide_over(db))))) {
-    return walk_keys(db);
+    return std::nullopt;
   }
   std::int64_t count = emptied ? 0 : decode_key_count(*row);
   if (!is_frozen) {
@@ -179,8 +209,15 @@ StoreResult<std::int64_t> MemTable::count_keys_below(std::uint8_t db, bool looks
   if (!looks) {
     return count;
   }
-  const auto rows = snapshot->scan(encode_key_hash(only_group, 0), meta_prefix);
   // Nothing is noted in the frozen generation, because the checkpoint job reads it, too.
+  for (const PackedObject* string : frozen_->changes.blind_writes(db)) {
+    const auto existed = has_stored_text(*snapshot, *string);
+    if (!existed) {
+      return std::unexpected(existed.error());
+    }
+    count += (string->is_visible ? 1 : 0) - (*existed ? 1 : 0);
+  }
+  const auto rows = snapshot->scan(encode_key_hash(only_group, 0), meta_prefix);
   for (const ObjectChanges* open : in_place_order(keys.open)) {
     if (!open->existence_is_open()) {
       continue;
@@ -198,14 +235,13 @@ StoreResult<std::int64_t> MemTable::count_keys_below(std::uint8_t db, bool looks
   return count;
 }
 
-// Counts all keys, and takes away those that the live generation adds.
-StoreResult<std::int64_t> MemTable::walk_keys(std::uint8_t db) {
-  if (auto settled = settle_existence(db); !settled) {
-    return std::unexpected(settled.error());
-  }
-  std::int64_t count = -live_.keys()[db].sum;
+// Counts the keys among the first `most` objects. These come in the order of their hashes, so the
+// hash of the next one tells which share of all objects they are.
+StoreResult<MemTable::KeyEstimate> MemTable::walk_keys(std::uint8_t db, std::size_t most) {
+  KeyEstimate found;
   ObjectWalk walk(*this, 0);
-  for (; walk.valid(); walk.next()) {
+  for (; walk.valid() && found.reads < most; walk.next()) {
+    ++found.reads;
     if (walk.object().db != db) {
       continue;
     }
@@ -215,13 +251,25 @@ StoreResult<std::int64_t> MemTable::walk_keys(std::uint8_t db) {
     if (!seen) {
       return std::unexpected(seen.error());
     }
-    count += finder.exists() ? 1 : 0;
+    found.keys += finder.exists() ? 1 : 0;
   }
-  return walk.status() ? StoreResult<std::int64_t>(count) : std::unexpected(walk.status().error());
+  if (!walk.status()) {
+    return std::unexpected(walk.status().error());
+  }
+  if (!walk.valid()) {
+    return found;
+  }
+  const double times = static_cast<double>(std::uint64_t{1} << key_hash_bits) /
+                       static_cast<double>(walk.place() + 1);
+  return KeyEstimate{static_cast<std::int64_t>(static_cast<double>(found.keys) * times),
+                     static_cast<std::size_t>(static_cast<double>(found.reads) * times)};
 }
 
 // Finds out of which changed keys the number of keys is not known, whether they exist and existed.
 StoreResult<void> MemTable::settle_existence(std::uint8_t db) {
+  if (auto settled = settle_blind_writes(db); !settled) {
+    return settled;
+  }
   Generation::KeyChange& keys = live_.keys()[db];
   if (keys.open.empty()) {
     return {};
@@ -260,6 +308,26 @@ StoreResult<void> MemTable::settle_existence(std::uint8_t db) {
   }
   keys.open.clear();
   return {};
+}
+
+// No checkpoint has written these keys since, so any snapshot has their old rows.
+StoreResult<void> MemTable::settle_blind_writes(std::uint8_t db) {
+  const std::vector<PackedObject*> strings = live_.blind_writes(db);
+  const auto snapshot = strings.empty() ? nullptr : store_.snapshot();
+  for (PackedObject* string : strings) {
+    const auto existed = has_stored_text(*snapshot, *string);
+    if (!existed) {
+      return std::unexpected(existed.error());
+    }
+    live_.note_existence(*string, presence(*existed));
+  }
+  return {};
+}
+
+StoreResult<bool> MemTable::has_stored_text(const Snapshot& snapshot, const PackedObject& string) {
+  const auto row =
+      snapshot.get(encode_cell_key(only_group, {string.object(), {CellKind::string_register, {}}}));
+  return row ? StoreResult<bool>(row->has_value()) : std::unexpected(row.error());
 }
 
 // So that their rows are read forward.

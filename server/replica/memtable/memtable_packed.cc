@@ -52,7 +52,7 @@ ObjectEntry& MemTable::unpack(PackedObject& packed) {
 void MemTable::unpack_dirty(PackedObject& packed, Where where, ObjectEntry& entry) {
   const Below below = below_live(&packed, where);
   const bool is_visible = packed.is_visible;
-  ObjectChanges& object = enter_live(entry, presence(below.existed));
+  ObjectChanges& object = enter_live(entry, below.existed);
   entry.unlink();
   for (const CellKind kind : string_kinds) {
     const std::string_view cell = packed.cell(kind);

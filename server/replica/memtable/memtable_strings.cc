@@ -26,9 +26,9 @@ MemTable::Below MemTable::below_live(const PackedObject* packed, Where where) {
     return {};
   }
   const std::uint8_t stored = where == Where::clean ? std::uint8_t{0} : packed->stored_rows;
-  return where == Where::live
-             ? Below{packed->existed, stored}
-             : Below{packed->is_visible, static_cast<std::uint8_t>(stored | packed->string_rows())};
+  return where == Where::live ? Below{packed->existed, stored}
+                              : Below{presence(packed->is_visible),
+                                      static_cast<std::uint8_t>(stored | packed->string_rows())};
 }
 
 // ---------------------------------------------------------------- changes
@@ -109,15 +109,56 @@ void MemTable::write_string(const ObjectKey& object, PackedObject* old, const St
   if (!mutant("string_forgets_rows")) {
     made->stored_rows = below.stored_rows & all_string_rows;
   }
-  PackedObject* fresh = nullptr;
+  put_string(std::move(made), hash_of(object), old);
+}
+
+// While memory has room, the read is worth its cost: it keeps the number of keys known. A blind
+// write leaves its read to the checkpoint. So writers read again if checkpoints fall behind, which
+// slows them down before memory is full and all of them have to wait.
+bool MemTable::prefers_blind_write(const ObjectKey& object) const {
+  const std::size_t half = limits_.memory_bytes / 2;
+  return bytes() > half &&
+         (frozen_ == nullptr || frozen_->changes.bytes() + live_.bytes() < half) &&
+         allows_blind_write(object);
+}
+
+// A range tombstone would leave open whether the row on disk counts as a key.
+bool MemTable::allows_blind_write(const ObjectKey& object) const {
+  const auto [entry, packed] = find(object);
+  if (entry != nullptr || packed != nullptr) {
+    return false;
+  }
   const std::uint64_t key_hash = hash_of(object);
+  return stored_.may_hold(key_hash) &&
+         (!stored_.may_hold_beyond_text(key_hash) || mutant("blind_over_anything")) &&
+         !tombstones_.cover(object) && (frozen_ == nullptr || !frozen_->tombstones.cover(object));
+}
+
+// The writer had seen the text on disk, so the new one replaces it, whatever it is.
+void MemTable::write_blindly(const ObjectKey& object, const Sibling& text) {
+  constexpr CellKind kind = CellKind::string_register;
+  changed_cell_.clear();
+  append_stored(changed_cell_, kind, text, origins_);
+  StringCells cells;
+  cells[index_of(kind)] = changed_cell_;
+  PackedObject::Ptr made = PackedObject::make(object, cells);
+  made->used = true;
+  made->existed = mutant("blind_write_existed") ? Presence::present : Presence::unknown;
+  made->stored_rows = string_row(kind);
+  put_string(std::move(made), hash_of(object), nullptr);
+}
+
+// Makes a new version of a string a part of the live generation. `old` is null if there is none.
+void MemTable::put_string(PackedObject::Ptr made, std::uint64_t key_hash, PackedObject* old) {
   note_dirty(key_hash, old == nullptr);
   if (!key_lists_.empty()) {
-    key_lists_.wrote(object, key_hash);
+    key_lists_.wrote(made->object(), key_hash);
   }
+  PackedObject* fresh = nullptr;
   if (old == nullptr) {
     fresh = &objects_.add(std::move(made), key_hash);
   } else {
+    const Where where = where_is(*old);
     fresh = &objects_.replace(*old, std::move(made));
     if (where == Where::live) {
       live_.let_go(*old);
@@ -136,10 +177,15 @@ bool MemTable::assign_string(const CellKey& key, const Sibling& sibling) {
   if (sibling.bytes.size() > most_packed_bytes) {
     return false;  // too large: do not copy it into the scratch buffer, which would stay that large
   }
-  return change_string(key, [&](std::string_view, std::string& now) {
+  const bool changed = change_string(key, [&](std::string_view, std::string& now) {
     append_stored(now, key.cell.kind(), sibling, origins_);
     return true;
   });
+  if (changed || key.cell.kind() != CellKind::string_register || !allows_blind_write(key.object)) {
+    return changed;
+  }
+  write_blindly(key.object, sibling);
+  return true;
 }
 
 bool MemTable::kill_string(const CellKey& key) {
@@ -265,10 +311,10 @@ void MemTable::unfreeze_strings(Generation& frozen) {
     const PackedObject::Ptr old(&piece);
     const auto [entry, newer] = find(piece.object());
     if (newer != nullptr && where_is(*newer) == Where::live) {
-      live_.let_go(*newer);
-      newer->existed = piece.existed;
       newer->stored_rows |= piece.stored_rows;
-      live_.take_in(*newer);
+      if (!live_.keys()[piece.db()].emptied) {
+        live_.note_existence(*newer, piece.existed);
+      }
     } else if (ObjectChanges* const object = live_.object(entry)) {
       // A kill may have been applied since.
       live_.note_existence(*object, Presence::unknown, object->exists);

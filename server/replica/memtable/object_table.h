@@ -49,7 +49,7 @@ struct ObjectEntry
     : EntryHeader,
       boost::intrusive::list_base_hook<boost::intrusive::link_mode<boost::intrusive::auto_unlink>> {
   ObjectEntry(ObjectKey its_key, std::uint64_t its_place)
-      : EntryHeader(false), key(std::move(its_key)), key_hash(its_place) {}
+      : EntryHeader(false, false), key(std::move(its_key)), key_hash(its_place) {}
 
   const ObjectKey key;
   const std::uint64_t key_hash;  // hash_key(key)

@@ -62,11 +62,10 @@ void PackedObject::put_row(std::string& rows, const Row& row) {
 }
 
 PackedObject::PackedObject(const ObjectKey& key, std::size_t rows_size, bool is_string)
-    : EntryHeader(true),
+    : EntryHeader(true, is_string),
       db_(key.db),
       key_size_(key.key.size() & key_size_mask),
-      rows_size_(rows_size & most_row_bytes),
-      is_string_(is_string ? 1 : 0) {
+      rows_size_(rows_size & most_row_bytes) {
   key.key.view().copy(reinterpret_cast<char*>(this + 1), key.key.size());
 }
 

@@ -13,14 +13,16 @@
 
 #include "crdt/allocated.h"
 #include "crdt/cell_key.h"
+#include "server/replica/memtable/counts.h"
 
 namespace starling::replica {
 
 // The common base of the two forms in which memory has an object: `PackedObject` and `ObjectEntry`
 // (object_table.h).
 struct EntryHeader {
-  explicit EntryHeader(bool as_rows) : packed(as_rows) {}
-  const bool packed;
+  EntryHeader(bool as_rows, bool is_string) : packed(as_rows), packed_string(is_string) {}
+  const bool packed : 1;
+  const bool packed_string : 1;
 };
 
 // The cells that a string may have: at most one of each kind, in this order.
@@ -89,7 +91,7 @@ class PackedObject : public boost::intrusive::list_base_hook<
   }
 
   // -- strings, also those of which only a deadline or a tombstone is left --
-  [[nodiscard]] bool is_string() const { return is_string_; }
+  [[nodiscard]] bool is_string() const { return packed_string; }
   [[nodiscard]] StringCells cells() const;
   [[nodiscard]] std::string_view cell(CellKind kind) const;
   // The cells that the string has, as bits of `string_row`.
@@ -110,17 +112,20 @@ class PackedObject : public boost::intrusive::list_base_hook<
   std::uint8_t db_;  // separates the fields that change from those that a checkpoint reads
 
  public:
-  bool existed : 1 = false;  // the key existed before this generation
+  // The key before this generation. Unknown after a blind write, until somebody reads the disk.
+  Presence existed : 2 = Presence::absent;
   // Cells that may exist on disk before this generation is, as bits of `string_row`
   std::uint8_t stored_rows : 3 = 0;
-  bool is_visible : 1 = true;  // the object has a value, not only attributes such as a deadline
 
  private:
   std::uint8_t string_rows_ : 3 = 0;
   std::uint32_t key_size_ : 17;
   std::uint32_t rows_size_ : 14;
-  std::uint32_t is_string_ : 1;
 
+ public:
+  bool is_visible : 1 = true;  // the object has a value, not only attributes such as a deadline
+
+ private:
   PackedObject(const ObjectKey& key, std::size_t rows_size, bool is_string);
   ~PackedObject() = default;
   [[nodiscard]] static void* room(const ObjectKey& key, std::size_t rows_size);

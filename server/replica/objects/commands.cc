@@ -47,7 +47,9 @@ class Execution {
       : tx_(transaction),
         command_(command),
         limits_(limits),
-        object_(transaction, {command.db, command.key}) {}
+        object_(command.code == CommandCode::set
+                    ? Object(transaction, {command.db, command.key}, Object::ToOverwrite{})
+                    : Object(transaction, {command.db, command.key})) {}
 
   Result run() {
     if (auto error = command_.code == CommandCode::restore ? std::nullopt : check_limits()) {

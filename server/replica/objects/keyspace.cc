@@ -204,15 +204,41 @@ std::int64_t key_count(Transaction& transaction, std::uint8_t db) {
   return transaction.error() ? 0 : count;
 }
 
-std::int64_t rough_key_count(Transaction& transaction, std::uint8_t db) {
+namespace {
+
+// The estimate of the keys if an exact count would need more reads than `most`; otherwise nullopt.
+std::optional<std::int64_t> estimate_if_slow(Transaction& transaction, std::uint8_t db,
+                                             std::size_t most) {
   if (transaction.error() || !transaction.empty()) {
+    return std::nullopt;
+  }
+  const auto estimate = transaction.memtable().estimate_keys(db);
+  if (!estimate) {
+    transaction.fail(estimate.error());
+  }
+  return estimate && estimate->reads > most ? std::optional(estimate->keys) : std::nullopt;
+}
+
+}  // namespace
+
+std::int64_t rough_key_count(Transaction& transaction, std::uint8_t db) {
+  constexpr std::size_t few = 1'000;
+  const auto estimate = estimate_if_slow(transaction, db, few);
+  return estimate ? *estimate : key_count(transaction, db);
+}
+
+std::int64_t patient_key_count(Transaction& transaction, std::uint8_t db) {
+  constexpr std::size_t few = 5'000;
+  const auto is_slow = [&] { return estimate_if_slow(transaction, db, few).has_value(); };
+  if (!is_slow() || !transaction.await_checkpoint() || !is_slow()) {
     return key_count(transaction, db);
   }
-  const auto count = transaction.memtable().rough_key_count(db);
-  if (!count) {
-    transaction.fail(count.error());
+  // Many keys have changed again. The count of the checkpoint was true while this command ran.
+  const auto stored = transaction.memtable().stored_key_count(db);
+  if (!stored) {
+    transaction.fail(stored.error());
   }
-  return count.value_or(0);
+  return stored.value_or(0);
 }
 
 namespace {
@@ -254,7 +280,7 @@ std::optional<ListedKey> random_key(Transaction& transaction, std::uint8_t db,
   constexpr std::uint64_t keys_per_window = 8;
   constexpr std::uint64_t bound = 40;  // the most keys in one window: once in 10^14 there are more
   constexpr int tries = 64;
-  const auto count = static_cast<std::uint64_t>(key_count(transaction, db));
+  const auto count = static_cast<std::uint64_t>(patient_key_count(transaction, db));
   if (count == 0 || transaction.error()) {
     return std::nullopt;
   }

@@ -38,7 +38,10 @@ struct KeyPage {
 // The number of keys in a database. Expired keys count until they are killed, as in Redis. The
 // number needs no walk: it is the count at the last checkpoint plus all changes since (R4.1).
 [[nodiscard]] std::int64_t key_count(Transaction& transaction, std::uint8_t db);
-// For figures that people look at: see MemTable::rough_key_count.
+// The same, but if the count needs many reads, the command waits for a checkpoint, which counts on
+// another thread. That happens after a state transfer, and while peers write to keys on the disk.
+[[nodiscard]] std::int64_t patient_key_count(Transaction& transaction, std::uint8_t db);
+// For figures that people look at. If the count needs many reads, returns MemTable::estimate_keys.
 [[nodiscard]] std::int64_t rough_key_count(Transaction& transaction, std::uint8_t db);
 
 // A random visible key, each with the same probability (decision 0005); nullopt if there is none.

@@ -23,6 +23,13 @@ Object::Object(Transaction& transaction, ObjectKey key) : tx_(transaction), key_
   look();
 }
 
+Object::Object(Transaction& transaction, ObjectKey key, ToOverwrite /*tag*/)
+    : tx_(transaction), key_(std::move(key)) {
+  if (!tx_.memtable().prefers_blind_write(key_) || tx_.has_changed(key_)) {
+    look();
+  }
+}
+
 void Object::look() {
   const MemTable::Look look = tx_.look(key_);
   types_ = look.types;

@@ -314,6 +314,10 @@ void Transaction::run_off_thread(const std::function<void()>& work) {
   }
 }
 
+bool Transaction::await_checkpoint() {
+  return !error_ && spend(SIZE_MAX) && turns() != nullptr && long_run_->await_checkpoint();
+}
+
 void Transaction::together(const std::function<void()>& write) {
   part();
   ++walks_;  // the command may not pause within `write`

@@ -30,6 +30,9 @@ class LongRun : public Yielder {
  public:
   // Writes the ops of the transaction as an entry. Then other commands may run.
   virtual void write_part(Transaction& transaction) = 0;
+  // Pauses until the state on disk has all changes so far, and its derived rows. Returns false if
+  // no checkpoint can be expected, or if the command must stop.
+  virtual bool await_checkpoint() = 0;
   // The objects that the entries so far have changed. An object may be listed several times.
   std::vector<ObjectKey> written;
 };
@@ -80,6 +83,9 @@ class Transaction {
   // Runs work that does not use the transaction, such as sorting a million names. In a long command
   // it runs on another thread, and other commands run meanwhile.
   void run_off_thread(const std::function<void()>& work);
+  // Like LongRun::await_checkpoint, and makes the command a long command first. Returns false also
+  // if the command may not pause, as in MULTI.
+  [[nodiscard]] bool await_checkpoint();
   // Keeps all ops of `write` in one entry, even if the command is written as several. For cells
   // that mean nothing without each other.
   void together(const std::function<void()>& write);

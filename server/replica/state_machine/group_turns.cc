@@ -50,6 +50,20 @@ class Group::RunInTurns final : public LongRun {
     }
   }
 
+  bool await_checkpoint() override {
+    const std::uint64_t position = group_.log_position() + (group_.has_record() ? 1 : 0);
+    while (group_.store_.state_position() < position || group_.underived()) {
+      if (!turns_.ask_for_checkpoint()) {
+        return false;
+      }
+      if (!yield_until_writable()) {
+        transaction_->fail(stopped());
+        return false;
+      }
+    }
+    return true;
+  }
+
  private:
   std::optional<Now> go_on(std::optional<Now> now) {
     if (now) {

@@ -217,7 +217,7 @@ void keys(Call& call) {
   call.tx->discard(std::move(found), count);
 }
 
-void dbsize(Call& call) { call.reply.integer(replica::key_count(*call.tx, call.db)); }
+void dbsize(Call& call) { call.reply.integer(replica::patient_key_count(*call.tx, call.db)); }
 
 void randomkey(Call& call) {
   const auto key =

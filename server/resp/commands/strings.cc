@@ -52,6 +52,10 @@ std::optional<Object> text_at(Call& call, std::string_view key) {
   return object;
 }
 
+Object to_overwrite(const Call& call, std::string_view key) {
+  return {*call.tx, ObjectKey{call.db, key}, Object::ToOverwrite{}};
+}
+
 // Replaces the whole value and keeps the deadline.
 void rewrite(Object& object, std::string value) {
   object.create(ObjectType::string);
@@ -158,7 +162,8 @@ void set(Call& call) {
   if (!options) {
     return;
   }
-  Object object = call.object(call[1]);
+  const bool reads = options->get || options->if_absent || options->if_present;
+  Object object = reads ? call.object(call[1]) : to_overwrite(call, call[1]);
   // Only now, because a long command may have paused for longer than the time to live.
   std::optional<std::int64_t> deadline;
   if (options->unit) {
@@ -181,7 +186,7 @@ void set(Call& call) {
     return;
   }
   if (deadline && *deadline <= call.tx->now_ms()) {
-    object.erase();  // it has expired already
+    call.object(call[1]).erase();  // it has expired already
   } else {
     replace(object, call[2], options->keep_deadline || deadline);
     if (deadline) {
@@ -204,7 +209,7 @@ void setnx(Call& call) {
 }
 
 void set_with_time(Call& call, ExpireUnit unit) {
-  Object object = call.object(call[1]);
+  Object object = to_overwrite(call, call[1]);
   const auto deadline = expire_time(call, 2, unit, true);
   if (!deadline) {
     return;
@@ -277,7 +282,7 @@ void mset(Call& call) {
     return;
   }
   for (std::size_t i = 1; i < call.size(); i += 2) {
-    Object object = call.object(call[i]);
+    Object object = to_overwrite(call, call[i]);
     replace(object, call[i + 1]);
   }
   call.reply.ok();

@@ -300,7 +300,11 @@ TEST_CASE("a rough number of keys counts cold keys that others have written agai
       a.run(set("key" + std::to_string(i), value));
     }
   };
-  const auto rough = [&] { return b->memtable().rough_key_count(0).value(); };
+  const auto rough = [&] {
+    std::int64_t count = 0;
+    b.work([&](Transaction& transaction) { count = rough_key_count(transaction, 0); });
+    return count;
+  };
   write("v");
   b.pull_from(a);
   b.checkpoint();

@@ -26,6 +26,9 @@ class TestTurns final : public replica::Yielder {
     work();
     return yield();
   }
+  [[nodiscard]] bool ask_for_checkpoint() override { return has_checkpoints; }
+
+  bool has_checkpoints = true;  // the function of the test runs them
 
  private:
   std::function<bool()> others_;
