@@ -101,12 +101,13 @@ Cost reconcile(Store& asks, Store& lends) {
   std::shared_ptr<const Snapshot> snapshot;
   std::uint32_t symbols = replica::first_symbols;
   std::string wanted;
+  std::string after;
   while (comparison == nullptr || !comparison->complete()) {
     const double begin_s = cpu_seconds();
     SnapshotJob::Params params;
     params.kind = replica::SnapshotJobKind::rows;
     params.snapshot = snapshot;
-    params.cursor = comparison == nullptr ? "" : comparison->last_key();
+    params.cursor = after;
     params.limit = 1u << 20;
     params.symbols = symbols;
     params.only =
@@ -115,6 +116,7 @@ Cost reconcile(Store& asks, Store& lends) {
     if (page.error) {
       throw Failure(page.error->message);
     }
+    after = replica::last_key_of(page.rows);
     const double sent = cpu_seconds();
     snapshot = page.snapshot;
     ++cost.round_trips;

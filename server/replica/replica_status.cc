@@ -110,7 +110,7 @@ View Replica::Impl::view(Now now) const {
     } else {
       (readiness_.joined() ? view.degraded_reasons : view.not_ready_reasons)
           .push_back("no log reaches back to what this node lacks: it takes over the state of " +
-                     name + ", " + percent + " % compared");
+                     name + ", " + percent + (transfer_.copies() ? " % copied" : " % compared"));
     }
   }
   const std::string& failure = transfer_.failure();

@@ -110,7 +110,8 @@ void SnapshotPages::read(const ClientRequest& request, const wire::Command& comm
       const auto pin = pinned_.find(in.be<std::uint64_t>());
       if (!in.ok() || pin == pinned_.end()) {
         pending_.refuse(request, {wire::ErrorCode::bad_request,
-                                  "this was not continued for too long; start it again"});
+                                  "this was not continued for too long, or the node has replaced "
+                                  "its state; start it again"});
         return;
       }
       pin->second.used_us = now.monotonic_us;

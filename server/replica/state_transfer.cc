@@ -41,33 +41,35 @@ ConflictRows all_conflict_rows(const ConflictJournal& journal) {
 
 struct StateTransfer::Transfer {
   enum class Step : std::uint8_t {
-    asking,     // requests the rows behind `after` from the peer
-    settling,   // rows have arrived; the first ones wait for a checkpoint up to `position`
-    comparing,  // a job compares the rows with ours, or copies them; the next ones are on their way
-    closing,    // all rows were compared; one more checkpoint shortens the replay
-    resolving,  // a job writes the file that joins both states; no checkpoint may begin
+    asking,      // requests the rows behind `after` from the peer
+    settling,    // rows have arrived; a join first waits for a checkpoint up to `position`
+    comparing,   // a job compares or copies the rows; the next ones are on their way
+    closing,     // all rows are here; a join waits for one more checkpoint, to shorten the replay
+    resolving,   // a job writes the file that joins both states
     installing,  // the file waits for the end of long commands
   };
   std::uint64_t node = 0;
   std::string name;
   Step step = Step::asking;
   std::uint64_t snapshot = 0;  // its id at the peer
-  std::string after;           // the last key that has arrived
+  std::string after;           // the key behind which the latest request begins
   std::uint64_t salt = 0;
   std::uint32_t symbols = 0;   // number of coded symbols to request; they tell which rows differ
   std::string only;            // the rows that differ; the peer sends no others
   wire::StateRows rows;        // the latest slice
   std::uint64_t position = 0;  // in the log: a checkpoint must reach it first
   std::shared_ptr<StateComparison> comparison;  // null while a job has it
-  std::shared_ptr<const CopyPlace>
-      place;                        // where a copy joins our log; null: the states are joined
-  std::shared_ptr<StateCopy> copy;  // instead of the comparison
+  std::shared_ptr<const CopyPlace> place;       // where a copy meets our log; null for a join
+  std::shared_ptr<StateCopy> copy;              // instead of the comparison
   std::shared_ptr<CheckpointWriter> file;
   std::uint64_t begun_us = 0;
   std::uint64_t asked_us = 0;  // 0: not yet
   std::uint64_t heard_us = 0;
   std::uint64_t bytes = 0;
   std::uint64_t different = 0;
+
+  [[nodiscard]] bool replaces() const { return place != nullptr && place->replaces; }
+  [[nodiscard]] bool is_first_copy() const { return place != nullptr && !place->replaces; }
 };
 
 StateTransfer::StateTransfer(Store& store, const Config& config, Group& group,
@@ -95,14 +97,20 @@ bool StateTransfer::installs() const {
 bool StateTransfer::installs_replacement() const { return installs() && replaces(); }
 
 bool StateTransfer::blocks_checkpoints() const {
-  return transfer_ != nullptr && (transfer_->step >= Transfer::Step::resolving || is_first_copy());
+  if (transfer_ == nullptr) {
+    return false;
+  }
+  // A replacement waits for long commands, and these for room in memory. Its file does not depend
+  // on our state (scenario replaced_beside_long_write).
+  if (replaces() && group_.full() && !mutant("replacement_holds_writes")) {
+    return false;
+  }
+  return transfer_->step >= Transfer::Step::resolving || transfer_->is_first_copy();
 }
 
-bool StateTransfer::replaces() const {
-  return transfer_->place != nullptr && transfer_->place->replaces;
-}
+bool StateTransfer::replaces() const { return transfer_->replaces(); }
 
-bool StateTransfer::is_first_copy() const { return transfer_->place != nullptr && !replaces(); }
+bool StateTransfer::copies() const { return transfer_->place != nullptr; }
 
 bool StateTransfer::has_nothing() const {
   return (group_.applied().empty() || mutant("copy_over_own_state")) && !group_.dirty() &&
@@ -126,9 +134,12 @@ std::optional<View::StateSync> StateTransfer::progress() const {
 
 void StateTransfer::run(bool in_turns, Effects& effects, Now now) {
   using Step = Transfer::Step;
-  if (transfer_ != nullptr && is_first_copy() && transfer_->step != Step::comparing &&
+  if (transfer_ != nullptr && transfer_->is_first_copy() && transfer_->step != Step::comparing &&
       !has_nothing()) {
-    end();  // the write needs checkpoints, and the copy has their file
+    // The write needs checkpoints, and the copy holds the only checkpoint writer.
+    pending_.report(Severity::info, "a client has written, so the copy of the state of " +
+                                        transfer_->name + " ends, and both states are joined");
+    end();
   }
   if (transfer_ == nullptr) {
     damage_.is_noted() ? begin_replacement(now) : begin(now);
@@ -145,12 +156,12 @@ void StateTransfer::run(bool in_turns, Effects& effects, Now now) {
       ask_for_rows(now);
       break;
     case Step::settling:
-      if (transfer.place != nullptr || settled(effects)) {
+      if (copies() || settled(effects)) {
         start_job(effects);
       }
       break;
     case Step::closing:
-      if (transfer.place != nullptr) {
+      if (copies()) {
         transfer.file = transfer.copy->take_file();
         transfer.step = Step::installing;
         pending_.want_tick();
@@ -171,7 +182,7 @@ void StateTransfer::run(bool in_turns, Effects& effects, Now now) {
       }
       if (!in_turns && !group_.locks().any()) {
         effects.install_state = true;
-      } else if (group_.full() && transfer.place == nullptr) {
+      } else if (group_.full() && !copies()) {
         // The long commands wait for a checkpoint, which waits for this file. To end this deadlock,
         // drop the file and write it again after the checkpoint.
         transfer.file.reset();
@@ -188,7 +199,7 @@ void StateTransfer::run(bool in_turns, Effects& effects, Now now) {
 void StateTransfer::start_job(Effects& effects) {
   Transfer& transfer = *transfer_;
   transfer.step = Transfer::Step::comparing;
-  if (transfer.place == nullptr) {
+  if (!copies()) {
     effects.state_job = std::make_unique<StateJob>(std::move(transfer.comparison),
                                                    std::move(transfer.rows), transfer.salt);
     return;
@@ -214,8 +225,10 @@ void StateTransfer::begin(Now now) {
   transfer.name = member != nullptr ? member->name : std::to_string(transfer.node);
   transfer.begun_us = transfer.heard_us = now.monotonic_us;
   transfer.salt = splitmix64(config_.random_seed ^ now.monotonic_us);
-  transfer.symbols = group_.applied().empty() ? 0 : first_symbols;  // a new node needs all rows
-  if (has_nothing()) {
+  // A node that was empty needs all rows, also if a write has just ended its copy.
+  const bool was_empty = std::exchange(began_empty_, has_nothing());
+  transfer.symbols = was_empty || group_.applied().empty() ? 0 : first_symbols;
+  if (began_empty_) {
     transfer.place = std::make_shared<const CopyPlace>(CopyPlace{store_.state_position(), {}});
   }
   group_.pause_peers(true);
@@ -391,7 +404,7 @@ void StateTransfer::end() {
 
 StoreResult<bool> StateTransfer::install(Now now) {
   pending_.want_tick();
-  if (!blocks_checkpoints() || transfer_->file == nullptr || group_.has_record()) {
+  if (!installs() || group_.has_record()) {
     return false;
   }
   const auto ingested = transfer_->file->ingest();
@@ -417,9 +430,10 @@ StoreResult<bool> StateTransfer::install(Now now) {
     return std::unexpected(reloaded.error());
   }
   failure_.clear();
+  began_empty_ = false;
   VersionVector leapt;  // entries that came with the state and not through our log
   if (transfer->copy != nullptr) {
-    leapt = transfer->copy->seen();  // the index of our log is gone with the old state
+    leapt = transfer->copy->seen();  // the new state has no index of our log
   } else {
     group_.note_conflicts_in(transfer->comparison->met());
     for (const auto& c : group_.applied().components()) {
@@ -434,12 +448,13 @@ StoreResult<bool> StateTransfer::install(Now now) {
   checkpoints_.request_now();  // it computes the derived data again
   failures_ = 0;
   ++completed_;
-  pending_.report(Severity::info,
-                  "took over the state of " + transfer->name + ": " +
-                      std::to_string(transfer->different) + " rows were different, " +
-                      std::to_string(transfer->bytes) + " bytes came in " +
-                      std::to_string((now.monotonic_us - transfer->begun_us) / 1000) + " ms");
-  if (transfer->place != nullptr && transfer->place->replaces) {
+  pending_.report(
+      Severity::info,
+      "took over the state of " + transfer->name + ": " + std::to_string(transfer->different) +
+          (transfer->copy != nullptr ? " rows were copied, " : " rows were different, ") +
+          std::to_string(transfer->bytes) + " bytes came in " +
+          std::to_string((now.monotonic_us - transfer->begun_us) / 1000) + " ms");
+  if (transfer->replaces()) {
     constexpr std::size_t many_files = 1000;  // the old state has many files to delete
     group_.memtable().garbage().add(std::move(transfer->file), many_files);
   }

@@ -59,7 +59,8 @@ class StateTransfer {
   [[nodiscard]] bool installs() const;
   // True if that state is a replacement. It also waits until nobody reads the damaged state.
   [[nodiscard]] bool installs_replacement() const;
-  // True while the file of the transfer fits only the present state: no checkpoint may begin.
+  // True if no checkpoint may begin: the file of the transfer fits only the present state, or it
+  // is itself written as a checkpoint.
   [[nodiscard]] bool blocks_checkpoints() const;
   // A replacement needs the log behind this position. The largest number if there is none.
   [[nodiscard]] std::uint64_t needed_position() const;
@@ -73,7 +74,9 @@ class StateTransfer {
   [[nodiscard]] bool ends_changed() { return std::exchange(ends_changed_, false); }
 
   [[nodiscard]] std::optional<View::StateSync> progress() const;
-  [[nodiscard]] bool replaces() const;  // requires is_under_way()
+  // These require is_under_way().
+  [[nodiscard]] bool replaces() const;
+  [[nodiscard]] bool copies() const;  // false: a join
   // Why the latest transfer failed, with the name of the peer; empty: it has not failed.
   [[nodiscard]] const std::string& failure() const { return failure_; }
   [[nodiscard]] std::uint64_t completed() const { return completed_; }
@@ -84,7 +87,6 @@ class StateTransfer {
   void begin(Now now);
   void begin_replacement(Now now);
   [[nodiscard]] bool has_nothing() const;
-  [[nodiscard]] bool is_first_copy() const;
   void start_job(Effects& effects);
   void ask_for_rows(Now now);
   void take_rows(Now now);
@@ -111,6 +113,7 @@ class StateTransfer {
   std::uint64_t not_before_us_ = 0;
   std::size_t failures_ = 0;  // in a row
   std::uint64_t completed_ = 0;
+  bool began_empty_ = false;  // the latest transfer was a first copy, and has not succeeded
   bool finished_ = false;
   bool ends_changed_ = false;
   std::shared_ptr<const CopyPlace> copy_place_;  // where a replacement joins our log

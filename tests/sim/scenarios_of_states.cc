@@ -414,6 +414,29 @@ void damaged_state_in_use(Stage& stage) {
                "a read waits for ever, because the state was replaced");
 }
 
+// A long write needs several checkpoints while the new state waits for its end.
+void replaced_beside_long_write(Stage& stage) {
+  constexpr std::int64_t elements = 600;
+  stage.cluster().in_turns =
+      InTurns{.long_cells = 2, .ops_per_part = 3, .longest_pause_us = 100 * ms};
+  const NodeIndex n0 = stage.node();
+  const NodeIndex n1 = stage.node([](replica::Config& config) { config.memory_bytes = 32'000; });
+  stage.set(n0, "k", "v");
+  stage.settle();
+  stage.isolate(n1);
+  spoil(stage, n1, "k");
+  std::string line = "SADD basket";
+  for (std::int64_t i = 0; i < elements; ++i) {
+    line += " item" + std::to_string(i);
+  }
+  const auto answer = stage.begin(n1, line);
+  stage.heal();
+  stage.run(120 * second);
+  stage.expect(answer->has_value(), "liveness", "a long write and a new state wait for each other");
+  expect_taken_over(stage, n1);
+  stage.expect_redis(n1, "SCARD basket", elements);
+}
+
 // A new node must not take over a damaged state. It would lack the damaged rows and still have the
 // same V.
 void damaged_source(Stage& stage) {
@@ -528,6 +551,9 @@ constexpr std::array of_states = {
     Scenario{"restored_on_both_sides",
              "two nodes restore one backup while they are apart, and have it once when they meet",
              restored_on_both_sides},
+    Scenario{"replaced_beside_long_write",
+             "a damaged state is replaced although a long write fills the memory",
+             replaced_beside_long_write},
     Scenario{"damaged_source", "nobody takes the state of a node that knows it to be damaged",
              damaged_source},
 };

@@ -65,6 +65,13 @@ StoreResult<void> DerivedRows::count_key(const FrozenObject& frozen) {
                   [&](const MergedCell& cell) -> StoreResult<std::optional<CellValue>> {
                     return base_.joined(*frozen.key, cell);
                   });
+    if (!looked && looked.error().code == StoreError::Code::corruption &&
+        exists != Presence::unknown) {
+      // Damaged rows count as a key, so that a blind write over them does not stop checkpoints.
+      looking_.reset();
+      follow_key(db, true, exists == Presence::present);
+      return {};
+    }
     if (!looked) {
       return std::unexpected(looked.error());
     }

@@ -34,7 +34,7 @@ StoreResult<std::unique_ptr<StateCopy>> StateCopy::begin(Store& store, std::stri
   if (!file) {
     return std::unexpected(file.error());
   }
-  ConflictRows own_rows = std::move(journal);
+  OwnRows own_rows = std::move(journal);
   theirs->row.hlc = 0;  // a start restores this clock in full, and that of the peer may be ahead
   own_rows[checkpoint_key()] = theirs->row.encode();
   // Without this version, the next checkpoint derives counts and deadlines from the cells (R4.1).

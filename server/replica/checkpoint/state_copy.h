@@ -2,7 +2,9 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -45,7 +47,9 @@ class StateCopy {
   [[nodiscard]] std::unique_ptr<CheckpointWriter> take_file() { return std::move(file_); }
 
  private:
-  StateCopy(std::unique_ptr<CheckpointWriter> file, StateMeaning theirs, ConflictRows own_rows)
+  using OwnRows = std::map<std::string, std::optional<std::string>>;  // nullopt deletes the row
+
+  StateCopy(std::unique_ptr<CheckpointWriter> file, StateMeaning theirs, OwnRows own_rows)
       : file_(std::move(file)), theirs_(std::move(theirs)), own_rows_(std::move(own_rows)) {}
 
   [[nodiscard]] StoreResult<void> take_row(std::string_view key, std::string_view value);
@@ -53,7 +57,7 @@ class StateCopy {
 
   std::unique_ptr<CheckpointWriter> file_;
   StateMeaning theirs_;
-  ConflictRows own_rows_;  // the rows that are not in the slices; empty once they are written
+  OwnRows own_rows_;  // the rows that are not in the slices; empty once they are written
   std::string last_key_;
   std::uint64_t rows_ = 0;
   bool complete_ = false;

@@ -18,6 +18,15 @@
 #include "server/replica/memtable/visibility.h"
 
 namespace starling::replica {
+namespace {
+
+// A new node has no derived rows before its first checkpoint, and needs none.
+bool has_no_cells(const Snapshot& snapshot) {
+  const auto rows = snapshot.scan({}, meta_prefix);
+  return !rows->valid() && rows->status().has_value();
+}
+
+}  // namespace
 
 // ---------------------------------------------------------------- around changes
 
@@ -195,12 +204,13 @@ StoreResult<std::optional<std::int64_t>> MemTable::count_keys_below(std::uint8_t
   // frozen generation.
   const bool is_frozen = frozen_ != nullptr && snapshot->position() != frozen_->position;
   const bool emptied = is_frozen && frozen_->changes.keys()[db].emptied;
+  const bool is_derived = *version == derived_version;
   if (tombstones_.any_wide_over(db) ||
-      (!emptied &&
-       (*version != derived_version || (is_frozen && frozen_->tombstones.any_wide_over(db))))) {
+      (!emptied && ((!is_derived && !has_no_cells(*snapshot)) ||
+                    (is_frozen && frozen_->tombstones.any_wide_over(db))))) {
     return std::nullopt;
   }
-  std::int64_t count = emptied ? 0 : decode_key_count(*row);
+  std::int64_t count = emptied || !is_derived ? 0 : decode_key_count(*row);
   if (!is_frozen) {
     return count;
   }
@@ -327,7 +337,10 @@ StoreResult<void> MemTable::settle_blind_writes(std::uint8_t db) {
 StoreResult<bool> MemTable::has_stored_text(const Snapshot& snapshot, const PackedObject& string) {
   const auto row =
       snapshot.get(encode_cell_key(only_group, {string.object(), {CellKind::string_register, {}}}));
-  return row ? StoreResult<bool>(row->has_value()) : std::unexpected(row.error());
+  if (!row && row.error().code != StoreError::Code::corruption) {
+    return std::unexpected(row.error());
+  }
+  return !row || row->has_value();  // the checkpoint counts a damaged row as a key, too
 }
 
 // So that their rows are read forward.

@@ -119,7 +119,7 @@ bool MemTable::prefers_blind_write(const ObjectKey& object) const {
   const std::size_t half = limits_.memory_bytes / 2;
   return bytes() > half &&
          (frozen_ == nullptr || frozen_->changes.bytes() + live_.bytes() < half) &&
-         allows_blind_write(object);
+         !store_.known_damage().any() && allows_blind_write(object);
 }
 
 // A range tombstone would leave open whether the row on disk counts as a key.

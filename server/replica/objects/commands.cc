@@ -10,6 +10,7 @@
 #include "crdt/ew_flag.h"
 #include "crdt/mv_register.h"
 #include "crdt/sorted_set.h"
+#include "server/replica/objects/blind_write.h"
 #include "server/replica/objects/counted_register.h"
 #include "server/replica/objects/counter.h"
 #include "server/replica/objects/list.h"
@@ -47,8 +48,8 @@ class Execution {
       : tx_(transaction),
         command_(command),
         limits_(limits),
-        object_(command.code == CommandCode::set
-                    ? Object(transaction, {command.db, command.key}, Object::ToOverwrite{})
+        object_(command.code == CommandCode::set && !command.args.empty()
+                    ? to_overwrite(transaction, {command.db, command.key}, command.args[0])
                     : Object(transaction, {command.db, command.key})) {}
 
   Result run() {

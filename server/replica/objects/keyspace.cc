@@ -224,7 +224,8 @@ std::optional<std::int64_t> estimate_if_slow(Transaction& transaction, std::uint
 std::int64_t rough_key_count(Transaction& transaction, std::uint8_t db) {
   constexpr std::size_t few = 1'000;
   const auto estimate = estimate_if_slow(transaction, db, few);
-  return estimate ? *estimate : key_count(transaction, db);
+  // Programs that copy data skip a database without keys, and a sample may miss a small one.
+  return estimate ? std::max<std::int64_t>(*estimate, 1) : key_count(transaction, db);
 }
 
 std::int64_t patient_key_count(Transaction& transaction, std::uint8_t db) {

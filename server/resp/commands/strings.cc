@@ -9,6 +9,7 @@
 
 #include "crdt/deadline.h"
 #include "crdt/string.h"
+#include "server/replica/objects/blind_write.h"
 #include "server/replica/objects/counted_register.h"
 #include "server/replica/objects/counter.h"
 #include "server/resp/commands/families.h"
@@ -52,8 +53,8 @@ std::optional<Object> text_at(Call& call, std::string_view key) {
   return object;
 }
 
-Object to_overwrite(const Call& call, std::string_view key) {
-  return {*call.tx, ObjectKey{call.db, key}, Object::ToOverwrite{}};
+Object to_overwrite(const Call& call, std::size_t key, std::size_t text) {
+  return replica::to_overwrite(*call.tx, {call.db, call[key]}, call[text]);
 }
 
 // Replaces the whole value and keeps the deadline.
@@ -163,7 +164,7 @@ void set(Call& call) {
     return;
   }
   const bool reads = options->get || options->if_absent || options->if_present;
-  Object object = reads ? call.object(call[1]) : to_overwrite(call, call[1]);
+  Object object = reads ? call.object(call[1]) : to_overwrite(call, 1, 2);
   // Only now, because a long command may have paused for longer than the time to live.
   std::optional<std::int64_t> deadline;
   if (options->unit) {
@@ -209,7 +210,7 @@ void setnx(Call& call) {
 }
 
 void set_with_time(Call& call, ExpireUnit unit) {
-  Object object = to_overwrite(call, call[1]);
+  Object object = to_overwrite(call, 1, 3);
   const auto deadline = expire_time(call, 2, unit, true);
   if (!deadline) {
     return;
@@ -282,7 +283,7 @@ void mset(Call& call) {
     return;
   }
   for (std::size_t i = 1; i < call.size(); i += 2) {
-    Object object = to_overwrite(call, call[i]);
+    Object object = to_overwrite(call, i, i + 1);
     replace(object, call[i + 1]);
   }
   call.reply.ok();
