@@ -424,7 +424,7 @@ void replaced_beside_long_write(Stage& stage) {
   stage.set(n0, "k", "v");
   stage.settle();
   stage.isolate(n1);
-  spoil(stage, n1, "k");
+  stage.cluster().disk(n1).known_damage().note({}, "a row is damaged");
   std::string line = "SADD basket";
   for (std::int64_t i = 0; i < elements; ++i) {
     line += " item" + std::to_string(i);
