@@ -29,7 +29,7 @@ class CheckpointScheduler {
   void request() { requested_ = true; }
   // Also skips the pause after a failed checkpoint.
   void request_now();
-  // Returns false if checkpoints fail or are held up. Then nobody should wait for one.
+  // Returns false if checkpoints fail or are held up. The request stands, but nobody should wait.
   [[nodiscard]] bool request_unless_running();
   [[nodiscard]] bool is_requested() const { return requested_; }
 

@@ -36,7 +36,7 @@ class LongCommand {
   // Runs the command's next turn. True if the command has ended.
   virtual bool take_turn() = 0;
   // True while the command cannot use a turn: its work runs on another thread, or it waits for
-  // memory.
+  // memory or a checkpoint.
   [[nodiscard]] virtual bool rests() const = 0;
   // The total length of its turns so far. The command itself may ask for it.
   [[nodiscard]] virtual std::uint64_t busy_us() const = 0;

@@ -27,7 +27,7 @@ class Yielder {
   // Pauses the command, and returns the time at which its next turn begins. nullopt: the command
   // must stop, because the client is gone or because it may not continue.
   [[nodiscard]] virtual std::optional<Now> yield() = 0;
-  // Like `yield`, for a command that has to wait before it can write. Its next turn may come later.
+  // Like `yield`, for a command that waits for memory or a checkpoint. Its turn may come later.
   [[nodiscard]] virtual std::optional<Now> yield_until_writable() = 0;
   // Like `yield`, and runs `work` on another thread meanwhile. `work` may only use data that it
   // owns.

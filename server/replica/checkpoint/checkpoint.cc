@@ -175,8 +175,8 @@ class CheckpointRun {
     return {};
   }
 
-  // Requires that `key_` is the prefix of the string. A damaged row that a blind write replaces
-  // counts as a key, because checkpoints must go on.
+  // Appends to `key_`, which must be the prefix of the string. A damaged row that a blind write
+  // replaces counts as a key, so that it does not stop checkpoints.
   [[nodiscard]] StoreResult<bool> has_existed(const PackedObject& string) {
     if (string.existed != Presence::unknown) {
       return string.existed == Presence::present;

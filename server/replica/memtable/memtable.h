@@ -131,9 +131,9 @@ class MemTable {
   // checkpoint has stored it for W, and each change since has updated it. A dirty object whose
   // existence is unknown is looked up on disk, once.
   [[nodiscard]] StoreResult<std::int64_t> key_count(std::uint8_t db);
-  // Reads at most a few hundred objects. Assumes that each dirty object whose existence is unknown
-  // existed before. That is nearly always true: another node has overwritten a key that is on disk
-  // here. If the stored count is out of date, the estimate comes from a sample.
+  // Reads at most a few hundred objects. Assumes that a dirty object whose existence is unknown has
+  // not changed the number. That is nearly always true: a write has replaced a key that is on disk.
+  // If the stored count is out of date, the estimate comes from a sample.
   struct KeyEstimate {
     std::int64_t keys = 0;
     std::size_t reads = 0;  // about so many objects would `key_count` read

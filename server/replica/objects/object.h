@@ -24,7 +24,7 @@ class Object {
  public:
   Object(Transaction& transaction, ObjectKey key);
   // For a command that gives the key a new text, and whose answer does not depend on the old value.
-  // An old text on the disk may not be read, and the key then seems not to exist.
+  // An old text on the disk is perhaps not read, and the key then seems not to exist.
   struct ToOverwrite {};
   Object(Transaction& transaction, ObjectKey key, ToOverwrite);
 
