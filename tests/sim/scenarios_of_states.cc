@@ -88,6 +88,8 @@ void takes_over_what_is_left(Stage& stage) {
   const NodeIndex n1 = stage.node();
   const NodeIndex n2 = stage.node();
   stage.settle();
+  stage.set(n1, "own", "x");  // a node that has nothing would copy the state, and not compare it
+  stage.settle();
   stage.isolate(n1);
   (void)stage.ask(n2, {incr, 0, "n", {}, 5});
   stage.run(3 * second);
