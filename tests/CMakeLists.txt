@@ -100,6 +100,7 @@ starling_test(test_replica LABEL unit
     server/replica/join_test.cc
     server/replica/flush_test.cc
     server/replica/keyspace_history_test.cc
+    server/replica/copy_indexer_test.cc
     server/replica/key_count_test.cc
     server/replica/keyspace_test.cc
     server/replica/linear_hash_map_test.cc

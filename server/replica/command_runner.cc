@@ -50,12 +50,14 @@ class CheckedTurns final : public Yielder {
   bool should_yield() override { return turns_.should_yield(); }
   [[nodiscard]] std::size_t ops_per_part() const override { return turns_.ops_per_part(); }
 
-  std::optional<Now> yield() override { return checked(turns_.yield()); }
+  std::optional<Now> yield() override { return resume(turns_.yield()); }
   std::optional<Now> yield_until_writable() override {
-    return checked(turns_.yield_until_writable(), /*wants_tick=*/writes_);
+    // A reader that rests would keep the strand busy with ticks.
+    const auto now = turns_.yield_until_writable();
+    return writes_ ? resume(now) : checked(now);
   }
   std::optional<Now> run_off_thread(const std::function<void()>& work) override {
-    return checked(turns_.run_off_thread(work));
+    return resume(turns_.run_off_thread(work));
   }
   bool ask_for_checkpoint() override { return checkpoints_.request_unless_running(); }
 
@@ -64,10 +66,12 @@ class CheckedTurns final : public Yielder {
  private:
   static constexpr std::size_t part_bytes = 1u << 20;
 
-  std::optional<Now> checked(std::optional<Now> now, bool wants_tick = true) {
-    if (wants_tick) {  // a reader that rests would keep the strand busy with ticks
-      pending_.want_tick();
-    }
+  std::optional<Now> resume(std::optional<Now> now) {
+    pending_.want_tick();
+    return checked(now);
+  }
+
+  std::optional<Now> checked(std::optional<Now> now) {
     for (; now; now = turns_.yield_until_writable()) {
       // A stopping node lets a write finish. Otherwise only a part of its changes would remain.
       const bool ends = writes_ && readiness_.stopping();

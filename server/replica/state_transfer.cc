@@ -40,6 +40,7 @@ ConflictRows all_conflict_rows(const ConflictJournal& journal) {
 }  // namespace
 
 struct StateTransfer::Transfer {
+  enum class Kind : std::uint8_t { join, first_copy, replacement };
   enum class Step : std::uint8_t {
     asking,      // requests the rows behind `after` from the peer
     settling,    // rows have arrived; a join first waits for a checkpoint up to `position`
@@ -48,6 +49,7 @@ struct StateTransfer::Transfer {
     resolving,   // a job writes the file that joins both states
     installing,  // the file waits for the end of long commands
   };
+  Kind kind = Kind::join;
   std::uint64_t node = 0;
   std::string name;
   Step step = Step::asking;
@@ -67,9 +69,6 @@ struct StateTransfer::Transfer {
   std::uint64_t heard_us = 0;
   std::uint64_t bytes = 0;
   std::uint64_t different = 0;
-
-  [[nodiscard]] bool replaces() const { return place != nullptr && place->replaces; }
-  [[nodiscard]] bool is_first_copy() const { return place != nullptr && !place->replaces; }
 };
 
 StateTransfer::StateTransfer(Store& store, const Config& config, Group& group,
@@ -105,12 +104,13 @@ bool StateTransfer::blocks_checkpoints() const {
   if (replaces() && group_.full() && !mutant("replacement_holds_writes")) {
     return false;
   }
-  return transfer_->step >= Transfer::Step::resolving || transfer_->is_first_copy();
+  return transfer_->step >= Transfer::Step::resolving ||
+         transfer_->kind == Transfer::Kind::first_copy;
 }
 
-bool StateTransfer::replaces() const { return transfer_->replaces(); }
+bool StateTransfer::replaces() const { return transfer_->kind == Transfer::Kind::replacement; }
 
-bool StateTransfer::copies() const { return transfer_->place != nullptr; }
+bool StateTransfer::copies() const { return transfer_->kind != Transfer::Kind::join; }
 
 bool StateTransfer::has_nothing() const {
   return (group_.applied().empty() || mutant("copy_over_own_state")) && !group_.dirty() &&
@@ -134,8 +134,8 @@ std::optional<View::StateSync> StateTransfer::progress() const {
 
 void StateTransfer::run(bool in_turns, Effects& effects, Now now) {
   using Step = Transfer::Step;
-  if (transfer_ != nullptr && transfer_->is_first_copy() && transfer_->step != Step::comparing &&
-      !has_nothing()) {
+  if (transfer_ != nullptr && transfer_->kind == Transfer::Kind::first_copy &&
+      transfer_->step != Step::comparing && !has_nothing()) {
     // The write needs checkpoints, and the copy holds the only checkpoint writer.
     pending_.report(Severity::info, "a client has written, so the copy of the state of " +
                                         transfer_->name + " ends, and both states are joined");
@@ -225,12 +225,13 @@ void StateTransfer::begin(Now now) {
   transfer.name = member != nullptr ? member->name : std::to_string(transfer.node);
   transfer.begun_us = transfer.heard_us = now.monotonic_us;
   transfer.salt = splitmix64(config_.random_seed ^ now.monotonic_us);
-  // A node that was empty needs all rows, also if a write has just ended its copy.
-  const bool was_empty = std::exchange(began_empty_, has_nothing());
-  transfer.symbols = was_empty || group_.applied().empty() ? 0 : first_symbols;
-  if (began_empty_) {
+  if (has_nothing()) {
+    transfer.kind = Transfer::Kind::first_copy;
     transfer.place = std::make_shared<const CopyPlace>(CopyPlace{store_.state_position(), {}});
+  } else if (!began_empty_ && !group_.applied().empty()) {
+    transfer.symbols = first_symbols;  // not if a write has just ended a copy: all rows differ then
   }
+  began_empty_ = transfer.kind == Transfer::Kind::first_copy;
   group_.pause_peers(true);
   pending_.report(
       Severity::warning,
@@ -263,6 +264,7 @@ void StateTransfer::begin_replacement(Now now) {
   const Link& source = *sources[failures_ % sources.size()];
   transfer_ = std::make_unique<Transfer>();
   Transfer& transfer = *transfer_;
+  transfer.kind = Transfer::Kind::replacement;
   transfer.node = source.node;
   transfer.name = source.name;
   transfer.begun_us = transfer.heard_us = now.monotonic_us;
@@ -445,7 +447,7 @@ StoreResult<bool> StateTransfer::install(Now now) {
   replicator_.raise_floor(leapt);
   group_.pause_peers(false);
   finished_ = true;
-  checkpoints_.request_now();  // it computes the derived data again
+  checkpoints_.request_now();  // it shortens the replay, and derives the rows that are missing
   failures_ = 0;
   ++completed_;
   pending_.report(
@@ -454,7 +456,7 @@ StoreResult<bool> StateTransfer::install(Now now) {
           (transfer->copy != nullptr ? " rows were copied, " : " rows were different, ") +
           std::to_string(transfer->bytes) + " bytes came in " +
           std::to_string((now.monotonic_us - transfer->begun_us) / 1000) + " ms");
-  if (transfer->replaces()) {
+  if (transfer->kind == Transfer::Kind::replacement) {
     constexpr std::size_t many_files = 1000;  // the old state has many files to delete
     group_.memtable().garbage().add(std::move(transfer->file), many_files);
   }

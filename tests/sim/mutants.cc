@@ -157,6 +157,8 @@ constexpr std::array all = {
            "both_forgot", 0},
     Mutant{"underived_kept", "counts and deadlines of a transferred state wait for the next write",
            "expires_after_takeover", 0},
+    Mutant{"copy_without_deadlines", "a copied state has no index of its deadlines",
+           "expires_after_first_copy", 0},
     Mutant{"sync_live_only", "state transfer compares only visible values",
            "takes_over_what_is_left", 0},
     Mutant{"install_no_barrier", "entries of peers are applied while two states are compared",

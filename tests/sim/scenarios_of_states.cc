@@ -282,9 +282,12 @@ void retry_after_takeover(Stage& stage) {
 
 // The index of deadlines is not part of a transferred state. A node without other writes once did
 // not create it (seed 617).
-void expires_after_takeover(Stage& stage) {
+void expires_after_transfer(Stage& stage, bool has_data) {
   const NodeIndex n0 = stage.node(forgetful);
   const NodeIndex n1 = stage.node();
+  if (has_data) {
+    stage.set(n1, "own", "v");
+  }
   stage.settle();
   stage.isolate(n1);
   (void)stage.redis(n0, "SET k v PX 60000");
@@ -297,6 +300,8 @@ void expires_after_takeover(Stage& stage) {
   stage.run(120 * second);
   stage.expect_redis(n1, "DBSIZE", left - 1);
 }
+void expires_after_takeover(Stage& stage) { expires_after_transfer(stage, true); }
+void expires_after_first_copy(Stage& stage) { expires_after_transfer(stage, false); }
 
 // Damages the rows of `key` at a node. The node notices it in the next tick.
 void spoil(Stage& stage, NodeIndex node, const std::string& key) {
@@ -542,6 +547,8 @@ constexpr std::array of_states = {
     Scenario{"expires_after_takeover",
              "keys of a transferred state expire, even if nobody writes any more",
              expires_after_takeover},
+    Scenario{"expires_after_first_copy", "keys expire on a node that has copied them",
+             expires_after_first_copy},
     Scenario{"damaged_log", "a peer gets the state if a record that it needs cannot be read",
              damaged_log},
     Scenario{"damaged_state", "a damaged state is replaced, and nothing that was written is lost",

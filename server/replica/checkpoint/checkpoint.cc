@@ -166,27 +166,14 @@ class CheckpointRun {
         return written;
       }
     }
-    key_.resize(prefix);
-    const auto existed = has_existed(string);
+    const auto existed = string.existed == Presence::unknown
+                             ? has_stored_text(base_.snapshot(), string.object())
+                             : string.existed == Presence::present;
     if (!existed) {
       return std::unexpected(existed.error());
     }
     derived_.follow_key(string.db(), *existed, string.is_visible);
     return {};
-  }
-
-  // Appends to `key_`, which must be the prefix of the string. A damaged row that a blind write
-  // replaces counts as a key, so that it does not stop checkpoints.
-  [[nodiscard]] StoreResult<bool> has_existed(const PackedObject& string) {
-    if (string.existed != Presence::unknown) {
-      return string.existed == Presence::present;
-    }
-    append_cell_name(key_, {CellKind::string_register, {}});
-    const auto row = base_.snapshot().get(key_);
-    if (!row && row.error().code != StoreError::Code::corruption) {
-      return std::unexpected(row.error());
-    }
-    return !row || row->has_value();
   }
 
   // Decodes a cell of a frozen string. This process has encoded it.

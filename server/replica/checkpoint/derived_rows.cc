@@ -67,7 +67,7 @@ StoreResult<void> DerivedRows::count_key(const FrozenObject& frozen) {
                   });
     if (!looked && looked.error().code == StoreError::Code::corruption &&
         exists != Presence::unknown) {
-      // Damaged rows count as a key, so that a blind write over them does not stop checkpoints.
+      // Damaged rows count as a key, as in `has_stored_text`.
       looking_.reset();
       follow_key(db, true, exists == Presence::present);
       return {};

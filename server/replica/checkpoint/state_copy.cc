@@ -5,7 +5,6 @@
 #include "crdt/mutants.h"
 #include "crdt/varint.h"
 #include "server/replica/base/row_keys.h"
-#include "server/replica/memtable/counts.h"
 
 namespace starling::replica {
 namespace {
@@ -34,11 +33,9 @@ StoreResult<std::unique_ptr<StateCopy>> StateCopy::begin(Store& store, std::stri
   if (!file) {
     return std::unexpected(file.error());
   }
-  OwnRows own_rows = std::move(journal);
-  theirs->row.hlc = 0;  // a start restores this clock in full, and that of the peer may be ahead
+  DerivedRows::Rows own_rows = std::move(journal);
+  theirs->row.hlc = 0;  // a start would take over the clock of the peer, up to a minute ahead
   own_rows[checkpoint_key()] = theirs->row.encode();
-  // Without this version, the next checkpoint derives counts and deadlines from the cells (R4.1).
-  own_rows[derived_version_key()] = std::nullopt;
   return std::unique_ptr<StateCopy>(
       new StateCopy(std::move(*file), std::move(*theirs), std::move(own_rows)));
 }
@@ -63,29 +60,42 @@ StoreResult<void> StateCopy::take(std::string_view rows, bool last) {
     return {};
   }
   complete_ = true;
-  const auto put = put_own_rows();
+  const auto put = put_own_rows_below(std::nullopt);
   return put ? file_->finish() : put;
 }
 
 StoreResult<void> StateCopy::take_row(std::string_view key, std::string_view value) {
   if (key < meta_prefix) {
     const bool ours = ByteReader(key).be<std::uint16_t>() == only_group;
-    const auto cell = ours ? decode_cell_key(key) : std::nullopt;
-    if (!cell || !decode_stored(cell->cell.kind(), value, theirs_.origins)) {
+    auto cell = ours ? decode_cell_key(key) : std::nullopt;
+    if (!cell) {
       return undecodable();
     }
+    const auto decoded = decode_stored(cell->cell.kind(), value, theirs_.origins);
+    if (!decoded) {
+      return undecodable();
+    }
+    indexer_->see(key, std::move(*cell), *decoded);
   } else if (key < outcomes_begin() || key >= outcomes_end()) {
     return undecodable();
-  } else if (auto put = put_own_rows(); !put) {
+  } else if (auto put = put_own_rows_below(key); !put) {
     return put;
   }
   ++rows_;
   return file_->put(key, value);
 }
 
-// The keys of these rows lie between the cells and the answers for retries.
-StoreResult<void> StateCopy::put_own_rows() {
-  for (const auto& [key, value] : std::exchange(own_rows_, {})) {
+// These rows lie behind all cells, on both sides of the answers for retries.
+StoreResult<void> StateCopy::put_own_rows_below(std::optional<std::string_view> end) {
+  if (indexer_) {
+    DerivedRows::Rows derived = indexer_->take_rows();
+    indexer_.reset();
+    derived.merge(own_rows_);
+    own_rows_ = std::move(derived);
+  }
+  auto row = own_rows_.begin();
+  for (; row != own_rows_.end() && (!end || row->first < *end); row = own_rows_.erase(row)) {
+    const auto& [key, value] = *row;
     if (auto put = value ? file_->put(key, *value) : file_->erase(key); !put) {
       return put;
     }

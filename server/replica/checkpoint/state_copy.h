@@ -2,13 +2,13 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 
 #include "crdt/version_vector.h"
+#include "server/replica/checkpoint/copy_indexer.h"
 #include "server/replica/checkpoint/state_comparison.h"
 #include "server/replica/conflicts/conflict_journal.h"
 #include "storage/store.h"
@@ -47,17 +47,17 @@ class StateCopy {
   [[nodiscard]] std::unique_ptr<CheckpointWriter> take_file() { return std::move(file_); }
 
  private:
-  using OwnRows = std::map<std::string, std::optional<std::string>>;  // nullopt deletes the row
-
-  StateCopy(std::unique_ptr<CheckpointWriter> file, StateMeaning theirs, OwnRows own_rows)
+  StateCopy(std::unique_ptr<CheckpointWriter> file, StateMeaning theirs, DerivedRows::Rows own_rows)
       : file_(std::move(file)), theirs_(std::move(theirs)), own_rows_(std::move(own_rows)) {}
 
   [[nodiscard]] StoreResult<void> take_row(std::string_view key, std::string_view value);
-  [[nodiscard]] StoreResult<void> put_own_rows();
+  // Without `end`: all that are left.
+  [[nodiscard]] StoreResult<void> put_own_rows_below(std::optional<std::string_view> end);
 
   std::unique_ptr<CheckpointWriter> file_;
   StateMeaning theirs_;
-  OwnRows own_rows_;  // the rows that are not in the slices; empty once they are written
+  std::optional<CopyIndexer> indexer_{std::in_place};  // until the last cell
+  DerivedRows::Rows own_rows_;  // the rows that are not in the slices, until they are written
   std::string last_key_;
   std::uint64_t rows_ = 0;
   bool complete_ = false;

@@ -2,7 +2,6 @@
 
 #include "crdt/varint.h"
 #include "server/replica/base/row_keys.h"
-#include "storage/store.h"
 
 namespace starling::replica {
 namespace {
@@ -161,6 +160,15 @@ std::string encode_key_count(std::int64_t count) {
 std::int64_t decode_key_count(const std::optional<std::string>& bytes) {
   ByteReader in(bytes ? *bytes : std::string_view());
   return bytes ? static_cast<std::int64_t>(in.varint()) : 0;
+}
+
+StoreResult<bool> has_stored_text(const Snapshot& snapshot, const ObjectKey& object) {
+  const auto row =
+      snapshot.get(encode_cell_key(only_group, {object, {CellKind::string_register, {}}}));
+  if (!row && row.error().code != StoreError::Code::corruption) {
+    return std::unexpected(row.error());
+  }
+  return !row || row->has_value();
 }
 
 std::string derived_version_key() { return meta_key('d'); }

@@ -8,6 +8,7 @@
 
 #include "crdt/cell.h"
 #include "crdt/cell_key.h"
+#include "storage/store.h"
 
 namespace starling::replica {
 
@@ -137,6 +138,10 @@ void count_present(const CellName& name, Counts& counts, const HasRegister& has_
 [[nodiscard]] std::string key_counts_end();
 [[nodiscard]] std::string encode_key_count(std::int64_t count);
 [[nodiscard]] std::int64_t decode_key_count(const std::optional<std::string>& bytes);
+
+// True if the key has the row of a text, which a blind write is about to replace. A damaged row
+// counts as a key, so that it stops neither DBSIZE nor checkpoints.
+[[nodiscard]] StoreResult<bool> has_stored_text(const Snapshot& snapshot, const ObjectKey& object);
 
 // Derived rows are valid only if the state has this version. Otherwise the next checkpoint derives
 // all of them again.

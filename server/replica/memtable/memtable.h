@@ -158,7 +158,7 @@ class MemTable {
   [[nodiscard]] static std::uint16_t types_with_items(const Counts& counts);
   [[nodiscard]] StoreResult<Look> look(const ObjectKey& object);
   // True if a new text should be written without a `look` (decision 0037).
-  [[nodiscard]] bool prefers_blind_write(const ObjectKey& object) const;
+  [[nodiscard]] bool prefers_blind_write(const ObjectKey& object, std::size_t text_bytes) const;
   // The rows that a command on this object reads from the disk: the key of one, or a prefix of
   // several. Nullopt if it reads none.
   [[nodiscard]] std::optional<std::string> missing_rows(const ObjectKey& object) const;
@@ -496,8 +496,6 @@ class MemTable {
   StoreResult<KeyEstimate> walk_keys(std::uint8_t db, std::size_t most);
   StoreResult<void> settle_existence(std::uint8_t db);
   StoreResult<void> settle_blind_writes(std::uint8_t db);
-  [[nodiscard]] static StoreResult<bool> has_stored_text(const Snapshot& snapshot,
-                                                         const PackedObject& string);
   [[nodiscard]] static std::vector<ObjectChanges*> in_place_order(
       std::vector<ObjectChanges*> objects);
   [[nodiscard]] StoreResult<Existence> existence_below(const ObjectEntry& entry,

@@ -20,10 +20,22 @@
 namespace starling::replica {
 namespace {
 
-// A new node has no derived rows before its first checkpoint, and needs none.
-bool has_no_cells(const Snapshot& snapshot) {
-  const auto rows = snapshot.scan({}, meta_prefix);
-  return !rows->valid() && rows->status().has_value();
+// The number of keys at W; nullopt if no checkpoint has derived it. A new node has no derived rows
+// before its first checkpoint, and needs none.
+StoreResult<std::optional<std::int64_t>> keys_on_disk(const Snapshot& snapshot, std::uint8_t db) {
+  const auto version = snapshot.get(derived_version_key());
+  if (!version) {
+    return std::unexpected(version.error());
+  }
+  if (*version != derived_version) {
+    const auto cells = snapshot.scan({}, meta_prefix);
+    return cells->valid() || !cells->status() ? std::nullopt : std::optional<std::int64_t>(0);
+  }
+  const auto row = snapshot.get(key_count_key(db));
+  if (!row) {
+    return std::unexpected(row.error());
+  }
+  return decode_key_count(*row);
 }
 
 }  // namespace
@@ -193,24 +205,20 @@ StoreResult<void> MemTable::know_keys_below(std::uint8_t db) {
 // nullopt: only a walk can tell.
 StoreResult<std::optional<std::int64_t>> MemTable::count_keys_below(std::uint8_t db, bool looks) {
   const auto snapshot = store_.snapshot();
-  const auto version = snapshot->get(derived_version_key());
-  const auto row = snapshot->get(key_count_key(db));
-  for (const auto* read : {&version, &row}) {
-    if (!*read) {
-      return std::unexpected(read->error());
-    }
+  const auto stored = keys_on_disk(*snapshot, db);
+  if (!stored) {
+    return std::unexpected(stored.error());
   }
   // The checkpoint may be ingested before the strand is told. Then the row already includes the
   // frozen generation.
   const bool is_frozen = frozen_ != nullptr && snapshot->position() != frozen_->position;
   const bool emptied = is_frozen && frozen_->changes.keys()[db].emptied;
-  const bool is_derived = *version == derived_version;
-  if (tombstones_.any_wide_over(db) ||
-      (!emptied && ((!is_derived && !has_no_cells(*snapshot)) ||
-                    (is_frozen && frozen_->tombstones.any_wide_over(db))))) {
+  const bool lost_some_keys = tombstones_.any_wide_over(db) ||
+                              (is_frozen && !emptied && frozen_->tombstones.any_wide_over(db));
+  if (lost_some_keys || (!emptied && !*stored)) {
     return std::nullopt;
   }
-  std::int64_t count = emptied || !is_derived ? 0 : decode_key_count(*row);
+  std::int64_t count = emptied ? 0 : **stored;
   if (!is_frozen) {
     return count;
   }
@@ -221,7 +229,7 @@ StoreResult<std::optional<std::int64_t>> MemTable::count_keys_below(std::uint8_t
   }
   // Nothing is noted in the frozen generation, because the checkpoint job reads it, too.
   for (const PackedObject* string : frozen_->changes.blind_writes(db)) {
-    const auto existed = has_stored_text(*snapshot, *string);
+    const auto existed = has_stored_text(*snapshot, string->object());
     if (!existed) {
       return std::unexpected(existed.error());
     }
@@ -325,22 +333,13 @@ StoreResult<void> MemTable::settle_blind_writes(std::uint8_t db) {
   const std::vector<PackedObject*> strings = live_.blind_writes(db);
   const auto snapshot = strings.empty() ? nullptr : store_.snapshot();
   for (PackedObject* string : strings) {
-    const auto existed = has_stored_text(*snapshot, *string);
+    const auto existed = has_stored_text(*snapshot, string->object());
     if (!existed) {
       return std::unexpected(existed.error());
     }
     live_.note_existence(*string, presence(*existed));
   }
   return {};
-}
-
-StoreResult<bool> MemTable::has_stored_text(const Snapshot& snapshot, const PackedObject& string) {
-  const auto row =
-      snapshot.get(encode_cell_key(only_group, {string.object(), {CellKind::string_register, {}}}));
-  if (!row && row.error().code != StoreError::Code::corruption) {
-    return std::unexpected(row.error());
-  }
-  return !row || row->has_value();  // the checkpoint counts a damaged row as a key, too
 }
 
 // So that their rows are read forward.

@@ -114,10 +114,11 @@ void MemTable::write_string(const ObjectKey& object, PackedObject* old, const St
 
 // While memory has room, the read is worth its cost: it keeps the number of keys known. A blind
 // write leaves its read to the checkpoint. So writers read again if checkpoints fall behind, which
-// slows them down before memory is full and all of them have to wait.
-bool MemTable::prefers_blind_write(const ObjectKey& object) const {
+// slows them down before memory is full and all of them have to wait. A text that is too long for a
+// packed string saves nothing, because its checkpoint would read the old one.
+bool MemTable::prefers_blind_write(const ObjectKey& object, std::size_t text_bytes) const {
   const std::size_t half = limits_.memory_bytes / 2;
-  return bytes() > half &&
+  return text_bytes <= most_packed_bytes && bytes() > half &&
          (frozen_ == nullptr || frozen_->changes.bytes() + live_.bytes() < half) &&
          !store_.known_damage().any() && allows_blind_write(object);
 }

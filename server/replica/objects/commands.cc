@@ -10,7 +10,6 @@
 #include "crdt/ew_flag.h"
 #include "crdt/mv_register.h"
 #include "crdt/sorted_set.h"
-#include "server/replica/objects/blind_write.h"
 #include "server/replica/objects/counted_register.h"
 #include "server/replica/objects/counter.h"
 #include "server/replica/objects/list.h"
@@ -49,7 +48,8 @@ class Execution {
         command_(command),
         limits_(limits),
         object_(command.code == CommandCode::set && !command.args.empty()
-                    ? to_overwrite(transaction, {command.db, command.key}, command.args[0])
+                    ? Object(transaction, {command.db, command.key},
+                             Object::NewText{command.args[0].size()})
                     : Object(transaction, {command.db, command.key})) {}
 
   Result run() {

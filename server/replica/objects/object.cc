@@ -23,9 +23,9 @@ Object::Object(Transaction& transaction, ObjectKey key) : tx_(transaction), key_
   look();
 }
 
-Object::Object(Transaction& transaction, ObjectKey key, ToOverwrite /*tag*/)
+Object::Object(Transaction& transaction, ObjectKey key, NewText text)
     : tx_(transaction), key_(std::move(key)) {
-  if (!tx_.memtable().prefers_blind_write(key_) || tx_.has_changed(key_)) {
+  if (!tx_.memtable().prefers_blind_write(key_, text.size) || tx_.has_changed(key_)) {
     look();
   }
 }

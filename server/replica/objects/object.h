@@ -25,8 +25,10 @@ class Object {
   Object(Transaction& transaction, ObjectKey key);
   // For a command that gives the key a new text, and whose answer does not depend on the old value.
   // An old text on the disk is perhaps not read, and the key then seems not to exist.
-  struct ToOverwrite {};
-  Object(Transaction& transaction, ObjectKey key, ToOverwrite);
+  struct NewText {
+    std::size_t size;
+  };
+  Object(Transaction& transaction, ObjectKey key, NewText text);
 
   [[nodiscard]] Transaction& transaction() const { return tx_; }
   [[nodiscard]] const ObjectKey& key() const { return key_; }

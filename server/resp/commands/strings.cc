@@ -9,7 +9,6 @@
 
 #include "crdt/deadline.h"
 #include "crdt/string.h"
-#include "server/replica/objects/blind_write.h"
 #include "server/replica/objects/counted_register.h"
 #include "server/replica/objects/counter.h"
 #include "server/resp/commands/families.h"
@@ -54,7 +53,7 @@ std::optional<Object> text_at(Call& call, std::string_view key) {
 }
 
 Object to_overwrite(const Call& call, std::size_t key, std::size_t text) {
-  return replica::to_overwrite(*call.tx, {call.db, call[key]}, call[text]);
+  return {*call.tx, {call.db, call[key]}, Object::NewText{call[text].size()}};
 }
 
 // Replaces the whole value and keeps the deadline.
