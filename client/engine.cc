@@ -319,13 +319,15 @@ void Engine::refused(Calls::iterator call, Error error) {
   if (error.code != ErrorCode::busy) {
     refusal_ = {.error = error, .endpoint = current_, .at = now};
   }
-  if (now >= call->second.retry_until) {
+  // Each endpoint gets its attempt, even without time for retries.
+  const bool goes_elsewhere = error.code != ErrorCode::busy && endpoints_.size() > 1;
+  if (now >= call->second.retry_until && !goes_elsewhere) {
     fail(call, std::move(error));
     return;
   }
   last_error_ = error;
   call->second.refusal = error;
-  if (error.code != ErrorCode::busy && endpoints_.size() > 1) {
+  if (goes_elsewhere) {
     to_send_.push_front(call->first);
     draining_ = true;
     return;

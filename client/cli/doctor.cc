@@ -13,6 +13,7 @@
 #include "client/cli/redis_door.h"
 #include "client/cli/status_view.h"
 #include "client/cli/terminal.h"
+#include "wire/messages.h"
 
 namespace starling::cli {
 namespace {
@@ -42,6 +43,9 @@ class Examination {
       look_at_certificate(*view);
     }
     look_at_clock();
+    if (is_paused_) {
+      return std::move(findings_);  // the door for Redis clients would not answer
+    }
     if (auto redis = open_redis_door(session_)) {
       look_at_load(*redis);
       look_at_client_limit(*redis);
@@ -60,11 +64,23 @@ class Examination {
 
   void look_at_node(const StatusView& view) {
     if (view.reasons.empty()) {
-      fine(fmt::format("{} serves clients", view.name));
+      look_at_reads(view);
     }
     for (const std::string& reason : view.reasons) {
       trouble(reason);
       is_disk_full_ = is_disk_full_ || reason.starts_with("the disk is nearly full");
+    }
+  }
+
+  // The status of a node does not show CLIENT PAUSE.
+  void look_at_reads(const StatusView& view) {
+    const auto read = session_.client().execute(
+        {{.code = CommandCode::exists, .key = std::string(wire::probe_key)}});
+    is_paused_ = !read && read.error().code == ErrorCode::not_ready;
+    if (is_paused_) {
+      trouble(read.error().message, "run `kvctl doctor` again when the node serves clients");
+    } else {
+      fine(fmt::format("{} serves clients", view.name));
     }
   }
 
@@ -219,6 +235,7 @@ class Examination {
 
   Session& session_;
   std::vector<Finding> findings_;
+  bool is_paused_ = false;
   bool is_disk_full_ = false;  // the node says so; its reserve may be more than a tenth
 };
 

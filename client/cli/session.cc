@@ -10,7 +10,8 @@ Options Session::client_options() const {
   using namespace std::chrono_literals;
   const auto timeout = globals_.timeout_or(5s);
   // A node that hangs must leave time for the next ones.
-  const auto connect_timeout = globals_.nodes.size() > 1 ? timeout - timeout / 2 : timeout;
+  const auto shares = std::clamp<std::int64_t>(std::ssize(globals_.nodes), 1, 4);
+  const auto connect_timeout = timeout - timeout / shares * (shares - 1);
   return {.endpoints = globals_.nodes,
           .learn_endpoints = false,
           .deadline = timeout,

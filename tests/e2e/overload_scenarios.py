@@ -1,11 +1,12 @@
 """More requests than a node can serve, and nodes that are slow."""
 
 import select
+import signal
 import subprocess
 import threading
 import time
 
-from harness import PATIENCE, check, check_contains, check_equal, eventually, need_program
+from harness import PATIENCE, check, check_contains, check_equal, eventually, need_program, run_kvctl
 from resp_client import Connection, encoded, is_error
 
 # A command that takes the node about a millisecond, with a short reply.
@@ -111,6 +112,26 @@ def scenario_pause_holds_native_clients(lab):
     operator.ask(b"CLIENT", b"PAUSE", b"600000", b"ALL")
     check_contains(node.kvctl("-t", "1s", "get", "k").stderr, "CLIENT PAUSE", "a read in a pause of all")
     check_equal(node.status()["reasons"], [], "the status in a pause")
+    check_contains(node.kvctl("doctor").stdout, "look  the clients of this node are paused", "the doctor in a pause")
+
+
+def scenario_kvctl_leaves_nodes_that_do_not_serve(lab):
+    """kvctl with several addresses gets past nodes that are paused or hang"""
+    a, b, c = lab.cluster("a", "b", "c")
+    nodes = ",".join(node.doors["client"] for node in (a, b, c))
+    operators = [Connection(node.doors["resp"], 2) for node in (a, b, c)]
+    for operator in operators[:2]:
+        operator.ask(b"CLIENT", b"PAUSE", b"600000", b"WRITE")
+    check_equal(run_kvctl("-n", nodes, "set", "k", "v").returncode, 0, "the exit code of a write past two paused nodes")
+    operators[2].ask(b"CLIENT", b"PAUSE", b"600000", b"WRITE")
+    check_contains(run_kvctl("-n", nodes, "set", "k", "w").stderr, "CLIENT PAUSE", "a write that every node refuses")
+    try:
+        for node in (a, b):
+            node.process.send_signal(signal.SIGSTOP)
+        check_equal(run_kvctl("-n", nodes, "-t", "9s", "get", "k").stdout, "v\n", "a read past two nodes that hang")
+    finally:
+        for node in (a, b):
+            node.process.send_signal(signal.SIGCONT)
 
 
 def scenario_overload_waits(lab):
