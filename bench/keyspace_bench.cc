@@ -12,6 +12,7 @@
 
 #include <benchmark/benchmark.h>
 
+#include "server/replica/objects/flush.h"
 #include "server/replica/objects/keyspace.h"
 #include "server/replica/objects/object.h"
 #include "server/replica/state_machine/group.h"

@@ -57,6 +57,7 @@ starling_library(starling_replica SIMULATED
     replica/objects/commands.cc
     replica/objects/consumer_group.cc
     replica/objects/counted_register.cc
+    replica/objects/flush.cc
     replica/objects/hyperloglog.cc
     replica/objects/keyspace.cc
     replica/objects/list.cc

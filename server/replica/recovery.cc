@@ -11,6 +11,7 @@
 #include "crdt/varint.h"
 #include "server/replica/base/splitmix.h"
 #include "server/replica/facts.h"
+#include "server/replica/replication/salvage.h"
 
 namespace starling::replica {
 namespace {
@@ -25,8 +26,8 @@ constexpr std::uint64_t epoch_birth_ms = first_plausible_ms;
 std::uint32_t next_epoch(std::uint64_t node, const std::optional<Origin>& previous,
                          const VersionVector& applied, std::uint64_t unix_ms) {
   const std::uint64_t seconds = (std::max(unix_ms, epoch_birth_ms) - epoch_birth_ms) / 1000;
-  std::uint32_t epoch =
-      std::max(previous ? previous->epoch + 1 : 1, static_cast<std::uint32_t>(seconds));
+  std::uint32_t epoch = std::max(previous ? previous->epoch + 1 : salvaged_epoch + 1,
+                                 static_cast<std::uint32_t>(seconds));
   for (const auto& c : applied.components()) {
     if (c.origin.node == node) {
       epoch = std::max(epoch, c.origin.epoch + 1);

@@ -22,6 +22,7 @@ bool may_reach_internal_key(const wire::Command& command) {
 }  // namespace
 
 void Replica::Impl::on(ClientRequest request, Now now) {
+  commands_ += request.request.commands.size();
   if (!request.request.token.leq(group_->applied()) && !mutant("token_ignored")) {
     // The session has seen entries that this node lacks. Wait for them until the client's deadline.
     if (request.request.deadline_ms == 0) {
@@ -44,7 +45,6 @@ void Replica::Impl::on(ClientGone gone, Now) {
 }
 
 void Replica::Impl::serve(ClientRequest request, Now now) {
-  commands_ += request.request.commands.size();
   if (request.request.commands.empty()) {
     pending_.refuse(request, {wire::ErrorCode::bad_request, "the request holds no command"});
     return;

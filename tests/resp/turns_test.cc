@@ -47,7 +47,8 @@ struct LargeSet {
   TestServer server;
   Other other{server};
 
-  explicit LargeSet(replica::Config config = {}) : server(std::move(config), in_small_turns()) {
+  explicit LargeSet(replica::Config config = {}, std::size_t flush_cells = max_ops_per_entry)
+      : server(std::move(config), in_small_turns({.long_flush_cells = flush_cells})) {
     server.ask(with_elements({"SADD", "large"}, 100));
   }
 
@@ -69,7 +70,45 @@ struct LargeSet {
   }
 };
 
+// A server with more counters than it flushes in one entry.
+struct ManyCounters : LargeSet {
+  static constexpr int counters = 600;
+
+  ManyCounters() : LargeSet({}, /*flush_cells=*/100) {
+    for (int i = 0; i < counters; ++i) {
+      server.ask("SET c" + std::to_string(i) + " 10");
+      server.ask("INCR c" + std::to_string(i));
+    }
+    server.ask("HINCRBY hash field 1");
+    other.ask("SELECT 1");
+    other.ask("INCR elsewhere");
+  }
+};
+
 TEST_SUITE("resp: commands that take long") {
+  TEST_CASE_FIXTURE(ManyCounters, "a flush of many counters goes in parts, and holds all keys") {
+    begin("FLUSHDB");
+    turn();
+    CHECK(other.ask("GET elsewhere") == "waits");
+    CHECK(finish() == "OK");
+    turn();
+    CHECK(other.answer() == "1");
+    CHECK(server.ask("DBSIZE") == "0");
+    CHECK(server.ask("KEYS *") == "[]");
+    CHECK(server.ask("INCR c1") == "1");
+  }
+
+  TEST_CASE_FIXTURE(ManyCounters, "a FLUSHALL in parts keeps a user who is made meanwhile") {
+    begin("FLUSHALL");
+    turn();
+    const std::string made = other.ask("ACL SETUSER anna on nopass");
+    CHECK(finish() == "OK");
+    turn();
+    CHECK((made == "waits" ? other.answer() : made) == "OK");
+    CHECK(other.ask("DBSIZE") == "0");
+    CHECK(other.ask("ACL USERS").contains("anna"));
+  }
+
   TEST_CASE("others are served between two turns") {
     LargeSet large;
     large.begin("SMEMBERS large");

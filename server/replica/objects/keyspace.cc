@@ -2,10 +2,8 @@
 
 #include <algorithm>
 #include <optional>
-#include <set>
 #include <utility>
 
-#include "crdt/mutants.h"
 #include "server/replica/memtable/object_walk.h"
 #include "server/replica/memtable/visibility.h"
 
@@ -302,125 +300,6 @@ std::optional<ListedKey> random_key(Transaction& transaction, std::uint8_t db,
     }
   }
   return next_key(transaction, db, random() % places);
-}
-
-namespace {
-
-// Finds the visible counter totals of one object.
-class TotalsFinder {
- public:
-  MemTable::Walk see(const CellName& name, const CellValue& value) {
-    if (!is_totals(name.kind())) {
-      return MemTable::Walk::next_kind;
-    }
-    if (is_present(value)) {
-      found_.push_back(name);
-    }
-    return MemTable::Walk::on;
-  }
-  [[nodiscard]] const std::vector<CellName>& found() const { return found_; }
-
- private:
-  std::vector<CellName> found_;
-};
-
-void reset_totals_of(Transaction& transaction, const ObjectKey& object,
-                     const TotalsFinder& totals) {
-  for (const CellName& name : totals.found()) {
-    transaction.reset({object, name});
-  }
-}
-
-// `in_scope` tells for a database whether its totals are reset.
-std::uint64_t reset_totals_in(Transaction& transaction,
-                              const std::function<bool(std::uint8_t db)>& in_scope,
-                              std::uint64_t cursor, std::size_t bytes) {
-  const auto see = [](TotalsFinder& totals) {
-    return
-        [&totals](const CellName& name, const CellValue& value) { return totals.see(name, value); };
-  };
-  const std::size_t begin = transaction.bytes();
-  // The objects that this transaction has changed are few, and all of them are part of the first
-  // page.
-  std::set<ObjectKey> touched;
-  for (unsigned of = 0; of < 256; ++of) {
-    for (ObjectKey& object : transaction.touched(static_cast<std::uint8_t>(of))) {
-      if (in_scope(object.db)) {
-        touched.insert(std::move(object));
-      }
-    }
-  }
-  for (const ObjectKey& object : touched) {
-    TotalsFinder totals;
-    transaction.for_each(object, CellName::first_at(CellKind{0}), CellKind{0xFF}, see(totals));
-    reset_totals_of(transaction, object, totals);
-  }
-  std::uint64_t place = cursor;
-  ObjectWalk walk(transaction.memtable(), cursor);
-  for (; walk.valid() && !transaction.error(); walk.next()) {
-    const ObjectKey& object = walk.object();
-    if (walk.place() != place && transaction.bytes() - begin >= bytes) {
-      return walk.place();
-    }
-    place = walk.place();
-    if (!in_scope(object.db) || touched.contains(object) || transaction.emptied(object.db)) {
-      continue;
-    }
-    TotalsFinder totals;
-    if (const auto seen = walk.cells(see(totals)); !seen) {
-      transaction.fail(seen.error());
-      return 0;
-    }
-    reset_totals_of(transaction, object, totals);
-  }
-  if (!walk.status()) {
-    transaction.fail(walk.status().error());
-  }
-  return 0;
-}
-
-void kill_scope(Transaction& transaction, ScopeLevel level, std::uint8_t db) {
-  const auto scope = level == ScopeLevel::group ? std::nullopt : std::optional(db);
-  // The resets come before the kill, so that the context of the kill covers them.
-  // An empty database has no totals, and the search would pass over the keys of all others.
-  const bool is_empty =
-      scope && rough_key_count(transaction, db) == 0 && key_count(transaction, db) == 0;
-  if (!is_empty && !mutant("flush_leaves_totals")) {
-    (void)reset_totals(transaction, scope, 0, SIZE_MAX);
-  }
-  if (!transaction.error()) {
-    transaction.kill_all(level, db);
-  }
-}
-
-}  // namespace
-
-std::uint64_t reset_totals(Transaction& transaction, std::optional<std::uint8_t> db,
-                           std::uint64_t cursor, std::size_t bytes) {
-  return reset_totals_in(
-      transaction, [&](std::uint8_t of) { return !db || *db == of; }, cursor, bytes);
-}
-
-void kill_database(Transaction& transaction, std::uint8_t db) {
-  kill_scope(transaction, ScopeLevel::database, db);
-}
-
-void kill_group(Transaction& transaction) { kill_scope(transaction, ScopeLevel::group, 0); }
-
-void kill_all_databases_but(Transaction& transaction, std::uint8_t spared) {
-  std::set<std::uint8_t> databases;  // that have anything
-  const auto in_scope = [&](std::uint8_t db) {
-    if (db != spared) {
-      databases.insert(db);
-    }
-    return db != spared;
-  };
-  (void)reset_totals_in(transaction, in_scope, 0, SIZE_MAX);
-  for (const std::uint8_t db : databases) {
-    if (!transaction.error()) {
-      transaction.kill_all(ScopeLevel::database, db);
-    }
-  }
 }
 
 }  // namespace starling::replica

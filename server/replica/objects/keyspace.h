@@ -1,4 +1,4 @@
-// Commands on a whole database, inside one transaction: SCAN, DBSIZE, RANDOMKEY, FLUSHDB.
+// Commands on a whole database, inside one transaction: SCAN, DBSIZE, RANDOMKEY.
 // A store error sticks to the transaction. Results after an error are empty.
 #pragma once
 
@@ -49,20 +49,5 @@ struct KeyPage {
 // `random` returns 64 random bits at each call.
 [[nodiscard]] std::optional<ListedKey> random_key(Transaction& transaction, std::uint8_t db,
                                                   const std::function<std::uint64_t()>& random);
-
-// FLUSHDB and FLUSHALL: remove everything that this transaction sees, with one kill of the whole
-// scope and one reset for each counter total in it (R3.6). Concurrent writes survive. Later
-// commands of the same transaction find nothing.
-// The commands read every key of the scope to find its totals. An entry has at most a million ops
-// and 64 MiB. If the resets need more, the command is refused. The caller then removes the totals
-// with `reset_totals` first, in entries of bounded size, and the whole is not atomic.
-void kill_database(Transaction& transaction, std::uint8_t db);
-void kill_group(Transaction& transaction);
-void kill_all_databases_but(Transaction& transaction, std::uint8_t spared);
-
-// Resets the counter totals in one database (nullopt: in all databases), from a cursor on, until
-// about `bytes` are written. Returns the cursor for the next transaction; 0: done.
-[[nodiscard]] std::uint64_t reset_totals(Transaction& transaction, std::optional<std::uint8_t> db,
-                                         std::uint64_t cursor, std::size_t bytes);
 
 }  // namespace starling::replica

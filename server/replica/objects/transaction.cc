@@ -36,6 +36,18 @@ std::size_t weight(const CellKey& key, const Change& change) {
 
 }  // namespace
 
+MemTable::Visit collect_counters(std::vector<CellName>& names) {
+  return [&names](const CellName& name, const CellValue& value) {
+    if (!is_totals(name.kind())) {
+      return MemTable::Walk::next_kind;
+    }
+    if (is_present(value)) {
+      names.push_back(name);
+    }
+    return MemTable::Walk::on;
+  };
+}
+
 const CellValue& Transaction::read(const ObjectKey& object, const CellName& name) {
   if (pending_.have(ops_, object, name)) {
     settle();
@@ -303,6 +315,13 @@ bool Transaction::step(std::size_t steps) {
   return !error_;
 }
 
+bool Transaction::end_part() {
+  if (long_run_ != nullptr && walks_ == 0 && !ops_.empty()) {
+    long_run_->write_part(*this);
+  }
+  return step();
+}
+
 void Transaction::run_off_thread(const std::function<void()>& work) {
   if (error_) {
     return;
@@ -524,15 +543,7 @@ void Transaction::kill(const ObjectKey& object, bool expired, const CellName& fr
   settle();
   // A kill does not remove counters, so each one is reset by name (R3.6).
   std::vector<CellName> totals;
-  for_each(object, from, CellKind{0xFF}, [&](const CellName& name, const CellValue& value) {
-    if (!is_totals(name.kind())) {
-      return MemTable::Walk::next_kind;
-    }
-    if (is_present(value)) {
-      totals.push_back(name);
-    }
-    return MemTable::Walk::on;
-  });
+  for_each(object, from, CellKind{0xFF}, collect_counters(totals));
   emit({object, {}}, Kill{ScopeLevel::key, expired});
   overlay_.kill(object);
   for (const CellName& name : totals) {

@@ -23,6 +23,12 @@ namespace starling::replica {
 
 class Transaction;
 
+// The most bytes of the ops of an entry. The rest is for its header and the names of origins.
+inline constexpr std::size_t max_entry_payload = max_entry_size - (64u << 10);
+
+// A visitor that adds the names of visible counter cells to `names`.
+[[nodiscard]] MemTable::Visit collect_counters(std::vector<CellName>& names);
+
 // A long command, which shares the strand with others (decision 0008). If the command writes much,
 // its ops become several entries, so that no node has to apply too much at once. Key locks hide the
 // unfinished result from other commands on this node. Other nodes may see it.
@@ -74,6 +80,9 @@ class Transaction {
   }
   // Makes the command a long command, which pauses through `run`.
   void take_turns(LongRun& run) { long_run_ = &run; }
+  [[nodiscard]] bool is_long() const { return long_run_ != nullptr; }
+  // Like `step`, but a long command first writes its ops so far, so that it can pause.
+  bool end_part();
   // Begins a new entry after a pause, because other commands may have written meanwhile. Requires
   // that no ops are left to write.
   void start_anew(std::uint64_t first, Hlc hlc, std::int64_t now_ms);
@@ -144,6 +153,9 @@ class Transaction {
   // `last`.
   void for_each(const ObjectKey& object, const CellName& first, CellKind last,
                 const MemTable::Visit& visit);
+  void for_each(const ObjectKey& object, const MemTable::Visit& visit) {
+    for_each(object, CellName::first_at(CellKind{0}), CellKind{0xFF}, visit);
+  }
   // Visits the visible cells of one kind of a list or a stream backwards, from the last one before
   // `before`; empty: from the end.
   void for_each_back(const ObjectKey& object, CellKind kind, std::string before,
@@ -221,6 +233,9 @@ class Transaction {
     return long_run_ != nullptr ? long_run_->written : std::span<const ObjectKey>();
   }
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
+  [[nodiscard]] bool fits_entry() const {
+    return bytes_ <= max_entry_payload && ops_.size() <= max_ops_per_entry;
+  }
   // Moves the ops out, to be written as an entry. The transaction gets the memory of `ops`, which
   // must be empty, in return. A long command that is stopped then may still call the transaction,
   // so nothing here may refer to these ops any more.

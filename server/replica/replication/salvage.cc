@@ -12,7 +12,8 @@ namespace {
 // The name depends on the end, because members that agreed on different ends lack different entries
 // of the origin.
 Origin salvaged_name(const Origin& old, std::uint64_t end) {
-  return {splitmix64(splitmix64(splitmix64(old.node) ^ old.start()) ^ end) | 1, 1, old.nonce};
+  return {splitmix64(splitmix64(splitmix64(old.node) ^ old.start()) ^ end) | 1, salvaged_epoch,
+          old.nonce};
 }
 
 }  // namespace

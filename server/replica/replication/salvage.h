@@ -31,8 +31,11 @@ struct MemberCoverage {
   [[nodiscard]] static std::optional<MemberCoverage> decode(std::string_view bytes);
 };
 
-// True if the origin may be a new name that salvage has made. Running processes have later epochs.
-[[nodiscard]] inline bool is_salvaged_name(const Origin& origin) { return origin.epoch == 1; }
+// The epoch of the new names that salvage makes. Running processes have later epochs.
+inline constexpr std::uint32_t salvaged_epoch = 1;
+[[nodiscard]] inline bool is_salvaged_name(const Origin& origin) {
+  return origin.epoch == salvaged_epoch;
+}
 
 // Rewrites the entries behind the sealed end of an origin as entries of a new origin. The
 // operations and their dependencies stay the same; only the names change.

@@ -62,7 +62,6 @@ std::deque<wire::Result> decode_results(std::string_view bytes) {
 }
 
 constexpr std::size_t max_answer_bytes = 64u << 20;  // must fit a frame
-constexpr std::size_t max_entry_payload = max_entry_size - (64u << 10);
 
 }  // namespace
 

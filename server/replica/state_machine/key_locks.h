@@ -35,8 +35,11 @@ class KeyLocks {
     friend bool operator==(const Pattern&, const Pattern&) = default;
   };
 
-  [[nodiscard]] bool any() const { return !locks_.empty(); }
+  [[nodiscard]] bool any() const { return !locks_.empty() || all_; }
   [[nodiscard]] bool allows(std::string_view key, Use use) const {
+    if (all_) {
+      return false;
+    }
     const auto lock = locks_.find(std::string(key));
     return use == Use::read
                ? lock == locks_.end() || !lock->second.written
@@ -46,7 +49,7 @@ class KeyLocks {
   }
   // True if all keys that match the pattern may be read.
   [[nodiscard]] bool allows(const Pattern& pattern) const {
-    return std::ranges::none_of(locks_, [&](const auto& lock) {
+    return !all_ && std::ranges::none_of(locks_, [&](const auto& lock) {
       return lock.second.written && pattern.matches(lock.first);
     });
   }
@@ -81,6 +84,12 @@ class KeyLocks {
     read_.erase(std::ranges::find(read_, pattern));
     released_ = true;
   }
+  // Locks every key for writing. Requires that no key is locked.
+  void lock_all() { all_ = true; }
+  void unlock_all() {
+    all_ = false;
+    released_ = true;
+  }
   // True if a lock was released since the last call, so that waiting work can be tried again.
   [[nodiscard]] bool take_released() { return std::exchange(released_, false); }
 
@@ -91,6 +100,7 @@ class KeyLocks {
   };
   std::unordered_map<std::string, Lock> locks_;
   std::vector<Pattern> read_;
+  bool all_ = false;
   bool released_ = false;
 };
 

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "crdt/deadline.h"
+#include "server/replica/objects/flush.h"
 #include "server/replica/objects/keyspace.h"
 #include "server/resp/commands/families.h"
 #include "server/resp/server.h"

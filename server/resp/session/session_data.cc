@@ -85,6 +85,8 @@ void Session::run_on_data(const Command& command, Args args) {
   if (server_.options().start_long && !is_one_entry(*command.facts) &&
       !may_wait(*command.facts, args)) {
     demand.most_cells = server_.options().long_cells;
+  } else if (server_.options().start_long && is_flush(*command.facts)) {
+    demand.most_cells = server_.options().long_flush_cells;
   }
   may_take_turns_ = demand.most_cells.has_value();
   server_.near_caches().tell_changes(0);

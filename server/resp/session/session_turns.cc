@@ -38,6 +38,10 @@ bool keys_are_unlocked(const replica::KeyLocks& locks, const CommandFacts& facts
                              [&](const auto& pattern) { return locks.allows(pattern); });
 }
 
+bool is_flush(const CommandFacts& facts) {
+  return facts.name == "flushdb" || facts.name == "flushall";
+}
+
 bool is_one_entry(const CommandFacts& facts) {
   return facts.name == "mset" || facts.name == "msetnx" ||
          (facts.has(flag::write) && !takes_keys(facts));
@@ -45,10 +49,9 @@ bool is_one_entry(const CommandFacts& facts) {
 
 bool reads_its_target(const CommandFacts& facts, std::span<const std::string_view> args) {
   const auto keys = places_of_keys(facts, args);
-  return facts.has(flag::write) &&
-         (keys.empty() || std::any_of(keys.begin() + 1, keys.end(), [&](std::size_t place) {
-            return args[place] == args[keys.front()];
-          }));
+  const auto is_target = [&](std::size_t place) { return args[place] == args[keys.front()]; };
+  return facts.has(flag::write) && !is_flush(facts) &&
+         (keys.empty() || std::any_of(keys.begin() + 1, keys.end(), is_target));
 }
 
 Session::Long::Long(Session& session, const Command& runs, Args said)
@@ -62,6 +65,8 @@ Session::Long::Long(Session& session, const Command& runs, Args said)
   if (needs_all_keys(*runs.facts)) {  // until it ends nobody writes
     keys.emplace_back();
     patterns.emplace_back();
+  } else if (is_flush(*runs.facts)) {
+    locks.lock_all();
   } else {
     for (const std::size_t place : places_of_keys(*runs.facts, words)) {
       keys.push_back(args[place]);
@@ -75,6 +80,9 @@ Session::Long::Long(Session& session, const Command& runs, Args said)
 
 Session::Long::~Long() {
   run.reset();  // ends the command before its keys are unlocked
+  if (is_flush(*command.facts)) {
+    locks.unlock_all();
+  }
   locks.unlock(keys);
   for (const auto& pattern : patterns) {
     locks.unlock(pattern);

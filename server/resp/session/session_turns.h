@@ -32,7 +32,8 @@ struct Session::Long {
   std::unique_ptr<LongCommand> run;
 };
 
-// True if the command must stay one entry, however large, for example MSET and FLUSHALL.
+[[nodiscard]] bool is_flush(const CommandFacts& facts);
+// True if the command stays one entry although it takes long, for example MSET.
 [[nodiscard]] bool is_one_entry(const CommandFacts& facts);
 // True if no long command holds a key of this command against it.
 [[nodiscard]] bool keys_are_unlocked(const replica::KeyLocks& locks, const CommandFacts& facts,

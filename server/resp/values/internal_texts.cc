@@ -4,6 +4,7 @@
 #include <array>
 
 #include "server/replica/objects/counted_register.h"
+#include "server/replica/objects/flush.h"
 #include "server/replica/objects/keyspace.h"
 #include "server/replica/state_machine/watched_keys.h"
 #include "server/resp/values/elements.h"
@@ -72,7 +73,8 @@ void flush_users_keys(replica::Transaction& transaction) {
   const std::int64_t texts = std::ranges::count_if(
       std::array{InternalTexts::scripts, InternalTexts::functions, InternalTexts::users},
       [&](std::string_view key) { return InternalTexts(transaction, key).count() > 0; });
-  if (texts == 0) {
+  // Scripts and users may be stored between the turns of a long command.
+  if (texts == 0 && !transaction.is_long()) {
     replica::kill_group(transaction);
     return;
   }

@@ -11,6 +11,7 @@
 #include "crdt/sorted_set.h"
 #include "server/replica/conflicts/conflict_finder.h"
 #include "server/replica/objects/counted_register.h"
+#include "server/replica/objects/flush.h"
 #include "server/replica/objects/keyspace.h"
 #include "tests/server/replica/two_groups.h"
 

@@ -6,6 +6,7 @@
 
 #include "crdt/deadline.h"
 #include "server/replica/memtable/deadlines.h"
+#include "server/replica/objects/flush.h"
 #include "server/replica/objects/keyspace.h"
 #include "server/replica/objects/object.h"
 #include "tests/server/replica/test_cluster.h"

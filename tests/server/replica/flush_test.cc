@@ -125,30 +125,5 @@ TEST_CASE("a flush spares what it has not seen, and every node counts what is le
   CHECK(scanned(a).size() == 2);
 }
 
-TEST_CASE("totals can be reset in parts before a flush that would be too large") {
-  TestGroup a(1);
-  a.work([&](Transaction& transaction) {
-    for (const std::string& name : names(0, 50)) {
-      bump(transaction, name);
-    }
-  });
-  a.checkpoint();
-  std::uint64_t cursor = 0;
-  int parts = 0;
-  do {
-    a.work([&](Transaction& transaction) {
-      cursor = replica::reset_totals(transaction, 0, cursor, 500);
-      CHECK(transaction.op_count() < 20);
-    });
-    ++parts;
-  } while (cursor != 0);
-  CHECK(parts > 3);
-  a.work([&](Transaction& transaction) {
-    replica::kill_database(transaction, 0);
-    CHECK(transaction.op_count() == 1);
-  });
-  CHECK(counted(a) == 0);
-}
-
 }  // namespace
 }  // namespace starling::test

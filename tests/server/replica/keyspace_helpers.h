@@ -7,6 +7,7 @@
 #include "server/replica/memtable/counts.h"
 #include "server/replica/memtable/object_walk.h"
 #include "server/replica/memtable/visibility.h"
+#include "server/replica/objects/flush.h"
 #include "server/replica/objects/keyspace.h"
 #include "server/replica/objects/object.h"
 #include "tests/server/replica/test_group.h"

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "server/replica/objects/flush.h"
 #include "server/replica/objects/keyspace.h"
 #include "server/replica/objects/object.h"
 #include "tests/server/replica/test_cluster.h"
