@@ -102,6 +102,10 @@ class CellName {
     name.place_ = place;
     return name;
   }
+  // An upper bound for all names of this kind.
+  static CellName behind(CellKind kind) {
+    return first_at(static_cast<CellKind>(static_cast<std::uint8_t>(kind) + 1));
+  }
 
   [[nodiscard]] CellKind kind() const { return kind_; }
   [[nodiscard]] std::uint32_t place() const { return place_; }  // 0 unless has_place(kind)

@@ -32,9 +32,7 @@ void DigestRounds::begin(const ClientRequest& request, Now now) {
   round.until_us = now.monotonic_us + patience_us;
   round.asked.insert(node_);
   for (const Link* link : replicator_.links()) {
-    if (!replicator_.is_cut(link->node)) {
-      round.asked.insert(link->node);
-    }
+    round.asked.insert(link->node);
   }
   replicator_.request_digests(last_round_, patience_us / 1000);
   wait(last_round_, round.until_us);

@@ -215,19 +215,13 @@ void Replica::Impl::expire(Now now) {
 std::uint64_t Replica::Impl::rank(const ObjectKey& key) const {
   const std::uint64_t key_hash = hash_key(key);
   const auto weight = [&](std::uint64_t node) { return splitmix64(splitmix64(key_hash) ^ node); };
-  std::uint64_t before = 0;
-  for (const Link* link : replicator_.links()) {
-    before += link->ready && !replicator_.is_cut(link->node) && weight(link->node) > weight(node_)
-                  ? 1
-                  : 0;
-  }
-  return before;
+  return static_cast<std::uint64_t>(std::ranges::count_if(
+      replicator_.links(),
+      [&](const Link* link) { return link->ready && weight(link->node) > weight(node_); }));
 }
 
 std::uint64_t Replica::Impl::live_members() const {
-  return 1 + static_cast<std::uint64_t>(std::ranges::count_if(
-                 replicator_.links(),
-                 [&](const Link* link) { return link->ready && !replicator_.is_cut(link->node); }));
+  return 1 + static_cast<std::uint64_t>(std::ranges::count_if(replicator_.links(), &Link::ready));
 }
 
 // ---------------------------------------------------------------- the public interface

@@ -78,7 +78,6 @@ struct View {
   std::optional<StateSync> state_sync;
   Channels::Counts messages;      // published between nodes
   std::uint64_t state_syncs = 0;  // completed by this process
-  std::uint64_t state_rows_sent = 0;
   std::uint64_t state_bytes_sent = 0;
 };
 

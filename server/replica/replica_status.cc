@@ -130,7 +130,6 @@ View Replica::Impl::view(Now now) const {
     view.not_ready_reasons.push_back("the last checkpoint failed: " + checkpoints_.failure());
   }
   view.state_syncs = transfer_.completed();
-  view.state_rows_sent = lender_.slices_sent();
   view.state_bytes_sent = lender_.bytes_sent();
   const std::string writes_wait =
       "writes wait for a checkpoint: memory is full of what is not on disk yet (--memory)";

@@ -100,7 +100,6 @@ void StateLender::send(const Replicator::StateQuestion& question,
     lent_[question.node] = {std::move(done.snapshot), id, now.monotonic_us, std::move(only)};
     ends = ends_.encode();
   }
-  ++slices_sent_;
   bytes_sent_ += done.rows.size() + done.symbols.size();
   replicator_.answer_state(
       question.from,

@@ -35,7 +35,6 @@ class StateLender {
   // `most_log_bytes` of log behind them.
   [[nodiscard]] std::uint64_t needed_position(std::uint64_t most_log_bytes);
 
-  [[nodiscard]] std::uint64_t slices_sent() const { return slices_sent_; }
   [[nodiscard]] std::uint64_t bytes_sent() const { return bytes_sent_; }
 
  private:
@@ -62,7 +61,6 @@ class StateLender {
   std::map<std::uint64_t, LentSnapshot> lent_;  // by the node that reads it
   std::uint64_t last_id_;
   std::set<std::uint64_t> nodes_with_job_;  // peers for which a job reads rows
-  std::uint64_t slices_sent_ = 0;
   std::uint64_t bytes_sent_ = 0;
 };
 

@@ -240,8 +240,7 @@ void StateTransfer::begin(Now now) {
 
 std::vector<const Link*> StateTransfer::replacements() const {
   std::vector<const Link*> links = replicator_.links();
-  std::erase_if(links,
-                [&](const Link* link) { return !link->ready || replicator_.is_cut(link->node); });
+  std::erase_if(links, [](const Link* link) { return !link->ready; });
   return links;
 }
 

@@ -1,7 +1,6 @@
 // A hash map that grows in small steps.
 #pragma once
 
-#include <algorithm>
 #include <bit>
 #include <cstddef>
 #include <deque>
@@ -29,30 +28,16 @@ class LinearHashMap {
 
  public:
   using value_type = typename Shard::value_type;
-  using node_type = typename Shard::node_type;
   using iterator = Iterator<false>;
   using const_iterator = Iterator<true>;
-  struct insert_return_type {
-    iterator position;
-    bool inserted = false;
-    node_type node;
-  };
 
   [[nodiscard]] std::size_t size() const { return size_; }
   [[nodiscard]] bool empty() const { return size_ == 0; }
 
-  [[nodiscard]] iterator begin() { return first_from(*this, skip_empty()); }
+  [[nodiscard]] iterator begin() { return first_from(*this, 0); }
   [[nodiscard]] const_iterator begin() const { return first_from(*this, 0); }
   [[nodiscard]] iterator end() { return first_from(*this, shards_.size()); }
   [[nodiscard]] const_iterator end() const { return first_from(*this, shards_.size()); }
-  // Returns an element, each time from another shard, so that a caller that removes these elements
-  // empties all shards evenly. Requires !empty().
-  [[nodiscard]] iterator any() {
-    do {
-      hand_ = (hand_ + 1) % shards_.size();
-    } while (shards_[hand_].empty());
-    return first_from(*this, hand_);
-  }
 
   template <typename K>
   [[nodiscard]] iterator find(const K& key) {
@@ -73,19 +58,8 @@ class LinearHashMap {
     const std::size_t shard = shard_of(Hash()(key));
     const auto [it, fresh] =
         shards_[shard].try_emplace(std::forward<K>(key), std::forward<Args>(args)...);
-    entered(shard, fresh);
+    size_ += fresh ? 1 : 0;
     return {iterator(*this, shard, it), fresh};
-  }
-  insert_return_type insert(node_type node) {
-    make_room();
-    const std::size_t shard = shard_of(Hash()(node.key()));
-    auto inserted = shards_[shard].insert(std::move(node));
-    entered(shard, inserted.inserted);
-    return {iterator(*this, shard, inserted.position), inserted.inserted, std::move(inserted.node)};
-  }
-  [[nodiscard]] node_type extract(iterator element) {
-    --size_;
-    return shards_[element.shard_].extract(element.at_);
   }
   // Returns the next element.
   iterator erase(iterator element) {
@@ -93,16 +67,6 @@ class LinearHashMap {
     iterator next(*this, element.shard_, shards_[element.shard_].erase(element.at_));
     next.to_element();
     return next;
-  }
-  template <typename K>
-    requires(!std::is_same_v<std::remove_cvref_t<K>, iterator>)
-  std::size_t erase(const K& key) {
-    const iterator found = find(key);
-    if (found == end()) {
-      return 0;
-    }
-    erase(found);
-    return 1;
   }
 
  private:
@@ -193,23 +157,8 @@ class LinearHashMap {
     }
   }
 
-  void entered(std::size_t shard, bool fresh) {
-    size_ += fresh ? 1 : 0;
-    first_ = std::min(first_, shard);
-  }
-  // All shards before `first_` are empty. A caller that removes the first element again and again
-  // does not search them each time.
-  [[nodiscard]] std::size_t skip_empty() {
-    while (first_ + 1 < shards_.size() && shards_[first_].empty()) {
-      ++first_;
-    }
-    return first_;
-  }
-
   std::deque<Shard> shards_ = std::deque<Shard>(1);
   std::size_t size_ = 0;
-  std::size_t first_ = 0;
-  std::size_t hand_ = 0;
 };
 
 }  // namespace starling::replica

@@ -212,14 +212,13 @@ class CheckpointRun {
         }
         continue;
       }
-      const auto stored = base_.snapshot().get(key);
-      if (!stored) {
-        return std::unexpected(stored.error());
-      }
-      const auto joined = base_.joined(*frozen.key, name, cell, *stored);
+      const auto joined = base_.read(*frozen.key, name, &cell);
       if (!joined) {
+        return std::unexpected(joined.error());
+      }
+      if (!*joined) {
         ++done_.quarantined;
-      } else if (auto written = cells_.write(key, name.kind(), *joined); !written) {
+      } else if (auto written = cells_.write(key, name.kind(), **joined); !written) {
         return written;
       }
     }
@@ -235,12 +234,12 @@ class CheckpointRun {
     if (!before) {
       return std::unexpected(before.error());
     }
-    const auto stored = base_.snapshot().get(key);
-    if (!stored) {
-      return std::unexpected(stored.error());
+    const auto now = base_.read(object, name, &cell);
+    if (!now) {
+      return std::unexpected(now.error());
     }
-    if (const auto now = base_.joined(object, name, cell, *stored)) {
-      derived_.follow_deadline(object, name, *before, *now);
+    if (*now) {
+      derived_.follow_deadline(object, name, *before, **now);
     }
     return {};
   }
@@ -260,16 +259,8 @@ class CheckpointRun {
     if (conflict_rows_ == nullptr) {
       conflict_rows_ = base_.snapshot().scan(frozen.prefix, meta_prefix);
     }
-    std::string row = frozen.prefix;
-    const auto read = [&](const CellName& name) -> StoreResult<std::optional<CellValue>> {
-      set_cell(row, frozen.prefix, name);
-      const auto stored = base_.snapshot().get(row);
-      if (!stored) {
-        return std::unexpected(stored.error());
-      }
-      const TableCell* const cell = frozen.cells.find(name);
-      return cell != nullptr ? base_.joined(*frozen.key, name, *cell, *stored)
-                             : base_.joined(*frozen.key, name, CellDelta(name.kind()), *stored);
+    const auto read = [&](const CellName& name) {
+      return base_.read(*frozen.key, name, frozen.cells.find(name));
     };
     const ConflictFinder::Note note = [this](Conflict line) { conflicts_.note(std::move(line)); };
     const ConflictFinder finder(meta_.row.streams, note);
@@ -471,7 +462,7 @@ CheckpointDone CheckpointJob::run(Store& store) const {
     done.error = writer.error();
     return done;
   }
-  // The cut that was read is let go before the file takes its place.
+  // The run releases its snapshot before the ingest.
   const auto written = CheckpointRun(store, **writer, *memtable_, *meta_, done).write();
   if (!written && !mutant("checkpoint_torn")) {
     done.error = written.error();

@@ -54,7 +54,7 @@ StoreResult<void> CheckpointSweep::sweep(const ObjectKey& object, const std::str
                                       : std::expected<CellValue, std::string>(empty_cell(kind));
       derived_.follow_deadline(object, *cell.name, before ? *before : empty_cell(kind), *value);
     }
-    if (auto counted = count(object, prefix, frozen, *cell.name, *value, counts); !counted) {
+    if (auto counted = count(object, frozen, *cell.name, *value, counts); !counted) {
       return std::unexpected(counted.error());
     }
     return MemTable::Walk::on;
@@ -78,24 +78,17 @@ bool CheckpointSweep::is_visible(const std::optional<CellName>& name,
   return value && is_present(*value);
 }
 
-StoreResult<void> CheckpointSweep::count(const ObjectKey& object, const std::string& prefix,
-                                         const SortedCells& frozen, const CellName& name,
-                                         const CellValue& value, Counts& counts) const {
+StoreResult<void> CheckpointSweep::count(const ObjectKey& object, const SortedCells& frozen,
+                                         const CellName& name, const CellValue& value,
+                                         Counts& counts) const {
   StoreResult<void> read;
   if (is_present(value)) {
     count_present(name, counts, [&](const CellName& field) {
-      std::string key = prefix;
-      set_cell(key, prefix, field);
-      const auto stored = base_.snapshot().get(key);
-      if (!stored) {
-        read = std::unexpected(stored.error());
-        return false;
+      const auto half = base_.read(object, field, frozen.find(field));
+      if (!half) {
+        read = std::unexpected(half.error());
       }
-      const TableCell* const changed = frozen.find(field);
-      const auto half = changed != nullptr
-                            ? base_.joined(object, field, *changed, *stored)
-                            : base_.joined(object, field, CellDelta(field.kind()), *stored);
-      return half && is_present(*half);
+      return half && *half && is_present(**half);
     });
   }
   return read;

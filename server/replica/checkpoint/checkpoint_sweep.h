@@ -39,9 +39,9 @@ class CheckpointSweep {
  private:
   [[nodiscard]] bool is_visible(const std::optional<CellName>& name,
                                 const std::string& stored) const;
-  [[nodiscard]] StoreResult<void> count(const ObjectKey& object, const std::string& prefix,
-                                        const SortedCells& frozen, const CellName& name,
-                                        const CellValue& value, Counts& counts) const;
+  [[nodiscard]] StoreResult<void> count(const ObjectKey& object, const SortedCells& frozen,
+                                        const CellName& name, const CellValue& value,
+                                        Counts& counts) const;
 
   const StoredBase& base_;
   CheckpointCells& cells_;

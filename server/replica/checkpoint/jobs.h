@@ -59,7 +59,6 @@ class CheckpointJob {
   [[nodiscard]] std::uint64_t position() const {
     return mutant("state_ahead_of_log") ? 0 : position_;
   }
-  [[nodiscard]] std::uint64_t number() const { return number_; }
   // Runs on: checkpoint thread.
   [[nodiscard]] CheckpointDone run(Store& store) const;
 
@@ -114,8 +113,9 @@ class SnapshotJob {
     std::string cursor;  // where the previous page ended; empty: the beginning
     // scan: keys; export, backup, rows, verify: bytes; digest, keys: rows, 0 = all
     std::uint64_t limit = 0;
-    std::string end;    // backup: read only the rows before this key; empty: all
-    std::string known;  // backup: hashes of blocks that the client has, BackupPage::hash_size each
+    std::string end;  // backup: read only the rows before this key; empty: all
+    std::string
+        known;  // backup: hashes of blocks that the client has, BackupBlocks::hash_size each
     // verify: check only this bucket, and report the digest of each object.
     std::optional<std::uint16_t> bucket;
     std::int64_t now_ms = 0;  // keys that have expired by this time are hidden

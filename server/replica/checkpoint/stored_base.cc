@@ -27,9 +27,9 @@ StoreResult<CellValue> StoredBase::cell(const std::string& key, CellKind kind) c
 }
 
 std::optional<CellValue> StoredBase::joined(const ObjectKey& object, const CellName& name,
-                                            const CellDelta& change,
+                                            const CellDelta* change,
                                             const std::optional<std::string>& stored) const {
-  CellDelta joined = change;
+  CellDelta joined = change != nullptr ? *change : CellDelta(name.kind());
   if (!joined.is_whole()) {
     CellValue base = empty_cell(name.kind());
     if (stored && !mutant("load_old_base")) {
@@ -49,12 +49,17 @@ std::optional<CellValue> StoredBase::joined(const ObjectKey& object, const CellN
 }
 
 std::optional<CellValue> StoredBase::joined(const ObjectKey& object, const MergedCell& cell) const {
-  if (!cell.name) {
-    return std::nullopt;
+  return cell.name ? joined(object, *cell.name, cell.change, cell.stored) : std::nullopt;
+}
+
+StoreResult<std::optional<CellValue>> StoredBase::read(const ObjectKey& object,
+                                                       const CellName& name,
+                                                       const CellDelta* change) const {
+  const auto stored = snapshot_->get(encode_cell_key(only_group, {object, name}));
+  if (!stored) {
+    return std::unexpected(stored.error());
   }
-  return cell.change != nullptr
-             ? joined(object, *cell.name, *cell.change, cell.stored)
-             : joined(object, *cell.name, CellDelta(cell.name->kind()), cell.stored);
+  return joined(object, name, change, *stored);
 }
 
 }  // namespace starling::replica

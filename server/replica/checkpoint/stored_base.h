@@ -30,14 +30,18 @@ class StoredBase {
   // A cell at W, before range tombstones are applied. Empty if there is no such cell, or if it does
   // not decode.
   [[nodiscard]] StoreResult<CellValue> cell(const std::string& key, CellKind kind) const;
-  // The cell after `change`. `stored` has the bytes of its row, if there is one. nullopt if these
-  // bytes are needed and do not decode.
+  // The cell after `change`, which may be null. `stored` has the bytes of its row, if there is one.
+  // nullopt if these bytes are needed and do not decode.
   [[nodiscard]] std::optional<CellValue> joined(const ObjectKey& object, const CellName& name,
-                                                const CellDelta& change,
+                                                const CellDelta* change,
                                                 const std::optional<std::string>& stored) const;
-  // The same with the change that the cell has, if any; nullopt, too, if its key does not decode.
+  // nullopt, too, if the key of the cell does not decode.
   [[nodiscard]] std::optional<CellValue> joined(const ObjectKey& object,
                                                 const MergedCell& cell) const;
+  // The same, with a read of the row.
+  [[nodiscard]] StoreResult<std::optional<CellValue>> read(const ObjectKey& object,
+                                                           const CellName& name,
+                                                           const CellDelta* change) const;
 
  private:
   std::unique_ptr<Snapshot> snapshot_;

@@ -60,8 +60,6 @@ struct Counts {
 [[nodiscard]] inline bool is_value(CellKind kind) {
   return kind != CellKind::header && kind != CellKind::deadline && kind != CellKind::field_deadline;
 }
-// Elements, fields and members are counted; all other kinds have one cell per object.
-[[nodiscard]] inline bool is_counted(CellKind kind) { return is_element(kind); }
 // Fields and members have two halves: a register and totals.
 [[nodiscard]] inline bool has_twin(CellKind kind) {
   return has_place(kind) && kind != CellKind::set_element;

@@ -269,7 +269,7 @@ StoreResult<Counts> change_of(const SortedCells& cells, const ReadBase& base) {
   };
   for (const auto& [name, cell] : cells) {
     // A field of which both halves are dirty is counted at its register.
-    if (!is_counted(name.kind()) || (is_totals(name.kind()) && cells.contains(twin_of(name)))) {
+    if (!is_element(name.kind()) || (is_totals(name.kind()) && cells.contains(twin_of(name)))) {
       continue;
     }
     Item item = item_of(cells, name, cell);

@@ -19,10 +19,7 @@ StoreResult<std::optional<std::string>> MemTable::for_each_back(const ObjectKey&
     return std::unexpected(loaded.error());
   }
   ObjectEntry* const entry = *loaded;
-  const CellName end =
-      before.empty()
-          ? CellName::first_at(static_cast<CellKind>(static_cast<std::uint8_t>(kind) + 1))
-          : CellName(kind, before);
+  const CellName end = before.empty() ? CellName::behind(kind) : CellName(kind, before);
   std::vector<std::string> names;
   std::string told_from;  // names before this one may be missing
   const auto tell = [&](std::string_view name, std::size_t told) {

@@ -35,7 +35,7 @@ Cells::value_type& MemTable::make_dirty(ObjectEntry& entry, const CellName& name
   }
   Presence was = Presence::unknown;
   Presence twin_was = Presence::unknown;
-  if (is_counted(name.kind())) {
+  if (is_element(name.kind())) {
     was = known ? presence_of(cell->second) : is_new ? Presence::absent : presence_in(entry, name);
     twin_was = presence_of_twin(entry, name);
   }

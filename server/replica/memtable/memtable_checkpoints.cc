@@ -1,4 +1,4 @@
-// The memtable gives its changes to a checkpoint, and what follows when the job has ended (R5.2).
+// Freezes the changes for a checkpoint, and makes them clean or dirty again when it ends (R5.2).
 #include <optional>
 #include <utility>
 

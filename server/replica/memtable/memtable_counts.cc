@@ -118,7 +118,7 @@ void MemTable::count_change(ObjectEntry& entry, const Cells::value_type& cell, P
   }
   const Presence twin = counted_twin(entry, cell);
   if (change.index == live.counted) {
-    if (is_counted(name.kind()) && (change.was == Presence::unknown || twin == Presence::unknown)) {
+    if (is_element(name.kind()) && (change.was == Presence::unknown || twin == Presence::unknown)) {
       return;
     }
     ++live.counted;
@@ -129,7 +129,7 @@ void MemTable::count_change(ObjectEntry& entry, const Cells::value_type& cell, P
 
 void MemTable::count_known_change(ObjectEntry& entry, CellKind kind, Presence before, Presence now,
                                   Presence twin) {
-  if (!is_counted(kind) || (before == now && now != Presence::unknown)) {
+  if (!is_element(kind) || (before == now && now != Presence::unknown)) {
     return;
   }
   if (const auto change = Item::of_half(kind, before, now, twin).change()) {
@@ -182,7 +182,7 @@ StoreResult<void> MemTable::count_rest(ObjectEntry& entry, ObjectChanges& change
   for (; changes.has_uncounted(); ++changes.counted) {
     Cells::value_type& cell = *changes.cells[changes.counted];
     const auto& [name, change] = cell;
-    if (!is_counted(name.kind())) {
+    if (!is_element(name.kind())) {
       continue;
     }
     Presence was = change.was;

@@ -1,4 +1,4 @@
-// Which keys have a deadline that is over: the hints in memory, and the rows of the
+// Finds the keys whose deadline is over, from the hints in memory and the rows of the
 // state.
 #include <algorithm>
 #include <cstdlib>

@@ -283,7 +283,7 @@ StoreResult<MemTable::KeyEstimate> MemTable::walk_keys(std::uint8_t db, std::siz
                      static_cast<std::size_t>(static_cast<double>(found.reads) * times)};
 }
 
-// Finds out of which changed keys the number of keys is not known, whether they exist and existed.
+// For each dirty key whose existence is unknown, reads whether it existed and exists.
 StoreResult<void> MemTable::settle_existence(std::uint8_t db) {
   if (auto settled = settle_blind_writes(db); !settled) {
     return settled;

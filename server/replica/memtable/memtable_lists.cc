@@ -12,8 +12,7 @@ const CellName& first_element() {
   return name;
 }
 const CellName& behind_elements() {
-  static const CellName name = CellName::first_at(
-      static_cast<CellKind>(static_cast<std::uint8_t>(CellKind::list_element) + 1));
+  static const CellName name = CellName::behind(CellKind::list_element);
   return name;
 }
 

@@ -132,7 +132,7 @@ bool MemTable::allows_blind_write(const ObjectKey& object) const {
   const std::uint64_t key_hash = hash_of(object);
   return stored_.may_hold(key_hash) &&
          (!stored_.may_hold_beyond_text(key_hash) || mutant("blind_over_anything")) &&
-         !tombstones_.cover(object) && (frozen_ == nullptr || !frozen_->tombstones.cover(object));
+         !marked(object);
 }
 
 // The writer had seen the text on disk, so the new one replaces it, whatever it is.

@@ -5,10 +5,6 @@
 namespace starling::replica {
 namespace {
 
-CellName behind(CellKind kind) {
-  return CellName::first_at(static_cast<CellKind>(static_cast<std::uint8_t>(kind) + 1));
-}
-
 // The rows of one object that may have a newer cell in memory or none.
 class RowWalk {
  public:
@@ -193,9 +189,9 @@ StoreResult<MemTable::Walked> MemTable::walk(const ObjectKey& object, const Cell
       }
     }
     if (next == Walk::next_kind) {
-      cell = cells.lower_bound(behind(name.kind()));
+      cell = cells.lower_bound(CellName::behind(name.kind()));
       if (stored) {
-        stored->seek(behind(name.kind()));
+        stored->seek(CellName::behind(name.kind()));
       }
     } else if (version != cells.version()) {
       cell = cells.lower_bound(name);

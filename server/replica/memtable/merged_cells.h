@@ -62,8 +62,7 @@ StoreResult<void> merge_cells(const std::string& prefix, const SortedCells& chan
       return {};
     }
     if (*walk == MemTable::Walk::next_kind) {
-      const auto kind = static_cast<std::uint8_t>(cell.name->kind());
-      const CellName next = CellName::first_at(static_cast<CellKind>(kind + 1));
+      const CellName next = CellName::behind(cell.name->kind());
       change_from(changes.lower_bound(next));
       set_cell(cell.row, prefix, next);
       if (has_row() && rows.key() < cell.row) {

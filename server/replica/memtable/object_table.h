@@ -103,7 +103,6 @@ class ObjectTable {
   ObjectEntry& add(const ObjectKey& key, std::uint64_t key_hash);
   PackedObject& add(PackedObject::Ptr packed, std::uint64_t key_hash);
   void erase(ObjectEntry& entry);
-  void erase(PackedObject& packed) { (void)take(packed); }
   // Removes the object from the table and returns it.
   [[nodiscard]] PackedObject::Ptr take(PackedObject& packed);
   // Replaces the form in which the table has an object; the key stays the same. A replaced

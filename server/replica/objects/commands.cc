@@ -40,6 +40,55 @@ std::optional<double> parse_score(std::string_view text) {
 
 Error bad_request(std::string text) { return {ErrorCode::bad_request, std::move(text)}; }
 
+// The key and the arguments that a command requires.
+struct Needs {
+  ObjectType type = ObjectType::none;  // of the key, if it exists; none: any
+  std::size_t args = 0;                // at least
+  bool pairs = false;
+};
+
+Needs needs_of(CommandCode code) {
+  switch (code) {
+    case CommandCode::set:
+      return {.args = 1};
+    case CommandCode::get:
+    case CommandCode::incr:
+      return {.type = ObjectType::string};
+    case CommandCode::set_members:
+    case CommandCode::set_size:
+      return {.type = ObjectType::set};
+    case CommandCode::set_add:
+    case CommandCode::set_remove:
+    case CommandCode::set_has:
+      return {.type = ObjectType::set, .args = 1};
+    case CommandCode::hash_get_all:
+    case CommandCode::hash_size:
+      return {.type = ObjectType::hash};
+    case CommandCode::hash_get:
+    case CommandCode::hash_del:
+    case CommandCode::hash_incr:
+      return {.type = ObjectType::hash, .args = 1};
+    case CommandCode::hash_set:
+      return {.type = ObjectType::hash, .args = 2, .pairs = true};
+    case CommandCode::flag_enable:
+    case CommandCode::flag_disable:
+    case CommandCode::flag_get:
+      return {.type = ObjectType::flag};
+    case CommandCode::mv_get:
+      return {.type = ObjectType::mv_register};
+    case CommandCode::mv_set:
+      return {.type = ObjectType::mv_register, .args = 1};
+    case CommandCode::zset_add:
+      return {.type = ObjectType::sorted_set, .args = 2, .pairs = true};
+    case CommandCode::list_push:
+      return {.type = ObjectType::list, .args = 1};
+    case CommandCode::stream_put:
+      return {.type = ObjectType::stream, .args = 1};
+    default:
+      return {};
+  }
+}
+
 // Runs one command on its key.
 class Execution {
  public:
@@ -56,7 +105,8 @@ class Execution {
     if (auto error = command_.code == CommandCode::restore ? std::nullopt : check_limits()) {
       return *error;
     }
-    Result result = dispatch();
+    const auto unfit = check(needs_of(command_.code));
+    Result result = unfit ? Result(*unfit) : dispatch();
     if (const auto& error = tx_.error()) {
       return client_error(*error);
     }
@@ -87,7 +137,7 @@ class Execution {
       case CommandCode::set_members:
         return set_members();
       case CommandCode::set_size:
-        return size(ObjectType::set);
+        return object_.size(ObjectType::set);
       case CommandCode::hash_set:
         return hash_set();
       case CommandCode::hash_get:
@@ -99,7 +149,7 @@ class Execution {
       case CommandCode::hash_incr:
         return hash_incr();
       case CommandCode::hash_size:
-        return size(ObjectType::hash);
+        return object_.size(ObjectType::hash);
       case CommandCode::flag_enable:
         return flag_enable();
       case CommandCode::flag_disable:
@@ -155,19 +205,14 @@ class Execution {
     return std::nullopt;
   }
 
-  std::optional<Error> want_args(std::size_t least, std::size_t multiple = 1) const {
-    if (command_.args.size() < least || command_.args.size() % multiple != 0) {
+  std::optional<Error> check(const Needs& needs) const {
+    if (command_.args.size() < needs.args || (needs.pairs && command_.args.size() % 2 != 0)) {
       return bad_request("wrong number of arguments");
     }
-    return std::nullopt;
-  }
-
-  // Returns an error if the key has another visible type.
-  std::optional<Error> want_type(ObjectType wanted) const {
-    if (!object_.is(wanted)) {
+    if (needs.type != ObjectType::none && !object_.is(needs.type)) {
       return Error{ErrorCode::wrong_type, "the key holds a " +
                                               std::string(type_name(object_.type())) + ", not a " +
-                                              std::string(type_name(wanted))};
+                                              std::string(type_name(needs.type))};
     }
     return std::nullopt;
   }
@@ -195,9 +240,6 @@ class Execution {
   // -- commands --
 
   Result get() {
-    if (auto error = want_type(ObjectType::string)) {
-      return *error;
-    }
     if (const auto text = CountedRegister::plain_text(object_)) {
       return std::string(*text);
     }
@@ -205,18 +247,12 @@ class Execution {
   }
 
   Result set() {
-    if (auto error = want_args(1)) {
-      return *error;
-    }
     object_.clear_for(ObjectType::string);  // SET replaces objects of all types
     CountedRegister::assign_string(object_, command_.args[0]);
     return Ok{};
   }
 
   Result incr() {
-    if (auto error = want_type(ObjectType::string)) {
-      return *error;
-    }
     object_.create(ObjectType::string);
     return add(Counter(object_), "value");
   }
@@ -234,12 +270,6 @@ class Execution {
   Result type() { return std::string(type_name(object_.type())); }
 
   Result set_add() {
-    if (auto error = want_args(1)) {
-      return *error;
-    }
-    if (auto error = want_type(ObjectType::set)) {
-      return *error;
-    }
     object_.create(ObjectType::set);
     std::int64_t added = 0;
     for (const std::string& element : command_.args) {
@@ -249,12 +279,6 @@ class Execution {
   }
 
   Result set_remove() {
-    if (auto error = want_args(1)) {
-      return *error;
-    }
-    if (auto error = want_type(ObjectType::set)) {
-      return *error;
-    }
     std::int64_t removed = 0;
     for (const std::string& element : command_.args) {
       removed += replica::remove(object_, element) ? 1 : 0;
@@ -265,27 +289,9 @@ class Execution {
     return removed;
   }
 
-  Result set_has() {
-    if (auto error = want_args(1)) {
-      return *error;
-    }
-    if (auto error = want_type(ObjectType::set)) {
-      return *error;
-    }
-    return std::int64_t{contains(object_, command_.args[0]) ? 1 : 0};
-  }
-
-  Result size(ObjectType type) {
-    if (auto error = want_type(type)) {
-      return *error;
-    }
-    return object_.size(type);
-  }
+  Result set_has() { return std::int64_t{contains(object_, command_.args[0]) ? 1 : 0}; }
 
   Result set_members() {
-    if (auto error = want_type(ObjectType::set)) {
-      return *error;
-    }
     std::vector<std::string> members;
     if (object_.exists()) {
       tx_.for_each(object_.key(), CellName::first_at(CellKind::set_element), CellKind::set_element,
@@ -299,12 +305,6 @@ class Execution {
   }
 
   Result hash_set() {
-    if (auto error = want_args(2, 2)) {
-      return *error;
-    }
-    if (auto error = want_type(ObjectType::hash)) {
-      return *error;
-    }
     object_.create(ObjectType::hash);
     std::int64_t added = 0;
     for (std::size_t i = 0; i < command_.args.size(); i += 2) {
@@ -314,23 +314,9 @@ class Execution {
     return added;
   }
 
-  Result hash_get() {
-    if (auto error = want_args(1)) {
-      return *error;
-    }
-    if (auto error = want_type(ObjectType::hash)) {
-      return *error;
-    }
-    return text_of(CountedRegister::field(object_, command_.args[0]));
-  }
+  Result hash_get() { return text_of(CountedRegister::field(object_, command_.args[0])); }
 
   Result hash_del() {
-    if (auto error = want_args(1)) {
-      return *error;
-    }
-    if (auto error = want_type(ObjectType::hash)) {
-      return *error;
-    }
     std::int64_t removed = 0;
     for (const std::string& name : command_.args) {
       if (CountedRegister field = CountedRegister::field(object_, name); field.exists()) {
@@ -345,9 +331,6 @@ class Execution {
   }
 
   Result hash_get_all() {
-    if (auto error = want_type(ObjectType::hash)) {
-      return *error;
-    }
     std::vector<std::string> names;
     if (object_.exists()) {
       tx_.for_each(object_.key(), CellName::first_at(CellKind::hash_field), CellKind::hash_totals,
@@ -372,29 +355,17 @@ class Execution {
   }
 
   Result hash_incr() {
-    if (auto error = want_args(1)) {
-      return *error;
-    }
-    if (auto error = want_type(ObjectType::hash)) {
-      return *error;
-    }
     object_.create(ObjectType::hash);
     return add(CountedRegister::field(object_, command_.args[0]), "hash value");
   }
 
   Result flag_enable() {
-    if (auto error = want_type(ObjectType::flag)) {
-      return *error;
-    }
     object_.create(ObjectType::flag);
     tx_.assign(object_.cell(CellKind::flag), {});
     return Ok{};
   }
 
   Result flag_disable() {
-    if (auto error = want_type(ObjectType::flag)) {
-      return *error;
-    }
     if (object_.exists()) {
       tx_.remove(object_.cell(CellKind::flag));
       object_.settle(ObjectType::flag);
@@ -403,29 +374,17 @@ class Execution {
   }
 
   Result flag_get() {
-    if (auto error = want_type(ObjectType::flag)) {
-      return *error;
-    }
     return std::int64_t{
         object_.exists() && flag_is_on(tx_.dotted(object_.cell(CellKind::flag))) ? 1 : 0};
   }
 
   Result mv_set() {
-    if (auto error = want_args(1)) {
-      return *error;
-    }
-    if (auto error = want_type(ObjectType::mv_register)) {
-      return *error;
-    }
     object_.create(ObjectType::mv_register);
     tx_.assign(object_.cell(CellKind::mv_register), command_.args[0]);
     return Ok{};
   }
 
   Result mv_get() {
-    if (auto error = want_type(ObjectType::mv_register)) {
-      return *error;
-    }
     return object_.exists() ? mv_values(tx_.dotted(object_.cell(CellKind::mv_register)))
                             : std::vector<std::string>();
   }
@@ -442,12 +401,6 @@ class Execution {
   }
 
   Result zset_add() {
-    if (auto error = want_args(2, 2)) {
-      return *error;
-    }
-    if (auto error = want_type(ObjectType::sorted_set)) {
-      return *error;
-    }
     std::vector<double> scores;
     for (std::size_t i = 1; i < command_.args.size(); i += 2) {
       const auto score = parse_score(command_.args[i]);
@@ -467,24 +420,12 @@ class Execution {
   }
 
   Result list_push() {
-    if (auto error = want_args(1)) {
-      return *error;
-    }
-    if (auto error = want_type(ObjectType::list)) {
-      return *error;
-    }
     const std::vector<std::string_view> values(command_.args.begin(), command_.args.end());
     List(object_).push(ListEnd::right, values);
     return object_.size(ObjectType::list);
   }
 
   Result stream_put() {
-    if (auto error = want_args(1)) {
-      return *error;
-    }
-    if (auto error = want_type(ObjectType::stream)) {
-      return *error;
-    }
     const auto id = parse_stream_id(command_.args.front());
     if (!id || *id == StreamId{} || command_.args.size() % 2 == 0) {
       return bad_request("an entry needs an ID such as 5-1, then pairs of field and value");

@@ -6,7 +6,7 @@ namespace {
 // False if the object surely has no increments of this kind. Nearly no field or member has any, and
 // the known counts tell that without a read.
 bool may_have(const Object& object, CellKind increments) {
-  if (!is_counted(increments)) {
+  if (!is_element(increments)) {
     return true;
   }
   const Counts counts = object.transaction().counts(object.key());
@@ -42,7 +42,7 @@ void CountedRegister::assign(std::string bytes) {
   }
   // After the reset no visible increments are left.
   const Seen seen{.base = presence(!base_.empty()), .totals = Presence::absent};
-  tx.assign(base_key(), std::move(bytes), is_counted(name_.kind()) ? seen : Seen{});
+  tx.assign(base_key(), std::move(bytes), is_element(name_.kind()) ? seen : Seen{});
 }
 
 void CountedRegister::assign_string(const Object& object, std::string bytes) {
@@ -90,7 +90,7 @@ void CountedRegister::erase() {
   }
   if (!base_.empty()) {
     const Seen seen{.base = Presence::present, .totals = presence(increments_.exists())};
-    tx.remove(base_key(), is_counted(name_.kind()) ? seen : Seen{});
+    tx.remove(base_key(), is_element(name_.kind()) ? seen : Seen{});
   }
   if (increments_.exists()) {
     tx.reset(increments_key());

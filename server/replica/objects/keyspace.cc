@@ -87,11 +87,10 @@ class KeyWalk {
     const auto& [place, object, is_touched] = by_key_[next_++];
     VisibleType shown(tx_.now_ms(), tx_.memtable().offsets());
     bool has_cells = false;
-    tx_.for_each(object, CellName::first_at(CellKind{0}), CellKind{0xFF},
-                 [&](const CellName& name, const CellValue& value) {
-                   has_cells = true;
-                   return shown.see(name, value);
-                 });
+    tx_.for_each(object, [&](const CellName& name, const CellValue& value) {
+      has_cells = true;
+      return shown.see(name, value);
+    });
     if (!has_cells && !is_touched && !tx_.error()) {
       lists_.forget(db_, {place, object.key});
     }
@@ -190,8 +189,7 @@ std::int64_t key_count(Transaction& transaction, std::uint8_t db) {
   for (const ObjectKey& object : transaction.touched(db)) {
     ExistsFinder now;
     transaction.for_each(
-        object, CellName::first_at(CellKind{0}), CellKind{0xFF},
-        [&](const CellName& name, const CellValue& value) { return now.see(name, value); });
+        object, [&](const CellName& name, const CellValue& value) { return now.see(name, value); });
     const auto before = emptied ? StoreResult<bool>(false) : memtable.exists(object);
     if (!before) {
       transaction.fail(before.error());

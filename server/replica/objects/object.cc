@@ -183,8 +183,7 @@ void Object::hide(ObjectType gone) {
 std::vector<Creation> Object::types() const {
   VisibleType found;
   tx_.for_each(
-      key_, CellName::first_at(CellKind{0}), CellKind{0xFF},
-      [&](const CellName& name, const CellValue& value) { return found.see(name, value); });
+      key_, [&](const CellName& name, const CellValue& value) { return found.see(name, value); });
   std::vector<Creation> types = found.types();
   std::erase_if(types, [&](const Creation& creation) { return !holds(creation.type); });
   if (types.empty() && exists()) {  // the cells could not be read

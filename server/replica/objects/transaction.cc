@@ -183,8 +183,7 @@ void Transaction::for_each(const ObjectKey& object, const CellName& first, CellK
            (name == nullptr || mine->first < *name) && spend(1)) {
       const CellKind kind = mine->first.kind();
       if (show(mine->first, mine->second) == MemTable::Walk::next_kind) {
-        mine = cells.lower_bound(
-            CellName::first_at(static_cast<CellKind>(static_cast<std::uint8_t>(kind) + 1)));
+        mine = cells.lower_bound(CellName::behind(kind));
       } else {
         ++mine;
       }
@@ -223,8 +222,7 @@ void Transaction::for_each_back(const ObjectKey& object, CellKind kind, std::str
   Overlay::Object* const overlay = overlay_.find(object);
   const bool killed = this->killed(object);
   const auto& cells = overlay == nullptr ? nothing : overlay->cells;
-  const auto behind =
-      CellName::first_at(static_cast<CellKind>(static_cast<std::uint8_t>(kind) + 1));
+  const auto behind = CellName::behind(kind);
   auto mine = cells.lower_bound(before.empty() ? behind : CellName(kind, before));
   bool goes_on = true;
   const auto show = [&](const CellName& name, const CellValue& value) {
@@ -424,7 +422,7 @@ std::vector<ObjectKey> Transaction::touched(std::uint8_t db) {
 std::optional<Counts> Transaction::counted(const PendingOps::Pending& pending) const {
   const auto& [key, change] = ops_[pending.op];
   const CellKind kind = key.cell.kind();
-  if (!is_counted(kind)) {
+  if (!is_element(kind)) {
     return Counts{};
   }
   Item item;
@@ -473,7 +471,7 @@ Counts Transaction::counts(const ObjectKey& object) {
 
 void Transaction::put(const CellKey& key, CellValue value, Seen seen) {
   Counts change;
-  if (is_counted(key.cell.kind())) {
+  if (is_element(key.cell.kind())) {
     const auto look = [&](Presence& half, CellKind kind) {
       if (half == Presence::unknown) {
         half = presence_of(read({key.object, {kind, key.cell.subkey()}}));

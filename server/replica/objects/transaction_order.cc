@@ -188,8 +188,7 @@ std::string Transaction::last_name(const ObjectKey& object, CellKind kind) {
   if (!changed.last_stored) {
     changed.last_stored = last_stored(object, kind);
   }
-  const auto behind = changed.cells.lower_bound(
-      CellName::first_at(static_cast<CellKind>(static_cast<std::uint8_t>(kind) + 1)));
+  const auto behind = changed.cells.lower_bound(CellName::behind(kind));
   const bool has_own = behind != changed.cells.begin() && std::prev(behind)->first.kind() == kind;
   return std::max(*changed.last_stored,
                   has_own ? std::string(std::prev(behind)->first.subkey()) : std::string());

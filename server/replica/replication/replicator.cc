@@ -85,8 +85,7 @@ void Replicator::received(PeerReceived&& input, Now now) {
     on(link, *goodbye, now);
     return;
   }
-  if (!link.greeted || is_cut(link.node) ||
-      refuses_as_outdated(link, link.name, link.feature_level, now)) {
+  if (!link.greeted || refuses_as_outdated(link, link.name, link.feature_level, now)) {
     return;
   }
   if (auto* push = std::get_if<wire::Push>(&input.message)) {
@@ -322,7 +321,7 @@ void Replicator::send_due(Now now, bool ready) {
   const std::uint64_t interval_us = heartbeat_us();
   const std::uint64_t members_hash = members_.hash();
   for (auto& [connection, link] : links_) {
-    if (!link.greeted || is_cut(link.node)) {
+    if (!link.greeted) {
       continue;
     }
     if (link.ack_due || (link.late_ack_us && *link.late_ack_us <= now.monotonic_us)) {
@@ -413,7 +412,7 @@ bool Replicator::is_linked(std::uint64_t node) const {
 
 void Replicator::request_digests(std::uint64_t id, std::uint64_t wait_ms) {
   for (const auto& [connection, link] : links_) {
-    if (link.greeted && !is_cut(link.node)) {
+    if (link.greeted) {
       say(connection, wire::DigestRequest{id, wait_ms});
     }
   }

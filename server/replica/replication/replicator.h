@@ -408,7 +408,7 @@ class Replicator {
   std::string fence_;
   bool fence_changed_ = false;
   bool told_full_ = false;
-  Links links_;
+  Links links_;  // a greeted link never goes to a node that is cut
   std::map<std::string, DialState> dials_;
   std::set<std::string> own_addresses_;               // addresses that led to this node itself
   std::map<std::string, std::string> join_problems_;  // address of --join -> its problem

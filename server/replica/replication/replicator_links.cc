@@ -281,7 +281,7 @@ void Replicator::dial_missing(Now now) {
 void Replicator::stop(Now now) {
   stopping_ = true;
   for (auto& [connection, link] : links_) {  // writes that waited for more of them
-    if (link.greeted && !is_cut(link.node) && !recent_own_.empty()) {
+    if (link.greeted && !recent_own_.empty()) {
       push(link, recent_own_.back().last, now);
     }
   }

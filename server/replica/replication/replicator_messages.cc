@@ -13,7 +13,7 @@ namespace starling::replica {
 void Replicator::tell_interest() {
   if (const auto interest = channels_.take_changes()) {
     for (const auto& [connection, link] : links_) {
-      if (link.greeted && !is_cut(link.node)) {
+      if (link.greeted) {
         say(connection, *interest);
       }
     }
@@ -27,7 +27,7 @@ void Replicator::send_messages() {
     return;
   }
   for (auto& [connection, link] : links_) {
-    if (!link.greeted || is_cut(link.node)) {
+    if (!link.greeted) {
       continue;
     }
     if (auto messages = channels_.take_for(connection); !messages.empty()) {

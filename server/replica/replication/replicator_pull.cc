@@ -93,7 +93,7 @@ void Replicator::pull_missing(Now now) {
   std::set<Origin> offered;
   for (auto& [connection, link] : links_) {
     link.may_offer = link.may_offer && !link.applied.leq(group_.applied());
-    if (!link.greeted || is_cut(link.node) || !link.may_offer) {
+    if (!link.greeted || !link.may_offer) {
       continue;
     }
     for (const auto& c : link.applied.components()) {
@@ -151,7 +151,7 @@ std::vector<Link*> Replicator::beyond_logs(const std::set<Origin>& offered) {
   const auto with = [&](const VersionVector& seen) {
     std::vector<Link*> links;
     for (auto& [connection, link] : links_) {
-      if (link.greeted && !is_cut(link.node) && seen.leq(link.applied)) {
+      if (link.greeted && seen.leq(link.applied)) {
         links.push_back(&link);
       }
     }
@@ -270,7 +270,7 @@ void Replicator::note_state_sources(const std::vector<Link*>& links) {
 
 bool Replicator::pull_state(std::uint64_t node, wire::StatePull pull) {
   for (const auto& [connection, link] : links_) {
-    if (link.greeted && link.node == node && !is_cut(node)) {
+    if (link.greeted && link.node == node) {
       say(connection, std::move(pull));
       return true;
     }

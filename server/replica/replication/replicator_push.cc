@@ -48,7 +48,7 @@ void Replicator::push_all(Now now) {
   }
   std::uint64_t confirmed_by_all = end;
   for (auto& [connection, link] : links_) {
-    if (!link.greeted || is_cut(link.node)) {
+    if (!link.greeted) {
       continue;
     }
     if (!hurries && end > link.cursor && link.pace.gathers(end - link.cursor, now.monotonic_us)) {

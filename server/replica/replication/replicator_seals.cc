@@ -32,7 +32,7 @@ std::uint32_t Replicator::ended_epoch() const {
 bool Replicator::all_members_are_linked() const {
   return std::ranges::all_of(members_.all(), [&](const wire::Member& member) {
     return member.node == node_ || member.state != wire::MemberState::active ||
-           (is_linked(member.node) && !is_cut(member.node));
+           is_linked(member.node);
   });
 }
 

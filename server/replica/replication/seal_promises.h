@@ -32,7 +32,7 @@ class SealPromises {
   // Makes a promise, or extends `upto` with ops that another promising node has. Returns true if
   // anything changed: then the promise must be on the disk before it is sent.
   bool close(std::uint64_t node, std::uint32_t epoch, const VersionVector& upto);
-  // Drops promises whose seal is on the disk of this node.
+  // Forgets the ends of origins whose seal is on the disk of this node. The promise stays.
   void drop_sealed(std::uint64_t node, const VersionVector& durable);
 
   [[nodiscard]] std::string encode() const;

@@ -32,10 +32,7 @@ class Expiry {
   [[nodiscard]] std::uint64_t expired() const { return expired_; }
 
  private:
-  struct Turn {
-    ObjectKey key;
-    bool by_row = false;  // as MemTable::DueKey
-  };
+  using Turn = MemTable::DueKey;
   // A collection with more counters than one entry should reset.
   struct Large {
     ObjectKey key;

@@ -155,7 +155,7 @@ void Group::drop_sealed() {
   }
 }
 
-// Tells clients which of their copies are old.
+// Invalidates client-side caches (CLIENT TRACKING).
 void Group::track(const Entry& entry, const Op& op) {
   const ObjectKey& key = op.key.object;
   const auto* kill = std::get_if<Kill>(&op.change);
