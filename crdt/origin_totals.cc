@@ -50,7 +50,7 @@ const TotalPart* OriginTotals::find(const Origin& origin) const {
 
 bool OriginTotals::exists() const { return std::ranges::any_of(parts_, &TotalPart::live); }
 
-bool OriginTotals::has_residue() const { return !std::ranges::all_of(parts_, &TotalPart::live); }
+bool OriginTotals::has_tombstones() const { return !std::ranges::all_of(parts_, &TotalPart::live); }
 
 void OriginTotals::collect(const VersionVector& stable) {
   std::erase_if(parts_, [&](const TotalPart& part) {

@@ -59,7 +59,7 @@ class OriginTotals {
   [[nodiscard]] const TotalPart* find(const Origin& origin) const;
 
   [[nodiscard]] bool exists() const;  // true if some part is live
-  [[nodiscard]] bool has_residue() const;
+  [[nodiscard]] bool has_tombstones() const;
   // Drops the tombstones whose resets are on the disks of all members.
   void collect(const VersionVector& stable);
   [[nodiscard]] Total value() const;

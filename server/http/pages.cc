@@ -174,7 +174,7 @@ void write_core_metrics(MetricsText& text, const NodeStatus& snapshot) {
   text.gauge("starling_table_bytes", "Memory that the data takes.").sample(view.table_bytes);
   text.gauge("starling_markers",
              "Deletes of whole databases whose stored rows are still being removed.")
-      .sample(view.markers);
+      .sample(view.range_tombstones);
   text.gauge("starling_quarantined_cells", "Stored cells that do not decode.")
       .sample(view.quarantined);
   text.gauge("starling_data_damaged",

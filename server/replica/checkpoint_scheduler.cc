@@ -77,7 +77,7 @@ bool CheckpointScheduler::is_behind() const {
 bool CheckpointScheduler::has_waste(Now now) {
   if (now.monotonic_us >= look_for_waste_us_) {
     look_for_waste_us_ = now.monotonic_us + 1'000'000;
-    has_waste_ = group_.has_residue() && group_.has_waste(replicator_.stable());
+    has_waste_ = group_.has_tombstones() && group_.has_waste(replicator_.stable());
   }
   return has_waste_;
 }

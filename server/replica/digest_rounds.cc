@@ -126,13 +126,13 @@ void DigestRounds::take_slice(SnapshotJobDone done, Now now) {
   }
   walk.digest += done.digest;
   walk.cells += done.cells;
-  walk.residue_bytes += done.residue_bytes;
+  walk.tombstone_bytes += done.tombstone_bytes;
   walk.keys = std::move(done.keys);
   walk.cursor = std::move(done.next_cursor);
   if (!walk.cursor.empty()) {
     return;
   }
-  residue_bytes_ = walk.residue_bytes;
+  tombstone_bytes_ = walk.tombstone_bytes;
   std::erase_if(waiters_, [&](const Waiter& waiter) {
     if (!serves(walk, waiter)) {
       return false;

@@ -41,7 +41,7 @@ struct DigestWalk {
   VersionVector applied;
   Digest digest;
   std::uint64_t cells = 0;
-  std::uint64_t residue_bytes = 0;
+  std::uint64_t tombstone_bytes = 0;
   KeyTally keys;
   std::uint64_t used_us = 0;
 };
@@ -72,7 +72,7 @@ class DigestRounds {
   [[nodiscard]] std::vector<DigestRound> take_finished(Now now);
 
   // The bytes of counter tombstones on the disk, as the latest complete walk has found them.
-  [[nodiscard]] std::uint64_t residue_bytes() const { return residue_bytes_; }
+  [[nodiscard]] std::uint64_t tombstone_bytes() const { return tombstone_bytes_; }
 
  private:
   struct Waiter {  // a peer, or a round of this node by its number
@@ -105,7 +105,7 @@ class DigestRounds {
   std::vector<Waiter> waiters_;
   std::optional<DigestWalk> walk_;
   std::uint64_t walks_ = 0;  // number of walks that have begun
-  std::uint64_t residue_bytes_ = 0;
+  std::uint64_t tombstone_bytes_ = 0;
 };
 
 }  // namespace starling::replica

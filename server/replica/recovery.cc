@@ -108,13 +108,13 @@ StoreResult<RecoveredNode> recover_node(Store& store, const Config& config, Now 
   const auto members = fact(fact_members);
   const auto features = fact(fact_features);
   const auto joined = fact(fact_joined);
-  const auto closings = fact(fact_closings);
+  const auto promises = fact(fact_promises);
   const auto ends = fact(fact_ends);
   const auto fence = fact(fact_fence);
   const auto clocks = fact(fact_clocks);
   const auto damage = fact(fact_damage);
   for (const auto* result :
-       {&node, &origin, &members, &features, &joined, &closings, &ends, &fence, &clocks, &damage}) {
+       {&node, &origin, &members, &features, &joined, &promises, &ends, &fence, &clocks, &damage}) {
     if (!*result) {
       return std::unexpected(result->error());
     }
@@ -154,7 +154,7 @@ StoreResult<RecoveredNode> recover_node(Store& store, const Config& config, Now 
   }
   found.known = {previous, Members::decode(members->value_or("")).value_or(Members()),
                  decode_features(features->value_or("")),
-                 SealPromises::decode(closings->value_or("")).value_or(SealPromises()),
+                 SealPromises::decode(promises->value_or("")).value_or(SealPromises()),
                  fence->value_or("")};
   found.ends = SealedOrigins::decode(ends->value_or("")).value_or(SealedOrigins());
 

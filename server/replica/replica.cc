@@ -160,8 +160,8 @@ void Replica::Impl::collect_facts(Effects& effects) {
   if (store_.has_room(0) && replicator_.members_changed()) {
     effects.facts.push_back({std::string(fact_members), replicator_.members().encode()});
   }
-  if (replicator_.closings_changed()) {
-    effects.facts.push_back({std::string(fact_closings), replicator_.closings().encode()});
+  if (replicator_.promises_changed()) {
+    effects.facts.push_back({std::string(fact_promises), replicator_.promises().encode()});
   }
   if (group_->deadline_clocks().changed()) {
     effects.facts.push_back({std::string(fact_clocks), group_->deadline_clocks().encode()});

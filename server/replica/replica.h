@@ -59,8 +59,8 @@ struct View {
   std::uint64_t write_stall_us = 0;
   std::array<std::uint64_t, wire::goodbye_reasons> peers_refused{};  // by Goodbye::Reason
   std::uint64_t duplicates_dropped = 0;
-  std::uint64_t runs_dropped = 0;            // came too early, and the hold buffer was full
-  std::uint64_t markers = 0;                 // range tombstones
+  std::uint64_t runs_dropped = 0;  // came too early, and the hold buffer was full
+  std::uint64_t range_tombstones = 0;
   std::uint64_t quarantined = 0;             // cells whose stored bytes did not decode
   std::uint64_t expired_keys = 0;            // deleted by this node
   std::uint64_t conflict_lines = 0;          // in the journal

@@ -27,8 +27,9 @@ std::string cost_of(const PeerView& away) {
          (away.below_log ? "the log no longer reaches back to it, so it gets the state itself when "
                            "it returns"
                          : size_text(away.log_bytes) + " of log are kept for it") +
-         (away.residue_bytes > 0 ? ", and " + size_text(away.residue_bytes) + " of deleted counters"
-                                 : "") +
+         (away.tombstone_bytes > 0
+              ? ", and " + size_text(away.tombstone_bytes) + " of deleted counters"
+              : "") +
          "; if it will not return, say `kvctl forget " + away.name + "`";
 }
 
@@ -173,7 +174,7 @@ View Replica::Impl::view(Now now) const {
   view.duplicates_dropped = group_->duplicates();
   view.runs_dropped = group_->runs_dropped();
   view.messages = replicator_.channels().counts();
-  view.markers = group_->memtable().tombstones().size();
+  view.range_tombstones = group_->memtable().tombstones().size();
   view.quarantined = checkpoints_.quarantined();
   view.expired_keys = expiry_.expired();
   view.conflict_lines = group_->conflicts().size();
@@ -191,7 +192,7 @@ View Replica::Impl::view(Now now) const {
     if (peer.cut) {
       view.degraded_reasons.push_back("the link to " + peer.name + " is cut on purpose");
     } else if (!peer.connected) {
-      peer.residue_bytes = digests_.residue_bytes();
+      peer.tombstone_bytes = digests_.tombstone_bytes();
       // Do not advise the operator of a refused node to forget the other members.
       if (refused.empty()) {
         view.degraded_reasons.push_back(cost_of(peer));
@@ -282,7 +283,7 @@ std::string Replica::Impl::status(Now now, const DigestRound* round) const {
     json.key("ahead_ops").value(peer.ahead_ops);
     json.key("log_bytes").value(peer.log_bytes);
     json.key("below_log").value(peer.below_log);
-    json.key("residue_bytes").value(peer.residue_bytes);
+    json.key("residue_bytes").value(peer.tombstone_bytes);
     if (peer.heard) {
       json.key("last_heard_ms").value(peer.heard->ms_ago);
       json.key("clock_skew_ms").value(peer.heard->clock_skew_ms);

@@ -278,7 +278,7 @@ void Cluster::look(Node& node) {
   coverage_.hit("branch entries dropped",
                 view.runs_dropped - std::exchange(node.dropped, view.runs_dropped));
   coverage_.hit("branch entries held", view.held_bytes > 0 ? 1 : 0);
-  coverage_.hit("branch marker active", view.markers > 0 ? 1 : 0);
+  coverage_.hit("branch marker active", view.range_tombstones > 0 ? 1 : 0);
 }
 
 // The order of the effects is part of the interface of the core.

@@ -30,16 +30,16 @@ class CheckpointRun {
         meta_(meta),
         done_(done),
         base_(store, meta.row.origins, memtable.tombstones),
-        residue_(base_, meta.row.stable),
+        gc_(base_, meta.row.stable),
         derived_(base_),
-        cells_(writer, base_.origins(), residue_, done),
-        sweep_(base_, cells_, residue_, derived_, done),
+        cells_(writer, base_.origins(), gc_, done),
+        sweep_(base_, cells_, gc_, derived_, done),
         conflicts_(meta.conflict_limits) {
     frozen_.reserve(memtable.changes.objects().size());
     for (const ObjectChanges& object : memtable.changes.objects()) {
       frozen_.push_back({hash_key(object.key()), &object, nullptr});
     }
-    for (const PackedObject& string : memtable.changes.pieces()) {
+    for (const PackedObject& string : memtable.changes.strings()) {
       frozen_.push_back({hash_key(string.db(), string.key()), nullptr, &string});
     }
     std::ranges::sort(frozen_, [](const Frozen& a, const Frozen& b) {
@@ -56,7 +56,7 @@ class CheckpointRun {
       derived_.count_keys_anew();
     }
     if (ranges.empty()) {
-      if (auto found = residue_.find(meta_.residue_from); !found) {
+      if (auto found = gc_.find(meta_.gc_from); !found) {
         return found;
       }
     }
@@ -76,8 +76,8 @@ class CheckpointRun {
     if (auto written = write_collected_below(meta_prefix); !written) {
       return written;
     }
-    done_.residue = residue_.any_left();
-    done_.residue_next = residue_.next_from();
+    done_.has_tombstones = gc_.any_left();
+    done_.gc_next = gc_.next_from();
     return write_meta();
   }
 
@@ -119,12 +119,12 @@ class CheckpointRun {
   StoreResult<void> write_next() {
     prefetch_ahead();
     const Frozen& frozen = frozen_[next_++];
-    if (residue_.has_found()) {
+    if (gc_.has_found()) {
       const std::string prefix = frozen.prefix();
       if (auto written = write_collected_below(prefix); !written) {
         return written;
       }
-      residue_.pass_over(prefix);
+      gc_.pass_over(prefix);
     }
     return frozen.string != nullptr ? write_string(*frozen.string)
                                     : write_frozen({frozen.prefix(), &frozen.object->key(),
@@ -132,7 +132,7 @@ class CheckpointRun {
   }
 
   StoreResult<void> write_collected_below(std::string_view end) {
-    while (const TombstoneGc::Cell* cell = residue_.next_below(end)) {
+    while (const TombstoneGc::Cell* cell = gc_.next_below(end)) {
       if (auto written = cells_.write(cell->key, cell->kind, cell->value); !written) {
         return written;
       }
@@ -159,9 +159,9 @@ class CheckpointRun {
         }
         derived_.follow_deadline(string.object(), {kind, {}}, *before, decoded(kind, cell));
       }
-      const bool may_have_residue = kind == CellKind::string_totals && !cell.empty();
-      if (auto written = may_have_residue ? cells_.write(key_, kind, decoded(kind, cell))
-                                          : cells_.write(key_, cell);
+      const bool may_have_tombstones = kind == CellKind::string_totals && !cell.empty();
+      if (auto written = may_have_tombstones ? cells_.write(key_, kind, decoded(kind, cell))
+                                             : cells_.write(key_, cell);
           !written) {
         return written;
       }
@@ -344,7 +344,7 @@ class CheckpointRun {
       }
       rows[outcome_key(hour_of(outcome.hlc), id)] = encode_outcome(outcome);
     }
-    rows.merge(residue_.rows());
+    rows.merge(gc_.rows());
     add_conflicts(rows);
     if (auto derived = derived_.add_to(rows); !derived) {
       return derived;
@@ -431,7 +431,7 @@ class CheckpointRun {
   const CheckpointMeta& meta_;
   CheckpointDone& done_;
   StoredBase base_;
-  TombstoneGc residue_;
+  TombstoneGc gc_;
   DerivedRows derived_;
   CheckpointCells cells_;
   CheckpointSweep sweep_;

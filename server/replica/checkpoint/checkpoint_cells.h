@@ -15,9 +15,9 @@ namespace starling::replica {
 // Runs on: checkpoint thread.
 class CheckpointCells {
  public:
-  CheckpointCells(CheckpointWriter& writer, const OriginTable& origins, TombstoneGc& residue,
+  CheckpointCells(CheckpointWriter& writer, const OriginTable& origins, TombstoneGc& gc,
                   CheckpointDone& done)
-      : writer_(writer), origins_(origins), residue_(residue), done_(done) {}
+      : writer_(writer), origins_(origins), gc_(gc), done_(done) {}
 
   [[nodiscard]] StoreResult<void> write(std::string_view key, CellKind kind,
                                         const CellValue& value) {
@@ -25,8 +25,8 @@ class CheckpointCells {
       return write(key, std::string_view());
     }
     if (const auto* totals = std::get_if<OriginTotals>(&value);
-        totals != nullptr && totals->has_residue()) {
-      const CellValue left = residue_.collect(key, *totals);
+        totals != nullptr && totals->has_tombstones()) {
+      const CellValue left = gc_.collect(key, *totals);
       return write(key, is_empty(left) ? std::string() : encode_stored(kind, left, origins_));
     }
     stored_.clear();
@@ -46,7 +46,7 @@ class CheckpointCells {
  private:
   CheckpointWriter& writer_;
   const OriginTable& origins_;
-  TombstoneGc& residue_;
+  TombstoneGc& gc_;
   CheckpointDone& done_;
   std::string stored_;  // the cell being written
 };

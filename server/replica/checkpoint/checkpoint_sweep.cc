@@ -45,8 +45,8 @@ StoreResult<void> CheckpointSweep::sweep(const ObjectKey& object, const std::str
         return std::unexpected(written.error());
       }
     } else if (const auto* totals = std::get_if<OriginTotals>(&*value);
-               totals != nullptr && totals->has_residue()) {
-      residue_.note(cell.row);
+               totals != nullptr && totals->has_tombstones()) {
+      gc_.note(cell.row);
     }
     exists = exists || (is_value(kind) && is_present(*value));
     if (is_deadline(kind)) {

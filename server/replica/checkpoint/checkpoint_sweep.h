@@ -27,9 +27,9 @@ using KeyRanges = std::vector<std::pair<std::string, std::string>>;
 // Runs on: checkpoint thread.
 class CheckpointSweep {
  public:
-  CheckpointSweep(const StoredBase& base, CheckpointCells& cells, TombstoneGc& residue,
+  CheckpointSweep(const StoredBase& base, CheckpointCells& cells, TombstoneGc& gc,
                   DerivedRows& derived, CheckpointDone& done)
-      : base_(base), cells_(cells), residue_(residue), derived_(derived), done_(done) {}
+      : base_(base), cells_(cells), gc_(gc), derived_(derived), done_(done) {}
 
   // Merges the stored and the frozen cells of one object. `rows` must be at the first row of the
   // object, if it has any, and ends behind its last one.
@@ -45,7 +45,7 @@ class CheckpointSweep {
 
   const StoredBase& base_;
   CheckpointCells& cells_;
-  TombstoneGc& residue_;
+  TombstoneGc& gc_;
   DerivedRows& derived_;
   CheckpointDone& done_;
 };

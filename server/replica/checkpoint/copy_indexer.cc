@@ -14,8 +14,8 @@ namespace starling::replica {
 void CopyIndexer::see(std::string_view row, CellKey key, const CellValue& value) {
   const CellKind kind = key.cell.kind();
   if (const auto* totals = std::get_if<OriginTotals>(&value);
-      totals != nullptr && totals->has_residue()) {
-    rows_[residue_row(row)] = "";
+      totals != nullptr && totals->has_tombstones()) {
+    rows_[tombstone_row(row)] = "";
   }
   if (is_deadline(kind) && !mutant("copy_without_deadlines")) {
     if (const auto at = deadline_of(std::get<DottedCell>(value))) {

@@ -15,12 +15,12 @@ namespace starling::replica {
 // the reset, it adds 2. Its part becomes {total 7, base 5}, and the counter shows 2.
 // One row for each cell with a tombstone tells the checkpoint where to look. The row is written
 // with the cell and is never sent to peers.
-[[nodiscard]] inline std::string residue_begin() { return meta_key('g'); }
-[[nodiscard]] inline std::string residue_end() { return meta_key('g' + 1); }
-[[nodiscard]] inline std::string residue_row(std::string_view cell_key) {
+[[nodiscard]] inline std::string tombstone_rows_begin() { return meta_key('g'); }
+[[nodiscard]] inline std::string tombstone_rows_end() { return meta_key('g' + 1); }
+[[nodiscard]] inline std::string tombstone_row(std::string_view cell_key) {
   return meta_key('g').append(cell_key);
 }
-[[nodiscard]] inline std::string_view cell_of_residue(std::string_view row) {
+[[nodiscard]] inline std::string_view cell_of_tombstone_row(std::string_view row) {
   return row.substr(meta_key('g').size());
 }
 

@@ -39,8 +39,8 @@ struct CheckpointDone {
   std::uint64_t conflicts_dropped = 0;  // conflicts for which the journal has no room
   Hlc conflicts_dropped_up_to = 0;      // the time of the latest of them
   std::uint64_t quarantined = 0;        // stored cells that do not decode; they stay on disk
-  bool residue = false;                 // counter tombstones are left (counter_tombstones.h)
-  std::string residue_next;  // the cell key where the next checkpoint continues the search
+  bool has_tombstones = false;          // counter tombstones are left (counter_tombstones.h)
+  std::string gc_next;  // the cell key where the next checkpoint continues the search
 };
 
 // Writes the frozen cells as one sorted file. The job joins partial cells with their rows (R4.2)
@@ -84,7 +84,7 @@ struct SnapshotJobDone {
   VersionVector applied;  // V of the snapshot
   Digest digest;
   std::uint64_t cells = 0;
-  std::uint64_t residue_bytes = 0;  // digest: bytes of counter tombstones on the disk
+  std::uint64_t tombstone_bytes = 0;  // digest: bytes of counter tombstones on the disk
   KeyTally keys;  // export, digest, keys: those of this page and of all pages before it
   // backup: the keys on this page, and those of the whole state; nullopt: not known
   std::uint64_t keys_seen = 0;

@@ -241,7 +241,7 @@ SnapshotJobDone SnapshotJob::run(const Store& store) const {
         done.digest += digest;
         done.cells += digest == Digest() ? 0 : 1;
         if (digest == Digest() && std::holds_alternative<OriginTotals>(row->value)) {
-          done.residue_bytes += row->stored_bytes + residue_row(row->stored_key).size();
+          done.tombstone_bytes += row->stored_bytes + tombstone_row(row->stored_key).size();
         }
         if (rows == params_.limit) {
           done.next_cursor = row->stored_key + '\0';

@@ -8,9 +8,9 @@ namespace starling::replica {
 
 StoreResult<void> TombstoneGc::find(const std::string& from) {
   constexpr std::size_t most_cells = 200'000;
-  const auto rows = base_.snapshot().scan(residue_row(from), residue_end());
+  const auto rows = base_.snapshot().scan(tombstone_row(from), tombstone_rows_end());
   for (std::size_t i = 0; rows->valid(); ++i, rows->next()) {
-    const std::string key(cell_of_residue(rows->key()));
+    const std::string key(cell_of_tombstone_row(rows->key()));
     if (stable_.empty() || i == most_cells) {
       any_left_ = true;
       next_from_ = i == most_cells ? key : "";
@@ -22,7 +22,7 @@ StoreResult<void> TombstoneGc::find(const std::string& from) {
       return std::unexpected(value.error());
     }
     auto* totals = std::get_if<OriginTotals>(&*value);
-    if (totals == nullptr || !totals->has_residue()) {
+    if (totals == nullptr || !totals->has_tombstones()) {
       rows_[std::string(rows->key())] = std::nullopt;
       continue;
     }
@@ -55,14 +55,14 @@ void TombstoneGc::pass_over(std::string_view object_prefix) {
 OriginTotals TombstoneGc::collect(std::string_view key, const OriginTotals& totals) {
   OriginTotals left = totals;
   left.collect(stable_);
-  if (left.has_residue()) {
+  if (left.has_tombstones()) {
     note(key, true);
   }
   return left;
 }
 
 void TombstoneGc::note(std::string_view key, bool there) {
-  rows_[residue_row(key)] = there ? std::optional(std::string()) : std::nullopt;
+  rows_[tombstone_row(key)] = there ? std::optional(std::string()) : std::nullopt;
   any_left_ = any_left_ || there;
 }
 

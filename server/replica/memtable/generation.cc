@@ -16,11 +16,11 @@ std::int64_t difference(const ObjectChanges& object) {
          (object.existed == Presence::present ? 1 : 0);
 }
 
-std::int64_t difference(const PackedObject& piece) {
-  if (piece.existed == Presence::unknown) {
+std::int64_t difference(const PackedObject& string) {
+  if (string.existed == Presence::unknown) {
     return 0;
   }
-  return (piece.is_visible ? 1 : 0) - (piece.existed == Presence::present ? 1 : 0);
+  return (string.is_visible ? 1 : 0) - (string.existed == Presence::present ? 1 : 0);
 }
 
 }  // namespace
@@ -32,11 +32,11 @@ Generation& Generation::operator=(Generation&& other) noexcept {
     clear();
     mark_ = other.mark_;
     objects_.splice(objects_.end(), other.objects_);
-    pieces_.splice(pieces_.end(), other.pieces_);
+    strings_.splice(strings_.end(), other.strings_);
     keys_ = std::exchange(other.keys_, {});
     cells_ = std::exchange(other.cells_, 0);
     bytes_ = std::exchange(other.bytes_, 0);
-    piece_bytes_ = std::exchange(other.piece_bytes_, 0);
+    string_bytes_ = std::exchange(other.string_bytes_, 0);
   }
   return *this;
 }
@@ -45,9 +45,9 @@ Generation::~Generation() { clear(); }
 
 void Generation::clear() {
   objects_.clear_and_dispose(std::default_delete<ObjectChanges>());
-  pieces_.clear_and_dispose([](PackedObject* piece) {
-    if (piece->replaced) {
-      PackedObject::Delete()(piece);
+  strings_.clear_and_dispose([](PackedObject* string) {
+    if (string->replaced) {
+      PackedObject::Delete()(string);
     }
   });
 }
@@ -107,36 +107,36 @@ void Generation::remove_all(ObjectChanges& object, LazyFree& garbage) {
   object.counted = 0;
 }
 
-void Generation::take_in(PackedObject& piece) {
-  piece.mark = mark_ & mark_bits;
-  pieces_.push_back(piece);
-  piece_bytes_ += piece.bytes();
-  KeyChange& keys = keys_[piece.db()];
-  keys.sum += difference(piece);
-  keys.blind += piece.existed == Presence::unknown ? 1 : 0;
+void Generation::take_in(PackedObject& string) {
+  string.mark = mark_ & mark_bits;
+  strings_.push_back(string);
+  string_bytes_ += string.bytes();
+  KeyChange& keys = keys_[string.db()];
+  keys.sum += difference(string);
+  keys.blind += string.existed == Presence::unknown ? 1 : 0;
 }
 
-void Generation::let_go(PackedObject& piece) {
-  piece.unlink();
-  piece_bytes_ -= piece.bytes();
-  KeyChange& keys = keys_[piece.db()];
-  keys.sum -= difference(piece);
-  keys.blind -= piece.existed == Presence::unknown ? 1 : 0;
+void Generation::let_go(PackedObject& string) {
+  string.unlink();
+  string_bytes_ -= string.bytes();
+  KeyChange& keys = keys_[string.db()];
+  keys.sum -= difference(string);
+  keys.blind -= string.existed == Presence::unknown ? 1 : 0;
 }
 
-void Generation::note_existence(PackedObject& piece, Presence existed) {
-  let_go(piece);
-  piece.existed = existed;
-  take_in(piece);
+void Generation::note_existence(PackedObject& string, Presence existed) {
+  let_go(string);
+  string.existed = existed;
+  take_in(string);
 }
 
 std::vector<PackedObject*> Generation::blind_writes(std::uint8_t db) {
   std::vector<PackedObject*> found;
   const std::size_t count = keys_[db].blind;
   // The latest ones are at the end of the list.
-  for (auto piece = pieces_.rbegin(); found.size() < count; ++piece) {
-    if (piece->existed == Presence::unknown && piece->db() == db) {
-      found.push_back(&*piece);
+  for (auto string = strings_.rbegin(); found.size() < count; ++string) {
+    if (string->existed == Presence::unknown && string->db() == db) {
+      found.push_back(&*string);
     }
   }
   return found;

@@ -378,7 +378,7 @@ StoreResult<CellValue> MemTable::base_of(const ObjectKey& object, CellKind kind,
                                          std::string_view stored) const {
   auto value = decode(object, kind, stored);
   if (value) {
-    apply_markers(object, *value);
+    apply_tombstones(object, *value);
   }
   return value;
 }
@@ -394,7 +394,7 @@ StoreResult<CellValue> MemTable::decode(const ObjectKey& object, CellKind kind,
   return std::move(*value);
 }
 
-void MemTable::apply_markers(const ObjectKey& object, CellValue& value) const {
+void MemTable::apply_tombstones(const ObjectKey& object, CellValue& value) const {
   auto* dotted = std::get_if<DottedCell>(&value);
   if (dotted == nullptr) {
     return;

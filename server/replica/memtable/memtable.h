@@ -380,7 +380,7 @@ class MemTable {
                     bool is_visible);
   void write_blindly(const ObjectKey& object, const Sibling& text);
   void put_string(PackedObject::Ptr made, std::uint64_t key_hash, PackedObject* old);
-  void kill_strings(const RangeTombstone& marker, bool everything);
+  void kill_strings(const RangeTombstone& tombstone, bool everything);
   std::size_t thaw_strings(std::size_t most);
   void unfreeze_strings(Generation& frozen);
 
@@ -408,7 +408,7 @@ class MemTable {
                                                std::string_view stored) const;
   [[nodiscard]] StoreResult<CellValue> decode(const ObjectKey& object, CellKind kind,
                                               std::string_view stored) const;
-  void apply_markers(const ObjectKey& object, CellValue& value) const;
+  void apply_tombstones(const ObjectKey& object, CellValue& value) const;
   // A walk may pause. `seen` is the last cell before the pause; the next call continues behind it.
   enum class Walked : std::uint8_t { whole, a_part };
   StoreResult<Walked> walk(const ObjectKey& object, const CellName& first, CellKind last,
@@ -450,7 +450,7 @@ class MemTable {
   void free_kept();
 
   // -- counting --
-  [[nodiscard]] bool marked(const ObjectKey& object) const;
+  [[nodiscard]] bool has_range_tombstone(const ObjectKey& object) const;
   // Whether a cell has a value; `unknown` if only the disk can tell.
   [[nodiscard]] static Presence presence_in(ObjectEntry& entry, const CellName& name);
   // The same for the other half of a hash field or member.
@@ -511,7 +511,7 @@ class MemTable {
   mutable std::pair<ObjectKey, std::uint64_t> last_hash_{{}, hash_key(ObjectKey())};
   // Entries without dirty cells, and packed objects that are clean.
   boost::intrusive::list<ObjectEntry, boost::intrusive::constant_time_size<false>> clean_;
-  Generation::Pieces packed_;
+  Generation::Strings packed_;
   std::size_t cell_bytes_ = 0;  // of all entries
   std::size_t packed_bytes_ = 0;
   std::uint32_t generations_ = 1;

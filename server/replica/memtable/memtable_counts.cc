@@ -29,7 +29,7 @@ StoreResult<void> MemTable::count_anew(ObjectEntry& entry) {
       return std::unexpected(counted.error());
     }
   }
-  if (!entry.counts && !entry.complete && !marked(entry.key)) {
+  if (!entry.counts && !entry.complete && !has_range_tombstone(entry.key)) {
     auto stored = stored_counts(entry);
     if (!stored) {
       return std::unexpected(stored.error());
@@ -48,7 +48,7 @@ StoreResult<void> MemTable::count_anew(ObjectEntry& entry) {
   return {};
 }
 
-bool MemTable::marked(const ObjectKey& object) const {
+bool MemTable::has_range_tombstone(const ObjectKey& object) const {
   return tombstones_.cover(object) || (frozen_ != nullptr && frozen_->tombstones.cover(object));
 }
 
@@ -100,7 +100,7 @@ Presence MemTable::counted_twin(ObjectEntry& entry, const Cells::value_type& cel
     return Presence::absent;
   }
   // No change of the twin was counted since this cell became dirty, unless by a range tombstone.
-  return marked(entry.key) ? Presence::unknown : cell.second.twin_was;
+  return has_range_tombstone(entry.key) ? Presence::unknown : cell.second.twin_was;
 }
 
 // An entry of another node changes cells of a large object that are not in memory. Whether they had
@@ -161,8 +161,8 @@ StoreResult<CellValue> MemTable::stored_cell(const Snapshot& rows, const ObjectK
 // tombstone changes the base of many cells. Then all is counted anew.
 StoreResult<void> MemTable::count_rest(ObjectEntry& entry) {
   const auto snapshot = rows();
-  const bool has_other_base =
-      marked(entry.key) || (frozen_ != nullptr && snapshot->position() == frozen_->position);
+  const bool has_other_base = has_range_tombstone(entry.key) ||
+                              (frozen_ != nullptr && snapshot->position() == frozen_->position);
   for (ObjectChanges* const changes : entry.changes) {
     if (changes == nullptr || !entry.counts) {
       continue;

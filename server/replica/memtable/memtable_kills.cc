@@ -17,22 +17,22 @@ void MemTable::kill_scope(ScopeLevel level, const ObjectKey& scope, const Versio
   }
   // Clean objects are dropped. A later read loads them again and applies the range tombstone. So a
   // flush makes no clean object dirty.
-  const RangeTombstone marker{level, scope, context};
+  const RangeTombstone tombstone{level, scope, context};
   thaw(SIZE_MAX);
-  kill_strings(marker, everything);
-  scores_.drop(marker);
-  positions_.drop(marker);
-  field_deadlines_.drop(marker);
+  kill_strings(tombstone, everything);
+  scores_.drop(tombstone);
+  positions_.drop(tombstone);
+  field_deadlines_.drop(tombstone);
   for (auto next = clean_.begin(); next != clean_.end();) {
     ObjectEntry& entry = *next++;
-    if (marker.covers(entry.key)) {
+    if (tombstone.covers(entry.key)) {
       drop(entry);
     }
   }
   std::vector<ObjectEntry*> dirty;
   const auto add_covered = [&](const Generation& generation) {
     for (const ObjectChanges& object : generation.objects()) {
-      if (marker.covers(object.key())) {
+      if (tombstone.covers(object.key())) {
         dirty.push_back(&object.entry());
       }
     }
@@ -45,8 +45,8 @@ void MemTable::kill_scope(ScopeLevel level, const ObjectKey& scope, const Versio
     drop_clean_cells(*entry);
     kill_in_memory(*entry, context);
   }
-  keys_were_killed(marker, everything);
-  tombstones_.add(marker);
+  keys_were_killed(tombstone, everything);
+  tombstones_.add(tombstone);
 }
 
 // Kills the cells in memory in place. A range tombstone is added only if there may be others on

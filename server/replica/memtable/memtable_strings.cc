@@ -132,7 +132,7 @@ bool MemTable::allows_blind_write(const ObjectKey& object) const {
   const std::uint64_t key_hash = hash_of(object);
   return stored_.may_hold(key_hash) &&
          (!stored_.may_hold_beyond_text(key_hash) || mutant("blind_over_anything")) &&
-         !marked(object);
+         !has_range_tombstone(object);
 }
 
 // The writer had seen the text on disk, so the new one replaces it, whatever it is.
@@ -238,12 +238,12 @@ bool MemTable::kill_whole_string(const ObjectKey& object) {
 // Clean strings are dropped and read again under the range tombstone. Dirty strings are killed as
 // cells, or dropped at once if the kill covers everything; then the range tombstone deletes their
 // rows.
-void MemTable::kill_strings(const RangeTombstone& marker, bool everything) {
-  const auto covered_of = [&](auto& pieces) {
+void MemTable::kill_strings(const RangeTombstone& tombstone, bool everything) {
+  const auto covered_of = [&](auto& strings) {
     std::vector<PackedObject*> covered;
-    for (PackedObject& piece : pieces) {
-      if (marker.covers(piece.object())) {
-        covered.push_back(&piece);
+    for (PackedObject& string : strings) {
+      if (tombstone.covers(string.object())) {
+        covered.push_back(&string);
       }
     }
     return covered;
@@ -252,10 +252,10 @@ void MemTable::kill_strings(const RangeTombstone& marker, bool everything) {
   for (PackedObject* clean : covered_of(packed_)) {
     drop_clean(*clean);
   }
-  const auto no_increments = [](const PackedObject& piece) {
-    return (piece.string_rows() & string_row(CellKind::string_totals)) == 0;
+  const auto no_increments = [](const PackedObject& string) {
+    return (string.string_rows() & string_row(CellKind::string_totals)) == 0;
   };
-  for (PackedObject* dirty : covered_of(live_.pieces())) {
+  for (PackedObject* dirty : covered_of(live_.strings())) {
     if (everything && no_increments(*dirty)) {
       (void)objects_.take(*dirty).release();
       live_.let_go(*dirty);
@@ -267,7 +267,7 @@ void MemTable::kill_strings(const RangeTombstone& marker, bool everything) {
   if (frozen_ == nullptr) {
     return;
   }
-  for (PackedObject* frozen : covered_of(frozen_->changes.pieces())) {
+  for (PackedObject* frozen : covered_of(frozen_->changes.strings())) {
     if (frozen->replaced) {
       continue;
     }
@@ -284,17 +284,17 @@ void MemTable::kill_strings(const RangeTombstone& marker, bool everything) {
 
 std::size_t MemTable::thaw_strings(std::size_t most) {
   std::size_t done = 0;
-  for (; done < most && !written_.pieces().empty(); ++done) {
-    PackedObject& piece = written_.pieces().front();
-    if (piece.replaced) {
-      written_.let_go(piece);
-      PackedObject::Delete()(&piece);
-    } else if (!piece.is_visible) {  // at most the tombstone of a counter is left
-      drop_clean(piece);
+  for (; done < most && !written_.strings().empty(); ++done) {
+    PackedObject& string = written_.strings().front();
+    if (string.replaced) {
+      written_.let_go(string);
+      PackedObject::Delete()(&string);
+    } else if (!string.is_visible) {  // at most the tombstone of a counter is left
+      drop_clean(string);
     } else {
-      written_.let_go(piece);
-      piece.mark = 0;
-      keep_clean(piece);
+      written_.let_go(string);
+      string.mark = 0;
+      keep_clean(string);
     }
   }
   return done;
@@ -302,19 +302,19 @@ std::size_t MemTable::thaw_strings(std::size_t most) {
 
 // The checkpoint has failed: frozen strings are dirty again, unless a newer version exists.
 void MemTable::unfreeze_strings(Generation& frozen) {
-  while (!frozen.pieces().empty()) {
-    PackedObject& piece = frozen.pieces().front();
-    frozen.let_go(piece);
-    if (!piece.replaced) {
-      live_.take_in(piece);
+  while (!frozen.strings().empty()) {
+    PackedObject& string = frozen.strings().front();
+    frozen.let_go(string);
+    if (!string.replaced) {
+      live_.take_in(string);
       continue;
     }
-    const PackedObject::Ptr old(&piece);
-    const auto [entry, newer] = find(piece.object());
+    const PackedObject::Ptr old(&string);
+    const auto [entry, newer] = find(string.object());
     if (newer != nullptr && where_is(*newer) == Where::live) {
-      newer->stored_rows |= piece.stored_rows;
-      if (!live_.keys()[piece.db()].emptied) {
-        live_.note_existence(*newer, piece.existed);
+      newer->stored_rows |= string.stored_rows;
+      if (!live_.keys()[string.db()].emptied) {
+        live_.note_existence(*newer, string.existed);
       }
     } else if (ObjectChanges* const object = live_.object(entry)) {
       // A kill may have been applied since.

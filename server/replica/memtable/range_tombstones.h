@@ -43,29 +43,29 @@ struct RangeTombstone {
 class RangeTombstones {
  public:
   // Joins the tombstone with an existing one of the same scope.
-  void add(RangeTombstone marker) {
-    if (marker.level == ScopeLevel::key) {
-      const auto [same, fresh] = of_keys_.try_emplace(marker.scope, marker.killed);
+  void add(RangeTombstone tombstone) {
+    if (tombstone.level == ScopeLevel::key) {
+      const auto [same, fresh] = of_keys_.try_emplace(tombstone.scope, tombstone.killed);
       if (!fresh) {
-        same->second.join(marker.killed);
+        same->second.join(tombstone.killed);
       }
       return;
     }
     const auto same = std::ranges::find_if(wide_, [&](const RangeTombstone& m) {
-      return m.level == marker.level && m.scope == marker.scope;
+      return m.level == tombstone.level && m.scope == tombstone.scope;
     });
     if (same == wide_.end()) {
-      wide_.push_back(std::move(marker));
+      wide_.push_back(std::move(tombstone));
     } else {
-      same->killed.join(marker.killed);
+      same->killed.join(tombstone.killed);
     }
   }
   void add(const RangeTombstones& others) {
     for (const auto& [key, killed] : others.of_keys_) {
       add({ScopeLevel::key, key, killed});
     }
-    for (const RangeTombstone& marker : others.wide_) {
-      add(marker);
+    for (const RangeTombstone& tombstone : others.wide_) {
+      add(tombstone);
     }
   }
 
@@ -79,9 +79,9 @@ class RangeTombstones {
   }
   template <typename Visit>
   void for_each_wide_over(const ObjectKey& object, const Visit& visit) const {
-    for (const RangeTombstone& marker : wide_) {
-      if (marker.covers(object)) {
-        visit(marker.killed);
+    for (const RangeTombstone& tombstone : wide_) {
+      if (tombstone.covers(object)) {
+        visit(tombstone.killed);
       }
     }
   }
@@ -90,7 +90,7 @@ class RangeTombstones {
   }
   [[nodiscard]] bool any_wide_over(std::uint8_t db) const {
     return std::ranges::any_of(
-        wide_, [&](const RangeTombstone& marker) { return marker.covers({db, {}}); });
+        wide_, [&](const RangeTombstone& tombstone) { return tombstone.covers({db, {}}); });
   }
   [[nodiscard]] bool any_wide() const { return !wide_.empty(); }
   [[nodiscard]] const auto& of_keys() const { return of_keys_; }

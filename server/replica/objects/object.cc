@@ -203,7 +203,7 @@ CellKey Object::header(ObjectType type) const {
 // ---------------------------------------------------------------- creation and removal
 
 // A deadline without a value is no key, and a new object must not inherit it (R4.4).
-bool Object::has_residue() const { return types_ == 0 && has_deadline_cell_; }
+bool Object::has_lone_deadline() const { return types_ == 0 && has_deadline_cell_; }
 
 void Object::kill_expired() {
   if (expired_ && !mutant("expired_mixes")) {
@@ -212,7 +212,7 @@ void Object::kill_expired() {
     expired_ = false;
     has_deadline_cell_ = false;
     deadline_.reset();
-  } else if (has_residue() || (outlived_ && has_deadline_cell_)) {
+  } else if (has_lone_deadline() || (outlived_ && has_deadline_cell_)) {
     tx_.remove(cell(CellKind::deadline));
     has_deadline_cell_ = false;
     deadline_.reset();
@@ -238,7 +238,7 @@ void Object::settle(ObjectType type) {
   }
   tx_.remove(header(type));
   hide(type);
-  if (has_residue()) {
+  if (has_lone_deadline()) {
     kill_expired();
   }
 }

@@ -98,7 +98,7 @@ class Object {
   void hide(ObjectType gone);
   void choose();
   [[nodiscard]] CellKey header(ObjectType type) const;
-  [[nodiscard]] bool has_residue() const;
+  [[nodiscard]] bool has_lone_deadline() const;
   void kill_expired();
   void hide_ended_fields();
   void clear_field_deadlines();

@@ -107,20 +107,20 @@ void Channels::count(std::string_view channel, bool is_shard, std::size_t listen
 std::uint64_t Channels::listeners_elsewhere(std::string_view channel, bool is_shard) const {
   const std::uint64_t hash = channel_hash(channel, is_shard);
   std::uint64_t sum = 0;
-  for (const auto& [peer, ear] : ears_) {
-    sum += ear.listeners(hash);
+  for (const auto& [peer, subscription] : subscriptions_) {
+    sum += subscription.listeners(hash);
   }
   return sum;
 }
 
 void Channels::publish(std::string_view channel, std::string_view text, bool to_shard) {
-  if (ears_.empty()) {
+  if (subscriptions_.empty()) {
     return;
   }
   Recent recent{{std::string(channel), std::string(text), to_shard}, channel_number(channel), {}};
-  for (auto& [peer, ear] : ears_) {
-    if (ear.wants(recent.number)) {
-      ++(ear.offer(recent.message) ? counts_.sent : counts_.dropped);
+  for (auto& [peer, subscription] : subscriptions_) {
+    if (subscription.wants(recent.number)) {
+      ++(subscription.offer(recent.message) ? counts_.sent : counts_.dropped);
     } else {
       recent.missed.push_back(peer);
     }
@@ -157,24 +157,24 @@ std::vector<wire::Message> Channels::take_heard() {
 // ---------------------------------------------------------------- the replicator's side
 
 void Channels::interest(Connection peer, const wire::Interest& interest) {
-  const auto ear = ears_.find(peer);
-  if (ear == ears_.end()) {
+  const auto subscription = subscriptions_.find(peer);
+  if (subscription == subscriptions_.end()) {
     return;
   }
-  ear->second.hear(interest);
+  subscription->second.hear(interest);
   if (interest.more.empty() && !interest.everything) {
     return;
   }
   for (Recent& recent : recent_) {
-    if (ear->second.wants(recent.number) && std::erase(recent.missed, peer) > 0) {
-      ++(ear->second.offer(recent.message) ? counts_.sent : counts_.dropped);
+    if (subscription->second.wants(recent.number) && std::erase(recent.missed, peer) > 0) {
+      ++(subscription->second.offer(recent.message) ? counts_.sent : counts_.dropped);
     }
   }
 }
 
 void Channels::acknowledged(Connection peer, std::uint64_t bytes) {
-  if (const auto ear = ears_.find(peer); ear != ears_.end()) {
-    ear->second.acknowledged(bytes);
+  if (const auto subscription = subscriptions_.find(peer); subscription != subscriptions_.end()) {
+    subscription->second.acknowledged(bytes);
   }
 }
 
@@ -228,12 +228,14 @@ std::optional<wire::Interest> Channels::take_changes() {
 }
 
 bool Channels::any_waits() const {
-  return std::ranges::any_of(ears_, [](const auto& ear) { return ear.second.waits(); });
+  return std::ranges::any_of(subscriptions_,
+                             [](const auto& subscription) { return subscription.second.waits(); });
 }
 
 std::vector<wire::Message> Channels::take_for(Connection peer) {
-  const auto ear = ears_.find(peer);
-  return ear == ears_.end() ? std::vector<wire::Message>{} : ear->second.take();
+  const auto subscription = subscriptions_.find(peer);
+  return subscription == subscriptions_.end() ? std::vector<wire::Message>{}
+                                              : subscription->second.take();
 }
 
 }  // namespace starling::replica

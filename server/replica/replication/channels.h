@@ -78,8 +78,8 @@ class Channels {
 
   // -- the replicator's side --
   using Connection = std::uint64_t;
-  void connected(Connection peer) { ears_[peer]; }
-  void lost(Connection peer) { ears_.erase(peer); }
+  void connected(Connection peer) { subscriptions_[peer]; }
+  void lost(Connection peer) { subscriptions_.erase(peer); }
   // Also sends the peer the messages of the last moments that it would have got if its interest
   // had been known: its client has the answer of SUBSCRIBE already.
   void interest(Connection peer, const wire::Interest& interest);
@@ -127,7 +127,7 @@ class Channels {
   std::set<std::uint64_t> recounted_;                           // since the last `take_changes`
   std::deque<Recent> recent_;
   std::size_t recent_bytes_ = 0;
-  std::map<Connection, PeerSubscription> ears_;
+  std::map<Connection, PeerSubscription> subscriptions_;
   std::vector<wire::Message> heard_;
   std::size_t heard_bytes_ = 0;
   Counts counts_;

@@ -35,7 +35,7 @@ struct PeerView {
   bool below_log = false;  // the log lacks entries for it: it gets a state transfer
   // Bytes of counter tombstones that are kept because the member is away, as of the latest digest
   // (`kvctl status`).
-  std::uint64_t residue_bytes = 0;
+  std::uint64_t tombstone_bytes = 0;
 };
 
 }  // namespace starling::replica

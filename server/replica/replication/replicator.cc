@@ -17,7 +17,7 @@ Replicator::Replicator(Group& group, const Config& config, std::uint64_t node, K
       window_(config.window()),
       members_(std::move(known.members)),
       features_(std::move(known.features)),
-      promises_(std::move(known.closings)),
+      promises_(std::move(known.promises)),
       fence_(std::move(known.fence)),
       random_state_(splitmix64(config.random_seed ^ node)) {
   wire::Member facts = self_facts();

@@ -111,7 +111,7 @@ class Replicator {
     std::optional<Origin> previous;  // the origin of the previous process
     Members members;
     FeatureLevels features;
-    SealPromises closings;
+    SealPromises promises;
     std::string fence;  // see refused_for_good
   };
   Replicator(Group& group, const Config& config, std::uint64_t node, Known known);
@@ -169,8 +169,8 @@ class Replicator {
   void seal_ended(Now now);
   // True if the origin is sealed, or if this node has promised to accept no more entries of it.
   [[nodiscard]] bool has_ended(const Origin& origin) const;
-  [[nodiscard]] const SealPromises& closings() const { return promises_; }
-  [[nodiscard]] bool closings_changed();  // since the last call: persist them before any send
+  [[nodiscard]] const SealPromises& promises() const { return promises_; }
+  [[nodiscard]] bool promises_changed();  // since the last call: persist them before any send
 
   // -- digests of all connected members --
   void request_digests(std::uint64_t id, std::uint64_t wait_ms);
@@ -402,7 +402,7 @@ class Replicator {
   bool features_are_new_ = true;          // for `new_feature_rules`
   std::uint64_t members_with_rules_ = 0;  // the hash of the member list at that time
   SealPromises promises_;
-  bool closings_changed_ = false;
+  bool promises_changed_ = false;
   std::uint64_t begun_us_ = UINT64_MAX;   // time of the first tick
   std::set<std::uint64_t> heard_clocks_;  // nodes that were heard since the start
   std::string fence_;

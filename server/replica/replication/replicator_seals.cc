@@ -38,8 +38,8 @@ bool Replicator::all_members_are_linked() const {
 
 // The last op that this node has of each of these origins, and whether it has promised.
 wire::Closed Replicator::closed(std::uint64_t node, std::uint32_t epoch, bool asks) const {
-  const auto* closing = promises_.find(node);
-  const bool promised = closing != nullptr && closing->epoch >= epoch;
+  const auto* promise = promises_.find(node);
+  const bool promised = promise != nullptr && promise->epoch >= epoch;
   wire::Closed closed{node, epoch, {}, true, promised, asks};
   for (const auto& c : group_.applied().components()) {
     if (c.origin.node == node && c.origin.epoch <= epoch) {
@@ -133,13 +133,13 @@ void Replicator::ask_for_more(Link& link, const Origin& origin, Now now) {
 }
 
 void Replicator::close(std::uint64_t node, std::uint32_t epoch, const VersionVector& told) {
-  if (const auto* closing = promises_.find(node); closing == nullptr || closing->epoch < epoch) {
+  if (const auto* promise = promises_.find(node); promise == nullptr || promise->epoch < epoch) {
     group_.drop_held(node, epoch);
     promises_.drop_sealed(node, group_.durable());
   }
   VersionVector all = group_.applied();
   all.join(told);
-  closings_changed_ = promises_.close(node, epoch, all) || closings_changed_;
+  promises_changed_ = promises_.close(node, epoch, all) || promises_changed_;
 }
 
 // The asker claims that processes of a node have ended. Returns true, which delays the
@@ -188,6 +188,6 @@ bool Replicator::has_ended(const Origin& origin) const {
   return promises_.closed(origin) || group_.applied().sealed(origin);
 }
 
-bool Replicator::closings_changed() { return std::exchange(closings_changed_, false); }
+bool Replicator::promises_changed() { return std::exchange(promises_changed_, false); }
 
 }  // namespace starling::replica

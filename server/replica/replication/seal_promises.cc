@@ -9,7 +9,7 @@
 namespace starling::replica {
 namespace {
 
-constexpr std::uint8_t closings_version = 0;
+constexpr std::uint8_t promises_version = 0;
 
 }  // namespace
 
@@ -19,8 +19,8 @@ const SealPromises::SealPromise* SealPromises::find(std::uint64_t node) const {
 }
 
 bool SealPromises::closed(const Origin& origin) const {
-  const SealPromise* closing = find(origin.node);
-  return closing != nullptr && origin.epoch <= closing->epoch;
+  const SealPromise* promise = find(origin.node);
+  return promise != nullptr && origin.epoch <= promise->epoch;
 }
 
 bool SealPromises::allows(const Dot& dot) const {
@@ -28,12 +28,12 @@ bool SealPromises::allows(const Dot& dot) const {
 }
 
 bool SealPromises::close(std::uint64_t node, std::uint32_t epoch, const VersionVector& upto) {
-  SealPromise& closing = by_node_[node];
-  bool news = epoch > closing.epoch;
-  closing.epoch = std::max(closing.epoch, epoch);
+  SealPromise& promise = by_node_[node];
+  bool news = epoch > promise.epoch;
+  promise.epoch = std::max(promise.epoch, epoch);
   for (const auto& c : upto.components()) {
-    if (closed(c.origin) && c.origin.node == node && c.n > closing.upto.at(c.origin)) {
-      closing.upto.advance({c.origin, c.n});
+    if (closed(c.origin) && c.origin.node == node && c.n > promise.upto.at(c.origin)) {
+      promise.upto.advance({c.origin, c.n});
       news = true;
     }
   }
@@ -41,44 +41,44 @@ bool SealPromises::close(std::uint64_t node, std::uint32_t epoch, const VersionV
 }
 
 void SealPromises::drop_sealed(std::uint64_t node, const VersionVector& durable) {
-  const auto closing = by_node_.find(node);
-  if (closing == by_node_.end()) {
+  const auto promise = by_node_.find(node);
+  if (promise == by_node_.end()) {
     return;
   }
   VersionVector left;
-  for (const auto& c : closing->second.upto.components()) {
+  for (const auto& c : promise->second.upto.components()) {
     if (!durable.sealed(c.origin)) {
       left.advance({c.origin, c.n});
     }
   }
-  closing->second.upto = std::move(left);
+  promise->second.upto = std::move(left);
 }
 
 std::string SealPromises::encode() const {
   std::string out;
-  put_u8(out, closings_version);
+  put_u8(out, promises_version);
   put_varint(out, by_node_.size());
-  for (const auto& [node, closing] : by_node_) {
+  for (const auto& [node, promise] : by_node_) {
     put_be(out, node);
-    put_be(out, closing.epoch);
-    put_version_vector(out, closing.upto);
+    put_be(out, promise.epoch);
+    put_version_vector(out, promise.upto);
   }
   return out;
 }
 
 std::optional<SealPromises> SealPromises::decode(std::string_view bytes) {
   ByteReader in(bytes);
-  if (in.u8() != closings_version) {
+  if (in.u8() != promises_version) {
     return std::nullopt;
   }
-  SealPromises closings;
+  SealPromises promises;
   for (std::uint64_t i = in.count(); i > 0 && in.ok(); --i) {
     const auto node = in.be<std::uint64_t>();
-    SealPromise& closing = closings.by_node_[node];
-    closing.epoch = in.be<std::uint32_t>();
-    closing.upto = read_version_vector(in);
+    SealPromise& promise = promises.by_node_[node];
+    promise.epoch = in.be<std::uint32_t>();
+    promise.upto = read_version_vector(in);
   }
-  return in.complete() ? std::optional(std::move(closings)) : std::nullopt;
+  return in.complete() ? std::optional(std::move(promises)) : std::nullopt;
 }
 
 }  // namespace starling::replica

@@ -181,10 +181,10 @@ class Group {
   // The job deletes counter tombstones whose resets `stable` covers (R9.2).
   [[nodiscard]] std::unique_ptr<CheckpointJob> checkpoint(std::uint64_t unix_ms,
                                                           const VersionVector& stable = {});
-  [[nodiscard]] bool has_residue() const { return residue_; }
+  [[nodiscard]] bool has_tombstones() const { return has_tombstones_; }
   // True if a checkpoint could delete counter tombstones.
   [[nodiscard]] bool has_waste(const VersionVector& stable) const {
-    return residue_ && residue_seen_.leq(stable);
+    return has_tombstones_ && tombstone_resets_.leq(stable);
   }
   void checkpoint_done(const CheckpointDone& done);
 
@@ -299,9 +299,9 @@ class Group {
   ConflictJournal conflicts_;
   OpOutcomes outcomes_;                                // since the last freeze
   std::shared_ptr<const OpOutcomes> frozen_outcomes_;  // in the checkpoint being written
-  bool residue_ = false;                               // the disk has counter tombstones
-  VersionVector residue_seen_;                         // covers the resets of these tombstones
-  std::string residue_from_;
+  bool has_tombstones_ = false;                        // the disk has counter tombstones
+  VersionVector tombstone_resets_;                     // covers the resets of these tombstones
+  std::string gc_from_;
   VersionVector frozen_applied_;
   std::uint64_t checkpoint_number_ = 0;
   std::uint64_t frozen_position_ = 0;

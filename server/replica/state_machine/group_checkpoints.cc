@@ -52,7 +52,7 @@ std::unique_ptr<CheckpointJob> Group::checkpoint(std::uint64_t unix_ms,
   meta->row.origins = origins_.origins();
   meta->row.hlc = clock_.last();
   meta->row.stable = stable;
-  meta->residue_from = residue_from_;
+  meta->gc_from = gc_from_;
   meta->places = log_.take_unsaved();
   frozen_outcomes_ = std::make_shared<const OpOutcomes>(std::exchange(outcomes_, {}));
   meta->outcomes = frozen_outcomes_;
@@ -80,9 +80,9 @@ void Group::checkpoint_done(const CheckpointDone& done) {
     outcomes_.add(*frozen_outcomes_);
   } else {
     log_.saved(frozen_position_);
-    residue_ = done.residue;
-    residue_seen_ = frozen_applied_;
-    residue_from_ = done.residue_next;
+    has_tombstones_ = done.has_tombstones;
+    tombstone_resets_ = frozen_applied_;
+    gc_from_ = done.gc_next;
     replay_left_undecided_ = false;
     underived_ = false;
   }

@@ -33,7 +33,8 @@ StoreResult<void> Group::recover(std::uint64_t unix_ms) {
       newest_ = std::max(newest_, stream.hlc);
     }
     clock_.restore(row->hlc, unix_ms);
-    residue_ = store_.snapshot()->scan(residue_begin(), residue_end())->valid();
+    has_tombstones_ =
+        store_.snapshot()->scan(tombstone_rows_begin(), tombstone_rows_end())->valid();
     const auto derived = store_.get(derived_version_key());
     if (!derived) {
       return std::unexpected(derived.error());

@@ -10,8 +10,9 @@ namespace {
 std::size_t rows_on_disk(TestCluster& cluster, const std::string& name) {
   const auto snapshot = cluster.at(name).store->snapshot();
   std::size_t rows = 0;
-  for (const auto& [from, to] : {std::pair{std::string(), std::string(meta_prefix)},
-                                 {replica::residue_begin(), replica::residue_end()}}) {
+  for (const auto& [from, to] :
+       {std::pair{std::string(), std::string(meta_prefix)},
+        {replica::tombstone_rows_begin(), replica::tombstone_rows_end()}}) {
     for (const auto found = snapshot->scan(from, to); found->valid(); found->next()) {
       ++rows;
     }

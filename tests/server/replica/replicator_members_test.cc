@@ -128,8 +128,8 @@ TEST_CASE("status says what a member costs that is away, and what to do about it
   };
   CHECK(costs("KiB of log are kept for it, and "));
   CHECK(costs("bytes of deleted counters; if it will not return, say `kvctl forget b`"));
-  CHECK(cluster.view("a").peers.front().residue_bytes > 0);
-  CHECK(cluster.view("a").peers.front().residue_bytes < 200);
+  CHECK(cluster.view("a").peers.front().tombstone_bytes > 0);
+  CHECK(cluster.view("a").peers.front().tombstone_bytes < 200);
   cluster.start("b");
   REQUIRE(cluster.converge());
   CHECK(cluster.view("a").degraded_reasons.empty());

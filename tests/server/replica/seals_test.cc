@@ -21,39 +21,39 @@ VersionVector upto(std::initializer_list<Dot> dots) {
 }
 
 TEST_CASE("a promise lets in what was told, and nothing beyond it") {
-  SealPromises closings;
-  CHECK(closings.allows({first, 100}));
-  CHECK(closings.close(1, 5, upto({{first, 3}, {second, 9}})));
-  CHECK(closings.allows({first, 3}));
-  CHECK_FALSE(closings.allows({first, 4}));
-  CHECK_FALSE(closings.allows({{1, 4, 1}, 1}));  // no entry of this origin was reported
-  CHECK(closings.allows({second, 100}));
-  CHECK(closings.allows({{2, 5, 7}, 100}));
-  CHECK_FALSE(closings.close(1, 5, upto({{first, 2}})));
-  CHECK(closings.close(1, 5, upto({{first, 4}})));
-  CHECK(closings.allows({first, 4}));
+  SealPromises promises;
+  CHECK(promises.allows({first, 100}));
+  CHECK(promises.close(1, 5, upto({{first, 3}, {second, 9}})));
+  CHECK(promises.allows({first, 3}));
+  CHECK_FALSE(promises.allows({first, 4}));
+  CHECK_FALSE(promises.allows({{1, 4, 1}, 1}));  // no entry of this origin was reported
+  CHECK(promises.allows({second, 100}));
+  CHECK(promises.allows({{2, 5, 7}, 100}));
+  CHECK_FALSE(promises.close(1, 5, upto({{first, 2}})));
+  CHECK(promises.close(1, 5, upto({{first, 4}})));
+  CHECK(promises.allows({first, 4}));
 }
 
 TEST_CASE("promises are the same after a restart") {
-  SealPromises closings;
-  closings.close(1, 5, upto({{first, 3}}));
-  closings.close(1, 6, upto({{first, 3}, {second, 9}}));
-  auto again = SealPromises::decode(closings.encode());
+  SealPromises promises;
+  promises.close(1, 5, upto({{first, 3}}));
+  promises.close(1, 6, upto({{first, 3}, {second, 9}}));
+  auto again = SealPromises::decode(promises.encode());
   REQUIRE(again);
   CHECK(again->allows({second, 9}));
   CHECK_FALSE(again->allows({second, 10}));
-  CHECK_FALSE(SealPromises::decode(closings.encode() + "x"));
+  CHECK_FALSE(SealPromises::decode(promises.encode() + "x"));
   CHECK_FALSE(SealPromises::decode(""));
 }
 
 TEST_CASE("what is sealed needs no promise") {
-  SealPromises closings;
-  closings.close(1, 6, upto({{first, 3}, {second, 9}}));
+  SealPromises promises;
+  promises.close(1, 6, upto({{first, 3}, {second, 9}}));
   VersionVector sealed;
   sealed.seal(1, 5);
-  closings.drop_sealed(1, sealed);
-  CHECK(closings.find(1)->upto == upto({{second, 9}}));
-  CHECK(closings.closed(first));
+  promises.drop_sealed(1, sealed);
+  CHECK(promises.find(1)->upto == upto({{second, 9}}));
+  CHECK(promises.closed(first));
 }
 
 TEST_CASE("where origins ended is known of the latest, and of none from before this node came") {
