@@ -109,6 +109,20 @@ TEST_SUITE("resp: commands that take long") {
     CHECK(other.ask("ACL USERS").contains("anna"));
   }
 
+  TEST_CASE("a flush whose resets exceed an entry is refused only where it must be atomic") {
+    LargeSet large;
+    for (int i = 0; i < 1'100; ++i) {
+      large.server.ask("INCR " + std::string(62'000, 'k') + std::to_string(i));
+    }
+    large.server.ask("MULTI");
+    large.server.ask("FLUSHDB");
+    CHECK(large.server.ask("EXEC").contains("too many counters"));
+    CHECK(large.server.ask("DBSIZE") == "1101");
+    large.begin("FLUSHDB");
+    CHECK(large.finish() == "OK");
+    CHECK(large.server.ask("DBSIZE") == "0");
+  }
+
   TEST_CASE("others are served between two turns") {
     LargeSet large;
     large.begin("SMEMBERS large");

@@ -106,7 +106,7 @@ TEST_CASE("a packed object takes the place of an entry, and gives it back") {
     if (found.entry == nullptr && found.packed == nullptr) {
       entry[i] = &table.add(key, hash_key(key));
     } else if (random() % 4 == 0) {
-      found.entry != nullptr ? table.erase(*found.entry) : table.erase(*found.packed);
+      found.entry != nullptr ? table.erase(*found.entry) : (void)table.take(*found.packed);
       entry.erase(i);
       packed.erase(i);
     } else if (found.entry != nullptr) {
