@@ -42,13 +42,19 @@ class Other {
   resp::Session session_;
 };
 
+resp::Options with_flush_cells(std::size_t cells) {
+  resp::Options options;
+  options.long_flush_cells = cells;
+  return options;
+}
+
 // A server for which a set of a hundred elements is large. A command over that set has begun.
 struct LargeSet {
   TestServer server;
   Other other{server};
 
   explicit LargeSet(replica::Config config = {}, std::size_t flush_cells = max_ops_per_entry)
-      : server(std::move(config), in_small_turns({.long_flush_cells = flush_cells})) {
+      : server(std::move(config), in_small_turns(with_flush_cells(flush_cells))) {
     server.ask(with_elements({"SADD", "large"}, 100));
   }
 

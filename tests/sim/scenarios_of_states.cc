@@ -295,8 +295,8 @@ void expires_after_transfer(Stage& stage, bool has_data) {
   stage.heal();
   stage.settle();
   expect_taken_over(stage, n1);
+  const auto left = std::get<std::int64_t>(stage.redis(n0, "DBSIZE"));
   stage.kill(n0);
-  const auto left = std::get<std::int64_t>(stage.redis(n1, "DBSIZE"));
   stage.run(120 * second);
   stage.expect_redis(n1, "DBSIZE", left - 1);
 }
