@@ -380,7 +380,7 @@ class MemTable {
                     bool is_visible);
   void write_blindly(const ObjectKey& object, const Sibling& text);
   void put_string(PackedObject::Ptr made, std::uint64_t key_hash, PackedObject* old);
-  void kill_strings(const RangeTombstone& tombstone, bool everything);
+  void kill_strings(const RangeTombstone& tombstone);
   std::size_t thaw_strings(std::size_t most);
   void unfreeze_strings(Generation& frozen);
 
@@ -451,6 +451,8 @@ class MemTable {
 
   // -- counting --
   [[nodiscard]] bool has_range_tombstone(const ObjectKey& object) const;
+  // True if a flush has killed all registers on disk, so that a walk need not pass over them.
+  [[nodiscard]] bool is_flushed(std::uint8_t db) const;
   // Whether a cell has a value; `unknown` if only the disk can tell.
   [[nodiscard]] static Presence presence_in(ObjectEntry& entry, const CellName& name);
   // The same for the other half of a hash field or member.
@@ -487,7 +489,7 @@ class MemTable {
   [[nodiscard]] Presence existed(const ObjectEntry& entry) const;
   // Updates the existence of the object after a change of this cell.
   void note_existence(ObjectEntry& entry, const CellName& name);
-  void keys_were_killed(const RangeTombstone& tombstone, bool everything);
+  void keys_were_killed(const RangeTombstone& tombstone);
   void forget_existence(ObjectChanges& dirty);
   void freeze_key_counts();
   void unfreeze_key_counts(const Generation& frozen);

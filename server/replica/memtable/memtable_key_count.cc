@@ -75,14 +75,14 @@ Presence MemTable::existed(const ObjectEntry& entry) const {
   return older != nullptr ? older->exists : Presence::unknown;
 }
 
-void MemTable::keys_were_killed(const RangeTombstone& tombstone, bool everything) {
+void MemTable::keys_were_killed(const RangeTombstone& tombstone) {
   for (unsigned db = 0; db < 256; ++db) {
     const ObjectKey any{static_cast<std::uint8_t>(db), {}};
     if (!tombstone.covers(any)) {
       continue;
     }
     bool& emptied = live_.keys()[any.db].emptied;
-    emptied = emptied || everything;
+    emptied = emptied || tombstone.everything;
     if (emptied) {
       keys_below_[any.db] = 0;
     } else {

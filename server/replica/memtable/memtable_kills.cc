@@ -17,9 +17,9 @@ void MemTable::kill_scope(ScopeLevel level, const ObjectKey& scope, const Versio
   }
   // Clean objects are dropped. A later read loads them again and applies the range tombstone. So a
   // flush makes no clean object dirty.
-  const RangeTombstone tombstone{level, scope, context};
+  const RangeTombstone tombstone{level, scope, context, everything};
   thaw(SIZE_MAX);
-  kill_strings(tombstone, everything);
+  kill_strings(tombstone);
   scores_.drop(tombstone);
   positions_.drop(tombstone);
   field_deadlines_.drop(tombstone);
@@ -45,8 +45,14 @@ void MemTable::kill_scope(ScopeLevel level, const ObjectKey& scope, const Versio
     drop_clean_cells(*entry);
     kill_in_memory(*entry, context);
   }
-  keys_were_killed(tombstone, everything);
+  keys_were_killed(tombstone);
   tombstones_.add(tombstone);
+}
+
+// Later writes stay in memory as long as the tombstone: one checkpoint writes both, or a later one.
+bool MemTable::is_flushed(std::uint8_t db) const {
+  return tombstones_.kill_all_rows(db) ||
+         (frozen_ != nullptr && frozen_->tombstones.kill_all_rows(db));
 }
 
 // Kills the cells in memory in place. A range tombstone is added only if there may be others on

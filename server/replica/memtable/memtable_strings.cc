@@ -238,7 +238,7 @@ bool MemTable::kill_whole_string(const ObjectKey& object) {
 // Clean strings are dropped and read again under the range tombstone. Dirty strings are killed as
 // cells, or dropped at once if the kill covers everything; then the range tombstone deletes their
 // rows.
-void MemTable::kill_strings(const RangeTombstone& tombstone, bool everything) {
+void MemTable::kill_strings(const RangeTombstone& tombstone) {
   const auto covered_of = [&](auto& strings) {
     std::vector<PackedObject*> covered;
     for (PackedObject& string : strings) {
@@ -256,7 +256,7 @@ void MemTable::kill_strings(const RangeTombstone& tombstone, bool everything) {
     return (string.string_rows() & string_row(CellKind::string_totals)) == 0;
   };
   for (PackedObject* dirty : covered_of(live_.strings())) {
-    if (everything && no_increments(*dirty)) {
+    if (tombstone.everything && no_increments(*dirty)) {
       (void)objects_.take(*dirty).release();
       live_.let_go(*dirty);
       PackedObject::Delete()(dirty);
@@ -271,7 +271,7 @@ void MemTable::kill_strings(const RangeTombstone& tombstone, bool everything) {
     if (frozen->replaced) {
       continue;
     }
-    if (everything && no_increments(*frozen)) {
+    if (tombstone.everything && no_increments(*frozen)) {
       (void)objects_.take(*frozen).release();
       frozen->replaced = true;
     } else {

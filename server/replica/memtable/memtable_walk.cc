@@ -139,7 +139,8 @@ StoreResult<MemTable::Walked> MemTable::walk(const ObjectKey& object, const Cell
   Cells& cells = entry != nullptr ? entry->cells : nothing;
   std::optional<RowWalk> stored;
   if (entry == nullptr || !entry->complete) {
-    stored.emplace(rows(), object, entry != nullptr && entry->registers_complete);
+    stored.emplace(rows(), object,
+                   (entry != nullptr && entry->registers_complete) || is_flushed(object.db));
     stored->seek(first);
   }
   auto cell = cells.lower_bound(first);

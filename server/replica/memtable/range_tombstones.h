@@ -23,6 +23,7 @@ struct RangeTombstone {
   ScopeLevel level = ScopeLevel::key;
   ObjectKey scope;  // only the parts that the level needs
   VersionVector killed;
+  bool everything = false;  // `killed` covers all that the disk has; kept only beyond one key
 
   [[nodiscard]] bool covers(const ObjectKey& object) const {
     switch (level) {
@@ -58,6 +59,7 @@ class RangeTombstones {
       wide_.push_back(std::move(tombstone));
     } else {
       same->killed.join(tombstone.killed);
+      same->everything = same->everything || tombstone.everything;
     }
   }
   void add(const RangeTombstones& others) {
@@ -91,6 +93,12 @@ class RangeTombstones {
   [[nodiscard]] bool any_wide_over(std::uint8_t db) const {
     return std::ranges::any_of(
         wide_, [&](const RangeTombstone& tombstone) { return tombstone.covers({db, {}}); });
+  }
+  // True if a flush has killed every register that the disk has of this database.
+  [[nodiscard]] bool kill_all_rows(std::uint8_t db) const {
+    return std::ranges::any_of(wide_, [&](const RangeTombstone& tombstone) {
+      return tombstone.everything && tombstone.covers({db, {}});
+    });
   }
   [[nodiscard]] bool any_wide() const { return !wide_.empty(); }
   [[nodiscard]] const auto& of_keys() const { return of_keys_; }

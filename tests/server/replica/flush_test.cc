@@ -63,6 +63,36 @@ TEST_CASE("a flush of an empty database does not pass over the keys of others") 
   CHECK(counted(a) == 100);
 }
 
+TEST_CASE("a key that begins anew after a flush does not pass over its dead rows") {
+  TestGroup a(1, small_objects(4));
+  a.run(set_add("s", names(0, 100)));
+  a.checkpoint();
+  a.work([&](Transaction& transaction) { replica::kill_database(transaction, 0); });
+  a.run(set_add("s", {"new"}));
+  a.store().scanned_rows = 0;
+  CHECK(a.list(set_members("s")) == List{"new"});
+  a.freeze();
+  CHECK(a.list(set_members("s")) == List{"new"});
+  CHECK(a.store().scanned_rows == 0);
+  a.write();
+  CHECK(a.list(set_members("s")) == List{"new"});
+  a.told();
+  CHECK(a.list(set_members("s")) == List{"new"});
+}
+
+TEST_CASE("a walk finds the rows that a concurrent flush spares") {
+  TestGroup a(1, small_objects(4));
+  TestGroup b(2, small_objects(4));
+  a.run(set_add("s", {"seen"}));
+  b.pull_from(a);
+  b.run(set_add("s", names(0, 100)));
+  b.checkpoint();
+  b.restart();
+  a.work([&](Transaction& transaction) { replica::kill_database(transaction, 0); });
+  b.pull_from(a);
+  CHECK(b.list(set_members("s")).size() == 100);
+}
+
 TEST_CASE("later commands of the transaction that flushed find nothing, and may begin anew") {
   TestGroup a(1, small_objects(4));
   a.work([&](Transaction& transaction) {

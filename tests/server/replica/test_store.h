@@ -13,10 +13,31 @@
 
 namespace starling::test {
 
+class CountingRows final : public RowIterator {
+ public:
+  CountingRows(std::unique_ptr<RowIterator> rows, std::uint64_t& steps)
+      : rows_(std::move(rows)), steps_(steps) {}
+
+  bool valid() const override { return rows_->valid(); }
+  std::string_view key() const override { return rows_->key(); }
+  std::string_view value() const override { return rows_->value(); }
+  void next() override {
+    ++steps_;
+    rows_->next();
+  }
+  void seek(std::string_view key) override { rows_->seek(key); }
+  StoreResult<void> status() const override { return rows_->status(); }
+
+ private:
+  std::unique_ptr<RowIterator> rows_;
+  std::uint64_t& steps_;
+};
+
 class CountingSnapshot final : public Snapshot {
  public:
-  CountingSnapshot(std::unique_ptr<Snapshot> snapshot, std::uint64_t& reads, std::uint64_t& scans)
-      : snapshot_(std::move(snapshot)), reads_(reads), scans_(scans) {}
+  CountingSnapshot(std::unique_ptr<Snapshot> snapshot, std::uint64_t& reads, std::uint64_t& scans,
+                   std::uint64_t& steps)
+      : snapshot_(std::move(snapshot)), reads_(reads), scans_(scans), steps_(steps) {}
 
   std::uint64_t position() const override { return snapshot_->position(); }
   StoreResult<std::optional<std::string>> get(std::string_view key) const override {
@@ -25,7 +46,7 @@ class CountingSnapshot final : public Snapshot {
   }
   std::unique_ptr<RowIterator> scan(std::string_view from, std::string_view to) const override {
     ++scans_;
-    return snapshot_->scan(from, to);
+    return std::make_unique<CountingRows>(snapshot_->scan(from, to), steps_);
   }
   StoreResult<std::vector<std::string>> last_keys(std::string_view from, std::string_view to,
                                                   std::size_t count) const override {
@@ -36,6 +57,7 @@ class CountingSnapshot final : public Snapshot {
   std::unique_ptr<Snapshot> snapshot_;
   std::uint64_t& reads_;
   std::uint64_t& scans_;
+  std::uint64_t& steps_;
 };
 
 class TestStore final : public Store {
@@ -48,6 +70,7 @@ class TestStore final : public Store {
   mutable std::uint64_t reads = 0;           // point reads of the state
   mutable std::uint64_t snapshot_reads = 0;  // the same, by snapshots
   mutable std::uint64_t scans = 0;
+  mutable std::uint64_t scanned_rows = 0;
   std::uint64_t failed_checkpoints = 0;
 
   // The store as the next process finds it, after a power cut if requested.
@@ -77,7 +100,8 @@ class TestStore final : public Store {
     return store_->get(key);
   }
   std::unique_ptr<Snapshot> snapshot() const override {
-    return std::make_unique<CountingSnapshot>(store_->snapshot(), snapshot_reads, scans);
+    return std::make_unique<CountingSnapshot>(store_->snapshot(), snapshot_reads, scans,
+                                              scanned_rows);
   }
   StoreResult<std::unique_ptr<CheckpointWriter>> begin_checkpoint(std::uint64_t position) override {
     if (fail_checkpoints) {
