@@ -19,6 +19,7 @@
 #include "client/backup/snapshot_copy.h"
 #include "client/cli/json.h"
 #include "client/cli/terminal.h"
+#include "client/transfer/follow/follow_notes.h"
 
 namespace starling::backup {
 namespace {
@@ -73,7 +74,8 @@ class RestoreRun {
 
  private:
   [[nodiscard]] bool is_wanted(const ObjectRecord& record) const {
-    if (db_ && record.db != *db_) {
+    // An old place would make `import --follow` repeat changes that the keys have already.
+    if ((db_ && record.db != *db_) || cli::is_follow_note(record.db, record.key)) {
       return false;
     }
     return !pattern_ || (!is_internal(record.db, record.key) && matches(*pattern_, record.key));

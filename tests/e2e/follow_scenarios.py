@@ -405,6 +405,23 @@ def scenario_keys_that_were_flushed_between_two_runs(lab):
         check_contains(follower.said(), "some keys of the source are not here", "the end after FLUSHDB during a run")
 
 
+def scenario_a_restore_between_two_runs(lab):
+    """a restore does not bring back an old place, from which changes would count twice"""
+    need_redis_py()
+    a = lab.node("a")
+    with source() as redis:
+        there = client(redis.address)
+        there.set("n", 0)
+        follow = ["import", "--from-redis", redis.address, "--follow", "--until-caught-up"]
+        a.ok(*follow)
+        a.ok("backup", lab.path / "old.backup")
+        there.incrby("n", 100)
+        a.ok("import", "--from-redis", redis.address)
+        a.ok("restore", lab.path / "old.backup")
+        a.ok(*follow)
+        check_equal(a.ok("get", "n"), "100", "the counter")
+
+
 def scenario_two_imports_of_one_server(lab):
     """a second one at the same time is refused; after a plain import the next --follow copies anew; nothing counts twice"""
     need_redis_py()
