@@ -8,9 +8,9 @@
 #include <fmt/format.h>
 #include <starling/redis_reply.h>
 
-#include "client/cli/export_page.h"
 #include "client/cli/input.h"
 #include "client/cli/json.h"
+#include "client/cli/key_page.h"
 #include "client/cli/output.h"
 #include "client/cli/terminal.h"
 #include "wire/editor_text.h"

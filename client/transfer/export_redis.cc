@@ -10,11 +10,11 @@
 
 #include <fmt/format.h>
 
-#include "client/cli/export_page.h"
 #include "client/cli/output.h"
 #include "client/cli/redis_door.h"
 #include "client/cli/terminal.h"
 #include "client/migration/redis_source.h"
+#include "client/transfer/export_pages.h"
 #include "client/transfer/function_libraries.h"
 #include "client/transfer/import_messages.h"
 #include "client/transfer/import_options.h"
@@ -55,12 +55,17 @@ class StreamStates {
     if (const auto read = source.read_state_of_stream(key); !read) {
       return std::unexpected(read.error());
     }
+    refusals_.add(source.left_out());
     return commands;
   }
+
+  // The parts of streams that the node has not shown to this user.
+  [[nodiscard]] const migration::LeftOut& refusals() const { return refusals_; }
 
  private:
   Session& session_;
   std::optional<migration::RedisConnection> door_;
+  migration::LeftOut refusals_;
 };
 
 std::expected<void, std::string> export_libraries(Session& session, RedisTarget& target) {
@@ -99,17 +104,17 @@ int export_to_redis(Session& session, const Invocation& call) {
   target->set_stream_state(
       [&](std::uint8_t db, const std::string& key) { return streams.of(db, key); });
   Progress progress(0, Progress::Unit::keys);
-  std::string cursor;
+  ExportPages pages(session);
   do {
     const std::int64_t asked_at_ms = unix_ms();
-    auto page = export_page(session, cursor, asked_at_ms);
+    const auto page = pages.next(asked_at_ms);
     if (!page) {
       progress.clear();
       return fail(globals, session, "export", page.error());
     }
     // Wait for the page before only now: the Redis applied it while we read the next one.
     auto written = target->settle();
-    for (const std::string& line : page->items) {
+    for (const std::string& line : *page) {
       if (!written) {
         break;
       }
@@ -124,15 +129,16 @@ int export_to_redis(Session& session, const Invocation& call) {
       return broken(written.error());
     }
     progress.show(target->keys(), target->keys());
-    cursor = std::move(page->cursor);
-  } while (!cursor.empty());
+  } while (pages.has_more());
   auto settled = target->finish();
   settled = settled ? export_libraries(session, *target) : settled;
   progress.clear();
-  return settled
-             ? report(globals,
-                      {.done = "exported", .keys = target->keys(), .left_out = target->left_out()})
-             : broken(settled.error());
+  if (!settled) {
+    return broken(settled.error());
+  }
+  migration::LeftOut left_out = target->left_out();
+  left_out.add(streams.refusals());
+  return report(globals, {.done = "exported", .keys = target->keys(), .left_out = left_out});
 }
 
 }  // namespace starling::cli

@@ -176,8 +176,8 @@ RedisTarget::Done RedisTarget::write(const ImportLine& line, std::int64_t asked_
     return {};
   }
   const bool is_new = last_ != std::pair(fill.db, fill.key);
-  if (auto added = is_new ? add_stream_state() : Done(); !added) {
-    return added;
+  if (auto ended = is_new ? end_stream() : Done(); !ended) {
+    return ended;
   }
   const std::string_view verb = redis_command(fill.code);
   if (verb.empty()) {
@@ -230,17 +230,27 @@ RedisTarget::Done RedisTarget::write(const ImportLine& line, std::int64_t asked_
     }
     send(words);
   }
-  if (line.ttl_ms) {
+  if (line.ttl_ms && is_stream_) {
+    stream_ends_ms_ = asked_at_ms + *line.ttl_ms;
+  } else if (line.ttl_ms) {
     send({"PEXPIREAT", fill.key, std::to_string(asked_at_ms + *line.ttl_ms)});
   }
   return asked;
 }
 
-// The stream of the last lines is complete now.
-RedisTarget::Done RedisTarget::add_stream_state() {
-  if (!std::exchange(is_stream_, false) || !stream_state_) {
+// The stream of the last lines is complete now. Its deadline comes last: if the stream expired
+// before its groups, they would create it again, and without a deadline.
+RedisTarget::Done RedisTarget::end_stream() {
+  if (!std::exchange(is_stream_, false)) {
     return {};
   }
+  const auto ends_ms = std::exchange(stream_ends_ms_, std::nullopt);
+  const Done added = stream_state_ ? add_stream_state() : Done();
+  const std::string& key = last_->second;
+  return added && ends_ms ? ask({"PEXPIREAT", key, std::to_string(*ends_ms)}, key) : added;
+}
+
+RedisTarget::Done RedisTarget::add_stream_state() {
   const auto& [db, key] = *last_;
   auto commands = stream_state_(db, key);
   if (!commands) {
@@ -262,8 +272,8 @@ RedisTarget::Done RedisTarget::add_stream_state() {
 }
 
 RedisTarget::Done RedisTarget::finish() {
-  auto added = add_stream_state();
-  return added ? settle() : added;
+  auto ended = end_stream();
+  return ended ? settle() : ended;
 }
 
 RedisTarget::Done RedisTarget::check(const Open& command, const RedisReply& reply) {

@@ -62,6 +62,7 @@ class RedisTarget {
   std::expected<bool, std::string> select(std::uint8_t db);
   // Selects the database at a master of a cluster, which must owe no reply.
   Done select_at(const std::string& master, std::uint8_t db);
+  Done end_stream();
   Done add_stream_state();
   Done ask(const std::vector<std::string_view>& words, const std::string& key);
   [[nodiscard]] std::expected<migration::RedisConnection*, std::string> node(const std::string& at);
@@ -77,6 +78,7 @@ class RedisTarget {
   std::set<std::uint8_t> missing_dbs_;
   std::optional<std::pair<std::uint8_t, std::string>> last_;  // the key of the last line
   bool is_stream_ = false;                                    // and whether it is a stream
+  std::optional<std::int64_t> stream_ends_ms_;
   StreamState stream_state_;
   bool counts_stream_entries_ = false;  // as Redis does since version 7
   std::uint64_t keys_ = 0;

@@ -13,13 +13,13 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "client/cli/export_page.h"
 #include "client/cli/json.h"
 #include "client/cli/output.h"
 #include "client/cli/terminal.h"
 #include "client/migration/byte_source.h"
 #include "client/transfer/aof_import.h"
 #include "client/transfer/dump_import.h"
+#include "client/transfer/export_pages.h"
 #include "client/transfer/export_redis.h"
 #include "client/transfer/import_journal.h"
 #include "client/transfer/import_messages.h"
@@ -294,22 +294,23 @@ int run_export(Session& session, const Invocation& call) {
   Progress progress(0);
   std::uint64_t bytes = 0;
   std::uint64_t lines = 0;
-  std::string cursor;
+  ExportPages pages(session);
   do {
-    auto page = export_page(session, cursor);
+    const bool is_first = !pages.has_more();
+    auto page = pages.next();
     if (!page) {
       progress.clear();
       return fail(globals, session, "export", page.error());
     }
-    if (to_file && cursor.empty()) {
+    if (to_file && is_first) {
       std::error_code is_pipe;  // which has nothing to cut off
       std::filesystem::resize_file(call.args.front(), 0, is_pipe);
     }
     if (call.has("--db")) {
       const std::string begin = fmt::format(R"({{"db":{},)", globals.db);
-      std::erase_if(page->items, [&](const std::string& line) { return !line.starts_with(begin); });
+      std::erase_if(*page, [&](const std::string& line) { return !line.starts_with(begin); });
     }
-    for (std::string& line : page->items) {
+    for (std::string& line : *page) {
       if (!line.ends_with('\n')) {
         line += '\n';
       }
@@ -327,8 +328,7 @@ int run_export(Session& session, const Invocation& call) {
     if (to_file || !stdout_is_terminal()) {
       progress.show(bytes, lines);
     }
-    cursor = std::move(page->cursor);
-  } while (!cursor.empty());
+  } while (pages.has_more());
   progress.clear();
   if (std::fflush(file.get()) != 0 && errno != EPIPE) {
     return fail(globals,

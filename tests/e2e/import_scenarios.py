@@ -6,6 +6,7 @@ import os
 import pathlib
 import shutil
 import subprocess
+import time
 
 from harness import BIN, check, check_contains, check_equal, eventually, free_address, need_redis_py, run_kvctl
 
@@ -330,6 +331,17 @@ def scenario_a_table_replaces_keys(lab):
     said = a.fails(1, "import", "-", stdin='{"a": 1,\n"a": 2}')
     check_contains(said, 'line 2: the field "a" occurs twice', "a name that occurs twice")
     check_contains(a.fails(1, "import", "-", "--key", "u:{id", stdin=table), "a brace is opened and never closed", "a brace")
+
+
+def scenario_an_export_to_a_slow_reader(lab):
+    """an export keeps its snapshot while its reader rests for longer than the node waits for a request"""
+    a = lab.node("a")
+    client(a.doors["resp"]).mset({f"key:{i}": "v" * 1000 for i in range(3000)})
+    with subprocess.Popen([BIN / "kvctl", "-n", a.doors["client"], "export"], stdout=subprocess.PIPE) as export:
+        lines = [export.stdout.readline()]
+        time.sleep(33)
+        lines += export.stdout.readlines()
+    check_equal((export.returncode, len(set(lines)), len(lines)), (0, 3000, 3000), "exit code and lines")
 
 
 def scenario_options_are_used_or_refused(lab):

@@ -267,6 +267,39 @@ def scenario_consumer_groups_go_back(lab):
         check_equal(redis.client.xreadgroup("workers", "two", {"stream": ">"}, count=1)[0][1][0][0], b"1-1501", "the next entry")
 
 
+def scenario_a_stream_expires_on_its_way_back(lab):
+    """export --to-redis: the groups of a stream that has expired meanwhile do not create it again"""
+    need_redis_py()
+    a = lab.node("a")
+    here = client(a.doors["resp"])
+    with source() as redis:
+        for name, ttl_ms in [("short", 2000), ("long", 600_000)]:
+            here.xadd(name, {"n": 1})
+            here.xgroup_create(name, "workers", "0")
+            here.pexpire(name, ttl_ms)
+        redis.client.execute_command("CLIENT", "PAUSE", 2500, "WRITE")
+        said = a.kvctl("export", "--to-redis", redis.address)
+        check_equal((said.returncode, said.stderr.count("left out")), (0, 0), said.stderr)
+        eventually(lambda: redis.client.keys() == [b"long"], "only the stream with the late deadline is left")
+        check(redis.client.pttl("long") > 0, "the stream has its deadline")
+
+
+def scenario_groups_that_the_user_may_not_see(lab):
+    """export --to-redis names the streams whose groups the node does not show to this user"""
+    need_redis_py()
+    a = lab.node("a")
+    here = client(a.doors["resp"])
+    here.xadd("jobs", {"n": 1})
+    here.xgroup_create("jobs", "workers", "0")
+    here.execute_command("ACL", "SETUSER", "mover", "on", ">secret", "~*", "+@all", "-xinfo")
+    password = lab.path / "password"
+    password.write_text("secret\n")
+    with source() as redis:
+        said = a.kvctl("--user", "mover", "--password-file", password, "export", "--to-redis", redis.address)
+        check_contains(said.stderr, "consumer groups or last ID of a stream: NOPERM", "the summary")
+        check_equal(redis.client.xlen("jobs"), 1, "entries")
+
+
 def scenario_chosen_keys_of_an_append_only_file(lab):
     """import appendonlydir --keys: other keys stay, and a key whose value depends on them is left out and named"""
     need_redis_py()

@@ -12,7 +12,7 @@
 
 #include <fmt/format.h>
 
-#include "client/cli/export_page.h"
+#include "client/cli/key_page.h"
 #include "client/transfer/import_messages.h"
 #include "client/transfer/import_options.h"
 

@@ -1,11 +1,10 @@
-// Reads pages from a node: of an export, or of key names.
+// Reads the names of keys from a node, page by page.
 #pragma once
 
 #include <chrono>
 #include <cstdint>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include "client/cli/command_table.h"
 #include "client/cli/parse.h"
@@ -25,25 +24,6 @@ inline Result<Page> key_page(Session& session, std::uint8_t db, std::string pref
                                       .args = {cursor},
                                       .number = limit},
                                      {.deadline = session.globals().timeout_or(page_patience)});
-}
-
-// Returns the next lines of NDJSON, about 1 MiB. The notes of imports are left out. Times to
-// live count from `since_ms` (Unix time); without it from the moment at which the node reads.
-inline Result<Page> export_page(Session& session, const std::string& cursor,
-                                std::int64_t since_ms = 0) {
-  auto page =
-      session.client().call<Page>({.code = CommandCode::export_,
-                                   .db = 0,
-                                   .key = {},
-                                   .args = {cursor, std::to_string(since_ms)},
-                                   .number = 1 << 20},
-                                  {.deadline = session.globals().timeout_or(page_patience)});
-  if (page) {
-    std::erase_if(page->items, [](const std::string& line) {
-      return line.starts_with(R"({"db":254,"key":"follow )");
-    });
-  }
-  return page;
 }
 
 }  // namespace starling::cli
