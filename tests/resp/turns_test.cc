@@ -98,7 +98,7 @@ TEST_SUITE("resp: commands that take long") {
     CHECK(other.ask("GET elsewhere") == "waits");
     CHECK(finish() == "OK");
     turn();
-    CHECK(other.answer() == "1");
+    CHECK(other.answer() == "'1'");
     CHECK(server.ask("DBSIZE") == "0");
     CHECK(server.ask("KEYS *") == "[]");
     CHECK(server.ask("INCR c1") == "1");

@@ -285,20 +285,20 @@ void retry_after_takeover(Stage& stage) {
 void expires_after_transfer(Stage& stage, bool has_data) {
   const NodeIndex n0 = stage.node(forgetful);
   const NodeIndex n1 = stage.node();
+  stage.settle();
   if (has_data) {
     stage.set(n1, "own", "v");
+    stage.settle();
   }
-  stage.settle();
   stage.isolate(n1);
   (void)stage.redis(n0, "SET k v PX 60000");
   cut_log(stage, n0);
   stage.heal();
   stage.settle();
   expect_taken_over(stage, n1);
-  const auto left = std::get<std::int64_t>(stage.redis(n0, "DBSIZE"));
   stage.kill(n0);
   stage.run(120 * second);
-  stage.expect_redis(n1, "DBSIZE", left - 1);
+  stage.expect_redis(n1, "DBSIZE", std::int64_t{has_data ? 1 : 0});
 }
 void expires_after_takeover(Stage& stage) { expires_after_transfer(stage, true); }
 void expires_after_first_copy(Stage& stage) { expires_after_transfer(stage, false); }
