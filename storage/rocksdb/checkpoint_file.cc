@@ -51,6 +51,7 @@ StoreResult<void> CheckpointFile::erase(std::string_view key) {
   if (auto accepted = accept(key, key.size()); !accepted) {
     return accepted;
   }
+  ++deletes_;
   return checked(writer_.Delete(slice(key)));
 }
 
@@ -117,7 +118,7 @@ StoreResult<void> CheckpointFile::ingest() {
   }
   stage_ = Stage::ended;
   hit(state_.options_.failpoint, "checkpoint file ready");
-  return state_.ingest(file_, position_);
+  return state_.ingest(file_, position_, deletes_);
 }
 
 StoreResult<void> CheckpointFile::checked(const rocksdb::Status& status) {

@@ -152,15 +152,23 @@ StoreResult<void> StateDatabase::open_database() {
     return begun;
   }
   trigger_ = options.level0_file_num_compaction_trigger;
-  choose_trigger();
+  choose_trigger(0);
   return read_position();
 }
 
 // RocksDB compacts from four new files on. While the disk lacks room, deletes must not wait for so
-// many, because writes wait for them.
-void StateDatabase::choose_trigger() {
-  const int wanted =
-      lacks_room() ? 1 : rocksdb::ColumnFamilyOptions().level0_file_num_compaction_trigger;
+// many, because writes wait for them. Neither do the deletes of a large part of all rows: scans
+// pass over them one by one, and an idle node writes no more files.
+void StateDatabase::choose_trigger(std::uint64_t deletes) {
+  constexpr std::uint64_t many = 4096;
+  std::uint64_t rows = 0;
+  const bool has_many_deletes =
+      deletes >= many &&
+      database_->GetIntProperty(rocksdb::DB::Properties::kEstimateNumKeys, &rows) &&
+      deletes > rows / 4;
+  const int wanted = lacks_room() || has_many_deletes
+                         ? 1
+                         : rocksdb::ColumnFamilyOptions().level0_file_num_compaction_trigger;
   if (std::exchange(trigger_, wanted) != wanted) {
     // After an error the option counts all the same.
     (void)database_->SetOptions({{"level0_file_num_compaction_trigger", std::to_string(wanted)}});
@@ -282,7 +290,8 @@ StoreResult<std::unique_ptr<CheckpointWriter>> StateDatabase::begin_checkpoint(
   return file;
 }
 
-StoreResult<void> StateDatabase::ingest(const std::string& file, std::uint64_t position) {
+StoreResult<void> StateDatabase::ingest(const std::string& file, std::uint64_t position,
+                                        std::uint64_t deletes) {
   if (position > log_.synced()) {
     return std::unexpected(
         refused(fmt::format("a checkpoint at {} must wait: the log is durable only up to {}",
@@ -309,7 +318,7 @@ StoreResult<void> StateDatabase::ingest(const std::string& file, std::uint64_t p
   hit(options_.failpoint, "checkpoint visible");
   position_ = position;
   room_->checkpoint_arrived(*database_);
-  choose_trigger();
+  choose_trigger(deletes);
   hit(options_.failpoint, "checkpoint ingested");
   return {};
 }

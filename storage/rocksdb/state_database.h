@@ -79,9 +79,11 @@ class StateDatabase {
   void close_database();
   [[nodiscard]] StoreResult<void> leave_sequence_zero();
   [[nodiscard]] StoreResult<void> read_position();
-  void choose_trigger();
+  // `deletes`: of the newest file.
+  void choose_trigger(std::uint64_t deletes);
   // Makes all rows of the file and the position visible and durable together, or none of them.
-  [[nodiscard]] StoreResult<void> ingest(const std::string& file, std::uint64_t position);
+  [[nodiscard]] StoreResult<void> ingest(const std::string& file, std::uint64_t position,
+                                         std::uint64_t deletes);
   [[nodiscard]] StoreResult<std::optional<std::string>> get(std::string_view key,
                                                             const rocksdb::ReadOptions& read) const;
   // `row` is the key that was read, or at which the scan began.

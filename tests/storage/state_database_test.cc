@@ -7,6 +7,7 @@
 #include <optional>
 #include <random>
 #include <string>
+#include <system_error>
 #include <thread>
 #include <utility>
 #include <vector>
@@ -62,6 +63,30 @@ void fill_many_tables(const fs::path& data, const RocksDbOptions& options = smal
     const auto now = files_in(data / "state", ".sst");
     return std::exchange(before, now) == now && now.size() > 40;
   }));
+}
+
+TEST_CASE("a checkpoint that deletes most rows begins a compaction") {
+  TempDir dir;
+  const auto store = open(dir / "data");
+  Changes rows;
+  Changes deletes;
+  for (int i = 0; i < 20'000; ++i) {
+    rows[row_key(i)] = "v";
+    deletes[row_key(i)] = std::nullopt;
+  }
+  checkpoint(*store, 0, rows);
+  const auto bytes = [&] {
+    std::uintmax_t sum = 0;
+    for (const fs::path& table : files_in(dir / "data" / "state", ".sst")) {
+      std::error_code gone;  // a compaction may have deleted it
+      const std::uintmax_t size = fs::file_size(table, gone);
+      sum += gone ? 0 : size;
+    }
+    return sum;
+  };
+  const std::uintmax_t before = bytes();
+  checkpoint(*store, 0, deletes);
+  CHECK(happens_within(std::chrono::seconds(30), [&] { return bytes() < before / 4; }));
 }
 
 const std::string object = encode_object_prefix(0, {0, "s"});
