@@ -224,9 +224,9 @@ resp::NodeFacts Node::Impl::facts() const {
   facts.system_cpu_us =
       static_cast<std::uint64_t>((usage.cpu_seconds - usage.user_cpu_seconds) * 1e6);
   facts.process = static_cast<std::uint64_t>(::getpid());
+  const std::uint64_t durable_until_us = driver->durable_until_us();  // it reads the clock, too
   const replica::Now now = loop.now();
-  facts.durable_until_unix_s =
-      (now.unix_ms - (now.monotonic_us - driver->durable_until_us()) / 1000) / 1000;
+  facts.durable_until_unix_s = (now.unix_ms - (now.monotonic_us - durable_until_us) / 1000) / 1000;
   facts.native_requests_shed = counters.client_requests_shed;
   facts.bytes_received = counters.resp_bytes_received;
   facts.bytes_sent = counters.resp_bytes_sent;
