@@ -90,7 +90,8 @@ class TrimmedEntries {
 Stream::Stream(Object& object)
     : object_(object),
       tx_(object.transaction()),
-      begins_as_stored_(tx_.empty() && object.holds(ObjectType::stream)) {
+      begins_as_stored_(object.holds(ObjectType::stream) &&
+                        (tx_.empty() || !tx_.has_changed(object.key()))) {
   const ListBounds* const bounds =
       begins_as_stored_ ? tx_.memtable().bounds(object_.key(), CellKind::stream_entry) : nullptr;
   if (bounds != nullptr) {
@@ -163,8 +164,10 @@ void Stream::for_each(const StreamId& first, const StreamId& last, const Visit& 
   }
   std::string from = stream_subkey(first);
   const bool from_begin = from <= begin_ || first == StreamId{};
-  if (from <= begin_) {
-    from = begin_;  // passes over removed entries
+  if (from_begin) {  // passes over removed entries
+    from = begins_as_stored_
+               ? std::max(from, begin_)
+               : std::max(from, tx_.first_name(object_.key(), CellKind::stream_entry));
   }
   std::string begin;
   tx_.for_each(object_.key(), {CellKind::stream_entry, from}, CellKind::stream_entry,

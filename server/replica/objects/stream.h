@@ -66,7 +66,7 @@ class Stream {
 
   Object& object_;
   Transaction& tx_;
-  // True while this entry has changed nothing but added entries behind the others. Then the first
+  // True while this entry has only added entries behind the others of this stream. Then the first
   // entry that a walk finds is the first one of the memtable, too.
   bool begins_as_stored_;
   std::string begin_;  // no entry has a lesser subkey

@@ -209,6 +209,8 @@ class Transaction {
   // No cell of this kind lies behind this one, which this entry may have removed. Empty: there is
   // none. For streams.
   [[nodiscard]] std::string last_name(const ObjectKey& object, CellKind kind);
+  // No cell of this kind lies before this one. For streams that this entry has changed.
+  [[nodiscard]] std::string first_name(const ObjectKey& object, CellKind kind);
   // True if this entry has killed the whole database. Then only `touched` keys can exist.
   [[nodiscard]] bool emptied(std::uint8_t db) const { return overlay_.emptied(db); }
   void fail(StoreError error) { error_ = std::move(error); }
@@ -266,6 +268,7 @@ class Transaction {
   [[nodiscard]] Yielder* turns() { return ops_.empty() && walks_ == 0 ? long_run_ : nullptr; }
   [[nodiscard]] Dot next_dot() const { return {origin_, first_ + ops_.size()}; }
   [[nodiscard]] bool killed(const ObjectKey& object) const { return overlay_.killed(object); }
+  void remove_counted_items(const ObjectKey& object, std::vector<CellName>& totals);
   [[nodiscard]] MemTable::Look look_at_changed(const ObjectKey& object);
   const CellValue& below(const ObjectKey& object, const CellName& name);
   [[nodiscard]] std::string last_stored(const ObjectKey& object, CellKind kind);

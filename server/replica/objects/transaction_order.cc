@@ -178,6 +178,33 @@ std::string Transaction::last_stored(const ObjectKey& object, CellKind kind) {
   return last;
 }
 
+// The memtable remembers its first cell, so that the next entry passes over no trimmed ones.
+std::string Transaction::first_name(const ObjectKey& object, CellKind kind) {
+  settle(object);
+  if (killed(object) || error_) {
+    return {};
+  }
+  const ListBounds* const bounds = memtable_.bounds(object, kind);
+  std::string first = bounds != nullptr ? bounds->first : std::string();
+  const auto walked =
+      memtable_.for_each(object, {kind, first}, kind, [&](const CellName& name, const CellValue&) {
+        first = name.subkey();
+        return MemTable::Walk::stop;
+      });
+  if (!walked) {
+    error_ = walked.error();
+    return {};
+  }
+  memtable_.note_end(object, ListEnd::left, first, kind);
+  if (const Overlay::Object* const changed = overlay_.find(object)) {
+    const auto own = changed->cells.lower_bound(CellName::first_at(kind));
+    if (own != changed->cells.end() && own->first < CellName(kind, first)) {
+      first = own->first.subkey();
+    }
+  }
+  return first;
+}
+
 std::string Transaction::last_name(const ObjectKey& object, CellKind kind) {
   settle(object);
   Overlay::Object* const found = overlay_.find(object);

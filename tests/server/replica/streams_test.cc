@@ -71,6 +71,31 @@ TEST_CASE("entries that were flushed cost later ones nothing") {
   });
 }
 
+TEST_CASE("a transaction that has written passes over no entries that earlier ones have trimmed") {
+  TestGroup group(1, small_objects(8));
+  for (std::uint64_t ms = 1; ms <= 1000; ++ms) {
+    add(group, {ms, 0}, "old");
+  }
+  group.checkpoint();
+  group.restart();
+  const auto add_and_trim = [&](std::uint64_t ms) {
+    group.work([&](Transaction& tx) {
+      Object object(tx, a_stream);
+      const std::vector<std::string_view> fields{"f", "new"};
+      Stream(object).add({ms, 0}, fields, Stream(object).state());
+      StreamTrim rule;
+      rule.length = 2;
+      (void)Stream(object).trim(rule);
+    });
+  };
+  add_and_trim(1001);
+  add_and_trim(1002);
+  group.store().scanned_rows = 0;
+  add_and_trim(1003);
+  CHECK(group.store().scanned_rows < 10);
+  CHECK(shown(group) == "1002-0:new 1003-0:new");
+}
+
 // A stream and a std::map that get the same changes.
 class StreamAndModel {
  public:
