@@ -52,11 +52,22 @@ bool OriginTotals::exists() const { return std::ranges::any_of(parts_, &TotalPar
 
 bool OriginTotals::has_tombstones() const { return !std::ranges::all_of(parts_, &TotalPart::live); }
 
+namespace {
+
+bool is_stable_tombstone(const TotalPart& part, const VersionVector& stable) {
+  return !part.live() && stable.covers({part.origin, part.n}) &&
+         (mutant("gc_any_reset") || stable.covers(part.reset_by));
+}
+
+}  // namespace
+
 void OriginTotals::collect(const VersionVector& stable) {
-  std::erase_if(parts_, [&](const TotalPart& part) {
-    return !part.live() && stable.covers({part.origin, part.n}) &&
-           (mutant("gc_any_reset") || stable.covers(part.reset_by));
-  });
+  std::erase_if(parts_, [&](const TotalPart& part) { return is_stable_tombstone(part, stable); });
+}
+
+bool OriginTotals::is_obsolete(const VersionVector& stable) const {
+  return std::ranges::all_of(
+      parts_, [&](const TotalPart& part) { return is_stable_tombstone(part, stable); });
 }
 
 Total OriginTotals::value() const {

@@ -62,6 +62,8 @@ class OriginTotals {
   [[nodiscard]] bool has_tombstones() const;
   // Drops the tombstones whose resets are on the disks of all members.
   void collect(const VersionVector& stable);
+  // True if `collect` would leave nothing.
+  [[nodiscard]] bool is_obsolete(const VersionVector& stable) const;
   [[nodiscard]] Total value() const;
 
   // Everything that a reset would take away now: all live parts.

@@ -38,6 +38,7 @@ starling_library(starling_replica SIMULATED
     replica/memtable/memtable_checkpoints.cc
     replica/memtable/memtable_conflicts.cc
     replica/memtable/memtable_counts.cc
+    replica/memtable/memtable_dead_cells.cc
     replica/memtable/memtable_eviction.cc
     replica/memtable/memtable_expiry.cc
     replica/memtable/memtable_key_count.cc

@@ -286,7 +286,7 @@ starling_executable(sim SIMULATED
     sim/scenarios_of_keys.cc
     sim/scenarios_of_operators.cc
     sim/scenarios_of_origins.cc
-    sim/scenarios_of_residue.cc
+    sim/scenarios_of_tombstones.cc
     sim/scenarios_of_semantics.cc
     sim/scenarios_of_states.cc
     sim/scenarios_of_waiting.cc

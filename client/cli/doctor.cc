@@ -76,7 +76,8 @@ class Examination {
   void look_at_reads(const StatusView& view) {
     const auto read = session_.client().execute(
         {{.code = CommandCode::exists, .key = std::string(wire::probe_key)}});
-    is_paused_ = !read && read.error().code == ErrorCode::not_ready;
+    is_paused_ = !read && (read.error().code == ErrorCode::not_ready ||
+                           read.error().code == ErrorCode::timeout);
     if (is_paused_) {
       trouble(read.error().message, "run `kvctl doctor` again when the node serves clients");
     } else {

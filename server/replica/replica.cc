@@ -103,6 +103,7 @@ Effects Replica::Impl::end_tick(Now now) {
   pending_.move_to(effects);
   traced_writes_.end_tick(effects, now);
   thaw(now);
+  group_->memtable().drop_stable_tombstones();
   group_->memtable().evict();
   effects.garbage = group_->memtable().garbage().take();
   pages_.unpin_idle(now);

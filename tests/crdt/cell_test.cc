@@ -202,7 +202,7 @@ TEST_CASE("a kill of a scope leaves totals alone: they are reset by name") {
   CHECK(is_present(totals.value()));
 }
 
-TEST_CASE("empty and absent are the same, and residue is stored but not present") {
+TEST_CASE("empty and absent are the same, and a tombstone is stored but not present") {
   CHECK(is_empty(empty_cell(CellKind::flag)));
   OriginTotals totals;
   totals.join(totals.increment(a, 1, Total::of(5)));

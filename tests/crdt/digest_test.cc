@@ -19,10 +19,10 @@ CellValue live(const Dot& dot) {
 
 TEST_CASE("a cell that shows nothing has no digest") {
   CHECK(digest_of(element, empty_cell(CellKind::set_element)) == Digest{});
-  OriginTotals residue;
-  residue.join(residue.increment(a, 1, Total::of(5)));
-  residue.reset(residue.observed()[0], {a, 2});
-  CHECK(digest_of({{0, "c"}, {CellKind::string_totals, ""}}, residue) == Digest{});
+  OriginTotals tombstone;
+  tombstone.join(tombstone.increment(a, 1, Total::of(5)));
+  tombstone.reset(tombstone.observed()[0], {a, 2});
+  CHECK(digest_of({{0, "c"}, {CellKind::string_totals, ""}}, tombstone) == Digest{});
 }
 
 TEST_CASE("a digest tells keys, subkeys, kinds, databases and dots apart") {

@@ -129,6 +129,17 @@ TEST_SUITE("resp: commands that take long") {
     CHECK(large.server.ask("DBSIZE") == "0");
   }
 
+  TEST_CASE("a flush whose resets fill an entry exactly goes in parts") {
+    LargeSet large;
+    constexpr std::size_t key_bytes = 65'536 - 67;  // a reset weighs 64 KiB
+    for (int i = 1000; i < 1000 + 1024; ++i) {
+      large.server.ask("INCR " + std::string(key_bytes - 4, 'k') + std::to_string(i));
+    }
+    large.begin("FLUSHDB");
+    CHECK(large.finish() == "OK");
+    CHECK(large.server.ask("DBSIZE") == "0");
+  }
+
   TEST_CASE("others are served between two turns") {
     LargeSet large;
     large.begin("SMEMBERS large");

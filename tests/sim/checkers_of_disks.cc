@@ -18,7 +18,7 @@ namespace {
 
 // Removes counter tombstones, which a node may have dropped or not (R9). If one is dropped too
 // early, later values are wrong, and other checkers notice it.
-CellValue without_residue(const CellValue& value) {
+CellValue without_tombstones(const CellValue& value) {
   const auto* totals = std::get_if<OriginTotals>(&value);
   if (totals == nullptr) {
     return value;
@@ -32,8 +32,8 @@ CellValue without_residue(const CellValue& value) {
   return live;
 }
 
-bool same_but_for_residue(const CellValue& a, const CellValue& b) {
-  return a == b || without_residue(a) == without_residue(b);
+bool same_but_for_tombstones(const CellValue& a, const CellValue& b) {
+  return a == b || without_tombstones(a) == without_tombstones(b);
 }
 
 class StateIsLogPrefix final : public Checker {
@@ -136,7 +136,8 @@ class StateIsLogPrefix final : public Checker {
       if (reference == wanted.end() || reference->first != cell.key) {
         reference = wanted.find(cell.key);
       }
-      if (reference == wanted.end() || !same_but_for_residue(reference->second.value, cell.value)) {
+      if (reference == wanted.end() ||
+          !same_but_for_tombstones(reference->second.value, cell.value)) {
         complain(state + " holds " +
                  (reference == wanted.end() ? "a cell that should be gone"
                                             : "another cell than its log gives") +

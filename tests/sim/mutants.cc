@@ -173,6 +173,8 @@ constexpr std::array all = {
            "promised_too_little", 0},
     Mutant{"gc_eager", "the tombstone of a counter is deleted at once", "adds_to_what_was_deleted",
            0},
+    Mutant{"gc_in_memory_eager", "a read drops the tombstones of counters from memory at once",
+           "adds_to_a_deleted_field", 0},
     Mutant{"gc_any_reset", "a tombstone is deleted before all members have the reset",
            "adds_to_what_was_deleted", 0},
     Mutant{"stab_overtake",

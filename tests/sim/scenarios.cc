@@ -225,6 +225,25 @@ void stopped_in_turns(Stage& stage) {
   stage.expect_redis(node, "SCARD basket", std::int64_t{2});
 }
 
+// The kill once came first, so a delete that was stopped left the increments without their bases.
+void stopped_delete(Stage& stage) {
+  stage.cluster().in_turns =
+      InTurns{.long_cells = 8, .ops_per_part = 4, .longest_pause_us = 100 * ms};
+  const NodeIndex node = stage.node();
+  for (int i = 0; i < 20; ++i) {
+    (void)stage.redis(node, "HSET h f" + std::to_string(i) + " 1000");
+    (void)stage.redis(node, "HINCRBY h f" + std::to_string(i) + " 1");
+  }
+  const std::uint64_t before = stage.view(node).log_position;
+  const auto answer = stage.begin(node, "DEL h");
+  while (stage.view(node).log_position == before && !*answer) {
+    stage.run(ms);
+  }
+  stage.kill(node);
+  stage.start(node);
+  stage.expect_redis(node, "HVALS h", std::vector<std::string>(18, "1001"));
+}
+
 // ---------------------------------------------------------------- disks
 
 // Each failed checkpoint may have filled the rest of the disk.
@@ -437,6 +456,9 @@ constexpr std::array of_faults = {
              room_for_deletes},
     Scenario{"stopped_in_turns", "a long command that was stopped writes nothing more",
              stopped_in_turns},
+    Scenario{"stopped_delete",
+             "a long delete that was stopped leaves no increments without their base",
+             stopped_delete},
     Scenario{"rare_retries", "a checkpoint that fails again and again is tried ever more rarely",
              rare_retries},
     Scenario{"volatile_ack", "an Ack calls durable only the entries that are on a disk",
@@ -467,7 +489,7 @@ std::span<const Scenario> scenarios() {
     std::vector<Scenario> list(of_faults.begin(), of_faults.end());
     std::ranges::copy(scenarios_of_origins(), std::back_inserter(list));
     std::ranges::copy(scenarios_of_operators(), std::back_inserter(list));
-    std::ranges::copy(scenarios_of_residue(), std::back_inserter(list));
+    std::ranges::copy(scenarios_of_tombstones(), std::back_inserter(list));
     std::ranges::copy(scenarios_of_states(), std::back_inserter(list));
     std::ranges::copy(scenarios_of_waiting(), std::back_inserter(list));
     std::ranges::copy(scenarios_of_keys(), std::back_inserter(list));

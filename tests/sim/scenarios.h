@@ -34,7 +34,7 @@ void play_row(Stage& stage, const SemanticsRow& row);
 [[nodiscard]] std::span<const Scenario> scenarios_of_keys();
 [[nodiscard]] std::span<const Scenario> scenarios_of_origins();
 [[nodiscard]] std::span<const Scenario> scenarios_of_operators();
-[[nodiscard]] std::span<const Scenario> scenarios_of_residue();
+[[nodiscard]] std::span<const Scenario> scenarios_of_tombstones();
 [[nodiscard]] std::span<const Scenario> scenarios_of_states();
 [[nodiscard]] std::span<const Scenario> scenarios_of_waiting();
 [[nodiscard]] ScenarioResult run_scenario(const Scenario& scenario, bool keep_trace);

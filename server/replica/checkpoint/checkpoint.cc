@@ -54,14 +54,14 @@ class CheckpointRun {
     const KeyRanges ranges = derived_.anew() ? all_cells() : ranges_under(memtable_.tombstones);
     if (ranges == all_cells()) {
       derived_.count_keys_anew();
-    }
-    if (ranges.empty()) {
-      if (auto found = gc_.find(meta_.gc_from); !found) {
-        return found;
-      }
+    } else if (auto found = gc_.find(meta_.gc_from); !found) {
+      return found;
     }
     for (const auto& [from, to] : ranges) {
       if (auto written = write_frozen_below(from); !written) {
+        return written;
+      }
+      if (auto written = write_collected_before(from); !written) {
         return written;
       }
       if (auto swept = sweep(from, to); !swept) {
@@ -119,12 +119,10 @@ class CheckpointRun {
   StoreResult<void> write_next() {
     prefetch_ahead();
     const Frozen& frozen = frozen_[next_++];
-    if (gc_.has_found()) {
-      const std::string prefix = frozen.prefix();
-      if (auto written = write_collected_below(prefix); !written) {
+    if (gc_.has_found() && frozen.string != nullptr) {
+      if (auto written = write_collected_before(frozen.prefix()); !written) {
         return written;
       }
-      gc_.pass_over(prefix);
     }
     return frozen.string != nullptr ? write_string(*frozen.string)
                                     : write_frozen({frozen.prefix(), &frozen.object->key(),
@@ -138,6 +136,13 @@ class CheckpointRun {
       }
     }
     return {};
+  }
+
+  // The caller writes the rows with this prefix, so their tombstones wait for the next checkpoint.
+  StoreResult<void> write_collected_before(std::string_view prefix) {
+    auto written = write_collected_below(prefix);
+    gc_.pass_over(prefix);
+    return written;
   }
 
   // A packed string has its cells in the encoding of the disk already.
@@ -198,6 +203,11 @@ class CheckpointRun {
     std::string key = frozen.prefix;
     for (const auto& [name, cell] : frozen.cells) {
       set_cell(key, frozen.prefix, name);
+      if (gc_.has_found()) {
+        if (auto written = write_collected_before(key); !written) {
+          return written;
+        }
+      }
       if (is_deadline(name.kind())) {
         if (auto followed = follow_deadline(*frozen.key, key, name, cell); !followed) {
           return followed;

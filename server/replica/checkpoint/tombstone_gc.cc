@@ -46,8 +46,8 @@ const TombstoneGc::Cell* TombstoneGc::next_below(std::string_view end) {
   return &cell;
 }
 
-void TombstoneGc::pass_over(std::string_view object_prefix) {
-  for (; next_ < found_.size() && found_[next_].key.starts_with(object_prefix); ++next_) {
+void TombstoneGc::pass_over(std::string_view prefix) {
+  for (; next_ < found_.size() && found_[next_].key.starts_with(prefix); ++next_) {
     any_left_ = true;
   }
 }

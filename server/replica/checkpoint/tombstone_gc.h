@@ -34,9 +34,9 @@ class TombstoneGc {
   // The next found cell with a key below `end`, which the checkpoint must write again. Null if
   // there is none.
   [[nodiscard]] const Cell* next_below(std::string_view end);
-  // Skips the found cells of an object until the next checkpoint, because the object has just
+  // Skips the found cells with this prefix until the next checkpoint, because they may have
   // changed.
-  void pass_over(std::string_view object_prefix);
+  void pass_over(std::string_view prefix);
 
   // Returns the totals without the tombstones that can go.
   [[nodiscard]] OriginTotals collect(std::string_view key, const OriginTotals& totals);

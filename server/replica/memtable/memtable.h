@@ -265,6 +265,14 @@ class MemTable {
   void thaw(std::size_t cells);
   [[nodiscard]] bool thawing() const { return !written_.empty(); }
 
+  // -- dead cells --
+  // True if walks have lost so much time with removed cells that a checkpoint costs less.
+  [[nodiscard]] bool has_slow_walks() const { return dead_cells_passed_ > 2'000'000; }
+  // Every member has these ops on its disk (R9.2).
+  void note_stable(const VersionVector& stable) { stable_.join(stable); }
+  // Drops the counter tombstones that walks have met and no member needs. Call it between commands.
+  void drop_stable_tombstones();
+
   // Drops clean objects and cells until the memtable is within its bound.
   void evict();
   // The bytes that all evictions together have freed.
@@ -413,6 +421,9 @@ class MemTable {
   enum class Walked : std::uint8_t { whole, a_part };
   StoreResult<Walked> walk(const ObjectKey& object, const CellName& first, CellKind last,
                            const Visit& visit, Yielder* turns, std::optional<CellName>& seen);
+  void pass_dead_cell(const ObjectKey& object, const CellName& name, const CellValue& value,
+                      const TableCell* cell);
+  [[nodiscard]] bool is_stable_tombstone(const TableCell& cell) const;
   // Walks without a pause, and does not load the object.
   StoreResult<void> walk(const ObjectKey& object, const CellName& first, CellKind last,
                          const Visit& visit);
@@ -538,6 +549,9 @@ class MemTable {
   PositionIndexes positions_{*this, garbage_, index_uses_};
   FieldDeadlines field_deadlines_{*this, garbage_, index_uses_, limits_.memory_bytes / 16};
   RangeTombstones tombstones_;
+  std::uint64_t dead_cells_passed_ = 0;  // since the last freeze
+  VersionVector stable_;
+  std::vector<CellKey> stable_tombstones_;
   KeyLists key_lists_;
   std::map<std::uint8_t, std::int64_t> keys_below_;  // before the live generation, if known
   Deadlines deadlines_;                              // of the live generation

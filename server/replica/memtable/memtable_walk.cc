@@ -180,6 +180,9 @@ StoreResult<MemTable::Walked> MemTable::walk(const ObjectKey& object, const Cell
         }
         scratch_ = std::move(*read);
       }
+      if (!is_present(*value)) {
+        pass_dead_cell(object, name, *value, is_here ? &cell->second : nullptr);
+      }
       next = is_empty(*value) ? Walk::on : visit(name, *value);
       if (next == Walk::stop) {
         return Walked::whole;

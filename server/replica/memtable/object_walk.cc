@@ -23,14 +23,17 @@ ObjectWalk::ObjectWalk(MemTable& memtable, std::uint64_t from_place)
     return;
   }
   rows_ = snapshot_->scan(encode_key_hash(only_group, from_place), meta_prefix);
-  read_dirty();
   read_stored();
+  read_dirty();
   choose();
 }
 
+// Searches only up to the next stored object. The next dirty one may lie a million clean ones
+// ahead, and most walks end after a few objects.
 void ObjectWalk::read_dirty() {
   const bool any = !memtable_.live_.empty() || memtable_.freezing();
-  while (any && next_dirty_ == dirty_.size() && dirty_from_ >> key_hash_bits == 0) {
+  while (any && next_dirty_ == dirty_.size() && dirty_from_ >> key_hash_bits == 0 &&
+         (!stored_ || dirty_from_ <= stored_place_)) {
     std::vector<ObjectTable::Slot> objects;
     dirty_from_ = memtable_.objects_.list(dirty_from_, objects);
     for (const ObjectTable::Slot& object : objects) {
@@ -103,10 +106,8 @@ void ObjectWalk::next() {
     }
     read_stored();
   }
-  if (dirty) {
-    ++next_dirty_;
-    read_dirty();
-  }
+  next_dirty_ += dirty ? 1 : 0;
+  read_dirty();
   choose();
 }
 

@@ -25,15 +25,27 @@ std::vector<CellName> counters_at(Transaction& transaction, ObjectWalk& walk) {
   return names;
 }
 
+// Turns a flush that outgrows its entry into a long command, or refuses it.
+void check_size(Transaction& transaction) {
+  if (!transaction.fits_entry() && transaction.step(SIZE_MAX)) {  // it cannot become a long command
+    transaction.fail({StoreError::Code::refused,
+                      "there are too many counters to flush them in one step; send the flush "
+                      "outside of MULTI and scripts"});
+  }
+}
+
 void reset_all(Transaction& transaction, const ObjectKey& object,
                const std::vector<CellName>& counters) {
   for (const CellName& name : counters) {
     transaction.reset({object, name});
   }
-  if (!transaction.fits_entry() && transaction.step(SIZE_MAX)) {  // it cannot become a long command
-    transaction.fail({StoreError::Code::refused,
-                      "there are too many counters to flush them in one step; send the flush "
-                      "outside of MULTI and scripts"});
+  check_size(transaction);
+}
+
+void kill_rest(Transaction& transaction, ScopeLevel level, std::uint8_t db) {
+  if (!transaction.error()) {
+    transaction.kill_all(level, db);
+    check_size(transaction);
   }
 }
 
@@ -117,9 +129,7 @@ void kill_scope(Transaction& transaction, ScopeLevel level, std::uint8_t db) {
   if (!is_empty && !mutant("flush_leaves_totals")) {
     remove_counters(transaction, [&](std::uint8_t of) { return is_all || of == db; });
   }
-  if (!transaction.error()) {
-    transaction.kill_all(level, db);
-  }
+  kill_rest(transaction, level, db);
 }
 
 }  // namespace
@@ -139,9 +149,7 @@ void kill_all_databases_but(Transaction& transaction, std::uint8_t spared) {
     return db != spared;
   });
   for (const std::uint8_t db : databases) {
-    if (!transaction.error()) {
-      transaction.kill_all(ScopeLevel::database, db);
-    }
+    kill_rest(transaction, ScopeLevel::database, db);
   }
 }
 

@@ -536,17 +536,39 @@ void Transaction::reset(CellKey key) {
   }
 }
 
+// Removes each field or member in one part with its increments, and takes it out of `totals`.
+void Transaction::remove_counted_items(const ObjectKey& object, std::vector<CellName>& totals) {
+  std::erase_if(totals, [&](const CellName& name) {
+    if (!has_twin(name.kind())) {
+      return false;
+    }
+    together([&] {
+      if (CellKey base{object, twin_of(name)}; !dotted(base).empty()) {
+        remove(std::move(base), {.base = Presence::present});
+      }
+      reset({object, name});
+    });
+    return true;
+  });
+  settle();
+}
+
 void Transaction::kill(const ObjectKey& object, bool expired, const CellName& from) {
   part();
   settle();
   // A kill does not remove counters, so each one is reset by name (R3.6).
   std::vector<CellName> totals;
   for_each(object, from, CellKind{0xFF}, collect_counters(totals));
+  if (long_run_ != nullptr && totals.size() > long_run_->ops_per_part()) {
+    remove_counted_items(object, totals);
+  }
+  ++walks_;  // no part may end here: a counter would show its increments without its base
   emit({object, {}}, Kill{ScopeLevel::key, expired});
   overlay_.kill(object);
   for (const CellName& name : totals) {
     reset({object, name});
   }
+  --walks_;
   settle();
   overlay_[object].change = {};  // the object has no items any more
 }

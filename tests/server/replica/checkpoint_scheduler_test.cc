@@ -46,6 +46,28 @@ TEST_CASE("a load that goes on has a checkpoint once a minute, however often it 
   }
 }
 
+TEST_CASE("reads that pass over many removed elements bring a checkpoint") {
+  TestCluster cluster;
+  cluster.add("a", {}, {});
+  std::vector<std::string> elements;
+  for (int i = 0; i < 5000; ++i) {
+    elements.push_back(std::to_string(i));
+  }
+  cluster.ask("a", set_add("s", elements));
+  cluster.run_ms(minute_ms + 1000);
+  elements.pop_back();
+  cluster.ask("a", set_remove("s", elements));
+  const auto is_clean_after = [&](int reads) {
+    for (int i = 0; i < reads; ++i) {
+      cluster.ask("a", set_members("s"));
+    }
+    cluster.run_ms(100);
+    return cluster.view("a").state_position == cluster.view("a").log_position;
+  };
+  CHECK_FALSE(is_clean_after(100));
+  CHECK(is_clean_after(400));
+}
+
 TEST_CASE("a few writes have a checkpoint after a minute") {
   WritingNode node;
   node.write(1000);

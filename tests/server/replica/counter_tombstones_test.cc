@@ -20,6 +20,16 @@ std::size_t rows_on_disk(TestCluster& cluster, const std::string& name) {
   return rows;
 }
 
+std::size_t tombstones_on_disk(TestCluster& cluster, const std::string& name) {
+  const auto snapshot = cluster.at(name).store->snapshot();
+  const auto rows = snapshot->scan(replica::tombstone_rows_begin(), replica::tombstone_rows_end());
+  std::size_t count = 0;
+  for (; rows->valid(); rows->next()) {
+    ++count;
+  }
+  return count;
+}
+
 struct Three : TestCluster {
   Three() {
     Config config;
@@ -57,6 +67,30 @@ TEST_CASE("what was added and removed leaves no row on any node") {
     cluster.ask("b", hash_del("hash", {key}));
   }
   CHECK(cluster.clean(10'000));
+}
+
+TEST_CASE("tombstones go although each checkpoint changes their hash and deletes a large key") {
+  Three cluster;
+  std::vector<std::string> elements;
+  for (int i = 0; i < 2000; ++i) {
+    elements.push_back(std::to_string(i));
+  }
+  for (int i = 0; i < 50; ++i) {
+    cluster.ask("a", hash_incr("hash", "f" + std::to_string(i), 1));
+  }
+  REQUIRE(cluster.converge());
+  cluster.kill("c");  // so that the tombstones reach the disk
+  cluster.ask("a", del("hash"));
+  cluster.run_ms(1000);
+  REQUIRE(tombstones_on_disk(cluster, "a") == 50);
+  cluster.restart("c");
+  for (int i = 0; i < 100; ++i) {
+    cluster.ask("a", hash_incr("hash", "busy", 1));
+    cluster.ask("a", set_add("large", elements));
+    cluster.ask("a", del("large"));
+    cluster.run_ms(50);
+  }
+  CHECK(tombstones_on_disk(cluster, "a") == 0);
 }
 
 TEST_CASE("a member that is away keeps what is left of deleted counters, and nothing else") {

@@ -3,6 +3,7 @@
 #include <array>
 #include <string>
 #include <variant>
+#include <vector>
 
 #include "tests/sim/scenarios.h"
 #include "tests/sim/stage.h"
@@ -68,6 +69,24 @@ void adds_to_what_was_deleted(Stage& stage) {
   restart(stage, n0);
   add(stage, n1, 2);
   expect_everywhere(stage, "2");
+}
+
+// The same with a field, whose tombstone a read meets in memory.
+void adds_to_a_deleted_field(Stage& stage) {
+  const NodeIndex n0 = stage.node();
+  const NodeIndex n1 = stage.node();
+  stage.settle();
+  stage.expect_redis(n1, "HINCRBY h n 5", std::int64_t{5});
+  stage.settle();
+  stage.isolate(n1);
+  stage.expect_redis(n0, "HSET h other v", std::int64_t{1});
+  stage.expect_redis(n0, "HDEL h n", std::int64_t{1});
+  let_go(stage, n0);
+  stage.expect_redis(n0, "HKEYS h", std::vector<std::string>{"other"});
+  stage.expect_redis(n1, "HINCRBY h n 2", std::int64_t{7});
+  stage.heal();
+  stage.settle();
+  stage.expect_redis(n0, "HGET h n", std::string("2"));
 }
 
 // n1 has the delete on its disk and acknowledges it. Its earlier increment has not reached n0 yet.
@@ -141,10 +160,12 @@ void deleted_before_the_backup(Stage& stage) {
                "n2 was healed by a log: this scenario proves nothing");
 }
 
-constexpr std::array of_residue = {
+constexpr std::array of_tombstones = {
     Scenario{"adds_to_what_was_deleted",
              "DEL || INCR of a node that is away: the new increment survives",
              adds_to_what_was_deleted},
+    Scenario{"adds_to_a_deleted_field", "a read drops no tombstone that an absent node still needs",
+             adds_to_a_deleted_field},
     Scenario{"overtaken_increment",
              "a tombstone stays while increments are on their way, even if an Ack overtakes them",
              overtaken_increment},
@@ -157,6 +178,6 @@ constexpr std::array of_residue = {
 
 }  // namespace
 
-std::span<const Scenario> scenarios_of_residue() { return of_residue; }
+std::span<const Scenario> scenarios_of_tombstones() { return of_tombstones; }
 
 }  // namespace starling::sim
