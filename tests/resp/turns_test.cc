@@ -131,8 +131,10 @@ TEST_SUITE("resp: commands that take long") {
 
   TEST_CASE("a flush whose resets fill an entry exactly goes in parts") {
     LargeSet large;
-    constexpr std::size_t key_bytes = 65'536 - 67;  // a reset weighs 64 KiB
-    for (int i = 1000; i < 1000 + 1024; ++i) {
+    constexpr std::size_t reset_bytes = 65'536;
+    constexpr std::size_t key_bytes = reset_bytes - 66;
+    static_assert(replica::max_entry_payload % reset_bytes == 0);
+    for (std::size_t i = 1000; i < 1000 + replica::max_entry_payload / reset_bytes; ++i) {
       large.server.ask("INCR " + std::string(key_bytes - 4, 'k') + std::to_string(i));
     }
     large.begin("FLUSHDB");
