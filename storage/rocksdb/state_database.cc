@@ -157,8 +157,8 @@ StoreResult<void> StateDatabase::open_database() {
 }
 
 // RocksDB compacts from four new files on. While the disk lacks room, deletes must not wait for so
-// many, because writes wait for them. Neither do the deletes of a large part of all rows: scans
-// pass over them one by one, and an idle node writes no more files.
+// many, because writes wait for them. A file that deletes a large part of all rows is compacted at
+// once, too: scans pass over its tombstones one by one, and an idle node writes no more files.
 void StateDatabase::choose_trigger(std::uint64_t deletes) {
   constexpr std::uint64_t many = 4096;
   std::uint64_t rows = 0;

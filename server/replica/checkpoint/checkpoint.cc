@@ -61,7 +61,7 @@ class CheckpointRun {
       if (auto written = write_frozen_below(from); !written) {
         return written;
       }
-      if (auto written = write_collected_before(from); !written) {
+      if (auto written = collect_up_to(from); !written) {
         return written;
       }
       if (auto swept = sweep(from, to); !swept) {
@@ -120,7 +120,7 @@ class CheckpointRun {
     prefetch_ahead();
     const Frozen& frozen = frozen_[next_++];
     if (gc_.has_found() && frozen.string != nullptr) {
-      if (auto written = write_collected_before(frozen.prefix()); !written) {
+      if (auto written = collect_up_to(frozen.prefix()); !written) {
         return written;
       }
     }
@@ -138,8 +138,9 @@ class CheckpointRun {
     return {};
   }
 
-  // The caller writes the rows with this prefix, so their tombstones wait for the next checkpoint.
-  StoreResult<void> write_collected_before(std::string_view prefix) {
+  // Drops the counter tombstones below `prefix`. The caller writes the rows with this prefix, so
+  // their tombstones wait for the next checkpoint.
+  StoreResult<void> collect_up_to(std::string_view prefix) {
     auto written = write_collected_below(prefix);
     gc_.pass_over(prefix);
     return written;
@@ -204,7 +205,7 @@ class CheckpointRun {
     for (const auto& [name, cell] : frozen.cells) {
       set_cell(key, frozen.prefix, name);
       if (gc_.has_found()) {
-        if (auto written = write_collected_before(key); !written) {
+        if (auto written = collect_up_to(key); !written) {
           return written;
         }
       }

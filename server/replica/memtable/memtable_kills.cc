@@ -49,7 +49,8 @@ void MemTable::kill_scope(ScopeLevel level, const ObjectKey& scope, const Versio
   tombstones_.add(tombstone);
 }
 
-// Later writes stay in memory as long as the tombstone: one checkpoint writes both, or a later one.
+// Writes that follow a flush leave memory no sooner than its range tombstone. So the disk has no
+// live register that memory lacks.
 bool MemTable::is_flushed(std::uint8_t db) const {
   return tombstones_.kill_all_rows(db) ||
          (frozen_ != nullptr && frozen_->tombstones.kill_all_rows(db));

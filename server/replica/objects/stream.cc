@@ -165,9 +165,8 @@ void Stream::for_each(const StreamId& first, const StreamId& last, const Visit& 
   std::string from = stream_subkey(first);
   const bool from_begin = from <= begin_ || first == StreamId{};
   if (from_begin) {  // passes over removed entries
-    from = begins_as_stored_
-               ? std::max(from, begin_)
-               : std::max(from, tx_.first_name(object_.key(), CellKind::stream_entry));
+    from = std::max(
+        from, begins_as_stored_ ? begin_ : tx_.first_name(object_.key(), CellKind::stream_entry));
   }
   std::string begin;
   tx_.for_each(object_.key(), {CellKind::stream_entry, from}, CellKind::stream_entry,
