@@ -108,7 +108,7 @@ def clients_of(lab, programs=PROGRAMS):
     found, missing = {}, []
     clients = {"redis-py": python_client, "ioredis": node_client("ioredis.mjs"), "redis": node_client("node_redis.mjs")}
     if programs == PROGRAMS:
-        clients |= {"redigo": go_client("redigo"), "redis-rb": ruby_client}
+        clients |= {"redigo": go_client("redigo"), "redis-rb": ruby_client, "java": java_client}
     else:
         clients |= {"redisc": go_client("redisc"), "phpredis": php_client}
     for name, command in clients.items():
@@ -148,6 +148,12 @@ def go_client(name):
         return [lab.path / name]
 
     return command
+
+
+def java_client(lab, programs):
+    need_program("javac", "default-jdk-headless")
+    subprocess.run(["javac", "-Xlint:all", "-Werror", "-d", lab.path / "java", programs / "AnyNode.java"], check=True, timeout=300)
+    return ["java", "-cp", lab.path / "java", "AnyNode"]
 
 
 def php_client(_, programs):
@@ -431,7 +437,7 @@ def scenario_haproxy_with_tls(lab):
 def scenario_the_page_shows_the_programs(lab):
     """the code in docs/failover.md is that of the programs that these scenarios run"""
     sources = [path.read_text() for path in PROGRAMS.iterdir()]
-    shown = [block for kind in ("python", "js", "go", "ruby") for block in blocks(PAGE, kind)]
+    shown = [block for kind in ("python", "js", "go", "java", "ruby") for block in blocks(PAGE, kind)]
     check_equal(len(shown), len(sources), "programs on the page")
     for block in shown:
         check(any(block in source for source in sources), f"code that is in no program:\n{block}")
