@@ -28,6 +28,7 @@ starling_library(starling_replica SIMULATED
     replica/memtable/bloom_filter.cc
     replica/memtable/cells.cc
     replica/memtable/counts.cc
+    replica/memtable/dead_cells.cc
     replica/memtable/deadlines.cc
     replica/memtable/field_deadlines.cc
     replica/memtable/generation.cc
@@ -38,7 +39,6 @@ starling_library(starling_replica SIMULATED
     replica/memtable/memtable_checkpoints.cc
     replica/memtable/memtable_conflicts.cc
     replica/memtable/memtable_counts.cc
-    replica/memtable/memtable_dead_cells.cc
     replica/memtable/memtable_eviction.cc
     replica/memtable/memtable_expiry.cc
     replica/memtable/memtable_key_count.cc

@@ -24,6 +24,7 @@
 #include "server/replica/base/lazy_free.h"
 #include "server/replica/base/yielder.h"
 #include "server/replica/memtable/counts.h"
+#include "server/replica/memtable/dead_cells.h"
 #include "server/replica/memtable/deadlines.h"
 #include "server/replica/memtable/field_deadlines.h"
 #include "server/replica/memtable/generation.h"
@@ -265,14 +266,10 @@ class MemTable {
   void thaw(std::size_t cells);
   [[nodiscard]] bool thawing() const { return !written_.empty(); }
 
-  // -- dead cells --
-  // True if walks have lost so much time with removed cells that a checkpoint costs less.
-  [[nodiscard]] bool has_slow_walks() const { return dead_cells_passed_ > 2'000'000; }
-  // Every member has these ops on its disk (R9.2).
-  void note_stable(const VersionVector& stable) { stable_.join(stable); }
+  // -- memory (memtable_eviction.cc) --
+  [[nodiscard]] DeadCells& dead_cells() { return dead_cells_; }
   // Drops the counter tombstones that walks have met and no member needs. Call it between commands.
   void drop_stable_tombstones();
-
   // Drops clean objects and cells until the memtable is within its bound.
   void evict();
   // The bytes that all evictions together have freed.
@@ -421,9 +418,6 @@ class MemTable {
   enum class Walked : std::uint8_t { whole, a_part };
   StoreResult<Walked> walk(const ObjectKey& object, const CellName& first, CellKind last,
                            const Visit& visit, Yielder* turns, std::optional<CellName>& seen);
-  void pass_dead_cell(const ObjectKey& object, const CellName& name, const CellValue& value,
-                      const TableCell* cell);
-  [[nodiscard]] bool is_stable_tombstone(const TableCell& cell) const;
   // Walks without a pause, and does not load the object.
   StoreResult<void> walk(const ObjectKey& object, const CellName& first, CellKind last,
                          const Visit& visit);
@@ -453,6 +447,9 @@ class MemTable {
   void kill_key(const ObjectKey& object, const VersionVector& context, bool everything);
   void kill_in_memory(ObjectEntry& entry, const VersionVector& context);
   void drop_registers(ObjectEntry& entry);
+  // True if a delete of the key or a flush has killed all registers of the object on disk, so that
+  // a walk need not pass over them.
+  [[nodiscard]] bool are_stored_registers_killed(const ObjectKey& object) const;
   std::size_t thaw_object(ObjectChanges& object, std::size_t cells);
   [[nodiscard]] std::optional<CellName> first_kept_entry(const ObjectEntry& entry) const;
   void drop_old_entries(ObjectEntry& entry, const CellName& first_kept, std::size_t most);
@@ -462,8 +459,6 @@ class MemTable {
 
   // -- counting --
   [[nodiscard]] bool has_range_tombstone(const ObjectKey& object) const;
-  // True if a flush has killed all registers on disk, so that a walk need not pass over them.
-  [[nodiscard]] bool is_flushed(std::uint8_t db) const;
   // Whether a cell has a value; `unknown` if only the disk can tell.
   [[nodiscard]] static Presence presence_in(ObjectEntry& entry, const CellName& name);
   // The same for the other half of a hash field or member.
@@ -549,9 +544,7 @@ class MemTable {
   PositionIndexes positions_{*this, garbage_, index_uses_};
   FieldDeadlines field_deadlines_{*this, garbage_, index_uses_, limits_.memory_bytes / 16};
   RangeTombstones tombstones_;
-  std::uint64_t dead_cells_passed_ = 0;  // since the last freeze
-  VersionVector stable_;
-  std::vector<CellKey> stable_tombstones_;
+  DeadCells dead_cells_;
   KeyLists key_lists_;
   std::map<std::uint8_t, std::int64_t> keys_below_;  // before the live generation, if known
   Deadlines deadlines_;                              // of the live generation

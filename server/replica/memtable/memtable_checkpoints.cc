@@ -10,7 +10,7 @@ namespace starling::replica {
 std::shared_ptr<const FrozenMemTable> MemTable::freeze(std::uint64_t position) {
   thaw(SIZE_MAX);
   freeze_key_counts();
-  dead_cells_passed_ = 0;
+  dead_cells_.checkpoint_begins();
   written_ = Generation(generations_ - 1);  // its mark differs from the two that follow
   frozen_ =
       std::make_shared<FrozenMemTable>(position, std::exchange(live_, Generation(++generations_)));

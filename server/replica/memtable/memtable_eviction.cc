@@ -138,4 +138,20 @@ bool MemTable::evict_clean_cells(ObjectEntry& entry, std::size_t goal) {
   return false;
 }
 
+// The disk may still have such a tombstone. No result depends on it (R9.2). The copy of a cell that
+// a checkpoint reads stays until that checkpoint has ended.
+void MemTable::drop_stable_tombstones() {
+  for (const CellKey& key : dead_cells_.take_tombstones()) {
+    ObjectEntry* const entry = this->entry(key.object);
+    if (entry == nullptr) {
+      continue;
+    }
+    auto cell = entry->cells.find(key.cell);
+    if (cell != entry->cells.end() && dead_cells_.is_stable_tombstone(cell->second) &&
+        !(cell->second.is_copy && freezing())) {
+      (void)extract(*entry, cell);
+    }
+  }
+}
+
 }  // namespace starling::replica

@@ -51,9 +51,10 @@ void MemTable::kill_scope(ScopeLevel level, const ObjectKey& scope, const Versio
 
 // Writes that follow a flush leave memory no sooner than its range tombstone. So the disk has no
 // live register that memory lacks.
-bool MemTable::is_flushed(std::uint8_t db) const {
-  return tombstones_.kill_all_rows(db) ||
-         (frozen_ != nullptr && frozen_->tombstones.kill_all_rows(db));
+bool MemTable::are_stored_registers_killed(const ObjectKey& object) const {
+  const ObjectEntry* const entry = this->entry(object);
+  return (entry != nullptr && entry->registers_complete) || tombstones_.is_flushed(object.db) ||
+         (frozen_ != nullptr && frozen_->tombstones.is_flushed(object.db));
 }
 
 // Kills the cells in memory in place. A range tombstone is added only if there may be others on

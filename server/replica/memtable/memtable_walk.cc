@@ -139,8 +139,7 @@ StoreResult<MemTable::Walked> MemTable::walk(const ObjectKey& object, const Cell
   Cells& cells = entry != nullptr ? entry->cells : nothing;
   std::optional<RowWalk> stored;
   if (entry == nullptr || !entry->complete) {
-    stored.emplace(rows(), object,
-                   (entry != nullptr && entry->registers_complete) || is_flushed(object.db));
+    stored.emplace(rows(), object, are_stored_registers_killed(object));
     stored->seek(first);
   }
   auto cell = cells.lower_bound(first);
@@ -181,7 +180,7 @@ StoreResult<MemTable::Walked> MemTable::walk(const ObjectKey& object, const Cell
         scratch_ = std::move(*read);
       }
       if (!is_present(*value)) {
-        pass_dead_cell(object, name, *value, is_here ? &cell->second : nullptr);
+        dead_cells_.note_passed(object, name, *value, is_here ? &cell->second : nullptr);
       }
       next = is_empty(*value) ? Walk::on : visit(name, *value);
       if (next == Walk::stop) {

@@ -95,7 +95,7 @@ class RangeTombstones {
         wide_, [&](const RangeTombstone& tombstone) { return tombstone.covers({db, {}}); });
   }
   // True if a flush has killed every register that the disk has of this database.
-  [[nodiscard]] bool kill_all_rows(std::uint8_t db) const {
+  [[nodiscard]] bool is_flushed(std::uint8_t db) const {
     return std::ranges::any_of(wide_, [&](const RangeTombstone& tombstone) {
       return tombstone.everything && tombstone.covers({db, {}});
     });

@@ -60,7 +60,7 @@ std::unique_ptr<CheckpointJob> Group::checkpoint(std::uint64_t unix_ms,
   meta->conflict_limits = conflicts_.limits();
   meta->log_first = store_.bounds().first;
   meta->now_hour = hour_of(hlc_at(unix_ms));
-  memtable_.note_stable(stable);
+  memtable_.dead_cells().note_stable(stable);
   frozen_position_ = log_end_;
   frozen_applied_ = applied_;
   return std::make_unique<CheckpointJob>(++checkpoint_number_, log_end_, memtable_.freeze(log_end_),
