@@ -1,13 +1,12 @@
 #!/usr/bin/env python3
 """How long does a backup take beside a copy of the same bytes, and what do other clients notice?
 
-usage: backup.py [KEYS] [VALUE_BYTES] [RATE]    a node with so many strings (1,000,000 of 100 bytes); others send RATE (5,000)
-                                                requests a second meanwhile
+usage: backup.py [KEYS] [VALUE_BYTES]    a node with so many strings (1,000,000 of 100 bytes)
 """
 
-import json
 import os
 import pathlib
+import shutil
 import statistics
 import subprocess
 import sys
@@ -47,16 +46,25 @@ def seconds_of(*words: object) -> float:
 
 def copied(source: pathlib.Path, target: pathlib.Path) -> float:
     """cp of all files of the state, and fsync."""
-    return seconds_of("sh", "-c", f"cp -r '{source}' '{target}' && sync -f '{target}' && rm -r '{target}'")
+    seconds = seconds_of("sh", "-c", f"cp -r '{source}' '{target}' && sync -f '{target}'")
+    shutil.rmtree(target)
+    return seconds
 
 
-def p99_us(node: Node, rate: int, seconds: int) -> float:
-    words = [BIN / "kvbench", "load", "-n", node.doors["client"], "-w", "get", "-r", rate, "-s", seconds, "-k", 100_000, "-o", "json"]
-    done = subprocess.run([str(word) for word in words], check=True, capture_output=True, text=True)
-    return float(json.loads(done.stdout)["p99_us"])
+def p99_us(node: Node, seconds: float) -> float:
+    """Of a client that reads a key and sleeps for a millisecond. A load generator would need a core of its own."""
+    connection = Connection(node.doors["resp"], 2)
+    times = []
+    end = time.monotonic() + seconds
+    while (begun := time.monotonic()) < end:
+        connection.ask(b"GET", b"user:%010d" % (len(times) % 100))
+        times.append(time.monotonic() - begun)
+        time.sleep(0.001)
+    connection.close()
+    return statistics.quantiles(times, n=100)[-1] * 1e6
 
 
-def main(keys: str = "1000000", value_bytes: str = "100", rate: str = "5000") -> None:
+def main(keys: str = "1000000", value_bytes: str = "100") -> None:
     with Lab() as lab:
         node = lab.node("a", "--memory", "1GiB")
         fill(node, int(keys), int(value_bytes))
@@ -78,9 +86,9 @@ def main(keys: str = "1000000", value_bytes: str = "100", rate: str = "5000") ->
             again = f"while :; do '{BIN}/kvctl' -n {node.doors['client']} backup '{target}' --full --keep 1 {more}; done"
             quiet, busy = [], []
             for _ in range(RUNS):
-                quiet.append(p99_us(node, int(rate), 5))
+                quiet.append(p99_us(node, 5))
                 running = subprocess.Popen(["sh", "-c", again], stdout=subprocess.DEVNULL, start_new_session=True)
-                busy.append(p99_us(node, int(rate), 5))
+                busy.append(p99_us(node, 5))
                 os.killpg(running.pid, 15)  # the shell and its kvctl
                 running.wait()
             print(f"p99 of others {statistics.median(quiet):.0f} µs, during a backup {more} {statistics.median(busy):.0f} µs")

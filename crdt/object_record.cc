@@ -85,13 +85,16 @@ void append_record(std::string& out, const ObjectRecord& record) {
 
 void append_string_record(std::string& out, std::uint8_t db, std::string_view key,
                           std::string_view text) {
-  put_varint(out, 4 + bytes_size(key) + bytes_size(text));
-  put_u8(out, static_cast<std::uint8_t>(RecordKind::string));
-  put_u8(out, db);
-  put_bytes(out, key);
-  put_u8(out, 0);
-  put_u8(out, 0);
-  put_bytes(out, text);
+  const std::size_t size = 4 + bytes_size(key) + bytes_size(text);
+  append_in_place(out, varint_size(size) + size, [&](char* to) {
+    to = write_varint(to, size);
+    *to++ = static_cast<char>(RecordKind::string);
+    *to++ = static_cast<char>(db);
+    to = std::ranges::copy(key, write_varint(to, key.size())).out;
+    *to++ = 0;  // no deadline
+    *to++ = 0;  // no earlier records
+    std::ranges::copy(text, write_varint(to, text.size()));
+  });
 }
 
 std::optional<std::string_view> next_record(std::string_view& bytes) {

@@ -169,7 +169,13 @@ void SnapshotPages::answer(const Page& page, SnapshotJobDone done, Now now) {
   pending_.reply(page.client, page.request, std::move(results));
 }
 
+// Each page leaves a pin, so a backup has thousands. A look at all of them in each tick would delay
+// every client.
 void SnapshotPages::unpin_idle(Now now) {
+  if (now.monotonic_us < next_sweep_us_) {
+    return;
+  }
+  next_sweep_us_ = now.monotonic_us + 1'000'000;
   std::erase_if(pinned_, [&](const auto& pin) {
     return pin.second.used_us + idle_snapshot_us < now.monotonic_us;
   });

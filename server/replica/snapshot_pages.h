@@ -59,6 +59,7 @@ class SnapshotPages {
   PendingEffects& pending_;
   std::map<std::uint64_t, PinnedSnapshot> pinned_;
   std::uint64_t last_pin_ = 0;
+  std::uint64_t next_sweep_us_ = 0;
 };
 
 }  // namespace starling::replica

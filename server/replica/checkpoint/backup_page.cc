@@ -154,6 +154,7 @@ std::optional<SnapshotRow> BackupPage::pass_plain_strings() {
     }
     key_ = reader_.key();
     value_ = stored;
+    const std::size_t text_size = text->size();  // the text is the end of the row
     const std::string_view prefix(key_.data(), key_.size() - 1);
     const std::string_view key = prefix.substr(prefix.size() - key_size);
     reader_.skip();
@@ -163,7 +164,8 @@ std::optional<SnapshotRow> BackupPage::pass_plain_strings() {
     }
     done_.keys.see_single(db);
     blocks_.key_began();
-    append_string_record(blocks_.records(key_hash), db, key, *only_payload(value_));
+    append_string_record(blocks_.records(key_hash), db, key,
+                         std::string_view(value_).substr(value_.size() - text_size));
     blocks_.key_ended(key_hash);
   }
   return std::nullopt;

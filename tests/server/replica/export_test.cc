@@ -12,6 +12,7 @@
 
 #include "server/replica/objects/object.h"
 #include "server/replica/objects/stream.h"
+#include "tests/server/replica/test_cluster.h"
 #include "tests/server/replica/test_group.h"
 
 namespace starling::test {
@@ -196,6 +197,26 @@ TEST_CASE("text that escapes would blow up beyond a message is exported as base6
   const ExportedPages all = export_all(group);
   CHECK(all.lines.size() == 2);
   CHECK(all.largest < (9u << 20));
+}
+
+TEST_CASE("the snapshot of an export stays for 30 seconds after each page") {
+  TestCluster cluster;
+  cluster.add("a");
+  cluster.run_ms(100);
+  for (const char* key : {"k1", "k2", "k3", "k4"}) {
+    cluster.ask("a", set(key, "v"));
+  }
+  const auto page_at = [](const std::string& cursor) {
+    return command(CommandCode::export_, "", {cursor}, 1);
+  };
+  std::string cursor;
+  for (int page = 0; page < 3; ++page) {
+    cluster.run_ms(page == 0 ? 0 : 29'000);
+    cursor = std::get<List>(cluster.ask("a", page_at(cursor))).front();
+    REQUIRE_FALSE(cursor.empty());
+  }
+  cluster.run_ms(32'000);
+  CHECK(cluster.refusal("a", page_at(cursor)) == ErrorCode::bad_request);
 }
 
 }  // namespace
