@@ -116,6 +116,26 @@ TEST_CASE("within a transaction a list is what its commands have made of it") {
   CHECK(redis.ask("LRANGE l 0 -1") == "['f', 'e']");
 }
 
+TEST_CASE("a search from the right end of a long list reads only up to its match") {
+  int long_commands = 0;
+  TestServer redis({}, counting_long_commands(long_commands));
+  for (int part = 0; part < 10; ++part) {
+    Words push{"RPUSH", "l"};
+    for (int i = 0; i < 1000; ++i) {
+      push.push_back("v" + std::to_string(i));
+    }
+    redis.ask(push);
+  }
+  CHECK(redis.ask("LPOS l v990 RANK -1") == "9990");
+  CHECK(redis.ask("LPOS l v990 RANK -2 COUNT 2") == "[8990, 7990]");
+  CHECK(redis.ask("LREM l -2 v990") == "2");
+  CHECK(redis.ask("LPOS l v990 RANK -1") == "7990");
+  CHECK(long_commands == 0);
+  CHECK(redis.ask("LPOS l v0 RANK -10") == "0");
+  CHECK(redis.ask("LREM l -100 v990") == "8");
+  CHECK(long_commands == 2);
+}
+
 // Compares a list with a std::deque, with checkpoints and evictions in between. The list is long
 // enough for a position index.
 TEST_CASE("a list does what a deque does") {
@@ -156,6 +176,15 @@ TEST_CASE("a list does what a deque does") {
       } else if (dice == 36) {
         const auto removals = std::erase(list, value);
         REQUIRE(redis.ask("LREM l 0 " + value) == std::to_string(removals));
+      } else if (dice == 39) {
+        const auto last = std::find(list.rbegin(), list.rend(), value);
+        const bool found = last != list.rend();
+        REQUIRE(redis.ask("LPOS l " + value + " RANK -1") ==
+                (found ? std::to_string(list.rend() - last - 1) : "nil"));
+        REQUIRE(redis.ask("LREM l -1 " + value) == (found ? "1" : "0"));
+        if (found) {
+          list.erase(std::next(last).base());
+        }
       } else if (dice == 37 && step % 8 == 0) {
         redis.backend.pass_ms(61'000);
       } else if (dice == 38 && step % 16 == 0 && !list.empty()) {

@@ -96,6 +96,18 @@ TEST_CASE("SINTERCARD counts up to its limit and checks its arguments in Redis's
   CHECK(redis.ask("SINTERCARD 2 none str") == wrong_type);
 }
 
+TEST_CASE("SINTERCARD of large sets reads only until it has reached its limit") {
+  int long_commands = 0;
+  TestServer redis({}, counting_long_commands(long_commands));
+  fill(redis, "a", 10'000);
+  fill(redis, "b", 9'000);
+  long_commands = 0;
+  CHECK(redis.ask("SINTERCARD 2 a b LIMIT 600") == "600");
+  CHECK(long_commands == 0);
+  CHECK(redis.ask("SINTERCARD 2 a b") == "9000");
+  CHECK(long_commands == 1);
+}
+
 TEST_CASE("SPOP takes elements away, each one once") {
   TestServer redis;
   fill(redis, "s", 300);

@@ -157,6 +157,16 @@ inline resp::Options in_small_turns(resp::Options options = {}, std::size_t long
   return options;
 }
 
+// Options that count the long commands in `count`, which must outlive the server.
+inline resp::Options counting_long_commands(int& count) {
+  resp::Options options;
+  options.start_long = [&count](auto... arguments) {
+    ++count;
+    return CommandThread::start(std::move(arguments)...);
+  };
+  return options;
+}
+
 // All tests must also pass with long commands, wherever the first attempt stops. CTest runs them
 // again with this variable, whose value is the number of cells.
 inline resp::Options usual_options() {

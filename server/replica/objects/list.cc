@@ -62,9 +62,7 @@ std::string List::value(const std::string& position) const {
   return std::string(list_value(tx_.dotted(object_.key(), {CellKind::list_element, position})));
 }
 
-void List::for_each(
-    std::size_t first, std::size_t count,
-    const std::function<bool(std::string_view position, std::string_view value)>& visit) const {
+void List::for_each(std::size_t first, std::size_t count, const Visit& visit) const {
   const std::string from = count == 0 ? std::string() : position(first);
   if (from.empty()) {
     return;
@@ -74,6 +72,19 @@ void List::for_each(
                  const bool goes_on = visit(name.subkey(), list_value(std::get<DottedCell>(value)));
                  return goes_on && --count > 0 ? MemTable::Walk::on : MemTable::Walk::stop;
                });
+}
+
+void List::for_each_from(ListEnd end, const Visit& visit) const {
+  if (end == ListEnd::left) {
+    for_each(0, size(), visit);
+  } else if (const std::string last(this->last(end)); !last.empty()) {
+    tx_.for_each_back(object_.key(), CellKind::list_element, last + '\0',
+                      [&](const CellName& name, const CellValue& value) {
+                        return visit(name.subkey(), list_value(std::get<DottedCell>(value)))
+                                   ? MemTable::Walk::on
+                                   : MemTable::Walk::stop;
+                      });
+  }
 }
 
 std::vector<List::Element> List::elements(std::size_t first, std::size_t count) const {

@@ -33,9 +33,10 @@ class List {
   [[nodiscard]] std::string position(std::size_t number) const;
   [[nodiscard]] std::string value(const std::string& position) const;
   // Visits up to `count` elements from `first` on, until the visitor returns false.
-  void for_each(
-      std::size_t first, std::size_t count,
-      const std::function<bool(std::string_view position, std::string_view value)>& visit) const;
+  using Visit = std::function<bool(std::string_view position, std::string_view value)>;
+  void for_each(std::size_t first, std::size_t count, const Visit& visit) const;
+  // Visits the elements from this end on, until the visitor returns false.
+  void for_each_from(ListEnd end, const Visit& visit) const;
   [[nodiscard]] std::vector<Element> elements(std::size_t first, std::size_t count) const;
   // Returns up to `count` elements from this end, the outermost first.
   [[nodiscard]] std::vector<Element> ends(ListEnd end, std::size_t count) const;

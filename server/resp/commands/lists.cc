@@ -436,15 +436,13 @@ void lrem(Call& call) {
       from_right ? -static_cast<std::uint64_t>(*wanted) : static_cast<std::uint64_t>(*wanted);
   List list(*object);
   std::vector<List::Element> found;
-  list.for_each(0, list.size(), [&](std::string_view position, std::string_view value) {
-    if (value == call[3]) {
-      found.push_back({std::string(position), {}});
-    }
-    return from_right || most == 0 || found.size() < most;
-  });
-  if (from_right && found.size() > most) {
-    found.erase(found.begin(), found.end() - static_cast<std::ptrdiff_t>(most));
-  }
+  list.for_each_from(from_right ? ListEnd::right : ListEnd::left,
+                     [&](std::string_view position, std::string_view value) {
+                       if (value == call[3]) {
+                         found.push_back({std::string(position), {}});
+                       }
+                       return most == 0 || found.size() < most;
+                     });
   list.remove(found);
   call.reply.integer(static_cast<std::int64_t>(found.size()));
 }
@@ -501,31 +499,22 @@ std::optional<Search> search_options(const Call& call) {
   return search;
 }
 
-// Returns indexes in the order of the search. A search from the right also walks from the left,
-// through the part that MAXLEN allows, and keeps the last matches.
+// Returns indexes in the order of the search.
 std::vector<std::int64_t> matches(const List& list, std::string_view value, const Search& search) {
   const std::uint64_t size = list.size();
-  const std::uint64_t compared =
-      search.most_compared == 0 ? size : std::min(size, search.most_compared);
-  const std::uint64_t most = !search.count        ? 1
-                             : *search.count == 0 ? std::numeric_limits<std::uint64_t>::max()
-                                                  : *search.count;
+  const std::uint64_t most = search.count.value_or(1);  // 0: all
   std::vector<std::int64_t> found;
-  std::uint64_t number = search.from_right ? size - compared : 0;
-  std::uint64_t skipped = 0;
-  list.for_each(number, compared, [&](std::string_view, std::string_view element) {
-    if (element == value && (search.from_right || ++skipped >= search.rank)) {
-      found.push_back(static_cast<std::int64_t>(number));
-    }
-    ++number;
-    return search.from_right || found.size() < most;
-  });
-  if (search.from_right) {
-    std::ranges::reverse(found);
-    found.erase(found.begin(), found.begin() + static_cast<std::ptrdiff_t>(std::min<std::uint64_t>(
-                                                   search.rank - 1, found.size())));
-    found.resize(std::min<std::uint64_t>(most, found.size()));
-  }
+  std::uint64_t compared = 0;
+  std::uint64_t rank = 0;
+  list.for_each_from(
+      search.from_right ? ListEnd::right : ListEnd::left,
+      [&](std::string_view, std::string_view element) {
+        if (element == value && ++rank >= search.rank) {
+          found.push_back(
+              static_cast<std::int64_t>(search.from_right ? size - 1 - compared : compared));
+        }
+        return ++compared != search.most_compared && (most == 0 || found.size() < most);
+      });
   return found;
 }
 

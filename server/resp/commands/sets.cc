@@ -215,19 +215,29 @@ std::optional<std::vector<Object>> sets_at(Call& call, std::size_t first, std::s
 }
 
 // The elements of all sets, at most `most`.
+// Reads the smallest set in ranges of hashes, so that few elements cost little if they are enough.
 Strings intersection(const std::vector<Object>& sets,
                      std::size_t most = std::numeric_limits<std::size_t>::max()) {
+  constexpr std::uint64_t all_places = std::uint64_t{1} << 32;
+  constexpr std::uint64_t elements_per_range = 512;
   const auto size = [](const Object& set) { return set.size(ObjectType::set); };
-  const auto smallest = std::ranges::min_element(sets, {}, size);
+  const Object& smallest = *std::ranges::min_element(sets, {}, size);
+  const auto is_in_all = [&](const std::string& name) {
+    return std::ranges::all_of(
+        sets, [&](const Object& set) { return &set == &smallest || contains(set, name); });
+  };
+  const std::uint64_t ranges = static_cast<std::uint64_t>(size(smallest)) / elements_per_range + 1;
   Strings found;
-  for (std::string& name : element_names(*smallest, ObjectType::set)) {
-    if (!smallest->transaction().step(sets.size())) {
-      break;
-    }
-    const bool in_all = std::ranges::all_of(
-        sets, [&](const Object& set) { return &set == &*smallest || contains(set, name); });
-    if (in_all && found.size() < most) {
-      found.push_back(std::move(name));
+  for (std::uint64_t i = 0; i < ranges; ++i) {
+    const Places places{static_cast<std::uint32_t>(i * all_places / ranges),
+                        static_cast<std::uint32_t>((i + 1) * all_places / ranges - 1)};
+    for (std::string& name : element_names(smallest, ObjectType::set, places)) {
+      if (found.size() == most || !smallest.transaction().step(sets.size())) {
+        return found;
+      }
+      if (is_in_all(name)) {
+        found.push_back(std::move(name));
+      }
     }
   }
   return found;

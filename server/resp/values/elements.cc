@@ -103,9 +103,10 @@ void for_each_element(const Object& object, ObjectType type, const VisitElement&
   pass_until(nullptr);
 }
 
-std::vector<std::string> element_names(const Object& object, ObjectType type) {
+std::vector<std::string> element_names(const Object& object, ObjectType type, Places places) {
   std::vector<std::string> names;
-  for_each_element(object, type, [&](const Element& element) { names.emplace_back(element.name); });
+  for_each_element(
+      object, type, [&](const Element& element) { names.emplace_back(element.name); }, places);
   return names;
 }
 

@@ -47,8 +47,8 @@ void for_each_cell(const replica::Object& object, CellKind kind, Places places,
 // incremented and so has no register.
 void for_each_element(const replica::Object& object, ObjectType type, const VisitElement& visit,
                       Places places = {});
-[[nodiscard]] std::vector<std::string> element_names(const replica::Object& object,
-                                                     ObjectType type);
+[[nodiscard]] std::vector<std::string> element_names(const replica::Object& object, ObjectType type,
+                                                     Places places = {});
 
 // Collections of up to this size have the order that Redis shows: integers of a set by value,
 // fields of a hash by the time of their latest write, members of a sorted set by score and name.
