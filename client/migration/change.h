@@ -47,6 +47,8 @@ struct KeyUse {
   std::size_t word = 0;
   Kind kind = Kind::changes;
   bool is_pattern = false;  // the word stands for all keys that match
+  // True if the result of the command depends on the old value of the key.
+  [[nodiscard]] bool needs_value() const { return kind != Kind::replaces && kind != Kind::removes; }
   friend bool operator==(const KeyUse&, const KeyUse&) = default;
 };
 // `db`: the selected database. MOVE and COPY may name another one.

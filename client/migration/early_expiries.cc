@@ -28,6 +28,13 @@ std::vector<std::size_t> fields_in_use(const Words& words) {
                                                             : std::move(found.fields);
 }
 
+// True if the change takes a deadline away, or sets one that has not come.
+bool extends_life(const Words& words, std::int64_t now_ms) {
+  const auto deadline = deadline_words(words).deadline;
+  return words.front() == "PERSIST" || words.front() == "HPERSIST" ||
+         (deadline && !is_due(integer_in(words[*deadline]), now_ms));
+}
+
 }  // namespace
 
 const EarlyExpiries::Deadlines* EarlyExpiries::find(std::uint32_t db,
@@ -57,7 +64,7 @@ void EarlyExpiries::note(const RedisPart& part) {
 }
 
 bool EarlyExpiries::is_doubtful(const Words& words, const KeyUse& use, std::int64_t now_ms) const {
-  if (use.kind == KeyUse::Kind::replaces || use.kind == KeyUse::Kind::removes) {
+  if (!use.needs_value()) {
     return false;
   }
   const std::string& key = words[use.word];
@@ -69,7 +76,12 @@ bool EarlyExpiries::is_doubtful(const Words& words, const KeyUse& use, std::int6
   if (deadlines == nullptr) {
     return false;
   }
-  return is_due(deadlines->of_key, now_ms) ||
+  // A hash that has lost its last field has lost its own deadline, too.
+  const bool may_be_empty =
+      !deadlines->of_fields.empty() && (deadlines->of_key > 0 || words.front() == "PEXPIREAT") &&
+      std::ranges::all_of(deadlines->of_fields,
+                          [&](const auto& field) { return is_due(field.second, now_ms); });
+  return may_be_empty || is_due(deadlines->of_key, now_ms) ||
          std::ranges::any_of(fields_in_use(words), [&](std::size_t i) {
            const auto field = deadlines->of_fields.find(words[i]);
            return field != deadlines->of_fields.end() && is_due(field->second, now_ms);
@@ -78,13 +90,31 @@ bool EarlyExpiries::is_doubtful(const Words& words, const KeyUse& use, std::int6
 
 bool EarlyExpiries::revives(const Words& words, const std::vector<KeyUse>& uses,
                             std::int64_t now_ms) const {
-  if (std::ranges::none_of(uses,
-                           [&](const KeyUse& use) { return is_doubtful(words, use, now_ms); })) {
-    return false;
-  }
-  const auto deadline = deadline_words(words).deadline;
-  return uses.size() > 1 || words.front() == "PERSIST" || words.front() == "HPERSIST" ||
-         (deadline && !is_due(integer_in(words[*deadline]), now_ms));
+  return std::ranges::any_of(uses,
+                             [&](const KeyUse& use) { return is_doubtful(words, use, now_ms); }) &&
+         (uses.size() > 1 || extends_life(words, now_ms));
+}
+
+void EarlyExpiries::inherit(const KeyName& key, std::int64_t pexpiretime) {
+  Deadlines& deadlines = deadlines_[key.db][hash_of_name(key.key)];
+  deadlines.of_key = std::max<std::int64_t>(pexpiretime, 0);
+  deadlines.past = pexpiretime == -2 ? Past::key_is_missing : Past::fields_are_unknown;
+}
+
+// A missing key that is only the destination of a command, as of LMOVE, has nothing to pass on.
+bool EarlyExpiries::may_revive_inherited(const Words& words, const std::vector<KeyUse>& uses,
+                                         std::int64_t now_ms) const {
+  return std::ranges::any_of(uses, [&](const KeyUse& use) {
+    const Deadlines* const deadlines = use.needs_value() ? find(use.db, words[use.word]) : nullptr;
+    if (deadlines == nullptr || deadlines->past == Past::known) {
+      return false;
+    }
+    if (deadlines->past == Past::fields_are_unknown) {
+      return !fields_in_use(words).empty() && extends_life(words, now_ms);
+    }
+    const bool is_source = use.kind != KeyUse::Kind::changes || &use == &uses.front();
+    return uses.size() > 1 ? is_source : extends_life(words, now_ms);
+  });
 }
 
 void EarlyExpiries::note(const Words& words, const std::vector<KeyUse>& uses, std::int64_t now_ms) {

@@ -25,21 +25,29 @@ class EarlyExpiries {
   // True if the change lets a value live on that may be gone at the node.
   [[nodiscard]] bool revives(const Words& words, const std::vector<KeyUse>& uses,
                              std::int64_t now_ms) const;
+  // Notes a key that an earlier run may have written. `pexpiretime`: the answer of the node to that
+  // command. A missing key may be new, or may have expired, and so may any field of a hash.
+  void inherit(const KeyName& key, std::int64_t pexpiretime);
+  // Like `revives`, for these keys and fields.
+  [[nodiscard]] bool may_revive_inherited(const Words& words, const std::vector<KeyUse>& uses,
+                                          std::int64_t now_ms) const;
   void forget(const KeyName& key);
   void forget_database(std::uint32_t db);
   // Returns the doubtful keys, and ends the doubt.
   [[nodiscard]] std::vector<KeyName> take_doubtful();
 
  private:
+  enum class Past : std::uint8_t { known, fields_are_unknown, key_is_missing };
   struct Deadlines {
     std::int64_t of_key = 0;  // Unix ms; 0: none
     std::map<std::string, std::int64_t> of_fields{};
+    Past past = Past::known;
   };
   [[nodiscard]] const Deadlines* find(std::uint32_t db, const std::string& key) const;
   [[nodiscard]] bool is_doubtful(const Words& words, const KeyUse& use, std::int64_t now_ms) const;
   void note_deadlines(const Words& words, std::uint32_t db);
 
-  // By database and the hash of the key. Only keys that have deadlines are here.
+  // By database and the hash of the key. Only keys that have deadlines, or are inherited, are here.
   std::map<std::uint32_t, std::unordered_map<std::uint64_t, Deadlines>> deadlines_;
   std::map<std::uint32_t, std::unordered_map<std::uint64_t, std::string>> doubtful_;
 };

@@ -23,13 +23,16 @@ PlainChanges one_change(Words words) {
   return plain;
 }
 
-// SET key value IFEQ old …
-Words set_without_comparison(Words words) {
-  for (std::size_t i = 3; i + 1 < words.size(); ++i) {
-    if (is_word(words[i], "IFEQ", "IFNE", "IFDEQ", "IFDNE")) {
-      const auto option = words.begin() + static_cast<std::ptrdiff_t>(i);
+// SET key value [NX|XX|IFEQ old] …
+Words set_without_condition(Words words) {
+  for (std::size_t i = 3; i < words.size();) {
+    const auto option = words.begin() + static_cast<std::ptrdiff_t>(i);
+    if (is_word(*option, "NX", "XX")) {
+      words.erase(option);
+    } else if (is_word(*option, "IFEQ", "IFNE", "IFDEQ", "IFDNE") && i + 1 < words.size()) {
       words.erase(option, option + 2);
-      break;
+    } else {
+      ++i;
     }
   }
   return words;
@@ -136,7 +139,11 @@ PlainChanges plain_changes(Words words) {
     return one_change(std::move(words));
   }
   if (command == "SET") {
-    return one_change(set_without_comparison(std::move(words)));
+    return one_change(set_without_condition(std::move(words)));
+  }
+  if (command == "SETNX" || command == "MSETNX" || command == "HSETNX") {
+    words.front().resize(command.size() - 2);
+    return one_change(std::move(words));
   }
   if (command == "DELEX" || command == "DELIFEQ") {
     return one_change({"DEL", std::move(words[1])});
@@ -157,6 +164,28 @@ PlainChanges plain_changes(Words words) {
     return {.left_out = command == "XCFGSET" ? std::string_view() : rdb::memory_of_producers};
   }
   return one_change(std::move(words));
+}
+
+std::optional<std::pair<Words, Words>> halves_of_change(const Words& words) {
+  const std::string_view command = words.front();
+  const bool has_pairs = is_word(command, "MSET", "HSET", "HMSET", "ZADD");
+  if (!has_pairs && !is_word(command, "SADD", "LPUSH", "RPUSH", "LPUSHX", "RPUSHX")) {
+    return std::nullopt;
+  }
+  std::size_t first = command == "MSET" ? 1 : 2;
+  while (command == "ZADD" && first < words.size() &&
+         is_word(words[first], "NX", "XX", "GT", "LT", "CH")) {
+    ++first;
+  }
+  const std::size_t each = has_pairs ? 2 : 1;
+  if (words.size() < first + 2 * each) {
+    return std::nullopt;
+  }
+  const auto items = words.begin() + static_cast<std::ptrdiff_t>(first);
+  const auto middle = items + static_cast<std::ptrdiff_t>((words.size() - first) / each / 2 * each);
+  std::pair halves{Words(words.begin(), middle), Words(words.begin(), items)};
+  halves.second.insert(halves.second.end(), middle, words.end());
+  return halves;
 }
 
 std::string_view foreign_kind_of_change(std::string_view command) {

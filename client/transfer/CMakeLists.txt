@@ -18,6 +18,7 @@ target_sources(starling_cli PRIVATE
   follow/change_applier.cc
   follow/change_applier_batches.cc
   follow/change_applier_deletes.cc
+  follow/change_applier_expiries.cc
   follow/change_effects.cc
   follow/follow.cc
   follow/follow_notes.cc

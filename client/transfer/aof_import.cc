@@ -126,30 +126,11 @@ class AofImport {
       applier_.libraries().load(dump->libraries);
       parser.feed(dump->unread);
     }
-    std::vector<char> buffer(256u << 10);
-    std::size_t got = 0;
-    do {
-      auto words = parser.next();
-      for (; words && *words; words = parser.next()) {
-        if (!applier_.take(std::move(**words), ++changes_)) {
-          return applier_.failure();
-        }
-      }
-      if (!words) {
-        return wrong(
-            fmt::format("at byte {} of the commands: {}", parser.position(), words.error()));
-      }
-      progress.show(source.position(), applier_.changes());
-      got = source.read(buffer.data(), buffer.size());
-      parser.feed({buffer.data(), got});
-    } while (got > 0);
-    if (!source.error().empty()) {
-      return wrong(source.error());
+    const auto damage = load_commands(source, parser, progress);
+    if (applier_.failure() || !applier_.flush(true)) {
+      return applier_.failure();
     }
-    if (parser.is_inside()) {
-      left_out_.note("last command of a file, which is not complete", "");
-    }
-    return applier_.flush(true) ? std::nullopt : applier_.failure();
+    return damage ? std::optional(wrong(*damage)) : std::nullopt;
   }
 
   // Call it behind the last file, or with the failure that has ended the import.
@@ -175,6 +156,51 @@ class AofImport {
   }
 
  private:
+  // Returns the damage that ends the file too early. Also ends if the applier has failed.
+  std::optional<std::string> load_commands(ByteSource& source, migration::CommandParser& parser,
+                                           Progress& progress) {
+    std::vector<migration::Words> transaction;  // it counts only with its EXEC
+    std::vector<char> buffer(256u << 10);
+    std::size_t got = 0;
+    do {
+      auto words = parser.next();
+      for (; words && *words; words = parser.next()) {
+        if (!take(std::move(**words), transaction)) {
+          return std::nullopt;
+        }
+      }
+      if (!words) {
+        return fmt::format("at byte {} of the commands: {}", parser.position(), words.error());
+      }
+      progress.show(source.position(), applier_.changes());
+      got = source.read(buffer.data(), buffer.size());
+      parser.feed({buffer.data(), got});
+    } while (got > 0);
+    if (!source.error().empty()) {
+      return source.error();
+    }
+    if (!transaction.empty()) {
+      left_out_.note("last transaction of a file, which has no EXEC", "");
+    } else if (parser.is_inside()) {
+      left_out_.note("last command of a file, which is not complete", "");
+    }
+    return std::nullopt;
+  }
+
+  bool take(migration::Words words, std::vector<migration::Words>& transaction) {
+    const migration::ChangeKind kind = migration::kind_of_change(words);
+    if (transaction.empty() && kind != migration::ChangeKind::begin) {
+      return applier_.take(std::move(words), ++changes_);
+    }
+    transaction.push_back(std::move(words));
+    if (kind != migration::ChangeKind::end) {
+      return true;
+    }
+    auto whole = std::exchange(transaction, {});
+    return std::ranges::all_of(
+        whole, [&](migration::Words& one) { return applier_.take(std::move(one), ++changes_); });
+  }
+
   const ImportOptions& options_;
   KeyLoader loader_;
   Intake intake_;

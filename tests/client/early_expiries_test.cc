@@ -51,5 +51,35 @@ TEST_CASE("only the field that has expired here makes its hash doubtful") {
   CHECK_FALSE(import.revives({"HPEXPIREAT", "h", "9000", "FIELDS", "1", "f"}));
 }
 
+TEST_CASE("a hash whose fields have all expired here has lost its own deadline") {
+  LateImport import;
+  import.apply({"HSETEX", "h", "PXAT", "1000", "FIELDS", "1", "f", "1"});
+  CHECK(import.revives({"PEXPIREAT", "h", "9000"}));
+  import.apply({"HSETEX", "h", "PXAT", "9000", "FIELDS", "1", "g", "1"});
+  CHECK_FALSE(import.revives({"PEXPIREAT", "h", "9000"}));
+}
+
+TEST_CASE("a key of an earlier run may have expired if the node lacks it, and so may any field") {
+  LateImport import;
+  import.expiries.inherit({0, "missing"}, -2);
+  import.expiries.inherit({0, "lasting"}, -1);
+  import.expiries.inherit({0, "due"}, 5100);
+  const auto may_revive = [&](const Words& words) {
+    return import.expiries.may_revive_inherited(words, uses_of_change(words, 0),
+                                                LateImport::now_ms);
+  };
+  import.apply({"INCR", "missing"});
+  CHECK(may_revive({"PEXPIREAT", "missing", "9000"}));
+  CHECK(may_revive({"SUNIONSTORE", "u", "lasting", "missing"}));
+  CHECK(may_revive({"HPERSIST", "lasting", "FIELDS", "1", "f"}));
+  CHECK(import.revives({"PERSIST", "due"}));
+  CHECK_FALSE(may_revive({"INCR", "missing"}));
+  CHECK_FALSE(may_revive({"RPOPLPUSH", "lasting", "missing"}));
+  CHECK_FALSE(may_revive({"PEXPIREAT", "lasting", "9000"}));
+  CHECK(import.expiries.take_doubtful().empty());
+  import.apply({"SET", "missing", "1"});
+  CHECK_FALSE(may_revive({"PEXPIREAT", "missing", "9000"}));
+}
+
 }  // namespace
 }  // namespace starling::migration

@@ -25,9 +25,24 @@ std::string plain_text(const std::string& change) {
 
 TEST_CASE("a change loses the conditions that the source has checked") {
   CHECK(plain_text("SET k IFEQ ifne 2 KEEPTTL") == "SET k IFEQ KEEPTTL");
+  CHECK(plain_text("SET k NX xx PXAT 9") == "SET k NX PXAT 9");
+  CHECK(plain_text("SET k 1 IFEQ NX") == "SET k 1");
+  CHECK(plain_text("MSETNX a 1 b 2") == "MSET a 1 b 2");
+  CHECK(plain_text("HSETNX h f 1") == "HSET h f 1");
   CHECK(plain_text("DELEX k") == "DEL k");
   CHECK(plain_text("MSETEX 2 a NX b 2 XX PXAT 9") == "SET a NX PXAT 9; SET b 2 PXAT 9");
   CHECK(plain_text("HSETEX h FIELDS 1 FXX 1 PXAT 9 FXX") == "HSETEX h PXAT 9 FIELDS 1 FXX 1");
+}
+
+TEST_CASE("a change of several items has halves, which keep its key and its options") {
+  CHECK(halves_of_change({"MSET", "a", "1", "b", "2"}) ==
+        std::pair(Words{"MSET", "a", "1"}, Words{"MSET", "b", "2"}));
+  CHECK(halves_of_change({"LPUSH", "l", "a", "b", "c"}) ==
+        std::pair(Words{"LPUSH", "l", "a"}, Words{"LPUSH", "l", "b", "c"}));
+  CHECK(halves_of_change({"ZADD", "z", "gt", "1", "a", "2", "b"}) ==
+        std::pair(Words{"ZADD", "z", "gt", "1", "a"}, Words{"ZADD", "z", "gt", "2", "b"}));
+  CHECK_FALSE(halves_of_change({"HSET", "h", "f", "1"}));
+  CHECK_FALSE(halves_of_change({"XADD", "s", "1-0", "f", "1", "g", "2"}));
 }
 
 TEST_CASE("the condition of HPEXPIREAT stays, because it decides for each field") {

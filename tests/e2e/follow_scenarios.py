@@ -405,6 +405,64 @@ def scenario_keys_that_were_flushed_between_two_runs(lab):
         check_contains(follower.said(), "some keys of the source are not here", "the end after FLUSHDB during a run")
 
 
+def scenario_keys_that_expire_between_two_runs(lab):
+    """a key that has expired here, and has got a write and a later deadline at the source, comes back with its whole value"""
+    need_redis_py()
+    a = lab.node("a")
+    here = client(a.doors["resp"])
+    with source() as redis:
+        there = client(redis.address)
+        there.pipeline().hset("session", "user", "ada").incr("hits", 41).rpush("log", "a").incr("shared").execute()
+        follower = Follower(lab, a, redis.address)
+        follower.await_line("caught up")
+        follower.finish()
+        for key in ("session", "hits", "log"):
+            here.pexpire(key, 1)
+        here.incr("shared", 10)
+        there.pipeline().hset("session", "seen", "now").incr("hits").rpush("log", "b").incr("shared").incr("new").execute()
+        for key in there.keys():
+            there.expire(key, 9999)
+        eventually(lambda: here.keys() == [b"shared"], "the keys expire here")
+        a.ok("import", "--from-redis", redis.address, "--follow", "--until-caught-up", "--strict")
+        check_equal(differences(contents_of(here), contents_of(there)), {b"shared": ((b"12", True), (b"2", True))}, "differences")
+
+
+def scenario_conditions_that_the_source_has_checked(lab):
+    """SET XX, SETNX and their relatives take effect here, too, whatever the node has"""
+    need_redis_py()
+    a = lab.node("a")
+    here = client(a.doors["resp"])
+    with source() as redis:
+        there = client(redis.address)
+        there.set("gone here", 1)
+        follower = Follower(lab, a, redis.address)
+        follower.await_line("caught up")
+        here.pipeline().delete("gone here").mset({"one": "ours", "first": "ours"}).hset("hash", "f", "ours").execute()
+        there.pipeline().set("gone here", 2, xx=True).setnx("one", 1).msetnx({"first": 1, "second": 2}).hsetnx("hash", "f", 1).execute()
+        follower.finish()
+        check_equal(differences(contents_of(here), contents_of(there)), {}, "differences")
+
+
+def scenario_changes_with_one_element_that_is_too_large(lab):
+    """the other elements of the change arrive, and a string whose new value is refused does not keep its old one"""
+    need_redis_py()
+    a = lab.node("a", "--max-value", "1MiB")
+    here = client(a.doors["resp"])
+    large = b"x" * 2_000_000
+    with source() as redis:
+        there = client(redis.address)
+        there.set("text", "old")
+        follower = Follower(lab, a, redis.address)
+        follower.await_line("caught up")
+        there.hset("hash", mapping={"a": 1, "b": large})
+        there.lpush("list", "a", large, "c")
+        there.set("text", large)
+        follower.finish()
+        check_equal((here.hgetall("hash"), here.lrange("list", 0, -1), here.get("text")), ({b"a": b"1"}, [b"c", b"a"], None), "values")
+        for command in ("HSET", "LPUSH", "SET"):
+            check_contains(follower.said(), f"1 × {command}, refused by the node", "the summary")
+
+
 def scenario_a_restore_between_two_runs(lab):
     """a restore does not bring back an old place, from which changes would count twice"""
     need_redis_py()

@@ -48,6 +48,37 @@ def scenario_keys_that_do_not_fit(lab):
         check_equal(client(a.doors["resp"], db=3).dbsize(), 10, "keys in their new database")
 
 
+def append_only_file(path, *lines, end=b""):
+    commands = [[word.encode() for word in line.split()] for line in lines]
+    path.write_bytes(b"".join(b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%s\r\n" % (len(word), word) for word in words)
+                              for words in commands) + end)  # fmt: skip
+    return path
+
+
+def scenario_an_append_only_file_and_keys_that_only_the_node_has(lab):
+    """a command of the file neither deletes nor reads a key that the source did not have"""
+    need_redis_py()
+    a = lab.node("a")
+    here = client(a.doors["resp"])
+    here.pipeline().set("mine", 1).sadd("my-set", "x").execute()
+    file = append_only_file(lab.path / "a.aof", "SET a 1", "DEL a mine", "SADD s y", "SUNIONSTORE u s my-set")
+    a.ok("import", file, "--strict")
+    check_equal((sorted(here.keys()), here.smembers("u")), ([b"mine", b"my-set", b"s", b"u"], {b"y"}), "keys")
+
+
+def scenario_an_append_only_file_that_ends_too_early(lab):
+    """everything before a damaged end is loaded, and a transaction without its EXEC is left out and named"""
+    need_redis_py()
+    a = lab.node("a")
+    here = client(a.doors["resp"])
+    soon = f"PEXPIREAT k {int(time.time() + 50) * 1000}"
+    done = a.kvctl("import", append_only_file(lab.path / "zeros.aof", "SET k 1", "SET l 2", end=bytes(4096)))
+    check_equal((done.returncode, here.mget("k", "l")), (1, [b"1", b"2"]), "the import of a file with zeros at its end")
+    done = a.kvctl("import", append_only_file(lab.path / "open.aof", "SET k 3", soon, "MULTI", "DEL k", "SET m 4"))
+    check_contains(done.stdout + done.stderr, "last transaction of a file, which has no EXEC", "the summary")
+    check_equal((here.mget("k", "m"), 0 < here.ttl("k") <= 50), ([b"3", None], True), "keys after an open transaction")
+
+
 def scenario_packed_files_and_append_only_files(lab):
     """dumps in .gz, .zst and from standard input, and append-only files of one piece and of several: the same keys"""
     need_redis_py()

@@ -17,6 +17,8 @@ using migration::KeyUse;
 
 constexpr std::size_t most_changes = 2000;  // of a batch
 constexpr std::uint32_t databases_of_redis = 16;
+// Turns the name of a key into one that no key has, and for which the user most likely has rights.
+constexpr std::string_view end_of_absent_key = "\x01(absent at the source)";
 
 std::size_t size_of(const std::vector<std::string>& words) {
   std::size_t size = 0;
@@ -171,15 +173,17 @@ bool ChangeApplier::add_plain(std::vector<std::string> words, bool is_filtered) 
     }
     uses = migration::uses_of_change(words, at_.db);
   }
-  // The last key first: RENAME must not lose its source if the destination cannot be read.
-  const bool is_read = expiries_.revives(words, uses, unix_ms()) &&
-                       std::all_of(uses.rbegin(), uses.rend(), [&](const KeyUse& use) {
-                         return read_after_expiry(use, words[use.word]);
-                       });
-  if (!is_read && !uses.empty()) {
+  if (!uses.empty() && !read_revived_keys(words, uses)) {
     send(std::move(words), uses);
   }
   return true;
+}
+
+// A file has all changes from the beginning. So the source lacked a key that the file has not
+// written yet. A key of that name is the node's own, and no change may read or delete it.
+bool ChangeApplier::is_own_key(const KeyUse& use, const std::string& key) const {
+  return options_.replaces && !use.is_pattern &&
+         !known_.contains(hash_of(*place_of(use, key), key));
 }
 
 // Names a change in a database that Redis clients do not have here.
@@ -246,17 +250,21 @@ bool ChangeApplier::keep_ready_keys(std::vector<std::string>& words,
 
 void ChangeApplier::send(std::vector<std::string> words, const std::vector<KeyUse>& uses) {
   for (const KeyUse& use : uses) {
-    if (!use.is_pattern) {
-      const std::uint8_t place = *place_of(use, words[use.word]);
-      know_key(place, words[use.word]);
+    std::string& key = words[use.word];
+    if ((use.kind == KeyUse::Kind::reads || use.kind == KeyUse::Kind::removes) &&
+        is_own_key(use, key)) {
+      key.append(end_of_absent_key);
+    } else if (!use.is_pattern) {
+      const std::uint8_t place = *place_of(use, key);
+      know_key(place, key);
       if (!ahead_.empty()) {
-        ahead_.erase(hash_of(place, words[use.word]));
+        ahead_.erase(hash_of(place, key));
       }
     }
   }
-  const std::uint8_t last_place = *place_of(uses.back(), words[uses.back().word]);
-  const std::string& last_key = words[uses.back().word];
   if (uses.size() == 2 && (uses.front().kind == KeyUse::Kind::moves || words.front() == "COPY")) {
+    const std::string& last_key = words[uses.back().word];
+    const std::uint8_t last_place = *place_of(uses.back(), last_key);
     const std::uint8_t first_place = *selection_.target(at_.db);
     if (first_place != last_place || words[1] != last_key) {
       send_delete(last_place, last_key);  // also if the source of the value was left out
@@ -381,29 +389,6 @@ void ChangeApplier::read_anew(const KeyUse& use, const std::string& key) {
   std::vector<std::string> words{"RESTORE", key};
   std::ranges::move((*value)->restore, std::back_inserter(words));
   send_restore(use.db, std::move(words));
-}
-
-// Unlike other reads, this one needs no option. So a user without the rights for it goes on:
-// then the result is false.
-bool ChangeApplier::read_after_expiry(const KeyUse& use, const std::string& key) {
-  const bool had_failed = failure_.has_value();
-  read_anew(use, key);
-  if (!had_failed && failure_ && failure_->what.contains("NOPERM")) {
-    failure_.reset();
-    left_out_.note(
-        "key that may have expired here before its new deadline arrived; to read it again, the "
-        "user needs the rights +select +dump +pttl +multi +exec",
-        key);
-    return false;
-  }
-  return true;
-}
-
-bool ChangeApplier::read_doubtful_keys() {
-  for (const auto& [db, key] : expiries_.take_doubtful()) {
-    (void)read_after_expiry({.db = db}, key);
-  }
-  return end_change() && flush(true);
 }
 
 std::expected<std::uint64_t, Failure> ChangeApplier::restore_deadlines() {

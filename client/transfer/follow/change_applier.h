@@ -76,6 +76,8 @@ class ChangeApplier {
   // Reads the mark that an earlier run left.
   [[nodiscard]] std::expected<std::optional<ChangeMark>, Error> mark();
   void begin(ChangeMark at);  // the next change is there
+  // For a run that goes on at the mark: the source has made the changes up to here before it began.
+  void set_backlog_end(std::uint64_t offset) { backlog_end_ = offset; }
   void set_stream(std::string id) { at_.stream = std::move(id); }
   // Call it before a full copy: without its end, no later run may go on at the mark.
   bool forget_mark();
@@ -92,6 +94,7 @@ class ChangeApplier {
     known_.clear();
     ahead_.clear();
     expiries_ = {};
+    backlog_end_ = 0;
   }
   bool delete_missing_keys();
   // Deletes the keys that came from this server, as far as the filter still counts them as its own.
@@ -147,7 +150,13 @@ class ChangeApplier {
   void send_effects(const std::vector<std::string>& words);
   void send_restore(std::uint32_t db, std::vector<std::string> words);
   void queue(std::uint32_t db, std::vector<std::string> words);
+  void ask_deadlines(const std::vector<std::string>& words,
+                     const std::vector<migration::KeyUse>& uses);
+  bool read_revived_keys(const std::vector<std::string>& words,
+                         const std::vector<migration::KeyUse>& uses);
+  [[nodiscard]] bool has_room_ahead();
   bool read_after_expiry(const migration::KeyUse& use, const std::string& key);
+  [[nodiscard]] bool is_own_key(const migration::KeyUse& use, const std::string& key) const;
   void send(std::vector<std::string> words, const std::vector<migration::KeyUse>& uses);
   void send_delete(std::uint8_t db, const std::string& key);
   // Where the key is here. nullopt: it is left out.
@@ -165,8 +174,9 @@ class ChangeApplier {
   Result<Reply> execute(const Units& units);
   void note_replies(const Units& units, const Reply& reply);
   bool settle();
-  bool apply_apart(Units units);
-  bool apply_alone(Unit unit);
+  bool apply_apart(Units units, const Error& refusal);
+  bool apply_alone(Unit unit, const Error& refusal);
+  bool leave_out(const Unit& unit, const Error& refusal);
   // Deletes the keys of the selection for which `is_gone` is true.
   bool delete_keys(std::uint8_t db, const std::function<bool(const std::string& key)>& is_gone);
   // Deletes the keys of a database or of all, or only those for which `is_chosen` is true.
@@ -182,6 +192,7 @@ class ChangeApplier {
   Client client_;
   ChangeMark at_;
   std::uint64_t change_offset_ = 0;  // of the first byte of the change that is being taken
+  std::uint64_t backlog_end_ = 0;    // 0: the run began with a full copy
   bool is_in_multi_ = false;
   bool is_resumable_ = true;
   FunctionLibraries libraries_;

@@ -17,19 +17,19 @@ namespace {
 
 constexpr std::int64_t mark_days = 7;
 
-// Turns a lone MSET into a SET for each key, so that a refused value costs only its own key.
-void split_mset(std::vector<Command>& commands) {
+// Halves a lone command, so that a value that is too large costs no other one. The keys of MSET may
+// also be refused for other reasons.
+void halve_command(std::vector<Command>& commands, const Error& refusal) {
   if (commands.size() != 1 || commands.front().code != CommandCode::redis ||
-      !commands.front().args.front().starts_with("MSET") || commands.front().args.size() < 5) {
+      (refusal.code != ErrorCode::too_large && commands.front().args.front() != "MSET")) {
     return;
   }
-  Command all = std::move(commands.front());
-  commands.clear();
-  for (std::size_t i = 1; i + 1 < all.args.size(); i += 2) {
+  if (auto halves = migration::halves_of_change(commands.front().args)) {
+    commands.front().args = std::move(halves->first);
     commands.push_back({.code = CommandCode::redis,
-                        .db = all.db,
+                        .db = commands.front().db,
                         .key = {},
-                        .args = {"SET", std::move(all.args[i]), std::move(all.args[i + 1])}});
+                        .args = std::move(halves->second)});
   }
 }
 
@@ -192,7 +192,7 @@ bool ChangeApplier::settle() {
   }
   if (reply) {
     note_replies(units, *reply);
-  } else if (!apply_apart(std::move(units))) {
+  } else if (!apply_apart(std::move(units), reply.error())) {
     return false;
   }
   applied_ = units_.empty() && unit_.commands.empty() ? std::max(end, at_.offset - 1) : end;
@@ -211,9 +211,9 @@ bool ChangeApplier::fail(const Error& error, const Units& units) {
 }
 
 // The node has refused a change because of its data. Halves the changes until it is found.
-bool ChangeApplier::apply_apart(Units units) {
+bool ChangeApplier::apply_apart(Units units, const Error& refusal) {
   if (units.size() == 1) {
-    return apply_alone(std::move(units.front()));
+    return apply_alone(std::move(units.front()), refusal);
   }
   const auto middle = units.begin() + static_cast<std::ptrdiff_t>(units.size() / 2);
   const Units halves[] = {Units(std::move_iterator(units.begin()), std::move_iterator(middle)),
@@ -223,7 +223,7 @@ bool ChangeApplier::apply_apart(Units units) {
     if (!reply && !is_about_data(reply.error())) {
       return fail(reply.error(), half);
     }
-    if (!reply && !apply_apart(half)) {
+    if (!reply && !apply_apart(half, reply.error())) {
       return false;
     }
   }
@@ -232,39 +232,44 @@ bool ChangeApplier::apply_apart(Units units) {
 
 // Redis applies the rest of a MULTI, too, if one of its commands fails. A MULTI may also have more
 // commands than the node takes at once.
-bool ChangeApplier::apply_alone(Unit unit) {
-  split_mset(unit.commands);
-  if (unit.commands.size() > 1) {
-    const auto middle =
-        unit.commands.begin() + static_cast<std::ptrdiff_t>(unit.commands.size() / 2);
-    Unit second{.commands = {std::move_iterator(middle), std::move_iterator(unit.commands.end())},
-                .after = unit.after};
-    unit.commands.erase(middle, unit.commands.end());
-    for (Unit* const half : {&unit, &second}) {
-      const auto reply = execute({*half});
-      if (!reply && !is_about_data(reply.error())) {
-        return fail(reply.error(), {*half});
-      }
-      if (!reply && !apply_alone(std::move(*half))) {
-        return false;
-      }
+bool ChangeApplier::apply_alone(Unit unit, const Error& refusal) {
+  halve_command(unit.commands, refusal);
+  if (unit.commands.size() == 1) {
+    return leave_out(unit, refusal);
+  }
+  const auto middle = unit.commands.begin() + static_cast<std::ptrdiff_t>(unit.commands.size() / 2);
+  Unit second{.commands = {std::move_iterator(middle), std::move_iterator(unit.commands.end())},
+              .after = unit.after};
+  unit.commands.erase(middle, unit.commands.end());
+  for (Unit* const half : {&unit, &second}) {
+    const auto reply = execute({*half});
+    if (!reply && !is_about_data(reply.error())) {
+      return fail(reply.error(), {*half});
     }
-    return true;
-  }
-  const auto reply = execute({unit});  // again, for the reason
-  if (!reply && !is_about_data(reply.error())) {
-    return fail(reply.error(), {unit});
-  }
-  if (!reply) {
-    const Command& command = unit.commands.front();
-    const bool is_change = command.code == CommandCode::redis;
-    const auto keys =
-        is_change ? migration::keys_of_change(command.args) : std::vector<std::size_t>();
-    left_out_.note(fmt::format("{}, refused by the node: {}",
-                               is_change ? command.args.front() : "DEL", reply.error().message),
-                   keys.empty() ? command.key : command.args[keys.front()]);
+    if (!reply && !apply_alone(std::move(*half), reply.error())) {
+      return false;
+    }
   }
   return true;
+}
+
+// Names the only command of the unit. The old value of a string goes, because the source has
+// replaced it.
+bool ChangeApplier::leave_out(const Unit& unit, const Error& refusal) {
+  const Command& command = unit.commands.front();
+  const bool is_change = command.code == CommandCode::redis;
+  const std::string name = is_change ? command.args.front() : "DEL";
+  const auto keys =
+      is_change ? migration::keys_of_change(command.args) : std::vector<std::size_t>();
+  const std::string& key = keys.empty() ? command.key : command.args[keys.front()];
+  left_out_.note(fmt::format("{}, refused by the node: {}", name, refusal.message), key);
+  if (name != "SET" && name != "MSET") {
+    return true;
+  }
+  const auto reply =
+      execute({{.commands = {{.code = CommandCode::del, .db = command.db, .key = key}},
+                .after = unit.after}});
+  return reply || is_about_data(reply.error()) || fail(reply.error(), {unit});
 }
 
 }  // namespace starling::cli

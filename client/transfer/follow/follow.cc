@@ -129,7 +129,8 @@ class Follower {
       ended = ended ? ended : server->load(false);
     }
     if (!ended) {
-      context_.tell(fmt::format("copied {} keys; following the changes", keys()));
+      context_.tell(keys() == 0 ? "following the changes"
+                                : fmt::format("copied {} keys; following the changes", keys()));
     }
     return ended;
   }

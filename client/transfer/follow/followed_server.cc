@@ -88,7 +88,8 @@ FollowedServer::Ended FollowedServer::start(bool is_fresh) {
                       context_.session.where());
     }
     if (*is_emptied) {
-      context_.tell("the keys of the last run were flushed here; copying everything again");
+      context_.tell(
+          "the keys of the last run were flushed here, or have expired; copying everything again");
     } else {
       mark = std::move(*found);
     }
@@ -111,12 +112,13 @@ FollowedServer::Ended FollowedServer::start(bool is_fresh) {
   if (auto taken = context_.lease.take(replica_->stream()); !taken) {  // the first copy begins one
     return taken.error();
   }
-  db_ = mark && !replica_->has_copy() ? mark->db : 0;
+  const bool goes_on = mark && !replica_->has_copy();
+  db_ = goes_on ? mark->db : 0;
+  applier_.set_backlog_end(goes_on ? head_at_start_ : 0);
   if (mark) {
-    context_.tell(replica_->has_copy()
-                      ? "the server has forgotten the changes since the last run; copying "
-                        "everything again. Keys that were deleted there meanwhile stay here"
-                      : "going on where the last run stood");
+    context_.tell(goes_on ? "going on where the last run stood"
+                          : "the server has forgotten the changes since the last run; copying "
+                            "everything again. Keys that were deleted there meanwhile stay here");
   }
   return std::nullopt;
 }
