@@ -148,14 +148,19 @@ ProcessUsage process_usage() {
   if (statm >> pages >> pages) {
     usage.resident_bytes = pages * static_cast<std::uint64_t>(sysconf(_SC_PAGESIZE));
   }
+  return usage;
+}
+
+FileUsage file_usage() {
+  FileUsage usage;
   std::error_code ignored;
   for (fs::directory_iterator it("/proc/self/fd", ignored), end; !ignored && it != end;
        it.increment(ignored)) {
-    ++usage.open_files;
+    ++usage.open;
   }
   rlimit limit{};
   if (getrlimit(RLIMIT_NOFILE, &limit) == 0) {
-    usage.max_open_files = limit.rlim_cur;
+    usage.most = limit.rlim_cur;
   }
   return usage;
 }

@@ -27,12 +27,17 @@ struct ProcessUsage {
   double thread_user_cpu_seconds = 0;
   std::uint64_t resident_bytes = 0;
   std::uint64_t peak_resident_bytes = 0;
-  std::uint64_t open_files = 0;
-  std::uint64_t max_open_files = 0;
 };
 [[nodiscard]] ProcessUsage process_usage();
 // The `cpu_seconds` of process_usage, for one system call.
 [[nodiscard]] double process_cpu_seconds();
+
+struct FileUsage {
+  std::uint64_t open = 0;  // descriptors
+  std::uint64_t most = 0;
+};
+// Takes a microsecond for each descriptor, so the strand must not call it.
+[[nodiscard]] FileUsage file_usage();
 
 struct DiskUsage {
   std::uint64_t total_bytes = 0;

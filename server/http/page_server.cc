@@ -205,6 +205,7 @@ Facts PageServer::facts() const {
   const auto uptime = std::chrono::steady_clock::now() - started_;
   return {.answer = parts_.board.get(),
           .process = process_usage(),
+          .files = file_usage(),
           .disk = disk_usage(parts_.data),
           .memory_limit_bytes = parts_.memory_limit_bytes,
           .uptime_seconds = std::chrono::duration<double>(uptime).count(),

@@ -20,6 +20,7 @@ struct Page {
 struct Facts {
   SnapshotBoard::Answer answer;
   ProcessUsage process;
+  FileUsage files;
   DiskUsage disk;
   std::uint64_t memory_limit_bytes = 0;  // --memory
   double uptime_seconds = 0;

@@ -79,8 +79,9 @@ TEST_CASE("a file is open to others if every user of the machine can read it") {
 TEST_CASE("this process has a size, files and a disk") {
   const ProcessUsage usage = process_usage();
   CHECK(usage.resident_bytes > 0);
-  CHECK(usage.open_files > 0);
-  CHECK(usage.max_open_files >= usage.open_files);
+  const FileUsage files = file_usage();
+  CHECK(files.open > 0);
+  CHECK(files.most >= files.open);
   CHECK(disk_usage("/").total_bytes > 0);
   CHECK(disk_usage("/does/not/exist").total_bytes == 0);
 }

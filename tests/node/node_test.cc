@@ -152,7 +152,7 @@ TEST_CASE("garbage at a door ends that connection only") {
 TEST_CASE("connections come and go without leaving files open") {
   const test::TempDir directory;
   RunningNode node(config_in(directory / "d"));
-  const auto before = process_usage().open_files;
+  const auto before = file_usage().open;
   for (int i = 0; i < 500; ++i) {
     RawSocket client(node.port("client"));
     if (i % 2 == 0) {
@@ -163,7 +163,7 @@ TEST_CASE("connections come and go without leaving files open") {
   bool all_closed = false;
   for (int i = 0; i < 100 && !all_closed; ++i) {
     std::this_thread::sleep_for(milliseconds(20));
-    all_closed = process_usage().open_files <= before;
+    all_closed = file_usage().open <= before;
   }
   CHECK(all_closed);
 }
