@@ -82,9 +82,8 @@ bool change_user(Call& call, std::string_view name, std::span<const std::string>
   std::string problem;
   const bool done = with_users(call, Access::write, [&](UserStore& store) {
     const auto versions = store.read();
-    const UserMap users = users_of(versions);
-    const auto known = users.find(name);
-    User user = known == users.end() ? User(std::string(name)) : known->second;
+    const auto known = user_of(versions, std::string(name));
+    User user = known.value_or(User(std::string(name)));
     const KeyOfPassword key_of = wanted.of(user);
     for (const std::string& rule : rules) {
       const bool is_plain = rule.starts_with('>') || rule.starts_with('<');
@@ -104,7 +103,7 @@ bool change_user(Call& call, std::string_view name, std::span<const std::string>
       return;
     }
     const auto texts = versions.find(name);
-    const bool is_same = known != users.end() && known->second.describe() == user.describe() &&
+    const bool is_same = known && known->describe() == user.describe() &&
                          (texts == versions.end() || texts->second.size() == 1);
     if (problem.empty() && !only_try && !is_same) {
       store.write(user);

@@ -38,20 +38,28 @@ void UserStore::put(std::string_view name, std::string text) {
 void UserStore::write(const User& user) { put(user.name, user.describe()); }
 void UserStore::remove(std::string_view name) { put(name, std::string(removed_user)); }
 
+std::optional<User> user_of(const UserStore::Versions& versions, const std::string& name) {
+  const auto found = versions.find(name);
+  if (found == versions.end() || found->second.empty() ||
+      std::ranges::find(found->second, removed_user) != found->second.end()) {
+    return name == "default" ? std::optional(User::usual_default()) : std::nullopt;
+  }
+  const std::vector<std::string>& texts = found->second;
+  User user = User::parse(name, texts.front());
+  for (std::size_t i = 1; i < texts.size(); ++i) {
+    user = User::common_part(user, User::parse(name, texts[i]));
+  }
+  return user;
+}
+
 UserMap users_of(const UserStore::Versions& versions) {
   UserMap users;
   for (const auto& [name, texts] : versions) {
-    if (texts.empty() || std::ranges::find(texts, removed_user) != texts.end()) {
-      continue;
+    if (auto user = user_of(versions, name)) {
+      users.emplace(name, std::move(*user));
     }
-    User user = User::parse(name, texts.front());
-    for (std::size_t i = 1; i < texts.size(); ++i) {
-      user = User::common_part(user, User::parse(name, texts[i]));
-    }
-    users.emplace(name, std::move(user));
   }
-  const User usual = User::usual_default();
-  users.emplace(usual.name, usual);
+  users.emplace("default", User::usual_default());
   return users;
 }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -32,8 +33,10 @@ class UserStore {
   replica::Transaction& tx_;
 };
 
+// The user that the texts make; nullopt if there is none. There is always a user `default`.
+[[nodiscard]] std::optional<User> user_of(const UserStore::Versions& versions,
+                                          const std::string& name);
 using UserMap = std::map<std::string, User, std::less<>>;
-// The users that the texts make. There is always a user `default`.
 [[nodiscard]] UserMap users_of(const UserStore::Versions& versions);
 
 }  // namespace starling::resp

@@ -1,5 +1,8 @@
 #include "server/resp/access/users.h"
 
+#include <algorithm>
+#include <iterator>
+#include <ranges>
 #include <utility>
 #include <vector>
 
@@ -12,7 +15,8 @@ Users::Users(Server& server, AccessTools* tools)
       keys_(tools),
       logins_(server, *this),
       default_(std::make_shared<const User>(User::usual_default())) {
-  users_.emplace(default_->name, default_);
+  stored_.emplace(default_->name, default_);
+  users_ = stored_;
 }
 
 Users::Shared Users::find(std::string_view name) const {
@@ -45,7 +49,7 @@ void Users::refresh() {
     }
     seen_writes_ = writes;
     has_changed = std::exchange(unreadable_, false) || texts != texts_;
-    texts_ = std::move(texts);
+    take_texts(std::move(texts));
   }
   const bool was_known = std::exchange(known_, replica.has_joined());
   if (has_changed || known_ != was_known) {
@@ -65,11 +69,24 @@ void Users::override_default(Shared user) {
   publish();
 }
 
+// Parses only the users whose texts have changed.
+void Users::take_texts(UserStore::Versions texts) {
+  const UserStore::Versions before = std::exchange(texts_, std::move(texts));
+  const auto parse = [this](const std::string& name) {
+    if (auto user = user_of(texts_, name)) {
+      stored_.insert_or_assign(name, std::make_shared<const User>(std::move(*user)));
+    } else {
+      stored_.erase(name);
+    }
+  };
+  UserStore::Versions differences;
+  std::ranges::set_symmetric_difference(before, texts_,
+                                        std::inserter(differences, differences.end()));
+  std::ranges::for_each(differences | std::views::keys, parse);
+}
+
 void Users::publish() {
-  ByName changed;
-  for (auto& [name, user] : users_of(texts_)) {
-    changed.emplace(name, std::make_shared<const User>(std::move(user)));
-  }
+  ByName changed = stored_;
   Shared& usual = changed.at("default");
   if (override_ || unreadable_) {
     usual = override_ ? override_ : std::make_shared<const User>("default");

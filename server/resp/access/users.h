@@ -59,6 +59,7 @@ class Users {
   [[nodiscard]] DenialLog& denials() { return denials_; }
 
  private:
+  void take_texts(UserStore::Versions texts);
   void publish();
   void tell_sessions();
 
@@ -67,7 +68,8 @@ class Users {
   Logins logins_;
   DenialLog denials_;
   UserStore::Versions texts_;
-  ByName users_;
+  ByName stored_;  // as `texts_` has them
+  ByName users_;   // the same, with the user `default` of this node
   Shared default_;
   Shared override_;
   std::optional<std::uint64_t> seen_writes_;    // WatchedKeys::internal_writes()
