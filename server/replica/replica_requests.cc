@@ -70,6 +70,11 @@ void Replica::Impl::wait(ClientRequest request, std::uint64_t until_us) {
 // Requests that wait run again in each tick, or are refused if they have waited too long.
 void Replica::Impl::retry_waiting(Now now) {
   runner_.end_stall(now);
+  if (const auto until_us = waiting_.blocked_until_us(group_->applied());
+      until_us > now.monotonic_us) {
+    pending_.wake_at(*until_us);
+    return;
+  }
   for (std::size_t left = waiting_.size(); left > 0; --left) {
     WaitingRequests::Waiting waiting = waiting_.take();
     const bool seen = waiting.request.request.token.leq(group_->applied());

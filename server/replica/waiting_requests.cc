@@ -1,5 +1,6 @@
 #include "server/replica/waiting_requests.h"
 
+#include <algorithm>
 #include <span>
 #include <string>
 #include <utility>
@@ -39,6 +40,17 @@ WaitingRequests::Waiting WaitingRequests::take() {
   Waiting first = std::move(waiting_.front());
   waiting_.pop_front();
   bytes_ -= bytes_waiting(first.request);
+  return first;
+}
+
+std::optional<std::uint64_t> WaitingRequests::blocked_until_us(const VersionVector& applied) const {
+  std::optional<std::uint64_t> first;
+  for (const Waiting& one : waiting_) {
+    if (one.request.request.token.leq(applied)) {
+      return std::nullopt;
+    }
+    first = std::min(first.value_or(one.until_us), one.until_us);
+  }
   return first;
 }
 

@@ -29,6 +29,8 @@ class WaitingRequests {
   [[nodiscard]] bool add(ClientRequest& request, std::uint64_t until_us);
   // Removes and returns the oldest request. Requires size() > 0.
   [[nodiscard]] Waiting take();
+  // The earliest deadline, if every request waits for writes that `applied` lacks. Else nullopt.
+  [[nodiscard]] std::optional<std::uint64_t> blocked_until_us(const VersionVector& applied) const;
   void forget(const std::set<RequestId>& ids);
 
   [[nodiscard]] std::size_t size() const { return waiting_.size(); }

@@ -26,6 +26,7 @@ void Server::leave(Session& session) {
   sessions_.erase(session.id());
   std::erase(outspoken_, &session);
   std::replace(waiting_.begin(), waiting_.end(), &session, static_cast<Session*>(nullptr));
+  std::erase(patient_, &session);
 }
 
 std::vector<Session*> Server::take_sessions_to_flush() {
@@ -56,13 +57,31 @@ void Server::look_at_members() {
   }
 }
 
-void Server::waits(Session& session) { waiting_.push_back(&session); }
+void Server::waits(Session& session) {
+  (session.is_patient() ? patient_ : waiting_).push_back(&session);
+}
 
 void Server::fetched(std::uint64_t session) {
   if (const auto found = sessions_.find(session); found != sessions_.end()) {
     waits(*found->second);
     backend_.want_tick(0);
   }
+}
+
+// Thousands of clients may wait for a member that is down. Their commands run again in rounds, with
+// a millisecond of rest for 64 of them, so that they take only a small part of the strand.
+void Server::wake_patient_sessions() {
+  if (patient_.empty()) {
+    return;
+  }
+  const std::uint64_t now_us = backend_.now().monotonic_us;
+  if (now_us < next_round_us_) {
+    backend_.wake_by(next_round_us_);
+    return;
+  }
+  next_round_us_ = now_us + patient_.size() / 64 * 1000;
+  waiting_.insert(waiting_.begin(), patient_.begin(), patient_.end());
+  patient_.clear();
 }
 
 // Each waiting session tries again once, in order of arrival. A session that must go on waiting
@@ -72,6 +91,7 @@ void Server::resume() {
   users_.refresh();
   users_.logins().go_on();
   waiters_.serve_all();
+  wake_patient_sessions();
   for (std::size_t left = waiting_.size(), i = 0; i < left && !backend_.tick_is_full(); ++i) {
     if (Session* session = std::exchange(waiting_[i], nullptr)) {
       session->resume();

@@ -138,6 +138,8 @@ class Server {
   std::uint64_t commands_processed = 0;
 
  private:
+  void wake_patient_sessions();
+
   Backend& backend_;
   Options options_;
   Registry registry_;
@@ -159,6 +161,8 @@ class Server {
   std::map<std::uint64_t, Session*> sessions_;
   std::vector<Session*> outspoken_;
   std::vector<Session*> waiting_;
+  std::vector<Session*> patient_;  // they wait, too (Session::is_patient)
+  std::uint64_t next_round_us_ = 0;
   std::vector<std::uint64_t> members_;  // that are connected and serve clients
   std::uint64_t member_changes_ = 0;
   std::uint64_t last_id_ = 0;

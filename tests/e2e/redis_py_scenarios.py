@@ -277,6 +277,23 @@ def scenario_publish_to_other_nodes(lab):
     eventually(hears_again, "who subscribes after a restart hears")
 
 
+def scenario_a_late_entry_among_many_streams(lab):
+    """a reader that blocks on 1,100 streams gets a late entry, although others read 25,000 streams meanwhile"""
+    a, b = lab.cluster("a", "b")
+    on_a, on_b = client_of(a), client_of(b)
+    reader = Connection(a.doors["resp"], 2)
+    with cut_off(b):
+        late = on_b.xadd("s", {"from": "b"})
+        time.sleep(0.01)  # IDs have milliseconds
+        last = on_a.xadd("s", {"from": "a"})
+        streams = [b"s", *(b"quiet:%d" % i for i in range(1100))]
+        reader.send([[b"XREAD", b"BLOCK", b"30000", b"STREAMS", *streams, *[last.encode()] * len(streams)]])
+        eventually(lambda: on_a.info("clients")["blocked_clients"] == 1, "the reader blocks")
+        for first in range(0, 25_000, 500):
+            on_a.xread({f"other:{i}": 0 for i in range(first, first + 500)})
+    check_equal(reader.read(), [[b"s", [[late.encode(), [b"from", b"b"]]]]], "the reply")
+
+
 def scenario_readers_of_a_stream(lab):
     """a client that follows a stream with XREAD gets the entries of all nodes, also those that arrive late"""
     a, b = lab.cluster("a", "b")

@@ -1,4 +1,7 @@
 // The order in which waiting clients get elements, as in Redis.
+#include <algorithm>
+#include <deque>
+#include <functional>
 #include <initializer_list>
 #include <memory>
 #include <string>
@@ -16,6 +19,23 @@ void write_elsewhere(TestServer& redis, std::string_view line) {
   session.received(request(words(line)));
   REQUIRE_FALSE(session.output().empty());
   redis.backend.end_tick();
+}
+
+std::deque<Guest> guests(TestServer& redis, int count, std::string_view line) {
+  std::deque<Guest> all;
+  for (int i = 0; i < count; ++i) {
+    all.emplace_back(redis).says(line);
+  }
+  return all;
+}
+
+// Each run of a command looks at the clock.
+std::uint64_t looks_at_the_clock(TestServer& redis, const std::function<void()>& work) {
+  const std::uint64_t before_us = redis.backend.time.monotonic_us;
+  redis.backend.us_per_look = 1;
+  work();
+  redis.backend.us_per_look = 0;
+  return redis.backend.time.monotonic_us - before_us;
 }
 
 TEST_SUITE("resp: clients that wait") {
@@ -131,6 +151,38 @@ TEST_SUITE("resp: clients that wait") {
       redis.server.resume();
     }
     CHECK(redis.backend.ticks_wanted == wanted);
+  }
+
+  TEST_CASE("a crowd that has waited long for other nodes does not run again in each tick") {
+    TestServer redis;
+    auto crowd = guests(redis, 640, "WAIT 1 1000");
+    redis.backend.idle_ms(200);
+    redis.server.resume();
+    redis.server.resume();
+    CHECK(looks_at_the_clock(redis, [&] { redis.server.resume(); }) < 10);
+    redis.backend.idle_ms(795);
+    redis.server.resume();
+    CHECK(crowd.front().has_heard().empty());
+    redis.backend.idle_ms(10);
+    redis.server.resume();
+    CHECK(std::ranges::all_of(crowd, [](Guest& one) { return one.has_heard() == "0"; }));
+  }
+
+  TEST_CASE("an entry is offered to the consumers of each group until one of them finds nothing") {
+    TestServer redis;
+    redis.ask("XGROUP CREATE s g $ MKSTREAM");
+    redis.ask("XGROUP CREATE s h $");
+    auto crowd = guests(redis, 500, "XREADGROUP GROUP g c COUNT 1 BLOCK 0 STREAMS s >");
+    auto others = guests(redis, 2, "XREADGROUP GROUP h c BLOCK 0 STREAMS s >");
+    for (const char* line : {"MULTI", "XADD s 1-0 f v", "XADD s 2-0 f v"}) {
+      redis.ask(line);
+    }
+    CHECK(looks_at_the_clock(redis, [&] { redis.ask("EXEC"); }) < 100);
+    CHECK(crowd[0].hears() == "[['s', [['1-0', ['f', 'v']]]]]");
+    CHECK(crowd[1].hears() == "[['s', [['2-0', ['f', 'v']]]]]");
+    CHECK(crowd[2].hears().empty());
+    CHECK(others[0].hears() == "[['s', [['1-0', ['f', 'v']], ['2-0', ['f', 'v']]]]]");
+    CHECK(others[1].hears().empty());
   }
 }
 

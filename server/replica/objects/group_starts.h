@@ -58,7 +58,7 @@ class GroupStarts {
                                             : clear();
     } else if (std::holds_alternative<Remove>(op.change)) {
       if (kind == CellKind::stream_state && op.key.cell.subkey().starts_with(group_prefix)) {
-        forget(op.key.object);
+        forget_group(op.key.object, op.key.cell.subkey().substr(1));
       }
     } else if (kind == CellKind::stream_entry) {
       came(op.key.object, stream_id(op.key.cell.subkey()));
@@ -83,7 +83,14 @@ class GroupStarts {
       keys_.erase(groups);
     }
   }
-
+  void forget_group(const ObjectKey& key, std::string_view group) {
+    if (const auto groups = keys_.find(key); groups != keys_.end()) {
+      count_ -= groups->second.erase(std::string(group));
+      if (groups->second.empty()) {
+        keys_.erase(groups);
+      }
+    }
+  }
   void forget_database(std::uint8_t db) {
     std::erase_if(keys_, [&](const auto& one) {
       count_ -= one.first.db == db ? one.second.size() : 0;

@@ -28,6 +28,7 @@ class BlockedKeys {
 
   void await(const ObjectKey& key) { awaited_.try_emplace(key); }
   void forget(const ObjectKey& key) { awaited_.erase(key); }
+  [[nodiscard]] bool is_awaited(const ObjectKey& key) const { return awaited_.contains(key); }
 
   void wrote(const Op& op, std::uint64_t node) {
     if (awaited_.empty()) {

@@ -5,12 +5,14 @@
 #include <cstdint>
 #include <deque>
 #include <unordered_map>
+#include <utility>
 #include <variant>
 #include <vector>
 
 #include "crdt/entry.h"
 #include "crdt/stream.h"
 #include "server/replica/base/object_key_hash.h"
+#include "server/replica/state_machine/blocked_keys.h"
 
 namespace starling::replica {
 
@@ -27,13 +29,19 @@ class StreamArrivals {
 
   // The number of the last arrival.
   [[nodiscard]] std::uint64_t last() const { return last_; }
-  // Keeps the arrivals of this stream from now on.
-  void follow(const ObjectKey& stream) {
-    constexpr std::size_t most_streams = 10'000;
-    if (streams_.size() >= most_streams && !streams_.contains(stream)) {
-      clear();
+  // Keeps the arrivals of this stream from now on: while a client waits for it, and until at least
+  // `recent_streams` others have been read.
+  static constexpr std::size_t recent_streams = 10'000;
+  void follow(const ObjectKey& stream, const BlockedKeys& blocked) {
+    Stream& followed = streams_[stream];
+    read_in_round_ += std::exchange(followed.round, round_) != round_ ? 1 : 0;
+    if (read_in_round_ == recent_streams) {
+      std::erase_if(streams_, [&](const auto& one) {
+        return one.second.round != round_ && !blocked.is_awaited(one.first);
+      });
+      ++round_;
+      read_in_round_ = 0;
     }
-    streams_.try_emplace(stream);
   }
   // `op`: of another node.
   void wrote(const Op& op) {
@@ -43,9 +51,10 @@ class StreamArrivals {
     }
     constexpr std::size_t most_each = 4096;
     if (const auto stream = streams_.find(op.key.object); stream != streams_.end()) {
-      stream->second.push_back({++last_, stream_id(op.key.cell.subkey())});
-      if (stream->second.size() > most_each) {
-        stream->second.pop_front();
+      std::deque<Arrival>& arrivals = stream->second.arrivals;
+      arrivals.push_back({++last_, stream_id(op.key.cell.subkey())});
+      if (arrivals.size() > most_each) {
+        arrivals.pop_front();
       }
     }
   }
@@ -53,9 +62,9 @@ class StreamArrivals {
   [[nodiscard]] std::vector<Arrival> since(const ObjectKey& stream, std::uint64_t number,
                                            const StreamId& most) const {
     std::vector<Arrival> found;
-    if (const auto arrivals = streams_.find(stream); arrivals != streams_.end()) {
-      for (auto one = arrivals->second.rbegin();
-           one != arrivals->second.rend() && one->number > number; ++one) {
+    if (const auto followed = streams_.find(stream); followed != streams_.end()) {
+      const std::deque<Arrival>& arrivals = followed->second.arrivals;
+      for (auto one = arrivals.rbegin(); one != arrivals.rend() && one->number > number; ++one) {
         if (one->id <= most) {
           found.push_back(*one);
         }
@@ -66,7 +75,13 @@ class StreamArrivals {
   void clear() { streams_.clear(); }
 
  private:
-  std::unordered_map<ObjectKey, std::deque<Arrival>, ObjectKeyHash> streams_;
+  struct Stream {
+    std::deque<Arrival> arrivals;
+    std::uint64_t round = 0;  // in which it was read last
+  };
+  std::unordered_map<ObjectKey, Stream, ObjectKeyHash> streams_;
+  std::uint64_t round_ = 1;  // ends when `recent_streams` streams have been read in it
+  std::size_t read_in_round_ = 0;
   std::uint64_t last_ = 0;
 };
 

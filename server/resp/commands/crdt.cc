@@ -95,7 +95,7 @@ void session(Call& call) {
     return;
   }
   call.server.backend().wake_by(deadline_us);
-  call.session.ask_again(Session::Awaits::node);
+  call.session.ask_again(Session::Awaits::token);
 }
 
 void status(Call& call) {

@@ -178,7 +178,7 @@ void xreadgroup(Call& call) {
     for (std::size_t i = 0; i < options->streams; ++i) {
       keys.push_back({call.db, call[options->keys + i]});
     }
-    wait_for_keys(call, keys, ObjectType::stream, *options->timeout_ms);
+    wait_for_keys(call, keys, ObjectType::stream, *options->timeout_ms, {.group = group_name});
   } else {
     call.reply.nil_array();
   }

@@ -401,9 +401,10 @@ void xread(Call& call) {
     }
   }
   if (call.may_wait && !call.tx->must_retry()) {
+    call.session.stream_readers.make_room();
     for (std::size_t i = 0; i < options->streams; ++i) {
       call.session.stream_readers.note(keys[i], readers[i]);
-      arrivals.follow(keys[i]);
+      arrivals.follow(keys[i], call.server.backend().replica().blocked_keys());
     }
   }
   if (!found.empty()) {
@@ -411,7 +412,8 @@ void xread(Call& call) {
   } else if (options->timeout_ms && call.may_wait) {
     std::vector<StreamId> after;
     std::ranges::transform(readers, std::back_inserter(after), &StreamReader::last);
-    wait_for_keys(call, keys, ObjectType::stream, *options->timeout_ms, std::move(after));
+    wait_for_keys(call, keys, ObjectType::stream, *options->timeout_ms,
+                  {.after = std::move(after)});
   } else {
     call.reply.nil_array();
   }

@@ -247,6 +247,12 @@ void Session::request(Args args) {
   answered(offset);
 }
 
+bool Session::is_patient() const {
+  constexpr std::uint64_t long_us = 100'000;
+  return !unanswered_.empty() && (is_open_ended(awaits_) || awaits_ == Awaits::token) &&
+         now_.monotonic_us >= asked_since_us_ + long_us;
+}
+
 bool Session::hang_up() {
   hung_up_ = true;
   return may_wait_for_ever();

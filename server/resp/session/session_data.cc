@@ -13,9 +13,13 @@ namespace {
 
 // True for commands such as BLPOP. XREAD and XREADGROUP wait only if the client asks for it.
 bool may_wait(const CommandFacts& facts, std::span<const std::string_view> args) {
-  return facts.has(flag::blocking) &&
-         (!facts.name.starts_with("xread") ||
-          std::ranges::any_of(args, [](std::string_view word) { return is_word(word, "BLOCK"); }));
+  const auto has = [&](std::string_view wanted) {
+    return std::ranges::any_of(args, [&](std::string_view word) { return is_word(word, wanted); });
+  };
+  if (!facts.has(flag::blocking) || !facts.name.starts_with("xread")) {
+    return facts.has(flag::blocking);
+  }
+  return has("BLOCK") && (facts.name == "xread" || has(">"));  // a history is answered at once
 }
 
 // False for commands that change something outside of their transaction, which would then happen

@@ -25,7 +25,7 @@ std::optional<std::int64_t> timeout_ms(const Call& call, std::size_t argument) {
 }
 
 void wait_for_keys(Call& call, const std::vector<ObjectKey>& keys, ObjectType type,
-                   std::int64_t timeout_ms, std::vector<StreamId> after) {
+                   std::int64_t timeout_ms, StreamWait streams) {
   Waiters& waiters = call.server.waiters();
   if (waiters.offered() == nullptr) {
     // A timeout that no clock will reach means for ever.
@@ -34,7 +34,7 @@ void wait_for_keys(Call& call, const std::vector<ObjectKey>& keys, ObjectType ty
     const std::uint64_t deadline_us = call.server.backend().now().monotonic_us +
                                       static_cast<std::uint64_t>(ends ? timeout_ms : 0) * 1000;
     waiters.wait(call.session, keys, type, ends ? std::optional(deadline_us) : std::nullopt,
-                 std::move(after));
+                 std::move(streams));
   }
   call.session.ask_again(Session::Awaits::element);
 }

@@ -29,10 +29,10 @@ struct Taking {
 // Takes from the first key that has an element. A client that already waits takes from the key that
 // it is offered, as in Redis.
 void take_or_wait(Call& call, const Taking& taking);
-// Lets the client wait until one of the keys may have something for it. 0 ms: for ever. `after`:
-// for XREAD, the ID behind which it reads each key. Does nothing if the client waits already.
+// Lets the client wait until one of the keys may have something for it. 0 ms: for ever. Does
+// nothing if the client waits already.
 void wait_for_keys(Call& call, const std::vector<ObjectKey>& keys, ObjectType type,
-                   std::int64_t timeout_ms, std::vector<StreamId> after = {});
+                   std::int64_t timeout_ms, StreamWait streams = {});
 // Reads a timeout in seconds. If it is invalid, answers the error and returns nullopt.
 [[nodiscard]] std::optional<std::int64_t> timeout_ms(const Call& call, std::size_t argument);
 

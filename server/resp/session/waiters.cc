@@ -29,7 +29,7 @@ std::uint64_t weight(const std::string& name, std::uint64_t node) {
 // ---------------------------------------------------------------- waiting clients
 
 void Waiters::wait(Session& session, const std::vector<ObjectKey>& keys, ObjectType type,
-                   std::optional<std::uint64_t> deadline_us, std::vector<StreamId> after) {
+                   std::optional<std::uint64_t> deadline_us, StreamWait streams) {
   const Ticket ticket = ++last_;
   tickets_[&session] = ticket;
   for (const ObjectKey& key : keys) {
@@ -40,7 +40,7 @@ void Waiters::wait(Session& session, const std::vector<ObjectKey>& keys, ObjectT
     deadlines_.emplace(*deadline_us, ticket);
     backend_.wake_by(*deadline_us);
   }
-  waits_.emplace(ticket, Wait{&session, keys, type, deadline_us, std::move(after)});
+  waits_.emplace(ticket, Wait{&session, keys, type, deadline_us, std::move(streams)});
 }
 
 void Waiters::leave(const Session& session) {
@@ -139,23 +139,31 @@ std::optional<Waiters::Ticket> Waiters::next_in_line(const ObjectKey& name, Obje
 
 // Offers the key to one client after the other, until nothing is left. A client that cannot take an
 // element now keeps its place and is skipped. Readers of a stream take nothing away, and each reads
-// from an ID of its own.
+// from an ID of its own. If one consumer of a group finds nothing, the others will not either.
 bool Waiters::offer(const ObjectKey& name) {
   if (!backend_.replica().locks().allows(name.key, replica::KeyLocks::Use::write)) {
     hold_up(name);  // the lock stops all clients in line
     return true;
   }
   for (const ObjectType type : {ObjectType::list, ObjectType::sorted_set, ObjectType::stream}) {
+    std::set<std::string> dry_groups;
     auto next = next_in_line(name, type, 0);
     for (; next; next = next_in_line(name, type, *next)) {
+      if (const auto& group = waits_.at(*next).streams.group;
+          group && dry_groups.contains(*group)) {
+        continue;
+      }
       offered_ = &name;
       const Session::Awaits awaits = waits_.at(*next).session->take_offered();
       offered_ = nullptr;
       if (awaits == Session::Awaits::element) {
-        if (type == ObjectType::stream) {
-          continue;
+        if (type != ObjectType::stream) {
+          break;
         }
-        break;
+        if (const auto& group = waits_.at(*next).streams.group) {
+          dry_groups.insert(*group);
+        }
+        continue;
       }
       if (awaits != Session::Awaits::nothing) {
         hold_up(name);

@@ -33,6 +33,12 @@ struct Offered {
   std::string share{};  // all elements of a share belong to the same node; empty: the name
 };
 
+// The position of a client that waits for entries of streams.
+struct StreamWait {
+  std::vector<StreamId> after{};       // XREAD: the ID behind which it reads each key
+  std::optional<std::string> group{};  // XREADGROUP
+};
+
 // Keeps the clients that wait for elements. A client enters when its command finds nothing to take,
 // and leaves when it is answered or gone. A key becomes ready when it may have an element: after a
 // write of any node, after a state transfer, or when a client could not take an element before and
@@ -50,10 +56,10 @@ class Waiters {
   explicit Waiters(Backend& backend) : backend_(backend) {}
 
   void wait(Session& session, const std::vector<ObjectKey>& keys, ObjectType type,
-            std::optional<std::uint64_t> deadline_us, std::vector<StreamId> after = {});
+            std::optional<std::uint64_t> deadline_us, StreamWait streams = {});
   // The IDs that the waiting client gave to `wait`: `$` means the last ID at that time.
   [[nodiscard]] const std::vector<StreamId>& after(const Session& session) const {
-    return waits_.at(tickets_.at(&session)).after;
+    return waits_.at(tickets_.at(&session)).streams.after;
   }
   // The session is answered or gone.
   void leave(const Session& session);
@@ -102,7 +108,7 @@ class Waiters {
     std::vector<ObjectKey> keys;
     ObjectType type = ObjectType::none;
     std::optional<std::uint64_t> deadline_us;
-    std::vector<StreamId> after;
+    StreamWait streams;
   };
   struct Key {
     std::map<ObjectType, std::set<Ticket>> waiting;

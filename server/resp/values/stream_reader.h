@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <utility>
 
 #include "crdt/cell_key.h"
 #include "crdt/stream.h"
@@ -25,22 +26,31 @@ class StreamReaders {
   // number, for a client that does not go on where this connection has stopped.
   [[nodiscard]] StreamReader find(const ObjectKey& stream, const StreamId& after,
                                   std::uint64_t arrivals) const {
-    const auto known = readers_.find(stream);
-    return known != readers_.end() &&
-                   (known->second.answered == after || known->second.last == after)
-               ? known->second
-               : StreamReader{after, after, arrivals};
+    for (const Readers* readers : {&newer_, &older_}) {
+      if (const auto known = readers->find(stream); known != readers->end()) {
+        const StreamReader& reader = known->second;
+        return reader.answered == after || reader.last == after
+                   ? reader
+                   : StreamReader{after, after, arrivals};
+      }
+    }
+    return {after, after, arrivals};
+  }
+  // Call it before the notes of a command. It keeps those of the last 1,000 streams at least.
+  void make_room() {
+    constexpr std::size_t recent_streams = 1000;
+    if (newer_.size() >= recent_streams) {
+      older_ = std::exchange(newer_, {});
+    }
   }
   void note(const ObjectKey& stream, const StreamReader& reader) {
-    constexpr std::size_t most = 1000;
-    if (readers_.size() >= most && !readers_.contains(stream)) {
-      readers_.clear();
-    }
-    readers_.insert_or_assign(stream, reader);
+    newer_.insert_or_assign(stream, reader);
   }
 
  private:
-  std::map<ObjectKey, StreamReader> readers_;
+  using Readers = std::map<ObjectKey, StreamReader>;
+  Readers newer_;
+  Readers older_;
 };
 
 }  // namespace starling::resp

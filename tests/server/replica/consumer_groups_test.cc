@@ -165,6 +165,14 @@ TEST_CASE("a group does not pass over the entries that it has delivered or skipp
   CHECK(steps_of_read(a) <= 16);
   a.work([](Transaction& tx) { tx.kill_all(ScopeLevel::database, 1); });
   CHECK(steps_of_read(a) <= 16);
+  for (const bool creates : {true, false}) {
+    a.work([&](Transaction& tx) {
+      Object object(tx, shared_stream);
+      ConsumerGroup other(object, "other");
+      creates ? other.create({}, 0) : other.destroy();
+    });
+  }
+  CHECK(steps_of_read(a) <= 16);
   a.restart();
   CHECK(steps_of_read(a) >= 200);
 }

@@ -40,6 +40,21 @@ TEST_CASE("requests wait in the order in which they came, as many as there is ro
   CHECK(waiting.bytes() == 0);
 }
 
+TEST_CASE("requests are blocked until their first deadline if all of them wait for writes") {
+  const Origin writer{.node = 7};
+  WaitingRequests waiting(10'000);
+  for (const std::uint64_t n : {5u, 3u}) {
+    ClientRequest request = waiting_write(n, 1);
+    request.request.token.advance({writer, n});
+    REQUIRE(waiting.add(request, n * 100));
+  }
+  VersionVector applied;
+  applied.advance({writer, 2});
+  CHECK(waiting.blocked_until_us(applied) == 300);
+  applied.advance({writer, 3});
+  CHECK_FALSE(waiting.blocked_until_us(applied));
+}
+
 TEST_CASE("a request that is larger than the room for all waits alone") {
   WaitingRequests waiting(10'000);
   CHECK(add_write(waiting, 1, 20'000));
