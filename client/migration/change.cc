@@ -183,4 +183,24 @@ std::vector<KeyUse> uses_of_change(const std::vector<std::string>& words, std::u
   return uses;
 }
 
+std::vector<KeyName> keys_with_needed_values(std::span<const std::vector<std::string>> commands,
+                                             std::uint32_t db) {
+  std::vector<KeyName> keys;
+  for (const std::vector<std::string>& words : commands) {
+    const ChangeKind kind = kind_of_change(words);
+    if (kind == ChangeKind::select) {
+      db = database(words.back());
+    }
+    for (const KeyUse& use :
+         kind == ChangeKind::data ? uses_of_change(words, db) : std::vector<KeyUse>()) {
+      if (use.needs_value() && !use.is_pattern) {
+        keys.push_back({use.db, words[use.word]});
+      }
+    }
+  }
+  std::ranges::sort(keys);
+  keys.erase(std::ranges::unique(keys).begin(), keys.end());
+  return keys;
+}
+
 }  // namespace starling::migration

@@ -4,6 +4,7 @@
 #include <compare>
 #include <cstddef>
 #include <cstdint>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -54,5 +55,8 @@ struct KeyUse {
 // `db`: the selected database. MOVE and COPY may name another one.
 [[nodiscard]] std::vector<KeyUse> uses_of_change(const std::vector<std::string>& words,
                                                  std::uint32_t db);
+// The keys whose old values these commands need, each once. `db`: selected before the first one.
+[[nodiscard]] std::vector<KeyName> keys_with_needed_values(
+    std::span<const std::vector<std::string>> commands, std::uint32_t db);
 
 }  // namespace starling::migration

@@ -10,12 +10,6 @@
 namespace starling::migration {
 namespace {
 
-// The node applies a change a little later than the import reads it.
-bool is_due(std::int64_t deadline, std::int64_t now_ms) {
-  constexpr std::int64_t delay_ms = 250;
-  return deadline > 0 && deadline <= now_ms + delay_ms;
-}
-
 std::uint64_t hash_of_name(const std::string& key) { return std::hash<std::string>()(key); }
 
 // The places of the fields whose old value or deadline a change needs.
@@ -37,6 +31,11 @@ bool extends_life(const Words& words, std::int64_t now_ms) {
 
 }  // namespace
 
+bool is_due(std::int64_t deadline, std::int64_t now_ms) {
+  constexpr std::int64_t delay_ms = 250;
+  return deadline > 0 && deadline <= now_ms + delay_ms;
+}
+
 const EarlyExpiries::Deadlines* EarlyExpiries::find(std::uint32_t db,
                                                     const std::string& key) const {
   const auto keys = deadlines_.find(db);
@@ -56,9 +55,11 @@ void EarlyExpiries::note(const RedisPart& part) {
   }
   Deadlines& deadlines = deadlines_[part.db][hash_of_name(part.key)];
   deadlines.of_key = part.expires_at_ms.value_or(0);
+  note_first(deadlines.of_key);
   for (std::size_t i = 0; i < part.field_deadlines.size(); ++i) {
     if (part.field_deadlines[i] > 0) {
       deadlines.of_fields[part.items[2 * i]] = part.field_deadlines[i];
+      note_first(part.field_deadlines[i]);
     }
   }
 }
@@ -98,7 +99,7 @@ bool EarlyExpiries::revives(const Words& words, const std::vector<KeyUse>& uses,
 void EarlyExpiries::inherit(const KeyName& key, std::int64_t pexpiretime) {
   Deadlines& deadlines = deadlines_[key.db][hash_of_name(key.key)];
   deadlines.of_key = std::max<std::int64_t>(pexpiretime, 0);
-  deadlines.past = pexpiretime == -2 ? Past::key_is_missing : Past::fields_are_unknown;
+  deadlines.past = pexpiretime == no_such_key ? Past::key_is_missing : Past::fields_are_unknown;
 }
 
 // A missing key that is only the destination of a command, as of LMOVE, has nothing to pass on.
@@ -145,6 +146,7 @@ void EarlyExpiries::note_deadlines(const Words& words, std::uint32_t db) {
   }
   Deadlines& deadlines = deadlines_[db][hash_of_name(words[1])];
   const std::int64_t at = found.deadline ? integer_in(words[*found.deadline]) : 0;
+  note_first(at);
   const std::string_view command = words.front();
   if (command == "PERSIST" || (found.deadline && found.fields.empty())) {
     deadlines.of_key = at;
@@ -157,6 +159,12 @@ void EarlyExpiries::note_deadlines(const Words& words, std::uint32_t db) {
     for (std::size_t i = 2; i < words.size(); i += command == "HDEL" ? 1 : 2) {
       deadlines.of_fields.erase(words[i]);
     }
+  }
+}
+
+void EarlyExpiries::note_first(std::int64_t deadline) {
+  if (deadline > 0) {
+    first_deadline_ = std::min(first_deadline_, deadline);
   }
 }
 

@@ -13,6 +13,9 @@
 
 namespace starling::migration {
 
+// True if the deadline may have come when the node applies a change that the import reads now.
+[[nodiscard]] bool is_due(std::int64_t deadline, std::int64_t now_ms);
+
 // A node expires keys and fields by its own clock, while an import may be minutes behind the
 // source. A change that meets an expired key makes the key doubtful. The source then either deletes
 // the key, which ends the doubt, or lets it live, and the import has to read its value anew.
@@ -25,18 +28,25 @@ class EarlyExpiries {
   // True if the change lets a value live on that may be gone at the node.
   [[nodiscard]] bool revives(const Words& words, const std::vector<KeyUse>& uses,
                              std::int64_t now_ms) const;
-  // Notes a key that an earlier run may have written. `pexpiretime`: the answer of the node to that
-  // command. A missing key may be new, or may have expired, and so may any field of a hash.
+  // The earliest deadline that the node has got, in Unix ms.
+  [[nodiscard]] std::int64_t first_deadline() const { return first_deadline_; }
+
+  // -- a resumed run, which has not seen the deadlines of earlier runs --
+  // Notes the answer of the node to PEXPIRETIME for a key that an earlier run may have written.
+  static constexpr std::int64_t no_such_key = -2;
   void inherit(const KeyName& key, std::int64_t pexpiretime);
-  // Like `revives`, for these keys and fields.
+  // True if the change lets an inherited value live on that may have expired: a key that the node
+  // lacks, or any field of a hash. Such a key or field may also be new.
   [[nodiscard]] bool may_revive_inherited(const Words& words, const std::vector<KeyUse>& uses,
                                           std::int64_t now_ms) const;
+
   void forget(const KeyName& key);
   void forget_database(std::uint32_t db);
   // Returns the doubtful keys, and ends the doubt.
   [[nodiscard]] std::vector<KeyName> take_doubtful();
 
  private:
+  // How much this run knows about the key before its first change.
   enum class Past : std::uint8_t { known, fields_are_unknown, key_is_missing };
   struct Deadlines {
     std::int64_t of_key = 0;  // Unix ms; 0: none
@@ -46,10 +56,12 @@ class EarlyExpiries {
   [[nodiscard]] const Deadlines* find(std::uint32_t db, const std::string& key) const;
   [[nodiscard]] bool is_doubtful(const Words& words, const KeyUse& use, std::int64_t now_ms) const;
   void note_deadlines(const Words& words, std::uint32_t db);
+  void note_first(std::int64_t deadline);
 
   // By database and the hash of the key. Only keys that have deadlines, or are inherited, are here.
   std::map<std::uint32_t, std::unordered_map<std::uint64_t, Deadlines>> deadlines_;
   std::map<std::uint32_t, std::unordered_map<std::uint64_t, std::string>> doubtful_;
+  std::int64_t first_deadline_ = INT64_MAX;
 };
 
 }  // namespace starling::migration

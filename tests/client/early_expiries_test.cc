@@ -77,6 +77,10 @@ TEST_CASE("a key of an earlier run may have expired if the node lacks it, and so
   CHECK_FALSE(may_revive({"RPOPLPUSH", "lasting", "missing"}));
   CHECK_FALSE(may_revive({"PEXPIREAT", "lasting", "9000"}));
   CHECK(import.expiries.take_doubtful().empty());
+  CHECK(keys_with_needed_values(
+            std::vector<Words>{
+                {"SET", "a", "1"}, {"incr", "b"}, {"SELECT", "3"}, {"INCR", "b"}, {"INCR", "b"}},
+            0) == std::vector<KeyName>{{0, "b"}, {3, "b"}});
   import.apply({"SET", "missing", "1"});
   CHECK_FALSE(may_revive({"PEXPIREAT", "missing", "9000"}));
 }

@@ -408,23 +408,42 @@ def scenario_keys_that_were_flushed_between_two_runs(lab):
 def scenario_keys_that_expire_between_two_runs(lab):
     """a key that has expired here, and has got a write and a later deadline at the source, comes back with its whole value"""
     need_redis_py()
-    a = lab.node("a")
+    a = lab.node("a", "--max-value", "16KiB")  # too little for a mark that lists the new keys
     here = client(a.doors["resp"])
     with source() as redis:
         there = client(redis.address)
         there.pipeline().hset("session", "user", "ada").incr("hits", 41).rpush("log", "a").incr("shared").execute()
         follower = Follower(lab, a, redis.address)
         follower.await_line("caught up")
+        there.pipeline().expire("session", 3).expire("hits", 3).expire("log", 3).execute()
         follower.finish()
-        for key in ("session", "hits", "log"):
-            here.pexpire(key, 1)
         here.incr("shared", 10)
-        there.pipeline().hset("session", "seen", "now").incr("hits").rpush("log", "b").incr("shared").incr("new").execute()
-        for key in there.keys():
-            there.expire(key, 9999)
+        with there.pipeline(transaction=False) as pipe:
+            pipe.hset("session", "seen", "now").incr("hits").rpush("log", "b").incr("shared")
+            for key in ("session", "hits", "log", "shared"):
+                pipe.expire(key, 9999)
+            for i in range(1500):
+                pipe.incr(f"new:{i}").expire(f"new:{i}", 9999)
+            if pipe.execute()[1] != 42:
+                raise TooLate("the first deadline was over before the source had extended it")
         eventually(lambda: here.keys() == [b"shared"], "the keys expire here")
         a.ok("import", "--from-redis", redis.address, "--follow", "--until-caught-up", "--strict")
         check_equal(differences(contents_of(here), contents_of(there)), {b"shared": ((b"12", True), (b"2", True))}, "differences")
+
+
+def scenario_a_resumed_run_before_any_deadline(lab):
+    """while no key can have expired here, a resumed run reads no key from the source, and needs no rights for that"""
+    need_redis_py()
+    a = lab.node("a")
+    with source() as redis:
+        there = client(redis.address)
+        there.execute_command("ACL SETUSER mover on >secret +psync +replconf +info +ping")
+        there.set("old", 1, ex=9999)
+        follow = ["import", "--from-redis", f"redis://mover:secret@{redis.address}", "--follow", "--until-caught-up", "--strict"]
+        a.ok(*follow)
+        there.pipeline().incr("new").expire("new", 9999).execute()
+        a.ok(*follow)
+        check_equal(differences(contents(a.doors["resp"]), contents_of(there)), {}, "differences")
 
 
 def scenario_conditions_that_the_source_has_checked(lab):

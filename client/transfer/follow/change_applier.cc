@@ -18,6 +18,7 @@ using migration::KeyUse;
 constexpr std::size_t most_changes = 2000;  // of a batch
 constexpr std::uint32_t databases_of_redis = 16;
 // Turns the name of a key into one that no key has, and for which the user most likely has rights.
+// Example: `DEL a mine` becomes `DEL a "mine\x01(absent at the source)"`.
 constexpr std::string_view end_of_absent_key = "\x01(absent at the source)";
 
 std::size_t size_of(const std::vector<std::string>& words) {
@@ -180,7 +181,7 @@ bool ChangeApplier::add_plain(std::vector<std::string> words, bool is_filtered) 
 }
 
 // A file has all changes from the beginning. So the source lacked a key that the file has not
-// written yet. A key of that name is the node's own, and no change may read or delete it.
+// written yet. A key of that name is the node's own, and only a pattern of SORT may read it.
 bool ChangeApplier::is_own_key(const KeyUse& use, const std::string& key) const {
   return options_.replaces && !use.is_pattern &&
          !known_.contains(hash_of(*place_of(use, key), key));

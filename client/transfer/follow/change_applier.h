@@ -9,6 +9,7 @@
 #include <limits>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <unordered_map>
 #include <unordered_set>
@@ -76,7 +77,7 @@ class ChangeApplier {
   // Reads the mark that an earlier run left.
   [[nodiscard]] std::expected<std::optional<ChangeMark>, Error> mark();
   void begin(ChangeMark at);  // the next change is there
-  // For a run that goes on at the mark: the source has made the changes up to here before it began.
+  // For a resumed run: the source has made the changes up to here before it began.
   void set_backlog_end(std::uint64_t offset) { backlog_end_ = offset; }
   void set_stream(std::string id) { at_.stream = std::move(id); }
   // Call it before a full copy: without its end, no later run may go on at the mark.
@@ -95,11 +96,15 @@ class ChangeApplier {
     ahead_.clear();
     expiries_ = {};
     backlog_end_ = 0;
+    first_old_deadline_ = INT64_MAX;
   }
   bool delete_missing_keys();
   // Deletes the keys that came from this server, as far as the filter still counts them as its own.
   bool delete_own_keys(std::optional<std::uint32_t> db = std::nullopt);
 
+  // Call it before `take` of these changes. A resumed run asks the node for the deadlines of their
+  // keys, if a key of an earlier run may have expired.
+  void ask_deadlines(std::span<const migration::Words> changes);
   // `end`: the offset behind the change. False if the applier has failed.
   bool take(std::vector<std::string> words, std::uint64_t end);
   // Takes a change that the server has sent earlier. The filter does not see it.
@@ -150,11 +155,9 @@ class ChangeApplier {
   void send_effects(const std::vector<std::string>& words);
   void send_restore(std::uint32_t db, std::vector<std::string> words);
   void queue(std::uint32_t db, std::vector<std::string> words);
-  void ask_deadlines(const std::vector<std::string>& words,
-                     const std::vector<migration::KeyUse>& uses);
+  [[nodiscard]] bool is_in_backlog() const;
   bool read_revived_keys(const std::vector<std::string>& words,
                          const std::vector<migration::KeyUse>& uses);
-  [[nodiscard]] bool has_room_ahead();
   bool read_after_expiry(const migration::KeyUse& use, const std::string& key);
   [[nodiscard]] bool is_own_key(const migration::KeyUse& use, const std::string& key) const;
   void send(std::vector<std::string> words, const std::vector<migration::KeyUse>& uses);
@@ -170,6 +173,7 @@ class ChangeApplier {
   void read_anew(const migration::KeyUse& use, const std::string& key);
   void know_key(std::uint8_t db, const std::string& key);
   void end_unit();
+  [[nodiscard]] std::string mark_text(const ChangeMark& at) const;
   [[nodiscard]] std::vector<Command> request(const Units& units) const;
   Result<Reply> execute(const Units& units);
   void note_replies(const Units& units, const Reply& reply);
@@ -193,6 +197,8 @@ class ChangeApplier {
   ChangeMark at_;
   std::uint64_t change_offset_ = 0;  // of the first byte of the change that is being taken
   std::uint64_t backlog_end_ = 0;    // 0: the run began with a full copy
+  std::int64_t first_old_deadline_ = INT64_MAX;  // of earlier runs, in Unix ms
+  bool lists_keys_ahead_ = true;  // in the mark; false: the node takes no value of that size
   bool is_in_multi_ = false;
   bool is_resumable_ = true;
   FunctionLibraries libraries_;

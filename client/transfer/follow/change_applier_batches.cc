@@ -48,11 +48,16 @@ std::expected<std::optional<ChangeMark>, Error> ChangeApplier::mark() {
   if (!(words >> mark.stream >> mark.offset >> mark.db)) {
     return std::nullopt;
   }
-  std::string databases;
-  words >> databases;  // "0,3"
-  std::istringstream numbers(databases);
+  std::string facts;
+  words >> facts;
+  std::istringstream numbers(facts);
+  first_old_deadline_ = 0;
   for (std::string number; std::getline(numbers, number, ',');) {
-    filled_.insert(static_cast<std::uint8_t>(std::strtoul(number.c_str(), nullptr, 10)));
+    if (number.starts_with('@')) {
+      first_old_deadline_ = migration::integer_in(number.substr(1));
+    } else {
+      filled_.insert(static_cast<std::uint8_t>(migration::integer_in(number)));
+    }
   }
   std::uint64_t name = 0;
   Ahead ahead;
@@ -91,6 +96,27 @@ std::expected<bool, Error> ChangeApplier::is_emptied() {
   return !filled_.empty();
 }
 
+// The stream, the offset, the selected database; the databases with keys and the earliest deadline;
+// for each key that is ahead its hash and the last change that it contains. Example:
+//   8c2f…e1 5120 0 0,3,@1790000000000 7712094 5377
+// No server goes on with the stream "none".
+std::string ChangeApplier::mark_text(const ChangeMark& at) const {
+  bool is_resumable = is_resumable_;
+  std::string keys;
+  for (const auto& [name, ahead] : ahead_) {
+    if (ahead.since < at.offset && ahead.until >= at.offset) {
+      if (!lists_keys_ahead_) {
+        is_resumable = false;
+        break;
+      }
+      keys += fmt::format(" {} {}", name, ahead.until);
+    }
+  }
+  return fmt::format("{} {} {} {},@{}{}", is_resumable ? at.stream : "none", at.offset, at.db,
+                     fmt::join(filled_, ","),
+                     std::min(first_old_deadline_, expiries_.first_deadline()), keys);
+}
+
 // The changes, and then the mark, which vanishes by itself when it is too old to be of use.
 std::vector<Command> ChangeApplier::request(const Units& units) const {
   std::vector<Command> commands;
@@ -98,19 +124,10 @@ std::vector<Command> ChangeApplier::request(const Units& units) const {
     commands.insert(commands.end(), unit.commands.begin(), unit.commands.end());
   }
   if (!options_.mark_key.empty()) {
-    const ChangeMark& at = units.back().after;
-    const std::string stream = is_resumable_ ? at.stream : "none";  // no server goes on with that
-    std::string text =
-        fmt::format("{} {} {} {},", stream, at.offset, at.db, fmt::join(filled_, ","));
-    for (const auto& [name, ahead] : ahead_) {
-      if (ahead.since < at.offset && ahead.until >= at.offset) {
-        text += fmt::format(" {} {}", name, ahead.until);
-      }
-    }
     commands.push_back({.code = CommandCode::set,
                         .db = follow_notes_db,
                         .key = options_.mark_key,
-                        .args = {std::move(text)}});
+                        .args = {mark_text(units.back().after)}});
     commands.push_back({.code = CommandCode::expire,
                         .db = follow_notes_db,
                         .key = options_.mark_key,
@@ -167,7 +184,8 @@ void ChangeApplier::note_replies(const Units& units, const Reply& reply) {
       if (has_answer(*command, *value, "COPY", ":0\r\n")) {
         left_out_.note("copy of a key that is not here", words[2]);
       } else if (has_answer(*command, *value, "PEXPIREAT", ":0\r\n") && words.size() == 3 &&
-                 migration::integer_in(words[2]) > unix_ms()) {
+                 !migration::is_due(std::max<std::int64_t>(migration::integer_in(words[2]), 1),
+                                    unix_ms())) {
         left_out_.note("deadline of a key that is not here: it was left out, or expired here first",
                        words[1]);
       } else if (has_answer(*command, *value, "XCLAIM", "*0\r\n") &&
@@ -184,8 +202,12 @@ bool ChangeApplier::settle() {
   if (!reply_.valid()) {
     return !failure_;
   }
-  const auto reply = await_reply(std::move(reply_), options_.is_stopped);
+  auto reply = await_reply(std::move(reply_), options_.is_stopped);
   Units units = std::exchange(under_way_, {});
+  if (!reply && reply.error().code == ErrorCode::too_large && !options_.mark_key.empty() &&
+      !ahead_.empty() && std::exchange(lists_keys_ahead_, false)) {
+    reply = client_.execute(request(units));  // the mark may have been the value that is too large
+  }
   const std::uint64_t end = units.back().after.offset - 1;
   if (!reply && (options_.is_strict || !is_about_data(reply.error()))) {
     return fail(reply.error(), units);
@@ -196,6 +218,9 @@ bool ChangeApplier::settle() {
     return false;
   }
   applied_ = units_.empty() && unit_.commands.empty() ? std::max(end, at_.offset - 1) : end;
+  if (!options_.mark_key.empty()) {  // each mark looks at all of them
+    std::erase_if(ahead_, [&](const auto& key) { return key.second.until < applied_; });
+  }
   return true;
 }
 
@@ -262,7 +287,8 @@ bool ChangeApplier::leave_out(const Unit& unit, const Error& refusal) {
   const auto keys =
       is_change ? migration::keys_of_change(command.args) : std::vector<std::size_t>();
   const std::string& key = keys.empty() ? command.key : command.args[keys.front()];
-  left_out_.note(fmt::format("{}, refused by the node: {}", name, refusal.message), key);
+  left_out_.note(fmt::format("{}, refused by the node: {}", name, refusal.message),
+                 key.substr(0, 200));
   if (name != "SET" && name != "MSET") {
     return true;
   }

@@ -1,69 +1,56 @@
 // Reads keys from the source again that have expired at the node, and live on at the source.
 #include <algorithm>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "client/transfer/follow/change_applier.h"
+#include "client/transfer/follow/redis_batches.h"
 
 namespace starling::cli {
 
 using migration::KeyUse;
 
+bool ChangeApplier::is_in_backlog() const { return at_.offset - 1 <= backlog_end_; }
+
+void ChangeApplier::ask_deadlines(std::span<const migration::Words> changes) {
+  constexpr std::int64_t longest_delay_ms = 10'000;  // until the node has applied these changes
+  if (!is_in_backlog() || first_old_deadline_ > unix_ms() + longest_delay_ms) {
+    return;
+  }
+  std::vector<migration::KeyName> keys;
+  std::vector<Command> questions;
+  for (migration::KeyName& key : migration::keys_with_needed_values(changes, at_.db)) {
+    const auto place = place_of({.db = key.db}, key.key);
+    if (place && !known_.contains(hash_of(*place, key.key))) {
+      questions.push_back({.code = CommandCode::redis_read,
+                           .db = *place,
+                           .key = {},
+                           .args = {"PEXPIRETIME", key.key}});
+      keys.push_back(std::move(key));
+    }
+  }
+  const auto deadlines = run_in_batches(client_, questions);
+  if (!deadlines && !is_about_data(deadlines.error())) {
+    (void)fail(deadlines.error(), {{}});
+    return;
+  }
+  for (std::size_t i = 0; i < keys.size(); ++i) {
+    // If the node has refused a key that is too long, any key may have expired.
+    expiries_.inherit(keys[i], deadlines ? (*deadlines)[i].number().value_or(0)
+                                         : migration::EarlyExpiries::no_such_key);
+  }
+}
+
 // Returns true if the keys of the change were read, so that the node does not need the change.
 bool ChangeApplier::read_revived_keys(const std::vector<std::string>& words,
                                       const std::vector<KeyUse>& uses) {
-  const bool is_in_backlog = at_.offset - 1 <= backlog_end_;
-  if (is_in_backlog) {
-    ask_deadlines(words, uses);
-  }
-  if (!expiries_.revives(words, uses, unix_ms())) {
-    if (!is_in_backlog || !expiries_.may_revive_inherited(words, uses, unix_ms())) {
-      return false;
-    }
-    if (!has_room_ahead()) {
-      left_out_.note(
-          "key that may have expired here before this run; there are too many to read them again, "
-          "and --fresh copies all keys",
-          words[uses.front().word]);
-      return false;
-    }
-  }
+  const bool revives = expiries_.revives(words, uses, unix_ms()) ||
+                       (is_in_backlog() && expiries_.may_revive_inherited(words, uses, unix_ms()));
   // The last key first: RENAME must not lose its source if the destination cannot be read.
-  return std::all_of(uses.rbegin(), uses.rend(),
-                     [&](const KeyUse& use) { return read_after_expiry(use, words[use.word]); });
-}
-
-// This run has not seen the deadlines that earlier runs have written. So it asks the node, before
-// the first change that needs the old value of a key.
-void ChangeApplier::ask_deadlines(const std::vector<std::string>& words,
-                                  const std::vector<KeyUse>& uses) {
-  for (const KeyUse& use : uses) {
-    const std::string& key = words[use.word];
-    if (use.is_pattern || !use.needs_value() || failure_) {
-      continue;
-    }
-    const std::uint8_t place = *place_of(use, key);
-    if (known_.contains(hash_of(place, key))) {
-      continue;
-    }
-    const auto deadline = client_.call<FromRedis<starling::RedisReply>>(
-        {.code = CommandCode::redis_read, .db = place, .key = {}, .args = {"PEXPIRETIME", key}});
-    if (deadline) {
-      expiries_.inherit({use.db, key}, deadline->number().value_or(0));
-    } else if (!is_about_data(deadline.error())) {
-      (void)fail(deadline.error(),
-                 {{.commands = {{.code = CommandCode::redis, .args = words}}, .after = at_}});
-    }
-  }
-}
-
-// The mark lists the keys that are ahead, and has to fit into one value.
-bool ChangeApplier::has_room_ahead() {
-  constexpr std::size_t most_ahead = 10'000;
-  if (ahead_.size() >= most_ahead) {
-    std::erase_if(ahead_, [&](const auto& key) { return key.second.until <= applied_; });
-  }
-  return ahead_.size() < most_ahead;
+  return revives && std::all_of(uses.rbegin(), uses.rend(), [&](const KeyUse& use) {
+           return read_after_expiry(use, words[use.word]);
+         });
 }
 
 // Unlike other reads, this one needs no option. So a user without the rights for it goes on:

@@ -194,7 +194,7 @@ FollowedServer::Ended FollowedServer::load_copy(bool is_late) {
     }
     // Keys whose time is over are read, too: a later change may give them a new deadline.
     const migration::RdbOptions reading{
-        .importing = [this](const auto& import) { (void)follow_slot_import(import); }};
+        .importing = [this](const auto& import) { (void)follow_slot_import(import, 0); }};
     const std::int64_t now_ms = unix_ms();
     const auto loaded = migration::read_rdb(read, reading, [&](RedisPart part) {
       if (imports_.is_open() && imports_.has(migration::slot_of(part.key))) {
@@ -246,9 +246,17 @@ FollowedServer::Ended FollowedServer::apply(std::chrono::milliseconds patience) 
   const std::size_t got = replica_->changes().read(buffer.data(), buffer.size(), patience);
   context_.reads += got > 0 ? 1 : 0;
   parser_.feed({buffer.data(), got});
+  std::vector<migration::Words> changes;
+  std::vector<std::uint64_t> ends;
   auto words = parser_.next();
   for (; words && *words; words = parser_.next()) {
-    if (auto ended = take(std::move(**words), first_ + parser_.position() - 1)) {
+    changes.push_back(std::move(**words));
+    ends.push_back(first_ + parser_.position() - 1);
+  }
+  applier_.ask_deadlines(changes);
+  for (std::size_t i = 0; i < changes.size(); ++i) {
+    if (auto ended =
+            applier_.failure() ? applier_.failure() : take(std::move(changes[i]), ends[i])) {
       return ended;
     }
   }
@@ -277,7 +285,7 @@ FollowedServer::Ended FollowedServer::catch_up() {
 
 FollowedServer::Ended FollowedServer::take(migration::Words words, std::uint64_t end) {
   if (const auto event = migration::slot_import_event(words)) {
-    if (auto ended = follow_slot_import(*event)) {
+    if (auto ended = follow_slot_import(*event, end)) {
       return ended;
     }
   } else if (imports_.hold(applier_.db(), words)) {
@@ -286,7 +294,8 @@ FollowedServer::Ended FollowedServer::take(migration::Words words, std::uint64_t
   return applier_.take(std::move(words), end) ? std::nullopt : applier_.failure();
 }
 
-FollowedServer::Ended FollowedServer::follow_slot_import(const migration::SlotImportEvent& event) {
+FollowedServer::Ended FollowedServer::follow_slot_import(const migration::SlotImportEvent& event,
+                                                         std::uint64_t end) {
   using Kind = migration::SlotImportEvent::Kind;
   if (!context_.holders) {
     return std::nullopt;
@@ -294,7 +303,8 @@ FollowedServer::Ended FollowedServer::follow_slot_import(const migration::SlotIm
   if (event.kind == Kind::begin) {
     imports_.begin(event);
   } else {
-    if (auto ended = event.kind == Kind::success ? take_over_slots(event.name) : std::nullopt) {
+    if (auto ended =
+            event.kind == Kind::success ? take_over_slots(event.name, end) : std::nullopt) {
       return ended;
     }
     imports_.end(event.name);
@@ -305,10 +315,11 @@ FollowedServer::Ended FollowedServer::follow_slot_import(const migration::SlotIm
 
 // Builds each key of the slots anew from the changes of the import. From then on the changes of the
 // old master do not count for the key, wherever its stream stands.
-FollowedServer::Ended FollowedServer::take_over_slots(const std::string& import) {
+FollowedServer::Ended FollowedServer::take_over_slots(const std::string& import,
+                                                      std::uint64_t end) {
   context_.apply_earlier_changes();
-  const migration::SlotSet slots = context_.holders->finish_import(
-      name_, imports_.slots(import), first_ + parser_.position() - 1 <= head_at_start_);
+  const migration::SlotSet slots =
+      context_.holders->finish_import(name_, imports_.slots(import), end <= head_at_start_);
   std::set<migration::KeyName> rebuilt;
   const auto replayed = imports_.replay(import, [&](std::uint32_t db, migration::Words words) {
     bool counts = true;

@@ -96,8 +96,9 @@ class FollowedServer {
   // Loads the copy once.
   Ended load_copy(bool is_late);
   Ended take(migration::Words words, std::uint64_t end);
-  Ended follow_slot_import(const migration::SlotImportEvent& event);
-  Ended take_over_slots(const std::string& import);
+  // `end`: the offset of the last byte of the event.
+  Ended follow_slot_import(const migration::SlotImportEvent& event, std::uint64_t end);
+  Ended take_over_slots(const std::string& import, std::uint64_t end);
   // The connection was lost during the copy: asks for another one.
   Ended begin_again();
   std::expected<std::optional<ValueOfSource>, Failure> read_key(std::uint32_t db,

@@ -8,6 +8,7 @@
 #include <starling/redis_reply.h>
 
 #include "client/migration/deadline_words.h"
+#include "client/transfer/follow/redis_batches.h"
 #include "client/transfer/import_options.h"
 
 namespace starling::cli {
@@ -30,24 +31,6 @@ std::optional<std::int64_t> real_deadline(const starling::RedisReply& reply) {
 
 Command redis_words(CommandCode code, std::uint8_t db, migration::Words words) {
   return {.code = code, .db = db, .key = {}, .args = std::move(words)};
-}
-
-// Runs the commands in batches of a size that every node takes.
-Result<std::vector<starling::RedisReply>> run_in_batches(Client& client,
-                                                         const std::vector<Command>& all) {
-  constexpr std::size_t most_commands = 500;
-  std::vector<starling::RedisReply> replies;
-  for (std::size_t i = 0; i < all.size(); i += most_commands) {
-    const auto batch = std::span(all).subspan(i, std::min(most_commands, all.size() - i));
-    const auto reply = client.execute({batch.begin(), batch.end()});
-    if (!reply) {
-      return std::unexpected(reply.error());
-    }
-    for (const Value& value : reply->values) {
-      replies.push_back(parse_redis_reply(value).value_or(starling::RedisReply()));
-    }
-  }
-  return replies;
 }
 
 using PostponedKeys = std::map<std::pair<std::uint8_t, std::string>, std::set<std::string>>;
