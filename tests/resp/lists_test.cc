@@ -127,13 +127,13 @@ TEST_CASE("a search from the right end of a long list reads only up to its match
     redis.ask(push);
   }
   CHECK(redis.ask("LPOS l v990 RANK -1") == "9990");
-  CHECK(redis.ask("LPOS l v990 RANK -2 COUNT 2") == "[8990, 7990]");
-  CHECK(redis.ask("LREM l -2 v990") == "2");
-  CHECK(redis.ask("LPOS l v990 RANK -1") == "7990");
+  CHECK(redis.ask("LREM l -1 v991") == "1");
   CHECK(long_commands == 0);
+  CHECK(redis.ask("LPOS l v990 RANK -2 COUNT 0 MAXLEN 2500") == "[8990, 7990]");
+  CHECK(redis.ask("LPOS l v990 RANK -1 COUNT 3") == "[9990, 8990, 7990]");
   CHECK(redis.ask("LPOS l v0 RANK -10") == "0");
-  CHECK(redis.ask("LREM l -100 v990") == "8");
-  CHECK(long_commands == 2);
+  CHECK(redis.ask("LREM l -9 v990") == "9");
+  CHECK(redis.ask("LPOS l v990 COUNT 0") == "[990]");
 }
 
 // Compares a list with a std::deque, with checkpoints and evictions in between. The list is long

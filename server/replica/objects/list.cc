@@ -74,17 +74,52 @@ void List::for_each(std::size_t first, std::size_t count, const Visit& visit) co
                });
 }
 
-void List::for_each_from(ListEnd end, const Visit& visit) const {
-  if (end == ListEnd::left) {
-    for_each(0, size(), visit);
-  } else if (const std::string last(this->last(end)); !last.empty()) {
-    tx_.for_each_back(object_.key(), CellKind::list_element, last + '\0',
-                      [&](const CellName& name, const CellValue& value) {
-                        return visit(name.subkey(), list_value(std::get<DottedCell>(value)))
-                                   ? MemTable::Walk::on
-                                   : MemTable::Walk::stop;
-                      });
+void List::for_each_back(std::size_t count, const Visit& visit) const {
+  const std::string last(count == 0 ? Subkey() : this->last(ListEnd::right));
+  if (last.empty()) {
+    return;
   }
+  tx_.for_each_back(object_.key(), CellKind::list_element, last + '\0',
+                    [&](const CellName& name, const CellValue& value) {
+                      const bool goes_on =
+                          visit(name.subkey(), list_value(std::get<DottedCell>(value)));
+                      return goes_on && --count > 0 ? MemTable::Walk::on : MemTable::Walk::stop;
+                    });
+}
+
+// A step backwards costs some six times as much as one forwards. So a search from the right walks
+// back only through the elements near that end, and reads the others from the left.
+std::vector<List::Match> List::find(std::string_view value, ListEnd end, std::size_t most,
+                                    std::size_t compared) const {
+  const std::size_t size = this->size();
+  compared = std::min(compared, size);
+  std::vector<Match> found;
+  const auto look = [&](std::size_t number, std::string_view position, std::string_view element) {
+    if (element == value) {
+      found.push_back({number, std::string(position)});
+    }
+    return found.size() < most;
+  };
+  std::size_t number = 0;
+  if (end == ListEnd::left) {
+    for_each(0, compared,
+             [&](auto position, auto element) { return look(number++, position, element); });
+    return found;
+  }
+  const std::size_t near = std::min(compared, 64 + size / 32);
+  number = size;
+  for_each_back(near,
+                [&](auto position, auto element) { return look(--number, position, element); });
+  if (const std::size_t found_near = found.size(); found_near < most) {
+    number = size - compared;
+    for_each(number, compared - near, [&](auto position, auto element) {
+      (void)look(number++, position, element);
+      return true;
+    });
+    std::ranges::reverse(std::span(found).subspan(found_near));
+    found.resize(std::min(most, found.size()));
+  }
+  return found;
 }
 
 std::vector<List::Element> List::elements(std::size_t first, std::size_t count) const {

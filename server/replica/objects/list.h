@@ -32,11 +32,17 @@ class List {
   // The position of an element; empty if the list has no such element.
   [[nodiscard]] std::string position(std::size_t number) const;
   [[nodiscard]] std::string value(const std::string& position) const;
-  // Visits up to `count` elements from `first` on, until the visitor returns false.
   using Visit = std::function<bool(std::string_view position, std::string_view value)>;
+  // Visits up to `count` elements from `first` on, until the visitor returns false.
   void for_each(std::size_t first, std::size_t count, const Visit& visit) const;
-  // Visits the elements from this end on, until the visitor returns false.
-  void for_each_from(ListEnd end, const Visit& visit) const;
+  struct Match {
+    std::size_t number = 0;
+    std::string position;
+  };
+  // Returns up to `most` elements with this value, in their order from this end. Looks only at the
+  // `compared` elements at that end.
+  [[nodiscard]] std::vector<Match> find(std::string_view value, ListEnd end, std::size_t most,
+                                        std::size_t compared = SIZE_MAX) const;
   [[nodiscard]] std::vector<Element> elements(std::size_t first, std::size_t count) const;
   // Returns up to `count` elements from this end, the outermost first.
   [[nodiscard]] std::vector<Element> ends(ListEnd end, std::size_t count) const;
@@ -57,6 +63,8 @@ class List {
   [[nodiscard]] std::optional<MemTable::Element> at_end(ListEnd end) const;
   // The position of the element at this end; empty if the list is empty.
   [[nodiscard]] Subkey last(ListEnd end) const;
+  // Visits the last `count` elements backwards, until the visitor returns false.
+  void for_each_back(std::size_t count, const Visit& visit) const;
   void add(std::string_view position, std::string&& value);
 
   Object& object_;

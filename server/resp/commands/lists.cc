@@ -425,6 +425,10 @@ void linsert(Call& call) {
   }
 }
 
+std::uint64_t zero_is_all(std::uint64_t count) {
+  return count == 0 ? std::numeric_limits<std::int64_t>::max() : count;
+}
+
 void lrem(Call& call) {
   const auto wanted = call.integer(2);
   auto object = wanted ? list_at(call, call[1]) : std::nullopt;
@@ -436,13 +440,10 @@ void lrem(Call& call) {
       from_right ? -static_cast<std::uint64_t>(*wanted) : static_cast<std::uint64_t>(*wanted);
   List list(*object);
   std::vector<List::Element> found;
-  list.for_each_from(from_right ? ListEnd::right : ListEnd::left,
-                     [&](std::string_view position, std::string_view value) {
-                       if (value == call[3]) {
-                         found.push_back({std::string(position), {}});
-                       }
-                       return most == 0 || found.size() < most;
-                     });
+  for (List::Match& match :
+       list.find(call[3], from_right ? ListEnd::right : ListEnd::left, zero_is_all(most))) {
+    found.push_back({std::move(match.position), {}});
+  }
   list.remove(found);
   call.reply.integer(static_cast<std::int64_t>(found.size()));
 }
@@ -501,21 +502,15 @@ std::optional<Search> search_options(const Call& call) {
 
 // Returns indexes in the order of the search.
 std::vector<std::int64_t> matches(const List& list, std::string_view value, const Search& search) {
-  const std::uint64_t size = list.size();
-  const std::uint64_t most = search.count.value_or(1);  // 0: all
-  std::vector<std::int64_t> found;
-  std::uint64_t compared = 0;
-  std::uint64_t rank = 0;
-  list.for_each_from(
-      search.from_right ? ListEnd::right : ListEnd::left,
-      [&](std::string_view, std::string_view element) {
-        if (element == value && ++rank >= search.rank) {
-          found.push_back(
-              static_cast<std::int64_t>(search.from_right ? size - 1 - compared : compared));
-        }
-        return ++compared != search.most_compared && (most == 0 || found.size() < most);
-      });
-  return found;
+  const std::uint64_t skipped = search.rank - 1;
+  const auto found =
+      list.find(value, search.from_right ? ListEnd::right : ListEnd::left,
+                skipped + zero_is_all(search.count.value_or(1)), zero_is_all(search.most_compared));
+  std::vector<std::int64_t> numbers;
+  for (std::size_t i = skipped; i < found.size(); ++i) {
+    numbers.push_back(static_cast<std::int64_t>(found[i].number));
+  }
+  return numbers;
 }
 
 void lpos(Call& call) {
