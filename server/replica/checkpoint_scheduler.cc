@@ -96,7 +96,7 @@ void CheckpointScheduler::run(bool postponed, Effects& effects, Now now) {
     log_position_ = group_.log_position();
     written_us_ = now.monotonic_us;
   }
-  requested_ = requested_ || group_.memtable().dead_cells().slow_down_walks();
+  requested_ = requested_ || group_.memtable().dead_cells().has_slow_walks();
   if (const std::uint64_t due_at = due_at_us();
       !requested_ && !has_enough() && now.monotonic_us < due_at) {
     pending_.wake_at(due_at);

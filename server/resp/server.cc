@@ -68,9 +68,11 @@ void Server::fetched(std::uint64_t session) {
   }
 }
 
-// Thousands of clients may wait for a member that is down. Their commands run again in rounds, with
-// a millisecond of rest for 64 of them, so that they take only a small part of the strand.
+// Thousands of clients may wait for a member that is down. Their commands run again in rounds.
+// The rest between two rounds grows with their number, so they take only a small part of the
+// strand.
 void Server::wake_patient_sessions() {
+  constexpr std::size_t sessions_per_ms_of_rest = 64;
   if (patient_.empty()) {
     return;
   }
@@ -79,7 +81,7 @@ void Server::wake_patient_sessions() {
     backend_.wake_by(next_round_us_);
     return;
   }
-  next_round_us_ = now_us + patient_.size() / 64 * 1000;
+  next_round_us_ = now_us + patient_.size() / sessions_per_ms_of_rest * 1000;
   waiting_.insert(waiting_.begin(), patient_.begin(), patient_.end());
   patient_.clear();
 }

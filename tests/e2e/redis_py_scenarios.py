@@ -294,6 +294,27 @@ def scenario_a_late_entry_among_many_streams(lab):
     check_equal(reader.read(), [[b"s", [[late.encode(), [b"from", b"b"]]]]], "the reply")
 
 
+def scenario_late_entries_far_behind_a_group(lab):
+    """consumers that block get each late entry once, although 10,000 delivered entries lie between two of them"""
+    a, b = lab.cluster("a", "b")
+    on_a, on_b = client_of(a), client_of(b)
+    on_a.xgroup_create("s", "g", "0", mkstream=True)
+    eventually(lambda: on_b.exists("s"), "the stream is at b")
+    consumers = [Connection(a.doors["resp"], 2) for _ in range(3)]
+    with cut_off(b):
+        with on_a.pipeline(transaction=False) as pipe:
+            for i in range(1, 30_001):
+                pipe.xadd("s", {"from": "a"}, id=f"{i}-0")
+            pipe.xreadgroup("g", "first", {"s": ">"}, noack=True).execute()
+        late = [on_b.xadd("s", {"from": "b"}, id=f"{i}-1") for i in (1, 10_000, 20_000)]
+        for consumer in consumers:
+            consumer.send([b"XREADGROUP GROUP g c COUNT 1 BLOCK 30000 STREAMS s >".split()])
+        eventually(lambda: on_a.info("clients")["blocked_clients"] == 3, "the consumers block")
+    delivered = [consumer.read()[0][1][0][0].decode() for consumer in consumers]
+    check_equal(sorted(delivered), sorted(late), "the delivered entries")
+    check_equal(on_a.xreadgroup("g", "c", {"s": ">"}, block=1), [], "further entries")
+
+
 def scenario_readers_of_a_stream(lab):
     """a client that follows a stream with XREAD gets the entries of all nodes, also those that arrive late"""
     a, b = lab.cluster("a", "b")

@@ -168,6 +168,25 @@ TEST_SUITE("resp: clients that wait") {
     CHECK(std::ranges::all_of(crowd, [](Guest& one) { return one.has_heard() == "0"; }));
   }
 
+  TEST_CASE("a consumer that may block passes over delivered entries in several ticks") {
+    TestServer redis;
+    for (int i = 1; i <= 20'000; ++i) {
+      redis.ask("XADD s " + std::to_string(i) + "-0 f v");
+    }
+    redis.ask("XGROUP CREATE s g $");
+    redis.ask("XADD s 20001-0 f v");
+    redis.backend.restart();
+    Guest one(redis);
+    one.says("XREADGROUP GROUP g c BLOCK 0 STREAMS s >");
+    int ticks = 0;
+    for (; one.session().output().empty() && ticks < 100; ++ticks) {
+      redis.backend.end_tick();
+      redis.server.resume();
+    }
+    CHECK(ticks == 4);
+    CHECK(one.has_heard() == "[['s', [['20001-0', ['f', 'v']]]]]");
+  }
+
   TEST_CASE("an entry is offered to the consumers of each group until one of them finds nothing") {
     TestServer redis;
     redis.ask("XGROUP CREATE s g $ MKSTREAM");

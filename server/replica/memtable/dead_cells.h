@@ -21,7 +21,7 @@ class DeadCells {
   void note_passed(const ObjectKey& object, const CellName& name, const CellValue& value,
                    const TableCell* cell);
   // True if walks have lost so much time with removed cells that a checkpoint costs less.
-  [[nodiscard]] bool slow_down_walks() const { return passed_ > 2'000'000; }
+  [[nodiscard]] bool has_slow_walks() const { return passed_ > 2'000'000; }
   void checkpoint_begins() { passed_ = 0; }
 
   // Every member has these ops on its disk (R9.2).

@@ -254,8 +254,11 @@ bool ConsumerGroup::sees_committed_deliveries() const {
 }
 
 std::uint64_t ConsumerGroup::read(const Read& read, const Stream::Visit& visit) {
-  constexpr std::size_t most_passed = 1000;  // entries of other nodes
+  constexpr std::size_t most_passed = 1000;   // entries of other nodes
+  constexpr std::size_t most_skipped = 4096;  // delivered entries
   const bool committed = sees_committed_deliveries();
+  const bool may_stop = read.is_unfinished != nullptr && committed && tx_.group_starts() != nullptr;
+  std::size_t skipped = 0;
   const StreamId from = start();
   std::optional<StreamId> first_new;
   StreamId reached = from;
@@ -267,7 +270,12 @@ std::uint64_t ConsumerGroup::read(const Read& read, const Stream::Visit& visit) 
   Stream(object_).for_each(from, last_stream_id, [&](const StreamId& id, const DottedCell& entry) {
     reached = id;
     if (group_.has_delivered(id, entry)) {
-      return true;
+      // A read that has met only entries of other nodes could not go on behind them.
+      if (may_stop && ++skipped >= most_skipped && (!first_new || !ids.empty())) {
+        *read.is_unfinished = true;
+        to_end = false;
+      }
+      return to_end;
     }
     first_new = first_new.value_or(id);
     // The first new entry of a slot decides about the slot, because the group remembers one ID for

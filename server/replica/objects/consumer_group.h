@@ -66,6 +66,9 @@ class ConsumerGroup {
     bool keeps = true;        // the entries become pending; false: NOACK
     // Tells whether this node may deliver the entry, or leaves it to another node.
     std::function<bool(const StreamId& id, const DottedCell& entry)> may_deliver;
+    // If it is set, the read passes over a bounded number of delivered entries. If there are more,
+    // it ends there and sets this to true. Later reads go on behind them.
+    bool* is_unfinished = nullptr;
   };
   // Returns the number of entries that it has delivered to `visit`.
   std::uint64_t read(const Read& read, const Stream::Visit& visit);

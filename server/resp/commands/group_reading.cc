@@ -10,6 +10,7 @@
 #include "server/resp/commands/families.h"
 #include "server/resp/commands/named_group.h"
 #include "server/resp/server.h"
+#include "server/resp/session/session.h"
 #include "server/resp/session/take_or_wait.h"
 #include "server/resp/values/stream_ids.h"
 #include "server/resp/values/stream_reading.h"
@@ -124,6 +125,7 @@ void xreadgroup(Call& call) {
   const std::uint64_t count =
       options->count == 0 && offered != nullptr ? most_after_waiting : options->count;
   StreamReadReply found(call);
+  bool is_unfinished = false;
   for (const GroupRead& read : reads) {
     Object object = call.object(read.key);
     ConsumerGroup group(object, group_name);
@@ -137,6 +139,7 @@ void xreadgroup(Call& call) {
     ConsumerGroup::Read next{call[options->consumer], count, options->keeps, {}};
     std::optional<unsigned> slot_of_others;
     if (waits) {
+      next.is_unfinished = &is_unfinished;  // a command that may wait is never a long command
       next.may_deliver = [&](const StreamId& id, const DottedCell& entry) {
         const Sibling& written = entry.siblings().front();
         const auto patience =
@@ -173,6 +176,8 @@ void xreadgroup(Call& call) {
   }
   if (!found.empty()) {
     found.write(call.reply);
+  } else if (is_unfinished) {
+    call.session.ask_again(Session::Awaits::turn);
   } else if (waits) {
     std::vector<ObjectKey> keys;
     for (std::size_t i = 0; i < options->streams; ++i) {

@@ -42,6 +42,7 @@ class Session {
     pause,    // a write in a pause; it runs again in later ticks, unless its client has gone
     keys,     // a long command has locked one of its keys; it runs again in later ticks
     others,   // it waits for other nodes, perhaps for ever; it runs again in later ticks
+    turn,     // it has done a part of its search; it goes on in the next tick
     token,    // SESSION waits for writes of other nodes; it runs again in later ticks
     sync,     // it waits until the disk has the log; it runs again in later ticks
     element,  // it waits for an element, perhaps for ever; it runs again when Waiters offers one
@@ -67,8 +68,9 @@ class Session {
   [[nodiscard]] bool waits() const { return waits_; }
   // True if the command waits for an element, for other nodes, or as a write in a pause.
   [[nodiscard]] bool may_wait_for_ever() const { return waits_ && is_open_ended(awaits_); }
-  // True if the command has waited so long, for an event that no other client can take away, that
-  // it need not run again in each tick.
+  // True if the command has waited for 0.1 s for other nodes, a sync or the end of a pause. It then
+  // runs again less often. Waits for locks and memory do not count: newer commands would overtake
+  // them again and again.
   [[nodiscard]] bool is_patient() const;
   // The client has closed its sending side, and may be gone. Its requests are still answered, but
   // none of them waits for an event that may never happen. True if a command waits for one now; the

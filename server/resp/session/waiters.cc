@@ -156,16 +156,15 @@ bool Waiters::offer(const ObjectKey& name) {
       offered_ = &name;
       const Session::Awaits awaits = waits_.at(*next).session->take_offered();
       offered_ = nullptr;
-      if (awaits == Session::Awaits::element) {
-        if (type != ObjectType::stream) {
-          break;
-        }
+      if (awaits == Session::Awaits::element && type != ObjectType::stream) {
+        break;
+      }
+      if (awaits == Session::Awaits::element || awaits == Session::Awaits::turn) {
         if (const auto& group = waits_.at(*next).streams.group) {
           dry_groups.insert(*group);
         }
-        continue;
       }
-      if (awaits != Session::Awaits::nothing) {
+      if (awaits != Session::Awaits::nothing && awaits != Session::Awaits::element) {
         hold_up(name);
       }
       if (awaits == Session::Awaits::node || awaits == Session::Awaits::pause) {
