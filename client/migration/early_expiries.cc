@@ -183,6 +183,10 @@ void EarlyExpiries::forget_database(std::uint32_t db) {
   doubtful_.erase(db);
 }
 
+bool EarlyExpiries::has_doubtful() const {
+  return std::ranges::any_of(doubtful_, [](const auto& of_db) { return !of_db.second.empty(); });
+}
+
 std::vector<KeyName> EarlyExpiries::take_doubtful() {
   std::vector<KeyName> names;
   for (auto& [db, keys] : std::exchange(doubtful_, {})) {

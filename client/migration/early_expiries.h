@@ -42,6 +42,7 @@ class EarlyExpiries {
 
   void forget(const KeyName& key);
   void forget_database(std::uint32_t db);
+  [[nodiscard]] bool has_doubtful() const;
   // Returns the doubtful keys, and ends the doubt.
   [[nodiscard]] std::vector<KeyName> take_doubtful();
 

@@ -431,6 +431,32 @@ def scenario_keys_that_expire_between_two_runs(lab):
         check_equal(differences(contents_of(here), contents_of(there)), {b"shared": ((b"12", True), (b"2", True))}, "differences")
 
 
+def scenario_a_kill_between_a_write_to_an_expired_key_and_its_deadline(lab):
+    """a run makes an expired key anew and is killed; the next run reads the key when it gets its deadline"""
+    need_redis_py()
+    a = lab.node("a")
+    here = client(a.doors["resp"])
+    with source() as redis:
+        there = client(redis.address)
+        there.mset({"stays": 1, "hits": 40})
+        follower = Follower(lab, a, redis.address)
+        follower.await_line("caught up")
+        there.expire("hits", 4)
+        follower.finish()
+        there.incr("hits")
+        for _ in range(300):
+            there.set("filler", b"x" * 100_000)
+        if not there.expire("hits", 9999):
+            raise TooLate("the first deadline was over before the source had extended it")
+        eventually(lambda: not here.exists("hits"), "the key expires here")
+        follower = Follower(lab, a, redis.address)
+        eventually(lambda: here.exists("hits"), "the increment arrives", step=0.001)
+        follower.process.kill()
+        follower.process.wait()
+        a.ok("import", "--from-redis", redis.address, "--follow", "--until-caught-up", "--strict")
+        check_equal(here.get("hits"), b"41", "the counter")
+
+
 def scenario_a_resumed_run_before_any_deadline(lab):
     """while no key can have expired here, a resumed run reads no key from the source, and needs no rights for that"""
     need_redis_py()

@@ -11,6 +11,7 @@
 #include <set>
 #include <span>
 #include <string>
+#include <string_view>
 #include <unordered_map>
 #include <unordered_set>
 #include <utility>
@@ -33,9 +34,10 @@ namespace starling::cli {
 // Where the changes stand that a node has. The node keeps it in the same entry as the changes, so
 // each of them takes effect once, whatever is killed meanwhile.
 struct ChangeMark {
-  std::string stream;        // the replication id of the server
-  std::uint64_t offset = 0;  // of the next change
-  std::uint32_t db = 0;      // selected there
+  static constexpr std::string_view no_stream = "none";  // no server goes on with it
+  std::string stream;                                    // the replication id of the server
+  std::uint64_t offset = 0;                              // of the next change
+  std::uint32_t db = 0;                                  // selected there
 };
 
 // The value that the source has of a key now, which may be newer than the changes that have come.
@@ -103,7 +105,7 @@ class ChangeApplier {
   bool delete_own_keys(std::optional<std::uint32_t> db = std::nullopt);
 
   // Call it before `take` of these changes. A resumed run asks the node for the deadlines of their
-  // keys, if a key of an earlier run may have expired.
+  // keys, if earlier runs have written any deadline.
   void ask_deadlines(std::span<const migration::Words> changes);
   // `end`: the offset behind the change. False if the applier has failed.
   bool take(std::vector<std::string> words, std::uint64_t end);
@@ -156,6 +158,8 @@ class ChangeApplier {
   void send_restore(std::uint32_t db, std::vector<std::string> words);
   void queue(std::uint32_t db, std::vector<std::string> words);
   [[nodiscard]] bool is_in_backlog() const;
+  [[nodiscard]] bool may_old_keys_have_expired() const;
+  void inherit(const migration::KeyName& key, std::int64_t pexpiretime);
   bool read_revived_keys(const std::vector<std::string>& words,
                          const std::vector<migration::KeyUse>& uses);
   bool read_after_expiry(const migration::KeyUse& use, const std::string& key);
@@ -173,8 +177,12 @@ class ChangeApplier {
   void read_anew(const migration::KeyUse& use, const std::string& key);
   void know_key(std::uint8_t db, const std::string& key);
   void end_unit();
-  [[nodiscard]] std::string mark_text(const ChangeMark& at) const;
-  [[nodiscard]] std::vector<Command> request(const Units& units) const;
+  // A short mark lists no keys that are ahead. If there are any, no run can go on at it.
+  enum class MarkSize : std::uint8_t { whole, short_ };
+  [[nodiscard]] std::string mark_text(const ChangeMark& at, MarkSize size) const;
+  [[nodiscard]] std::vector<Command> request(const Units& units,
+                                             MarkSize size = MarkSize::whole) const;
+  Result<Reply> retry_with_short_mark(Result<Reply> reply, const Units& units);
   Result<Reply> execute(const Units& units);
   void note_replies(const Units& units, const Reply& reply);
   bool settle();
@@ -198,7 +206,7 @@ class ChangeApplier {
   std::uint64_t change_offset_ = 0;  // of the first byte of the change that is being taken
   std::uint64_t backlog_end_ = 0;    // 0: the run began with a full copy
   std::int64_t first_old_deadline_ = INT64_MAX;  // of earlier runs, in Unix ms
-  bool lists_keys_ahead_ = true;  // in the mark; false: the node takes no value of that size
+  bool has_old_doubts_ = false;                  // the last run may have made expired keys anew
   bool is_in_multi_ = false;
   bool is_resumable_ = true;
   FunctionLibraries libraries_;

@@ -50,13 +50,15 @@ std::expected<std::optional<ChangeMark>, Error> ChangeApplier::mark() {
   }
   std::string facts;
   words >> facts;
-  std::istringstream numbers(facts);
-  first_old_deadline_ = 0;
-  for (std::string number; std::getline(numbers, number, ',');) {
-    if (number.starts_with('@')) {
-      first_old_deadline_ = migration::integer_in(number.substr(1));
+  std::istringstream list(facts);
+  first_old_deadline_ = 1;  // long ago, if the mark names none
+  for (std::string fact; std::getline(list, fact, ',');) {
+    if (fact.starts_with('@')) {
+      first_old_deadline_ = migration::integer_in(fact.substr(1));
+    } else if (fact == "?") {
+      has_old_doubts_ = true;
     } else {
-      filled_.insert(static_cast<std::uint8_t>(migration::integer_in(number)));
+      filled_.insert(static_cast<std::uint8_t>(migration::integer_in(fact)));
     }
   }
   std::uint64_t name = 0;
@@ -96,29 +98,33 @@ std::expected<bool, Error> ChangeApplier::is_emptied() {
   return !filled_.empty();
 }
 
-// The stream, the offset, the selected database; the databases with keys and the earliest deadline;
-// for each key that is ahead its hash and the last change that it contains. Example:
-//   8c2f…e1 5120 0 0,3,@1790000000000 7712094 5377
-// No server goes on with the stream "none".
-std::string ChangeApplier::mark_text(const ChangeMark& at) const {
+// The stream, the offset, the selected database; the databases with keys, the earliest deadline,
+// and
+// "?" if a change may have made an expired key anew; for each key that is ahead its hash and the
+// last change that it contains. Example:
+//   8c2f…e1 5120 0 0,3,@1790000000000,? 7712094 5377
+std::string ChangeApplier::mark_text(const ChangeMark& at, MarkSize size) const {
   bool is_resumable = is_resumable_;
   std::string keys;
   for (const auto& [name, ahead] : ahead_) {
     if (ahead.since < at.offset && ahead.until >= at.offset) {
-      if (!lists_keys_ahead_) {
+      if (size == MarkSize::short_) {
         is_resumable = false;
         break;
       }
       keys += fmt::format(" {} {}", name, ahead.until);
     }
   }
-  return fmt::format("{} {} {} {},@{}{}", is_resumable ? at.stream : "none", at.offset, at.db,
-                     fmt::join(filled_, ","),
-                     std::min(first_old_deadline_, expiries_.first_deadline()), keys);
+  const bool has_doubts =
+      expiries_.has_doubtful() || (at.offset <= backlog_end_ && may_old_keys_have_expired());
+  return fmt::format(
+      "{} {} {} {},@{}{}{}", is_resumable ? std::string_view(at.stream) : ChangeMark::no_stream,
+      at.offset, at.db, fmt::join(filled_, ","),
+      std::min(first_old_deadline_, expiries_.first_deadline()), has_doubts ? ",?" : "", keys);
 }
 
 // The changes, and then the mark, which vanishes by itself when it is too old to be of use.
-std::vector<Command> ChangeApplier::request(const Units& units) const {
+std::vector<Command> ChangeApplier::request(const Units& units, MarkSize size) const {
   std::vector<Command> commands;
   for (const Unit& unit : units) {
     commands.insert(commands.end(), unit.commands.begin(), unit.commands.end());
@@ -127,7 +133,7 @@ std::vector<Command> ChangeApplier::request(const Units& units) const {
     commands.push_back({.code = CommandCode::set,
                         .db = follow_notes_db,
                         .key = options_.mark_key,
-                        .args = {mark_text(units.back().after)}});
+                        .args = {mark_text(units.back().after, size)}});
     commands.push_back({.code = CommandCode::expire,
                         .db = follow_notes_db,
                         .key = options_.mark_key,
@@ -137,9 +143,16 @@ std::vector<Command> ChangeApplier::request(const Units& units) const {
   return commands;
 }
 
+// The value that was too large for the node may have been the mark.
+Result<Reply> ChangeApplier::retry_with_short_mark(Result<Reply> reply, const Units& units) {
+  const bool may_be_mark = !reply && reply.error().code == ErrorCode::too_large &&
+                           !options_.mark_key.empty() && !ahead_.empty();
+  return may_be_mark ? client_.execute(request(units, MarkSize::short_)) : std::move(reply);
+}
+
 bool ChangeApplier::save_mark() {
   const Units units{{.commands = {}, .after = at_}};
-  const auto reply = client_.execute(request(units));
+  const auto reply = execute(units);
   return reply ? true : fail(reply.error(), units);
 }
 
@@ -167,7 +180,7 @@ bool ChangeApplier::flush(bool waits) {
 }
 
 Result<Reply> ChangeApplier::execute(const Units& units) {
-  auto reply = client_.execute(request(units));
+  auto reply = retry_with_short_mark(client_.execute(request(units)), units);
   if (reply) {
     note_replies(units, *reply);
   }
@@ -202,12 +215,9 @@ bool ChangeApplier::settle() {
   if (!reply_.valid()) {
     return !failure_;
   }
-  auto reply = await_reply(std::move(reply_), options_.is_stopped);
   Units units = std::exchange(under_way_, {});
-  if (!reply && reply.error().code == ErrorCode::too_large && !options_.mark_key.empty() &&
-      !ahead_.empty() && std::exchange(lists_keys_ahead_, false)) {
-    reply = client_.execute(request(units));  // the mark may have been the value that is too large
-  }
+  const auto reply =
+      retry_with_short_mark(await_reply(std::move(reply_), options_.is_stopped), units);
   const std::uint64_t end = units.back().after.offset - 1;
   if (!reply && (options_.is_strict || !is_about_data(reply.error()))) {
     return fail(reply.error(), units);

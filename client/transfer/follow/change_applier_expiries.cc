@@ -13,9 +13,12 @@ using migration::KeyUse;
 
 bool ChangeApplier::is_in_backlog() const { return at_.offset - 1 <= backlog_end_; }
 
+bool ChangeApplier::may_old_keys_have_expired() const {
+  return migration::is_due(first_old_deadline_, unix_ms());
+}
+
 void ChangeApplier::ask_deadlines(std::span<const migration::Words> changes) {
-  constexpr std::int64_t longest_delay_ms = 10'000;  // until the node has applied these changes
-  if (!is_in_backlog() || first_old_deadline_ > unix_ms() + longest_delay_ms) {
+  if (!is_in_backlog() || first_old_deadline_ == INT64_MAX) {
     return;
   }
   std::vector<migration::KeyName> keys;
@@ -30,15 +33,29 @@ void ChangeApplier::ask_deadlines(std::span<const migration::Words> changes) {
       keys.push_back(std::move(key));
     }
   }
-  const auto deadlines = run_in_batches(client_, questions);
-  if (!deadlines && !is_about_data(deadlines.error())) {
-    (void)fail(deadlines.error(), {{}});
-    return;
+  const auto all = run_in_batches(client_, questions);
+  for (std::size_t i = 0; i < keys.size() && !failure_; ++i) {
+    if (all) {
+      inherit(keys[i], (*all)[i].number().value_or(0));
+      continue;
+    }
+    // The node may have refused a key that is too long, which it cannot have then.
+    const auto one = is_about_data(all.error()) ? run_in_batches(client_, {questions[i]}) : all;
+    if (one) {
+      inherit(keys[i], one->front().number().value_or(0));
+    } else if (!is_about_data(one.error())) {
+      (void)fail(one.error(), {Unit()});
+    }
   }
-  for (std::size_t i = 0; i < keys.size(); ++i) {
-    // If the node has refused a key that is too long, any key may have expired.
-    expiries_.inherit(keys[i], deadlines ? (*deadlines)[i].number().value_or(0)
-                                         : migration::EarlyExpiries::no_such_key);
+}
+
+void ChangeApplier::inherit(const migration::KeyName& key, std::int64_t pexpiretime) {
+  constexpr std::int64_t no_such_key = migration::EarlyExpiries::no_such_key;
+  constexpr std::int64_t no_deadline = -1;
+  if (pexpiretime == no_deadline && has_old_doubts_) {
+    expiries_.inherit(key, no_such_key);
+  } else if (pexpiretime != no_such_key || may_old_keys_have_expired()) {  // else the key is new
+    expiries_.inherit(key, pexpiretime);
   }
 }
 
@@ -46,7 +63,8 @@ void ChangeApplier::ask_deadlines(std::span<const migration::Words> changes) {
 bool ChangeApplier::read_revived_keys(const std::vector<std::string>& words,
                                       const std::vector<KeyUse>& uses) {
   const bool revives = expiries_.revives(words, uses, unix_ms()) ||
-                       (is_in_backlog() && expiries_.may_revive_inherited(words, uses, unix_ms()));
+                       (is_in_backlog() && may_old_keys_have_expired() &&
+                        expiries_.may_revive_inherited(words, uses, unix_ms()));
   // The last key first: RENAME must not lose its source if the destination cannot be read.
   return revives && std::all_of(uses.rbegin(), uses.rend(), [&](const KeyUse& use) {
            return read_after_expiry(use, words[use.word]);

@@ -115,10 +115,14 @@ FollowedServer::Ended FollowedServer::start(bool is_fresh) {
   const bool goes_on = mark && !replica_->has_copy();
   db_ = goes_on ? mark->db : 0;
   applier_.set_backlog_end(goes_on ? head_at_start_ : 0);
-  if (mark) {
-    context_.tell(goes_on ? "going on where the last run stood"
-                          : "the server has forgotten the changes since the last run; copying "
-                            "everything again. Keys that were deleted there meanwhile stay here");
+  if (goes_on) {
+    context_.tell("going on where the last run stood");
+  } else if (mark) {
+    context_.tell(fmt::format(
+        "{}; copying everything again. Keys that were deleted there meanwhile stay here",
+        mark->stream == ChangeMark::no_stream
+            ? "the last run has ended at a place from which no run can go on"
+            : "the server has forgotten the changes since the last run"));
   }
   return std::nullopt;
 }
