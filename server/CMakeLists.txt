@@ -206,6 +206,7 @@ starling_library(starling_resp SIMULATED
     resp/events/monitors.cc
     resp/events/near_caches.cc
     resp/events/pubsub.cc
+    resp/events/push_budget.cc
     resp/protocol/json_reply.cc
     resp/protocol/lookahead.cc
     resp/protocol/request_parser.cc

@@ -118,6 +118,7 @@ void Node::Impl::build_doors(Sockets sockets, const FileBudget& files) {
   options.start_long = CommandThread::start;
   options.access_tools = &access_tools;
   options.max_reply_bytes = resp::Options::max_reply_of(clients.unsent);
+  options.max_push_bytes = clients.held;
   if (config.traces) {
     tracing = std::make_unique<traces::NodeTraces>(config, randomness(), log);
     options.traces = &tracing->tracer();

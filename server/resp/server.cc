@@ -31,7 +31,7 @@ void Server::leave(Session& session) {
 
 std::vector<Session*> Server::take_sessions_to_flush() {
   near_caches_.end_tick();
-  pubsub_.sent();
+  push_budget_.end_tick();
   monitors_.sent();
   for (Session* session : outspoken_) {
     session->flushed();

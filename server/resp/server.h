@@ -49,10 +49,11 @@ struct Options {
   std::size_t max_queued_commands = 1u << 20;
   std::size_t databases = 16;
   std::size_t max_reply_bytes = max_reply_of(64u << 20);
-  bool allow_debug = false;           // DEBUG is for tests
-  bool as_cluster = false;            // answers as a Redis Cluster of one shard
-  std::string told_address;           // for clients; empty: the address that they have used
-  std::size_t max_long_commands = 4;  // at a time; more of them wait
+  std::size_t max_push_bytes = 64u << 20;  // of one tick (PushBudget)
+  bool allow_debug = false;                // DEBUG is for tests
+  bool as_cluster = false;                 // answers as a Redis Cluster of one shard
+  std::string told_address;                // for clients; empty: the address that they have used
+  std::size_t max_long_commands = 4;       // at a time; more of them wait
   // A command that looks at more cells runs cooperatively. Without `start_long` it runs like any
   // other.
   std::size_t long_cells = 4096;
@@ -78,7 +79,8 @@ class Server {
   Server(Backend& backend, Options options)
       : backend_(backend),
         options_(std::move(options)),
-        pubsub_(backend),
+        push_budget_(backend, options_.max_push_bytes),
+        pubsub_(backend, push_budget_),
         key_events_(backend, pubsub_),
         near_caches_(*this),
         waiters_(backend),
@@ -121,6 +123,7 @@ class Server {
 
   [[nodiscard]] Pause& pause() { return pause_; }
   [[nodiscard]] LoadShedder& load_shedder() { return load_shedder_; }
+  [[nodiscard]] PushBudget& push_budget() { return push_budget_; }
   [[nodiscard]] PubSub& pubsub() { return pubsub_; }
   [[nodiscard]] Monitors& monitors() { return monitors_; }
   [[nodiscard]] KeyEvents& key_events() { return key_events_; }
@@ -145,6 +148,7 @@ class Server {
   Registry registry_;
   Pause pause_;
   LoadShedder load_shedder_;
+  PushBudget push_budget_;
   PubSub pubsub_;
   Monitors monitors_;
   KeyEvents key_events_;

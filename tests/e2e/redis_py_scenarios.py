@@ -277,8 +277,25 @@ def scenario_publish_to_other_nodes(lab):
     eventually(hears_again, "who subscribes after a restart hears")
 
 
+def scenario_many_messages_at_once(lab):
+    """100 subscribers get a message of 1 MB, and a subscriber at another node gets the 110,000 events of one MSET"""
+    a, b = lab.cluster("a", "b")
+    on_a, on_b = client_of(a), client_of(b)
+    listeners = [Connection(a.doors["resp"], 2) for _ in range(100)]
+    for listener in listeners:
+        listener.ask(b"SUBSCRIBE", b"news")
+    check_equal(on_a.publish("news", "x" * 1_000_000), 100, "receivers")
+    check_equal({len(listener.read()[2]) for listener in listeners}, {1_000_000}, "the sizes of the messages")
+
+    on_b.config_set("notify-keyspace-events", "E$")
+    listener = Connection(b.doors["resp"], 2)
+    listener.ask(b"SUBSCRIBE", b"__keyevent@0__:set")
+    on_a.mset({f"k{i}": 1 for i in range(110_000)})
+    check_equal(len({listener.read()[2] for _ in range(110_000)}), 110_000, "keys with an event")
+
+
 def scenario_a_late_entry_among_many_streams(lab):
-    """a reader that blocks on 1,100 streams gets a late entry, although others read 25,000 streams meanwhile"""
+    """a reader that blocks on 21,000 streams gets a late entry, although others read 25,000 streams meanwhile"""
     a, b = lab.cluster("a", "b")
     on_a, on_b = client_of(a), client_of(b)
     reader = Connection(a.doors["resp"], 2)
@@ -286,7 +303,7 @@ def scenario_a_late_entry_among_many_streams(lab):
         late = on_b.xadd("s", {"from": "b"})
         time.sleep(0.01)  # IDs have milliseconds
         last = on_a.xadd("s", {"from": "a"})
-        streams = [b"s", *(b"quiet:%d" % i for i in range(1100))]
+        streams = [b"s", *(b"quiet:%d" % i for i in range(21_000))]
         reader.send([[b"XREAD", b"BLOCK", b"30000", b"STREAMS", *streams, *[last.encode()] * len(streams)]])
         eventually(lambda: on_a.info("clients")["blocked_clients"] == 1, "the reader blocks")
         for first in range(0, 25_000, 500):

@@ -207,7 +207,26 @@ TEST_CASE("those who would hold too much unsent are cut off, not left with a gap
   // 64 MiB hold seven messages of 8 MiB with their overhead.
   CHECK(room.redis.ask("EXEC") == "[3, 3, 1]");
   CHECK(room.listener.closing());
-  CHECK(room.listener.output().size() < resp::PubSub::max_unsent_bytes);
+  CHECK(room.listener.output().size() < room.redis.server.options().max_push_bytes);
+}
+
+TEST_CASE("a subscriber that gets little stays when others get too much, and the log names them") {
+  resp::Options options;
+  options.max_push_bytes = 1u << 20;
+  TestServer redis({}, options);
+  resp::Session busy(redis.server, "busy", "server");
+  resp::Session quiet(redis.server, "quiet", "server");
+  say(busy, "SUBSCRIBE a");
+  say(quiet, "SUBSCRIBE b");
+  redis.ask("MULTI");
+  redis.ask({"PUBLISH", "a", std::string((1u << 20) - 100, 'm')});
+  redis.ask({"PUBLISH", "a", std::string(200, 'm')});
+  redis.ask({"PUBLISH", "b", std::string(200, 'm')});
+  CHECK(redis.ask("EXEC") == "[1, 0, 1]");
+  CHECK(busy.closing());
+  CHECK_FALSE(quiet.closing());
+  REQUIRE(redis.backend.logged.size() == 1);
+  CHECK(redis.backend.logged[0].starts_with("warning 1 subscribers"));
 }
 
 }  // namespace

@@ -254,11 +254,11 @@ bool ConsumerGroup::sees_committed_deliveries() const {
 }
 
 std::uint64_t ConsumerGroup::read(const Read& read, const Stream::Visit& visit) {
-  constexpr std::size_t most_passed = 1000;   // entries of other nodes
-  constexpr std::size_t most_skipped = 4096;  // delivered entries
+  constexpr std::size_t most_passed = 1000;  // entries of other nodes
+  constexpr std::size_t most_delivered_before = 4096;
   const bool committed = sees_committed_deliveries();
   const bool may_stop = read.is_unfinished != nullptr && committed && tx_.group_starts() != nullptr;
-  std::size_t skipped = 0;
+  std::size_t delivered_before = 0;
   const StreamId from = start();
   std::optional<StreamId> first_new;
   StreamId reached = from;
@@ -271,7 +271,7 @@ std::uint64_t ConsumerGroup::read(const Read& read, const Stream::Visit& visit) 
     reached = id;
     if (group_.has_delivered(id, entry)) {
       // A read that has met only entries of other nodes could not go on behind them.
-      if (may_stop && ++skipped >= most_skipped && (!first_new || !ids.empty())) {
+      if (may_stop && ++delivered_before >= most_delivered_before && (!first_new || !ids.empty())) {
         *read.is_unfinished = true;
         to_end = false;
       }

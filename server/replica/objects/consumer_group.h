@@ -66,8 +66,8 @@ class ConsumerGroup {
     bool keeps = true;        // the entries become pending; false: NOACK
     // Tells whether this node may deliver the entry, or leaves it to another node.
     std::function<bool(const StreamId& id, const DottedCell& entry)> may_deliver;
-    // If it is set, the read passes over a bounded number of delivered entries. If there are more,
-    // it ends there and sets this to true. Later reads go on behind them.
+    // With this flag the read may end after some thousand entries that were delivered before. It
+    // then sets the flag, and later reads go on behind these entries.
     bool* is_unfinished = nullptr;
   };
   // Returns the number of entries that it has delivered to `visit`.

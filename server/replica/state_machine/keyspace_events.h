@@ -25,8 +25,8 @@ class KeyspaceEvents {
     bool added = true;                 // false: removed; of a deadline: PERSIST
     bool is_kill = false;              // a delete of the key, of all that its writer had seen
   };
-  // Events until the next `take`; further events are dropped.
-  static constexpr std::size_t most = 100'000;
+  // Events until the next `take`; further events are dropped. The largest entry fits.
+  static constexpr std::size_t most = 2 * max_ops_per_entry;
 
   void watch(bool wanted) {
     wanted_ = wanted;

@@ -29,13 +29,14 @@ class StreamArrivals {
 
   // The number of the last arrival.
   [[nodiscard]] std::uint64_t last() const { return last_; }
-  // Keeps the arrivals of this stream from now on: while a client waits for it, and until at least
-  // `recent_streams` others have been read.
-  static constexpr std::size_t recent_streams = 10'000;
-  void follow(const ObjectKey& stream, const BlockedKeys& blocked) {
-    Stream& followed = streams_[stream];
-    read_in_round_ += std::exchange(followed.round, round_) != round_ ? 1 : 0;
-    if (read_in_round_ == recent_streams) {
+  // Keeps the arrivals of this stream from now on.
+  void follow(const ObjectKey& stream) {
+    read_in_round_ += std::exchange(streams_[stream].round, round_) != round_ ? 1 : 0;
+  }
+  // Call it before a command follows its streams. Forgets a stream only if no client waits for it,
+  // and `recent_streams` others have been read since.
+  void make_room(const BlockedKeys& blocked) {
+    if (read_in_round_ >= recent_streams) {
       std::erase_if(streams_, [&](const auto& one) {
         return one.second.round != round_ && !blocked.is_awaited(one.first);
       });
@@ -75,6 +76,7 @@ class StreamArrivals {
   void clear() { streams_.clear(); }
 
  private:
+  static constexpr std::size_t recent_streams = 10'000;
   struct Stream {
     std::deque<Arrival> arrivals;
     std::uint64_t round = 0;  // in which it was read last

@@ -402,9 +402,10 @@ void xread(Call& call) {
   }
   if (call.may_wait && !call.tx->must_retry()) {
     call.session.stream_readers.make_room();
+    arrivals.make_room(call.server.backend().replica().blocked_keys());
     for (std::size_t i = 0; i < options->streams; ++i) {
       call.session.stream_readers.note(keys[i], readers[i]);
-      arrivals.follow(keys[i], call.server.backend().replica().blocked_keys());
+      arrivals.follow(keys[i]);
     }
   }
   if (!found.empty()) {

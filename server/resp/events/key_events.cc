@@ -433,6 +433,11 @@ void KeyEvents::tell_changes() {
   }
   using Changes = replica::KeyspaceEvents;
   const std::vector<Changes::Changed> changes = backend_.replica().keyspace_events().take();
+  if (changes.size() == Changes::most) {
+    backend_.log_line(true,
+                      "keyspace notifications were lost, because more than two million changes "
+                      "came at once; their subscribers should compare the data");
+  }
   struct Last {
     const Changes::Changed* change = nullptr;
     const Changes::Changed* addition = nullptr;

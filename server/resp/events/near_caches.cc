@@ -169,7 +169,6 @@ void NearCaches::batch(std::string_view key, std::uint64_t writer) {
 }
 
 void NearCaches::end_tick() {
-  unsent_bytes_ = 0;
   if (any()) {
     tell_changes(0);
     tell_batches();
@@ -239,16 +238,7 @@ void NearCaches::tell(Session& session, Keys keys) {
 }
 
 void NearCaches::send(Session& target, std::string_view message) {
-  if (target.closing()) {
-    return;
-  }
-  unsent_bytes_ += message.size();
-  if (unsent_bytes_ > max_unsent_bytes) {
-    target.close();
-    target.schedule_flush();
-    return;
-  }
-  target.push(message);
+  server_.push_budget().push(target, message);
 }
 
 }  // namespace starling::resp

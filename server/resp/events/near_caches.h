@@ -37,8 +37,6 @@ struct Tracking {
 // Runs on: core strand.
 class NearCaches {
  public:
-  // The limit for all messages of one tick in memory, with a copy for each client.
-  static constexpr std::size_t max_unsent_bytes = 64u << 20;
   // The limit for the names that wait for the end of the tick in BCAST mode. Beyond it, clients are
   // told to drop everything.
   static constexpr std::size_t max_batch_bytes = 16u << 20;
@@ -91,7 +89,6 @@ class NearCaches {
   std::map<std::string, Prefix, std::less<>> prefixes_;
   std::map<std::size_t, std::size_t> lengths_;  // of prefixes, and how many have each
   std::size_t batch_bytes_ = 0;
-  std::size_t unsent_bytes_ = 0;
 };
 
 }  // namespace starling::resp

@@ -124,18 +124,8 @@ std::size_t PubSub::pass_on(const Listeners& listeners,
                          message_bytes(Protocol::resp3, parts)};
   std::size_t receivers = 0;
   for (const auto& [id, session] : listeners) {
-    if (session->closing()) {
-      continue;
-    }
     const std::string& text = texts[session->protocol() == Protocol::resp2 ? 0 : 1];
-    unsent_bytes_ += text.size();
-    if (unsent_bytes_ > max_unsent_bytes) {
-      session->close();
-      session->schedule_flush();
-      continue;
-    }
-    session->push(text);
-    ++receivers;
+    receivers += budget_.push(*session, text) ? 1 : 0;
   }
   return receivers;
 }

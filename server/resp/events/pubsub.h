@@ -10,6 +10,7 @@
 
 #include "server/replica/replication/channels.h"
 #include "server/resp/backend.h"
+#include "server/resp/events/push_budget.h"
 #include "server/resp/values/glob.h"
 
 namespace starling::resp {
@@ -29,13 +30,11 @@ enum class Space : std::uint8_t { channel, shard };
 // Runs on: core strand.
 class PubSub {
  public:
-  // The limit for all messages of one tick in memory, with a copy for each subscriber.
-  static constexpr std::size_t max_unsent_bytes = 64u << 20;
   // The limit for the names and patterns of one connection, each with its overhead.
   static constexpr std::size_t max_bytes_of_session = 16u << 20;
   static constexpr std::size_t bytes_besides_name = 256;
 
-  explicit PubSub(Backend& backend) : backend_(backend) {}
+  PubSub(Backend& backend, PushBudget& budget) : backend_(backend), budget_(budget) {}
 
   // False if the session was subscribed already, or was not subscribed.
   bool subscribe(Session& session, Space space, std::string_view channel);
@@ -52,8 +51,6 @@ class PubSub {
   // Delivers the messages that peers have published since the last call. Call it before the
   // sessions are flushed.
   void tell_heard();
-  // The messages have left the node.
-  void sent() { unsent_bytes_ = 0; }
 
   [[nodiscard]] std::vector<std::string_view> channels(Space space) const;
   [[nodiscard]] std::size_t listeners(Space space, std::string_view channel) const;
@@ -81,10 +78,10 @@ class PubSub {
   [[nodiscard]] replica::Channels& others() { return backend_.replica().channels(); }
 
   Backend& backend_;
+  PushBudget& budget_;
   Names channels_;
   Names shards_;
   std::map<std::string, Pattern, std::less<>> patterns_;
-  std::size_t unsent_bytes_ = 0;
 };
 
 }  // namespace starling::resp

@@ -93,6 +93,7 @@ class Session {
   [[nodiscard]] std::size_t input_bytes() const { return in_.size(); }
   [[nodiscard]] std::size_t input_room() const { return in_.capacity() - in_.size(); }
   [[nodiscard]] std::size_t output_bytes() const { return out_.size(); }
+  [[nodiscard]] std::size_t unsent_bytes() const { return out_.size() + pushed_.size(); }
   [[nodiscard]] std::size_t output_room() const { return out_.capacity(); }
 
   // -- called by commands --
