@@ -54,7 +54,7 @@ def copied(source: pathlib.Path, target: pathlib.Path) -> float:
 def p99_us(node: Node, seconds: float) -> float:
     """Of a client that reads a key and sleeps for a millisecond. A load generator would need a core of its own."""
     connection = Connection(node.doors["resp"], 2)
-    times = []
+    times: list[float] = []
     end = time.monotonic() + seconds
     while (begun := time.monotonic()) < end:
         connection.ask(b"GET", b"user:%010d" % (len(times) % 100))

@@ -98,10 +98,9 @@ std::expected<bool, Error> ChangeApplier::is_emptied() {
   return !filled_.empty();
 }
 
-// The stream, the offset, the selected database; the databases with keys, the earliest deadline,
-// and
-// "?" if a change may have made an expired key anew; for each key that is ahead its hash and the
-// last change that it contains. Example:
+// A mark has the stream, the offset and the selected database. Then come the databases with keys,
+// the earliest deadline, and "?" if a change may have made an expired key anew. Each key that is
+// ahead follows with its hash and the last change that it contains. Example:
 //   8c2f…e1 5120 0 0,3,@1790000000000,? 7712094 5377
 std::string ChangeApplier::mark_text(const ChangeMark& at, MarkSize size) const {
   bool is_resumable = is_resumable_;
