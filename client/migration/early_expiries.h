@@ -32,8 +32,8 @@ class EarlyExpiries {
   [[nodiscard]] std::int64_t first_deadline() const { return first_deadline_; }
 
   // -- a resumed run, which has not seen the deadlines of earlier runs --
+  static constexpr std::int64_t no_such_key = -2;  // as PEXPIRETIME says it
   // Notes the answer of the node to PEXPIRETIME for a key that an earlier run may have written.
-  static constexpr std::int64_t no_such_key = -2;
   void inherit(const KeyName& key, std::int64_t pexpiretime);
   // True if the change lets an inherited value live on that may have expired: a key that the node
   // lacks, or any field of a hash. Such a key or field may also be new.

@@ -9,6 +9,7 @@ import subprocess
 import time
 
 from harness import BIN, check, check_contains, check_equal, eventually, free_address, need_redis_py, run_kvctl
+from resp_client import encoded
 
 
 def client(address, **options):
@@ -49,9 +50,7 @@ def scenario_keys_that_do_not_fit(lab):
 
 
 def append_only_file(path, *lines, end=b""):
-    commands = [[word.encode() for word in line.split()] for line in lines]
-    path.write_bytes(b"".join(b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%s\r\n" % (len(word), word) for word in words)
-                              for words in commands) + end)  # fmt: skip
+    path.write_bytes(b"".join(encoded(line.encode().split()) for line in lines) + end)
     return path
 
 

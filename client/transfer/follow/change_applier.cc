@@ -8,6 +8,7 @@
 
 #include "client/migration/plain_changes.h"
 #include "client/transfer/follow/change_effects.h"
+#include "client/transfer/follow/redis_batches.h"
 
 namespace starling::cli {
 namespace {
@@ -296,8 +297,7 @@ void ChangeApplier::queue(std::uint32_t db, std::vector<std::string> words) {
     }
   }
   bytes_ += size_of(words);
-  unit_.commands.push_back(
-      {.code = CommandCode::redis, .db = place, .key = {}, .args = std::move(words)});
+  unit_.commands.push_back(redis_words(CommandCode::redis, place, std::move(words)));
 }
 
 // The payload may be larger than a node takes, and may hold data that has to be named.

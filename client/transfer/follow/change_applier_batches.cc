@@ -11,6 +11,7 @@
 #include "client/migration/plain_changes.h"
 #include "client/transfer/follow/change_applier.h"
 #include "client/transfer/follow/follow_notes.h"
+#include "client/transfer/follow/redis_batches.h"
 
 namespace starling::cli {
 namespace {
@@ -26,10 +27,8 @@ void halve_command(std::vector<Command>& commands, const Error& refusal) {
   }
   if (auto halves = migration::halves_of_change(commands.front().args)) {
     commands.front().args = std::move(halves->first);
-    commands.push_back({.code = CommandCode::redis,
-                        .db = commands.front().db,
-                        .key = {},
-                        .args = std::move(halves->second)});
+    commands.push_back(
+        redis_words(CommandCode::redis, commands.front().db, std::move(halves->second)));
   }
 }
 

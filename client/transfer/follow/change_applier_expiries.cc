@@ -26,10 +26,7 @@ void ChangeApplier::ask_deadlines(std::span<const migration::Words> changes) {
   for (migration::KeyName& key : migration::keys_with_needed_values(changes, at_.db)) {
     const auto place = place_of({.db = key.db}, key.key);
     if (place && !known_.contains(hash_of(*place, key.key))) {
-      questions.push_back({.code = CommandCode::redis_read,
-                           .db = *place,
-                           .key = {},
-                           .args = {"PEXPIRETIME", key.key}});
+      questions.push_back(redis_words(CommandCode::redis_read, *place, {"PEXPIRETIME", key.key}));
       keys.push_back(std::move(key));
     }
   }

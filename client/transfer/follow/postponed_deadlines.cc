@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <optional>
-#include <span>
 #include <vector>
 
 #include <starling/redis_reply.h>
@@ -27,10 +26,6 @@ bool needs_postponement(std::int64_t at, bool is_of_field) {
 std::optional<std::int64_t> real_deadline(const starling::RedisReply& reply) {
   const std::int64_t at = reply.number().value_or(0) - postponement_ms;
   return at > 0 && at < postponable_ms ? std::optional(at) : std::nullopt;
-}
-
-Command redis_words(CommandCode code, std::uint8_t db, migration::Words words) {
-  return {.code = code, .db = db, .key = {}, .args = std::move(words)};
 }
 
 using PostponedKeys = std::map<std::pair<std::uint8_t, std::string>, std::set<std::string>>;

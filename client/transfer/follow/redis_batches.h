@@ -3,13 +3,23 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <cstdint>
 #include <span>
+#include <utility>
 #include <vector>
 
 #include <starling/client.h>
 #include <starling/redis_reply.h>
 
+#include "client/migration/words.h"
+
 namespace starling::cli {
+
+// `code`: `redis` or `redis_read`.
+[[nodiscard]] inline Command redis_words(CommandCode code, std::uint8_t db,
+                                         migration::Words words) {
+  return {.code = code, .db = db, .key = {}, .args = std::move(words)};
+}
 
 // Runs the commands in batches of a size that every node takes.
 [[nodiscard]] inline Result<std::vector<starling::RedisReply>> run_in_batches(

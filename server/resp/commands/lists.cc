@@ -425,6 +425,7 @@ void linsert(Call& call) {
   }
 }
 
+// "All" is the greatest signed number, so that a rank can be added to it without an overflow.
 std::uint64_t zero_is_all(std::uint64_t count) {
   return count == 0 ? std::numeric_limits<std::int64_t>::max() : count;
 }
