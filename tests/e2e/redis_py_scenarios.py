@@ -3,8 +3,10 @@
 import asyncio
 import contextlib
 import random
+import signal
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 from an_application import error_of, steps, steps_with_any_bytes
 from harness import check, check_equal, count_up, cut_off, eventually, need_redis_py
@@ -292,6 +294,37 @@ def scenario_many_messages_at_once(lab):
     listener.ask(b"SUBSCRIBE", b"__keyevent@0__:set")
     on_a.mset({f"k{i}": 1 for i in range(110_000)})
     check_equal(len({listener.read()[2] for _ in range(110_000)}), 110_000, "keys with an event")
+
+
+def scenario_a_publisher_waits_for_a_peer(lab):
+    """a pipeline of 40 MB loses no message for a peer that rests for a moment, and a peer that hangs does not stop it"""
+    a, b = lab.cluster("a", "b")
+    on_a = client_of(a)
+    listener = Connection(b.doors["resp"], 2)
+    listener.ask(b"SUBSCRIBE", b"news")
+    eventually(lambda: on_a.pubsub_numsub("news") == [("news", 1)], "a knows of the subscriber")
+
+    def publish_all():
+        with on_a.pipeline(transaction=False) as pipe:
+            for i in range(400):
+                pipe.publish("news", f"{i} " + "x" * 100_000)
+            pipe.execute()
+
+    with ThreadPoolExecutor(1) as pool:
+        b.process.send_signal(signal.SIGSTOP)
+        published = pool.submit(publish_all)
+        eventually(lambda: int(on_a.info("commandstats").get("cmdstat_publish", {"calls": 0})["calls"]) > 50, "the queue to b is long")
+        time.sleep(0.1)
+        b.process.send_signal(signal.SIGCONT)
+        check_equal([int(listener.read()[2].split()[0]) for _ in range(400)], list(range(400)), "the messages at b")
+        published.result()
+
+    b.process.send_signal(signal.SIGSTOP)
+    try:
+        publish_all()
+        eventually(lambda: a.metrics()["starling_messages_dropped_total"] > 0, "messages for the peer that hangs are dropped")
+    finally:
+        b.process.send_signal(signal.SIGCONT)
 
 
 def scenario_a_late_entry_among_many_streams(lab):

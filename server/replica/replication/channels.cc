@@ -47,26 +47,42 @@ std::uint32_t PeerSubscription::listeners(std::uint64_t channel) const {
 }
 
 bool PeerSubscription::offer(const wire::Message& message) {
-  const std::size_t bytes = wire::weight(message);
-  if (!waiting_.empty() && waiting_bytes_ + bytes > most_waiting) {
+  if (waiting_bytes_ >= most_waiting) {
     return false;
   }
-  waiting_bytes_ += bytes;
-  waiting_.push_back(message);
+  waiting_bytes_ += wire::weight(message);
+  waiting_.push_back({message});
   return true;
 }
 
-std::vector<wire::Message> PeerSubscription::take() {
+// Two steps, like the write stalls of RocksDB. The first one stops a pipeline while the queue still
+// has room for the single messages of other clients.
+std::uint64_t PeerSubscription::delay_us(std::uint64_t now_us) const {
+  constexpr std::uint64_t slowdown_us = 1000;
+  if (waiting_bytes_ < most_waiting / 2) {
+    return 0;
+  }
+  if (const std::uint64_t since_us = waiting_.front().since_us;
+      since_us != 0 && since_us + patience_us <= now_us) {
+    return 0;
+  }
+  return waiting_bytes_ < most_waiting / 4 * 3 ? slowdown_us : patience_us;
+}
+
+std::vector<wire::Message> PeerSubscription::take(std::uint64_t now_us) {
+  for (auto one = waiting_.rbegin(); one != waiting_.rend() && one->since_us == 0; ++one) {
+    one->since_us = now_us;
+  }
   std::vector<wire::Message> taken;
   while (!waiting_.empty()) {
-    const std::size_t bytes = wire::weight(waiting_.front());
+    const std::size_t bytes = wire::weight(waiting_.front().message);
     const std::uint64_t under_way = sent_ - std::min(sent_, acknowledged_);
     if (under_way > most_unacknowledged && under_way + bytes > most_under_way) {
       break;
     }
     sent_ += bytes;
     waiting_bytes_ -= bytes;
-    taken.push_back(std::move(waiting_.front()));
+    taken.push_back(std::move(waiting_.front().message));
     waiting_.pop_front();
   }
   return taken;
@@ -128,6 +144,16 @@ void Channels::publish(std::string_view channel, std::string_view text, bool to_
   if (!recent.missed.empty()) {
     keep_recent(std::move(recent));
   }
+}
+
+std::uint64_t Channels::delay_us(std::string_view channel, std::uint64_t now_us) const {
+  std::uint64_t longest = 0;
+  for (const auto& [peer, subscription] : subscriptions_) {
+    if (subscription.waits() && subscription.wants(channel_number(channel))) {
+      longest = std::max(longest, subscription.delay_us(now_us));
+    }
+  }
+  return longest;
 }
 
 void Channels::keep_recent(Recent recent) {
@@ -232,10 +258,10 @@ bool Channels::any_waits() const {
                              [](const auto& subscription) { return subscription.second.waits(); });
 }
 
-std::vector<wire::Message> Channels::take_for(Connection peer) {
+std::vector<wire::Message> Channels::take_for(Connection peer, std::uint64_t now_us) {
   const auto subscription = subscriptions_.find(peer);
   return subscription == subscriptions_.end() ? std::vector<wire::Message>{}
-                                              : subscription->second.take();
+                                              : subscription->second.take(now_us);
 }
 
 }  // namespace starling::replica

@@ -23,14 +23,16 @@ namespace starling::replica {
 
 // The interest of one connected peer, and the published messages that wait for it.
 // Each message is sent at most once, in the order of publishing. Messages share the connection with
-// entries and must not delay them. So only a few bytes are in flight at a time, more messages wait,
-// and without room there a message is dropped for this peer alone.
+// entries and must not delay them. So only a few bytes are in flight at a time, and more messages
+// wait. A long queue slows publishers down. A full one drops messages, for this peer alone.
 class PeerSubscription {
  public:
   static constexpr std::size_t most_under_way = 1u << 20;  // a larger message is sent alone
   // The receiver may leave so many bytes unacknowledged for ever.
   static constexpr std::size_t most_unacknowledged = most_under_way / 4;
-  static constexpr std::size_t most_waiting = 8u << 20;  // a larger message waits alone
+  static constexpr std::size_t most_waiting = 8u << 20;  // and one more message
+  // A peer that leaves a message in the queue for so long delays no publisher.
+  static constexpr std::uint64_t patience_us = 1'000'000;
 
   void hear(const wire::Interest& interest);
   // The number of the peer's clients that subscribe to this channel.
@@ -41,15 +43,22 @@ class PeerSubscription {
   }
   // Queues a message. False: there was no room, and the message is dropped.
   bool offer(const wire::Message& message);
-  // The messages that may be sent now.
-  [[nodiscard]] std::vector<wire::Message> take();
+  // How long a publisher should wait before it offers a message.
+  [[nodiscard]] std::uint64_t delay_us(std::uint64_t now_us) const;
+  // The messages that may be sent at the end of this tick.
+  [[nodiscard]] std::vector<wire::Message> take(std::uint64_t now_us);
   [[nodiscard]] bool waits() const { return !waiting_.empty(); }
 
  private:
+  struct Waiting {
+    wire::Message message;
+    std::uint64_t since_us = 0;  // the end of its tick; 0 until then
+  };
+
   std::bitset<wire::channel_numbers> numbers_;
   bool everything_ = false;
   std::unordered_map<std::uint64_t, std::uint32_t> listeners_;
-  std::deque<wire::Message> waiting_;
+  std::deque<Waiting> waiting_;
   std::size_t waiting_bytes_ = 0;
   std::uint64_t sent_ = 0;
   std::uint64_t acknowledged_ = 0;
@@ -73,6 +82,9 @@ class Channels {
   // Sends a message to the other nodes after the record of this tick is written. The door itself
   // serves the subscribers of this node.
   void publish(std::string_view channel, std::string_view text, bool to_shard);
+  // How long a client that can wait should do so before it publishes to this channel, counted from
+  // the arrival of its command. The answer shrinks when peers acknowledge messages.
+  [[nodiscard]] std::uint64_t delay_us(std::string_view channel, std::uint64_t now_us) const;
   // The messages that other nodes have published since the last call.
   [[nodiscard]] std::vector<wire::Message> take_heard();
 
@@ -92,7 +104,7 @@ class Channels {
   [[nodiscard]] std::optional<wire::Interest> own_interest() const;
   [[nodiscard]] std::optional<wire::Interest> take_changes();
   [[nodiscard]] bool any_waits() const;  // messages wait for some peer
-  [[nodiscard]] std::vector<wire::Message> take_for(Connection peer);
+  [[nodiscard]] std::vector<wire::Message> take_for(Connection peer, std::uint64_t now_us);
 
   // -- figures, since the start --
   struct Counts {

@@ -369,7 +369,7 @@ void Replicator::collect(PeerEffects& effects, bool ready, Now now) {
     due(look_around_us_);
     tell_interest();
     push_all(now);
-    send_messages();
+    send_messages(now);
     channels_.forget_recent(now.monotonic_us);
     pull_missing(now);
     send_due(now, ready);

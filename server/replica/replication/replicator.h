@@ -341,7 +341,7 @@ class Replicator {
   [[nodiscard]] std::vector<Run> runs_behind(const Link& link) const;
   [[nodiscard]] bool lacks_earlier_origin(const Link& link) const;
   void tell_interest();
-  void send_messages();
+  void send_messages(Now now);
   void send_due(Now now, bool ready);
   [[nodiscard]] bool is_linked(std::uint64_t node) const;
   [[nodiscard]] std::uint64_t heartbeat_us() const {

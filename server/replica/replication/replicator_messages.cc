@@ -22,7 +22,7 @@ void Replicator::tell_interest() {
 
 // Sends messages behind the entries of the tick. So a subscriber that is told of a write can nearly
 // always read it.
-void Replicator::send_messages() {
+void Replicator::send_messages(Now now) {
   if (!channels_.any_waits()) {
     return;
   }
@@ -30,7 +30,7 @@ void Replicator::send_messages() {
     if (!link.greeted) {
       continue;
     }
-    if (auto messages = channels_.take_for(connection); !messages.empty()) {
+    if (auto messages = channels_.take_for(connection, now.monotonic_us); !messages.empty()) {
       const std::uint64_t first = link.messages_sent + 1;
       link.messages_sent += messages.size();
       say(connection, wire::Messages{std::move(messages), first});

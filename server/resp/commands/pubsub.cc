@@ -116,12 +116,30 @@ void punsubscribe(Call& call) {
   }
 }
 
+// Makes the client wait while a peer is behind with the messages of this channel. A transaction
+// cannot wait in its middle.
+bool waits_for_peers(Call& call) {
+  Backend& backend = call.server.backend();
+  const std::uint64_t since_us = call.session.asked_since_us();
+  const std::uint64_t now_us = call.session.now_us();
+  const std::uint64_t delay_us = backend.replica().channels().delay_us(call[1], now_us);
+  if (call.tx != nullptr || now_us >= since_us + delay_us) {
+    return false;
+  }
+  backend.wake_by(since_us + delay_us);
+  call.session.ask_again(Session::Awaits::node);
+  return true;
+}
+
 template <Space space>
 void publish(Call& call) {
   if (name_fits(call, "channel's name", call[1], max_channel_bytes)) {
     if (call.session.runs_script()) {
       call.session.script_output().publish({space, std::string(call[1]), std::string(call[2])});
       call.reply.integer(static_cast<std::int64_t>(call.server.pubsub().reach(space, call[1])));
+      return;
+    }
+    if (waits_for_peers(call)) {
       return;
     }
     const std::size_t receivers = call.server.pubsub().publish(space, call[1], call[2]);

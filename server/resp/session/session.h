@@ -38,7 +38,7 @@ class Session {
   // The reason why the current command has no answer yet.
   enum class Awaits : std::uint8_t {
     nothing,
-    node,     // a pause or a full memory; it runs again in later ticks
+    node,     // a pause, a full memory or a full queue to a peer; it runs again in later ticks
     pause,    // a write in a pause; it runs again in later ticks, unless its client has gone
     keys,     // a long command has locked one of its keys; it runs again in later ticks
     others,   // it waits for other nodes, perhaps for ever; it runs again in later ticks
@@ -138,6 +138,7 @@ class Session {
   void end_wait(Waiters::End how);
   // The time when the running command arrived (monotonic).
   [[nodiscard]] std::uint64_t asked_since_us() const { return asked_since_us_; }
+  [[nodiscard]] std::uint64_t now_us() const { return now_.monotonic_us; }  // of its latest start
   // Adds a keyspace event of the running command. It is published only if the writes are kept.
   void queue_event(KeyEvent event) { events_.push_back(std::move(event)); }
   // Runs a command for `script`. Returns false if the script must stop.

@@ -172,13 +172,13 @@ TEST_CASE("many messages for a peer that reads slowly wait, then are dropped, in
   for (std::size_t i = 0; i < 200; ++i) {
     accepted += ear.offer({std::to_string(i), text, false}) ? 1 : 0;
   }
-  CHECK(accepted * text.size() <= PeerSubscription::most_waiting);
+  CHECK((accepted - 1) * text.size() <= PeerSubscription::most_waiting);
   CHECK(accepted > 80);
   std::size_t next = 0;
   std::uint64_t sent = 0;
   const auto take = [&] {
     std::uint64_t bytes = 0;
-    for (const wire::Message& message : ear.take()) {
+    for (const wire::Message& message : ear.take(1)) {
       CHECK(message.channel == std::to_string(next++));
       bytes += wire::weight(message);
     }
@@ -194,9 +194,28 @@ TEST_CASE("many messages for a peer that reads slowly wait, then are dropped, in
   }
   CHECK(ear.offer({"", std::string(20u << 20, 'x'), false}));  // a large message waits alone
   CHECK_FALSE(ear.offer({"", "", false}));
-  CHECK(ear.take().empty());
+  CHECK(ear.take(1).empty());
   ear.acknowledged(sent);
-  CHECK(ear.take().size() == 1);
+  CHECK(ear.take(1).size() == 1);
+}
+
+TEST_CASE("a long queue delays publishers, unless its peer has left a message there for a second") {
+  PeerSubscription peer;
+  const auto offer_mib = [&](std::size_t mib) {
+    REQUIRE(peer.offer({"news", std::string(mib << 20, 't'), false}));
+  };
+  const std::uint64_t start_us = 5'000'000;
+  offer_mib(1);
+  REQUIRE(peer.take(start_us).size() == 1);  // it is never acknowledged
+  offer_mib(3);
+  CHECK(peer.delay_us(start_us) == 0);
+  offer_mib(1);
+  CHECK(peer.delay_us(start_us) == 1000);
+  offer_mib(2);
+  REQUIRE(peer.take(start_us).empty());
+  CHECK(peer.delay_us(start_us + 999'999) == 1'000'000);
+  CHECK(peer.delay_us(start_us + 1'000'000) == 0);
+  offer_mib(5);  // the queue had room, however large the message is
 }
 
 TEST_CASE("acknowledgements let a stream of messages go on for ever") {
