@@ -253,11 +253,11 @@ bool ConsumerGroup::sees_committed_deliveries() const {
   });
 }
 
-std::uint64_t ConsumerGroup::read(const Read& read, const Stream::Visit& visit) {
+ConsumerGroup::Delivery ConsumerGroup::read(const Read& read, const Stream::Visit& visit) {
   constexpr std::size_t most_passed = 1000;  // entries of other nodes
   constexpr std::size_t most_delivered_before = 4096;
   const bool committed = sees_committed_deliveries();
-  const bool may_stop = read.is_unfinished != nullptr && committed && tx_.group_starts() != nullptr;
+  const bool may_stop = read.may_stop && committed && tx_.group_starts() != nullptr;
   std::size_t delivered_before = 0;
   const StreamId from = start();
   std::optional<StreamId> first_new;
@@ -266,13 +266,14 @@ std::uint64_t ConsumerGroup::read(const Read& read, const Stream::Visit& visit) 
   StreamSlots of_others = 0;
   std::size_t passed = 0;
   bool to_end = true;
+  bool has_stopped = false;
   std::vector<StreamId> ids;
   Stream(object_).for_each(from, last_stream_id, [&](const StreamId& id, const DottedCell& entry) {
     reached = id;
     if (group_.has_delivered(id, entry)) {
       // A read that has met only entries of other nodes could not go on behind them.
       if (may_stop && ++delivered_before >= most_delivered_before && (!first_new || !ids.empty())) {
-        *read.is_unfinished = true;
+        has_stopped = true;
         to_end = false;
       }
       return to_end;
@@ -296,7 +297,7 @@ std::uint64_t ConsumerGroup::read(const Read& read, const Stream::Visit& visit) 
     note_start(first_new.value_or(reached));
   }
   if (ids.empty() || tx_.error()) {
-    return 0;
+    return {0, has_stopped};
   }
   const Progress progress(object_);
   StreamId last = group_.last();
@@ -318,7 +319,7 @@ std::uint64_t ConsumerGroup::read(const Read& read, const Stream::Visit& visit) 
   see_consumer(read.consumer);
   group_.add(known(to_end ? std::max(reached, last) : reached, ~of_others));
   write(true);
-  return ids.size();
+  return {ids.size(), has_stopped};
 }
 
 // ---------------------------------------------------------------- pending entries

@@ -66,12 +66,15 @@ class ConsumerGroup {
     bool keeps = true;        // the entries become pending; false: NOACK
     // Tells whether this node may deliver the entry, or leaves it to another node.
     std::function<bool(const StreamId& id, const DottedCell& entry)> may_deliver;
-    // With this flag the read may end after some thousand entries that were delivered before. It
-    // then sets the flag, and later reads go on behind these entries.
-    bool* is_unfinished = nullptr;
+    // The read may end after some thousand entries that were delivered before. Later reads go on
+    // behind these entries.
+    bool may_stop = false;
   };
-  // Returns the number of entries that it has delivered to `visit`.
-  std::uint64_t read(const Read& read, const Stream::Visit& visit);
+  struct Delivery {
+    std::uint64_t entries = 0;  // that `visit` got
+    bool has_stopped = false;   // by `may_stop`
+  };
+  Delivery read(const Read& read, const Stream::Visit& visit);
 
   // -- pending entries --
   using VisitPending = std::function<bool(const StreamId& id, const PendingEntry& entry)>;

@@ -139,7 +139,7 @@ void xreadgroup(Call& call) {
     ConsumerGroup::Read next{call[options->consumer], count, options->keeps, {}};
     std::optional<unsigned> slot_of_others;
     if (waits) {
-      next.is_unfinished = &is_unfinished;  // a command that may wait is never a long command
+      next.may_stop = true;  // a command that may wait is never a long command
       next.may_deliver = [&](const StreamId& id, const DottedCell& entry) {
         const Sibling& written = entry.siblings().front();
         const auto patience =
@@ -155,17 +155,19 @@ void xreadgroup(Call& call) {
     const auto add = [&](const StreamId& id, const DottedCell& cell) {
       return entries.add(id, cell);
     };
-    std::uint64_t delivered = group.read(next, add);
-    if (delivered == 0 && slot_of_others) {
+    ConsumerGroup::Delivery delivery = group.read(next, add);
+    is_unfinished = is_unfinished || delivery.has_stopped;
+    if (delivery.entries == 0 && slot_of_others) {
       // This node has delivered all of its entries. It takes over one slot, since a node that was
       // only late for a moment is about to deliver the rest itself: the last slot, which that node
       // reaches last.
       next.may_deliver = [&](const StreamId& id, const DottedCell&) {
         return stream_slot(id) == *slot_of_others;
       };
-      delivered = group.read(next, add);
+      delivery = group.read(next, add);
+      is_unfinished = is_unfinished || delivery.has_stopped;
     }
-    if (delivered > 0) {
+    if (delivery.entries > 0) {
       if (waits) {
         waiters.took(object.key());
       }

@@ -213,7 +213,7 @@ void NearCaches::tell(Session& session, Keys keys) {
   Tracking& how = *session.tracking;
   if (how.redirect == 0) {
     if (session.protocol() == Protocol::resp3) {  // RESP2 has no messages between replies
-      send(session, message_about(keys, Protocol::resp3));
+      server_.push_budget().push(session, message_about(keys, Protocol::resp3));
     }
     return;
   }
@@ -221,7 +221,7 @@ void NearCaches::tell(Session& session, Keys keys) {
   if (target != server_.sessions().end() && !target->second->closing()) {
     const Protocol protocol = target->second->protocol();
     if (protocol == Protocol::resp3 || target->second->listens()) {
-      send(*target->second, message_about(keys, protocol));
+      server_.push_budget().push(*target->second, message_about(keys, protocol));
     }
     return;
   }
@@ -233,12 +233,8 @@ void NearCaches::tell(Session& session, Keys keys) {
     writer.push(2);
     writer.bulk("tracking-redir-broken");
     writer.integer(static_cast<std::int64_t>(how.redirect));
-    send(session, message);
+    server_.push_budget().push(session, message);
   }
-}
-
-void NearCaches::send(Session& target, std::string_view message) {
-  server_.push_budget().push(target, message);
 }
 
 }  // namespace starling::resp

@@ -81,7 +81,6 @@ class NearCaches {
   void tell_everything();
   // No keys: all of them.
   void tell(Session& session, Keys keys);
-  void send(Session& target, std::string_view message);
 
   Server& server_;
   std::size_t clients_ = 0;

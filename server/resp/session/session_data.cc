@@ -16,10 +16,13 @@ bool may_wait(const CommandFacts& facts, std::span<const std::string_view> args)
   const auto has = [&](std::string_view wanted) {
     return std::ranges::any_of(args, [&](std::string_view word) { return is_word(word, wanted); });
   };
-  if (!facts.has(flag::blocking) || !facts.name.starts_with("xread")) {
-    return facts.has(flag::blocking);
+  if (!facts.has(flag::blocking)) {
+    return false;
   }
-  return has("BLOCK") && (facts.name == "xread" || has(">"));  // a history is answered at once
+  if (facts.name == "xreadgroup") {
+    return has("BLOCK") && has(">");  // a history is answered at once
+  }
+  return facts.name != "xread" || has("BLOCK");
 }
 
 // False for commands that change something outside of their transaction, which would then happen

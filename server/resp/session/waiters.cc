@@ -137,39 +137,46 @@ std::optional<Waiters::Ticket> Waiters::next_in_line(const ObjectKey& name, Obje
   return next == waiting->second.end() ? std::nullopt : std::optional(*next);
 }
 
-// Offers the key to one client after the other, until nothing is left. A client that cannot take an
-// element now keeps its place and is skipped. Readers of a stream take nothing away, and each reads
-// from an ID of its own. If one consumer of a group finds nothing, the others will not either.
 bool Waiters::offer(const ObjectKey& name) {
   if (!backend_.replica().locks().allows(name.key, replica::KeyLocks::Use::write)) {
     hold_up(name);  // the lock stops all clients in line
     return true;
   }
-  for (const ObjectType type : {ObjectType::list, ObjectType::sorted_set, ObjectType::stream}) {
-    std::set<std::string> dry_groups;
-    auto next = next_in_line(name, type, 0);
-    for (; next; next = next_in_line(name, type, *next)) {
-      if (const auto& group = waits_.at(*next).streams.group;
-          group && dry_groups.contains(*group)) {
-        continue;
-      }
-      offered_ = &name;
-      const Session::Awaits awaits = waits_.at(*next).session->take_offered();
-      offered_ = nullptr;
-      if (awaits == Session::Awaits::element && type != ObjectType::stream) {
+  return offer_to_line(name, ObjectType::list) && offer_to_line(name, ObjectType::sorted_set) &&
+         offer_to_line(name, ObjectType::stream);
+}
+
+// Offers the key to one client after the other, until nothing is left. A client that cannot take an
+// element now keeps its place and is skipped. Readers of a stream take nothing away, and each reads
+// from an ID of its own. If one consumer of a group finds nothing, the others will not either.
+bool Waiters::offer_to_line(const ObjectKey& name, ObjectType type) {
+  using enum Session::Awaits;
+  std::set<std::string> dry_groups;
+  for (auto next = next_in_line(name, type, 0); next; next = next_in_line(name, type, *next)) {
+    const std::optional<std::string> group = waits_.at(*next).streams.group;
+    if (group && dry_groups.contains(*group)) {
+      continue;
+    }
+    offered_ = &name;
+    const Session::Awaits awaits = waits_.at(*next).session->take_offered();
+    offered_ = nullptr;
+    if (group && (awaits == element || awaits == turn)) {
+      dry_groups.insert(*group);
+    }
+    switch (awaits) {
+      case nothing:
         break;
-      }
-      if (awaits == Session::Awaits::element || awaits == Session::Awaits::turn) {
-        if (const auto& group = waits_.at(*next).streams.group) {
-          dry_groups.insert(*group);
+      case element:
+        if (type != ObjectType::stream) {
+          return true;
         }
-      }
-      if (awaits != Session::Awaits::nothing && awaits != Session::Awaits::element) {
+        break;
+      case node:
+      case pause:
         hold_up(name);
-      }
-      if (awaits == Session::Awaits::node || awaits == Session::Awaits::pause) {
         return false;
-      }
+      default:
+        hold_up(name);
     }
   }
   return true;

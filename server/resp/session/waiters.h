@@ -124,6 +124,7 @@ class Waiters {
   void note(const replica::BlockedKeys::Written& written, std::uint64_t now_us);
   // False if no client at all can be served now.
   bool offer(const ObjectKey& key);
+  bool offer_to_line(const ObjectKey& key, ObjectType type);
   void hold_up(const ObjectKey& key);
   void offer_again(const ObjectKey& key, std::uint64_t at_us);
   [[nodiscard]] std::optional<Ticket> next_in_line(const ObjectKey& key, ObjectType type,

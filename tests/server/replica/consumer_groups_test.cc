@@ -158,8 +158,10 @@ TEST_CASE("a group does not pass over the entries that it has delivered or skipp
       if (i > 101) {
         group.acknowledge({i - 1, 0});
       }
-      CHECK(group.read({"c", 1, true, {}},
-                       [&](const StreamId& id, const DottedCell&) { return id.ms == i; }) == 1);
+      CHECK(group
+                .read({"c", 1, true, {}},
+                      [&](const StreamId& id, const DottedCell&) { return id.ms == i; })
+                .entries == 1);
     });
   }
   CHECK(steps_of_read(a) <= 16);
