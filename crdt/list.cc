@@ -145,6 +145,11 @@ bool is_new_position(std::string_view position, const Dot& dot) {
   return last.origin == dot.origin && (last.order == n || last.order == -n);
 }
 
+std::string numbered_list_position(const Dot& dot) {
+  const auto n = static_cast<std::int64_t>(dot.n);
+  return encode({n - 1, dot.origin, n});
+}
+
 std::optional<std::string> moved_list_position(std::string_view element, ListEnd end,
                                                std::string_view last) {
   const Step identity = decode(element.substr(parent_of(element).size()));

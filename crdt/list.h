@@ -44,6 +44,9 @@ enum class ListEnd : std::uint8_t { left, right };
 // True if the op with this dot created the position, as `list_position` does. No earlier op can
 // have written a cell of that name.
 [[nodiscard]] bool is_new_position(std::string_view position, const Dot& dot);
+// The position of element number `dot.n`, counted from 1, if the elements of that origin were moved
+// to the right end of an empty list in the order of their dots.
+[[nodiscard]] std::string numbered_list_position(const Dot& dot);
 // The new position of `element` after a move to an end of a list. `last` is the element at that
 // end, or empty if the list is empty. If several nodes concurrently move one element to the same
 // place, all of them compute the same position, so the element appears there once.

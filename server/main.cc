@@ -28,6 +28,7 @@ void end_at_once(int) { ::_exit(0); }
 
 int main(int argc, char** argv) {
   ::signal(SIGPIPE, SIG_IGN);
+  ::signal(SIGXFSZ, SIG_IGN);  // a write beyond `ulimit -f` fails with an error instead
   ::signal(SIGHUP, SIG_IGN);
   ::signal(SIGINT, end_at_once);
   ::signal(SIGTERM, end_at_once);

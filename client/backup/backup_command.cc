@@ -89,6 +89,13 @@ std::optional<Error> refusal_of_reads(NodeQuestions& node) {
   return refuses ? std::optional(reply.error()) : std::nullopt;
 }
 
+// Checks the backup with all files that it needs. An increment would inherit their damage.
+FileResult<BackupFile> open_if_sound(const std::string& path) {
+  const auto whole = Backup::open(path);
+  const auto checked = whole ? whole->check_blocks() : std::unexpected(whole.error());
+  return checked ? BackupFile::open(path) : std::unexpected(checked.error());
+}
+
 class BackupRun {
  public:
   BackupRun(cli::Session& session, BackupOrder order)
@@ -194,9 +201,7 @@ class BackupRun {
     if (backups.empty()) {
       return std::nullopt;
     }
-    const auto whole = Backup::open(backups.back().path);  // with all files that it needs
-    auto last = whole ? BackupFile::open(backups.back().path)
-                      : FileResult<BackupFile>(std::unexpected(whole.error()));
+    auto last = open_if_sound(backups.back().path);
     if (!last) {
       note("stores everything, because the last backup is of no use: " + last.error().what);
       return std::nullopt;
@@ -227,6 +232,12 @@ class BackupRun {
            "; --keep neither counts nor deletes this file: put back a good copy, "
            "or delete it by hand");
     }
+    if (!pruning->richer.empty()) {
+      note(fmt::format(
+          "--keep spares backups with writes that {} has not seen: {}; if they are of a cluster "
+          "that is gone, delete them by hand",
+          facts_.name, fmt::join(pruning->richer, ", ")));
+    }
     deleted_ = pruning->deleted;
     return std::nullopt;
   }
@@ -245,6 +256,23 @@ class BackupRun {
                       "members have ({} or more); see `kvctl health`",
                       facts_.name, facts_.stuck_ops));
     }
+    if (const auto earlier = order_.to_directory ? richer_backup() : std::nullopt) {
+      note(fmt::format(
+          "warning: {} has writes that this backup lacks: the node is behind, or has begun anew "
+          "with an empty directory; a restore of {} takes the newest backup all the same",
+          *earlier, order_.target));
+    }
+  }
+
+  // The path of the backup before the new one, if the new one does not cover it.
+  std::optional<std::string> richer_backup() const {
+    std::vector<ListedBackup> backups = backups_in(order_.target);
+    std::erase_if(backups, [&](const ListedBackup& backup) {
+      return !backup.is_of(index_.cluster) || backup.index->id == index_.id;
+    });
+    return backups.empty() || index_.covers(*backups.back().index)
+               ? std::nullopt
+               : std::optional(backups.back().path);
   }
 
   void report() const {
@@ -288,7 +316,7 @@ int make_backup(cli::Session& session, const cli::Invocation& call) {
 
 // ---------------------------------------------------------------- verify
 
-// Blocks that several backups share are read once.
+// Sound blocks that several backups share are read once.
 class Verification {
  public:
   FileResult<Index> check(const std::string& path) {
@@ -302,12 +330,13 @@ class Verification {
     for (const IndexEntry& entry : index.blocks) {
       const std::string& file =
           entry.file == 0 ? index.id : index.needs[static_cast<std::size_t>(entry.file - 1)].id;
-      if (read_.emplace(file, entry.offset).second) {
+      if (!sound_.contains({file, entry.offset})) {
         const auto read =
             read_block(*backup, entry, [](const ObjectRecord&, std::string_view) { return true; });
         if (!read) {
           return std::unexpected(read.error());
         }
+        sound_.emplace(file, entry.offset);
       }
       keys += entry.head.keys;
       progress.show(keys, keys, path);
@@ -316,7 +345,7 @@ class Verification {
   }
 
  private:
-  std::set<std::pair<std::string, std::uint64_t>> read_;  // id of the file, offset
+  std::set<std::pair<std::string, std::uint64_t>> sound_;  // id of the file, offset
 };
 
 void print_sound(const cli::Globals& globals, const std::string& path, const Index& index) {

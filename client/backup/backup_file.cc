@@ -1,10 +1,12 @@
 #include "client/backup/backup_file.h"
 
 #include <algorithm>
+#include <cctype>
 #include <cerrno>
 #include <cstring>
 #include <fcntl.h>
 #include <filesystem>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <system_error>
 #include <unistd.h>
@@ -67,6 +69,41 @@ bool begins_like_backup(std::string_view bytes) {
   return bytes.starts_with(file_magic.substr(0, file_magic.size() - 2));
 }
 
+// True if the bytes begin with a whole first line that names another version.
+bool is_of_later_version(std::string_view bytes) {
+  const std::size_t version = file_magic.size() - 2;
+  return begins_like_backup(bytes) && bytes.size() == file_magic.size() && bytes[version] >= '1' &&
+         bytes[version] <= '9' &&
+         (bytes.back() == '\n' || std::isdigit(static_cast<unsigned char>(bytes.back())) != 0);
+}
+
+FileProblem damaged_block(const std::string& path, const IndexEntry& entry, std::string_view why) {
+  return damage(path,
+                fmt::format("the block at byte {} of {} is damaged: {}", entry.offset, path, why));
+}
+
+// The error is the end of a sentence.
+std::expected<Block, std::string> block_in(std::string_view section, const IndexEntry& entry) {
+  const auto content = decode_section(Section::block, section);
+  if (!content) {
+    return std::unexpected(content.error());
+  }
+  auto block = decode_block(*content);
+  if (!block || block->head != entry.head) {
+    return std::unexpected("it is another block than the index says");
+  }
+  return std::move(*block);
+}
+
+// Locks an open file, and checks that it still has this name. A file system may have no locks.
+bool take_lock(int file, const std::string& path) {
+  struct stat open{};
+  struct stat named{};
+  return (::flock(file, LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK) &&
+         ::fstat(file, &open) == 0 && ::lstat(path.c_str(), &named) == 0 &&
+         open.st_ino == named.st_ino;
+}
+
 // Returns the path of the file behind a link. Refuses to replace what is no backup.
 FileResult<std::string> place_for_backup(const std::string& path) {
   namespace fs = std::filesystem;
@@ -124,6 +161,16 @@ bool is_backup(const std::string& path) {
 
 // ---------------------------------------------------------------- writing
 
+void remove_if_abandoned(const std::string& partial) {
+  const int file = ::open(partial.c_str(), O_RDWR | O_CLOEXEC | O_NONBLOCK | O_NOFOLLOW);
+  if (file < 0 ? errno != ENOENT : take_lock(file, partial)) {
+    (void)::unlink(partial.c_str());
+  }
+  if (file >= 0) {
+    ::close(file);
+  }
+}
+
 FileResult<std::unique_ptr<BackupWriter>> BackupWriter::create(const std::string& wanted) {
   const auto place = place_for_backup(wanted);
   if (!place) {
@@ -131,11 +178,21 @@ FileResult<std::unique_ptr<BackupWriter>> BackupWriter::create(const std::string
   }
   const std::string& path = *place;
   const std::string temporary = partial_name(path);
-  (void)::unlink(temporary.c_str());  // of a backup that was killed
+  remove_if_abandoned(temporary);
   const int file = ::open(temporary.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC,
                           S_IRUSR | S_IWUSR);  // it holds the users' data
-  if (file < 0) {
+  if (file < 0 && errno != EEXIST) {
     return std::unexpected(system_problem("write", temporary));
+  }
+  if (file < 0 || !take_lock(file, temporary)) {
+    if (file >= 0) {
+      ::close(file);
+    }
+    return std::unexpected(FileProblem{
+        .what = "another kvctl writes a backup to " + path,
+        .where = temporary,
+        .cause = {},
+        .advice = "wait for its end, or choose another name; if none runs, delete " + temporary});
   }
   std::unique_ptr<BackupWriter> writer(new BackupWriter(path, temporary, file));
   if (auto begun = writer->write(file_magic); !begun) {
@@ -146,8 +203,8 @@ FileResult<std::unique_ptr<BackupWriter>> BackupWriter::create(const std::string
 
 BackupWriter::~BackupWriter() {
   if (file_ >= 0) {
+    (void)::unlink(temporary_.c_str());  // while the lock is held
     ::close(file_);
-    (void)::unlink(temporary_.c_str());
   }
 }
 
@@ -193,15 +250,10 @@ FileResult<void> BackupWriter::finish(const Index& index) {
   if (auto written = write(encode_section(Section::index, encode_index(index)) + end); !written) {
     return written;
   }
-  if (::fsync(file_) != 0) {
+  if (::fsync(file_) != 0 || ::rename(temporary_.c_str(), path_.c_str()) != 0) {
     return std::unexpected(problem("write"));
   }
-  const int file = std::exchange(file_, -1);
-  if (::close(file) != 0 || ::rename(temporary_.c_str(), path_.c_str()) != 0) {
-    const FileProblem failed = problem("write");
-    (void)::unlink(temporary_.c_str());
-    return std::unexpected(failed);
-  }
+  ::close(std::exchange(file_, -1));
   return sync_directory_of(path_) ? FileResult<void>() : std::unexpected(problem("keep"));
 }
 
@@ -222,7 +274,10 @@ FileResult<BackupFile> BackupFile::open(const std::string& path) {
 FileResult<BackupFile> BackupFile::open(std::string name, std::unique_ptr<ByteSource> bytes) {
   const std::string magic = bytes->read(0, file_magic.size());
   if (magic != file_magic) {
-    const bool is_later = begins_like_backup(magic);
+    const bool is_later = is_of_later_version(magic);
+    if (!is_later && begins_like_backup(magic)) {
+      return std::unexpected(damage(name, fmt::format("the first line of {} is damaged", name)));
+    }
     return std::unexpected(
         FileProblem{.what = is_later ? name + " was written by a later version"
                                      : name + " is no backup of Starling",
@@ -252,18 +307,28 @@ FileResult<BackupFile> BackupFile::open(std::string name, std::unique_ptr<ByteSo
 
 FileResult<std::string> BackupFile::read(const IndexEntry& entry) const {
   const std::string bytes = bytes_->read(entry.offset, entry.size);
-  const auto content = decode_section(Section::block, bytes);
-  const auto block = content ? decode_block(*content) : std::nullopt;
-  auto records = !content
-                     ? std::expected<std::string, std::string>(std::unexpected(content.error()))
-                 : !block || block->head != entry.head
-                     ? std::unexpected("it is another block than the index says")
-                     : records_of(*block);
+  const auto block = block_in(bytes, entry);
+  auto records = block ? records_of(*block) : std::unexpected(block.error());
   if (!records) {
-    return std::unexpected(damage(path_, fmt::format("the block at byte {} of {} is damaged: {}",
-                                                     entry.offset, path_, records.error())));
+    return std::unexpected(damaged_block(path_, entry, records.error()));
   }
   return std::move(*records);
+}
+
+FileResult<void> BackupFile::check(const IndexEntry& entry) const {
+  if (const auto block = block_in(bytes_->read(entry.offset, entry.size), entry); !block) {
+    return std::unexpected(damaged_block(path_, entry, block.error()));
+  }
+  return {};
+}
+
+FileResult<void> Backup::check_blocks() const {
+  for (const IndexEntry& entry : index().blocks) {
+    if (auto checked = files_[static_cast<std::size_t>(entry.file)].check(entry); !checked) {
+      return checked;
+    }
+  }
+  return {};
 }
 
 FileResult<Backup> Backup::open(const std::string& path) {

@@ -26,9 +26,12 @@ using FileResult = std::expected<T, FileProblem>;
 // True for a file that begins like a backup of any version, damaged or not.
 [[nodiscard]] bool is_backup(const std::string& path);
 
+// Removes the unfinished file of a backup that was killed. A file that is being written stays.
+void remove_if_abandoned(const std::string& partial);
+
 // Writes under a temporary name. Only `finish` makes a file with the wanted name, after everything
 // is on the disk. Without it nothing remains. Replaces only an earlier backup or an empty file, and
-// follows links.
+// follows links. A second writer of the same name is refused.
 class BackupWriter {
  public:
   [[nodiscard]] static FileResult<std::unique_ptr<BackupWriter>> create(const std::string& path);
@@ -81,6 +84,8 @@ class BackupFile {
   [[nodiscard]] std::uint64_t size() const { return bytes_->size(); }
   // The records of a block that lies in this file.
   [[nodiscard]] FileResult<std::string> read(const IndexEntry& entry) const;
+  // Checks the checksum and the head of such a block, which is several times faster.
+  [[nodiscard]] FileResult<void> check(const IndexEntry& entry) const;
 
  private:
   BackupFile(std::string path, std::unique_ptr<ByteSource> bytes, Index index)
@@ -102,6 +107,7 @@ class Backup {
   [[nodiscard]] FileResult<std::string> read(const IndexEntry& entry) const {
     return files_[static_cast<std::size_t>(entry.file)].read(entry);
   }
+  [[nodiscard]] FileResult<void> check_blocks() const;  // as BackupFile::check
 
  private:
   std::vector<BackupFile> files_;  // the backup itself, then Index::needs

@@ -49,8 +49,24 @@ ListedBackup listed(const std::filesystem::path& path) {
   return backup;
 }
 
-std::int64_t unix_ms_of(const ListedBackup& backup) {
-  return backup.index ? backup.index->time_ms : unix_ms_in_name(backup.name).value_or(0);
+// A file that cannot be read must not seem older than it is: a restore would pass over it.
+std::int64_t unix_ms_of(const ListedBackup& backup, const std::vector<ListedBackup>& all) {
+  if (backup.index) {
+    return backup.index->time_ms;
+  }
+  if (!backup.is_dated) {
+    struct stat info{};
+    return ::stat(backup.path.c_str(), &info) == 0
+               ? info.st_mtim.tv_sec * 1000 + info.st_mtim.tv_nsec / 1'000'000
+               : 0;
+  }
+  std::int64_t unix_ms = *unix_ms_in_name(backup.name);
+  for (const ListedBackup& other : all) {
+    if (other.index && other.is_dated && other.name < backup.name) {
+      unix_ms = std::max(unix_ms, other.index->time_ms);
+    }
+  }
+  return unix_ms;
 }
 
 // A backup by a user without the right to see the status names no cluster.
@@ -107,8 +123,11 @@ std::vector<ListedBackup> backups_in(const std::string& directory) {
       found.push_back(listed(entry->path()));
     }
   }
+  for (ListedBackup& backup : found) {
+    backup.unix_ms = unix_ms_of(backup, found);
+  }
   std::ranges::sort(found, {}, [](const ListedBackup& backup) {
-    return std::tuple(unix_ms_of(backup), backup.is_dated, std::string_view(backup.name));
+    return std::tuple(backup.unix_ms, backup.is_dated, std::string_view(backup.name));
   });
   return found;
 }
@@ -164,8 +183,7 @@ std::expected<DirectoryLock, std::string> DirectoryLock::take(const std::string&
        entry.increment(error)) {
     const std::string name = entry->path().filename();
     if (name.starts_with('.') && name.ends_with(std::string(ending).append(partial_ending))) {
-      std::error_code ignored;
-      std::filesystem::remove(entry->path(), ignored);  // of a backup that was killed
+      remove_if_abandoned(entry->path());
     }
   }
   return lock;

@@ -20,15 +20,16 @@ namespace starling::backup {
 struct ListedBackup {
   std::string path;
   std::string name;
-  bool is_dated = false;    // `new_name` has chosen the name, not a person
-  FileResult<Index> index;  // without its blocks
+  bool is_dated = false;     // `new_name` has chosen the name, not a person
+  FileResult<Index> index;   // without its blocks
+  std::int64_t unix_ms = 0;  // its place in `backups_in`
 
   [[nodiscard]] bool is_of(const std::string& cluster) const {
     return index && index->cluster == cluster;
   }
 };
 // The finished backups by the time in their index, the newest last. A file that cannot be read has
-// the time in its name, or else comes first.
+// the time in its name, or else that of its last change.
 [[nodiscard]] std::vector<ListedBackup> backups_in(const std::string& directory);
 // The path of the newest backup. Fails if the backups are of several clusters.
 [[nodiscard]] FileResult<std::string> newest_backup(const std::string& directory);

@@ -8,6 +8,7 @@
 #include <xxhash.h>
 #include <zstd.h>
 
+#include "crdt/origin_stream.h"
 #include "crdt/varint.h"
 
 namespace starling::backup {
@@ -91,6 +92,12 @@ std::expected<std::string, std::string> records_of(const Block& block) {
     return std::unexpected("its records have another hash than it says");
   }
   return records;
+}
+
+bool Index::covers(const Index& other) const {
+  ByteReader ours(cut);
+  ByteReader theirs(other.cut);
+  return read_version_vector(theirs).leq(read_version_vector(ours));
 }
 
 std::string Index::time_text() const {

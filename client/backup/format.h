@@ -68,7 +68,9 @@ struct Index {
   std::vector<IndexEntry> blocks;
 
   [[nodiscard]] std::uint64_t keys() const;
-  [[nodiscard]] std::uint64_t bytes() const;    // of all records
+  [[nodiscard]] std::uint64_t bytes() const;  // of all records
+  // True if the node had seen every write that the other backup has.
+  [[nodiscard]] bool covers(const Index& other) const;
   [[nodiscard]] std::string time_text() const;  // "2030-01-31T12:00:00Z"
 
   friend bool operator==(const Index&, const Index&) = default;

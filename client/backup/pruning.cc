@@ -58,8 +58,15 @@ FileResult<Pruning> delete_old(const std::string& fresh, std::size_t keep) {
     return std::unexpected(file.error());
   }
   const std::vector<ListedBackup> all = backups_in(std::filesystem::path(fresh).parent_path());
-  const std::set<std::string> old = without_needed(names_beyond(all, file->index(), keep), all);
+  std::set<std::string> old = names_beyond(all, file->index(), keep);
   Pruning pruning;
+  for (const ListedBackup& backup : all) {
+    if (old.contains(backup.name) && !file->index().covers(*backup.index)) {
+      old.erase(backup.name);
+      pruning.richer.push_back(backup.path);
+    }
+  }
+  old = without_needed(old, all);
   for (const ListedBackup& backup : all) {
     if (backup.is_dated && !backup.index) {
       pruning.unreadable.push_back(backup.index.error());

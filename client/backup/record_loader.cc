@@ -8,6 +8,7 @@
 
 #include "client/backup/snapshot_copy.h"
 #include "client/cli/terminal.h"
+#include "crdt/internal_db.h"
 
 namespace starling::backup {
 namespace {
@@ -20,6 +21,7 @@ constexpr std::size_t request_bytes = 256u << 10;
 // The answers of a node for a record of which nothing comes back (docs/client-protocol.md).
 constexpr std::int64_t expired = -1;
 constexpr std::int64_t other_type = -2;
+constexpr std::int64_t cut_short = -3;
 
 Options patient_options(const cli::Session& session) {
   Options options = session.client_options();
@@ -112,16 +114,29 @@ void RecordLoader::count(const Part& part, std::int64_t answer) {
     key_answer_ = answer;
   } else if (answer > 0) {
     key_answer_ = std::max<std::int64_t>(key_answer_, 0) + answer;
-  } else if (!only_counts_ && part.kind == RecordKind::list && part.before > 0 && answer == 0 &&
-             key_answer_ > 0) {
-    ++counts_.cut_short;
+  } else if (answer == cut_short ||
+             (!only_counts_ && part.kind == RecordKind::list && answer == 0 && key_answer_ > 0)) {
+    is_cut_short_ = true;
   }
-  counts_.elements += static_cast<std::uint64_t>(std::max<std::int64_t>(answer, 0));
+  if (part.kind != RecordKind::stream_state && !is_internal(part.db, part.key)) {
+    counts_.elements += static_cast<std::uint64_t>(std::max<std::int64_t>(answer, 0));
+  }
 }
 
+// Scripts, functions and users are no keys.
 void RecordLoader::end_key() {
-  if (!std::exchange(has_key_, false)) {
+  if (!std::exchange(has_key_, false) || is_internal(key_.db, key_.key)) {
     return;
+  }
+  if (std::exchange(is_cut_short_, false)) {
+    ++counts_.cut_short;
+    cli::print_note(session_.globals(), "restore",
+                    fmt::format("warning: the list \"{}\" of database {} lacks its end; delete it "
+                                "and restore again to get all of it",
+                                cli::escaped(key_.key), key_.db));
+    if (key_answer_ <= 0) {
+      return;
+    }
   }
   if (key_answer_ > 0) {
     ++counts_.restored;

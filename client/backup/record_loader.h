@@ -20,7 +20,7 @@
 
 namespace starling::backup {
 
-// Each key counts once, in one of these numbers.
+// Each key counts once, but a list may be both restored and cut short.
 struct RestoreCounts {
   std::uint64_t restored = 0;    // keys of which something came back
   std::uint64_t unchanged = 0;   // all of it is there
@@ -79,6 +79,7 @@ class RecordLoader {
   Part key_;
   std::int64_t key_answer_ = 0;  // elements that came back, or the last answer below 0
   bool has_key_ = false;
+  bool is_cut_short_ = false;
   RestoreCounts counts_;
 };
 

@@ -211,7 +211,7 @@ class RestoreRun {
   }
 
   void name(std::uint8_t db, const std::string& key) const {
-    if (!only_counts_ || is_internal(db, key)) {
+    if (!only_counts_) {
       return;
     }
     if (session_.globals().json) {

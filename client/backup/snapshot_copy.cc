@@ -212,8 +212,10 @@ class SnapshotCopy {
     if (options_.mib_per_second > 0) {
       const double seconds = static_cast<double>(bytes_ + page_bytes) /
                              static_cast<double>(options_.mib_per_second << 20);
-      std::this_thread::sleep_until(begin_ + std::chrono::duration_cast<Clock::duration>(
-                                                 std::chrono::duration<double>(seconds)));
+      constexpr auto longest_rest = 10s;  // the node drops a snapshot that nobody reads for 30 s
+      const auto due = begin_ + std::chrono::duration_cast<Clock::duration>(
+                                    std::chrono::duration<double>(seconds));
+      std::this_thread::sleep_until(std::min(due, Clock::now() + longest_rest));
     }
   }
 

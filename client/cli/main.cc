@@ -55,6 +55,7 @@ int run(int argc, char** argv) {
 int main(int argc, char** argv) {
   // If the reader of a pipe closes it, writes fail with EPIPE and kvctl ends without a message.
   std::signal(SIGPIPE, SIG_IGN);
+  std::signal(SIGXFSZ, SIG_IGN);  // a write beyond `ulimit -f` fails with an error instead
   starling::cli::guard_standard_streams();
   try {
     const int status = run(argc, argv);

@@ -179,10 +179,48 @@ TEST_CASE("a backup replaces an earlier one, an empty file, and nothing else") {
   CHECK(contents(folder.file("people.csv")) == "id,name\n");
 }
 
+TEST_CASE("a second writer of one name is refused, and leaves the first one its file") {
+  const Folder folder;
+  const std::string path = folder.file("x.backup");
+  write(partial_name(path), "of a backup that was killed");
+  const auto first = BackupWriter::create(path);
+  REQUIRE(first);
+  const auto second = BackupWriter::create(path);
+  REQUIRE_FALSE(second);
+  CHECK(second.error().what.contains("another kvctl"));
+  CHECK(DirectoryLock::take(folder.path()));
+  REQUIRE((*first)->finish({}));
+  CHECK(is_sound(path));
+}
+
+TEST_CASE("only a whole first line names a later version") {
+  const Folder folder;
+  const auto problem_of = [&](const std::string& bytes) {
+    write(folder.file("x.backup"), bytes);
+    return BackupFile::open(folder.file("x.backup")).error().what;
+  };
+  CHECK(problem_of("starling backup 2\n").contains("later version"));
+  CHECK(problem_of("starling backup 1").contains("damaged"));
+  CHECK(problem_of("starling backup 1x").contains("damaged"));
+}
+
+TEST_CASE("a damaged backup is the newest one if it was made last") {
+  const Folder folder;
+  const std::int64_t second = 1'790'000'000'000;
+  (void)write_backup(new_name(folder.path(), second), "sound", second + 500);
+  for (const std::string& damaged : {new_name(folder.path(), second), folder.file("own.backup")}) {
+    write(damaged, "starling backup 1\n");
+    std::filesystem::last_write_time(
+        damaged, std::chrono::file_clock::from_sys(
+                     std::chrono::sys_time(std::chrono::milliseconds(second + 900))));
+    CHECK(newest_backup(folder.path()).value() == damaged);
+  }
+}
+
 TEST_CASE("files that cannot be read are in the order of the times in their names") {
   const Folder folder;
-  const std::vector<std::string> oldest_first{"zz.backup", "2030-01-31T12-00-00Z.backup",
-                                              "2030-01-31T12-00-00Z_001.backup"};
+  const std::vector<std::string> oldest_first{"2020-01-31T12-00-00Z.backup",
+                                              "2020-01-31T12-00-00Z_001.backup", "0.backup"};
   std::vector<std::string> paths;
   for (const std::string& name : oldest_first) {
     paths.push_back(folder.file(name));
@@ -208,7 +246,7 @@ TEST_CASE("the time in the index orders backups, and pruning spares the fresh on
 
 TEST_CASE("pruning deletes no file that is no backup") {
   const Folder folder;
-  const std::string notes = folder.file("2020.backup");  // sorts first
+  const std::string notes = folder.file("2020.backup");
   write(notes, "milk");
   (void)write_backup(new_name(folder.path(), 1'790'000'000'000), "1");
   const std::string fresh = new_name(folder.path(), 1'790'000'001'000);

@@ -268,7 +268,6 @@ def scenario_full_disk(lab):
     file.write_bytes(earlier)
 
     def with_little_room():
-        signal.signal(signal.SIGXFSZ, signal.SIG_IGN)  # a write beyond the limit then fails, as on a full disk
         resource.setrlimit(resource.RLIMIT_FSIZE, (1 << 20, 1 << 20))
 
     done = subprocess.run([BIN / "kvctl", "-n", a.doors["client"], "backup", file], capture_output=True, text=True, timeout=60,
@@ -315,6 +314,31 @@ def scenario_chain_of_files(lab):
         check_contains(done.stderr, "delete it by hand", "the remedy")
     lines = run_kvctl("-o", "json", "backup", "verify", directory).stdout.splitlines()
     check_equal([json.loads(line)["sound"] for line in lines], [False, False, True, True], "verify as JSON")
+
+
+def scenario_damaged_block_in_chain(lab):
+    """verify blames each backup that needs a damaged block, and the next backup does not build upon it"""
+    a = lab.node("a")
+    directory = lab.path / "backups"
+    a.ok("set", "k", "v")
+    first, _ = backup_into(a, directory), backup_into(a, directory)
+    whole = first.read_bytes()
+    first.write_bytes(whole[:30] + bytes([whole[30] ^ 1]) + whole[31:])
+    done = a.kvctl("backup", directory)
+    check_contains(done.stderr, "stores everything", "the next backup")
+    lines = run_kvctl("-o", "json", "backup", "verify", directory).stdout.splitlines()
+    check_equal([json.loads(line)["sound"] for line in lines], [False, False, True], "verify")
+
+
+def scenario_backup_of_wiped_node(lab):
+    """backups of a node that has lost its directory warn, and --keep spares the last good one"""
+    a, wiped = lab.node("a"), lab.node("wiped")
+    directory = lab.path / "backups"
+    a.ok("set", "k", "v")
+    good = backup_into(a, directory)
+    check_contains(wiped.kvctl("backup", directory, "--keep", "1").stderr, f"{good} has writes that this backup lacks", "a warning")
+    check_contains(wiped.kvctl("backup", directory, "--keep", "1").stderr, "--keep spares", "the second backup")
+    check(good.exists(), "the good backup stays")
 
 
 def library(name, function, answer):
@@ -476,7 +500,7 @@ def scenario_format_1(lab):
     """a backup that the first version has written can be restored"""
     a = lab.node("a")
     counts = restored(a, ROOT / "tests" / "golden" / "backup_1.backup")
-    check_equal((counts["restored"], counts["expired"]), (12, 0), f"keys in {counts}")
+    check_equal((counts["restored"], counts["scripts"], counts["expired"]), (11, 1, 0), f"keys in {counts}")
     exported = a.export()
     check_equal(
         {key[1]: value for key, (_, value) in exported.items() if key[0] == 0 and key[1] != "visitors"},

@@ -166,7 +166,7 @@ class Restore {
     const bool follows = list.size() == record_.before && !last.empty() &&
                          element_mark(last.front().value) == items_.front();
     if (record_.before == 0 ? existed_ : !follows && (writes_ || existed_)) {
-      return 0;
+      return has_only_earlier_parts() ? restore_cut_short : 0;
     }
     if (writes_) {
       object_.create(type_);
@@ -175,10 +175,22 @@ class Restore {
     return static_cast<std::int64_t>(items_.size() - first);
   }
 
+  // Processes have greater epochs.
+  [[nodiscard]] Origin origin_of_elements() const { return {hash_key(object_.key()), 1, 0}; }
+
+  [[nodiscard]] bool has_only_earlier_parts() const {
+    const auto has = [&](std::uint64_t number) {
+      const std::string position = numbered_list_position({origin_of_elements(), number});
+      return !tx_.dotted(object_.cell(CellKind::list_element, position)).empty();
+    };
+    return record_.before > 0 && existed_ && (has(1) || has(record_.before)) &&
+           !has(record_.before + 1);
+  }
+
   // The positions depend only on key and number. So two nodes that restore the list while they are
   // apart write the same cells, and it does not double when they meet.
   void push(std::string last, std::size_t first) {
-    const Origin restored{hash_key(object_.key()), 1, 0};  // processes have greater epochs
+    const Origin restored = origin_of_elements();
     for (std::size_t i = first; i < items_.size(); ++i) {
       const auto own = list_position({}, {}, {restored, record_.before + i - first + 1});
       auto position = own ? moved_list_position(*own, ListEnd::right, last) : std::nullopt;

@@ -11,6 +11,7 @@ namespace starling::replica {
 // Answers of `restore` for a record of which nothing comes back, besides 0: all of it is here.
 inline constexpr std::int64_t restore_expired = -1;     // the deadline of the key has passed
 inline constexpr std::int64_t restore_other_type = -2;  // the key holds another type now
+inline constexpr std::int64_t restore_cut_short = -3;   // a changed list has only earlier parts
 
 // A restore never takes anything away. Elements, fields, members and entries that are missing come
 // back. Everything else comes back only if it does not exist: a string, a list, a flag, a register,

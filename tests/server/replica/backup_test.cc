@@ -287,6 +287,28 @@ TEST_CASE("large collections come in parts, and an interrupted restore of a list
   });
 }
 
+TEST_CASE("a list that was changed after an interrupted restore is said to be cut short") {
+  TestGroup from(1);
+  from.run(command(CommandCode::list_push, "list", List(1000, std::string(3000, 'x'))));
+  const std::vector<std::string> records = save(from, 1u << 20).records;
+  REQUIRE(records.size() == 3);
+  const auto answer = [](TestGroup& node, const std::string& record) {
+    return node.number(command(CommandCode::restore, "list", {record}));
+  };
+  TestGroup interrupted(2);
+  CHECK(answer(interrupted, records[0]) > 0);
+  interrupted.work([](Transaction& transaction) {
+    Object object(transaction, {0, "list"});
+    REQUIRE(replica::List(object).pop(ListEnd::left, [](std::string_view) {}));
+  });
+  CHECK(answer(interrupted, records[1]) == replica::restore_cut_short);
+  TestGroup whole(3);
+  CHECK(restore(whole, records) == 1000);
+  whole.run(command(CommandCode::list_push, "list", {"new"}));
+  CHECK(answer(whole, records[1]) == 0);
+  CHECK(answer(from, records[1]) == 0);  // its elements are not from a restore
+}
+
 TEST_CASE("two nodes that restore the same while they are apart have it once when they meet") {
   TestGroup from(1);
   fill(from);
