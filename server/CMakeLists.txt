@@ -58,6 +58,7 @@ starling_library(starling_replica SIMULATED
     replica/objects/commands.cc
     replica/objects/consumer_group.cc
     replica/objects/counted_register.cc
+    replica/objects/empty_ranges.cc
     replica/objects/flush.cc
     replica/objects/hyperloglog.cc
     replica/objects/keyspace.cc
@@ -72,6 +73,7 @@ starling_library(starling_replica SIMULATED
     replica/objects/stream.cc
     replica/objects/transaction.cc
     replica/objects/transaction_order.cc
+    replica/objects/transaction_walks.cc
     replica/replication/channels.cc
     replica/replication/members.cc
     replica/replication/replicator.cc

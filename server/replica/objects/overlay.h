@@ -14,6 +14,7 @@
 #include "crdt/entry.h"
 #include "server/replica/base/object_key_hash.h"
 #include "server/replica/memtable/counts.h"
+#include "server/replica/objects/empty_ranges.h"
 #include "server/replica/objects/list_changes.h"
 #include "server/replica/objects/score_order.h"
 
@@ -31,6 +32,7 @@ class Overlay {
     std::optional<std::string> last_stored;  // the last entry of a stream before this transaction
     std::unique_ptr<ListChanges> list;       // null if no element was added or removed
     std::unique_ptr<ScoreChanges> scores;    // null if `by_score` was not called
+    EmptyRanges empty_ranges;
   };
 
   [[nodiscard]] bool empty() const { return tables_ == nullptr; }

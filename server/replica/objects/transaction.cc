@@ -137,133 +137,6 @@ const OriginTotals& Transaction::totals(const ObjectKey& object, const CellName&
   return std::get<OriginTotals>(read(object, name));
 }
 
-void Transaction::for_each(const ObjectKey& object, const CellName& first, CellKind last,
-                           const MemTable::Visit& visit) {
-  if (error_) {
-    return;
-  }
-  settle(object);
-  Overlay::Object* const overlay = overlay_.find(object);
-  if (overlay == nullptr && !killed(object)) {
-    const auto count_and_visit = [&](const CellName& name, const CellValue& value) {
-      return spend(1) ? visit(name, value) : MemTable::Walk::stop;
-    };
-    Yielder* const in_turns = turns();
-    ++walks_;
-    const auto walked = steps_left_ ? memtable_.for_each(object, first, last, count_and_visit)
-                                    : memtable_.for_each(object, first, last, visit, in_turns);
-    --walks_;
-    if (!walked) {
-      error_ = walked.error();
-    }
-    return;
-  }
-  // Merge the overlay and the memtable, which are both sorted by name. A cell in the overlay hides
-  // the one in the memtable.
-  static const std::map<CellName, CellValue> nothing;
-  const auto& cells = overlay == nullptr ? nothing : overlay->cells;
-  auto mine = cells.lower_bound(first);
-  MemTable::Walk walk = MemTable::Walk::on;
-  CellKind skipped{0};  // the visitor wants no more cells of this kind
-  const auto show = [&](const CellName& name, const CellValue& value) {
-    if (name.kind() == skipped) {
-      return MemTable::Walk::next_kind;
-    }
-    if (!is_empty(value)) {
-      walk = visit(name, value);
-      if (walk == MemTable::Walk::next_kind) {
-        skipped = name.kind();
-      }
-      return walk;
-    }
-    return MemTable::Walk::on;
-  };
-  const auto show_mine_before = [&](const CellName* name) {
-    while (walk != MemTable::Walk::stop && mine != cells.end() && mine->first.kind() <= last &&
-           (name == nullptr || mine->first < *name) && spend(1)) {
-      const CellKind kind = mine->first.kind();
-      if (show(mine->first, mine->second) == MemTable::Walk::next_kind) {
-        mine = cells.lower_bound(CellName::behind(kind));
-      } else {
-        ++mine;
-      }
-    }
-  };
-  ++walks_;
-  if (!killed(object)) {
-    const auto below =
-        memtable_.for_each(object, first, last, [&](const CellName& name, const CellValue& value) {
-          show_mine_before(&name);
-          if (walk == MemTable::Walk::stop || !spend(1)) {
-            return MemTable::Walk::stop;
-          }
-          if (mine != cells.end() && mine->first == name) {
-            return MemTable::Walk::on;  // the cell of the overlay follows
-          }
-          return show(name, value);
-        });
-    if (!below) {
-      error_ = below.error();
-    }
-  }
-  if (!error_) {
-    show_mine_before(nullptr);
-  }
-  --walks_;
-}
-
-void Transaction::for_each_back(const ObjectKey& object, CellKind kind, std::string before,
-                                const MemTable::Visit& visit) {
-  settle(object);
-  if (error_) {
-    return;
-  }
-  static const std::map<CellName, CellValue> nothing;
-  Overlay::Object* const overlay = overlay_.find(object);
-  const bool killed = this->killed(object);
-  const auto& cells = overlay == nullptr ? nothing : overlay->cells;
-  const auto behind = CellName::behind(kind);
-  auto mine = cells.lower_bound(before.empty() ? behind : CellName(kind, before));
-  bool goes_on = true;
-  const auto show = [&](const CellName& name, const CellValue& value) {
-    goes_on = !is_present(value) || visit(name, value) == MemTable::Walk::on;
-  };
-  // Shows the cells of this entry that lie behind `name`.
-  const auto show_mine_behind = [&](const CellName* name) {
-    while (goes_on && mine != cells.begin() && std::prev(mine)->first.kind() == kind &&
-           (name == nullptr || *name < std::prev(mine)->first)) {
-      --mine;
-      show(mine->first, mine->second);
-    }
-  };
-  std::size_t batch = 4;  // usually the last cell is wanted
-  constexpr std::size_t most = 256;
-  std::optional<std::string> next = std::move(before);
-  if (killed) {
-    next.reset();
-  }
-  while (next && goes_on && step(batch)) {
-    auto read = memtable_.for_each_back(
-        object, kind, *next, batch, [&](const CellName& name, const CellValue& value) {
-          show_mine_behind(&name);
-          const bool is_mine = mine != cells.begin() && std::prev(mine)->first == name;
-          if (goes_on && !is_mine) {
-            show(name, value);
-          }
-          return goes_on ? MemTable::Walk::on : MemTable::Walk::stop;
-        });
-    if (!read) {
-      error_ = read.error();
-      return;
-    }
-    next = std::move(*read);
-    batch = std::min(batch * 4, most);
-  }
-  if (!error_) {
-    show_mine_behind(nullptr);
-  }
-}
-
 VersionVector Transaction::context() const {
   VersionVector context = applied_ == nullptr ? VersionVector() : *applied_;
   if (const std::uint64_t last = first_ + ops_.size() - 1; last > 0) {
@@ -498,6 +371,9 @@ void Transaction::put(const CellKey& key, CellValue value, Seen seen) {
     object.list->note(key.cell.subkey(), seen.base == Presence::present, is_present(value));
   } else if (object.scores && object_type(key.cell.kind()) == ObjectType::sorted_set) {
     object.scores->note(key.cell.subkey());
+  }
+  if (!is_empty(value)) {
+    object.empty_ranges.fill(key.cell);
   }
   object.cells.insert_or_assign(key.cell, std::move(value));
 }

@@ -158,7 +158,7 @@ class Transaction {
   }
   // Visits the visible cells of one kind of a list or a stream backwards, from the last one before
   // `before`; empty: from the end.
-  void for_each_back(const ObjectKey& object, CellKind kind, std::string before,
+  void for_each_back(const ObjectKey& object, CellKind kind, const std::string& before,
                      const MemTable::Visit& visit);
   // The numbers of elements, fields and members, with the changes of this entry.
   [[nodiscard]] Counts counts(const ObjectKey& object);
@@ -270,6 +270,8 @@ class Transaction {
   [[nodiscard]] bool killed(const ObjectKey& object) const { return overlay_.killed(object); }
   void remove_counted_items(const ObjectKey& object, std::vector<CellName>& totals);
   [[nodiscard]] MemTable::Look look_at_changed(const ObjectKey& object);
+  void for_each_changed(const ObjectKey& object, Overlay::Object& overlay, const CellName& first,
+                        CellKind last, const MemTable::Visit& visit);
   const CellValue& below(const ObjectKey& object, const CellName& name);
   [[nodiscard]] std::string last_stored(const ObjectKey& object, CellKind kind);
   [[nodiscard]] const ScoreChanges* score_changes(const ObjectKey& object,

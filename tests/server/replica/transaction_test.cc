@@ -1,11 +1,15 @@
 // The transaction of one entry (R2.3).
 #include "server/replica/objects/transaction.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <random>
+#include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "crdt/entry.h"
 #include "tests/server/replica/test_group.h"
@@ -183,6 +187,49 @@ TEST_CASE("a walk shows the overlay and what is below it in one order") {
   transaction.assign(element("z"), "");
   transaction.remove(element("f"));
   CHECK(elements(transaction) == List{"a", "b", "d", "e", "z"});
+}
+
+TEST_CASE("walks from any name find all cells while the transaction adds and removes them") {
+  const ObjectKey key{0, "x"};
+  constexpr CellKind kind = CellKind::stream_entry;
+  for (std::uint32_t seed = 1; seed <= 200; ++seed) {
+    CAPTURE(seed);
+    std::mt19937 random(seed);
+    const auto any_name = [&] { return stream_subkey({random() % 12, 0}); };
+    std::set<std::string> names;
+    const auto change = [&](replica::Transaction& transaction) {
+      const std::string name = any_name();
+      if (names.erase(name) > 0) {
+        transaction.remove({key, {kind, name}});
+      } else if (random() % 3 == 0) {
+        names.insert(name);
+        transaction.assign({key, {kind, name}}, "value");
+      }
+    };
+    const auto check_walks = [&](replica::Transaction& transaction) {
+      std::vector<std::string> found;
+      const auto see = [&](const CellName& name, const CellValue&) {
+        found.emplace_back(name.subkey());
+        return replica::MemTable::Walk::on;
+      };
+      const std::string from = random() % 3 == 0 ? "" : any_name();
+      transaction.for_each(key, {kind, from}, kind, see);
+      REQUIRE(std::exchange(found, {}) == std::vector(names.lower_bound(from), names.end()));
+      const std::string before = random() % 3 == 0 ? "" : any_name();
+      transaction.for_each_back(key, kind, before, see);
+      std::ranges::reverse(found);
+      REQUIRE(found ==
+              std::vector(names.begin(), before.empty() ? names.end() : names.lower_bound(before)));
+    };
+    TestGroup a(1);
+    for (int entry = 0; entry < 3; ++entry) {
+      a.work([&](replica::Transaction& transaction) {
+        for (int step = 0; step < 100; ++step) {
+          random() % 2 == 0 ? change(transaction) : check_walks(transaction);
+        }
+      });
+    }
+  }
 }
 
 TEST_CASE("after a kill only what is written later shows") {

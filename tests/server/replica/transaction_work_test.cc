@@ -8,6 +8,7 @@
 #include "server/replica/objects/counted_register.h"
 #include "server/replica/objects/list.h"
 #include "server/replica/objects/set_elements.h"
+#include "server/replica/objects/stream.h"
 #include "tests/server/replica/allocations.h"
 #include "tests/server/replica/test_group.h"
 
@@ -127,6 +128,32 @@ TEST_CASE("each remove from a set or a hash takes the same work in a transaction
         CountedRegister::field(object, name_of(i)).erase();
         object.settle(ObjectType::hash);
       });
+}
+
+TEST_CASE("each remove at an end of a stream takes few steps in a transaction") {
+  const auto add = [](Transaction& transaction, std::size_t i) {
+    Object object(transaction, {0, "x"});
+    replica::Stream stream(object);
+    const std::string_view fields[] = {"field", "value"};
+    stream.add({i + 1, 0}, fields, stream.state());
+  };
+  for (const bool backwards : {false, true}) {
+    CAPTURE(backwards);
+    check_taking(add, [&](Transaction& transaction, std::size_t i) {
+      transaction.limit_steps(100);
+      Object object(transaction, {0, "x"});
+      replica::Stream stream(object);
+      StreamId outermost;
+      const auto see = [&](const StreamId& id, const DottedCell&) {
+        outermost = id;
+        return false;
+      };
+      backwards ? stream.for_each_back({}, last_stream_id, see)
+                : stream.for_each({}, last_stream_id, see);
+      REQUIRE(outermost.ms == (backwards ? many - i : i + 1));
+      REQUIRE(stream.remove({&outermost, 1}) == 1);
+    });
+  }
 }
 
 TEST_CASE("a key that is written and deleted again and again leaves no cells behind") {
