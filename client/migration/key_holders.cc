@@ -1,5 +1,6 @@
 #include "client/migration/key_holders.h"
 
+#include <algorithm>
 #include <functional>
 #include <set>
 #include <utility>
@@ -7,15 +8,70 @@
 namespace starling::migration {
 namespace {
 
-std::uint64_t hash_of_key(const KeyName& name) {
-  return std::hash<std::string>()(name.key) + name.db * 0x9E3779B97F4A7C15u;
+std::vector<KeyName> keys_of(const std::vector<std::string>& words,
+                             const std::vector<KeyUse>& uses) {
+  std::vector<KeyName> keys;
+  for (const KeyUse& use : uses) {
+    if (!use.is_pattern) {
+      keys.push_back({use.db, words[use.word]});
+    }
+  }
+  return keys;
 }
 
 }  // namespace
 
-void KeyHolders::begin(const ClusterMap& now) {
+std::size_t KeyHolders::KeyHash::operator()(const KeyName& name) const {
+  return std::hash<std::string>()(name.key) + name.db * 0x9E3779B97F4A7C15u;
+}
+
+void KeyHolders::begin(const ClusterMap& now, bool is_resumed) {
   map_ = now;
   first_ = now.owners;
+  half_read_.reset();
+  for (const auto& [slot, target] : now.moves) {
+    half_read_[slot] = is_resumed;
+  }
+}
+
+std::map<std::string, std::vector<KeyName>> KeyHolders::settle(const ClusterMap& now) {
+  std::map<std::string, std::vector<KeyName>> doubtful;
+  for (const auto& [key, holder] : std::exchange(moved_, {})) {
+    const std::string& owner = now.owners[slot_of(key.key)];
+    if (holder.is_doubtful || !holder.has_arrived || holder.master != owner) {
+      doubtful[owner].push_back(key);
+    }
+  }
+  importers_.clear();
+  begin(now);
+  return doubtful;
+}
+
+KeyHolders::Holder& KeyHolders::note(const KeyName& key) {
+  return moved_.try_emplace(key, Holder{first_[slot_of(key.key)]}).first->second;
+}
+
+const KeyHolders::Holder* KeyHolders::arrival_of(const KeyName& key) const {
+  const auto found = moved_.find(key);
+  return found != moved_.end() && found->second.has_arrived ? &found->second : nullptr;
+}
+
+void KeyHolders::hand_over(const std::string& master, const KeyName& key) {
+  Holder& holder = note(key);
+  holder.is_doubtful = holder.is_doubtful || (holder.has_arrived && holder.master != master);
+  holder.master = master;
+  holder.has_arrived = true;
+}
+
+bool KeyHolders::holds(const std::string& master, const KeyName& key) const {
+  const std::uint16_t slot = slot_of(key.key);
+  const Holder* const arrival = arrival_of(key);
+  return arrival != nullptr ? arrival->master == master
+                            : first_[slot] == master || map_.owners[slot] == master;
+}
+
+bool KeyHolders::has_slots(const std::string& master) const {
+  return std::ranges::find(map_.owners, master) != map_.owners.end();
 }
 
 bool KeyHolders::has_slot(const std::string& master, std::uint16_t slot) const {
@@ -26,25 +82,29 @@ bool KeyHolders::has_slot(const std::string& master, std::uint16_t slot) const {
 // A key may be in two copies if it moved between them. The new master has the newer value.
 bool KeyHolders::accepts_copy(const std::string& master, const KeyName& key, bool is_late) {
   const std::uint16_t slot = slot_of(key.key);
-  const std::uint64_t name = hash_of_key(key);
-  if (map_.owners[slot] != master || is_late) {
-    if (has_slot(master, slot)) {
-      moved_[name] = master;
-      return true;
-    }
+  if (map_.owners[slot] == master && !is_late) {
+    const Holder* const arrival = arrival_of(key);
+    return arrival == nullptr || arrival->master == master;
+  }
+  if (!has_slot(master, slot)) {
+    (void)note(key);
     return false;
   }
-  const auto found = moved_.find(name);
-  return found == moved_.end() || found->second == master;
+  hand_over(master, key);
+  return true;
 }
 
 bool KeyHolders::accepts(const std::string& master, const KeyName& key, bool arrives,
                          std::uint64_t reads, Takeover& takeover) {
   const std::uint16_t slot = slot_of(key.key);
-  const std::uint64_t name = hash_of_key(key);
-  const auto found = moved_.find(name);
-  const std::string& holder = found == moved_.end() ? first_[slot] : found->second;
-  if (holder == master) {
+  if (half_read_[slot]) {
+    doubt(key);
+  }
+  const Holder* const arrival = arrival_of(key);
+  if ((arrival == nullptr ? first_[slot] : arrival->master) == master) {
+    if (arrives) {
+      hand_over(master, key);
+    }
     return true;
   }
   if (!arrives && fetched_at_ < reads) {  // the slot may have moved just now
@@ -53,17 +113,21 @@ bool KeyHolders::accepts(const std::string& master, const KeyName& key, bool arr
   }
   // Without a RESTORE the key is new in a slot that moves or has moved to this master. Otherwise it
   // is an old change of a key that is elsewhere now.
-  const bool is_new = found == moved_.end()
+  const bool is_new = arrival == nullptr
                           ? has_slot(master, slot)
                           : map_.owners[slot] == master && !map_.moves.contains(slot);
   if (!arrives && !is_new) {
+    (void)note(key);
     return false;
   }
-  moved_[name] = master;
-  takeover.happened = true;
   if (!arrives) {
+    if (moved_.contains(key)) {  // an earlier change of this master may not have counted
+      doubt(key);
+    }
     takeover.new_keys.push_back(key);
   }
+  hand_over(master, key);
+  takeover.happened = true;
   return true;
 }
 
@@ -81,21 +145,15 @@ SlotSet KeyHolders::finish_import(const std::string& master, SlotSet slots, bool
   return slots;
 }
 
-void KeyHolders::hand_over(const std::string& master, const KeyName& key) {
-  moved_[hash_of_key(key)] = master;
-}
-
 bool KeyHolders::give_up_if_gone(const KeyName& key) {
   const std::uint16_t slot = slot_of(key.key);
+  Holder& holder = note(key);
   const auto importer = importers_.find(slot);
-  if (importer == importers_.end() || importer->second != map_.owners[slot]) {
+  if (importer == importers_.end() || importer->second != map_.owners[slot] ||
+      holder.master.empty() || holder.master == importer->second) {
     return false;
   }
-  std::string& holder = moved_.try_emplace(hash_of_key(key), first_[slot]).first->second;
-  if (holder.empty() || holder == importer->second) {
-    return false;
-  }
-  holder.clear();  // nobody holds it
+  hand_over("", key);
   return true;
 }
 
@@ -119,8 +177,20 @@ SlotSet KeyHolders::stale_slots(const std::string& master, SlotSet slots) {
 // cannot be repeated. Each of them either comes from the new master later, or did not live to move.
 void KeyHolders::give_up(std::vector<KeyName> keys, Takeover& takeover) {
   for (KeyName& key : keys) {
-    moved_[hash_of_key(key)].clear();  // nobody holds it
+    hand_over("", key);
     takeover.new_keys.push_back(std::move(key));
+  }
+}
+
+void KeyHolders::spread_doubt(const std::vector<KeyName>& keys, bool all_count) {
+  const auto is_doubtful = [&](const KeyName& key) {
+    const auto found = moved_.find(key);
+    return found != moved_.end() && found->second.is_doubtful;
+  };
+  if (!all_count || std::ranges::any_of(keys, is_doubtful)) {
+    for (const KeyName& key : keys) {
+      doubt(key);
+    }
   }
 }
 
@@ -146,6 +216,9 @@ KeyHolders::Takeover KeyHolders::filter(const std::string& master, std::uint32_t
           all_count = false;
         }
       }
+    }
+    if (uses.size() > 1) {
+      spread_doubt(keys_of(words, uses), all_count);
     }
     const bool is_overtaken = !all_count && !has_slot(master, slot);
     if (is_overtaken) {

@@ -4,7 +4,9 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <string>
+#include <string_view>
 #include <unordered_map>
 #include <vector>
 
@@ -13,17 +15,23 @@
 
 namespace starling::migration {
 
+inline constexpr std::string_view doubtful_after_move =
+    "key that may be wrong, because its slot has moved";
+
 // Each master has a stream of changes of its own, and one stream may be read later than another.
 // When a key moves, the new master gets it by RESTORE, with the effect of all earlier changes, and
 // the old one deletes it. So once the RESTORE has been read, the changes of the old master do not
 // count any more, its DEL included.
+// That is exact for a key that moves once. If it moves twice, nothing tells which RESTORE is the
+// later one. So such keys are noted, and read from their master when the slots rest (`settle`).
 class KeyHolders {
  public:
   // `fetch` returns the map as it is now.
   explicit KeyHolders(std::function<ClusterMap()> fetch) : fetch_(std::move(fetch)) {}
 
   // Call it when the copies of all masters are complete: whoever has a slot then, holds its keys.
-  void begin(const ClusterMap& now);
+  // `is_resumed`: an earlier run has applied a part of the streams.
+  void begin(const ClusterMap& now, bool is_resumed = false);
   // Call it when the copy of a master begins that has joined later.
   void refresh() { map_ = fetch_(); }
   // True if the key in the copy of this master is the one that counts. `is_late`: the master has
@@ -40,6 +48,15 @@ class KeyHolders {
   Takeover filter(const std::string& master, std::uint32_t db, std::vector<std::string>& words,
                   std::uint64_t reads);
 
+  // True if a flush at this master deletes the key.
+  [[nodiscard]] bool holds(const std::string& master, const KeyName& key) const;
+  [[nodiscard]] bool has_slots(const std::string& master) const;
+  // Call it when no slot moves, and all streams have been read beyond the last move. Forgets the
+  // moves, and returns the keys that may be wrong, by their masters.
+  [[nodiscard]] std::map<std::string, std::vector<KeyName>> settle(const ClusterMap& now);
+  // The next `settle` returns this key.
+  void doubt(const KeyName& key) { note(key).is_doubtful = true; }
+
   // The master has imported these slots as a whole. Returns those whose keys count: a slot may have
   // moved on, and the import of its present master may have been read first. `is_old`: the
   // import had ended before `begin`, so an earlier run may have read that of the present master.
@@ -54,6 +71,21 @@ class KeyHolders {
   [[nodiscard]] SlotSet stale_slots(const std::string& master, SlotSet slots);
 
  private:
+  struct Holder {
+    std::string master;        // empty: nobody
+    bool has_arrived = false;  // the master has brought the value; else it is only the first one
+    bool is_doubtful = false;
+  };
+  struct KeyHash {
+    std::size_t operator()(const KeyName& name) const;
+  };
+
+  // Adds the key to `moved_`. It is read again unless it arrives at its last master, and only
+  // there.
+  Holder& note(const KeyName& key);
+  [[nodiscard]] const Holder* arrival_of(const KeyName& key) const;
+  // Passes the doubt about one key of a change on to its other keys.
+  void spread_doubt(const std::vector<KeyName>& keys, bool all_count);
   [[nodiscard]] bool accepts(const std::string& master, const KeyName& key, bool arrives,
                              std::uint64_t reads, Takeover& takeover);
   void give_up(std::vector<KeyName> keys, Takeover& takeover);
@@ -61,9 +93,10 @@ class KeyHolders {
 
   std::function<ClusterMap()> fetch_;
   ClusterMap map_;
-  std::vector<std::string> first_;  // the masters when the copies were complete
+  std::vector<std::string> first_;  // the masters at the last `begin` or `settle`
+  SlotSet half_read_;               // an earlier run may have applied a part of their move
   std::unordered_map<std::size_t, std::string> importers_;  // slot -> who imported it last
-  std::unordered_map<std::uint64_t, std::string> moved_;    // hash of a key -> its master now
+  std::unordered_map<KeyName, Holder, KeyHash> moved_;      // keys that two masters have named
   std::uint64_t fetched_at_ = 0;                            // the count of bytes that had been read
 };
 

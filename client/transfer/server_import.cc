@@ -121,9 +121,9 @@ int import_from_redis(Session& session, const Invocation& call) {
     options->selection = Selection(call.option("--keys"), {{db, static_cast<std::uint8_t>(db)}});
   }
   const auto unreachable = [&](const std::string& error) {
-    return fail(globals, redis_failure("import", *server, error,
-                                       "run the same command again: what is loaded already does no "
-                                       "harm; with --journal it goes on where it stood"));
+    std::string advice = "run the same command again: the keys that are loaded already do no harm";
+    advice += call.has("--follow") ? "" : "; with --journal it goes on where it stood";
+    return fail(globals, redis_failure("import", *server, error, std::move(advice)));
   };
   auto redis = open_patiently(*server, call.has("--retry-for") ? options->loader.retry_for : 0ms);
   if (!redis) {

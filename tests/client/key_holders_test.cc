@@ -1,5 +1,6 @@
 #include "client/migration/key_holders.h"
 
+#include <algorithm>
 #include <string>
 #include <vector>
 
@@ -106,6 +107,60 @@ TEST_CASE("an old change of two keys does not touch the one that the new master 
   CHECK(world.takeover.new_keys == std::vector<KeyName>{{0, "{k}2"}});
   CHECK(world.filtered("a", {"RPUSH", "{k}2", "old"}).empty());
   CHECK(world.filtered("b", {"RPUSH", "{k}2", "new"}).size() == 3);
+}
+
+TEST_CASE("a key that has moved once is not read again, in whatever order the streams come") {
+  for (const bool old_master_first : {true, false}) {
+    World world;
+    world.close();
+    if (old_master_first) {
+      world.filtered("a", {"DEL", "k"});
+    }
+    world.filtered("b", {"RESTORE", "k", "0", "bytes"});
+    if (!old_master_first) {
+      world.filtered("a", {"DEL", "k"});
+    }
+    CHECK(world.holders.settle(world.map).empty());
+    CHECK(world.filtered("b", {"INCR", "k"}).size() == 2);
+    CHECK_FALSE(world.takeover.happened);  // b is the first master now
+  }
+}
+
+TEST_CASE("a key that has moved there and back is read again, and so is a key made from it") {
+  World world;
+  world.filtered("a", {"DEL", "k"});
+  world.filtered("a", {"RESTORE", "k", "0", "bytes"});
+  world.filtered("b", {"RESTORE", "k", "0", "bytes"});
+  world.filtered("b", {"DEL", "k"});
+  world.filtered("a", {"RENAME", "k", "{k}2"});
+  auto keys = world.holders.settle(world.map).at("a");
+  std::ranges::sort(keys);
+  CHECK(keys == std::vector<KeyName>{{0, "k"}, {0, "{k}2"}});
+  CHECK(world.holders.settle(world.map).empty());
+}
+
+TEST_CASE("a resumed run reads keys again whose changes it cannot place") {
+  World closed;
+  closed.close();
+  closed.holders.begin(closed.map, true);
+  CHECK(closed.filtered("a", {"DEL", "k"}).empty());  // before the move, or because of it
+  CHECK(closed.holders.settle(closed.map).at("b") == std::vector<KeyName>{{0, "k"}});
+  World open;
+  open.open();
+  open.holders.begin(open.map, true);
+  open.filtered("a", {"DEL", "k"});  // the last run may have applied the RESTORE
+  open.close();
+  CHECK(open.holders.settle(open.map).at("b") == std::vector<KeyName>{{0, "k"}});
+}
+
+TEST_CASE("a flush at the new master of an open slot takes only the keys that have arrived") {
+  World world;
+  world.open();
+  world.holders.refresh();
+  world.filtered("b", {"RESTORE", "k", "0", "bytes"});
+  CHECK(world.holders.holds("b", {0, "k"}));
+  CHECK_FALSE(world.holders.holds("a", {0, "k"}));
+  CHECK_FALSE(world.holders.holds("b", {0, "{k}2"}));
 }
 
 TEST_CASE("an import of slots does not count after that of their present master") {

@@ -241,6 +241,32 @@ def scenario_changes_that_the_server_has_forgotten(lab):
         check_equal((here.dbsize(), here.get("key:99"), here.get("ours")), (52, b"101", b"1"), "keys here")
 
 
+def scenario_a_source_that_restarts(lab):
+    """Ctrl-C before the new copy of a restarted server is no success, and a server that comes back empty deletes nothing"""
+    need_redis_py()
+    a = lab.node("a")
+    with source() as redis:
+        there = client(redis.address)
+        there.mset({f"key:{i}": i for i in range(100)})
+        follower = Follower(lab, a, redis.address)
+        follower.await_line("caught up")
+        follower.process.send_signal(signal.SIGSTOP)
+        redis.restart()
+        there.config_set("repl-diskless-sync-delay", 20)
+        there.set("late", 1)
+        follower.process.send_signal(signal.SIGCONT)
+        follower.process.send_signal(signal.SIGINT)
+        check_equal(follower.process.wait(30), 1, f"exit code of the import, which said {follower.said()!r}")
+
+        redis.restart()
+        there.mset({f"key:{i}": i for i in range(100)})
+        follower = Follower(lab, a, redis.address)
+        follower.await_line("caught up")
+        redis.restart()
+        follower.await_line("may have restarted without its data")
+        check_equal((follower.process.wait(30), client(a.doors["resp"]).dbsize()), (1, 100), "exit code, and keys here")
+
+
 def scenario_a_source_that_lets_nobody_in_any_more(lab):
     """a new password or a lost right: no "caught up", the cause is named, and Ctrl-C ends the command with an error"""
     need_redis_py()

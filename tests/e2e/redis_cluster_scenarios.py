@@ -2,6 +2,7 @@
 
 import json
 import logging
+import signal
 import threading
 import time
 
@@ -190,3 +191,52 @@ def scenario_following_a_failover(lab):
         follower.finish()
         here = client(a.doors["resp"])
         check_equal([int(n) for n in here.mget(names)], [900] * 3, f"increments; the import said {follower.said()}")
+
+
+def scenario_slots_that_move_while_the_import_is_behind(lab):
+    """a slot goes there and back while --follow stands still, and moves again between two runs; no key is lost, and none is left over"""
+    need_redis_py()
+    from follow_scenarios import Follower
+    from redis_cluster import RedisCluster
+
+    a = lab.node("a")
+    with RedisCluster() as cluster:
+        r = cluster.client()
+        slot = r.keyslot("{b}")  # of the first master
+        r.mset({"{b}still": 1, "{b}gone": 2, "{b}old": 3})
+        follower = Follower(lab, a, cluster.address)
+        follower.await_line("caught up")
+        follower.process.send_signal(signal.SIGSTOP)
+        for source, target in ((0, 1), (1, 0), (0, 2), (2, 0)):  # the stream of 1 or 2 is read after that of the first master
+            cluster.move_slot(slot, source, target)
+            cluster.await_agreement()
+        follower.process.send_signal(signal.SIGCONT)
+        follower.finish()
+        check_equal(keys_of(a), {b"{b}still", b"{b}gone", b"{b}old"}, "keys after the moves there and back")
+
+        cluster.clients[0].delete("{b}gone")
+        cluster.clients[0].rename("{b}old", "{b}new")
+        cluster.move_slot(slot, 0, 1)
+        follower = Follower(lab, a, cluster.address)
+        follower.await_line("caught up")
+        follower.finish()
+        check_equal(keys_of(a), {b"{b}still", b"{b}new"}, "keys after a move between two runs")
+
+
+def scenario_a_second_copy_of_one_master(lab):
+    """if a master of a cluster has forgotten changes, its new copy deletes the keys that it has no more, and no others"""
+    need_redis_py()
+    from follow_scenarios import Follower
+    from redis_cluster import RedisCluster
+
+    a = lab.node("a")
+    with RedisCluster(flags=["--repl-backlog-size", "16384"]) as cluster:
+        for key in ("{b}gone", "{b}stays", "{a}elsewhere"):
+            cluster.client().set(key, 1)
+        follower = Follower(lab, a, cluster.address)
+        follower.await_line("caught up")
+        with cluster.clients[0].pipeline(transaction=True) as pipe:
+            pipe.execute_command("CLIENT", "KILL", "TYPE", "replica").delete("{b}gone").set("{b}large", b"x" * 1_000_000).execute()
+        follower.await_line("copied 2 keys")
+        follower.finish()
+        check_equal(keys_of(a), {b"{b}stays", b"{b}large", b"{a}elsewhere"}, "keys here")

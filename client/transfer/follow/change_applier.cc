@@ -232,12 +232,12 @@ bool ChangeApplier::is_ready(const KeyUse& use, const std::string& key) const {
 // Reduces a command whose keys do not depend on each other. False for all other commands.
 bool ChangeApplier::keep_ready_keys(std::vector<std::string>& words,
                                     const std::vector<KeyUse>& uses) const {
-  const bool has_values = words.front().starts_with("MSET");
+  const bool has_values = words.front() == "MSET";
   if (!has_values && words.front() != "DEL" && words.front() != "UNLINK" &&
       words.front() != "PFCOUNT") {
     return false;
   }
-  std::vector<std::string> kept{has_values ? "MSET" : words.front()};
+  std::vector<std::string> kept{words.front()};
   for (const KeyUse& use : uses) {
     if (is_ready(use, words[use.word])) {
       kept.push_back(std::move(words[use.word]));

@@ -63,6 +63,8 @@ class ChangeApplier {
     std::function<std::vector<migration::KeyName>(std::uint32_t db,
                                                   std::vector<std::string>& words)>
         filter{};
+    // False for a key that another master has, which a flush here spares. May be empty.
+    std::function<bool(const migration::KeyName& key)> holds{};
     // Of the slots that have left the server, returns those whose keys to delete. Empty: all.
     std::function<migration::SlotSet(const migration::SlotSet& slots)> trimmed_slots{};
     // Reads a key from the source, for a change whose result depends on keys that are left out.
@@ -100,8 +102,9 @@ class ChangeApplier {
     backlog_end_ = 0;
     first_old_deadline_ = INT64_MAX;
   }
+  // Fails instead if nearly all keys would go: the source has probably lost its data.
   bool delete_missing_keys();
-  // Deletes the keys that came from this server, as far as the filter still counts them as its own.
+  // Deletes the keys that came from this server, as far as it still holds them.
   bool delete_own_keys(std::optional<std::uint32_t> db = std::nullopt);
 
   // Call it before `take` of these changes. A resumed run asks the node for the deadlines of their
@@ -115,6 +118,9 @@ class ChangeApplier {
   void set_resumable(bool is_resumable) { is_resumable_ = is_resumable; }
   // Call it behind the last change of a server: reads the keys anew that expired here too early.
   bool read_doubtful_keys();
+  // Reads keys anew whose slots have moved. Call it when no other master has changes of them left.
+  // Leaves those in `keys` for which the server names another master.
+  bool read_moved_keys(std::vector<migration::KeyName>& keys);
   // Call it behind the last change of a file. Returns the number of keys whose time is over.
   [[nodiscard]] std::expected<std::uint64_t, Failure> restore_deadlines();
   // Sends what has come so far. Waits for the answer if `waits`.
@@ -162,7 +168,8 @@ class ChangeApplier {
   void inherit(const migration::KeyName& key, std::int64_t pexpiretime);
   bool read_revived_keys(const std::vector<std::string>& words,
                          const std::vector<migration::KeyUse>& uses);
-  bool read_after_expiry(const migration::KeyUse& use, const std::string& key);
+  bool read_if_allowed(const migration::KeyUse& use, const std::string& key, std::string_view why);
+  [[nodiscard]] bool holds(std::uint32_t db, const std::string& key) const;
   [[nodiscard]] bool is_own_key(const migration::KeyUse& use, const std::string& key) const;
   void send(std::vector<std::string> words, const std::vector<migration::KeyUse>& uses);
   void send_delete(std::uint8_t db, const std::string& key);

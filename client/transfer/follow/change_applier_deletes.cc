@@ -2,6 +2,8 @@
 #include <functional>
 #include <utility>
 
+#include <fmt/format.h>
+
 #include "client/migration/glob.h"
 #include "client/migration/slot_imports.h"
 #include "client/transfer/follow/change_applier.h"
@@ -33,6 +35,10 @@ bool ChangeApplier::empty_slots(const std::vector<std::string>& words, bool have
   });
 }
 
+bool ChangeApplier::holds(std::uint32_t db, const std::string& key) const {
+  return !options_.holds || options_.holds({db, key});
+}
+
 bool ChangeApplier::empty(std::optional<std::uint32_t> db, const Choice& is_chosen) {
   end_unit();
   if (!flush(true)) {
@@ -47,14 +53,8 @@ bool ChangeApplier::empty(std::optional<std::uint32_t> db, const Choice& is_chos
       expiries_.forget_database(one);
     }
     if (!options_.is_dry && !delete_keys(*target, [&](const std::string& key) {
-          if (is_chosen && !is_chosen(*target, key)) {
-            return false;
-          }
-          std::vector<std::string> change{"DEL", key};  // a master of a cluster has only its slots
-          if (options_.filter) {
-            (void)options_.filter(one, change);
-          }
-          return !change.empty() && !is_ahead(*target, key);
+          return (!is_chosen || is_chosen(*target, key)) && holds(one, key) &&
+                 !is_ahead(*target, key);
         })) {
       return false;
     }
@@ -76,16 +76,33 @@ bool ChangeApplier::delete_own_keys(std::optional<std::uint32_t> db) {
 
 bool ChangeApplier::delete_missing_keys() {
   std::erase_if(missing_, [this](std::uint64_t key) { return known_.contains(key); });
-  for (std::uint32_t one = 0; one <= last_source_database && !missing_.empty(); ++one) {
-    const auto target = selection_.target(one);
-    if (selection_.wants(one) && target && !delete_keys(*target, [&](const std::string& key) {
-          return missing_.contains(hash_of(*target, key));
-        })) {
-      return false;
+  std::size_t count = 0;
+  const auto visit_missing = [&](bool deletes) {
+    for (std::uint32_t one = 0; one <= last_source_database && !missing_.empty(); ++one) {
+      const auto target = selection_.target(one);
+      if (selection_.wants(one) && target && !delete_keys(*target, [&](const std::string& key) {
+            const bool is_missing = missing_.contains(hash_of(*target, key)) && holds(one, key);
+            count += is_missing ? 1 : 0;
+            return is_missing && deletes;
+          })) {
+        return false;
+      }
     }
+    return true;
+  };
+  constexpr std::size_t gone_per_kept = 9;
+  const std::size_t most_gone = known_.size() * gone_per_kept;
+  if (missing_.size() > most_gone && visit_missing(false) && count > most_gone) {
+    failure_ = import_failure(
+        fmt::format("import: the new copy of the source has {} keys, and lacks {} that it had; the "
+                    "server may have restarted without its data, so they stay here",
+                    known_.size(), count),
+        "run the same command again to follow the server as it is now; if the keys were deleted "
+        "on purpose, delete them here first");
   }
+  const bool is_done = !failure_ && visit_missing(true);
   missing_.clear();
-  return true;
+  return is_done;
 }
 
 bool ChangeApplier::delete_keys(std::uint8_t db,

@@ -1,15 +1,20 @@
-// Reads keys from the source again that have expired at the node, and live on at the source.
+// Reads keys from the source again: those that have expired at the node and live on at the source,
+// and those that have moved between masters.
 #include <algorithm>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "client/migration/key_holders.h"
 #include "client/transfer/follow/change_applier.h"
 #include "client/transfer/follow/redis_batches.h"
 
 namespace starling::cli {
 
 using migration::KeyUse;
+
+constexpr std::string_view expired_early =
+    "key that may have expired here before its new deadline arrived";
 
 bool ChangeApplier::is_in_backlog() const { return at_.offset - 1 <= backlog_end_; }
 
@@ -64,20 +69,21 @@ bool ChangeApplier::read_revived_keys(const std::vector<std::string>& words,
                         expiries_.may_revive_inherited(words, uses, unix_ms()));
   // The last key first: RENAME must not lose its source if the destination cannot be read.
   return revives && std::all_of(uses.rbegin(), uses.rend(), [&](const KeyUse& use) {
-           return read_after_expiry(use, words[use.word]);
+           return read_if_allowed(use, words[use.word], expired_early);
          });
 }
 
 // Unlike other reads, this one needs no option. So a user without the rights for it goes on:
 // then the result is false.
-bool ChangeApplier::read_after_expiry(const KeyUse& use, const std::string& key) {
+bool ChangeApplier::read_if_allowed(const KeyUse& use, const std::string& key,
+                                    std::string_view why) {
   const bool had_failed = failure_.has_value();
   read_anew(use, key);
   if (!had_failed && failure_ && failure_->what.contains("NOPERM")) {
     failure_.reset();
     left_out_.note(
-        "key that may have expired here before its new deadline arrived; to read it again, the "
-        "user needs the rights +select +dump +pttl +multi +exec",
+        std::string(why) +
+            "; to read it again, the user needs the rights +select +dump +pttl +multi +exec",
         key);
     return false;
   }
@@ -86,9 +92,27 @@ bool ChangeApplier::read_after_expiry(const KeyUse& use, const std::string& key)
 
 bool ChangeApplier::read_doubtful_keys() {
   for (const auto& [db, key] : expiries_.take_doubtful()) {
-    (void)read_after_expiry({.db = db}, key);
+    (void)read_if_allowed({.db = db}, key, expired_early);
   }
   return end_change() && flush(true);
+}
+
+bool ChangeApplier::read_moved_keys(std::vector<migration::KeyName>& keys) {
+  for (migration::KeyName& name : std::exchange(keys, {})) {
+    const auto place = place_of({.db = name.db}, name.key);
+    if (!place) {
+      continue;
+    }
+    ahead_.erase(hash_of(*place, name.key));  // another master may have written the key since
+    if (read_if_allowed({.db = name.db}, name.key, migration::doubtful_after_move) &&
+        !is_ahead(*place, name.key)) {
+      keys.push_back(std::move(name));
+    }
+    if (!end_change()) {
+      return false;
+    }
+  }
+  return flush(true);
 }
 
 }  // namespace starling::cli

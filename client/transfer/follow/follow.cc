@@ -8,6 +8,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -83,6 +84,7 @@ class Follower {
     while (!ended && !is_done()) {
       ended = round();
       ended = ended ? ended : give_up();
+      ended = ended || !cluster_ || !is_done() ? ended : watch_cluster();  // a last look
     }
     for (const auto& server : servers_) {
       ended = ended ? ended : server->save();
@@ -95,11 +97,9 @@ class Follower {
   Ended begin() {
     std::vector<migration::RedisServer> servers{server_};
     if (cluster_) {
-      const auto map = cluster_->map();
-      if (!map) {
-        return import_failure("import: " + map.error());
+      if (auto ended = await_masters()) {
+        return ended;
       }
-      map_ = *map;
       servers.clear();
       for (const std::string& master : map_.masters()) {
         servers.push_back(cluster_->server_at(master));
@@ -122,7 +122,9 @@ class Follower {
     }
     if (context_.holders) {
       look_at_slots();
-      context_.holders->begin(map_);
+      context_.holders->begin(map_, std::ranges::any_of(servers_, [](const auto& server) {
+                                return server->is_resumed();
+                              }));
       watched_map_ = map_;
     }
     for (const auto& server : servers_) {
@@ -133,6 +135,28 @@ class Follower {
                                 : fmt::format("copied {} keys; following the changes", keys()));
     }
     return ended;
+  }
+
+  // A replica may be about to take the place of a dead master.
+  Ended await_masters() {
+    const auto end = Clock::now() + context_.options.loader.retry_for;
+    for (bool is_first = true;; is_first = false) {
+      auto map = cluster_->map();
+      if (map) {
+        map_ = std::move(*map);
+        return std::nullopt;
+      }
+      const std::string problem = "a master of the cluster does not answer: " + map.error();
+      if (migration::is_about_access(map.error()) || stop_asked != 0 || Clock::now() > end) {
+        return import_failure("import: " + problem,
+                              "`redis-cli --cluster check` names the masters; run the same command "
+                              "again when all of them let this user in");
+      }
+      if (is_first) {
+        context_.tell(problem + "; trying again");
+      }
+      std::this_thread::sleep_for(200ms);
+    }
   }
 
   // Copies a server while others are followed already.
@@ -192,6 +216,7 @@ class Follower {
           return ended;
         }
         context_.tell(fmt::format("copied {} keys; following the changes", server->keys()));
+        has_goal_ = false;
       }
     }
     is_idle_ = is_idle;
@@ -213,9 +238,7 @@ class Follower {
       behind += server->bytes_behind();
     }
     has_goal_ = has_goal_ || (ends && has_goals);
-    const bool is_caught_up =
-        std::ranges::all_of(servers_, [](const auto& server) { return server->is_caught_up(); });
-    if (is_caught_up && !std::exchange(caught_up_, true)) {
+    if (is_caught_up() && !std::exchange(caught_up_, true)) {
       context_.tell(
           "caught up; stop the writers of the old server, and then this command with Ctrl-C");
     }
@@ -254,8 +277,10 @@ class Follower {
   Ended watch_cluster() {
     look_at_slots();
     const ClusterMap before = std::exchange(watched_map_, map_);
-    if (has_goal_ && (map_.fingerprint != before.fingerprint || map_.owners != before.owners ||
-                      before.moves.size() + map_.moves.size() > 0)) {
+    const bool rests = map_.fingerprint == before.fingerprint && map_.owners == before.owners &&
+                       before.moves.empty() && map_.moves.empty();
+    looks_at_rest_ = rests ? looks_at_rest_ + 1 : 0;
+    if (has_goal_ && !rests) {
       has_goal_ = false;
       if (!std::exchange(waits_for_slots_, true)) {
         context_.tell(
@@ -281,7 +306,31 @@ class Follower {
         context_.tell("following " + master + ", too");
       }
     }
-    return std::nullopt;
+    // The servers have told their places between the first and the second of three equal maps.
+    return is_done() || (looks_at_rest_ >= 2 && is_caught_up()) ? settle_slots() : std::nullopt;
+  }
+
+  // All streams have been read beyond the last move of a slot.
+  Ended settle_slots() {
+    auto doubtful = context_.holders->settle(watched_map_);
+    if (!doubtful.empty()) {
+      context_.apply_earlier_changes();
+    }
+    Ended ended;
+    for (const auto& server : servers_) {
+      if (const auto keys = doubtful.find(server->name()); keys != doubtful.end() && !ended) {
+        ended = server->read_moved_keys(keys->second);
+      }
+    }
+    unread_ = {};
+    for (const auto& [master, keys] : doubtful) {  // the masters disagree about their slots
+      for (const migration::KeyName& key : keys) {
+        context_.holders->doubt(key);
+        unread_.note(std::string(migration::doubtful_after_move) + ", and no master gives it out",
+                     key.key);
+      }
+    }
+    return ended;
   }
 
   void look_at_slots() {
@@ -346,6 +395,9 @@ class Follower {
   [[nodiscard]] bool is_connected() const {
     return std::ranges::all_of(servers_, [](const auto& server) { return server->is_connected(); });
   }
+  [[nodiscard]] bool is_caught_up() const {
+    return std::ranges::all_of(servers_, [](const auto& server) { return server->is_caught_up(); });
+  }
   [[nodiscard]] bool is_done() const {
     return has_goal_ &&
            std::ranges::all_of(servers_, [](const auto& server) { return server->is_done(); });
@@ -375,6 +427,7 @@ class Follower {
 
   int summary() {
     migration::LeftOut left_out = this->left_out();
+    left_out.add(unread_);
     if (const auto failure = strict_failure(context_.options, left_out)) {
       return fail(context_.session.globals(), *failure);
     }
@@ -401,11 +454,13 @@ class Follower {
   ClusterMap watched_map_;  // as `watch_cluster` saw it last
   Summary retired_;         // of the masters that are followed no more
   std::uint64_t retired_changes_ = 0;
-  std::string returned_;  // a master that has failed before, and has other slots now
+  migration::LeftOut unread_;  // by the last `settle_slots`
+  std::string returned_;       // a master that has failed before, and has other slots now
   std::vector<std::unique_ptr<FollowedServer>> servers_;
   Clock::time_point looked_{};
   std::uint64_t received_ = 0;        // bytes of all servers
   Clock::time_point silent_since_{};  // after a signal
+  std::uint64_t looks_at_rest_ = 0;   // in a row, at which no slot has moved
   bool has_goal_ = false;
   bool caught_up_ = false;
   bool is_idle_ = false;

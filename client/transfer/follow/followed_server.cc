@@ -41,6 +41,10 @@ FollowedServer::FollowedServer(FollowContext& context, migration::RedisServer se
                   }
                   return std::move(takeover.new_keys);
                 },
+                .holds =
+                    [this](const migration::KeyName& key) {
+                      return !context_.holders || context_.holders->holds(name_, key);
+                    },
                 .trimmed_slots =
                     [this](const migration::SlotSet& slots) {
                       imports_.restart(slots);
@@ -229,7 +233,7 @@ FollowedServer::Ended FollowedServer::load_copy(bool is_late) {
                                                  : lost.empty()        ? loaded.error()
                                                                        : lost);
     }
-    if (!context_.holders && !applier_.delete_missing_keys()) {
+    if (!applier_.delete_missing_keys()) {
       return applier_.failure();
     }
     db_ = loaded->stream_db;
@@ -257,6 +261,7 @@ FollowedServer::Ended FollowedServer::apply(std::chrono::milliseconds patience) 
     changes.push_back(std::move(**words));
     ends.push_back(first_ + parser_.position() - 1);
   }
+  applier_.set_stream(replica_->stream());  // it has a new id if the server was promoted
   applier_.ask_deadlines(changes);
   for (std::size_t i = 0; i < changes.size(); ++i) {
     if (auto ended =
@@ -368,6 +373,10 @@ FollowedServer::Ended FollowedServer::retire() {
   return applier_.delete_own_keys() && applier_.forget_mark() ? std::nullopt : applier_.failure();
 }
 
+FollowedServer::Ended FollowedServer::read_moved_keys(std::vector<migration::KeyName>& keys) {
+  return applier_.read_moved_keys(keys) ? std::nullopt : applier_.failure();
+}
+
 void FollowedServer::move_to(migration::RedisServer server) {
   server_ = std::move(server);
   replica_->move_to(server_);
@@ -385,7 +394,9 @@ FollowedServer::Ended FollowedServer::save() {
     if (missing.count() > left_out().count()) {  // not only keys that the node has refused
       missing_ = std::move(missing);
     }
-    migration::note_lost_master(**redis, left_out_);
+    if (!context_.holders || context_.holders->has_slots(name_)) {
+      migration::note_lost_master(**redis, left_out_);
+    }
   }
   return applier_.flush(true) && applier_.save_mark() ? std::nullopt : applier_.failure();
 }
@@ -433,7 +444,10 @@ std::expected<std::optional<ValueOfSource>, Failure> FollowedServer::read_key(
 
 bool FollowedServer::look() {
   const auto redis = ask(side_, question_patience);
-  const auto head = redis ? migration::ask_head(**redis) : std::unexpected(redis.error());
+  auto head = redis ? migration::ask_head(**redis) : std::unexpected(redis.error());
+  if (head && !head->stream.empty() && head->stream != replica_->stream()) {
+    head = std::unexpected("it has restarted, or has another master");  // its offsets are others
+  }
   before_ = std::exchange(head_, head ? std::optional(head->offset) : std::nullopt);
   if (is_connected()) {
     (void)context_.lease.take(replica_->stream());  // it has a new id if the server was promoted

@@ -8,6 +8,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "client/migration/command_parser.h"
 #include "client/migration/key_holders.h"
@@ -53,6 +54,8 @@ class FollowedServer {
   void move_to(migration::RedisServer server);
   // Waits until the node has all changes that were read.
   void settle() { (void)applier_.flush(true); }
+  // Replaces the keys by the values that the server has now. Leaves those that are elsewhere.
+  Ended read_moved_keys(std::vector<migration::KeyName>& keys);
   // The server has given all its slots away. Applies the changes that have come, and closes the
   // connection. Only the counts may be asked afterwards.
   Ended retire();
@@ -63,6 +66,8 @@ class FollowedServer {
 
   // True if the server has forgotten changes that we missed: `start` it again.
   [[nodiscard]] bool needs_copy() const { return replica_->needs_copy(); }
+  // True if `start` has gone on where an earlier run stood.
+  [[nodiscard]] bool is_resumed() const { return !replica_->has_copy(); }
   // False while the connection is lost. Nobody knows then which changes are missing.
   [[nodiscard]] bool is_connected() const { return replica_->is_connected(); }
   // Asks the server how far it is. False if it does not answer.

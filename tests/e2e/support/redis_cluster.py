@@ -127,3 +127,11 @@ class RedisCluster:
         self.open_slot(slot, source, target)
         self.move_keys(slot, source, target)
         self.close_slot(slot, target)
+
+    def await_agreement(self):
+        """Call it before a slot moves again: Redis may take a move back if a master has missed the epoch of the last one."""
+
+        def view(client):
+            return sorted((node["node_id"], node["epoch"], node["slots"]) for node in client.execute_command("CLUSTER NODES").values())
+
+        harness.eventually(lambda: all(view(client) == view(self.clients[0]) for client in self.clients), "the masters agree")

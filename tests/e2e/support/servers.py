@@ -47,6 +47,13 @@ class Redis(Server):
         harness.eventually(self._answers, "redis-server answers")
         return self
 
+    def restart(self):
+        """kill -9, and a new start at the same port."""
+        self.process.kill()
+        self.process.wait()
+        self.process = subprocess.Popen(self.process.args, stdout=subprocess.DEVNULL)
+        self.__enter__()
+
     def _answers(self):
         harness.check(self.process.poll() is None, "redis-server ended")
         done = subprocess.run(["redis-cli", "-p", self.address.rsplit(":", 1)[1], "ping"], capture_output=True, check=False)
