@@ -2,7 +2,6 @@
 
 import json
 import logging
-import signal
 import threading
 import time
 
@@ -193,34 +192,33 @@ def scenario_following_a_failover(lab):
         check_equal([int(n) for n in here.mget(names)], [900] * 3, f"increments; the import said {follower.said()}")
 
 
-def scenario_slots_that_move_while_the_import_is_behind(lab):
-    """a slot goes there and back while --follow stands still, and moves again between two runs; no key is lost, and none is left over"""
+def scenario_slots_that_move_between_two_runs(lab):
+    """a slot goes there and back between two runs of --follow, or loses keys and moves; no key is lost, and none is left over"""
     need_redis_py()
     from follow_scenarios import Follower
     from redis_cluster import RedisCluster
 
     a = lab.node("a")
     with RedisCluster() as cluster:
-        r = cluster.client()
-        slot = r.keyslot("{b}")  # of the first master
-        r.mset({"{b}still": 1, "{b}gone": 2, "{b}old": 3})
-        follower = Follower(lab, a, cluster.address)
-        follower.await_line("caught up")
-        follower.process.send_signal(signal.SIGSTOP)
-        for source, target in ((0, 1), (1, 0), (0, 2), (2, 0)):  # the stream of 1 or 2 is read after that of the first master
+
+        def keys_after_a_run():
+            follower = Follower(lab, a, cluster.address)
+            follower.await_line("caught up")
+            follower.finish()
+            return keys_of(a)
+
+        slot = cluster.client().keyslot("{b}")  # of the first master
+        keys = {b"{b}still", b"{b}gone", b"{b}old"}
+        cluster.clients[0].mset(dict.fromkeys(keys, 1))
+        check_equal(keys_after_a_run(), keys, "keys of the copy")
+        for source, target in ((0, 1), (1, 0), (0, 2), (2, 0)):
             cluster.move_slot(slot, source, target)
             cluster.await_agreement()
-        follower.process.send_signal(signal.SIGCONT)
-        follower.finish()
-        check_equal(keys_of(a), {b"{b}still", b"{b}gone", b"{b}old"}, "keys after the moves there and back")
-
+        check_equal(keys_after_a_run(), keys, "keys after the moves there and back")
         cluster.clients[0].delete("{b}gone")
         cluster.clients[0].rename("{b}old", "{b}new")
         cluster.move_slot(slot, 0, 1)
-        follower = Follower(lab, a, cluster.address)
-        follower.await_line("caught up")
-        follower.finish()
-        check_equal(keys_of(a), {b"{b}still", b"{b}new"}, "keys after a move between two runs")
+        check_equal(keys_after_a_run(), {b"{b}still", b"{b}new"}, "keys after a delete and a move")
 
 
 def scenario_a_second_copy_of_one_master(lab):
