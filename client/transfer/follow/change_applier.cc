@@ -127,7 +127,7 @@ void ChangeApplier::add(std::vector<std::string> words, bool is_filtered) {
   }
   const std::string key = words[1];
   auto plain = migration::plain_changes(std::move(words));
-  if (!plain.left_out.empty() && place_of({.db = at_.db}, key)) {
+  if (!plain.left_out.empty() && target_of({.db = at_.db}, key)) {
     left_out_.note(std::string(plain.left_out), key);
   }
   bool counts = false;
@@ -142,8 +142,8 @@ bool ChangeApplier::add_plain(std::vector<std::string> words, bool is_filtered) 
   const auto new_keys = is_filtered && options_.filter ? options_.filter(at_.db, words)
                                                        : std::vector<migration::KeyName>();
   for (const auto& [db, key] : new_keys) {
-    if (const auto place = place_of({.db = db}, key)) {
-      send_delete(*place, key);
+    if (const auto target = target_of({.db = db}, key)) {
+      send_delete(*target, key);
     }
   }
   if (words.empty()) {
@@ -151,7 +151,7 @@ bool ChangeApplier::add_plain(std::vector<std::string> words, bool is_filtered) 
   }
   auto uses = migration::uses_of_change(words, at_.db);
   if (std::ranges::none_of(uses, [&](const KeyUse& use) {
-        return use.kind != KeyUse::Kind::reads && place_of(use, words[use.word]);
+        return use.kind != KeyUse::Kind::reads && target_of(use, words[use.word]);
       })) {
     note_unreachable(words, uses);
     return false;
@@ -185,7 +185,7 @@ bool ChangeApplier::add_plain(std::vector<std::string> words, bool is_filtered) 
 // written yet. A key of that name is the node's own, and only a pattern of SORT may read it.
 bool ChangeApplier::is_own_key(const KeyUse& use, const std::string& key) const {
   return options_.replaces && !use.is_pattern &&
-         !known_.contains(hash_of(*place_of(use, key), key));
+         !known_.contains(hash_of(*target_of(use, key), key));
 }
 
 // Names a change in a database that Redis clients do not have here.
@@ -203,8 +203,8 @@ void ChangeApplier::note_unreachable(const std::vector<std::string>& words,
   }
 }
 
-std::optional<std::uint8_t> ChangeApplier::place_of(const KeyUse& use,
-                                                    const std::string& key) const {
+std::optional<std::uint8_t> ChangeApplier::target_of(const KeyUse& use,
+                                                     const std::string& key) const {
   return selection_.wants(use.db, key) ? selection_.target(use.db) : std::nullopt;
 }
 
@@ -217,15 +217,15 @@ bool ChangeApplier::is_ahead(std::uint8_t db, const std::string& key) const {
 }
 
 bool ChangeApplier::is_ready(const KeyUse& use, const std::string& key) const {
-  const auto place = place_of(use, key);
-  if (!place ||
-      (use.db != at_.db && (*place >= databases_of_redis || place == selection_.target(at_.db)))) {
+  const auto target = target_of(use, key);
+  if (!target || (use.db != at_.db &&
+                  (*target >= databases_of_redis || target == selection_.target(at_.db)))) {
     return false;  // MOVE and COPY cannot reach the key here
   }
-  if (!is_ahead(*place, key)) {
+  if (!is_ahead(*target, key)) {
     return true;
   }
-  const bool is_unknown = ahead_.at(hash_of(*place, key)).until == unknown_value;
+  const bool is_unknown = ahead_.at(hash_of(*target, key)).until == unknown_value;
   return is_unknown && (use.kind == KeyUse::Kind::replaces || use.kind == KeyUse::Kind::removes);
 }
 
@@ -257,21 +257,21 @@ void ChangeApplier::send(std::vector<std::string> words, const std::vector<KeyUs
         is_own_key(use, key)) {
       key.append(end_of_absent_key);
     } else if (!use.is_pattern) {
-      const std::uint8_t place = *place_of(use, key);
-      know_key(place, key);
+      const std::uint8_t target = *target_of(use, key);
+      know_key(target, key);
       if (!ahead_.empty()) {
-        ahead_.erase(hash_of(place, key));
+        ahead_.erase(hash_of(target, key));
       }
     }
   }
   if (uses.size() == 2 && (uses.front().kind == KeyUse::Kind::moves || words.front() == "COPY")) {
     const std::string& last_key = words[uses.back().word];
-    const std::uint8_t last_place = *place_of(uses.back(), last_key);
-    const std::uint8_t first_place = *selection_.target(at_.db);
-    if (first_place != last_place || words[1] != last_key) {
-      send_delete(last_place, last_key);  // also if the source of the value was left out
+    const std::uint8_t last_target = *target_of(uses.back(), last_key);
+    const std::uint8_t first_target = *selection_.target(at_.db);
+    if (first_target != last_target || words[1] != last_key) {
+      send_delete(last_target, last_key);  // also if the source of the value was left out
     }
-    postponed_.copy(first_place, words[1], last_place, last_key);
+    postponed_.copy(first_target, words[1], last_target, last_key);
   }
   if (words.front().starts_with("RESTORE")) {  // or RESTORE-ASKING, when a slot moves
     send_restore(at_.db, std::move(words));
@@ -284,20 +284,20 @@ void ChangeApplier::send(std::vector<std::string> words, const std::vector<KeyUs
 
 // `db` and the words have the databases of the source.
 void ChangeApplier::queue(std::uint32_t db, std::vector<std::string> words) {
-  const std::uint8_t place = *selection_.target(db);
+  const std::uint8_t target = *selection_.target(db);
   const auto uses = migration::uses_of_change(words, db);
-  options_.replaces ? postponed_.postpone(place, words) : expiries_.note(words, uses, unix_ms());
+  options_.replaces ? postponed_.postpone(target, words) : expiries_.note(words, uses, unix_ms());
   if (uses.size() == 2 && (words.front() == "MOVE" || words.front() == "COPY")) {
-    const std::string target = std::to_string(*selection_.target(uses.back().db));
+    const std::string destination = std::to_string(*selection_.target(uses.back().db));
     words.resize(3);
     if (words.front() == "MOVE") {
-      words[2] = target;
+      words[2] = destination;
     } else {
-      words.insert(words.end(), {"DB", target, "REPLACE"});
+      words.insert(words.end(), {"DB", destination, "REPLACE"});
     }
   }
   bytes_ += size_of(words);
-  unit_.commands.push_back(redis_words(CommandCode::redis, place, std::move(words)));
+  unit_.commands.push_back(redis_words(CommandCode::redis, target, std::move(words)));
 }
 
 // The payload may be larger than a node takes, and may hold data that has to be named.
@@ -348,27 +348,27 @@ void ChangeApplier::send_delete(std::uint8_t db, const std::string& key) {
 
 // The new value of the key depends on keys that are left out, or that have newer values here.
 void ChangeApplier::read_anew(const KeyUse& use, const std::string& key) {
-  const auto place = place_of(use, key);
-  if (!place || use.kind == KeyUse::Kind::reads || failure_) {
+  const auto target = target_of(use, key);
+  if (!target || use.kind == KeyUse::Kind::reads || failure_) {
     return;
   }
-  const std::uint64_t name = hash_of(*place, key);
+  const std::uint64_t name = hash_of(*target, key);
   const bool is_gone = use.kind == KeyUse::Kind::removes || use.kind == KeyUse::Kind::moves;
-  if (is_ahead(*place, key)) {
+  if (is_ahead(*target, key)) {
     if (is_gone && ahead_.at(name).until == unknown_value) {
       ahead_.erase(name);
     }
     return;
   }
-  know_key(*place, key);
+  know_key(*target, key);
   expiries_.forget({use.db, key});
-  Ahead ahead{.db = *place, .since = at_.offset - 1, .until = unknown_value};
+  Ahead ahead{.db = *target, .since = at_.offset - 1, .until = unknown_value};
   if (is_gone) {
-    send_delete(*place, key);
+    send_delete(*target, key);
     return;
   }
   if (!options_.read) {
-    send_delete(*place, key);
+    send_delete(*target, key);
     ahead.key = key;
     ahead_[name] = std::move(ahead);
     return;
@@ -384,7 +384,7 @@ void ChangeApplier::read_anew(const KeyUse& use, const std::string& key) {
   ahead.until = (*value)->offset;
   ahead_[name] = ahead;
   if ((*value)->restore.empty()) {
-    send_delete(*place, key);
+    send_delete(*target, key);
     return;
   }
   std::vector<std::string> words{"RESTORE", key};

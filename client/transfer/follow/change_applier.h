@@ -173,9 +173,9 @@ class ChangeApplier {
   [[nodiscard]] bool is_own_key(const migration::KeyUse& use, const std::string& key) const;
   void send(std::vector<std::string> words, const std::vector<migration::KeyUse>& uses);
   void send_delete(std::uint8_t db, const std::string& key);
-  // Where the key is here. nullopt: it is left out.
-  [[nodiscard]] std::optional<std::uint8_t> place_of(const migration::KeyUse& use,
-                                                     const std::string& key) const;
+  // The database of the key at the node. nullopt: it is left out.
+  [[nodiscard]] std::optional<std::uint8_t> target_of(const migration::KeyUse& use,
+                                                      const std::string& key) const;
   // True if the key has the value here that the source had before the change.
   [[nodiscard]] bool is_ready(const migration::KeyUse& use, const std::string& key) const;
   [[nodiscard]] bool is_ahead(std::uint8_t db, const std::string& key) const;

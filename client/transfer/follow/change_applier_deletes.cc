@@ -69,8 +69,8 @@ bool ChangeApplier::empty(std::optional<std::uint32_t> db, const Choice& is_chos
 }
 
 bool ChangeApplier::delete_own_keys(std::optional<std::uint32_t> db) {
-  return empty(db, [this](std::uint8_t place, const std::string& key) {
-    return known_.contains(hash_of(place, key));
+  return empty(db, [this](std::uint8_t target, const std::string& key) {
+    return known_.contains(hash_of(target, key));
   });
 }
 

@@ -29,9 +29,9 @@ void ChangeApplier::ask_deadlines(std::span<const migration::Words> changes) {
   std::vector<migration::KeyName> keys;
   std::vector<Command> questions;
   for (migration::KeyName& key : migration::keys_with_needed_values(changes, at_.db)) {
-    const auto place = place_of({.db = key.db}, key.key);
-    if (place && !known_.contains(hash_of(*place, key.key))) {
-      questions.push_back(redis_words(CommandCode::redis_read, *place, {"PEXPIRETIME", key.key}));
+    const auto target = target_of({.db = key.db}, key.key);
+    if (target && !known_.contains(hash_of(*target, key.key))) {
+      questions.push_back(redis_words(CommandCode::redis_read, *target, {"PEXPIRETIME", key.key}));
       keys.push_back(std::move(key));
     }
   }
@@ -99,13 +99,13 @@ bool ChangeApplier::read_doubtful_keys() {
 
 bool ChangeApplier::read_moved_keys(std::vector<migration::KeyName>& keys) {
   for (migration::KeyName& name : std::exchange(keys, {})) {
-    const auto place = place_of({.db = name.db}, name.key);
-    if (!place) {
+    const auto target = target_of({.db = name.db}, name.key);
+    if (!target) {
       continue;
     }
-    ahead_.erase(hash_of(*place, name.key));  // another master may have written the key since
+    ahead_.erase(hash_of(*target, name.key));  // another master may have written the key since
     if (read_if_allowed({.db = name.db}, name.key, migration::doubtful_after_move) &&
-        !is_ahead(*place, name.key)) {
+        !is_ahead(*target, name.key)) {
       keys.push_back(std::move(name));
     }
     if (!end_change()) {
