@@ -20,6 +20,7 @@ target_sources(starling_cli PRIVATE
   follow/change_applier_deletes.cc
   follow/change_applier_expiries.cc
   follow/change_effects.cc
+  follow/change_mark.cc
   follow/follow.cc
   follow/follow_notes.cc
   follow/followed_server.cc

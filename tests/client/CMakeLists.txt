@@ -2,6 +2,7 @@
 starling_test(test_client LABEL unit
   SOURCES
     async_client_test.cc
+    change_mark_test.cc
     client_test.cc
     cli_test.cc
     early_expiries_test.cc

@@ -24,21 +24,13 @@
 #include "client/migration/early_expiries.h"
 #include "client/migration/redis_cluster.h"
 #include "client/migration/redis_part.h"
+#include "client/transfer/follow/change_mark.h"
 #include "client/transfer/follow/postponed_deadlines.h"
 #include "client/transfer/function_libraries.h"
 #include "client/transfer/import_options.h"
 #include "client/transfer/key_loader.h"
 
 namespace starling::cli {
-
-// Where the changes stand that a node has. The node keeps it in the same entry as the changes, so
-// each of them takes effect once, whatever is killed meanwhile.
-struct ChangeMark {
-  static constexpr std::string_view no_stream = "none";  // no server goes on with it
-  std::string stream;                                    // the replication id of the server
-  std::uint64_t offset = 0;                              // of the next change
-  std::uint32_t db = 0;                                  // selected there
-};
 
 // The value that the source has of a key now, which may be newer than the changes that have come.
 struct ValueOfSource {

@@ -1,11 +1,9 @@
 // Sends the changes to the node in batches, each with the mark that says where they end.
 #include <algorithm>
 #include <iterator>
-#include <sstream>
 #include <utility>
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include "client/cli/terminal.h"
 #include "client/migration/plain_changes.h"
@@ -42,30 +40,17 @@ std::expected<std::optional<ChangeMark>, Error> ChangeApplier::mark() {
   if (!text) {
     return std::unexpected(text.error());
   }
-  ChangeMark mark;
-  std::istringstream words(text->value_or(""));
-  if (!(words >> mark.stream >> mark.offset >> mark.db)) {
+  const auto stored = StoredMark::parse(text->value_or(""));
+  if (!stored) {
     return std::nullopt;
   }
-  std::string facts;
-  words >> facts;
-  std::istringstream list(facts);
-  first_old_deadline_ = 1;  // long ago, if the mark names none
-  for (std::string fact; std::getline(list, fact, ',');) {
-    if (fact.starts_with('@')) {
-      first_old_deadline_ = migration::integer_in(fact.substr(1));
-    } else if (fact == "?") {
-      has_old_doubts_ = true;
-    } else {
-      filled_.insert(static_cast<std::uint8_t>(migration::integer_in(fact)));
-    }
+  filled_.insert(stored->filled.begin(), stored->filled.end());
+  first_old_deadline_ = stored->first_deadline;
+  has_old_doubts_ = stored->has_doubts;
+  for (const auto& [key, until] : stored->ahead) {
+    ahead_[key] = {.until = until};
   }
-  std::uint64_t name = 0;
-  Ahead ahead;
-  while (words >> name >> ahead.until) {
-    ahead_[name] = ahead;
-  }
-  return mark;
+  return stored->at;
 }
 
 void ChangeApplier::begin(ChangeMark at) {
@@ -97,28 +82,22 @@ std::expected<bool, Error> ChangeApplier::is_emptied() {
   return !filled_.empty();
 }
 
-// A mark has the stream, the offset and the selected database. Then come the databases with keys,
-// the earliest deadline, and "?" if a change may have made an expired key anew. Each key that is
-// ahead follows with its hash and the last change that it contains. Example:
-//   8c2f…e1 5120 0 0,3,@1790000000000,? 7712094 5377
 std::string ChangeApplier::mark_text(const ChangeMark& at, MarkSize size) const {
-  bool is_resumable = is_resumable_;
-  std::string keys;
-  for (const auto& [name, ahead] : ahead_) {
+  StoredMark mark{.at = at,
+                  .filled = filled_,
+                  .first_deadline = std::min(first_old_deadline_, expiries_.first_deadline()),
+                  .has_doubts = expiries_.has_doubtful() ||
+                                (at.offset <= backlog_end_ && may_old_keys_have_expired())};
+  for (const auto& [key, ahead] : ahead_) {
     if (ahead.since < at.offset && ahead.until >= at.offset) {
-      if (size == MarkSize::short_) {
-        is_resumable = false;
-        break;
-      }
-      keys += fmt::format(" {} {}", name, ahead.until);
+      mark.ahead[key] = ahead.until;
     }
   }
-  const bool has_doubts =
-      expiries_.has_doubtful() || (at.offset <= backlog_end_ && may_old_keys_have_expired());
-  return fmt::format(
-      "{} {} {} {},@{}{}{}", is_resumable ? std::string_view(at.stream) : ChangeMark::no_stream,
-      at.offset, at.db, fmt::join(filled_, ","),
-      std::min(first_old_deadline_, expiries_.first_deadline()), has_doubts ? ",?" : "", keys);
+  if (!is_resumable_ || (size == MarkSize::short_ && !mark.ahead.empty())) {
+    mark.at.stream = ChangeMark::no_stream;
+    mark.ahead.clear();
+  }
+  return mark.text();
 }
 
 // The changes, and then the mark, which vanishes by itself when it is too old to be of use.

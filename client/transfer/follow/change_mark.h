@@ -1,0 +1,41 @@
+// The note with which a node remembers how far an import has followed a server.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+
+namespace starling::cli {
+
+// Where the changes stand that a node has. The node keeps it in the same entry as the changes, so
+// each of them takes effect once, whatever is killed meanwhile.
+struct ChangeMark {
+  static constexpr std::string_view no_stream = "none";  // no server goes on with it
+  std::string stream;                                    // the replication id of the server
+  std::uint64_t offset = 0;                              // of the next change
+  std::uint32_t db = 0;                                  // selected there
+
+  friend bool operator==(const ChangeMark&, const ChangeMark&) = default;
+};
+
+// A mark with all that the next run has to know. Example of its text, in the order of the fields:
+//   8c2f…e1 5120 0 0,3,@1790000000000,? 7712094 5377
+struct StoredMark {
+  ChangeMark at;
+  std::set<std::uint8_t> filled{};  // the databases into which the import has written keys
+  std::int64_t first_deadline = 1;  // the earliest that it has written, in Unix ms; 1: unknown
+  bool has_doubts = false;          // a change may have made an expired key anew
+  // Keys with a value that is newer than `at`: their hashes, and the last change that it contains.
+  std::map<std::uint64_t, std::uint64_t> ahead{};
+
+  [[nodiscard]] std::string text() const;
+  // nullopt: the text is no mark.
+  [[nodiscard]] static std::optional<StoredMark> parse(const std::string& text);
+
+  friend bool operator==(const StoredMark&, const StoredMark&) = default;
+};
+
+}  // namespace starling::cli
