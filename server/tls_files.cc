@@ -77,12 +77,12 @@ std::expected<void, std::string> TlsFiles::load() {
   const auto peers = tls::Context::make(*pems, {.cluster = cluster_});
   const auto own = tls::read_certificates(pems->certificate);
   const auto authority = tls::read_certificates(pems->authority);
-  if (!clients || !peers || !own || !authority) {
-    return std::unexpected(files + ": " +
-                           (!clients ? clients.error()
-                            : !peers ? peers.error()
-                            : !own   ? own.error()
-                                     : authority.error()));
+  if (!clients || !peers) {
+    return std::unexpected(files + ": " + (!clients ? clients.error() : peers.error()));
+  }
+  if (!own || !authority) {
+    return std::unexpected(!own ? config_.certificate + ": " + own.error()
+                                : config_.authority + ": " + authority.error());
   }
   // Open links would go on, and the members would refuse this node at its next connection.
   const bool names_cluster = tls::names_cluster(own->front().names, cluster_);
@@ -90,7 +90,13 @@ std::expected<void, std::string> TlsFiles::load() {
     return std::unexpected(config_.certificate + " does not name the cluster \"" + cluster_ +
                            "\"; sign it with --cluster " + cluster_);
   }
+  const bool is_signed = tls::is_signed_by(pems->certificate, pems->authority);
+  if (is_signed_ && !is_signed) {
+    return std::unexpected("no authority in " + config_.authority + " has signed " +
+                           config_.certificate + "; add the new authority to that file first");
+  }
   names_cluster_ = names_cluster;
+  is_signed_ = is_signed;
   const auto rules = [&](const tls::Context& context, Door door, std::string refusal) {
     return std::make_shared<const net::TlsRules>(context, door, config_.allow_plain,
                                                  std::move(refusal), rejections_);

@@ -303,6 +303,17 @@ def scenario_renewed_certificates(lab):
     certificate.write_text(whole[:200])
     eventually(lambda: "the new certificates are not used" in a.log(), "a damaged file is named")
     check_equal(redis_py(a, authority.client).ping(), True, "with a damaged file the old certificate stays")
+    certificate.write_text(whole + whole[:200])
+    eventually(lambda: "certificate number 2 is cut off" in a.log(), "a damaged second certificate is named")
+    for words in (["new"], ["sign", "a", "127.0.0.1"]):
+        check_equal(run_kvctl("cert", *words, "--dir", lab.path / "other").returncode, 0, "another authority")
+    key = certificate.with_name("tls.key")
+    own_key = key.read_text()
+    for file in (certificate, key):
+        file.write_text((lab.path / "other" / "a" / file.name).read_text())
+    eventually(lambda: "add the new authority to that file first" in a.log(), "a certificate of an unknown authority is named")
+    check_equal(redis_py(a, authority.client).ping(), True, "the old certificate stays again")
+    key.write_text(own_key)
     certificate.write_text(whole)
     loads = a.log().count("certificates loaded")
     a.process.send_signal(signal.SIGHUP)

@@ -15,6 +15,10 @@
 namespace starling::tls {
 namespace {
 
+constexpr std::string_view begin_of_certificate = "-----BEGIN CERTIFICATE-----";
+
+void free_list(STACK_OF(X509) * list) { sk_X509_free(list); }  // a macro, which has no address
+
 std::string text_in(const BioOwner& bio) {
   char* bytes = nullptr;
   const long size = BIO_get_mem_data(bio.get(), &bytes);
@@ -150,7 +154,38 @@ std::expected<std::vector<Certificate>, std::string> read_certificates(std::stri
   if (found.empty()) {
     return std::unexpected("there is no certificate in PEM form: " + take_error());
   }
+  std::size_t blocks = 0;
+  for (auto at = pem.find(begin_of_certificate); at != pem.npos;
+       at = pem.find(begin_of_certificate, at + 1)) {
+    ++blocks;
+  }
+  if (found.size() < blocks) {
+    return std::unexpected("certificate number " + std::to_string(found.size() + 1) +
+                           " is cut off or damaged");
+  }
   return found;
+}
+
+bool is_signed_by(std::string_view certificate, std::string_view authorities) {
+  const std::vector<X509Owner> chain = read_x509s(certificate);
+  const std::unique_ptr<X509_STORE, Freer<&X509_STORE_free>> trusted(X509_STORE_new());
+  const std::unique_ptr<STACK_OF(X509), Freer<&free_list>> between(sk_X509_new_null());
+  const std::unique_ptr<X509_STORE_CTX, Freer<&X509_STORE_CTX_free>> check(X509_STORE_CTX_new());
+  if (chain.empty() || !trusted || !between || !check) {
+    return false;
+  }
+  for (const X509Owner& authority : read_x509s(authorities)) {
+    X509_STORE_add_cert(trusted.get(), authority.get());
+  }
+  for (const X509Owner& one : chain) {
+    sk_X509_push(between.get(), one.get());
+  }
+  X509_STORE_set_flags(trusted.get(), X509_V_FLAG_PARTIAL_CHAIN | X509_V_FLAG_NO_CHECK_TIME);
+  const bool is_signed =
+      X509_STORE_CTX_init(check.get(), trusted.get(), chain.front().get(), between.get()) == 1 &&
+      X509_verify_cert(check.get()) == 1;
+  ERR_clear_error();
+  return is_signed;
 }
 
 bool names_cluster(const std::vector<std::string>& names, std::string_view cluster) {
