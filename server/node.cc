@@ -11,6 +11,11 @@ namespace starling {
 
 std::expected<void, std::string> Node::Impl::open() {
   open_files_limit = raise_open_files_limit();
+  if (open_files_limit < fewest_open_files) {
+    return std::unexpected("the limit of open files is " + std::to_string(open_files_limit) +
+                           ", and a node needs at least " + std::to_string(fewest_open_files) +
+                           "; raise it with `ulimit -n`, or LimitNOFILE of systemd");
+  }
   const FileBudget files = share_files(open_files_limit, config.max_clients);
   if (files.clients < config.max_clients) {
     log.warning("fewer clients than --max-clients: the limit of open files is low",

@@ -25,6 +25,8 @@ struct FileBudget {
   std::size_t peers;
   unsigned http;
 };
+inline constexpr std::uint64_t fewest_open_files =
+    64;  // with fewer, clients take those of the store
 [[nodiscard]] FileBudget share_files(std::uint64_t limit, std::uint64_t wanted_clients);
 
 // The doors that are open.

@@ -28,9 +28,11 @@ void ClientDoor::accept(std::unique_ptr<Connection> connection) {
   counters_.clients = sessions_.size();
   session.start();
   if (full) {
-    session.refuse(Rejection::too_many,
-                   {wire::ErrorCode::busy, "this node has " + std::to_string(limits_.clients) +
-                                               " clients already (--max-clients); retry later"});
+    session.refuse(
+        Rejection::too_many,
+        {wire::ErrorCode::busy,
+         "this node has " + std::to_string(limits_.clients) +
+             " clients already (--max-clients, or the limit of open files); retry later"});
   }
 }
 

@@ -22,9 +22,13 @@ std::string_view restore_log_advice() {
 
 StoreError error_from_errno(std::string_view doing, const std::filesystem::path& path) {
   const int error = errno;
-  return io_or_no_space(error == ENOSPC || error == EDQUOT,
-                        fmt::format("{} {} failed: {}", doing, path.string(),
-                                    std::generic_category().message(error)));
+  std::string what =
+      fmt::format("{} {} failed: {}", doing, path.string(), std::generic_category().message(error));
+  if (error == EFBIG || error == EMFILE) {
+    return {StoreError::Code::io, fmt::format("{}; raise the limit of this process (ulimit -{})",
+                                              what, error == EFBIG ? 'f' : 'n')};
+  }
+  return io_or_no_space(error == ENOSPC || error == EDQUOT, std::move(what));
 }
 
 StoreError io_or_no_space(bool no_space, std::string what) {

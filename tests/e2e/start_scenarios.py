@@ -62,6 +62,14 @@ def refused_alone(node, *flags, data=True):
     return said
 
 
+def scenario_too_few_open_files(lab):
+    """a limit of open files under which clients would take those of the store: the node does not start, and names the limit"""
+    command = ["sh", "-c", 'ulimit -n 32 && exec "$@"', "sh", *lab.prepare("a").command()]
+    done = subprocess.run(command, capture_output=True, text=True, timeout=PATIENCE, check=False)
+    check_equal(done.returncode, 1, "exit code")
+    check_contains(done.stderr, "ulimit -n", "the message")
+
+
 def scenario_busy_ports(lab):
     """a busy port: the message names it, nothing is left locked"""
     a = lab.node("a")
