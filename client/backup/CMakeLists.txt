@@ -4,6 +4,7 @@ starling_library(starling_backup_files
     backup_file.cc
     directory.cc
     format.cc
+    partial_file.cc
     pruning.cc
     reading.cc
   DEPS starling_crdt lib::fmt lib::xxhash lib::zstd)

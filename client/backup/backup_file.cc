@@ -6,7 +6,6 @@
 #include <cstring>
 #include <fcntl.h>
 #include <filesystem>
-#include <sys/file.h>
 #include <sys/stat.h>
 #include <system_error>
 #include <unistd.h>
@@ -48,8 +47,7 @@ class OpenFile final : public ByteSource {
   std::uint64_t size_;
 };
 
-FileProblem system_problem(std::string_view doing, const std::string& path) {
-  const int error = errno;
+FileProblem system_problem(std::string_view doing, const std::string& path, int error = errno) {
   const bool full = error == ENOSPC || error == EDQUOT || error == EFBIG;
   return {.what = fmt::format("cannot {} {}: {}", doing, path, std::strerror(error)),
           .where = path,
@@ -95,25 +93,11 @@ std::expected<Block, std::string> block_in(std::string_view section, const Index
   return std::move(*block);
 }
 
-// Locks an open file, and checks that it still has this name. A file system may have no locks.
-bool take_lock(int file, const std::string& path) {
-  struct stat open{};
-  struct stat named{};
-  return (::flock(file, LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK) &&
-         ::fstat(file, &open) == 0 && ::lstat(path.c_str(), &named) == 0 &&
-         open.st_ino == named.st_ino;
-}
-
 // Returns the path of the file behind a link. Refuses to replace what is no backup.
 FileResult<std::string> place_for_backup(const std::string& path) {
   namespace fs = std::filesystem;
   std::error_code error;
-  fs::path place = path;
-  constexpr int most_links = 40;  // as in Linux
-  for (int links = 0; fs::is_symlink(place, error) && links < most_links; ++links) {
-    const fs::path target = fs::read_symlink(place, error);
-    place = target.is_absolute() ? target : place.parent_path() / target;
-  }
+  const fs::path place = behind_links(path);
   const auto refused = [&](std::string what, std::string advice) {
     return std::unexpected(FileProblem{
         .what = std::move(what), .where = path, .cause = {}, .advice = std::move(advice)});
@@ -140,17 +124,6 @@ std::string path_beside(const std::string& backup, const std::string& name) {
              : fs::path(backup).replace_filename(name);
 }
 
-// So that the new name survives a power cut, too.
-bool sync_directory_of(const std::string& path) {
-  const std::string parent = std::filesystem::path(path).parent_path();
-  const int directory = ::open(parent.empty() ? "." : parent.c_str(), O_RDONLY | O_CLOEXEC);
-  const bool synced = directory >= 0 && ::fsync(directory) == 0;
-  if (directory >= 0) {
-    ::close(directory);
-  }
-  return synced;
-}
-
 }  // namespace
 
 bool is_backup(const std::string& path) {
@@ -161,66 +134,39 @@ bool is_backup(const std::string& path) {
 
 // ---------------------------------------------------------------- writing
 
-void remove_if_abandoned(const std::string& partial) {
-  const int file = ::open(partial.c_str(), O_RDWR | O_CLOEXEC | O_NONBLOCK | O_NOFOLLOW);
-  if (file < 0 ? errno != ENOENT : take_lock(file, partial)) {
-    (void)::unlink(partial.c_str());
-  }
-  if (file >= 0) {
-    ::close(file);
-  }
-}
-
 FileResult<std::unique_ptr<BackupWriter>> BackupWriter::create(const std::string& wanted) {
   const auto place = place_for_backup(wanted);
   if (!place) {
     return std::unexpected(place.error());
   }
-  const std::string& path = *place;
-  const std::string temporary = partial_name(path);
-  remove_if_abandoned(temporary);
-  const int file = ::open(temporary.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC,
-                          S_IRUSR | S_IWUSR);  // it holds the users' data
-  if (file < 0 && errno != EEXIST) {
-    return std::unexpected(system_problem("write", temporary));
-  }
-  if (file < 0 || !take_lock(file, temporary)) {
-    if (file >= 0) {
-      ::close(file);
-    }
+  auto file = PartialFile::create(*place, S_IRUSR | S_IWUSR);  // it holds the users' data
+  const std::string partial = partial_name(*place);
+  if (!file && file.error() == EEXIST) {
     return std::unexpected(FileProblem{
-        .what = "another kvctl writes a backup to " + path,
-        .where = temporary,
+        .what = "another kvctl writes a backup to " + *place,
+        .where = partial,
         .cause = {},
-        .advice = "wait for its end, or choose another name; if none runs, delete " + temporary});
+        .advice = "wait for its end, or choose another name; if none runs, delete " + partial});
   }
-  std::unique_ptr<BackupWriter> writer(new BackupWriter(path, temporary, file));
+  if (!file) {
+    return std::unexpected(system_problem("write", partial, file.error()));
+  }
+  std::unique_ptr<BackupWriter> writer(new BackupWriter(std::move(*file)));
   if (auto begun = writer->write(file_magic); !begun) {
     return std::unexpected(begun.error());
   }
   return writer;
 }
 
-BackupWriter::~BackupWriter() {
-  if (file_ >= 0) {
-    (void)::unlink(temporary_.c_str());  // while the lock is held
-    ::close(file_);
-  }
-}
-
-FileProblem BackupWriter::problem(std::string_view doing) const {
-  return system_problem(doing, path_);
-}
-
 FileResult<void> BackupWriter::write(std::string_view bytes) {
   constexpr std::uint64_t bytes_per_sync = 32u << 20;
   while (!bytes.empty()) {
-    const ssize_t part = ::write(file_, bytes.data(), bytes.size());
+    const ssize_t part = ::write(file_.descriptor(), bytes.data(), bytes.size());
     if (part < 0 && errno == EINTR) {
       continue;
     }
     if (part <= 0) {
-      return std::unexpected(problem("write"));
+      return std::unexpected(system_problem("write", file_.path()));
     }
     bytes.remove_prefix(static_cast<std::size_t>(part));
     bytes_ += static_cast<std::uint64_t>(part);
@@ -228,7 +174,7 @@ FileResult<void> BackupWriter::write(std::string_view bytes) {
   // The disk begins to write now, so that it has little left to do at the end and does not stop the
   // log of a node on the same disk.
   if (bytes_ - synced_ >= bytes_per_sync) {
-    (void)::sync_file_range(file_, static_cast<off_t>(synced_),
+    (void)::sync_file_range(file_.descriptor(), static_cast<off_t>(synced_),
                             static_cast<off_t>(bytes_ - synced_), SYNC_FILE_RANGE_WRITE);
     synced_ = bytes_;
   }
@@ -250,11 +196,10 @@ FileResult<void> BackupWriter::finish(const Index& index) {
   if (auto written = write(encode_section(Section::index, encode_index(index)) + end); !written) {
     return written;
   }
-  if (::fsync(file_) != 0 || ::rename(temporary_.c_str(), path_.c_str()) != 0) {
-    return std::unexpected(problem("write"));
+  if (!file_.finish()) {
+    return std::unexpected(system_problem("write", file_.path()));
   }
-  ::close(std::exchange(file_, -1));
-  return sync_directory_of(path_) ? FileResult<void>() : std::unexpected(problem("keep"));
+  return {};
 }
 
 // ---------------------------------------------------------------- reading

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "client/backup/format.h"
+#include "client/backup/partial_file.h"
 
 namespace starling::backup {
 
@@ -26,18 +27,11 @@ using FileResult = std::expected<T, FileProblem>;
 // True for a file that begins like a backup of any version, damaged or not.
 [[nodiscard]] bool is_backup(const std::string& path);
 
-// Removes the unfinished file of a backup that was killed. A file that is being written stays.
-void remove_if_abandoned(const std::string& partial);
-
-// Writes under a temporary name. Only `finish` makes a file with the wanted name, after everything
-// is on the disk. Without it nothing remains. Replaces only an earlier backup or an empty file, and
-// follows links. A second writer of the same name is refused.
+// Only `finish` makes a file with the wanted name (PartialFile). Replaces only an earlier backup or
+// an empty file, and follows links.
 class BackupWriter {
  public:
   [[nodiscard]] static FileResult<std::unique_ptr<BackupWriter>> create(const std::string& path);
-  BackupWriter(const BackupWriter&) = delete;
-  BackupWriter& operator=(const BackupWriter&) = delete;
-  ~BackupWriter();
 
   struct Place {
     std::uint64_t offset = 0;
@@ -48,14 +42,10 @@ class BackupWriter {
   [[nodiscard]] std::uint64_t bytes() const { return bytes_; }
 
  private:
-  BackupWriter(std::string path, std::string temporary, int file)
-      : path_(std::move(path)), temporary_(std::move(temporary)), file_(file) {}
+  explicit BackupWriter(PartialFile file) : file_(std::move(file)) {}
   [[nodiscard]] FileResult<void> write(std::string_view bytes);
-  [[nodiscard]] FileProblem problem(std::string_view doing) const;
 
-  std::string path_;
-  std::string temporary_;
-  int file_;
+  PartialFile file_;
   std::uint64_t bytes_ = 0;
   std::uint64_t synced_ = 0;
 };

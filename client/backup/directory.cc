@@ -23,7 +23,6 @@ namespace starling::backup {
 namespace {
 
 constexpr std::string_view ending = ".backup";
-constexpr std::string_view partial_ending = ".partial";
 
 // The time in a name that `new_name` gives: 2030-01-31T12-00-00Z.backup or …Z_001.backup.
 std::optional<std::int64_t> unix_ms_in_name(const std::string& name) {
@@ -92,11 +91,6 @@ FileResult<void> check_one_cluster(const std::string& directory,
 }
 
 }  // namespace
-
-std::string partial_name(const std::string& path) {
-  const std::filesystem::path whole(path);
-  return whole.parent_path() / ("." + whole.filename().string() + std::string(partial_ending));
-}
 
 std::string new_name(const std::string& directory, std::int64_t unix_ms) {
   const std::chrono::sys_time<std::chrono::seconds> time{std::chrono::seconds(unix_ms / 1000)};

@@ -11,8 +11,6 @@
 
 namespace starling::backup {
 
-// The name of a file that is being written.
-[[nodiscard]] std::string partial_name(const std::string& path);
 // A name that does not exist yet: "2026-12-21T05-10-00Z.backup".
 [[nodiscard]] std::string new_name(const std::string& directory, std::int64_t unix_ms);
 

@@ -130,10 +130,13 @@ void RecordLoader::end_key() {
   }
   if (std::exchange(is_cut_short_, false)) {
     ++counts_.cut_short;
-    cli::print_note(session_.globals(), "restore",
-                    fmt::format("warning: the list \"{}\" of database {} lacks its end; delete it "
-                                "and restore again to get all of it",
-                                cli::escaped(key_.key), key_.db));
+    cli::print_note(
+        session_.globals(), "restore",
+        fmt::format(
+            "the list \"{}\" of database {} has only a first part of the saved one: a client "
+            "has trimmed it, or changed it during a restore. To return to the saved "
+            "list, delete it and restore again",
+            cli::escaped(key_.key), key_.db));
     if (key_answer_ <= 0) {
       return;
     }

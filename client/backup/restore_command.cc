@@ -295,6 +295,16 @@ class RestoreRun {
 }  // namespace
 
 int run_restore(cli::Session& session, const cli::Invocation& call) {
+  if (call.has("--default-user") && (call.has("--keys") || call.has("--db"))) {
+    return fail(
+        session.globals(),
+        {.exit = cli::exit_usage,
+         .code = "usage",
+         .what = "restore: --default-user does not go with --keys and --db, which restore no users",
+         .where = {},
+         .cause = {},
+         .advice = "kvctl help restore"});
+  }
   const auto backup = Backup::open(call.args.front());
   if (!backup) {
     return fail(session.globals(), failure_of(backup.error(), "restore"));

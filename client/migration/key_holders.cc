@@ -28,6 +28,7 @@ std::size_t KeyHolders::KeyHash::operator()(const KeyName& name) const {
 void KeyHolders::begin(const ClusterMap& now, bool is_resumed) {
   map_ = now;
   first_ = now.owners;
+  is_resumed_ = is_resumed;
   half_read_.reset();
   for (const auto& [slot, target] : now.moves) {
     half_read_[slot] = is_resumed;
@@ -45,6 +46,10 @@ std::map<std::string, std::vector<KeyName>> KeyHolders::settle(const ClusterMap&
   importers_.clear();
   begin(now);
   return doubtful;
+}
+
+bool KeyHolders::has_doubts() const {
+  return std::ranges::any_of(moved_, [](const auto& key) { return key.second.is_doubtful; });
 }
 
 KeyHolders::Holder& KeyHolders::note(const KeyName& key) {
@@ -84,6 +89,9 @@ bool KeyHolders::accepts_copy(const std::string& master, const KeyName& key, boo
   const std::uint16_t slot = slot_of(key.key);
   if (map_.owners[slot] == master && !is_late) {
     const Holder* const arrival = arrival_of(key);
+    if (arrival == nullptr && is_resumed_) {  // the stream of its old master may still name it
+      hand_over(master, key);
+    }
     return arrival == nullptr || arrival->master == master;
   }
   if (!has_slot(master, slot)) {

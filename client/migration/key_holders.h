@@ -56,6 +56,7 @@ class KeyHolders {
   [[nodiscard]] std::map<std::string, std::vector<KeyName>> settle(const ClusterMap& now);
   // The next `settle` returns this key.
   void doubt(const KeyName& key) { note(key).is_doubtful = true; }
+  [[nodiscard]] bool has_doubts() const;
 
   // The master has imported these slots as a whole. Returns those whose keys count: a slot may have
   // moved on, and the import of its present master may have been read first. `is_old`: the
@@ -73,7 +74,7 @@ class KeyHolders {
  private:
   struct Holder {
     std::string master;        // empty: nobody
-    bool has_arrived = false;  // the master has brought the value; else it is only the first one
+    bool has_arrived = false;  // false: `master` is only the first one of the slot
     bool is_doubtful = false;
   };
   struct KeyHash {
@@ -94,9 +95,10 @@ class KeyHolders {
   std::function<ClusterMap()> fetch_;
   ClusterMap map_;
   std::vector<std::string> first_;  // the masters at the last `begin` or `settle`
-  SlotSet half_read_;               // an earlier run may have applied a part of their move
+  bool is_resumed_ = false;
+  SlotSet half_read_;  // an earlier run may have applied a part of their move
   std::unordered_map<std::size_t, std::string> importers_;  // slot -> who imported it last
-  std::unordered_map<KeyName, Holder, KeyHash> moved_;      // keys that two masters have named
+  std::unordered_map<KeyName, Holder, KeyHash> moved_;      // keys that may have moved since then
   std::uint64_t fetched_at_ = 0;                            // the count of bytes that had been read
 };
 

@@ -233,9 +233,9 @@ class DumpReader {
     ended_ = true;
     constexpr std::uint64_t first_with_checksum = 5;
     if (summary_.version >= first_with_checksum) {
-      const std::uint64_t found = in_.checksum();
-      summary_.checksum = in_.little<8>();
-      if (summary_.checksum != 0 && summary_.checksum != found) {
+      summary_.checksum = in_.checksum();
+      const std::uint64_t stored = in_.little<8>();  // 0: the server is configured to write none
+      if (stored != 0 && stored != summary_.checksum) {
         in_.fail("the checksum is wrong: the file is damaged");
       }
     }

@@ -24,7 +24,7 @@ struct RdbSummary {
   std::uint64_t keys = 0;       // keys that were passed on
   std::uint64_t expired = 0;    // keys that were skipped because they had expired
   std::uint64_t bytes = 0;
-  std::uint64_t checksum = 0;            // 0: none, since a server can be configured to write none
+  std::uint64_t checksum = 0;            // of the content, also if the file stores none
   LeftOut left_out;                      // unsupported data that was skipped: modules, arrays, …
   std::vector<std::string> libraries{};  // the code of each function library
   std::string unread{};  // with `may_continue`: bytes behind the end that were read already

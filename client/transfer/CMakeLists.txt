@@ -4,6 +4,7 @@
 target_sources(starling_cli PRIVATE
   aof_import.cc
   dump_import.cc
+  export_file.cc
   export_pages.cc
   export_redis.cc
   function_libraries.cc

@@ -65,7 +65,7 @@ int import_dump_of_redis(Session& session, const Invocation& call, const std::st
   if (const auto failure = restart_follow(session, *options, Streams{{checked->stream}})) {
     return fail(globals, *failure);
   }
-  ImportJournal journal(call.option("--journal"), options->setting());
+  ImportJournal journal(call.option("--journal"), journal_setting(session, call, *options));
   if (!journal.good()) {
     return fail(globals, journal_failure(call));
   }
@@ -84,7 +84,8 @@ int import_dump_of_redis(Session& session, const Invocation& call, const std::st
     progress.show(source.position(), loader.keys());
     constexpr std::uint64_t keys_a_note = 10'000;
     if (part.first && keys++ % keys_a_note == 0) {
-      loader.when_loaded([&journal, &name, keys] {
+      loader.when_loaded([&journal, &loader, &name, keys] {
+        journal.note_refused(loader.refused_keys());
         journal.note({.server = name, .db = 0, .cursor = std::to_string(keys - 1)});
       });
     }
@@ -110,6 +111,9 @@ int import_dump_of_redis(Session& session, const Invocation& call, const std::st
   left_out.add(libraries.left_out());
   left_out.add(intake.left_out());
   left_out.add(loader.left_out());
+  if (journal.refused_earlier() > 0) {
+    left_out.note(refused_earlier, "", journal.refused_earlier());
+  }
   if (expired > 0) {
     left_out.note(expired_key, "", expired);
   }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <cstdlib>
 #include <cstring>
 #include <filesystem>
 #include <functional>
@@ -17,6 +18,7 @@ namespace starling::cli {
 namespace {
 
 const std::string line_of_setting = "setting";
+const std::string line_of_refusals = "refused";
 
 bool is_made_of(std::string_view word, std::string_view letters) {
   return !word.empty() && word.find_first_not_of(letters) == std::string_view::npos;
@@ -43,8 +45,8 @@ bool is_line_of_journal(std::string_view line, JournalKind kind) {
     return words.size() == 2 && is_made_of(words[0], digits) && is_made_of(words[1], digits);
   }
   return words.size() == 3 && is_made_of(words[1], digits) && is_made_of(words[2], hexadecimal) &&
-         (words[0] == line_of_setting || words[0].starts_with("dump-") ||
-          words[0].size() >= shortest_run_id);
+         (words[0] == line_of_setting || words[0] == line_of_refusals ||
+          words[0].starts_with("dump-") || words[0].size() >= shortest_run_id);
 }
 
 }  // namespace
@@ -99,6 +101,7 @@ ImportJournal::ImportJournal(std::string path, const std::string& setting)
     last_.clear();
     note({.server = line_of_setting, .db = 0, .cursor = now});
   }
+  refused_earlier_ = std::strtoull(begin(line_of_refusals).cursor.c_str(), nullptr, 10);
 }
 
 migration::ScanPosition ImportJournal::begin(const std::string& source) const {
@@ -109,6 +112,12 @@ migration::ScanPosition ImportJournal::begin(const std::string& source) const {
 void ImportJournal::note(const migration::ScanPosition& at) {
   if (!path_.empty()) {
     file_ << fmt::format("{} {} {}\n", at.server, at.db, at.cursor) << std::flush;
+  }
+}
+
+void ImportJournal::note_refused(std::uint64_t keys) {
+  if (std::exchange(refused_, keys) != keys) {
+    note({.server = line_of_refusals, .db = 0, .cursor = std::to_string(refused_earlier_ + keys)});
   }
 }
 

@@ -22,13 +22,16 @@ enum class JournalKind : std::uint8_t { positions, lines };
 class ImportJournal {
  public:
   // An empty path keeps no journal. `setting` names all that a position depends on, such as the
-  // selection and the slots of a cluster. Positions of another setting do not count.
+  // selection, the node and the slots of a cluster. Positions of another setting do not count.
   ImportJournal(std::string path, const std::string& setting);
 
   [[nodiscard]] bool good() const { return path_.empty() || file_.good(); }
   // The position at which an earlier import from the same source stopped.
   [[nodiscard]] migration::ScanPosition begin(const std::string& source) const;
   void note(const migration::ScanPosition& at);
+  // The number of keys that the node has refused in earlier runs, and its update for this run.
+  [[nodiscard]] std::uint64_t refused_earlier() const { return refused_earlier_; }
+  void note_refused(std::uint64_t keys);
   // The import is complete: removes the file, so that the next import starts from the beginning.
   void end();
 
@@ -36,6 +39,8 @@ class ImportJournal {
   std::string path_;
   std::ofstream file_;
   std::map<std::string, migration::ScanPosition> last_;
+  std::uint64_t refused_earlier_ = 0;
+  std::uint64_t refused_ = 0;
 };
 
 }  // namespace starling::cli

@@ -54,6 +54,20 @@ const std::vector<SourceOption>& source_options() {
 
 }  // namespace
 
+StatusView status_of_node(Session& session) {
+  const auto status = session.client().call<std::string>({.code = CommandCode::status});
+  return parse_status(status.value_or("")).value_or(StatusView());
+}
+
+std::string journal_setting(Session& session, const Invocation& call,
+                            const ImportOptions& options) {
+  if (!call.has("--journal")) {
+    return {};
+  }
+  return fmt::format("{} {} {}", options.selection.name(), options.loader.ignore_ttl,
+                     options.loader.is_dry ? "no node" : status_of_node(session).node);
+}
+
 std::int64_t unix_ms() {
   return std::chrono::duration_cast<std::chrono::milliseconds>(
              std::chrono::system_clock::now().time_since_epoch())

@@ -8,6 +8,7 @@
 #include <string>
 
 #include "client/cli/command_table.h"
+#include "client/cli/status_view.h"
 #include "client/migration/redis_connection.h"
 #include "client/migration/redis_part.h"
 #include "client/transfer/key_loader.h"
@@ -18,12 +19,14 @@ namespace starling::cli {
 struct ImportOptions {
   Selection selection;
   KeyLoader::Options loader;
-
-  // All options that decide which data a page of keys brings, for the journal.
-  [[nodiscard]] std::string setting() const {
-    return selection.name() + (loader.ignore_ttl ? " true" : " false");
-  }
 };
+
+// The status of the addressed node; empty if it does not answer, or the user may not see it.
+[[nodiscard]] StatusView status_of_node(Session& session);
+// The setting of a journal. Another node, or this one with a new directory, may lack the earlier
+// keys.
+[[nodiscard]] std::string journal_setting(Session& session, const Invocation& call,
+                                          const ImportOptions& options);
 
 enum class ImportSource : std::uint8_t { server, followed, dump, commands, text };
 // The failure for an option that an import from this source would not use. `commands` is an
@@ -69,6 +72,8 @@ int report(const Globals& globals, const ImportOptions& options, const Summary& 
 [[nodiscard]] std::optional<Failure> strict_failure(const ImportOptions& options,
                                                     const migration::LeftOut& left_out);
 inline constexpr const char* expired_key = "key whose time is over";  // is no loss
-void print_left_out(const migration::LeftOut& left_out);              // a line for each reason
+inline constexpr const char* refused_earlier =
+    "key that the node has refused in an earlier run; an import without --journal names them";
+void print_left_out(const migration::LeftOut& left_out);  // a line for each reason
 
 }  // namespace starling::cli

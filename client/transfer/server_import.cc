@@ -161,7 +161,7 @@ int import_from_redis(Session& session, const Invocation& call) {
   }
   const auto map = *cluster ? (*cluster)->map() : migration::ClusterMap();
   ImportJournal journal(call.option("--journal"),
-                        options->setting() + (map ? map->fingerprint : ""));
+                        journal_setting(session, call, *options) + (map ? map->fingerprint : ""));
   if (!journal.good()) {
     return fail(globals, journal_failure(call));
   }
@@ -184,7 +184,10 @@ int import_from_redis(Session& session, const Invocation& call) {
                       },
                   .page_done =
                       [&](const ScanPosition& at) {
-                        loader.when_loaded([&journal, at] { journal.note(at); });
+                        loader.when_loaded([&journal, &loader, at] {
+                          journal.note_refused(loader.refused_keys());
+                          journal.note(at);
+                        });
                       },
                   .key_done = {}},
        .retry_for = options->loader.retry_for,
@@ -216,6 +219,9 @@ int import_from_redis(Session& session, const Invocation& call) {
   left_out.add(libraries.left_out());
   left_out.add(intake.left_out());
   left_out.add(loader.left_out());
+  if (journal.refused_earlier() > 0) {
+    left_out.note(refused_earlier, "", journal.refused_earlier());
+  }
   migration::note_lost_master(*redis, left_out);
   const auto there = keys_there();
   const bool compares = there && takes_all && !goes_on;

@@ -4,7 +4,6 @@
 #include <cstdio>
 #include <cstring>
 #include <filesystem>
-#include <memory>
 #include <optional>
 #include <system_error>
 #include <utility>
@@ -19,6 +18,7 @@
 #include "client/migration/byte_source.h"
 #include "client/transfer/aof_import.h"
 #include "client/transfer/dump_import.h"
+#include "client/transfer/export_file.h"
 #include "client/transfer/export_pages.h"
 #include "client/transfer/export_redis.h"
 #include "client/transfer/import_journal.h"
@@ -32,15 +32,6 @@
 
 namespace starling::cli {
 namespace {
-
-struct CloseExport {
-  void operator()(std::FILE* file) const {
-    if (file != stdout) {
-      (void)std::fclose(file);
-    }
-  }
-};
-using File = std::unique_ptr<std::FILE, CloseExport>;
 
 Failure file_failure(std::string_view command, std::string_view what, const std::string& path,
                      const std::string& problem = std::strerror(errno)) {
@@ -264,6 +255,7 @@ int run_import(Session& session, const Invocation& call) {
   }
   const TextForm form = form_of(source->peek(64u << 10));
   if (form != TextForm::exported || call.has("--key")) {
+    options->options_shape_keys = true;
     return import_foreign_text(session, call, *source,
                                form == TextForm::table ? form : TextForm::json,
                                std::move(*options));
@@ -285,12 +277,15 @@ int run_export(Session& session, const Invocation& call) {
   if (call.has("--to-redis")) {
     return export_to_redis(session, call);
   }
-  const bool to_file = !call.args.empty() && call.args.front() != "-";
-  // An earlier export stays until the node has answered.
-  const File file(to_file ? std::fopen(call.args.front().c_str(), "ab") : stdout);
-  if (!file) {
-    return fail(globals, file_failure("export", "write", call.args.front()));
-  }
+  const std::string path = call.args.empty() ? "-" : call.args.front();
+  const bool to_file = path != "-";
+  const auto cannot_write = [&] {
+    const bool reader_left = errno == EPIPE && !to_file;
+    return reader_left
+               ? exit_ok
+               : fail(globals, file_failure("export", "write", to_file ? path : "standard output"));
+  };
+  ExportFile file;
   Progress progress(0);
   std::uint64_t bytes = 0;
   std::uint64_t lines = 0;
@@ -302,9 +297,8 @@ int run_export(Session& session, const Invocation& call) {
       progress.clear();
       return fail(globals, session, "export", page.error());
     }
-    if (to_file && is_first) {
-      std::error_code is_pipe;  // which has nothing to cut off
-      std::filesystem::resize_file(call.args.front(), 0, is_pipe);
+    if (is_first && !file.open(path)) {  // an earlier export stays if the node does not answer
+      return cannot_write();
     }
     if (call.has("--db")) {
       const std::string begin = fmt::format(R"({{"db":{},)", globals.db);
@@ -314,13 +308,9 @@ int run_export(Session& session, const Invocation& call) {
       if (!line.ends_with('\n')) {
         line += '\n';
       }
-      if (std::fwrite(line.data(), 1, line.size(), file.get()) != line.size()) {
+      if (!file.write(line)) {
         progress.clear();
-        const bool reader_left = errno == EPIPE && !to_file;
-        return reader_left
-                   ? exit_ok
-                   : fail(globals, file_failure("export", "write",
-                                                to_file ? call.args.front() : "standard output"));
+        return cannot_write();
       }
       bytes += line.size();
       ++lines;
@@ -330,9 +320,8 @@ int run_export(Session& session, const Invocation& call) {
     }
   } while (pages.has_more());
   progress.clear();
-  if (std::fflush(file.get()) != 0 && errno != EPIPE) {
-    return fail(globals,
-                file_failure("export", "write", to_file ? call.args.front() : "standard output"));
+  if (!file.finish()) {
+    return cannot_write();
   }
   if (to_file && stderr_is_terminal()) {
     fmt::print(stderr, "exported {} lines, {}\n", lines, human_bytes(bytes));

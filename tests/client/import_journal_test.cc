@@ -89,5 +89,17 @@ TEST_CASE("a position counts only for the setting in which it was noted") {
   CHECK(cursor("b:*") == "0");  // the old position is still in the file
 }
 
+TEST_CASE("a journal sums up the keys that were refused in all earlier runs") {
+  const JournalFile file("");
+  for (const std::uint64_t earlier : {0u, 3u, 6u}) {
+    ImportJournal journal(file.path(), "setting");
+    REQUIRE(journal.good());
+    CHECK(journal.refused_earlier() == earlier);
+    journal.note_refused(2);
+    journal.note_refused(3);
+  }
+  CHECK(ImportJournal(file.path(), "another setting").refused_earlier() == 0);
+}
+
 }  // namespace
 }  // namespace starling::cli

@@ -153,6 +153,15 @@ TEST_CASE("a resumed run reads keys again whose changes it cannot place") {
   CHECK(open.holders.settle(open.map).at("b") == std::vector<KeyName>{{0, "k"}});
 }
 
+TEST_CASE("a key in the copy of its new master is not read again when the old master goes on") {
+  World world;
+  world.close();
+  world.holders.begin(world.map, true);
+  CHECK(world.holders.accepts_copy("b", {0, "k"}, false));
+  CHECK(world.filtered("a", {"DEL", "k"}).empty());
+  CHECK(world.holders.settle(world.map).empty());
+}
+
 TEST_CASE("a flush at the new master of an open slot takes only the keys that have arrived") {
   World world;
   world.open();

@@ -92,7 +92,8 @@ TEST_CASE("a file that ends anywhere too early is refused") {
 TEST_CASE("a checksum is checked where there is one") {
   const std::string wrong = file("", "12345678");
   CHECK(read(wrong).error.find("checksum") != std::string::npos);
-  CHECK(read(file("")).summary.checksum == 0);
+  CHECK(read(file("")).error.empty());
+  CHECK(read(file("")).summary.checksum != 0);  // a journal tells files apart by it
 }
 
 TEST_CASE("keys whose time is over are counted, not taken") {

@@ -241,6 +241,27 @@ def scenario_changes_that_the_server_has_forgotten(lab):
         check_equal((here.dbsize(), here.get("key:99"), here.get("ours")), (52, b"101", b"1"), "keys here")
 
 
+def scenario_the_node_of_the_last_run_is_away(lab):
+    """another node does not go on while the node of the last run may have later changes; nothing counts twice"""
+    need_redis_py()
+    a, b = lab.cluster("a", "b")
+    with source() as redis:
+        there = client(redis.address)
+        words = ["import", "--from-redis", redis.address, "--follow", "--until-caught-up"]
+        there.incr("n")
+        a.ok(*words)
+        a.wait_converged()
+        a.ok("partition")
+        there.incr("n")
+        a.ok(*words)
+        eventually(lambda: not any(up for name, up in b.metrics().items() if name.startswith("starling_peer_connected")), "b misses a")
+        check_contains(b.fails(1, *words), "kvctl forget a", "a run at the other node")
+        a.ok("heal")
+        a.wait_converged()
+        b.ok(*words)
+        check_equal(b.ok("get", "n"), "2", "the counter")
+
+
 def scenario_a_source_that_restarts(lab):
     """Ctrl-C before the new copy of a restarted server is no success, and a server that comes back empty deletes nothing"""
     need_redis_py()

@@ -342,6 +342,39 @@ def scenario_a_journal_of_lines_wants_a_session(lab):
     check_contains(said, "only an import with --session ID can run again", "the advice without --session")
 
 
+def scenario_a_session_after_a_mend(lab):
+    """with one --session a corrected --key writes its keys, and a line that the node takes now counts without its neighbours"""
+    a = lab.node("a")
+    table, lines = lab.path / "people.csv", lab.path / "lines.ndjson"
+    table.write_text("id,name\n1,Ada\n")
+    for key in ("usr:{id}", "user:{id}"):
+        a.ok("import", table, "--key", key, "--session", "one")
+    check_equal(client(a.doors["resp"]).hget("user:1", "name"), b"Ada", "the key of the second run")
+    lines.write_text('{"key":"taken","type":"counter","value":1}\n' + '{"key":"n","type":"counter","value":1}\n' * 9)
+    client(a.doors["resp"]).sadd("taken", "x")
+    for _ in range(2):
+        a.ok("import", lines, "--session", "two")
+        check_equal(a.ok("get", "n"), "9", "the counter")
+        taken = client(a.doors["resp"]).type("taken")
+        a.ok("del", "taken")
+    check_equal(taken, b"string", "the key of the line that was refused at first")
+
+
+def scenario_an_export_that_fails(lab):
+    """an export without room leaves the earlier file, and one that ends well keeps the mode of that file"""
+    a, file = lab.node("a"), lab.path / "out" / "all.ndjson"
+    file.parent.mkdir()
+    file.write_text("earlier")
+    file.chmod(0o640)
+    client(a.doors["resp"]).set("large", "x" * 100_000)
+    command = ["sh", "-c", 'ulimit -f 8 && exec "$@"', "sh", BIN / "kvctl", "-n", a.doors["client"], "export", file]
+    done = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
+    check_contains(done.stderr, "File too large", "an export without room")
+    check_equal((file.read_text(), os.listdir(file.parent)), ("earlier", [file.name]), "the directory")
+    a.ok("export", file)
+    check_equal((json.loads(file.read_text())["key"], file.stat().st_mode & 0o777), ("large", 0o640), "the new file")
+
+
 def scenario_a_table_replaces_keys(lab):
     """the first row of a key replaces what is here, later rows of the file add to it; JSON does the same"""
     a = lab.node("a")

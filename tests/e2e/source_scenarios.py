@@ -82,6 +82,19 @@ def scenario_a_journal_of_other_keys(lab):
         check_equal(Door(a.doors["resp"]).ok("DBSIZE"), 40_000, "keys")
 
 
+def scenario_a_journal_of_another_node(lab):
+    """an import does not skip the pages that a node with another directory has got"""
+    a, b, journal = lab.node("a"), lab.node("b"), lab.path / "journal"
+    with server("--enable-debug-command", "yes") as redis:
+        Door(redis.address).ok("DEBUG POPULATE 20000")
+        words = ["import", "--from-redis", redis.address, "--journal", journal]
+        with subprocess.Popen([BIN / "kvctl", "-n", a.doors["client"], *words, "--rate", "5000"]) as first:
+            eventually(lambda: journal.exists() and journal.read_text().count("\n") > 1, "a page is loaded", step=0.01)
+            first.kill()
+        b.ok(*words)
+        check_equal(Door(b.doors["resp"]).ok("DBSIZE"), 20_000, "keys")
+
+
 def scenario_flushes_in_files_and_under_other_names(lab):
     """a flush in an append-only file spares the keys that only Starling has; a renamed flush is named"""
     a = lab.node("a")

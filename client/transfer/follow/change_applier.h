@@ -71,7 +71,7 @@ class ChangeApplier {
   ChangeApplier(Session& session, const Selection& selection, Options options);
 
   // Reads the mark that an earlier run left.
-  [[nodiscard]] std::expected<std::optional<ChangeMark>, Error> mark();
+  [[nodiscard]] std::expected<std::optional<StoredMark>, Error> mark();
   void begin(ChangeMark at);  // the next change is there
   // For a resumed run: the source has made the changes up to here before it began.
   void set_backlog_end(std::uint64_t offset) { backlog_end_ = offset; }
@@ -94,8 +94,9 @@ class ChangeApplier {
     backlog_end_ = 0;
     first_old_deadline_ = INT64_MAX;
   }
-  // Fails instead if nearly all keys would go: the source has probably lost its data.
-  bool delete_missing_keys();
+  // Fails instead if the copy is of another `stream` and nearly all keys would go: the source has
+  // probably restarted without its data.
+  bool delete_missing_keys(const std::string& stream);
   // Deletes the keys that came from this server, as far as it still holds them.
   bool delete_own_keys(std::optional<std::uint32_t> db = std::nullopt);
 
@@ -190,6 +191,8 @@ class ChangeApplier {
   bool leave_out(const Unit& unit, const Error& refusal);
   // Deletes the keys of the selection for which `is_gone` is true.
   bool delete_keys(std::uint8_t db, const std::function<bool(const std::string& key)>& is_gone);
+  // Asks `is_gone` about each key here that the new copy lacks, and deletes it if that says so.
+  bool delete_missing_if(const std::function<bool()>& is_gone);
   // Deletes the keys of a database or of all, or only those for which `is_chosen` is true.
   using Choice = std::function<bool(std::uint8_t db, const std::string& key)>;
   bool empty(std::optional<std::uint32_t> db, const Choice& is_chosen = {});

@@ -34,13 +34,13 @@ void halve_command(std::vector<Command>& commands, const Error& refusal) {
 
 // ---------------------------------------------------------------- the mark
 
-std::expected<std::optional<ChangeMark>, Error> ChangeApplier::mark() {
+std::expected<std::optional<StoredMark>, Error> ChangeApplier::mark() {
   const auto text = client_.call<std::optional<std::string>>(
       {.code = CommandCode::get, .db = follow_notes_db, .key = options_.mark_key});
   if (!text) {
     return std::unexpected(text.error());
   }
-  const auto stored = StoredMark::parse(text->value_or(""));
+  auto stored = StoredMark::parse(text->value_or(""));
   if (!stored) {
     return std::nullopt;
   }
@@ -50,7 +50,7 @@ std::expected<std::optional<ChangeMark>, Error> ChangeApplier::mark() {
   for (const auto& [key, until] : stored->ahead) {
     ahead_[key] = {.until = until};
   }
-  return stored->at;
+  return stored;
 }
 
 void ChangeApplier::begin(ChangeMark at) {
@@ -87,7 +87,8 @@ std::string ChangeApplier::mark_text(const ChangeMark& at, MarkSize size) const 
                   .filled = filled_,
                   .first_deadline = std::min(first_old_deadline_, expiries_.first_deadline()),
                   .has_doubts = expiries_.has_doubtful() ||
-                                (at.offset <= backlog_end_ && may_old_keys_have_expired())};
+                                (at.offset <= backlog_end_ && may_old_keys_have_expired()),
+                  .node = client_.connected_to()};
   for (const auto& [key, ahead] : ahead_) {
     if (ahead.since < at.offset && ahead.until >= at.offset) {
       mark.ahead[key] = ahead.until;

@@ -74,25 +74,28 @@ bool ChangeApplier::delete_own_keys(std::optional<std::uint32_t> db) {
   });
 }
 
-bool ChangeApplier::delete_missing_keys() {
-  std::erase_if(missing_, [this](std::uint64_t key) { return known_.contains(key); });
-  std::size_t count = 0;
-  const auto visit_missing = [&](bool deletes) {
-    for (std::uint32_t one = 0; one <= last_source_database && !missing_.empty(); ++one) {
-      const auto target = selection_.target(one);
-      if (selection_.wants(one) && target && !delete_keys(*target, [&](const std::string& key) {
-            const bool is_missing = missing_.contains(hash_of(*target, key)) && holds(one, key);
-            count += is_missing ? 1 : 0;
-            return is_missing && deletes;
-          })) {
-        return false;
-      }
+bool ChangeApplier::delete_missing_if(const std::function<bool()>& is_gone) {
+  for (std::uint32_t one = 0; one <= last_source_database && !missing_.empty(); ++one) {
+    const auto target = selection_.target(one);
+    if (selection_.wants(one) && target && !delete_keys(*target, [&](const std::string& key) {
+          return missing_.contains(hash_of(*target, key)) && holds(one, key) && is_gone();
+        })) {
+      return false;
     }
-    return true;
-  };
+  }
+  return true;
+}
+
+bool ChangeApplier::delete_missing_keys(const std::string& stream) {
+  std::erase_if(missing_, [this](std::uint64_t key) { return known_.contains(key); });
   constexpr std::size_t gone_per_kept = 9;
-  const std::size_t most_gone = known_.size() * gone_per_kept;
-  if (missing_.size() > most_gone && visit_missing(false) && count > most_gone) {
+  const std::size_t most_gone = stream == at_.stream ? SIZE_MAX : known_.size() * gone_per_kept;
+  std::size_t count = 0;
+  const auto only_count = [&] {
+    ++count;
+    return false;
+  };
+  if (missing_.size() > most_gone && delete_missing_if(only_count) && count > most_gone) {
     failure_ = import_failure(
         fmt::format("import: the new copy of the source has {} keys, and lacks {} that it had; the "
                     "server may have restarted without its data, so they stay here",
@@ -100,7 +103,7 @@ bool ChangeApplier::delete_missing_keys() {
         "run the same command again to follow the server as it is now; if the keys were deleted "
         "on purpose, delete them here first");
   }
-  const bool is_done = !failure_ && visit_missing(true);
+  const bool is_done = !failure_ && delete_missing_if([] { return true; });
   missing_.clear();
   return is_done;
 }

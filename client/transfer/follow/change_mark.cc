@@ -12,6 +12,7 @@ namespace starling::cli {
 std::string StoredMark::text() const {
   std::string text = fmt::format("{} {} {} {},@{}{}", at.stream, at.offset, at.db,
                                  fmt::join(filled, ","), first_deadline, has_doubts ? ",?" : "");
+  text += node.empty() ? "" : ",=" + node;
   for (const auto& [key, until] : ahead) {
     text += fmt::format(" {} {}", key, until);
   }
@@ -30,6 +31,8 @@ std::optional<StoredMark> StoredMark::parse(const std::string& text) {
   for (std::string fact; std::getline(list, fact, ',');) {
     if (fact.starts_with('@')) {
       mark.first_deadline = migration::integer_in(fact.substr(1));
+    } else if (fact.starts_with('=')) {
+      mark.node = fact.substr(1);
     } else if (fact == "?") {
       mark.has_doubts = true;
     } else if (!fact.empty()) {

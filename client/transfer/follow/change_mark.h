@@ -22,12 +22,13 @@ struct ChangeMark {
 };
 
 // A mark with all that the next run has to know. Example of its text, in the order of the fields:
-//   8c2f…e1 5120 0 0,3,@1790000000000,? 7712094 5377
+//   8c2f…e1 5120 0 0,3,@1790000000000,?,=a 7712094 5377
 struct StoredMark {
   ChangeMark at;
   std::set<std::uint8_t> filled{};  // the databases into which the import has written keys
   std::int64_t first_deadline = 1;  // the earliest that it has written, in Unix ms; 1: unknown
   bool has_doubts = false;          // a change may have made an expired key anew
+  std::string node{};               // the name of the node that has taken the changes
   // Keys with a value that is newer than `at`: their hashes, and the last change that it contains.
   std::map<std::uint64_t, std::uint64_t> ahead{};
 

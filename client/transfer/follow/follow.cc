@@ -72,9 +72,11 @@ class Follower {
                  .is_stopped = [] { return stop_asked != 0; },
                  .copied = [this](std::uint64_t keys) { progress_.show(keys, keys, "full copy"); },
                  .apply_earlier_changes =
-                     [this] {
+                     [this](const std::string& name) {
                        for (const auto& one : servers_) {
-                         one->settle();
+                         if (one->name() != name) {
+                           one->settle();
+                         }
                        }
                      },
                  .lease = lease_} {}
@@ -84,7 +86,13 @@ class Follower {
     while (!ended && !is_done()) {
       ended = round();
       ended = ended ? ended : give_up();
-      ended = ended || !cluster_ || !is_done() ? ended : watch_cluster();  // a last look
+      if (!ended && cluster_ && is_done()) {
+        ended = watch_cluster();  // a last look
+      }
+    }
+    if (ended && context_.holders && context_.holders->has_doubts()) {
+      ended->advice =
+          "keys whose slots have moved may be wrong here; run the command again with --fresh";
     }
     for (const auto& server : servers_) {
       ended = ended ? ended : server->save();
@@ -306,19 +314,25 @@ class Follower {
         context_.tell("following " + master + ", too");
       }
     }
-    // The servers have told their places between the first and the second of three equal maps.
-    return is_done() || (looks_at_rest_ >= 2 && is_caught_up()) ? settle_slots() : std::nullopt;
+    // `is_caught_up` is about the look before this one, so the slots must have rested since the
+    // look before that. A goal is set while they rest.
+    if (is_done() || (looks_at_rest_ >= 2 && is_caught_up())) {
+      return settle_slots();
+    }
+    return std::nullopt;
   }
 
   // All streams have been read beyond the last move of a slot.
   Ended settle_slots() {
     auto doubtful = context_.holders->settle(watched_map_);
-    if (!doubtful.empty()) {
-      context_.apply_earlier_changes();
-    }
     Ended ended;
     for (const auto& server : servers_) {
       if (const auto keys = doubtful.find(server->name()); keys != doubtful.end() && !ended) {
+        if (constexpr std::size_t many = 1000; keys->second.size() >= many) {
+          context_.tell(fmt::format("reading {} keys again whose slots have moved to {}",
+                                    keys->second.size(), server->address()));
+        }
+        context_.apply_earlier_changes(server->name());
         ended = server->read_moved_keys(keys->second);
       }
     }

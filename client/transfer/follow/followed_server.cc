@@ -21,6 +21,28 @@ using migration::Replica;
 
 constexpr std::chrono::seconds question_patience(2);  // for questions between the changes
 
+namespace {
+
+// A node that is away may have later changes than the mark here says.
+std::optional<Failure> check_last_node(Session& session, const std::string& name) {
+  const StatusView status = status_of_node(session);
+  const bool is_away = std::ranges::any_of(status.members, [&](const MemberView& member) {
+    return member.name == name && !member.reachable() && member.state != "left";
+  });
+  if (!is_away) {
+    return std::nullopt;
+  }
+  return import_failure(
+      fmt::format(
+          "import: the last run wrote to the node {0}, which {1} cannot reach; changes that "
+          "only {0} has would count twice when it returns",
+          name, status.name),
+      fmt::format("run the same command again when {0} is back, or after `kvctl forget {0}`",
+                  name));
+}
+
+}  // namespace
+
 FollowedServer::FollowedServer(FollowContext& context, migration::RedisServer server)
     : context_(context),
       server_(std::move(server)),
@@ -37,7 +59,7 @@ FollowedServer::FollowedServer(FollowContext& context, migration::RedisServer se
                   }
                   auto takeover = context_.holders->filter(name_, db, words, context_.reads);
                   if (takeover.happened) {
-                    context_.apply_earlier_changes();
+                    context_.apply_earlier_changes(name_);
                   }
                   return std::move(takeover.new_keys);
                 },
@@ -94,8 +116,11 @@ FollowedServer::Ended FollowedServer::start(bool is_fresh) {
     if (*is_emptied) {
       context_.tell(
           "the keys of the last run were flushed here, or have expired; copying everything again");
-    } else {
-      mark = std::move(*found);
+    } else if (*found) {
+      if (auto failure = check_last_node(context_.session, (*found)->node)) {
+        return failure;
+      }
+      mark = std::move((*found)->at);
     }
   }
   replica_.reset();
@@ -233,7 +258,7 @@ FollowedServer::Ended FollowedServer::load_copy(bool is_late) {
                                                  : lost.empty()        ? loaded.error()
                                                                        : lost);
     }
-    if (!applier_.delete_missing_keys()) {
+    if (!applier_.delete_missing_keys(replica_->stream())) {
       return applier_.failure();
     }
     db_ = loaded->stream_db;
@@ -326,7 +351,7 @@ FollowedServer::Ended FollowedServer::follow_slot_import(const migration::SlotIm
 // old master do not count for the key, wherever its stream stands.
 FollowedServer::Ended FollowedServer::take_over_slots(const std::string& import,
                                                       std::uint64_t end) {
-  context_.apply_earlier_changes();
+  context_.apply_earlier_changes(name_);
   const migration::SlotSet slots =
       context_.holders->finish_import(name_, imports_.slots(import), end <= head_at_start_);
   std::set<migration::KeyName> rebuilt;

@@ -30,7 +30,8 @@ struct FollowContext {
   std::function<void(std::uint64_t keys)> copied;    // for the progress
   std::unique_ptr<migration::KeyHolders> holders{};  // of a cluster
   std::uint64_t reads = 0;                           // of any stream
-  std::function<void()> apply_earlier_changes{};     // of all servers
+  // Waits until the node has the changes of all servers but this one.
+  std::function<void(const std::string& name)> apply_earlier_changes{};
   FollowLease& lease;
 };
 

@@ -14,10 +14,12 @@
 #include <unordered_map>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "client/cli/input.h"
 #include "client/cli/output.h"
 #include "client/cli/terminal.h"
+#include "client/transfer/follow/follow_notes.h"
 
 namespace starling::cli {
 namespace {
@@ -40,6 +42,14 @@ std::uint64_t mix(std::uint64_t x) {  // the finalizer of SplitMix64
 std::uint64_t hash(std::string_view text, std::uint64_t before = 0xCBF29CE484222325u) {
   for (const char byte : text) {
     before = (before ^ static_cast<unsigned char>(byte)) * 0x100000001B3u;
+  }
+  return before;
+}
+
+std::uint64_t hash(const std::vector<Command>& commands, std::uint64_t before) {
+  for (const Command& command : commands) {
+    before = hash(fmt::format("{} {} {}", command.db, command.key, fmt::join(command.args, " ")),
+                  before);
   }
   return before;
 }
@@ -92,6 +102,7 @@ class Import {
     std::uint64_t lines = 0;
     std::uint64_t bytes = 0;
     std::uint64_t hash = 0;  // hash of the lines
+    OperationId operation{};
     std::vector<Command> commands;
     // The number of each line, and the number of commands up to its end.
     std::vector<std::pair<std::uint64_t, std::size_t>> ends;
@@ -171,6 +182,9 @@ class Import {
       batch_.hash = hash(std::to_string(record.line));
     }
     batch_.hash = hash(line, batch_.hash);
+    if (options_.may_run_again && options_.options_shape_keys) {
+      batch_.hash = hash(parsed->commands, batch_.hash);
+    }
     batch_.last = record.line;
     ++batch_.lines;
     batch_.bytes += line.size();
@@ -191,9 +205,8 @@ class Import {
            (in_flight_.size() >= batches_in_flight || !commutes_with_all(batch))) {
       settle();
     }
-    const OperationId operation{
-        .session = mix(options_.session + batches_sent_++ / batches_per_session),
-        .sequence = mix(batch.hash)};
+    batch.operation = {.session = mix(options_.session + batches_sent_++ / batches_per_session),
+                       .sequence = mix(batch.hash)};
     if (failure_) {
       return;
     }
@@ -209,7 +222,7 @@ class Import {
     }
     auto reply =
         client_.start(options_.common.loader.is_strict ? std::move(batch.commands) : batch.commands,
-                      {.operation = operation});
+                      {.operation = batch.operation});
     in_flight_.push_back({std::move(batch), std::move(reply)});
   }
 
@@ -270,6 +283,7 @@ class Import {
   // The node refuses a line of the batch because of its data, and so the whole batch. Sends each
   // line alone, and leaves out those that are refused.
   void load_apart(const Batch& batch) {
+    use_up_id(batch);
     const std::uint64_t session = mix(options_.session ^ mix(batch.hash));
     std::size_t begin = 0;
     std::uint64_t sent = 0;
@@ -301,6 +315,19 @@ class Import {
     note_loaded(batch);
   }
 
+  // A later run must not apply the batch as a whole, even if the node would take it then. So its id
+  // goes to a smaller request. The node then refuses the batch, and that run sends single lines,
+  // too.
+  void use_up_id(const Batch& batch) {
+    if (options_.may_run_again && batch.lines > 1) {
+      (void)client_.execute({{.code = CommandCode::redis,
+                              .db = follow_notes_db,
+                              .key = {},
+                              .args = {"SET", "import split a batch", "", "PX", "1"}}},
+                            {.operation = batch.operation});
+    }
+  }
+
   void note_loaded(const Batch& batch) {
     if (journal_) {
       const std::string entry = fmt::format("{} {}\n", batch.first, batch.last);
@@ -322,7 +349,8 @@ class Import {
   // For a run that ends while the batch may be loaded or not.
   [[nodiscard]] std::string how_to_go_on(const Batch& batch) const {
     return options_.may_run_again
-               ? "run again with the same --session: what counted does not count twice"
+               ? "run again with the same --session at the same node, and no line counts twice; "
+                 "another node may not know yet which lines have counted"
                : fmt::format(
                      "lines before {} are loaded, and later ones may be; only an import "
                      "with --session ID can run again without counting lines twice",
@@ -404,6 +432,7 @@ std::expected<LineImportOptions, Failure> line_import_options(const Invocation& 
     return std::unexpected(
         usage_failure("import: --batch-lines and --batch-bytes want a number above 0"));
   }
+  options.options_shape_keys = call.has("--db");
   options.journal = call.option("--journal");
   std::error_code ignored;
   const bool goes_on = !options.journal.empty() &&

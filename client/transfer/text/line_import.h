@@ -17,7 +17,8 @@ namespace starling::cli {
 struct LineImportOptions {
   std::string path;
   std::uint64_t session = 0;
-  bool may_run_again = false;  // true if the session has a name
+  bool may_run_again = false;       // true if the session has a name
+  bool options_shape_keys = false;  // as --key and --db do: the text alone does not name the keys
   std::uint64_t batch_lines = 100;
   std::uint64_t batch_bytes = 256u << 10;
   std::string journal{};

@@ -291,7 +291,11 @@ class Restore {
     }
     if (record_.before == 0) {
       ByteReader read(items_[2]);
-      group.create(stream_id(items_[1]), static_cast<std::int64_t>(read.signed_varint()));
+      const auto entries_read = static_cast<std::int64_t>(read.signed_varint());
+      // A stream that was deleted and written again has begun to count anew.
+      const bool is_counted =
+          std::cmp_less_equal(entries_read, Stream(object_).counted_state().added);
+      group.create(stream_id(items_[1]), is_counted ? entries_read : StreamGroup::unknown);
     }
     for (std::size_t i = 3; i < items_.size(); i += 2) {
       const std::string_view name = items_[i].substr(1);

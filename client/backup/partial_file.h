@@ -1,0 +1,43 @@
+// A file that gets its name only when all of it is on the disk. Until then it is ".NAME.partial".
+#pragma once
+
+#include <expected>
+#include <string>
+#include <string_view>
+#include <sys/types.h>
+#include <utility>
+
+namespace starling::backup {
+
+inline constexpr std::string_view partial_ending = ".partial";
+[[nodiscard]] std::string partial_name(const std::string& path);
+// The path of the file behind all links. That file need not exist.
+[[nodiscard]] std::string behind_links(const std::string& path);
+// Removes the partial file of a process that was killed. A file that is being written stays.
+void remove_if_abandoned(const std::string& partial);
+
+// Without `finish` nothing remains, and an earlier file of that name stays as it is.
+class PartialFile {
+ public:
+  // The error is an `errno`; EEXIST if another process writes a file of this name.
+  [[nodiscard]] static std::expected<PartialFile, int> create(std::string path, mode_t mode);
+  PartialFile(PartialFile&& other) noexcept
+      : path_(std::move(other.path_)), file_(std::exchange(other.file_, -1)) {}
+  PartialFile& operator=(PartialFile&&) = delete;
+  PartialFile(const PartialFile&) = delete;
+  PartialFile& operator=(const PartialFile&) = delete;
+  ~PartialFile();
+
+  [[nodiscard]] const std::string& path() const { return path_; }
+  [[nodiscard]] int descriptor() const { return file_; }
+  // Syncs the file and gives it its name. Sets `errno` if it fails.
+  [[nodiscard]] bool finish();
+
+ private:
+  PartialFile(std::string path, int file) : path_(std::move(path)), file_(file) {}
+
+  std::string path_;
+  int file_;  // locked while it is open
+};
+
+}  // namespace starling::backup
