@@ -79,6 +79,7 @@ endif()
 starling_test(test_replica LABEL unit
   SOURCES
     server/replica/backup_test.cc
+    server/replica/bloom_filter_test.cc
     server/replica/cells_test.cc
     server/replica/channels_test.cc
     server/replica/checkpoint_scheduler_test.cc

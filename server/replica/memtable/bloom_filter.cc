@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <iterator>
-#include <new>
 #include <utility>
 
 #include "server/replica/base/prefetch.h"
@@ -33,20 +32,11 @@ struct Bits {
 
 }  // namespace
 
-BloomFilter::Part::Part(std::size_t count)
-    : blocks(static_cast<Block*>(std::calloc(count, sizeof(Block)))),  // NOLINT: see above
-      count(count),
-      room(count * 8 * sizeof(Block) / bits_each) {
-  if (blocks == nullptr) {
-    throw std::bad_alloc();
-  }
-}
-
 // Looks at all six bits without a branch: the processor could not predict where to stop.
 bool BloomFilter::finds(std::uint64_t key_hash) const {
   const Bits bits(key_hash);
   return std::ranges::any_of(parts_, [&](const Part& part) {
-    const Block& block = part.block_of(bits.block);
+    const Block& block = part.blocks[part.index_of(bits.block)];
     std::uint64_t all = 1;
     bits.for_each([&](std::size_t word, std::uint64_t bit) { all &= block[word] >> bit; });
     return all != 0;
@@ -55,14 +45,28 @@ bool BloomFilter::finds(std::uint64_t key_hash) const {
 
 void BloomFilter::prefetch(std::uint64_t key_hash) const {
   for (const Part& part : parts_) {
-    prefetch_line(&part.block_of(Bits(key_hash).block));
+    prefetch_line(&part.blocks[part.index_of(Bits(key_hash).block)]);
   }
 }
 
 void BloomFilter::give_up() {
   has_all_ = true;
   parts_.clear();
+  next_ = std::vector<Block>();
   bytes_ = 0;
+}
+
+std::size_t BloomFilter::next_blocks() const {
+  constexpr std::size_t least_blocks = 64;
+  const std::size_t blocks = parts_.empty() ? least_blocks : 4 * parts_.back().blocks.size();
+  return bytes_ + blocks * sizeof(Block) <= most_bytes_ ? blocks : 0;
+}
+
+void BloomFilter::prepare_next() {
+  if (const std::size_t blocks = next_blocks(); next_.size() + parts_.back().room < blocks) {
+    next_.reserve(blocks);
+    next_.emplace_back();
+  }
 }
 
 void BloomFilter::add(std::uint64_t key_hash) {
@@ -70,19 +74,20 @@ void BloomFilter::add(std::uint64_t key_hash) {
     return;
   }
   if (parts_.empty() || parts_.back().room == 0) {
-    constexpr std::size_t least_blocks = 64;
-    const std::size_t blocks = parts_.empty() ? least_blocks : 4 * parts_.back().count;
-    if (bytes_ + blocks * sizeof(Block) > most_bytes_) {
+    const std::size_t blocks = next_blocks();
+    if (blocks == 0) {
       give_up();
       return;
     }
-    parts_.emplace_back(blocks);
+    next_.resize(blocks);
+    parts_.push_back({std::exchange(next_, {}), blocks * 8 * sizeof(Block) / bits_each});
     bytes_ += blocks * sizeof(Block);
   }
   Part& part = parts_.back();
   --part.room;
+  prepare_next();
   const Bits bits(key_hash);
-  Block& block = part.block_of(bits.block);
+  Block& block = part.blocks[part.index_of(bits.block)];
   bits.for_each(
       [&](std::size_t word, std::uint64_t bit) { block[word] |= std::uint64_t{1} << bit; });
 }
@@ -97,7 +102,7 @@ void BloomFilter::join(BloomFilter other) {
   std::ranges::move(other.parts_, std::back_inserter(parts_));
   bytes_ += other.bytes_;
   // New objects go to the last part, and the next one is the larger the larger that is.
-  std::ranges::sort(parts_, {}, &Part::count);
+  std::ranges::sort(parts_, {}, [](const Part& part) { return part.blocks.size(); });
 }
 
 }  // namespace starling::replica

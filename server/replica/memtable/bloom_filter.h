@@ -4,8 +4,6 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
-#include <cstdlib>
-#include <memory>
 #include <vector>
 
 namespace starling::replica {
@@ -23,30 +21,30 @@ class BloomFilter {
   void join(BloomFilter other);
   // Prefetches the memory that `has` will read.
   void prefetch(std::uint64_t key_hash) const;
-  [[nodiscard]] std::size_t bytes() const { return bytes_; }
+  [[nodiscard]] std::size_t bytes() const { return bytes_ + next_.size() * sizeof(Block); }
 
  private:
-  using Block = std::array<std::uint64_t, 8>;  // one cache line
-  struct Free {
-    void operator()(Block* blocks) const { std::free(blocks); }  // NOLINT: from calloc
-  };
-  // The blocks of a large part come from the kernel, which fills a page with zeros at its first
-  // use. A vector would do so at once, and clients would wait.
+  struct alignas(64) Block : std::array<std::uint64_t, 8> {};  // one cache line
   struct Part {
-    explicit Part(std::size_t count);
-    [[nodiscard]] Block& block_of(std::uint64_t hash) const { return blocks[hash & (count - 1)]; }
+    [[nodiscard]] std::size_t index_of(std::uint64_t hash) const {
+      return hash & (blocks.size() - 1);
+    }
 
-    std::unique_ptr<Block[], Free> blocks;  // NOLINT(modernize-avoid-c-arrays)
-    std::size_t count;                      // a power of two
-    std::size_t room;                       // for so many more
+    std::vector<Block> blocks;  // their number is a power of two
+    std::size_t room = 0;       // for so many more
   };
+  [[nodiscard]] std::size_t next_blocks() const;  // of the next part; 0 if it would be too large
+  void prepare_next();
   [[nodiscard]] bool finds(std::uint64_t key_hash) const;
   void give_up();
 
   std::size_t most_bytes_;
   bool has_all_ = false;
   std::vector<Part> parts_;
-  std::size_t bytes_ = 0;
+  std::size_t bytes_ = 0;  // of `parts_`
+  // The next part, which grows by a block with each of the last keys. Megabytes of new memory at
+  // once would make clients wait for page faults, and for the eviction of as many bytes.
+  std::vector<Block> next_;
 };
 
 }  // namespace starling::replica

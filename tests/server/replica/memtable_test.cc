@@ -449,7 +449,7 @@ TEST_CASE("what is left of deleted counters is on the disk and not in memory") {
   TestGroup b(2);
   TestGroup away(3);
   b.run(set("other", "x"));  // a has not seen it, so b cannot copy a's values unchanged
-  constexpr int many = 1000;
+  constexpr int many = 800;  // their keys fit the first part of the Bloom filters
   for (int i = 0; i < many; ++i) {
     const std::string n = std::to_string(i);
     a.run({incr("n" + n, 5), hash_incr("h" + n, "f", 5)});

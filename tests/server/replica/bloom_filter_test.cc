@@ -1,0 +1,46 @@
+#include "server/replica/memtable/bloom_filter.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+
+#include <doctest/doctest.h>
+
+#include "server/replica/base/splitmix.h"
+
+namespace starling::replica {
+namespace {
+
+TEST_CASE("a filter has all of its keys and few others, and grows in small steps") {
+  constexpr std::uint64_t keys = 200'000;
+  BloomFilter filter(64u << 20);
+  std::size_t largest_step = 0;
+  for (std::uint64_t i = 0; i < keys; ++i) {
+    const std::size_t before = filter.bytes();
+    filter.add(splitmix64(i));
+    largest_step = std::max(largest_step, filter.bytes() - before);
+  }
+  CHECK(filter.bytes() > 1'000'000);
+  CHECK(largest_step <= 4096);
+  std::uint64_t own = 0;
+  std::uint64_t others = 0;
+  for (std::uint64_t i = 0; i < keys; ++i) {
+    own += filter.has(splitmix64(i)) ? 1 : 0;
+    others += filter.has(splitmix64(keys + i)) ? 1 : 0;
+  }
+  CHECK(own == keys);
+  CHECK(others < keys / 100);
+}
+
+TEST_CASE("a filter that would exceed its bound has everything") {
+  BloomFilter filter(10'000);
+  for (std::uint64_t i = 0; i < 3000; ++i) {
+    filter.add(splitmix64(i));
+    REQUIRE(filter.bytes() <= 10'000);
+  }
+  CHECK(filter.bytes() == 0);
+  CHECK(filter.has(1));
+}
+
+}  // namespace
+}  // namespace starling::replica
