@@ -39,7 +39,7 @@ Replica::Impl::Impl(Store& store, Config config, RecoveredNode recovered)
       salvage_(node_, store_, *group_, ends_),
       runner_(*group_, readiness_, checkpoints_, pending_),
       waiting_(config_.most_waiting()) {
-  group_->be_alone(replicator_.members().size() == 1);
+  group_->be_alone(is_alone());
   group_->set_feature_rules(*replicator_.new_feature_rules());
 }
 
@@ -95,7 +95,7 @@ Effects Replica::Impl::end_tick(Now now) {
                       now);
   // Set this before messages of this tick leave: until then no other node has seen an entry that
   // was written as the only member.
-  group_->be_alone(replicator_.members().size() == 1);
+  group_->be_alone(is_alone());
   if (auto rules = replicator_.new_feature_rules()) {
     group_->set_feature_rules(std::move(*rules));
   }
@@ -273,6 +273,7 @@ KeyspaceEvents& Replica::keyspace_events() { return impl_->group().keyspace_even
 Channels& Replica::channels() { return impl_->channels(); }
 std::uint64_t Replica::rank(const ObjectKey& key) const { return impl_->rank(key); }
 std::uint64_t Replica::live_members() const { return impl_->live_members(); }
+bool Replica::is_alone() const { return impl_->is_alone(); }
 std::uint64_t Replica::horizon_ms(Now now) { return impl_->horizon_ms(now); }
 std::uint64_t Replica::node() const { return impl_->node(); }
 const VersionVector& Replica::applied() const { return impl_->group().applied(); }

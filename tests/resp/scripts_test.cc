@@ -500,6 +500,16 @@ TEST_CASE("while a script takes long others read, and nobody writes") {
   CHECK(redis.ask("GET k") == "'after!'");
 }
 
+TEST_CASE("a long script on a single node makes the IDs that Redis makes") {
+  TestServer redis({}, with_turns());
+  redis.backend.us_per_look = 100;
+  Guest script(redis);
+  script.session().received(request(
+      {"EVAL", "for i = 1, 1e7 do end return redis.call('XADD', 's', '*', 'f', 'v')", "0"}));
+  REQUIRE(script.session().works());
+  CHECK(script.hears().ends_with("-0'"));
+}
+
 TEST_CASE("a long script does not starve behind other long commands") {
   TestServer redis({}, in_small_turns());
   redis.ask("SADD big 1 2 3 4 5 6 7 8 9");

@@ -90,7 +90,7 @@ scripts::Host::Next ScriptHost::yield() {
     call_.tx->fail({StoreError::Code::would_block, ""});
     return Next::stop;
   }
-  call_.tx->be_alone(false);  // a node may have joined
+  call_.tx->be_alone(call_.tx->alone() && replica.is_alone());  // a node may have joined
   return Next::go_on;
 }
 
