@@ -97,7 +97,7 @@ std::expected<Block, std::string> block_in(std::string_view section, const Index
 FileResult<std::string> place_for_backup(const std::string& path) {
   namespace fs = std::filesystem;
   std::error_code error;
-  const fs::path place = behind_links(path);
+  fs::path place = behind_links(path);
   const auto refused = [&](std::string what, std::string advice) {
     return std::unexpected(FileProblem{
         .what = std::move(what), .where = path, .cause = {}, .advice = std::move(advice)});
