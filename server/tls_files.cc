@@ -92,8 +92,9 @@ std::expected<void, std::string> TlsFiles::load() {
   }
   const bool is_signed = tls::is_signed_by(pems->certificate, pems->authority);
   if (is_signed_ && !is_signed) {
-    return std::unexpected("no authority in " + config_.authority + " has signed " +
-                           config_.certificate + "; add the new authority to that file first");
+    return std::unexpected(
+        "no authority in " + config_.authority + " has signed " + config_.certificate +
+        "; add the new authority to that file first, or the intermediate one to the certificate");
   }
   names_cluster_ = names_cluster;
   is_signed_ = is_signed;

@@ -60,7 +60,7 @@ class TlsFiles {
   Rejections& rejections_;
   Doors doors_;
   bool names_cluster_ = false;  // the certificate in use; a single node does not need it
-  bool is_signed_ = false;      // the same: an authority of --tls-ca has signed it
+  bool is_signed_ = false;      // an authority of --tls-ca has signed the certificate in use
   Stamps loaded_;               // of the files at the last attempt to load them
   Stamps seen_;
 };

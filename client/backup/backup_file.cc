@@ -97,7 +97,12 @@ std::expected<Block, std::string> block_in(std::string_view section, const Index
 FileResult<std::string> place_for_backup(const std::string& path) {
   namespace fs = std::filesystem;
   std::error_code error;
-  fs::path place = behind_links(path);
+  fs::path place = path;
+  constexpr int most_links = 40;  // as in Linux
+  for (int links = 0; fs::is_symlink(place, error) && links < most_links; ++links) {
+    const fs::path target = fs::read_symlink(place, error);
+    place = target.is_absolute() ? target : place.parent_path() / target;
+  }
   const auto refused = [&](std::string what, std::string advice) {
     return std::unexpected(FileProblem{
         .what = std::move(what), .where = path, .cause = {}, .advice = std::move(advice)});

@@ -64,8 +64,8 @@ Result<void> ClusterData::compare_record(const ObjectRecord& record) {
   if (wants_default_user_ && record.key == users_key && !missing->contains("default") &&
       !texts_of_field(record, "default").empty()) {
     changes_.warnings.emplace_back(
-        "the user default stays as it is, because it has been set in this cluster; change it with "
-        "ACL SETUSER");
+        "--default-user changes nothing: the user default has been set or restored in this "
+        "cluster");
   }
   std::set<std::string_view> harmful;
   for (const std::string_view name : *missing) {

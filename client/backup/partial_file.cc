@@ -6,7 +6,6 @@
 #include <filesystem>
 #include <sys/file.h>
 #include <sys/stat.h>
-#include <system_error>
 #include <unistd.h>
 
 namespace starling::backup {
@@ -37,18 +36,6 @@ bool sync_directory_of(const std::string& path) {
 std::string partial_name(const std::string& path) {
   const std::filesystem::path whole(path);
   return whole.parent_path() / ("." + whole.filename().string() + std::string(partial_ending));
-}
-
-std::string behind_links(const std::string& path) {
-  namespace fs = std::filesystem;
-  std::error_code error;
-  fs::path place = path;
-  constexpr int most_links = 40;  // as in Linux
-  for (int links = 0; fs::is_symlink(place, error) && links < most_links; ++links) {
-    const fs::path target = fs::read_symlink(place, error);
-    place = target.is_absolute() ? target : place.parent_path() / target;
-  }
-  return place;
 }
 
 void remove_if_abandoned(const std::string& partial) {

@@ -11,12 +11,10 @@ namespace starling::backup {
 
 inline constexpr std::string_view partial_ending = ".partial";
 [[nodiscard]] std::string partial_name(const std::string& path);
-// The path of the file behind all links. That file need not exist.
-[[nodiscard]] std::string behind_links(const std::string& path);
 // Removes the partial file of a process that was killed. A file that is being written stays.
 void remove_if_abandoned(const std::string& partial);
 
-// Without `finish` nothing remains, and an earlier file of that name stays as it is.
+// Without `finish` the destructor removes the file, and an earlier one of that name stays as it is.
 class PartialFile {
  public:
   // The error is an `errno`; EEXIST if another process writes a file of this name.

@@ -295,7 +295,9 @@ class RestoreRun {
 }  // namespace
 
 int run_restore(cli::Session& session, const cli::Invocation& call) {
-  if (call.has("--default-user") && (call.has("--keys") || call.has("--db"))) {
+  const bool takes_users =
+      !call.has("--keys") && (!call.has("--db") || session.globals().db == internal_db);
+  if (call.has("--default-user") && !takes_users) {
     return fail(
         session.globals(),
         {.exit = cli::exit_usage,

@@ -65,11 +65,11 @@ int import_dump_of_redis(Session& session, const Invocation& call, const std::st
   if (const auto failure = restart_follow(session, *options, Streams{{checked->stream}})) {
     return fail(globals, *failure);
   }
-  ImportJournal journal(call.option("--journal"), journal_setting(session, call, *options));
+  const std::string name = fmt::format("dump-{}-{:x}", checked->bytes, checked->checksum);
+  ImportJournal journal(call.option("--journal"), journal_setting(session, call, *options) + name);
   if (!journal.good()) {
     return fail(globals, journal_failure(call));
   }
-  const std::string name = fmt::format("dump-{}-{:x}", checked->bytes, checked->checksum);
   const std::uint64_t done = std::stoull("0" + journal.begin(name).cursor);
   if (done > 0) {
     tell_of_journal();

@@ -73,7 +73,8 @@ int report(const Globals& globals, const ImportOptions& options, const Summary& 
                                                     const migration::LeftOut& left_out);
 inline constexpr const char* expired_key = "key whose time is over";  // is no loss
 inline constexpr const char* refused_earlier =
-    "key that the node has refused in an earlier run; an import without --journal names them";
+    "refusal in an earlier run, perhaps of a key that this run counts, too; an import without "
+    "--journal names all";
 void print_left_out(const migration::LeftOut& left_out);  // a line for each reason
 
 }  // namespace starling::cli

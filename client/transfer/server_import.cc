@@ -219,7 +219,7 @@ int import_from_redis(Session& session, const Invocation& call) {
   left_out.add(libraries.left_out());
   left_out.add(intake.left_out());
   left_out.add(loader.left_out());
-  if (journal.refused_earlier() > 0) {
+  if (goes_on && journal.refused_earlier() > 0) {
     left_out.note(refused_earlier, "", journal.refused_earlier());
   }
   migration::note_lost_master(*redis, left_out);

@@ -286,6 +286,9 @@ int run_export(Session& session, const Invocation& call) {
                : fail(globals, file_failure("export", "write", to_file ? path : "standard output"));
   };
   ExportFile file;
+  if (!file.open(path)) {
+    return cannot_write();
+  }
   Progress progress(0);
   std::uint64_t bytes = 0;
   std::uint64_t lines = 0;
@@ -297,8 +300,8 @@ int run_export(Session& session, const Invocation& call) {
       progress.clear();
       return fail(globals, session, "export", page.error());
     }
-    if (is_first && !file.open(path)) {  // an earlier export stays if the node does not answer
-      return cannot_write();
+    if (is_first) {
+      file.begin();
     }
     if (call.has("--db")) {
       const std::string begin = fmt::format(R"({{"db":{},)", globals.db);

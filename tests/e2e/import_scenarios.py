@@ -373,6 +373,9 @@ def scenario_an_export_that_fails(lab):
     check_equal((file.read_text(), os.listdir(file.parent)), ("earlier", [file.name]), "the directory")
     a.ok("export", file)
     check_equal((json.loads(file.read_text())["key"], file.stat().st_mode & 0o777), ("large", 0o640), "the new file")
+    with open(file, "w+b") as held:
+        subprocess.run([*command[4:-1], f"/proc/self/fd/{held.fileno()}"], pass_fds=[held.fileno()], timeout=60, check=True)
+        check_equal(json.loads(held.read())["key"], "large", "the file behind a descriptor")
 
 
 def scenario_a_table_replaces_keys(lab):

@@ -157,7 +157,7 @@ std::expected<std::vector<Certificate>, std::string> read_certificates(std::stri
   std::size_t blocks = 0;
   for (auto at = pem.find(begin_of_certificate); at != pem.npos;
        at = pem.find(begin_of_certificate, at + 1)) {
-    ++blocks;
+    blocks += at == 0 || pem[at - 1] == '\n' || pem[at - 1] == '-' ? 1 : 0;  // not in a comment
   }
   if (found.size() < blocks) {
     return std::unexpected("certificate number " + std::to_string(found.size() + 1) +

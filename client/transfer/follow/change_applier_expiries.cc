@@ -98,7 +98,8 @@ bool ChangeApplier::read_doubtful_keys() {
 }
 
 bool ChangeApplier::read_moved_keys(std::vector<migration::KeyName>& keys) {
-  for (migration::KeyName& name : std::exchange(keys, {})) {
+  std::vector<migration::KeyName> all = std::exchange(keys, {});
+  for (const migration::KeyName& name : all) {
     const auto target = target_of({.db = name.db}, name.key);
     if (!target) {
       continue;
@@ -106,9 +107,10 @@ bool ChangeApplier::read_moved_keys(std::vector<migration::KeyName>& keys) {
     ahead_.erase(hash_of(*target, name.key));  // another master may have written the key since
     if (read_if_allowed({.db = name.db}, name.key, migration::doubtful_after_move) &&
         !is_ahead(*target, name.key)) {
-      keys.push_back(std::move(name));
+      keys.push_back(name);
     }
     if (!end_change()) {
+      keys = std::move(all);
       return false;
     }
   }

@@ -33,11 +33,11 @@ std::optional<Failure> check_last_node(Session& session, const std::string& name
     return std::nullopt;
   }
   return import_failure(
-      fmt::format(
-          "import: the last run wrote to the node {0}, which {1} cannot reach; changes that "
-          "only {0} has would count twice when it returns",
-          name, status.name),
-      fmt::format("run the same command again when {0} is back, or after `kvctl forget {0}`",
+      fmt::format("import: the last run wrote to the node {}, which is away; it may have later "
+                  "changes, which would count twice when it returns",
+                  name),
+      fmt::format("run the same command again when {0} is back with its directory, or after `kvctl "
+                  "forget {0}`",
                   name));
 }
 

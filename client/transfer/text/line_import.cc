@@ -20,6 +20,7 @@
 #include "client/cli/output.h"
 #include "client/cli/terminal.h"
 #include "client/transfer/follow/follow_notes.h"
+#include "client/transfer/import_messages.h"
 
 namespace starling::cli {
 namespace {
@@ -56,9 +57,9 @@ std::uint64_t hash(const std::vector<Command>& commands, std::uint64_t before) {
 
 // Reads lines and sends them in batches, several at a time. The journal records the acknowledged
 // batches. The file and the options alone decide how lines form batches, so a second run forms the
-// same ones. The operation id of a batch comes from its first line number and a hash of its lines.
-// So a node never takes a changed file, or another file under the same --session, for a batch that
-// it has applied.
+// same ones. The operation id of a batch comes from its first line number and a hash of its lines,
+// or of their commands, too, where options shape these. So a node never takes a changed file, or
+// another file under the same --session, for a batch that it has applied.
 class Import {
  public:
   Import(Session& session, LineImportOptions options, const NextRecord& next,
@@ -267,9 +268,11 @@ class Import {
           fmt::format("import: lines {} to {}: {}", batch.first, batch.last, reply.error().message);
       failure.where = fmt::format("{}, {}:{}", session_.where(), options_.path, batch.first);
       const bool has_begun = options_.may_run_again || lines_ > 0;
-      if (reply.error().maybe_applied ||
-          (has_begun && reply.error().code == ErrorCode::unreachable)) {
+      if (reply.error().maybe_applied || (has_begun && !is_about_data(reply.error()) &&
+                                          reply.error().code != ErrorCode::refused)) {
         failure.advice = how_to_go_on(batch);
+      } else if (reply.error().message.contains("op id was used")) {  // by `use_up_id`
+        failure.advice = "an earlier run has loaded these lines one by one; run without --strict";
       }
       stop(std::move(failure));
       return;
@@ -319,12 +322,19 @@ class Import {
   // goes to a smaller request. The node then refuses the batch, and that run sends single lines,
   // too.
   void use_up_id(const Batch& batch) {
-    if (options_.may_run_again && batch.lines > 1) {
-      (void)client_.execute({{.code = CommandCode::redis,
-                              .db = follow_notes_db,
-                              .key = {},
-                              .args = {"SET", "import split a batch", "", "PX", "1"}}},
-                            {.operation = batch.operation});
+    if (!options_.may_run_again || batch.lines == 1) {
+      return;
+    }
+    const auto reply = client_.execute({{.code = CommandCode::redis,
+                                         .db = follow_notes_db,
+                                         .key = {},
+                                         .args = {"SET", "import split a batch", "", "PX", "1"}}},
+                                       {.operation = batch.operation});
+    if (!reply && !std::exchange(has_warned_, true)) {
+      tell_of_import(fmt::format(
+          "warning: a second run with this --session may count the lines beside a refused one "
+          "twice, because the node has not taken the note about them: {}",
+          reply.error().message));
     }
   }
 
@@ -395,6 +405,7 @@ class Import {
   std::uint64_t repeated_ = 0;
   std::uint64_t siblings_ = 0;
   std::uint64_t refused_ = 0;  // lines
+  bool has_warned_ = false;    // by `use_up_id`
   migration::LeftOut left_out_;
   Batch batch_;
   std::deque<InFlight> in_flight_;
@@ -432,7 +443,7 @@ std::expected<LineImportOptions, Failure> line_import_options(const Invocation& 
     return std::unexpected(
         usage_failure("import: --batch-lines and --batch-bytes want a number above 0"));
   }
-  options.options_shape_keys = call.has("--db");
+  options.options_shape_keys = call.option("--db", "0") != "0";
   options.journal = call.option("--journal");
   std::error_code ignored;
   const bool goes_on = !options.journal.empty() &&
