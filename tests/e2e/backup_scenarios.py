@@ -391,6 +391,22 @@ def scenario_default_user(lab):
     for node, more in ((empty, []), (living, ["--default-user"])):
         check_contains(node.kvctl("restore", file, *more).stderr, "from now on every client needs a login", node.name)
         check(is_error(redis(node).ask(b"GET", b"k")), f"{node.name} serves a client without a login")
+    again = living.kvctl("restore", file, "--default-user", env={"KVCTL_USER": "default", "KVCTL_PASSWORD": "top"})
+    check_contains(again.stderr, "--default-user changes nothing", "a second restore")
+    check_contains(living.fails(2, "restore", file, "--default-user", "--keys", "*"), "restore no users", "--default-user with --keys")
+
+
+def scenario_group_of_a_stream_that_began_anew(lab):
+    """a restored group has no negative lag, although its stream has counted its entries anew"""
+    a, file = lab.node("a"), lab.path / "x.backup"
+    r = redis(a)
+    ask_all(r, *(["XADD", "s", i, "f", "v"] for i in range(1, 11)), ["XGROUP", "CREATE", "s", "g", 0],
+            ["XREADGROUP", "GROUP", "g", "c", "STREAMS", "s", ">"], ["XTRIM", "s", "MAXLEN", 1])  # fmt: skip
+    a.ok("backup", file)
+    ask_all(r, ["DEL", "s"], ["XADD", "s", 100, "f", "v"])
+    a.ok("restore", file)
+    group = ask_all(r, ["XINFO", "GROUPS", "s"])[0][0]
+    check_equal(group[group.index(b"lag") + 1], 1, "the lag")
 
 
 def scenario_restore_without_rights(lab):

@@ -42,5 +42,11 @@ TEST_CASE("names that are no names, and files that do not belong together, are r
   CHECK(context.error() == "the key does not belong to the certificate");
 }
 
+TEST_CASE("a certificate that is cut off is damage, and one in a comment is none") {
+  const std::string whole = test::authority().certificate;
+  CHECK_FALSE(read_certificates(whole + whole.substr(0, 200)));
+  CHECK(read_certificates("# -----BEGIN CERTIFICATE-----\n" + whole));
+}
+
 }  // namespace
 }  // namespace starling::tls
