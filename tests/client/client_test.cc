@@ -240,7 +240,8 @@ TEST_CASE("a call without an answer ends at its deadline, and says whether it ma
   const auto read = client.string("k").with({.deadline = 100ms}).get();
   CHECK(read.error().code == ErrorCode::timeout);
   CHECK_FALSE(read.error().maybe_applied);
-  const auto write = client.counter("k").with({.deadline = 100ms}).add(1);
+  // The write needs a new connection before its deadline.
+  const auto write = client.counter("k").with({.deadline = 500ms}).add(1);
   CHECK(write.error().code == ErrorCode::timeout);
   CHECK(write.error().maybe_applied);
   CHECK(std::chrono::steady_clock::now() - begin < 2s);

@@ -136,10 +136,19 @@ TEST_CASE("a write that was sent before may have taken effect, whatever the last
     }
     return FakeServer::error(request, later);
   });
-  Client client(options_for({server.address()}));
-  const auto sum = client.counter("c").with({.deadline = 300ms}).add(1);
+  // The retries end long before the deadline. An attempt that is under way at the deadline would
+  // end with a timeout.
+  auto options = options_for({server.address()});
+  options.retry_for = 300ms;
+  options.deadline = 10s;
+  const auto sum = Client(options).counter("c").add(1);
   CHECK(sum.error().code == static_cast<ErrorCode>(later));
   CHECK(sum.error().maybe_applied);
+
+  calls = 0;
+  options.retry_for = 10s;
+  options.deadline = 500ms;
+  CHECK(Client(options).counter("c").add(1).error().maybe_applied);
 }
 
 TEST_CASE("calls do not wait for a dead node because a write may have been applied there") {
