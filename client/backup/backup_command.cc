@@ -27,12 +27,7 @@ namespace {
 using Json = nlohmann::ordered_json;
 
 cli::Failure backup_usage(std::string what) {
-  return {.exit = cli::exit_usage,
-          .code = "usage",
-          .what = "backup: " + std::move(what),
-          .where = {},
-          .cause = {},
-          .advice = "kvctl help backup"};
+  return cli::usage_failure("backup: " + std::move(what), "kvctl help backup");
 }
 
 void print_json(const Json& document) {

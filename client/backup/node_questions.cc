@@ -41,7 +41,7 @@ Result<NodeFacts> ask_facts(NodeQuestions& node) {
     if (!view.ready_for_writes) {
       facts.stuck_ops = std::max(facts.stuck_ops, member.ahead_ops);
     }
-    if (!member.reachable() && member.state != "left") {
+    if (member.is_away()) {
       facts.members_away += (facts.members_away.empty() ? "" : ", ") + member.name;
     }
   }

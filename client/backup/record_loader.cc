@@ -9,6 +9,7 @@
 #include "client/backup/snapshot_copy.h"
 #include "client/cli/terminal.h"
 #include "crdt/internal_db.h"
+#include "wire/restore_answers.h"
 
 namespace starling::backup {
 namespace {
@@ -18,10 +19,6 @@ using namespace std::chrono_literals;
 constexpr std::size_t requests_under_way = 16;
 constexpr std::size_t request_records = 500;
 constexpr std::size_t request_bytes = 256u << 10;
-// The answers of a node for a record of which nothing comes back (docs/client-protocol.md).
-constexpr std::int64_t expired = -1;
-constexpr std::int64_t other_type = -2;
-constexpr std::int64_t cut_short = -3;
 
 Options patient_options(const cli::Session& session) {
   Options options = session.client_options();
@@ -114,7 +111,7 @@ void RecordLoader::count(const Part& part, std::int64_t answer) {
     key_answer_ = answer;
   } else if (answer > 0) {
     key_answer_ = std::max<std::int64_t>(key_answer_, 0) + answer;
-  } else if (answer == cut_short ||
+  } else if (answer == wire::restore_cut_short ||
              (!only_counts_ && part.kind == RecordKind::list && answer == 0 && key_answer_ > 0)) {
     is_cut_short_ = true;
   }
@@ -145,9 +142,9 @@ void RecordLoader::end_key() {
     ++counts_.restored;
     on_restored_(key_.db, key_.key);
   } else {
-    ++(key_answer_ == expired      ? counts_.expired
-       : key_answer_ == other_type ? counts_.other_type
-                                   : counts_.unchanged);
+    ++(key_answer_ == wire::restore_expired      ? counts_.expired
+       : key_answer_ == wire::restore_other_type ? counts_.other_type
+                                                 : counts_.unchanged);
   }
 }
 

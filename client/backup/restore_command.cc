@@ -300,12 +300,9 @@ int run_restore(cli::Session& session, const cli::Invocation& call) {
   if (call.has("--default-user") && !takes_users) {
     return fail(
         session.globals(),
-        {.exit = cli::exit_usage,
-         .code = "usage",
-         .what = "restore: --default-user does not go with --keys and --db, which restore no users",
-         .where = {},
-         .cause = {},
-         .advice = "kvctl help restore"});
+        cli::usage_failure(
+            "restore: --default-user does not go with --keys and --db, which restore no users",
+            "kvctl help restore"));
   }
   const auto backup = Backup::open(call.args.front());
   if (!backup) {

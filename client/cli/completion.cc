@@ -357,12 +357,8 @@ int run_completion(Session& session, const Invocation& call) {
   const std::string script = completion_for(call.args.front());
   if (script.empty()) {
     return fail(session.globals(),
-                {.exit = exit_usage,
-                 .code = "usage",
-                 .what = fmt::format("no completion for '{}'", call.args.front()),
-                 .where = {},
-                 .cause = {},
-                 .advice = fmt::format("one of these shells: {}", shells)});
+                usage_failure(fmt::format("no completion for '{}'", call.args.front()),
+                              fmt::format("one of these shells: {}", shells)));
   }
   print(script);
   return exit_ok;

@@ -191,12 +191,8 @@ int run_data_command(Session& session, const Invocation& call) {
   }
   auto commands = command.build(args, globals.db);
   if (!commands) {
-    return fail(globals, {.exit = exit_usage,
-                          .code = "usage",
-                          .what = fmt::format("{}: {}", command.name, commands.error()),
-                          .where = {},
-                          .cause = {},
-                          .advice = fmt::format("kvctl help {}", command.name)});
+    return fail(globals, usage_failure(fmt::format("{}: {}", command.name, commands.error()),
+                                       fmt::format("kvctl help {}", command.name)));
   }
   const auto reply = session.client().execute(std::move(*commands));
   if (!reply) {
@@ -215,12 +211,7 @@ int run_scan(Session& session, const Invocation& call) {
   if (call.has("--limit")) {
     const auto number = parse_count(call.option("--limit"));
     if (!number) {
-      return fail(globals, {.exit = exit_usage,
-                            .code = "usage",
-                            .what = "scan: --limit wants a number",
-                            .where = {},
-                            .cause = {},
-                            .advice = "kvctl help scan"});
+      return fail(globals, usage_failure("scan: --limit wants a number", "kvctl help scan"));
     }
     limit = *number;
   }

@@ -135,12 +135,8 @@ int run_conflicts(Session& session, const Invocation& call) {
   if (call.has("--limit")) {
     const auto number = parse_count(call.option("--limit"));
     if (!number || *number == 0) {
-      return fail(globals, {.exit = exit_usage,
-                            .code = "usage",
-                            .what = "conflicts: --limit wants a number above 0",
-                            .where = {},
-                            .cause = {},
-                            .advice = "kvctl help conflicts"});
+      return fail(globals, usage_failure("conflicts: --limit wants a number above 0",
+                                         "kvctl help conflicts"));
     }
     limit = *number;
   }

@@ -127,12 +127,8 @@ int run_help(Session& session, const Invocation& call) {
   if (command == nullptr) {
     const std::string near = nearest(call.args.front(), command_names());
     return fail(session.globals(),
-                {.exit = exit_usage,
-                 .code = "usage",
-                 .what = fmt::format("there is no command '{}'", call.args.front()),
-                 .where = {},
-                 .cause = {},
-                 .advice = near.empty() ? "`kvctl help` lists all" : "kvctl help " + near});
+                usage_failure(fmt::format("there is no command '{}'", call.args.front()),
+                              near.empty() ? "`kvctl help` lists all" : "kvctl help " + near));
   }
   print(help_for(*command));
   return exit_ok;

@@ -19,12 +19,7 @@ int wrong_usage(bool as_json, std::string problem) {
   using namespace starling::cli;
   Globals globals;
   globals.json = as_json;
-  return fail(globals, {.exit = exit_usage,
-                        .code = "usage",
-                        .what = std::move(problem),
-                        .where = {},
-                        .cause = {},
-                        .advice = "`kvctl help` lists the commands"});
+  return fail(globals, usage_failure(std::move(problem), "`kvctl help` lists the commands"));
 }
 
 int run(int argc, char** argv) {

@@ -190,12 +190,8 @@ int run_status(Session& session, const Invocation& call) {
 int run_wait(Session& session, const Invocation& call) {
   const Globals& globals = session.globals();
   if (call.args.front() != "converged") {
-    return fail(globals, {.exit = exit_usage,
-                          .code = "usage",
-                          .what = fmt::format("wait: cannot wait for '{}'", call.args.front()),
-                          .where = {},
-                          .cause = {},
-                          .advice = "kvctl wait converged --timeout 30s"});
+    return fail(globals, usage_failure(fmt::format("wait: cannot wait for '{}'", call.args.front()),
+                                       "kvctl wait converged --timeout 30s"));
   }
   const auto begin = Clock::now();
   const auto end = begin + globals.timeout_or(10s);
@@ -256,8 +252,7 @@ int run_wait(Session& session, const Invocation& call) {
   }
   const auto took = std::chrono::duration_cast<std::chrono::milliseconds>(Clock::now() - begin);
   const auto equal = names(last, [](const MemberView& m) { return m.reachable(); });
-  const auto away =
-      names(last, [](const MemberView& m) { return !m.reachable() && m.state != "left"; });
+  const auto away = names(last, [](const MemberView& m) { return m.is_away(); });
   const int exit = !away.empty() && call.has("--all") ? exit_member_away : exit_ok;
   if (globals.json) {
     print_line(Json{

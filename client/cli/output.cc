@@ -172,6 +172,15 @@ Failure describe(const Error& error, std::string_view command, const std::string
   return failure;
 }
 
+Failure usage_failure(std::string what, std::string advice) {
+  return {.exit = exit_usage,
+          .code = "usage",
+          .what = std::move(what),
+          .where = {},
+          .cause = {},
+          .advice = std::move(advice)};
+}
+
 int fail(const Globals& globals, const Failure& failure) {
   flush_output();
   if (globals.json) {

@@ -19,6 +19,8 @@ struct Failure {
   std::string cause;
   std::string advice;
 };
+// The command line is wrong.
+[[nodiscard]] Failure usage_failure(std::string what, std::string advice);
 // Prints to standard error, as JSON with --json. Returns failure.exit.
 int fail(const Globals& globals, const Failure& failure);
 int fail(const Globals& globals, const Session& session, std::string_view command,

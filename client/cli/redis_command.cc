@@ -148,12 +148,8 @@ Failure connection_failure(const Session& session, const migration::RedisConnect
 }
 
 Failure resp3_failure() {
-  return {.exit = exit_usage,
-          .code = "usage",
-          .what = "redis: HELLO 3 changes to RESP3, and kvctl reads only RESP2",
-          .where = {},
-          .cause = {},
-          .advice = "send HELLO 2, or use `redis-cli -3`"};
+  return usage_failure("redis: HELLO 3 changes to RESP3, and kvctl reads only RESP2",
+                       "send HELLO 2, or use `redis-cli -3`");
 }
 
 Failure interruption_failure() {

@@ -11,13 +11,10 @@ namespace {
 constexpr std::uint8_t last_redis_db = 15;
 
 Failure database_beyond_redis(std::uint8_t db) {
-  return {.exit = exit_usage,
-          .code = "usage",
-          .what = fmt::format("redis: --db {}: commands of Redis reach only the databases 0 to {}",
-                              db, last_redis_db),
-          .where = {},
-          .cause = {},
-          .advice = "use a command of kvctl for this database; `kvctl help` lists them"};
+  return usage_failure(
+      fmt::format("redis: --db {}: commands of Redis reach only the databases 0 to {}", db,
+                  last_redis_db),
+      "use a command of kvctl for this database; `kvctl help` lists them");
 }
 
 }  // namespace

@@ -25,6 +25,7 @@ struct MemberView {
   bool slow = false;  // the asked node gets its answers too late and prefers other members
 
   [[nodiscard]] bool reachable() const { return self || state == "up"; }
+  [[nodiscard]] bool is_away() const { return !reachable() && state != "left"; }
 };
 
 struct StatusView {

@@ -318,12 +318,8 @@ void print_json(const std::vector<Report>& reports) {
 int run_top(Session& session, const Invocation& call) {
   const Globals& globals = session.globals();
   const auto usage = [&](std::string_view option, std::string_view wants) {
-    return fail(globals, {.exit = exit_usage,
-                          .code = "usage",
-                          .what = fmt::format("top: {} wants {}", option, wants),
-                          .where = {},
-                          .cause = {},
-                          .advice = "kvctl help top"});
+    return fail(globals,
+                usage_failure(fmt::format("top: {} wants {}", option, wants), "kvctl help top"));
   };
   const auto interval = parse_duration(call.option("--every", "1s"));
   if (!interval || *interval < 100ms) {

@@ -202,12 +202,8 @@ int run_verify(Session& session, const Invocation& call) {
   if (call.has("--rate")) {
     const auto rate_option = parse_count(call.option("--rate"));
     if (!rate_option || *rate_option == 0 || *rate_option > 4096) {
-      return fail(globals, {.exit = exit_usage,
-                            .code = "usage",
-                            .what = "verify: --rate wants MiB per second, from 1 to 4096",
-                            .where = {},
-                            .cause = {},
-                            .advice = "kvctl help verify"});
+      return fail(globals, usage_failure("verify: --rate wants MiB per second, from 1 to 4096",
+                                         "kvctl help verify"));
     }
     rate = *rate_option;
   }

@@ -4,6 +4,7 @@
 #include <compare>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <span>
 #include <string>
 #include <vector>
@@ -31,6 +32,10 @@ struct KeyName {
   std::string key;
   friend auto operator<=>(const KeyName&, const KeyName&) = default;
 };
+// Marks of `import --follow` store these values.
+[[nodiscard]] inline std::uint64_t hash_of(std::uint32_t db, const std::string& key) {
+  return std::hash<std::string>()(key) + db * 0x9E3779B97F4A7C15u;
+}
 
 // The places of the keys among the words of a command of the kind `data`.
 [[nodiscard]] std::vector<std::size_t> keys_of_change(const std::vector<std::string>& words);

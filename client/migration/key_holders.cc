@@ -21,10 +21,6 @@ std::vector<KeyName> keys_of(const std::vector<std::string>& words,
 
 }  // namespace
 
-std::size_t KeyHolders::KeyHash::operator()(const KeyName& name) const {
-  return std::hash<std::string>()(name.key) + name.db * 0x9E3779B97F4A7C15u;
-}
-
 void KeyHolders::begin(const ClusterMap& now, bool is_resumed) {
   map_ = now;
   first_ = now.owners;

@@ -78,7 +78,7 @@ class KeyHolders {
     bool is_doubtful = false;
   };
   struct KeyHash {
-    std::size_t operator()(const KeyName& name) const;
+    std::size_t operator()(const KeyName& name) const { return hash_of(name.db, name.key); }
   };
 
   // Adds the key to `moved_`. It is read again unless it arrives at its last master, and only

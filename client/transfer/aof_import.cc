@@ -77,7 +77,7 @@ std::expected<std::vector<fs::path>, std::string> files_of(const fs::path& manif
 // The deadlines of an append-only file are among its commands.
 std::expected<ImportOptions, Failure> append_only_options(const Invocation& call) {
   if (call.has("--ignore-ttl")) {
-    return std::unexpected(usage_failure("import: --ignore-ttl does not go with this file"));
+    return std::unexpected(import_usage("import: --ignore-ttl does not go with this file"));
   }
   return import_options(call);
 }

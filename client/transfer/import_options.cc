@@ -74,13 +74,8 @@ std::int64_t unix_ms() {
       .count();
 }
 
-Failure usage_failure(std::string what) {
-  return {.exit = exit_usage,
-          .code = "usage",
-          .what = std::move(what),
-          .where = {},
-          .cause = {},
-          .advice = "kvctl help import"};
+Failure import_usage(std::string what) {
+  return usage_failure(std::move(what), "kvctl help import");
 }
 
 Failure import_failure(std::string what, std::string advice) {
@@ -96,18 +91,18 @@ std::optional<Failure> unused_option(const Invocation& call, ImportSource source
   for (const SourceOption& option : source_options()) {
     if (call.has(option.name) &&
         std::ranges::find(option.sources, source) == option.sources.end()) {
-      return usage_failure(fmt::format("import: {} {}", option.name, option.advice));
+      return import_usage(fmt::format("import: {} {}", option.name, option.advice));
     }
   }
   if (call.has("--value") && !call.has("--key")) {
-    return usage_failure("import: --value wants --key, which names the column of the keys");
+    return import_usage("import: --value wants --key, which names the column of the keys");
   }
   if (call.has("--dry-run") && call.has("--journal")) {
-    return usage_failure("import: --dry-run loads nothing that --journal could note");
+    return import_usage("import: --dry-run loads nothing that --journal could note");
   }
   const std::string db = call.option("--db");
   if (!db.empty() && !db.contains(':') && source != ImportSource::text) {
-    return usage_failure(
+    return import_usage(
         fmt::format("import: a Redis has several databases, so --db wants FROM:TO: {}:{} takes "
                     "only database {}, and another first number puts that database there",
                     db, db, db));
@@ -121,7 +116,7 @@ std::expected<ImportOptions, Failure> import_options(const Invocation& call) {
   if (const std::string db = call.option("--db"); db.contains(':')) {
     auto parsed = Selection::parse_databases(db);
     if (!parsed) {
-      return std::unexpected(usage_failure("import: " + parsed.error()));
+      return std::unexpected(import_usage("import: " + parsed.error()));
     }
     databases = std::move(*parsed);
   }
@@ -132,14 +127,14 @@ std::expected<ImportOptions, Failure> import_options(const Invocation& call) {
   if (call.has("--rate")) {
     const auto rate = parse_count(call.option("--rate"));
     if (!rate || *rate == 0) {
-      return std::unexpected(usage_failure("import: --rate wants a number of keys a second"));
+      return std::unexpected(import_usage("import: --rate wants a number of keys a second"));
     }
     options.loader.keys_a_second = static_cast<std::uint64_t>(*rate);
   }
   if (call.has("--retry-for")) {
     const auto time = parse_duration(call.option("--retry-for"));
     if (!time) {
-      return std::unexpected(usage_failure("import: --retry-for wants a time such as 60s"));
+      return std::unexpected(import_usage("import: --retry-for wants a time such as 60s"));
     }
     options.loader.retry_for = *time;
   }
@@ -150,10 +145,10 @@ std::expected<migration::RedisServer, Failure> redis_server(const Invocation& ca
                                                             std::string_view option) {
   auto url = migration::parse_redis_url(call.option(option));
   if (!url) {
-    return std::unexpected(usage_failure(fmt::format("{}: {}", option, url.error())));
+    return std::unexpected(import_usage(fmt::format("{}: {}", option, url.error())));
   }
   if (call.has("--redis-cert") != call.has("--redis-key")) {
-    return std::unexpected(usage_failure("--redis-cert and --redis-key belong together"));
+    return std::unexpected(import_usage("--redis-cert and --redis-key belong together"));
   }
   return migration::RedisServer{.url = std::move(*url),
                                 .authority = call.option("--redis-ca"),

@@ -41,7 +41,7 @@ enum class ImportSource : std::uint8_t { server, followed, dump, commands, text 
 inline constexpr std::chrono::milliseconds redis_patience{60'000};  // for one reply of a Redis
 [[nodiscard]] std::int64_t unix_ms();
 
-[[nodiscard]] Failure usage_failure(std::string what);
+[[nodiscard]] Failure import_usage(std::string what);
 [[nodiscard]] Failure import_failure(std::string what, std::string advice = {});
 
 // Puts the parts of wanted keys into the loader.

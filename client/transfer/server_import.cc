@@ -89,13 +89,11 @@ std::optional<Failure> unfit_source(Session& session, RedisConnection& redis,
   // The run id of a node begins with its id, and the status has the ids of all members.
   const auto facts = migration::ask_facts(redis);
   const auto node = std::strtoull((facts ? facts->run_id : "").substr(0, 16).c_str(), nullptr, 16);
-  const auto status = session.client().call<std::string>({.code = CommandCode::status});
-  const auto view = status ? parse_status(*status) : std::unexpected(std::string());
+  const StatusView view = status_of_node(session);
   const auto is_source = [&](const MemberView& member) {
     return member.node == std::to_string(node);
   };
-  if (view &&
-      (view->node == std::to_string(node) || std::ranges::any_of(view->members, is_source))) {
+  if (view.node == std::to_string(node) || std::ranges::any_of(view.members, is_source)) {
     return import_failure(fmt::format("import: {} is a node of this cluster itself", address),
                           "name the port of the Redis, which is 6379 by default");
   }
@@ -114,9 +112,9 @@ int import_from_redis(Session& session, const Invocation& call) {
   if (server->url.db && !call.option("--db").contains(':')) {
     const std::uint32_t db = *server->url.db;
     if (!Selection().target(db)) {
-      return fail(globals, usage_failure(fmt::format("import: Redis clients have no database {} "
-                                                     "here; choose another one: --db {}:0",
-                                                     db, db)));
+      return fail(globals, import_usage(fmt::format("import: Redis clients have no database {} "
+                                                    "here; choose another one: --db {}:0",
+                                                    db, db)));
     }
     options->selection = Selection(call.option("--keys"), {{db, static_cast<std::uint8_t>(db)}});
   }
@@ -138,8 +136,8 @@ int import_from_redis(Session& session, const Invocation& call) {
   }
   if (call.has("--follow")) {
     if (call.has("--ignore-ttl") || call.has("--dry-run") || call.has("--journal")) {
-      return fail(globals, usage_failure("import: --ignore-ttl, --dry-run and --journal do not go "
-                                         "with --follow"));
+      return fail(globals, import_usage("import: --ignore-ttl, --dry-run and --journal do not go "
+                                        "with --follow"));
     }
     return follow_redis(session, call, *options, *server, *cluster);
   }

@@ -210,7 +210,7 @@ std::string problem_of_export(const Invocation& call) {
 int run_import(Session& session, const Invocation& call) {
   const Globals& globals = session.globals();
   if (call.args.empty() == !call.has("--from-redis")) {
-    return fail(globals, usage_failure("import: wants either a file or --from-redis ADDR"));
+    return fail(globals, import_usage("import: wants either a file or --from-redis ADDR"));
   }
   if (call.args.empty()) {
     const auto problem =
@@ -251,7 +251,7 @@ int run_import(Session& session, const Invocation& call) {
     return fail(globals, options.error());
   }
   if (auto decoded = source->decode(call.option("--encoding")); !decoded) {
-    return fail(globals, usage_failure("import: " + decoded.error()));
+    return fail(globals, import_usage("import: " + decoded.error()));
   }
   const TextForm form = form_of(source->peek(64u << 10));
   if (form != TextForm::exported || call.has("--key")) {
@@ -267,12 +267,7 @@ int run_export(Session& session, const Invocation& call) {
   const Globals& globals = session.globals();
   const std::string problem = problem_of_export(call);
   if (!problem.empty()) {
-    return fail(globals, {.exit = exit_usage,
-                          .code = "usage",
-                          .what = "export: " + problem,
-                          .where = {},
-                          .cause = {},
-                          .advice = "kvctl help export"});
+    return fail(globals, usage_failure("export: " + problem, "kvctl help export"));
   }
   if (call.has("--to-redis")) {
     return export_to_redis(session, call);

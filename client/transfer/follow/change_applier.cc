@@ -14,6 +14,7 @@ namespace starling::cli {
 namespace {
 
 using migration::ChangeKind;
+using migration::hash_of;
 using migration::KeyUse;
 
 constexpr std::size_t most_changes = 2000;  // of a batch
@@ -45,10 +46,6 @@ ChangeApplier::ChangeApplier(Session& session, const Selection& selection, Optio
       options_(std::move(options)),
       client_(patient_client(session, options_.retry_for)),
       libraries_(session, selection, options_.is_dry) {}
-
-std::uint64_t ChangeApplier::hash_of(std::uint8_t db, const std::string& key) {
-  return std::hash<std::string>()(key) + db * 0x9E3779B97F4A7C15u;
-}
 
 void ChangeApplier::know(migration::RedisPart& part) {
   const auto db = selection_.target(part.db);

@@ -147,7 +147,6 @@ class ChangeApplier {
   static constexpr std::size_t most_bytes = 1u << 20;  // of a batch
   static constexpr std::uint64_t unknown_value = std::numeric_limits<std::uint64_t>::max();
 
-  [[nodiscard]] static std::uint64_t hash_of(std::uint8_t db, const std::string& key);
   bool end_change();
   void add(std::vector<std::string> words, bool is_filtered);
   bool add_plain(std::vector<std::string> words, bool is_filtered);

@@ -31,7 +31,8 @@ bool ChangeApplier::empty_slots(const std::vector<std::string>& words, bool have
   }
   const bool spares_others = have_moved || options_.replaces;
   return empty(std::nullopt, [&](std::uint8_t db, const std::string& key) {
-    return slots[migration::slot_of(key)] && (!spares_others || known_.contains(hash_of(db, key)));
+    return slots[migration::slot_of(key)] &&
+           (!spares_others || known_.contains(migration::hash_of(db, key)));
   });
 }
 
@@ -70,7 +71,7 @@ bool ChangeApplier::empty(std::optional<std::uint32_t> db, const Choice& is_chos
 
 bool ChangeApplier::delete_own_keys(std::optional<std::uint32_t> db) {
   return empty(db, [this](std::uint8_t target, const std::string& key) {
-    return known_.contains(hash_of(target, key));
+    return known_.contains(migration::hash_of(target, key));
   });
 }
 
@@ -78,7 +79,8 @@ bool ChangeApplier::delete_missing_if(const std::function<bool()>& is_gone) {
   for (std::uint32_t one = 0; one <= last_source_database && !missing_.empty(); ++one) {
     const auto target = selection_.target(one);
     if (selection_.wants(one) && target && !delete_keys(*target, [&](const std::string& key) {
-          return missing_.contains(hash_of(*target, key)) && holds(one, key) && is_gone();
+          return missing_.contains(migration::hash_of(*target, key)) && holds(one, key) &&
+                 is_gone();
         })) {
       return false;
     }

@@ -11,6 +11,7 @@
 
 namespace starling::cli {
 
+using migration::hash_of;
 using migration::KeyUse;
 
 constexpr std::string_view expired_early =

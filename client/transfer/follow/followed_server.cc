@@ -27,7 +27,7 @@ namespace {
 std::optional<Failure> check_last_node(Session& session, const std::string& name) {
   const StatusView status = status_of_node(session);
   const bool is_away = std::ranges::any_of(status.members, [&](const MemberView& member) {
-    return member.name == name && !member.reachable() && member.state != "left";
+    return member.name == name && member.is_away();
   });
   if (!is_away) {
     return std::nullopt;

@@ -441,7 +441,7 @@ std::expected<LineImportOptions, Failure> line_import_options(const Invocation& 
   if (!count("--batch-lines", options.batch_lines) ||
       !count("--batch-bytes", options.batch_bytes)) {
     return std::unexpected(
-        usage_failure("import: --batch-lines and --batch-bytes want a number above 0"));
+        import_usage("import: --batch-lines and --batch-bytes want a number above 0"));
   }
   options.options_shape_keys = call.option("--db", "0") != "0";
   options.journal = call.option("--journal");

@@ -41,10 +41,10 @@ class Restore {
   std::int64_t run() {
     const std::int64_t ends = record_.expires_ms == 0 ? never_expires : local(record_.expires_ms);
     if (ends <= tx_.now_ms()) {
-      return restore_expired;
+      return wire::restore_expired;
     }
     if (!object_.is(type_)) {
-      return restore_other_type;
+      return wire::restore_other_type;
     }
     const std::int64_t restored = restore();
     if (writes_ && restored > 0 && !existed_ && ends != never_expires) {
@@ -166,7 +166,7 @@ class Restore {
     const bool follows = list.size() == record_.before && !last.empty() &&
                          element_mark(last.front().value) == items_.front();
     if (record_.before == 0 ? existed_ : !follows && (writes_ || existed_)) {
-      return has_only_earlier_parts() ? restore_cut_short : 0;
+      return has_only_earlier_parts() ? wire::restore_cut_short : 0;
     }
     if (writes_) {
       object_.create(type_);

@@ -231,8 +231,8 @@ TEST_CASE("a key of another type stays as it is, and a deadline stays the moment
     const auto record = decode_record(bytes);
     const std::string key(record->key);
     CAPTURE(key);
-    const std::int64_t expected = key == "set"    ? replica::restore_other_type
-                                  : key == "soon" ? replica::restore_expired
+    const std::int64_t expected = key == "set"    ? wire::restore_other_type
+                                  : key == "soon" ? wire::restore_expired
                                                   : 1;
     CHECK(group.number({CommandCode::restore, 0, key, {bytes}}) == expected);
   }
@@ -301,7 +301,7 @@ TEST_CASE("a list that was changed after an interrupted restore is said to be cu
     Object object(transaction, {0, "list"});
     REQUIRE(replica::List(object).pop(ListEnd::left, [](std::string_view) {}));
   });
-  CHECK(answer(interrupted, records[1]) == replica::restore_cut_short);
+  CHECK(answer(interrupted, records[1]) == wire::restore_cut_short);
   TestGroup whole(3);
   CHECK(restore(whole, records) == 1000);
   whole.run(command(CommandCode::list_push, "list", {"new"}));
