@@ -7,6 +7,7 @@ starling_library(starling_backup_files
     partial_file.cc
     pruning.cc
     reading.cc
+    removal_on_signal.cc
   DEPS starling_crdt lib::fmt lib::xxhash lib::zstd)
 
 # The commands of kvctl that make and read backups.

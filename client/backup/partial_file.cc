@@ -73,6 +73,7 @@ bool PartialFile::finish() {
   if (::fsync(file_) != 0 || ::rename(partial_name(path_).c_str(), path_.c_str()) != 0) {
     return false;
   }
+  removal_.reset();  // the partial name is free for others
   ::close(std::exchange(file_, -1));
   return sync_directory_of(path_);
 }

@@ -2,10 +2,13 @@
 #pragma once
 
 #include <expected>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <sys/types.h>
 #include <utility>
+
+#include "client/backup/removal_on_signal.h"
 
 namespace starling::backup {
 
@@ -14,13 +17,15 @@ inline constexpr std::string_view partial_ending = ".partial";
 // Removes the partial file of a process that was killed. A file that is being written stays.
 void remove_if_abandoned(const std::string& partial);
 
-// Without `finish` the destructor removes the file, and an earlier one of that name stays as it is.
+// Without `finish` the destructor or Ctrl-C removes the file. An earlier one of that name stays.
 class PartialFile {
  public:
   // The error is an `errno`; EEXIST if another process writes a file of this name.
   [[nodiscard]] static std::expected<PartialFile, int> create(std::string path, mode_t mode);
   PartialFile(PartialFile&& other) noexcept
-      : path_(std::move(other.path_)), file_(std::exchange(other.file_, -1)) {}
+      : path_(std::move(other.path_)),
+        file_(std::exchange(other.file_, -1)),
+        removal_(std::move(other.removal_)) {}
   PartialFile& operator=(PartialFile&&) = delete;
   PartialFile(const PartialFile&) = delete;
   PartialFile& operator=(const PartialFile&) = delete;
@@ -32,10 +37,14 @@ class PartialFile {
   [[nodiscard]] bool finish();
 
  private:
-  PartialFile(std::string path, int file) : path_(std::move(path)), file_(file) {}
+  PartialFile(std::string path, int file)
+      : path_(std::move(path)),
+        file_(file),
+        removal_(std::make_unique<RemovalOnSignal>(partial_name(path_))) {}
 
   std::string path_;
   int file_;  // locked while it is open
+  std::unique_ptr<RemovalOnSignal> removal_;
 };
 
 }  // namespace starling::backup

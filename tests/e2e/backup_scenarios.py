@@ -498,6 +498,21 @@ def scenario_node_goes_away(lab):
         check_contains(next_message(kvctl), "then goes on at another node of -n", "a restore to a killed node")
 
 
+def scenario_signals(lab):
+    """a backup that a signal ends leaves no partial file, and one under nohup goes on"""
+    a, directory = lab.node("a"), lab.path / "backups"
+    for first in range(0, 50_000, 1000):
+        ask_all(redis(a), ["MSET", *[part for i in range(first, first + 1000) for part in (f"k{i}", os.urandom(100))]])
+    directory.mkdir()
+    for handling, ending in (("--default", signal.SIGINT), ("--default", signal.SIGTERM), ("--ignore", signal.SIGHUP)):
+        command = ["env", f"{handling}-signal={ending.name}", BIN / "kvctl", "-n", a.doors["client"], "backup", directory / "x.backup", "--rate", "1"]
+        with subprocess.Popen(command, stdout=subprocess.DEVNULL) as kvctl:
+            eventually(lambda: any(file.stat().st_size for file in directory.iterdir()), "the backup has begun")
+            kvctl.send_signal(ending)
+            expected = (-ending, []) if handling == "--default" else (0, ["x.backup"])
+            check_equal((kvctl.wait(PATIENCE), os.listdir(directory)), expected, f"the end by {ending.name}")
+
+
 def scenario_old_node(lab):
     """a node of an older version makes kvctl say that it has to be upgraded"""
     a = lab.node("a")
