@@ -144,6 +144,14 @@ StreamEntry decode_stream_entry(std::string_view payload) {
   return entry;
 }
 
+std::size_t stream_value_bytes(std::string_view payload) {
+  std::size_t bytes = 0;
+  for (const std::string_view part : stream_fields(decode_stream_entry(payload).fields)) {
+    bytes += part.size();
+  }
+  return bytes;
+}
+
 std::vector<std::string_view> stream_fields(std::string_view fields) {
   constexpr std::size_t usual = 8;
   std::vector<std::string_view> parts;

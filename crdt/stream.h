@@ -66,6 +66,8 @@ struct StreamEntry {
 // Name, value, name, value, …; views into `fields`. Empty if the bytes are damaged, which only a
 // faulty peer causes.
 [[nodiscard]] std::vector<std::string_view> stream_fields(std::string_view fields);
+// The bytes of the names and values of an encoded entry. The limit for values applies to this sum.
+[[nodiscard]] std::size_t stream_value_bytes(std::string_view payload);
 
 // The entries under one ID, in the order of their dots. There are several only if nodes that were
 // cut off from each other were told the same ID. Entries with equal fields count as one.

@@ -78,11 +78,17 @@ bool Call::value_fits(std::size_t bytes) const {
   return false;
 }
 
+bool Call::element_fits(std::string_view element) const {
+  if (element.size() > max_element_bytes) {
+    reply.error("ERR an element or field has " + std::to_string(element.size()) +
+                " bytes; the limit is " + std::to_string(max_element_bytes));
+  }
+  return element.size() <= max_element_bytes;
+}
+
 bool Call::elements_fit(std::size_t first, std::size_t step) const {
   for (std::size_t i = first; i < args.size(); i += step) {
-    if (args[i].size() > max_element_bytes) {
-      reply.error("ERR an element or field has " + std::to_string(args[i].size()) +
-                  " bytes; the limit is " + std::to_string(max_element_bytes));
+    if (!element_fits(args[i])) {
       return false;
     }
   }

@@ -61,6 +61,7 @@ struct Call {
   // False if a value or an element is longer than this node allows. The error, which names the
   // limit, is answered then, and the command must not write anything.
   [[nodiscard]] bool value_fits(std::size_t bytes) const;
+  [[nodiscard]] bool element_fits(std::string_view element) const;
   [[nodiscard]] bool elements_fit(std::size_t first, std::size_t step = 1) const;
 };
 

@@ -129,6 +129,22 @@ TEST_CASE("bytes that are no dump are refused, whichever bit was changed") {
   CHECK(redis.ask(Words{"RESTORE", "k", "0", "junk"}) == "-ERR Bad data format");
 }
 
+TEST_CASE("RESTORE has the limits of the commands that write such a value") {
+  TestServer source;
+  resp::Options small = usual_options();
+  small.max_value_bytes = 2u << 20;
+  TestServer redis({}, small);
+  const std::string large(1'500'000, 'x');
+  for (const Words& write : {Words{"HSET", "h", "f", large}, Words{"RPUSH", "l", large}}) {
+    source.ask(write);
+    CHECK(redis.ask(Words{"RESTORE", write[1], "0", unquoted(source.ask("DUMP " + write[1]))}) ==
+          "OK");
+  }
+  resp::DumpWriter set(ObjectType::set);
+  set.add(large);
+  CHECK(redis.ask(Words{"RESTORE", "s", "0", set.finish()}).ends_with("the limit is 1048576"));
+}
+
 // The checksum only detects accidental damage. Forged dumps are refused if their content is
 // invalid.
 TEST_CASE("a dump that somebody made up is refused unless it could be one") {

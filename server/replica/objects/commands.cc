@@ -196,10 +196,11 @@ class Execution {
       const bool is_value = values || (command_.code == CommandCode::hash_set && i % 2 == 1);
       const std::uint64_t limit = is_value ? limits_.max_value_bytes : limits_.max_subkey_bytes;
       if (command_.args[i].size() > limit) {
-        return Error{ErrorCode::too_large,
-                     std::string(is_value ? "a value" : "a field or element") + " has " +
-                         std::to_string(command_.args[i].size()) + " bytes; the limit is " +
-                         std::to_string(limit) + (is_value ? " (--max-value)" : "")};
+        return is_value
+                   ? value_too_large(command_.args[i].size(), limits_)
+                   : Error{ErrorCode::too_large,
+                           "a field or element has " + std::to_string(command_.args[i].size()) +
+                               " bytes; the limit is " + std::to_string(limit)};
       }
     }
     return std::nullopt;
@@ -433,6 +434,9 @@ class Execution {
     const std::vector<std::string_view> fields(command_.args.begin() + 1, command_.args.end());
     Stream stream(object_);
     const std::string entry = encode_stream_entry(stream.state().added + 1, fields);
+    if (const std::size_t bytes = stream_value_bytes(entry); bytes > limits_.max_value_bytes) {
+      return value_too_large(bytes, limits_);
+    }
     stream.put(*id, decode_stream_entry(entry));
     return Ok{};
   }
@@ -444,6 +448,11 @@ class Execution {
 };
 
 }  // namespace
+
+Error value_too_large(std::size_t bytes, const CommandLimits& limits) {
+  return {ErrorCode::too_large, "a value has " + std::to_string(bytes) + " bytes; the limit is " +
+                                    std::to_string(limits.max_value_bytes) + " (--max-value)"};
+}
 
 Error client_error(const StoreError& error) {
   return {error.code == StoreError::Code::refused ? ErrorCode::refused : ErrorCode::storage,

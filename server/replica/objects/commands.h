@@ -30,6 +30,7 @@ struct CommandLimits {
   std::size_t max_subkey_bytes = 1u << 20;
   RedisCommands* redis = nullptr;  // without it such commands are refused
 };
+[[nodiscard]] wire::Error value_too_large(std::size_t bytes, const CommandLimits& limits);
 
 // The answer to a client whose command has met this error.
 [[nodiscard]] wire::Error client_error(const StoreError& error);

@@ -327,11 +327,12 @@ wire::Result restore_record(Object& object, const wire::Command& command,
                        "this is no record of a backup that this node can read; a newer version "
                        "may have written it"};
   }
-  for (const std::string_view item : record->items) {
-    if (item.size() > limits.max_value_bytes) {
-      return wire::Error{wire::ErrorCode::too_large,
-                         "a value has " + std::to_string(item.size()) + " bytes; the limit is " +
-                             std::to_string(limits.max_value_bytes) + " (--max-value)"};
+  for (std::size_t i = 0; i < record->items.size(); ++i) {
+    const std::string_view item = record->items[i];
+    const bool is_entry = record->kind == RecordKind::stream && i % 2 == 1;
+    const std::size_t bytes = is_entry ? stream_value_bytes(item) : item.size();
+    if (bytes > limits.max_value_bytes) {
+      return value_too_large(bytes, limits);
     }
   }
   return Restore(object, *record, command.number == 1).run();

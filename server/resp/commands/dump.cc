@@ -197,9 +197,34 @@ void write_dumped(Object& target, const Dumped& dumped) {
   }
 }
 
-bool names_fit(const DumpedGroup& group) {
-  const auto fits = [](const std::string& name) { return name.size() <= max_element_bytes; };
-  return fits(group.name) && std::ranges::all_of(group.consumers, fits);
+// A payload may be compressed, so its own size says little.
+bool part_fits(const Call& call, const Dumped& dumped, std::size_t i) {
+  const std::string_view part = dumped.parts[i];
+  switch (dumped.type) {
+    case ObjectType::set:
+    case ObjectType::sorted_set:
+      return call.element_fits(part);
+    case ObjectType::hash:
+      return i % (dumped.has_deadlines ? 3 : 2) == 0 ? call.element_fits(part)
+                                                     : call.value_fits(part.size());
+    case ObjectType::stream:
+      return i < 2 || i % 2 == 0 || call.value_fits(stream_value_bytes(part));
+    default:
+      return call.value_fits(part.size());
+  }
+}
+
+// Has the limits of the commands that write such a value, and answers their errors.
+bool fits(const Call& call, const Dumped& dumped) {
+  for (std::size_t i = 0; i < dumped.parts.size(); ++i) {
+    if (!part_fits(call, dumped, i)) {
+      return false;
+    }
+  }
+  const auto name_fits = [&](const std::string& name) { return call.element_fits(name); };
+  return std::ranges::all_of(dumped.groups, [&](const DumpedGroup& group) {
+    return name_fits(group.name) && std::ranges::all_of(group.consumers, name_fits);
+  });
 }
 
 // Call it when the entries of the stream are written.
@@ -243,13 +268,11 @@ void restore(Call& call) {
     return;
   }
   const auto dumped = read_dump(call[3]);
-  const bool fits = dumped && std::ranges::all_of(dumped->parts, [&](std::string_view part) {
-                      return part.size() <= max_element_bytes ||
-                             dumped->type == ObjectType::string ||
-                             dumped->type == ObjectType::stream;
-                    });
-  if (!fits || !std::ranges::all_of(dumped->groups, names_fit)) {
+  if (!dumped) {
     refuse_dump(call);
+    return;
+  }
+  if (!fits(call, *dumped)) {
     return;
   }
   const std::int64_t deadline =
