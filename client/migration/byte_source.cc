@@ -3,8 +3,12 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <cstdlib>
 #include <cstring>
+#include <fcntl.h>
+#include <filesystem>
 #include <sys/stat.h>
+#include <unistd.h>
 #include <utility>
 
 #include <iconv.h>
@@ -17,6 +21,24 @@ namespace starling::migration {
 namespace {
 
 constexpr std::size_t step = 256u << 10;
+
+// `pzstd` begins with a frame that a reader skips.
+bool is_zstd(std::string_view bytes) {
+  return bytes.starts_with("\x28\xB5\x2F\xFD") ||
+         (bytes.size() > 3 && (bytes[0] & 0xF0) == 0x50 && bytes.substr(1, 3) == "\x2A\x4D\x18");
+}
+
+// Unlike std::tmpfile, it heeds TMPDIR: a dump may be larger than /tmp.
+std::FILE* temporary_file() {
+  std::error_code error;
+  std::string path = std::filesystem::temp_directory_path(error) / "kvctl-XXXXXX";
+  const int file = error ? -1 : ::mkostemp(path.data(), O_CLOEXEC);
+  if (file < 0) {
+    return std::tmpfile();
+  }
+  (void)::unlink(path.c_str());
+  return ::fdopen(file, "w+b");
+}
 
 }  // namespace
 
@@ -66,7 +88,10 @@ class ByteSource::Gzip : public Unpacker {
 
 class ByteSource::Zstd : public Unpacker {
  public:
-  Zstd() : stream_(ZSTD_createDStream()) {}
+  Zstd() : stream_(ZSTD_createDStream()) {
+    constexpr int largest_window = 31;  // as `zstd --long=31` writes it
+    (void)ZSTD_DCtx_setParameter(stream_.get(), ZSTD_d_windowLogMax, largest_window);
+  }
 
   bool unpack(std::string_view& packed, std::string& out) override {
     const std::size_t before = out.size();
@@ -115,12 +140,14 @@ class ByteSource::Decoder {
       char* to = text.data();
       std::size_t room = text.size();
       const std::size_t result = iconv(handle_, &from, &left, &to, &room);
+      const int error = result == static_cast<std::size_t>(-1) ? errno : 0;
       out.append(text.data(), text.size() - room);
-      if (result == static_cast<std::size_t>(-1) && errno != E2BIG) {
-        if (errno == EINVAL && !at_end) {
+      line_ += std::count(text.data(), to, '\n');
+      if (error != 0 && error != E2BIG) {
+        if (error == EINVAL && !at_end) {
           break;  // the rest of a character is still to come
         }
-        problem = "the text is not " + name_;
+        problem = "the text is not " + name_ + " in line " + std::to_string(line_);
       }
     }
     bytes_.erase(0, bytes_.size() - left);
@@ -131,6 +158,7 @@ class ByteSource::Decoder {
   std::string name_;
   iconv_t handle_;
   std::string bytes_;
+  std::ptrdiff_t line_ = 1;
 };
 
 ByteSource::ByteSource(File file) : file_(std::move(file)) {}
@@ -150,7 +178,7 @@ std::expected<ByteSource, std::string> ByteSource::open(const std::string& path)
   if (S_ISREG(info.st_mode)) {
     source.size_ = static_cast<std::uint64_t>(info.st_size);
   } else {
-    source.copy_.reset(std::tmpfile());  // without one, `rewind` fails
+    source.copy_.reset(temporary_file());  // without one, `rewind` fails
   }
   return source;
 }
@@ -175,7 +203,7 @@ void ByteSource::choose_unpacker() {
   packed_.resize(read_packed(packed_.data(), packed_.size()));
   if (packed_.starts_with("\x1F\x8B")) {
     unpacker_ = std::make_unique<Gzip>();
-  } else if (packed_.starts_with("\x28\xB5\x2F\xFD")) {
+  } else if (is_zstd(packed_)) {
     unpacker_ = std::make_unique<Zstd>();
   }
 }
@@ -243,6 +271,7 @@ std::expected<void, std::string> ByteSource::decode(const std::string& encoding)
   std::size_t mark = 0;
   if (first.starts_with(utf8_mark)) {
     mark = utf8_mark.size();
+    name.clear();
   } else if (is_utf16(first)) {
     mark = 2;
     name = first.starts_with("\xFF") ? "UTF-16LE" : "UTF-16BE";

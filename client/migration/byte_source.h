@@ -32,7 +32,7 @@ class ByteSource {
   // The next bytes, which stay to be read: fewer than `size` only at the end. At most 64 KiB.
   [[nodiscard]] std::string_view peek(std::size_t size);
   // Turns the text into UTF-8 from here on. `encoding` is a name as iconv knows it, such as
-  // "windows-1252". Without one, a byte order mark or zero bytes tell UTF-16, and all else stays.
+  // "windows-1252". A byte order mark overrides it. Without both, zero bytes tell UTF-16.
   [[nodiscard]] std::expected<void, std::string> decode(const std::string& encoding = {});
   // Reads from the beginning again, as bytes. Input that comes through a pipe is kept in a
   // temporary file.

@@ -41,10 +41,9 @@ class DumpReader {
     if (auto wrong = header(); !wrong.empty()) {
       return std::unexpected(std::move(wrong));
     }
-    rdb::ValueReader values(in_, rdb::origin_of(summary_.version), options_.now_ms, take_,
-                            [this](const std::string& kind, const std::string& key) {
-                              summary_.left_out.note(kind, key);
-                            });
+    rdb::ValueReader values(
+        in_, rdb::origin_of(summary_.version), options_.now_ms, take_,
+        [this](const std::string& kind, const std::string& key) { leave_out(kind, key); });
     while (in_.good() && !ended_ && !values.enough()) {
       item(values);
     }
@@ -140,7 +139,7 @@ class DumpReader {
       ++summary_.expired;
     } else if (has_incomplete_slots_ && incomplete_slots_[slot_of(part_.key)]) {
       wanted = false;
-      summary_.left_out.note(
+      leave_out(
           "key of a slot that was on its way to this server; the dump of the old master has it",
           part_.key);
     }
@@ -149,6 +148,12 @@ class DumpReader {
     part_.expires_at_ms.reset();
     constexpr std::uint8_t hashes[] = {4, 9, 13, 16};
     is_hash_ = std::ranges::find(hashes, type) != std::end(hashes);
+  }
+
+  void leave_out(const std::string& what, const std::string& key) {
+    if (!options_.is_wanted || options_.is_wanted(part_.db, part_.key)) {
+      summary_.left_out.note(what, key);
+    }
   }
 
   void lengths(std::size_t count) {
@@ -183,7 +188,7 @@ class DumpReader {
                      .first = false,
                      .commands = {{"HPEXPIREAT", part_.key, value, "FIELDS", "1", element_}}});
       } else {
-        summary_.left_out.note("deadline of an element of a set (the element stays)", part_.key);
+        leave_out("deadline of an element of a set (the element stays)", part_.key);
       }
     }
   }

@@ -36,6 +36,8 @@ struct RdbOptions {
   // Called before the first key if slots were on their way to the server. The file has only some
   // of their keys, perhaps with old values. If it is empty, these keys are left out and named.
   std::function<void(const SlotImportEvent& import)> importing{};
+  // Only keys for which it is true are named as left out. Empty: all.
+  std::function<bool(std::uint32_t db, const std::string& key)> is_wanted{};
 };
 
 // Reads versions 1 to 14 of Redis (2.4 to 8.8) and version 80 of Valkey (9). Valkey 7 and 8 and

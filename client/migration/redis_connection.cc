@@ -146,11 +146,15 @@ std::expected<void, std::string> RedisConnection::greet(const RedisServer& serve
   }
   auto logged_in = log_in(url);
   const bool has_ended = !error_.empty() && error_ != no_answer;
-  if (!logged_in && channel_ && has_ended && server.certificate.empty()) {
+  if (!logged_in && channel_ && has_ended) {
     // Since TLS 1.3 a server refuses the client only after the handshake.
-    return std::unexpected(std::string(wrong_tls) + error_ +
-                           "; the server may want a certificate of the client: name one with "
-                           "--redis-cert and --redis-key");
+    return std::unexpected(
+        server.certificate.empty()
+            ? std::string(wrong_tls) + error_ +
+                  "; the server may want a certificate of the client: name one with "
+                  "--redis-cert and --redis-key"
+            : logged_in.error() + "; the server may not trust the authority of " +
+                  server.certificate);
   }
   return logged_in;
 }

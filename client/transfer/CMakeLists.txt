@@ -3,6 +3,7 @@
 #   follow/  the stream of changes of a Redis, which an append-only file has, too
 target_sources(starling_cli PRIVATE
   aof_import.cc
+  aof_manifest.cc
   dump_import.cc
   export_file.cc
   export_pages.cc

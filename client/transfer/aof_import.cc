@@ -4,18 +4,16 @@
 #include <chrono>
 #include <expected>
 #include <filesystem>
-#include <fstream>
-#include <map>
 #include <utility>
 #include <vector>
 
 #include <fmt/format.h>
 
-#include "client/cli/input.h"
 #include "client/cli/output.h"
 #include "client/cli/terminal.h"
 #include "client/migration/command_parser.h"
 #include "client/migration/rdb_reader.h"
+#include "client/transfer/aof_manifest.h"
 #include "client/transfer/follow/change_applier.h"
 #include "client/transfer/follow/follow_notes.h"
 #include "client/transfer/import_options.h"
@@ -27,52 +25,6 @@ namespace {
 namespace fs = std::filesystem;
 using migration::ByteSource;
 using migration::RedisPart;
-
-constexpr std::string_view end_of_manifest = ".manifest";
-
-// The manifest in a folder, or the path itself. Empty if there is none.
-fs::path manifest_of(const fs::path& path) {
-  std::error_code error;
-  if (!fs::is_directory(path, error)) {
-    return path.extension() == end_of_manifest ? path : fs::path();
-  }
-  for (const auto& entry : fs::directory_iterator(path, error)) {
-    if (entry.path().extension() == end_of_manifest) {
-      return entry.path();
-    }
-  }
-  return {};
-}
-
-// A line is: file appendonly.aof.2.incr.aof seq 2 type i
-// The base (b) comes first, then the changes (i) by their numbers. History (h) is of no use.
-std::expected<std::vector<fs::path>, std::string> files_of(const fs::path& manifest) {
-  std::map<std::pair<bool, std::int64_t>, fs::path> files;
-  std::ifstream lines(manifest);
-  for (std::string line; std::getline(lines, line);) {
-    const auto words = split_words(line);
-    std::map<std::string, std::string> facts;
-    for (std::size_t i = 0; words && i + 1 < words->size(); i += 2) {
-      facts[(*words)[i]] = (*words)[i + 1];
-    }
-    const auto number = parse_count(facts["seq"]);
-    if (words && words->empty()) {
-      continue;
-    }
-    if (!number || facts["file"].empty()) {
-      return std::unexpected(fmt::format("the line '{}' is not that of a manifest", line));
-    }
-    if (facts["type"] != "h") {
-      files[{facts["type"] != "b", *number}] = manifest.parent_path() / facts["file"];
-    }
-  }
-  std::vector<fs::path> in_order;
-  for (auto& [place, file] : files) {
-    in_order.push_back(std::move(file));
-  }
-  return in_order.empty() ? std::unexpected("it names no file")
-                          : std::expected<std::vector<fs::path>, std::string>(std::move(in_order));
-}
 
 // The deadlines of an append-only file are among its commands.
 std::expected<ImportOptions, Failure> append_only_options(const Invocation& call) {
@@ -92,10 +44,12 @@ class AofImport {
                  {.retry_for = options.loader.retry_for,
                   .is_strict = options.loader.is_strict,
                   .is_dry = options.loader.is_dry,
-                  .replaces = true}) {}
+                  .replaces = true}),
+        pace_(options.loader.keys_a_second) {}
 
-  // A dump at the beginning, if there is one, and then commands.
-  std::optional<Failure> load(const std::string& path, ByteSource& source) {
+  // A dump at the beginning, if there is one, and then commands. A crash of the server cuts off
+  // only its last file.
+  std::optional<Failure> load(const std::string& path, ByteSource& source, bool is_last = true) {
     Progress progress(source.size());
     const auto wrong = [&](const std::string& what) {
       return import_failure(fmt::format("import: {}: {}", path, what),
@@ -110,7 +64,8 @@ class AofImport {
           // Later commands may extend a deadline, and complete the slots of an import.
           {.now_ms = 0,
            .may_continue = true,
-           .importing = [](const migration::SlotImportEvent&) {}},
+           .importing = [](const migration::SlotImportEvent&) {},
+           .is_wanted = options_.selection.filter()},
           [&](RedisPart part) {
             progress.show(source.position(), loader_.keys());
             applier_.know(part);
@@ -126,7 +81,7 @@ class AofImport {
       applier_.libraries().load(dump->libraries);
       parser.feed(dump->unread);
     }
-    const auto damage = load_commands(source, parser, progress);
+    const auto damage = load_commands(source, parser, progress, is_last);
     if (applier_.failure() || !applier_.flush(true)) {
       return applier_.failure();
     }
@@ -142,7 +97,7 @@ class AofImport {
     if (*expired > 0) {
       left_out_.note(expired_key, "", *expired);
     }
-    const std::uint64_t keys = loader_.keys() - loader_.refused_keys() + applier_.new_keys();
+    const std::uint64_t named = loader_.keys() - loader_.refused_keys() + applier_.new_keys();
     left_out_.add(intake_.left_out());
     left_out_.add(loader_.left_out());
     left_out_.add(applier_.left_out());
@@ -151,14 +106,14 @@ class AofImport {
     }
     return report(globals, options_,
                   {.done = options_.loader.is_dry ? "would import" : "imported",
-                   .keys = keys - std::min(keys, *expired),
+                   .keys = applier_.count_own_keys().value_or(named - std::min(named, *expired)),
                    .left_out = left_out_});
   }
 
  private:
   // Returns the damage that ends the file too early. Also ends if the applier has failed.
   std::optional<std::string> load_commands(ByteSource& source, migration::CommandParser& parser,
-                                           Progress& progress) {
+                                           Progress& progress, bool may_be_cut) {
     std::vector<migration::Words> transaction;  // it counts only with its EXEC
     std::vector<char> buffer(256u << 10);
     std::size_t got = 0;
@@ -179,6 +134,9 @@ class AofImport {
     if (!source.error().empty()) {
       return source.error();
     }
+    if (!may_be_cut && (!transaction.empty() || parser.is_inside())) {
+      return "it ends in the middle of a command or a transaction, and is not the last file";
+    }
     if (!transaction.empty()) {
       left_out_.note("last transaction of a file, which has no EXEC", "");
     } else if (parser.is_inside()) {
@@ -189,6 +147,7 @@ class AofImport {
 
   bool take(migration::Words words, std::vector<migration::Words>& transaction) {
     const migration::ChangeKind kind = migration::kind_of_change(words);
+    pace_.wait(loader_.keys() + applier_.changes());
     if (transaction.empty() && kind != migration::ChangeKind::begin) {
       return applier_.take(std::move(words), ++changes_);
     }
@@ -205,6 +164,7 @@ class AofImport {
   KeyLoader loader_;
   Intake intake_;
   ChangeApplier applier_;
+  Pace pace_;
   std::uint64_t changes_ = 0;
   migration::LeftOut left_out_;
 };
@@ -216,8 +176,6 @@ bool is_append_only_file(std::string_view first_bytes) {
          ((first_bytes[0] == '*' && first_bytes[1] >= '1' && first_bytes[1] <= '9') ||
           first_bytes.starts_with("#TS:"));
 }
-
-bool is_append_only_folder(const std::string& path) { return !manifest_of(path).empty(); }
 
 int import_append_only_file(Session& session, const Invocation& call, const std::string& path,
                             ByteSource source) {
@@ -238,7 +196,7 @@ int import_append_only_folder(Session& session, const Invocation& call, const st
   if (!options) {
     return fail(globals, options.error());
   }
-  const auto files = files_of(manifest_of(path));
+  const auto files = append_only_files(path);
   if (!files) {
     return fail(globals, import_failure(fmt::format("import: {}: {}", path, files.error())));
   }
@@ -255,7 +213,7 @@ int import_append_only_folder(Session& session, const Invocation& call, const st
   AofImport import(session, *options);
   std::optional<Failure> failure = restart_follow(session, *options, std::nullopt);
   for (std::size_t i = 0; i < sources.size() && !failure; ++i) {
-    failure = import.load((*files)[i], sources[i]);
+    failure = import.load((*files)[i], sources[i], i + 1 == sources.size());
   }
   return import.finish(globals, failure);
 }

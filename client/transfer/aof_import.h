@@ -11,8 +11,6 @@ namespace starling::cli {
 
 // True if a file that begins with these bytes, and is no dump, holds commands.
 [[nodiscard]] bool is_append_only_file(std::string_view first_bytes);
-// True for the folder that Redis 7 keeps its files in, and for the manifest in it.
-[[nodiscard]] bool is_append_only_folder(const std::string& path);
 
 // Both return the exit code. A key replaces what the node has under its name.
 int import_append_only_file(Session& session, const Invocation& call, const std::string& path,

@@ -22,11 +22,11 @@ using migration::LeftOut;
 using migration::RedisPart;
 
 std::expected<migration::RdbSummary, std::string> read_dump(migration::ByteSource& source,
-                                                            std::int64_t now_ms,
+                                                            const Selection& selection,
                                                             const migration::TakePart& take) {
   auto summary =
       migration::read_rdb([&](char* to, std::size_t size) { return source.read(to, size); },
-                          {.now_ms = now_ms, .may_continue = true}, take);
+                          {.may_continue = true, .is_wanted = selection.filter()}, take);
   return source.error().empty() ? std::move(summary) : std::unexpected(source.error());
 }
 
@@ -45,7 +45,7 @@ int import_dump_of_redis(Session& session, const Invocation& call, const std::st
   if (!options) {
     return fail(globals, options.error());
   }
-  const auto checked = read_dump(source, 0, [](const RedisPart&) { return true; });
+  const auto checked = read_dump(source, options->selection, [](const RedisPart&) { return true; });
   if (checked && is_append_only_file(checked->unread) && source.rewind()) {
     return import_append_only_file(session, call, path, std::move(source));
   }
@@ -80,7 +80,7 @@ int import_dump_of_redis(Session& session, const Invocation& call, const std::st
   std::uint64_t keys = 0;  // expired ones count, too, so that a later run counts the same
   std::uint64_t expired = 0;
   const std::int64_t now_ms = unix_ms();
-  const auto loaded = read_dump(source, 0, [&](RedisPart part) {
+  const auto loaded = read_dump(source, options->selection, [&](RedisPart part) {
     progress.show(source.position(), loader.keys());
     constexpr std::uint64_t keys_a_note = 10'000;
     if (part.first && keys++ % keys_a_note == 0) {

@@ -150,6 +150,11 @@ std::expected<migration::RedisServer, Failure> redis_server(const Invocation& ca
   if (call.has("--redis-cert") != call.has("--redis-key")) {
     return std::unexpected(import_usage("--redis-cert and --redis-key belong together"));
   }
+  if (!url->has_tls && (call.has("--redis-ca") || call.has("--redis-cert"))) {
+    return std::unexpected(import_usage(
+        fmt::format("{}: --redis-ca and --redis-cert are for TLS; write rediss://{} for it", option,
+                    url->address())));
+  }
   return migration::RedisServer{.url = std::move(*url),
                                 .authority = call.option("--redis-ca"),
                                 .certificate = call.option("--redis-cert"),
@@ -172,6 +177,14 @@ bool Intake::take(migration::RedisPart part) {
   }
   part.db = *target;
   return loader_.add(std::move(part));
+}
+
+std::string json_of(const migration::LeftOut& left_out) {
+  std::string kinds;
+  for (const auto& [what, kind] : left_out.kinds()) {
+    kinds += fmt::format("{}{}:{}", kinds.empty() ? "" : ",", json_bytes(what), kind.count);
+  }
+  return R"("left_out":{)" + kinds + "}";
 }
 
 void print_left_out(const migration::LeftOut& left_out) {
@@ -205,13 +218,10 @@ int report(const Globals& globals, const ImportOptions& options, const Summary& 
 
 int report(const Globals& globals, const Summary& summary) {
   if (globals.json) {
-    std::string kinds;
-    for (const auto& [what, kind] : summary.left_out.kinds()) {
-      kinds += fmt::format("{}{}:{}", kinds.empty() ? "" : ",", json_bytes(what), kind.count);
-    }
     const std::string there =
         summary.keys_there ? fmt::format(R"("source_keys":{},)", *summary.keys_there) : "";
-    print_line(fmt::format(R"({{"keys":{},{}"left_out":{{{}}}}})", summary.keys, there, kinds));
+    print_line(
+        fmt::format(R"({{"keys":{},{}{}}})", summary.keys, there, json_of(summary.left_out)));
     return exit_ok;
   }
   fmt::print(stderr, "{} {} keys{}\n", summary.done, summary.keys,

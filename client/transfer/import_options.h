@@ -75,6 +75,7 @@ inline constexpr const char* expired_key = "key whose time is over";  // is no l
 inline constexpr const char* refused_earlier =
     "refusal in an earlier run, perhaps of a key that this run counts, too; an import without "
     "--journal names all";
-void print_left_out(const migration::LeftOut& left_out);  // a line for each reason
+void print_left_out(const migration::LeftOut& left_out);                // a line for each reason
+[[nodiscard]] std::string json_of(const migration::LeftOut& left_out);  // "left_out":{"reason":2}
 
 }  // namespace starling::cli

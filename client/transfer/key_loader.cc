@@ -10,6 +10,7 @@
 #include <fmt/format.h>
 
 #include "client/cli/terminal.h"
+#include "client/migration/change.h"
 #include "client/transfer/import_options.h"
 
 namespace starling::cli {
@@ -42,10 +43,6 @@ CommandCode code_for(RedisType type) {
       break;
   }
   return CommandCode::zset_add;
-}
-
-std::uint64_t name_hash(std::uint8_t db, std::string_view key) {
-  return std::hash<std::string_view>()(key) + db * 0x9E3779B97F4A7C15u;
 }
 
 // A command of Redis has its key among its words. All commands of a batch that have no key of their
@@ -134,6 +131,16 @@ bool has_answer(const Command& command, const Value& value, std::string_view nam
          *text == answer;
 }
 
+void note_usual_limits(const std::string& key, std::span<const std::string> items,
+                       migration::LeftOut& left_out) {
+  if (key.size() > longest_key) {
+    left_out.note("key of more than 64 KiB", key.substr(0, 40) + "…");
+  }
+  if (std::ranges::any_of(items, [](const auto& item) { return item.size() > longest_value; })) {
+    left_out.note("value of more than 8 MiB, unless the node has a larger --max-value", key);
+  }
+}
+
 KeyLoader::KeyLoader(Session& session, const Options& options)
     : session_(session),
       options_(options),
@@ -143,7 +150,7 @@ KeyLoader::KeyLoader(Session& session, const Options& options)
 bool KeyLoader::add(RedisPart part) {
   keys_ += part.first ? 1 : 0;
   if (options_.is_dry) {
-    note_limits(part);
+    note_usual_limits(part.key, part.items, left_out_);
     return true;
   }
   const auto db = static_cast<std::uint8_t>(part.db);
@@ -152,7 +159,7 @@ bool KeyLoader::add(RedisPart part) {
   }
   batch_.bytes += part.key.size() + 32 + 100 * part.commands.size();
   batch_.words += 1 + part.items.size() + part.commands.size();
-  batch_.names.push_back(name_hash(db, part.key));
+  batch_.names.push_back(migration::hash_of(db, part.key));
   add_commands(std::move(part), db);
   if (batch_.words >= batch_words || batch_.bytes >= batch_bytes) {
     send();
@@ -209,16 +216,6 @@ void KeyLoader::add_commands(RedisPart part, std::uint8_t db) {
          .db = db,
          .key = {},
          .args = {"PEXPIREAT", part.key, std::to_string(*part.expires_at_ms)}});
-  }
-}
-
-void KeyLoader::note_limits(const RedisPart& part) {
-  if (part.key.size() > longest_key) {
-    left_out_.note("key of more than 64 KiB", part.key.substr(0, 40) + "…");
-  }
-  if (std::ranges::any_of(part.items,
-                          [](const auto& item) { return item.size() > longest_value; })) {
-    left_out_.note("value of more than 8 MiB, unless the node has a larger --max-value", part.key);
   }
 }
 
@@ -313,8 +310,9 @@ void KeyLoader::load_apart(std::vector<Command> commands) {
     const auto end = std::find_if(next, commands.end(), [&](const Command& command) {
       return command.db != next->db || key_of(command) != key;
     });
-    if (!load_key({std::move_iterator(next), std::move_iterator(end)}) && !failure_) {
-      ++refused_keys_;
+    const std::uint64_t name = migration::hash_of(next->db, key);
+    if (!load_key({std::move_iterator(next), std::move_iterator(end)}) && !failure_ &&
+        refused_.insert(name).second) {  // a large key comes in several batches
       left_out_.note("refused by the node: " + reason_, key.substr(0, 200));
     }
     next = end;

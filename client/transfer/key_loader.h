@@ -8,8 +8,10 @@
 #include <functional>
 #include <future>
 #include <optional>
+#include <span>
 #include <string>
 #include <unordered_map>
+#include <unordered_set>
 #include <vector>
 
 #include <starling/client.h>
@@ -39,6 +41,10 @@ void add_advice(Failure& failure, const Error& error, std::string_view next_run)
 [[nodiscard]] bool has_answer(const Command& command, const Value& value, std::string_view name,
                               std::string_view answer);
 
+// For a dry run: names a key or a value that a node with the usual limits would refuse.
+void note_usual_limits(const std::string& key, std::span<const std::string> items,
+                       migration::LeftOut& left_out);
+
 // The loader sends atomic batches, several at a time. Each batch has an operation id, so that a
 // retry is applied once. Loading is idempotent: a second load of the same keys changes nothing. If
 // the node refuses a batch because of its data, the loader sends its keys one by one, and leaves
@@ -63,7 +69,7 @@ class KeyLoader {
   [[nodiscard]] std::optional<Failure> finish();
 
   [[nodiscard]] std::uint64_t keys() const { return keys_; }  // keys added, perhaps in part
-  [[nodiscard]] std::uint64_t refused_keys() const { return refused_keys_; }
+  [[nodiscard]] std::uint64_t refused_keys() const { return refused_.size(); }
   [[nodiscard]] const migration::LeftOut& left_out() const { return left_out_; }
 
  private:
@@ -80,7 +86,6 @@ class KeyLoader {
   };
 
   void add_commands(migration::RedisPart part, std::uint8_t db);
-  void note_limits(const migration::RedisPart& part);
   void note_replies(const std::vector<Command>& commands, const Reply& reply);
   void send();
   void settle();
@@ -95,7 +100,7 @@ class KeyLoader {
   Options options_;
   Client client_;
   std::uint64_t keys_ = 0;
-  std::uint64_t refused_keys_ = 0;
+  std::unordered_set<std::uint64_t> refused_;  // hashes of keys
   migration::LeftOut left_out_;
   std::string reason_;               // why the node refused the last request
   std::uint64_t refused_items_ = 0;  // of the key that is loaded apart

@@ -30,6 +30,10 @@ class Selection {
     return databases_.empty() || databases_.contains(db);
   }
   [[nodiscard]] bool wants(std::uint32_t db, const std::string& key) const;
+  // `wants` as a function, which refers to this selection.
+  [[nodiscard]] auto filter() const {
+    return [this](std::uint32_t db, const std::string& key) { return wants(db, key); };
+  }
   // nullopt: Redis clients of a node do not reach this database.
   [[nodiscard]] std::optional<std::uint8_t> target(std::uint32_t db) const;
   // True if two imports may write the same key of the node.

@@ -17,6 +17,7 @@
 #include "client/cli/terminal.h"
 #include "client/migration/byte_source.h"
 #include "client/transfer/aof_import.h"
+#include "client/transfer/aof_manifest.h"
 #include "client/transfer/dump_import.h"
 #include "client/transfer/export_file.h"
 #include "client/transfer/export_pages.h"
@@ -77,7 +78,7 @@ TextForm form_of(std::string_view text) {
   if (!text.starts_with('{')) {
     return text.empty() ? TextForm::exported : TextForm::table;
   }
-  const auto names = names_of_first_record(text.substr(0, text.find('\n')));
+  const auto names = first_record(text.substr(0, text.find('\n'))).names;
   const auto has = [&](const char* name) { return std::ranges::find(names, name) != names.end(); };
   const int marks = (has("key") ? 1 : 0) + (has("type") ? 1 : 0);
   const bool is_export = marks == 2 || (marks == 1 && (has("value") || has_several_values(text)));
@@ -88,27 +89,34 @@ TextForm form_of(std::string_view text) {
 int import_foreign_text(Session& session, const Invocation& call, migration::ByteSource& source,
                         TextForm form, LineImportOptions options) {
   const Globals& globals = session.globals();
+  if (!options.common.selection.wants(globals.db)) {
+    return fail(
+        globals,
+        import_usage(
+            "import: a table or JSON has no databases, so --db wants one number, such as --db 3"));
+  }
   std::optional<RecordShape> shape;
   if (call.has("--key")) {
     shape.emplace(call.option("--key"), call.option("--value"), globals.db);
   }
   TableRecords table(source);
   JsonRecords json(source);
-  std::vector<std::string> names;
+  FirstRecord first;
   if (form == TextForm::table) {
     auto header = table.header();
     if (!header) {
       return fail(globals, import_failure("import: " + header.error(), "mend the first row"));
     }
-    names = std::move(*header);
+    first = {.names = std::move(*header), .is_whole = true};
   } else {
-    names = names_of_first_record(source.peek(64u << 10));
+    first = first_record(source.peek(64u << 10));
   }
+  const std::vector<std::string>& names = first.names;
   const bool is_table = form == TextForm::table;
   const bool has_records =
       is_table || source.peek(1) == "[" || has_several_values(source.peek(64u << 10));
   const std::string problem =
-      shape ? shape->problem_with(names)
+      shape ? shape->problem_with(first.is_whole ? std::optional(names) : std::nullopt)
       : has_records
           ? fmt::format("this is {}, and nothing says which {} is the key; there are: {}",
                         is_table ? "a table" : "JSON", is_table ? "column" : "field",
@@ -131,11 +139,6 @@ int import_foreign_text(Session& session, const Invocation& call, migration::Byt
         "kvctl: import: records with the key of an earlier one: {}, such as \"{}\"; the last "
         "value of a field counts\n",
         shape->repeated(), escaped(shape->repeated_key()));
-  }
-  if (shape && shape->bare() > 0) {
-    tell_of_import(
-        fmt::format("left out: {} × record without a value besides its key, such as \"{}\"",
-                    shape->bare(), shape->bare_key()));
   }
   return exit;
 }
@@ -162,6 +165,17 @@ std::optional<Failure> problem_of_text(const std::string& path, migration::ByteS
   if (first.size() > magic_of_tar && first.substr(magic_of_tar).starts_with("ustar")) {
     return import_failure(fmt::format("import: {} is a tar archive", path),
                           "unpack it, and name the dump or the folder of the append-only files");
+  }
+  for (const auto& [magic, name] : {std::pair{"\xFD"
+                                              "7zXZ",
+                                              "xz"},
+                                    {"PK\x03\x04", "zip"},
+                                    {"BZh91AY", "bzip2"}}) {
+    if (first.starts_with(magic)) {
+      return import_failure(fmt::format("import: {} is packed with {}", path, name),
+                            "unpack it first; kvctl unpacks only gzip and zstd. Save a workbook of "
+                            "a spreadsheet as CSV");
+    }
   }
   if (first.empty() && source.error().empty()) {
     if (path.contains(".rdb")) {

@@ -101,6 +101,9 @@ TEST_CASE("a table gives the same keys in every spelling of spreadsheets") {
   CHECK(table("\xEF\xBB\xBFid;name;city\r\n1;Ada;Oslo\r\n2;Bo;\r\n;;\r\n\x1A") == clean);
   CHECK(table("sep=|\r\nid|name|city\r\n1|Ada|Oslo\r\n2|Bo\r\n") == clean);
   CHECK(table("\"id\"\t\" name \"\tcity\xC2\xA0\n\"1\"\t\"Ada\"\tOslo\n\n2\tBo\t") == clean);
+  CHECK(table("\r\n\nid;name;city\r\n1;Ada;Oslo\r\n2;Bo\r\n") == clean);
+  CHECK(table("#TYPE System.Object\r\n" + plain) == clean);
+  CHECK(table("name, id, city\nAda, 1, Oslo\nBo, 2, \n") == clean);
   CHECK(table(utf16(plain, false)) == clean);
   CHECK(table(utf16(plain, true)) == clean);
   CHECK(table(utf16(plain, false).substr(2)) == clean);
@@ -123,6 +126,19 @@ TEST_CASE("a quote within a cell is a letter, and a row without values writes no
             {{"1", {"name", "12\" pizza"}}, {"2", {"name", "14\" pizza"}}, {"4", {"name", "a\nb"}}},
             ""});
   CHECK(table("id,a\n1,\n2,x\n", "id", "a") == Loaded{{{"2", {"x"}}}, ""});
+}
+
+TEST_CASE(
+    "a name may have a comma beside semicolons, and blanks count unless the header has them") {
+  CHECK(table("id;name, first\n1;Ada, L\n") == Loaded{{{"1", {"name, first", "Ada, L"}}}, ""});
+  CHECK(table("id,a;b\n1,x\n") == Loaded{{{"1", {"a;b", "x"}}}, ""});
+  CHECK(table("id,a\n1, x\n") == Loaded{{{"1", {"a", " x"}}}, ""});
+}
+
+TEST_CASE("a byte order mark overrides the encoding, and a wrong byte is named with its line") {
+  CHECK(table("\xEF\xBB\xBFid,a\n1,\xC3\xA9\n", "id", "", "windows-1252") ==
+        Loaded{{{"1", {"a", "\xC3\xA9"}}}, ""});
+  CHECK(TextFile("id,a\n1,x\n2,\x81\n").open("windows-1252").error().ends_with("in line 3"));
 }
 
 TEST_CASE("a tab between names is the separator, whatever else they have") {
@@ -187,6 +203,13 @@ TEST_CASE("an object without a shape gives a key for each member") {
   CHECK(json(R"({"n":5, "h":{"f":"x"}, "l":["a",2], "t":"text"})", "") ==
         Loaded{{{"n", {"5"}}, {"h", {"f", "x"}}, {"l", {"a", "2"}}, {"t", {"text"}}}, ""});
   CHECK(json("{\"a\":1}\n{\"a\":2}\n", "").error.starts_with("2: another value follows"));
+}
+
+TEST_CASE("the first record tells its names, and whether they are all") {
+  const FirstRecord whole = first_record(R"([{"id":1,"v":null},{"x)");
+  CHECK((whole.is_whole && whole.names == Words{"id", "v"}));
+  CHECK_FALSE(first_record(R"([{"body":"long)").is_whole);
+  CHECK_FALSE(first_record("[]").is_whole);
 }
 
 TEST_CASE("several values are told from one") {

@@ -48,7 +48,7 @@ ChangeApplier::ChangeApplier(Session& session, const Selection& selection, Optio
       libraries_(session, selection, options_.is_dry) {}
 
 void ChangeApplier::know(migration::RedisPart& part) {
-  const auto db = selection_.target(part.db);
+  const auto db = selection_.wants(part.db) ? selection_.target(part.db) : std::nullopt;
   if (db && part.first) {
     known_.insert(hash_of(*db, part.key));
     filled_.insert(*db);

@@ -99,6 +99,9 @@ class ChangeApplier {
   bool delete_missing_keys(const std::string& stream);
   // Deletes the keys that came from this server, as far as it still holds them.
   bool delete_own_keys(std::optional<std::uint32_t> db = std::nullopt);
+  // The keys from the source that the node has now. nullopt if it does not list its keys, or has
+  // many times more of its own.
+  [[nodiscard]] std::optional<std::uint64_t> count_own_keys();
 
   // Call it before `take` of these changes. A resumed run asks the node for the deadlines of their
   // keys, if earlier runs have written any deadline.

@@ -30,6 +30,12 @@ void halve_command(std::vector<Command>& commands, const Error& refusal) {
   }
 }
 
+const std::string& first_key_of(const Command& command) {
+  const auto keys = command.code == CommandCode::redis ? migration::keys_of_change(command.args)
+                                                       : std::vector<std::size_t>();
+  return keys.empty() ? command.key : command.args[keys.front()];
+}
+
 }  // namespace
 
 // ---------------------------------------------------------------- the mark
@@ -146,7 +152,11 @@ bool ChangeApplier::flush(bool waits) {
     return false;
   }
   if (options_.is_dry) {
-    units_.clear();
+    for (const Unit& unit : std::exchange(units_, {})) {
+      for (const Command& command : unit.commands) {
+        note_usual_limits(first_key_of(command), command.args, left_out_);
+      }
+    }
     bytes_ = 0;
   }
   if (!units_.empty()) {
@@ -215,11 +225,16 @@ bool ChangeApplier::settle() {
 bool ChangeApplier::fail(const Error& error, const Units& units) {
   failure_ = describe(error, "import", session_.where());
   if (const auto& commands = units.front().commands; !commands.empty()) {
-    const auto& words = commands.front().args;
-    failure_->what = fmt::format("import: among the changes from {} on: {}",
-                                 escaped(words.empty() ? "DEL" : words.front()), error.message);
+    failure_->what =
+        fmt::format("import: among the changes from that of \"{}\" on: {}",
+                    escaped(first_key_of(commands.front()).substr(0, 200)), error.message);
   }
-  add_advice(*failure_, error, "run the same command again: it goes on where it stood");
+  add_advice(*failure_, error,
+             options_.is_strict && is_about_data(error)
+                 ? "without --strict such a change is left out, and its key is named"
+             : options_.replaces
+                 ? "run the same command again: it replaces the keys that it has loaded"
+                 : "run the same command again: it goes on where it stood");
   return false;
 }
 
@@ -270,11 +285,8 @@ bool ChangeApplier::apply_alone(Unit unit, const Error& refusal) {
 // replaced it.
 bool ChangeApplier::leave_out(const Unit& unit, const Error& refusal) {
   const Command& command = unit.commands.front();
-  const bool is_change = command.code == CommandCode::redis;
-  const std::string name = is_change ? command.args.front() : "DEL";
-  const auto keys =
-      is_change ? migration::keys_of_change(command.args) : std::vector<std::size_t>();
-  const std::string& key = keys.empty() ? command.key : command.args[keys.front()];
+  const std::string name = command.code == CommandCode::redis ? command.args.front() : "DEL";
+  const std::string& key = first_key_of(command);
   left_out_.note(fmt::format("{}, refused by the node: {}", name, refusal.message),
                  key.substr(0, 200));
   if (name != "SET" && name != "MSET") {

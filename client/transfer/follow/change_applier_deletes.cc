@@ -13,6 +13,13 @@ namespace {
 
 constexpr std::uint32_t last_source_database = 1'000'000;  // that --db may name
 
+constexpr std::int64_t keys_a_page = 1000;
+
+Result<Page> page_of_keys(Client& client, std::uint8_t db, const std::string& cursor) {
+  return client.call<Page>(
+      {.code = CommandCode::scan, .db = db, .key = {}, .args = {cursor}, .number = keys_a_page});
+}
+
 }  // namespace
 
 // A flush in a file may be years old, so it deletes only the keys that came from the file.
@@ -75,6 +82,27 @@ bool ChangeApplier::delete_own_keys(std::optional<std::uint32_t> db) {
   });
 }
 
+std::optional<std::uint64_t> ChangeApplier::count_own_keys() {
+  std::uint64_t pages_left = options_.is_dry ? 0 : 100 + 4 * known_.size() / keys_a_page;
+  std::uint64_t count = 0;
+  for (const std::uint8_t db : filled_) {
+    std::string cursor;
+    do {
+      auto page = pages_left-- > 0 ? page_of_keys(client_, db, cursor) : std::unexpected(Error());
+      if (!page) {
+        return std::nullopt;
+      }
+      for (const std::string& key : page->items) {
+        count += migration::matches(selection_.pattern(), key)
+                     ? known_.count(migration::hash_of(db, key))
+                     : 0;
+      }
+      cursor = std::move(page->cursor);
+    } while (!cursor.empty());
+  }
+  return count;
+}
+
 bool ChangeApplier::delete_missing_if(const std::function<bool()>& is_gone) {
   for (std::uint32_t one = 0; one <= last_source_database && !missing_.empty(); ++one) {
     const auto target = selection_.target(one);
@@ -114,9 +142,7 @@ bool ChangeApplier::delete_keys(std::uint8_t db,
                                 const std::function<bool(const std::string& key)>& is_gone) {
   std::string cursor;
   do {
-    constexpr std::int64_t keys_a_page = 1000;
-    auto page = client_.call<Page>(
-        {.code = CommandCode::scan, .db = db, .key = {}, .args = {cursor}, .number = keys_a_page});
+    auto page = page_of_keys(client_, db, cursor);
     std::vector<Command> deletes;
     for (std::string& key : page ? page->items : std::vector<std::string>()) {
       if (migration::matches(selection_.pattern(), key) && is_gone(key)) {

@@ -227,7 +227,8 @@ FollowedServer::Ended FollowedServer::load_copy(bool is_late) {
     }
     // Keys whose time is over are read, too: a later change may give them a new deadline.
     const migration::RdbOptions reading{
-        .importing = [this](const auto& import) { (void)follow_slot_import(import, 0); }};
+        .importing = [this](const auto& import) { (void)follow_slot_import(import, 0); },
+        .is_wanted = context_.options.selection.filter()};
     const std::int64_t now_ms = unix_ms();
     const auto loaded = migration::read_rdb(read, reading, [&](RedisPart part) {
       if (imports_.is_open() && imports_.has(migration::slot_of(part.key))) {

@@ -59,6 +59,7 @@ class FieldCollector : public PlainJson::json_sax_t {
   }
 
   Fields fields;
+  std::vector<std::string> nulls;  // the names of the values that are null
   std::string error;
   char kind = 's';  // of the outer value: '{', '[' or s for a scalar
 
@@ -68,7 +69,10 @@ class FieldCollector : public PlainJson::json_sax_t {
       nested_ += ',';
     }
   }
-  bool skip() { return true; }
+  bool skip() {
+    nulls.push_back(name_);
+    return true;
+  }
   bool add(std::string text) {
     if (depth_ > 1) {
       separate();
@@ -123,6 +127,9 @@ std::expected<ImportLine, std::string> member(const std::string& key, FieldColle
     fill.args.push_back(std::move(text));
   }
   ImportLine line;
+  if (!value.nulls.empty() && value.kind != '{') {  // in an object it stands for no field
+    line.loss = {"null, as a value or in a list", db, key};
+  }
   if (value.kind != 's') {  // SET replaces by itself
     line.commands.push_back({.code = CommandCode::del, .db = db, .key = key});
   }
@@ -304,15 +311,16 @@ bool has_several_values(std::string_view text) {
   return false;
 }
 
-std::vector<std::string> names_of_first_record(std::string_view text) {
-  FieldCollector first;
-  (void)PlainJson::sax_parse(text.substr(std::min(text.find('{'), text.size())), &first,
-                             nlohmann::detail::input_format_t::json, false);
-  std::vector<std::string> names;
-  for (const auto& [name, value] : first.fields) {
-    names.push_back(name);
+FirstRecord first_record(std::string_view text) {
+  FieldCollector collector;
+  FirstRecord first;
+  first.is_whole = PlainJson::sax_parse(text.substr(std::min(text.find('{'), text.size())),
+                                        &collector, nlohmann::detail::input_format_t::json, false);
+  for (const auto& [name, value] : collector.fields) {
+    first.names.push_back(name);
   }
-  return names;
+  first.names.insert(first.names.end(), collector.nulls.begin(), collector.nulls.end());
+  return first;
 }
 
 }  // namespace starling::cli

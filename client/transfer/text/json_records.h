@@ -48,7 +48,11 @@ class JsonRecords {
 [[nodiscard]] std::string problem_of_json(std::string_view text);
 // True if another value follows the first one. False if the text ends before that.
 [[nodiscard]] bool has_several_values(std::string_view text);
-// The names of the fields of the first record in a text that may go on; for messages.
-[[nodiscard]] std::vector<std::string> names_of_first_record(std::string_view text);
+struct FirstRecord {
+  std::vector<std::string> names;  // of its fields
+  bool is_whole = false;           // false: the text ends in it, or has a mistake there
+};
+// The text may go on behind the record.
+[[nodiscard]] FirstRecord first_record(std::string_view text);
 
 }  // namespace starling::cli

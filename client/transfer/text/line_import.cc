@@ -139,6 +139,10 @@ class Import {
   void take(Record& record) {
     auto& parsed = record.content;
     const std::string& line = record.text;
+    if (const auto loss = parsed ? parsed->loss : std::nullopt;
+        loss && options_.common.selection.wants(loss->db, loss->key)) {
+      left_out_.note(loss->what, example(record.line, loss->key));
+    }
     if (parsed && !select(*parsed)) {
       return;
     }
@@ -214,6 +218,9 @@ class Import {
     lines_sent_ += batch.lines;
     if (options_.common.loader.is_dry) {
       lines_ += batch.lines;
+      for (const Command& command : batch.commands) {
+        note_usual_limits(command.key, command.args, left_out_);
+      }
       return;
     }
     pace_.wait(lines_sent_);
@@ -225,6 +232,10 @@ class Import {
         client_.start(options_.common.loader.is_strict ? std::move(batch.commands) : batch.commands,
                       {.operation = batch.operation});
     in_flight_.push_back({std::move(batch), std::move(reply)});
+  }
+
+  static std::string example(std::uint64_t line, const std::string& key) {
+    return fmt::format("line {}: {}", line, key.substr(0, 200));
   }
 
   static std::string name_of(const Command& command) {
@@ -306,7 +317,7 @@ class Import {
       } else if (is_about_data(reply.error())) {
         ++refused_;
         left_out_.note("refused by the node: " + reply.error().message,
-                       fmt::format("line {}: {}", line, commands.front().key.substr(0, 200)));
+                       example(line, commands.front().key));
       } else {
         Failure failure = describe(reply.error(), "import", session_.where());
         failure.what = fmt::format("import: line {}: {}", line, reply.error().message);
@@ -374,18 +385,21 @@ class Import {
   }
 
   int report() const {
+    if (const auto failure = strict_failure(options_.common, left_out_)) {
+      return fail(session_.globals(), *failure);
+    }
     if (session_.globals().json) {
-      print_line(
-          fmt::format(R"({{"lines":{},"batches":{},"repeated_lines":{},"refused_lines":{}}})",
-                      lines_, batches_, repeated_, refused_));
+      print_line(fmt::format(
+          R"({{"lines":{},"batches":{},"repeated_lines":{},"refused_lines":{}{}}})", lines_,
+          batches_, repeated_, refused_, left_out_.count() == 0 ? "" : "," + json_of(left_out_)));
       return exit_ok;
     }
     if (options_.common.loader.is_dry) {
       fmt::print(stderr, "would import {} lines\n", lines_);
-      return exit_ok;
+    } else {
+      fmt::print(stderr, "imported {} lines in {} atomic batches{}\n", lines_, batches_,
+                 repeated_ > 0 ? fmt::format("; {} lines had counted before", repeated_) : "");
     }
-    fmt::print(stderr, "imported {} lines in {} atomic batches{}\n", lines_, batches_,
-               repeated_ > 0 ? fmt::format("; {} lines had counted before", repeated_) : "");
     print_left_out(left_out_);
     return exit_ok;
   }

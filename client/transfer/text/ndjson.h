@@ -17,6 +17,12 @@ struct ImportLine {
   std::optional<Command> stream_end{};  // of a line with "last_id": its database and its key
   std::optional<std::int64_t> ttl_ms;
   bool drops_siblings = false;  // the line has several values of a register; the last one is kept
+  struct Loss {
+    const char* what = "";
+    std::uint8_t db = 0;
+    std::string key;
+  };
+  std::optional<Loss> loss{};  // the record has something that no command can store
 };
 
 // A line looks like {"db":0,"key":"tags","type":"set","value":["a","b"],"ttl_ms":5000}. `db` is the

@@ -31,7 +31,7 @@ RecordShape::RecordShape(std::string key, std::string value, std::uint8_t db)
   }
 }
 
-std::string RecordShape::problem_with(const std::vector<std::string>& names) const {
+std::string RecordShape::problem_with(const std::optional<std::vector<std::string>>& names) const {
   if (!unclosed_.empty()) {
     return fmt::format("a brace is opened and never closed in --key '{}'", unclosed_);
   }
@@ -45,8 +45,8 @@ std::string RecordShape::problem_with(const std::vector<std::string>& names) con
     wanted.push_back(value_);
   }
   for (const std::string& name : wanted) {
-    if (std::ranges::find(names, name) == names.end()) {
-      return fmt::format("there is no \"{}\"; there are: {}", name, fmt::join(names, ", "));
+    if (names && std::ranges::find(*names, name) == names->end()) {
+      return fmt::format("there is no \"{}\"; there are: {}", name, fmt::join(*names, ", "));
     }
   }
   return {};
@@ -78,10 +78,9 @@ std::expected<ImportLine, std::string> RecordShape::line(const Fields& fields) {
     }
   }
   if (fill.args.empty()) {
-    if (bare_++ == 0) {
-      bare_key_ = fill.key;
-    }
-    return ImportLine();
+    ImportLine bare;
+    bare.loss = {"record without a value besides its key", db_, std::move(fill.key)};
+    return bare;
   }
   const bool is_first = seen_.emplace(std::hash<std::string>()(fill.key), true).second;
   if (!is_first && repeated_++ == 0) {

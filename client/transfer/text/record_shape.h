@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <expected>
+#include <optional>
 #include <string>
 #include <unordered_map>
 #include <utility>
@@ -24,15 +25,14 @@ class RecordShape {
 
   // The error is a sentence without the line.
   [[nodiscard]] std::expected<ImportLine, std::string> line(const Fields& fields);
-  // An error sentence if the records do not have the fields that are needed.
-  [[nodiscard]] std::string problem_with(const std::vector<std::string>& names) const;
+  // An error sentence if the records do not have the fields that are needed. nullopt: their names
+  // are not known.
+  [[nodiscard]] std::string problem_with(
+      const std::optional<std::vector<std::string>>& names) const;
 
   // Records whose key had come before. They add to it, and the last value of a field counts.
   [[nodiscard]] std::uint64_t repeated() const { return repeated_; }
   [[nodiscard]] const std::string& repeated_key() const { return repeated_key_; }
-  // Records without a value besides their key. They write nothing.
-  [[nodiscard]] std::uint64_t bare() const { return bare_; }
-  [[nodiscard]] const std::string& bare_key() const { return bare_key_; }
 
  private:
   struct Part {
@@ -46,8 +46,6 @@ class RecordShape {
   std::unordered_map<std::uint64_t, bool> seen_;  // hashes of the keys
   std::uint64_t repeated_ = 0;
   std::string repeated_key_;
-  std::uint64_t bare_ = 0;
-  std::string bare_key_;
 };
 
 }  // namespace starling::cli

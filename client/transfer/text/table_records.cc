@@ -49,21 +49,24 @@ char separator_of(std::string_view header) {
   if (has_tab_between_names(header)) {
     return '\t';
   }
-  char best = ',';
-  std::ptrdiff_t most = 0;
-  for (const char candidate : {',', ';', '\t', '|'}) {
-    std::ptrdiff_t count = 0;
+  const auto count_of = [&](char candidate) {
     bool quoted = false;
-    for (const char letter : header) {
+    return std::ranges::count_if(header, [&](char letter) {
       quoted = quoted != (letter == '"');
-      count += !quoted && letter == candidate ? 1 : 0;
-    }
-    if (count > most) {
-      most = count;
-      best = candidate;
-    }
-  }
-  return best;
+      return !quoted && letter == candidate;
+    });
+  };
+  // The first one wins a tie. The comma in `id;Name, First name` is part of a name.
+  const bool has_prose = header.contains(", ") && !header.contains("; ");
+  return std::ranges::max(std::string_view(has_prose && count_of(';') > 0 ? ";,\t|" : ",;\t|"), {},
+                          count_of);
+}
+
+// True for `id, name, age`. The cells of such a table begin with a blank, too.
+bool is_padded(std::string_view header, char separator) {
+  const auto is_bare = [&](char letter, char next) { return letter == separator && next != ' '; };
+  return header.contains(std::string{separator, ' '}) &&
+         std::ranges::adjacent_find(header, is_bare) == header.end();
 }
 
 // Spreadsheets write ="0012" to keep the zeros.
@@ -165,8 +168,9 @@ std::expected<void, std::string> TableRecords::split(Row& row) const {
             "twice");
       }
     } else {
-      const std::string_view text = rest.substr(0, rest.find(separator_));
+      std::string_view text = rest.substr(0, rest.find(separator_));
       rest.remove_prefix(text.size());
+      text.remove_prefix(is_padded_ && !row.cells.empty() && text.starts_with(' ') ? 1 : 0);
       if (!text.empty()) {
         cell.emplace(text);
       }
@@ -183,12 +187,22 @@ std::expected<void, std::string> TableRecords::split(Row& row) const {
 }
 
 std::expected<std::vector<std::string>, std::string> TableRecords::header() {
-  std::string first(source_.peek(64u << 10));
-  first = first.substr(0, first.find('\n'));
-  if (first.starts_with("sep=") && first.size() > 4) {
-    separator_ = first[4];
+  const auto next_line = [&] {
+    const std::string_view text = source_.peek(64u << 10);
+    return std::string(text.substr(0, std::min(text.find('\n'), text.size() - 1) + 1));
+  };
+  const auto skip_line = [&] {
     (void)source_.line();
     ++lines_;
+  };
+  std::string first = next_line();
+  while (first == "\n" || first == "\r\n" || first.starts_with("#TYPE ")) {  // of PowerShell
+    skip_line();
+    first = next_line();
+  }
+  if (first.starts_with("sep=") && first.size() > 4 && first[4] != '\n') {
+    separator_ = first[4];
+    skip_line();
   } else {
     separator_ = separator_of(first);
   }
@@ -199,6 +213,7 @@ std::expected<std::vector<std::string>, std::string> TableRecords::header() {
   if (!*names) {
     return std::unexpected("the file is empty");
   }
+  is_padded_ = is_padded((*names)->text, separator_);
   for (const auto& name : (*names)->cells) {
     names_.push_back(trimmed(name.value_or("")));
     if (!names_.back().empty() && std::ranges::count(names_, names_.back()) > 1) {

@@ -42,6 +42,7 @@ class TableRecords {
 
   migration::ByteSource& source_;
   char separator_ = ',';
+  bool is_padded_ = false;  // a blank follows each separator
   std::vector<std::string> names_;
   std::uint64_t lines_ = 0;
 };
