@@ -67,6 +67,8 @@ class Session {
   [[nodiscard]] const Globals& globals() const { return globals_; }
   // The client keeps the nodes, the timeout and the login with which it was created.
   void set_globals(Globals globals) { globals_ = std::move(globals); }
+  // Later requests come from this user, over a new connection.
+  void log_in(std::string user, std::string password);
   // The client uses only the nodes of -n, tries each once, and gives up after --timeout.
   [[nodiscard]] Options client_options() const;
   Client& client();

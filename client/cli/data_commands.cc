@@ -86,7 +86,7 @@ std::expected<ParsedBatch, std::string> parse_batch(std::string_view text, std::
 
 // Prints an entry a line: its ID, then fields and values. Reads page by page.
 int get_stream(Session& session, const std::string& key) {
-  constexpr std::size_t entries_a_page = 1'000;
+  std::size_t entries_a_page = 1'000;
   std::string from = "-";
   while (true) {
     auto page = session.client().call<FromRedis<RedisReply>>(
@@ -95,6 +95,10 @@ int get_stream(Session& session, const std::string& key) {
          .key = key,
          .args = {"XRANGE", key, from, "+", "COUNT", std::to_string(entries_a_page)},
          .number = 0});
+    if (!page && page.error().code == ErrorCode::too_large && entries_a_page > 1) {
+      entries_a_page = (entries_a_page + 9) / 10;
+      continue;
+    }
     if (!page) {
       return fail(session.globals(), session, "get", page.error());
     }
@@ -131,7 +135,7 @@ std::optional<int> get_other_type(Session& session, const std::string& key) {
   const auto type = session.client().call<std::string>(
       {.code = CommandCode::type, .db = globals.db, .key = key, .args = {}, .number = 0});
   if (!type) {
-    return std::nullopt;
+    return fail(globals, session, "get", type.error());
   }
   for (const auto& [name, command] : {std::pair{"set", "set-members"}, std::pair{"hash", "hgetall"},
                                       std::pair{"flag", "flag"}, std::pair{"mvreg", "mv"}}) {
@@ -148,8 +152,8 @@ std::optional<int> get_other_type(Session& session, const std::string& key) {
                                                                        .key = key,
                                                                        .args = {"PFCOUNT", key},
                                                                        .number = 0});
-    return count ? std::optional(show_value(globals, *find_command("incr"), key, *count))
-                 : std::nullopt;
+    return count ? show_value(globals, *find_command("incr"), key, *count)
+                 : fail(globals, session, "get", count.error());
   }
   const bool scored = *type == "zset";
   if (!scored && *type != "list") {
@@ -165,10 +169,16 @@ std::optional<int> get_other_type(Session& session, const std::string& key) {
                                                                   .key = key,
                                                                   .args = std::move(words),
                                                                   .number = 0});
-  return items
-             ? std::optional(show_value(globals, *find_command(scored ? "hgetall" : "set-members"),
-                                        key, std::move(*items)))
-             : std::nullopt;
+  if (!items) {
+    Failure failure = describe(items.error(), "get", session.where());
+    if (items.error().code == ErrorCode::too_large) {
+      failure.advice =
+          fmt::format("read it in parts: kvctl redis {} KEY 0 9", scored ? "ZRANGE" : "LRANGE");
+    }
+    return fail(globals, failure);
+  }
+  return show_value(globals, *find_command(scored ? "hgetall" : "set-members"), key,
+                    std::move(*items));
 }
 
 }  // namespace

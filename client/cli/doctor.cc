@@ -214,6 +214,12 @@ class Examination {
     }
     std::error_code error;
     const auto space = std::filesystem::space(directory, error);
+    if (error == std::errc::permission_denied) {
+      trouble(fmt::format("the data directory could not be checked: {}: {}", directory,
+                          error.message()),
+              "run `kvctl doctor` as the user of kvd, on its machine");
+      return;
+    }
     if (directory.empty() || error) {
       fine("the data directory is on another machine: run `kvctl doctor` there, too");
       return;

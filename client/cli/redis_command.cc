@@ -191,6 +191,11 @@ void show_reply(const Globals& globals, const std::vector<std::string>& words,
   }
 }
 
+// UNSUBSCRIBE and its relatives answer once for each name.
+std::size_t replies_to(const std::vector<std::string>& words) {
+  return redis_name(words).ends_with("UNSUBSCRIBE") && words.size() > 2 ? words.size() - 1 : 1;
+}
+
 void name_trace(migration::RedisConnection& redis, const Trace& trace) {
   const auto named = trace.baggage.empty()
                          ? redis.call({"CLIENT", "TRACEPARENT", trace.traceparent})
@@ -260,6 +265,11 @@ RedisOutcome ask_redis(const Session& session, migration::RedisConnection& redis
   }
   redis.ask({words.begin(), words.end()});
   auto reply = redis.read();
+  for (std::size_t left = replies_to(words);
+       left > 1 && reply && reply->kind == RedisReply::Kind::list; --left) {
+    show_reply(globals, words, *reply);
+    reply = redis.read();
+  }
   if (!reply) {
     return {.exit = fail(globals,
                          ctrl_c.was_pressed()

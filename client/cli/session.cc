@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <utility>
 
 #include <fmt/format.h>
 
@@ -30,6 +31,12 @@ Client& Session::client() {
     client_ = std::make_unique<Client>(client_options());
   }
   return *client_;
+}
+
+void Session::log_in(std::string user, std::string password) {
+  globals_.user = std::move(user);
+  globals_.password = std::move(password);
+  client_.reset();
 }
 
 std::string Session::where() const { return fmt::format("{}", fmt::join(globals_.nodes, ", ")); }

@@ -43,8 +43,9 @@ bool has_arguments_of_redis(const CommandSpec& command, const std::vector<std::s
   const auto is_option = [](const std::string& word) {
     return word.size() > 1 && word[0] == '-' && (word[1] < '0' || word[1] > '9');
   };
-  return std::ranges::find(names, command.name) != names.end() &&
-         words.size() - 1 > command.positionals.size() && std::ranges::none_of(words, is_option);
+  return words == std::vector<std::string>{"scan", "0"} ||
+         (std::ranges::find(names, command.name) != names.end() &&
+          words.size() - 1 > command.positionals.size() && std::ranges::none_of(words, is_option));
 }
 
 // The database that this command selects, if it is a SELECT.
@@ -54,12 +55,32 @@ std::optional<std::uint8_t> selected_database(const std::vector<std::string>& wo
   return db ? std::optional(static_cast<std::uint8_t>(*db)) : std::nullopt;
 }
 
+struct Login {
+  std::string user;  // empty: none
+  std::string password;
+};
+
+// The login of a connection after this command has succeeded, if the command changes it.
+std::optional<Login> login_after(const std::vector<std::string>& words) {
+  const std::string name = redis_name(words);
+  if (name == "AUTH" && words.size() > 1) {
+    return Login{words.size() > 2 ? words[1] : "default", words.back()};
+  }
+  for (std::size_t i = 2; name == "HELLO" && i + 2 < words.size(); i += 2) {  // or SETNAME name
+    if (migration::is_word(words[i], "AUTH")) {
+      return Login{words[i + 1], words[i + 2]};
+    }
+  }
+  return name == "RESET" ? std::optional(Login()) : std::nullopt;
+}
+
 // The node's state of a connection between WATCH or MULTI and EXEC.
 struct Transaction {
   bool watches = false;
-  bool has_begun = false;  // by MULTI
-  bool is_lost = false;    // with its connection; the rest of it must not run
-  std::vector<std::optional<std::uint8_t>> selections{};  // one for each queued command
+  bool has_begun = false;   // by MULTI
+  bool is_lost = false;     // with its connection; the rest of it must not run
+  bool lacks_line = false;  // the shell could not send one of its lines
+  std::vector<std::vector<std::string>> queued{};
 };
 
 class Shell {
@@ -77,12 +98,13 @@ class Shell {
       const auto words = split_words(*line);
       if (!words) {
         status = usage(words.error(), session_.globals().json);
+        transaction_.lacks_line = transaction_.has_begun;
       } else if (!words->empty()) {
         if (!may_have_secrets(*words)) {
           editor_.remember(*line);
         }
-        if (words->front() == "exit" || words->front() == "quit") {
-          return status;
+        if (const std::string name = redis_name(*words); name == "EXIT" || name == "QUIT") {
+          return end(status);
         }
         status = execute(*words);
       }
@@ -93,10 +115,24 @@ class Shell {
     if (editor_.is_terminal()) {
       print_line("");
     }
-    return status;
+    return end(status);
   }
 
  private:
+  int end(int status) const {
+    return transaction_.has_begun ? fail_transaction("the shell ends before its EXEC") : status;
+  }
+
+  int fail_transaction(std::string_view why) const {
+    return fail(session_.globals(),
+                {.exit = exit_failed,
+                 .code = "transaction_discarded",
+                 .what = fmt::format("redis: the transaction is discarded: {}", why),
+                 .where = {},
+                 .cause = {},
+                 .advice = "none of its queued commands has run; begin it again"});
+  }
+
   // The commands of kvctl, and those that the node knows of Redis.
   std::vector<std::string> names() {
     std::vector<std::string> names = command_names();
@@ -164,6 +200,11 @@ class Shell {
     if (transaction_.is_lost) {
       return answer_in_lost_transaction(words);
     }
+    if (transaction_.lacks_line && redis_name(words) == "EXEC") {
+      redis_.reset();  // the node forgets the transaction with its connection
+      transaction_ = {};
+      return fail_transaction("one of its lines could not be sent");
+    }
     const ShellState state{.in_transaction = transaction_.has_begun,
                            .catches_ctrl_c = editor_.is_terminal()};
     if (has_endless_reply(words) && !transaction_.has_begun) {
@@ -178,6 +219,7 @@ class Shell {
     if ((*redis)->is_broken()) {
       note_lost_connection(redis_name(words));
     } else {
+      transaction_.lacks_line |= transaction_.has_begun && outcome.exit == exit_usage;
       follow(words, outcome);
     }
     return outcome.exit;
@@ -187,23 +229,25 @@ class Shell {
   void follow(const std::vector<std::string>& words, const RedisOutcome& outcome) {
     const std::string name = redis_name(words);
     if (name == "EXEC" && transaction_.has_begun) {
-      const auto selections = std::exchange(transaction_, {}).selections;
+      const auto queued = std::exchange(transaction_, {}).queued;
       const auto& replies = outcome.reply.parts;
-      for (std::size_t i = 0; i < std::min(selections.size(), replies.size()); ++i) {
-        select(replies[i].is_error() ? std::nullopt : selections[i]);
+      for (std::size_t i = 0; i < std::min(queued.size(), replies.size()); ++i) {
+        if (!replies[i].is_error()) {
+          take_over(queued[i]);
+        }
       }
     } else if (outcome.exit != exit_ok) {
       return;
     } else if (name == "DISCARD" || name == "RESET") {
       end_transaction(name);
     } else if (transaction_.has_begun) {
-      transaction_.selections.push_back(selected_database(words));
+      transaction_.queued.push_back(words);
     } else if (name == "MULTI") {
       transaction_.has_begun = true;
     } else if (name == "WATCH" || name == "UNWATCH") {
       transaction_.watches = name == "WATCH";
     } else {
-      select(selected_database(words));
+      take_over(words);
     }
   }
 
@@ -248,14 +292,19 @@ class Shell {
   void end_transaction(const std::string& name) {
     transaction_ = {};
     if (name == "RESET") {
-      select(0);
+      take_over({name});
     }
   }
 
-  void select(std::optional<std::uint8_t> db) {
+  // The commands of kvctl and later connections get the database and the user that this command has
+  // chosen.
+  void take_over(const std::vector<std::string>& words) {
     Globals globals = session_.globals();
-    globals.db = db.value_or(globals.db);
+    globals.db = redis_name(words) == "RESET" ? 0 : selected_database(words).value_or(globals.db);
     session_.set_globals(std::move(globals));
+    if (auto login = login_after(words)) {
+      session_.log_in(std::move(login->user), std::move(login->password));
+    }
   }
 
   std::expected<migration::RedisConnection*, Failure> connection() {

@@ -204,9 +204,10 @@ std::string headline(const std::vector<Report>& reports) {
                                                     fmt::join(not_ready, ", ")));
   }
   if (is_split) {
-    return cluster + styled(Style::warn,
-                            "split; all sides go on taking writes, which merge when the links are "
-                            "back");
+    return cluster +
+           styled(Style::warn,
+                  "split; all sides go on taking writes, which merge through other members or "
+                  "when the links are back");
   }
   return cluster + styled(Style::good, moves ? "connected, writes are on their way"
                                              : "connected, all have the same writes");

@@ -245,6 +245,36 @@ def scenario_shell_transactions(lab):
         check_equal(a.ok("--db", str(db), "get", "where"), str(number), f"the database after {lines}")
 
 
+def scenario_shell_sends_no_half_transaction(lab):
+    """a line that the shell cannot read fails the EXEC behind it, and input that ends before EXEC is an error"""
+    a = lab.node("a")
+    check_contains(a.fails(1, "shell", stdin="MULTI\nINCR alice\nINCR o'brien\nEXEC\n"), "one of its lines could not be sent", "EXEC")
+    check_contains(a.fails(1, "shell", stdin="MULTI\nINCR alice\n"), "ends before its EXEC", "the end of the input")
+    check_equal(a.ok("shell", stdin="MULTI\n'\nEXEC\nEXISTS alice\nQUIT\nPING\n").split(), ["OK", "0"], "commands behind such an EXEC")
+
+
+def scenario_shell_keeps_user_and_replies(lab):
+    """AUTH in the shell counts for the commands of kvctl, too; UNSUBSCRIBE of two names shifts no reply; `scan 0` lists the keys"""
+    a = lab.node("a")
+    a.ok("set", "k", "v")
+    a.ok("redis", "ACL", "SETUSER", "reader", "on", ">secret", "~*", "+@read", "+@connection")
+    for login in ("AUTH reader secret", "HELLO 2 SETNAME x AUTH reader secret"):
+        a.fails(7, "shell", stdin=f"{login}\ndel k\n")
+    check_equal(a.ok("shell", stdin="UNSUBSCRIBE one two\nGET k\n").split()[-2:], ["0", "v"], "the reply behind UNSUBSCRIBE")
+    check_equal(a.ok("shell", stdin="scan 0\n").split(), ["0", "k"], "scan 0")
+
+
+def scenario_get_of_large_collections(lab):
+    """kvctl get reads a stream of large entries, and says how to read a list that one reply cannot hold"""
+    a = lab.node("a")
+    connection, value = Connection(a.doors["resp"], 2), b"x" * 7_000_000
+    for _ in range(10):
+        connection.ask(b"RPUSH", b"list", value)
+        connection.ask(b"XADD", b"stream", b"*", b"f", value)
+    check_contains(a.fails(7, "get", "list"), "read it in parts", "a large list")
+    check_equal(len(a.ok("get", "stream", "--timeout", f"{PATIENCE}s").splitlines()), 10, "entries of the stream")
+
+
 def scenario_shell_loses_transaction(lab):
     """kvctl shell runs nothing of a transaction whose connection was lost"""
     a = lab.node("a")
