@@ -5,6 +5,7 @@
 #include <atomic>
 #include <cctype>
 #include <charconv>
+#include <cstdlib>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -182,10 +183,11 @@ struct HttpPost::Impl {
     return std::nullopt;
   }
 
-  std::expected<PostAnswer, std::string> read_answer() {
+  // Takes the received bytes before `end`, and drops `end`.
+  std::expected<std::string, std::string> read_until(std::string_view end) {
     std::string& received = connection->received;
-    std::size_t end = 0;
-    while ((end = received.find("\r\n\r\n")) == std::string::npos) {
+    std::size_t size = 0;
+    while ((size = received.find(end)) == std::string::npos) {
       if (received.size() > longest_answer) {
         return std::unexpected("answers with a head of more than 64 KiB");
       }
@@ -193,8 +195,44 @@ struct HttpPost::Impl {
         return std::unexpected(std::move(*failure));
       }
     }
-    const std::string head = received.substr(0, end);
-    received.erase(0, end + 4);
+    std::string text = received.substr(0, size);
+    received.erase(0, size + end.size());
+    return text;
+  }
+
+  Failure read_into(std::string& body, std::size_t size) {
+    std::string& received = connection->received;
+    while (received.size() < size) {
+      if (auto failure = read()) {
+        return failure;
+      }
+    }
+    body += received.substr(0, size);
+    received.erase(0, size);
+    return std::nullopt;
+  }
+
+  // Returns as much of a chunked body as arrives and fits. The connection is of no use afterwards.
+  std::string read_chunks() {
+    std::string body;
+    while (true) {
+      const std::size_t size = std::strtoul(read_until("\r\n").value_or("").c_str(), nullptr, 16);
+      if (size == 0 || size > longest_answer - body.size() || read_into(body, size) ||
+          !read_until("\r\n")) {
+        return body;
+      }
+    }
+  }
+
+  std::expected<PostAnswer, std::string> read_answer() {
+    auto final_head = read_until("\r\n\r\n");
+    while (final_head && final_head->starts_with("HTTP/1.1 1")) {  // such as 100 Continue
+      final_head = read_until("\r\n\r\n");
+    }
+    if (!final_head) {
+      return std::unexpected(std::move(final_head.error()));
+    }
+    const std::string& head = *final_head;
     PostAnswer answer;
     const auto status =
         leading_number<unsigned>(head.starts_with("HTTP/1.") && head.size() > 9
@@ -209,16 +247,13 @@ struct HttpPost::Impl {
         leading_number<unsigned>(header(head, "retry-after")).value_or(0), longest_wait_s));
     const auto length = leading_number<std::size_t>(header(head, "content-length"));
     if (!length || *length > longest_answer) {
+      answer.body = header(head, "transfer-encoding") == "chunked" ? read_chunks() : "";
       connection.reset();  // nobody needs the rest
       return answer;
     }
-    while (received.size() < *length) {
-      if (auto failure = read()) {
-        return std::unexpected(std::move(*failure));
-      }
+    if (auto failure = read_into(answer.body, *length)) {
+      return std::unexpected(std::move(*failure));
     }
-    answer.body = received.substr(0, *length);
-    received.erase(0, *length);
     const auto keeps = header(head, "connection");
     if ((keeps && keeps->starts_with("close")) || head.starts_with("HTTP/1.0")) {
       connection.reset();

@@ -36,6 +36,9 @@ void Exporter::add(std::vector<Span>& spans) {
   }
   spans.clear();
   dropped_ += dropped;
+  if (dropped > 0) {
+    lacked_room_ = true;
+  }
   if (is_batch) {
     wake_.notify_one();  // else the interval wakes the thread
   }
@@ -125,6 +128,10 @@ bool Exporter::must_retry(const std::expected<http::PostAnswer, std::string>& an
     if (std::exchange(fails_, false)) {
       log_.info("the collector takes traces again");
     }
+    if (lacked_room_.exchange(false) || refused > 0) {
+      note_loss(refused > 0 ? "it refuses some of them; its own log tells why"
+                            : "it has been away, or is too slow for so many; raise --trace-one-in");
+    }
     return false;
   }
   note_problem("it answers " + std::to_string(answer->status));
@@ -139,12 +146,22 @@ bool Exporter::pause(std::chrono::milliseconds time) {
   return !wake_.wait_for(lock, time, [&] { return stopping_; });
 }
 
+// At most one line a minute.
+void Exporter::note_loss(std::string_view problem) {
+  if (const auto now = std::chrono::steady_clock::now(); now >= next_note_) {
+    next_note_ = now + std::chrono::minutes(1);
+    log_.warning("the collector of --traces does not get all spans",
+                 {{"collector", collector_}, {"problem", std::string(problem)}});
+  }
+}
+
 // One line for each time that the collector fails.
 void Exporter::note_problem(std::string_view problem) {
   if (!std::exchange(fails_, true)) {
     log_.warning(
         "the collector of --traces takes no traces: look whether it runs, and accepts OTLP over "
-        "HTTP at this address; until then traces wait, and are dropped when there are too many",
+        "HTTP at this address; traces that it refuses are dropped, and others wait while there is "
+        "room",
         {{"collector", collector_}, {"problem", std::string(problem)}});
   }
 }

@@ -68,6 +68,7 @@ class Exporter {
                                 std::size_t spans);
   // Returns false if the exporter stops.
   [[nodiscard]] bool pause(std::chrono::milliseconds time);
+  void note_loss(std::string_view problem);
   void note_problem(std::string_view problem);
 
   const std::string collector_;
@@ -77,7 +78,10 @@ class Exporter {
   Log& log_;
   std::atomic<std::uint64_t> sent_ = 0;
   std::atomic<std::uint64_t> dropped_ = 0;
-  bool fails_ = false;  // the last request; only the thread uses it
+  std::atomic<bool> lacked_room_ = false;  // since the last answer
+  // Only the thread uses these two.
+  bool fails_ = false;  // the last request
+  std::chrono::steady_clock::time_point next_note_{};
 
   std::mutex mutex_;
   std::condition_variable wake_;

@@ -70,6 +70,7 @@ def scenario_transaction_and_error(lab):
         a = lab.node("a", "--traces", collector.url, "--trace-one-in", "0")
         with RedisClient(a) as client:
             for command in (["CLIENT", "TRACEPARENT", SAMPLED], ["MULTI"], ["SET", "x", "1"], ["INCR", "x"], ["EXEC"],
+                            ["CLIENT", "TRACEPARENT", SAMPLED], ["NONSENSE"], ["EXISTS", "x"],
                             ["CLIENT", "TRACEPARENT", SAMPLED], ["LPUSH", "x", "1"],
                             ["CLIENT", "TRACEPARENT", SAMPLED[:-1] + "0"], ["INCR", "x"]):
                 client.ask(*command)

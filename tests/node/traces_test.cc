@@ -162,6 +162,8 @@ TEST_CASE("spans that the collector refuses are counted and not sent again") {
   REQUIRE(soon([&] { return exporter.sent() == 1; }));
   CHECK(exporter.dropped() == 2);
   CHECK(collector.requests() == 2);
+  exporter.stop();
+  CHECK(log.text().contains("it refuses some of them"));
 }
 
 TEST_CASE("spans that find no room are dropped; a stop sends the others") {
@@ -177,6 +179,7 @@ TEST_CASE("spans that find no room are dropped; a stop sends the others") {
   exporter.stop();
   CHECK(collector.spans() == 3);
   CHECK(exporter.sent() == 3);
+  CHECK(log.text().contains("too slow for so many"));
   spans = {span()};
   exporter.add(spans);
   CHECK(exporter.dropped() == 3);
@@ -266,6 +269,23 @@ TEST_CASE("a POST sends what HTTP wants, keeps its connection, and connects agai
   serving.join();
   REQUIRE(third);
   CHECK(third->status == 204);
+}
+
+TEST_CASE("a POST passes over an interim answer, and reads a body in chunks") {
+  test::Listener server;
+  http::HttpPost post({false, {"127.0.0.1", server.port()}, "/"}, "text/plain");
+  std::thread serving([&] {
+    auto connection = server.accept();
+    (void)connection.read_request();
+    connection.write(
+        "HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n"
+        "2\r\nab\r\na\r\n0123456789\r\n0\r\n\r\n");
+  });
+  const auto answer = post.send("x", 30s);
+  serving.join();
+  REQUIRE(answer);
+  CHECK(answer->status == 200);
+  CHECK(answer->body == "ab0123456789");
 }
 
 TEST_CASE("a POST to nobody, to silence and to another protocol ends with a reason") {

@@ -417,6 +417,8 @@ void Session::execute(Args args) {
   if (command == nullptr) {
     if (multi) {
       multi->aborted = true;
+    } else {
+      trace_context.reset();  // it was meant for this command
     }
     return;
   }
