@@ -1,22 +1,12 @@
 #include "server/access_tools.h"
 
-#include <cerrno>
-#include <cstring>
-#include <fcntl.h>
-#include <unistd.h>
+#include <sys/stat.h>
 #include <utility>
 
 #include "server/text_file.h"
 #include "wire/tls/password.h"
 
 namespace starling {
-namespace {
-
-std::unexpected<std::string> failed_system_call(const std::string& doing) {
-  return std::unexpected(doing + ": " + std::strerror(errno));
-}
-
-}  // namespace
 
 std::expected<std::string, std::string> read_users_file(const std::string& path) {
   constexpr std::size_t most_mib = 256;
@@ -51,27 +41,9 @@ std::expected<std::string, std::string> AccessTools::read_users() {
   return read_users_file(users_file_);
 }
 
-// Writes another file first, so that a full disk leaves the old one as it is.
 std::expected<void, std::string> AccessTools::write_users(std::string_view text) {
-  const std::string fresh = users_file_ + ".new";
-  const int file = ::open(fresh.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-  if (file < 0) {
-    return failed_system_call("cannot create " + fresh);
-  }
-  bool written = true;
-  while (written && !text.empty()) {
-    const ssize_t size = ::write(file, text.data(), text.size());
-    written = size > 0;
-    text.remove_prefix(written ? static_cast<std::size_t>(size) : 0);
-  }
-  written = written && ::fsync(file) == 0;
-  const int error = errno;
-  ::close(file);
-  if (!written || ::rename(fresh.c_str(), users_file_.c_str()) != 0) {
-    errno = written ? errno : error;
-    auto failure = failed_system_call("cannot write " + users_file_);
-    ::unlink(fresh.c_str());
-    return failure;
+  if (const auto replaced = replace_text_file(users_file_, text, S_IRUSR | S_IWUSR); !replaced) {
+    return std::unexpected("the file " + users_file_ + " " + replaced.error());
   }
   return {};
 }

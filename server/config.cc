@@ -441,6 +441,14 @@ std::expected<Config, std::string> configure(GivenValues given, const Host& host
   return config;
 }
 
+std::expected<Config, std::string> configure(const std::vector<std::string>& args,
+                                             GivenValues of_file, const Host& host) {
+  GivenValues given = read_command_line(args).value_or(GivenValues());
+  given.erase("--config");
+  given.merge(of_file);  // flags win
+  return configure(std::move(given), host);
+}
+
 std::expected<Config, Farewell> parse_command_line(std::vector<std::string> args, const Host& host,
                                                    CheckFiles check_files) {
   auto line = read_command_line(args);

@@ -96,6 +96,9 @@ struct Farewell {
 // Checks the values and fills in the defaults. The error is a sentence that begins with the place
 // of the wrong value.
 [[nodiscard]] std::expected<Config, std::string> configure(GivenValues given, const Host& host);
+// The same for a valid command line, if its file had these values.
+[[nodiscard]] std::expected<Config, std::string> configure(const std::vector<std::string>& args,
+                                                           GivenValues of_file, const Host& host);
 
 // For --check-config: returns the first problem of the files that a configuration names.
 using CheckFiles = std::optional<std::string> (*)(const Config&);

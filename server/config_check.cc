@@ -1,5 +1,6 @@
 #include "server/config_check.h"
 
+#include <filesystem>
 #include <string_view>
 
 #include "server/access_tools.h"
@@ -16,6 +17,22 @@ std::optional<std::string> problem_of_certificates(const Config& config) {
   Rejections rejections(log);
   const auto files = TlsFiles::open(*config.tls, config.cluster, log, rejections);
   return files ? std::nullopt : std::optional("TLS: " + files.error());
+}
+
+// The user who checks may lack the rights of the one who runs kvd, so these do not count.
+std::optional<std::string> problem_of_directory(const std::filesystem::path& data) {
+  namespace fs = std::filesystem;
+  std::error_code ignored;
+  const fs::path whole = fs::absolute(data, ignored).lexically_normal();
+  const fs::path parent = (whole.has_filename() ? whole : whole.parent_path()).parent_path();
+  if (fs::exists(whole, ignored) && !fs::is_directory(whole, ignored)) {
+    return "--data: " + data.string() + " is no directory";
+  }
+  if (fs::status(parent / "", ignored).type() == fs::file_type::not_found) {
+    return "--data: " + data.string() + " cannot be created: there is no directory " +
+           parent.string();
+  }
+  return std::nullopt;
 }
 
 // Nothing is stored, so the digest of a password stands for its key, which takes long to derive.
@@ -35,6 +52,9 @@ std::optional<std::string> problem_of_users(const std::string& path) {
 }  // namespace
 
 std::optional<std::string> problem_of_files(const Config& config) {
+  if (auto problem = problem_of_directory(config.data)) {
+    return problem;
+  }
   if (auto problem = config.tls ? problem_of_certificates(config) : std::nullopt) {
     return problem;
   }

@@ -1,12 +1,8 @@
 #include "server/config_rewrite.h"
 
 #include <algorithm>
-#include <cerrno>
-#include <filesystem>
-#include <fstream>
 #include <iterator>
 #include <sstream>
-#include <system_error>
 #include <vector>
 
 #include "server/config_file.h"
@@ -87,28 +83,6 @@ bool has_value(const GivenValues& values, std::string_view flag, const std::stri
   return found != values.end() && found->second.text == text;
 }
 
-// The error follows the name of the file.
-std::expected<void, std::string> replace_text(const std::string& path, const std::string& text) {
-  namespace fs = std::filesystem;
-  std::error_code ignored;
-  const fs::path real = fs::canonical(path, ignored);  // a link stays a link
-  const fs::path fresh = real.string() + ".new";
-  if (!(std::ofstream(fresh, std::ios::binary | std::ios::trunc) << text << std::flush)) {
-    const std::string why = std::generic_category().message(errno);
-    fs::remove(fresh, ignored);
-    return std::unexpected("cannot be written; kvd needs the right to write in its directory: " +
-                           why);
-  }
-  fs::permissions(fresh, fs::status(real, ignored).permissions(), ignored);
-  std::error_code problem;
-  fs::rename(fresh, real, problem);
-  if (problem) {
-    fs::remove(fresh, ignored);
-    return std::unexpected("cannot be replaced: " + problem.message());
-  }
-  return {};
-}
-
 }  // namespace
 
 std::string rewritten_config(std::string_view text, const GivenValues& changes) {
@@ -129,8 +103,9 @@ std::string rewritten_config(std::string_view text, const GivenValues& changes) 
   return out;
 }
 
-std::expected<void, std::string> rewrite_config_file(const std::string& path,
+std::expected<void, std::string> rewrite_config_file(const Config& config, const Host& host,
                                                      const GivenValues& changes) {
+  const std::string& path = config.file;
   const auto failed = [&](const std::string& what) {
     return std::unexpected("the file " + path + " " + what);
   };
@@ -139,11 +114,14 @@ std::expected<void, std::string> rewrite_config_file(const std::string& path,
     return failed(before.error());
   }
   const std::string after = rewritten_config(*before, changes);
-  if (const auto parsed = parse_config_text(after, path); !parsed) {
+  const auto parsed = parse_config_text(after, path);
+  const auto checked =
+      parsed ? configure(config.args, *parsed, host) : std::unexpected(parsed.error());
+  if (!checked) {
     return failed("stays as it is, because kvd could not start with the result; edit it by hand: " +
-                  parsed.error());
+                  checked.error());
   }
-  if (const auto replaced = replace_text(path, after); !replaced) {
+  if (const auto replaced = replace_text_file(path, after); !replaced) {
     return failed(replaced.error());
   }
   return {};

@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include "server/config.h"
 #include "server/flags.h"
 
 namespace starling {
@@ -14,8 +15,10 @@ namespace starling {
 // is none, the last line.
 [[nodiscard]] std::string rewritten_config(std::string_view text, const GivenValues& changes);
 
-// The error is a sentence. The file is replaced as a whole by one that parses, or stays as it was.
-[[nodiscard]] std::expected<void, std::string> rewrite_config_file(const std::string& path,
+// The error is a sentence. The file is replaced as a whole by one with which kvd can start, or
+// stays as it was.
+[[nodiscard]] std::expected<void, std::string> rewrite_config_file(const Config& config,
+                                                                   const Host& host,
                                                                    const GivenValues& changes);
 
 }  // namespace starling

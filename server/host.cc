@@ -6,6 +6,7 @@
 #include <fstream>
 #include <iterator>
 #include <optional>
+#include <signal.h>
 #include <string_view>
 #include <sys/resource.h>
 #include <sys/statvfs.h>
@@ -130,6 +131,13 @@ double process_cpu_seconds() {
   rusage times{};
   getrusage(RUSAGE_SELF, &times);
   return seconds(times.ru_utime) + seconds(times.ru_stime);
+}
+
+void hold_back_signal(int signal, bool holds) {
+  sigset_t signals;
+  sigemptyset(&signals);
+  sigaddset(&signals, signal);
+  pthread_sigmask(holds ? SIG_BLOCK : SIG_UNBLOCK, &signals, nullptr);
 }
 
 ProcessUsage process_usage() {

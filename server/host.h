@@ -20,6 +20,9 @@ namespace starling {
 // Raises the soft limit of open files to the hard one and returns it.
 [[nodiscard]] std::uint64_t raise_open_files_limit();
 
+// A signal that is held back waits, even if it is ignored. New threads take this over.
+void hold_back_signal(int signal, bool holds);
+
 struct ProcessUsage {
   double cpu_seconds = 0;         // user and system time
   double user_cpu_seconds = 0;    // without system time

@@ -30,6 +30,7 @@ int main(int argc, char** argv) {
   ::signal(SIGPIPE, SIG_IGN);
   ::signal(SIGXFSZ, SIG_IGN);  // a write beyond `ulimit -f` fails with an error instead
   ::signal(SIGHUP, SIG_IGN);
+  starling::hold_back_signal(SIGHUP, true);  // until the node can read its files again
   ::signal(SIGINT, end_at_once);
   ::signal(SIGTERM, end_at_once);
   try {

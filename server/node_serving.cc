@@ -5,6 +5,7 @@
 #include <unistd.h>
 #include <utility>
 
+#include "server/host.h"
 #include "server/net/dialer.h"
 #include "server/node_impl.h"
 #include "server/resp/access/native_rights.h"
@@ -39,6 +40,7 @@ void Node::Impl::run(const std::function<void(const std::string&)>& ready) {
   if (tls_files || !config.file.empty()) {  // else SIGHUP stays ignored
     reloads.add(SIGHUP);
     watch_reloads();
+    hold_back_signal(SIGHUP, false);
   }
   if (peer_acceptor) {
     peer_acceptor->start();

@@ -122,7 +122,7 @@ std::expected<void, std::string> Node::Impl::rewrite_config() {
   if (config.file.empty()) {
     return resp::Backend::rewrite_config();
   }
-  auto written = rewrite_config_file(config.file, unsaved_settings);
+  auto written = rewrite_config_file(config, {host_name(), system_memory_bytes}, unsaved_settings);
   if (written) {
     unsaved_settings.clear();
   }

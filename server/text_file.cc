@@ -3,8 +3,14 @@
 #include <array>
 #include <cerrno>
 #include <cstdio>
+#include <cstdlib>
+#include <fcntl.h>
+#include <filesystem>
 #include <memory>
+#include <sys/stat.h>
 #include <system_error>
+#include <tuple>
+#include <unistd.h>
 
 #include "wire/editor_text.h"
 
@@ -36,6 +42,38 @@ std::expected<std::string, std::string> read_text_file(const std::string& path,
     return std::unexpected(std::string(utf16_problem));
   }
   return text;
+}
+
+std::expected<void, std::string> replace_text_file(const std::string& path, std::string_view text,
+                                                   std::optional<mode_t> mode) {
+  std::error_code is_missing;
+  const std::filesystem::path target = std::filesystem::canonical(path, is_missing);
+  const std::string real = is_missing ? path : target.string();
+  std::string fresh = real + ".XXXXXX";
+  const int file = ::mkostemp(fresh.data(), O_CLOEXEC);
+  if (file < 0) {
+    return std::unexpected("cannot be written; kvd needs the right to write in its directory: " +
+                           std::generic_category().message(errno));
+  }
+  if (struct stat old{}; ::stat(real.c_str(), &old) == 0) {
+    if (::fchown(file, old.st_uid, old.st_gid) != 0) {
+      std::ignore = ::fchown(file, ::geteuid(), old.st_gid);
+    }
+    (void)::fchmod(file, mode.value_or(old.st_mode & ACCESSPERMS));
+  }
+  ssize_t written = 1;
+  while (!text.empty() && (written = ::write(file, text.data(), text.size())) > 0) {
+    text.remove_prefix(static_cast<std::size_t>(written));
+  }
+  const bool is_done =
+      written > 0 && ::fsync(file) == 0 && ::rename(fresh.c_str(), real.c_str()) == 0;
+  const int error = errno;
+  ::close(file);
+  if (!is_done) {
+    (void)::unlink(fresh.c_str());
+    return std::unexpected("cannot be replaced: " + std::generic_category().message(error));
+  }
+  return {};
 }
 
 }  // namespace starling

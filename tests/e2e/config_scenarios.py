@@ -1,5 +1,6 @@
 """The configuration file, SIGHUP, CONFIG SET, and what systemd is told."""
 
+import os
 import re
 import signal
 import socket
@@ -111,6 +112,35 @@ def scenario_rewrite(lab):
     check_equal(file.read_text(), "memmory = 1\n", "a file with a mistake")
 
 
+def scenario_rewrite_spares_files(lab):
+    """CONFIG REWRITE refuses a file with a wrong value, and leaves a draft beside the file alone"""
+    file, draft = lab.path / "kvd.toml", lab.path / "kvd.toml.new"
+    file.write_text("")
+    file.chmod(0o640)
+    draft.write_text("draft")
+    node = lab.node("a", "--config", file)
+    node.ok("redis", "CONFIG", "SET", "maxclients", "70")
+    node.ok("redis", "CONFIG", "REWRITE")
+    check_equal((file.read_text(), file.stat().st_mode & 0o777, draft.read_text()), ("max-clients = 70\n", 0o640, "draft"), "the files")
+    file.write_text("log-budget = 'lots'\n")
+    check_contains(node.fails(1, "redis", "CONFIG", "REWRITE"), "kvd could not start with the result", "a wrong value")
+
+
+def scenario_reload_during_the_start(lab):
+    """a SIGHUP that comes before the node is ready takes effect"""
+    pipe, file = lab.path / "password", lab.path / "kvd.toml"
+    os.mkfifo(pipe)
+    file.write_text("max-clients = 11\n")
+    node = lab.prepare("a", "--config", file, "--default-password-file", pipe)
+    node.launch()
+    with open(pipe, "w") as password:  # the node has read its configuration, and waits here
+        file.write_text("max-clients = 22\n")
+        node.process.send_signal(signal.SIGHUP)
+        password.write("secret\n")
+    node.await_ready_line()
+    eventually(lambda: 'msg="new settings" changed=max-clients' in node.log(), "the new value counts")
+
+
 def scenario_check_of_files(lab):
     """--check-config reads certificates, password and users, and names the remedy for UTF-16"""
     def checked(code, *flags):
@@ -118,6 +148,9 @@ def scenario_check_of_files(lab):
         check_equal(done.returncode, code, f"--check-config {flags}: {done.stderr}")
         return done.stderr
 
+    for data, problem in ((lab.path / "none" / "a", "there is no directory"), (BIN / "kvd", "is no directory")):
+        done = subprocess.run([BIN / "kvd", "--check-config", "--data", data], capture_output=True, text=True, timeout=60)
+        check_contains(done.stderr, problem, f"--data {data}")
     file = lab.path / "file"
     for flag in ("--acl-file", "--default-password-file"):
         check_contains(checked(2, flag, file), "No such file", flag)
