@@ -143,7 +143,7 @@ std::optional<Page> PageServer::refusal(const Request& request, bool has_right) 
                   {.status = MHD_HTTP_UNAUTHORIZED,
                    .body = right == PageRight::data
                                ? "this page shows data and needs a user with the rights "
-                                 "+crdt.conflicts and allkeys (HTTP Basic)\n"
+                                 "+crdt.status, +crdt.conflicts and allkeys (HTTP Basic)\n"
                                : "this page needs a user with the right +crdt.status (HTTP Basic); "
                                  "/livez and /readyz do not\n"});
   }
