@@ -56,8 +56,9 @@ std::expected<void, std::string> replace_text_file(const std::string& path, std:
                            std::generic_category().message(errno));
   }
   if (struct stat old{}; ::stat(real.c_str(), &old) == 0) {
-    if (::fchown(file, old.st_uid, old.st_gid) != 0) {
-      std::ignore = ::fchown(file, ::geteuid(), old.st_gid);
+    // The packaged service is not root, and its filter of system calls ends it at fchown.
+    if (::geteuid() == 0 && (old.st_uid != 0 || old.st_gid != ::getegid())) {
+      std::ignore = ::fchown(file, old.st_uid, old.st_gid);
     }
     (void)::fchmod(file, mode.value_or(old.st_mode & ACCESSPERMS));
   }

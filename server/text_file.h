@@ -15,7 +15,7 @@ namespace starling {
                                                                      std::size_t most_mib = 1);
 
 // Replaces the file as a whole, or leaves it as it was. A link stays a link, and the file keeps its
-// owner if this process may give files away. Without `mode` it keeps its rights. The error follows
+// owner if this process runs as root. Without `mode` it keeps its rights. The error follows
 // the name of the file.
 [[nodiscard]] std::expected<void, std::string> replace_text_file(
     const std::string& path, std::string_view text, std::optional<mode_t> mode = std::nullopt);
