@@ -19,20 +19,13 @@ std::optional<std::string> problem_of_certificates(const Config& config) {
   return files ? std::nullopt : std::optional("TLS: " + files.error());
 }
 
-// The user who checks may lack the rights of the one who runs kvd, so these do not count.
+// The directory and its parent may be missing, because people check a file on another machine.
 std::optional<std::string> problem_of_directory(const std::filesystem::path& data) {
-  namespace fs = std::filesystem;
   std::error_code ignored;
-  const fs::path whole = fs::absolute(data, ignored).lexically_normal();
-  const fs::path parent = (whole.has_filename() ? whole : whole.parent_path()).parent_path();
-  if (fs::exists(whole, ignored) && !fs::is_directory(whole, ignored)) {
-    return "--data: " + data.string() + " is no directory";
-  }
-  if (fs::status(parent / "", ignored).type() == fs::file_type::not_found) {
-    return "--data: " + data.string() + " cannot be created: there is no directory " +
-           parent.string();
-  }
-  return std::nullopt;
+  const auto status = std::filesystem::status(data, ignored);
+  return std::filesystem::exists(status) && !std::filesystem::is_directory(status)
+             ? std::optional("--data: " + data.string() + " is no directory")
+             : std::nullopt;
 }
 
 // Nothing is stored, so the digest of a password stands for its key, which takes long to derive.

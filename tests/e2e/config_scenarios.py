@@ -148,9 +148,8 @@ def scenario_check_of_files(lab):
         check_equal(done.returncode, code, f"--check-config {flags}: {done.stderr}")
         return done.stderr
 
-    for data, problem in ((lab.path / "none" / "a", "there is no directory"), (BIN / "kvd", "is no directory")):
-        done = subprocess.run([BIN / "kvd", "--check-config", "--data", data], capture_output=True, text=True, timeout=60)
-        check_contains(done.stderr, problem, f"--data {data}")
+    done = subprocess.run([BIN / "kvd", "--check-config", "--data", BIN / "kvd"], capture_output=True, text=True, timeout=60)
+    check_contains(done.stderr, "is no directory", "--data that names a file")
     file = lab.path / "file"
     for flag in ("--acl-file", "--default-password-file"):
         check_contains(checked(2, flag, file), "No such file", flag)
