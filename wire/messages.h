@@ -401,6 +401,10 @@ struct Ok {
   friend bool operator==(const Ok&, const Ok&) = default;
 };
 using Result = std::variant<Nil, Ok, std::int64_t, std::string, std::vector<std::string>, Error>;
+// Results of `restore` for a record of which nothing comes back, besides 0: all of it is there.
+inline constexpr std::int64_t restore_expired = -1;     // the deadline of the key has passed
+inline constexpr std::int64_t restore_other_type = -2;  // the key holds another type now
+inline constexpr std::int64_t restore_cut_short = -3;   // a changed list has only earlier parts
 
 struct Response {
   std::uint64_t id = 0;

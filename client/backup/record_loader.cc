@@ -9,7 +9,7 @@
 #include "client/backup/snapshot_copy.h"
 #include "client/cli/terminal.h"
 #include "crdt/internal_db.h"
-#include "wire/restore_answers.h"
+#include "wire/messages.h"
 
 namespace starling::backup {
 namespace {

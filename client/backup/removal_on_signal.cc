@@ -11,11 +11,15 @@ namespace {
 std::atomic<const char*> path_to_remove = nullptr;  // NOLINT: for the handler
 
 void remove_and_end(int signal) {
-  if (const char* const path = path_to_remove.exchange(nullptr)) {
+  if (const char* const path = path_to_remove.load()) {
     (void)::unlink(path);
   }
   (void)std::signal(signal, SIG_DFL);
+  sigset_t none;
+  sigemptyset(&none);
+  pthread_sigmask(SIG_SETMASK, &none, nullptr);
   (void)std::raise(signal);
+  ::_exit(128 + signal);  // the first process of a container outlives the signal
 }
 
 void replace_handlers(sighandler_t from, sighandler_t to) {

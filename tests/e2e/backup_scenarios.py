@@ -505,8 +505,8 @@ def scenario_signals(lab):
         ask_all(redis(a), ["MSET", *[part for i in range(first, first + 1000) for part in (f"k{i}", os.urandom(100))]])
     directory.mkdir()
     for handling, ending in (("--default", signal.SIGINT), ("--default", signal.SIGTERM), ("--ignore", signal.SIGHUP)):
-        command = ["env", f"{handling}-signal={ending.name}", BIN / "kvctl", "-n", a.doors["client"], "backup", directory / "x.backup", "--rate", "1"]
-        with subprocess.Popen(command, stdout=subprocess.DEVNULL) as kvctl:
+        command = [BIN / "kvctl", "-n", a.doors["client"], "backup", directory / "x.backup", "--rate", "1"]
+        with subprocess.Popen(["env", f"{handling}-signal={ending.name}", *command], stdout=subprocess.DEVNULL) as kvctl:
             eventually(lambda: any(file.stat().st_size for file in directory.iterdir()), "the backup has begun")
             kvctl.send_signal(ending)
             expected = (-ending, []) if handling == "--default" else (0, ["x.backup"])

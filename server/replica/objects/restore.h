@@ -3,7 +3,6 @@
 
 #include "server/replica/objects/commands.h"
 #include "server/replica/objects/object.h"
-#include "wire/restore_answers.h"
 
 namespace starling::replica {
 
@@ -11,7 +10,7 @@ namespace starling::replica {
 // back. Everything else comes back only if it does not exist: a string, a list, a flag, a register,
 // a consumer group. So a second restore of the same record writes nothing.
 // `object` is the key of the command, and args[0] the record. Returns the number of elements that
-// came back, or one of wire/restore_answers.h. With `number` = 1 it only counts them.
+// came back, or a code such as wire::restore_expired. With `number` = 1 it only counts them.
 [[nodiscard]] wire::Result restore_record(Object& object, const wire::Command& command,
                                           const CommandLimits& limits);
 
