@@ -77,6 +77,10 @@ class Session {
   // For messages, for example "127.0.0.1:7001".
   [[nodiscard]] std::string where() const;
 
+  // The door for Redis clients, as the node has named it last. After AUTH the user may lack the
+  // right to ask for it.
+  std::string redis_address;
+
  private:
   Globals globals_;
   std::unique_ptr<Client> client_;

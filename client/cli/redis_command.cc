@@ -259,6 +259,13 @@ RedisOutcome ask_redis(const Session& session, migration::RedisConnection& redis
   if (redis_name(words) == "HELLO" && words.size() > 1 && words[1] == "3") {
     return {.exit = fail(globals, resp3_failure())};
   }
+  if (shell.in_transaction &&
+      replies_to(words) > 1) {  // EXEC would give more replies than it counts
+    return {.exit = fail(globals,
+                         usage_failure(fmt::format("redis: {} takes one name within a transaction",
+                                                   redis_name(words)),
+                                       "send it once for each name"))};
+  }
   const CtrlCGuard ctrl_c(shell.catches_ctrl_c, redis.descriptor());
   if (globals.trace && !shell.in_transaction) {
     name_trace(redis, *globals.trace);

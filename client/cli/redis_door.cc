@@ -27,12 +27,13 @@ std::expected<migration::RedisConnection, Failure> open_redis_door(
     return std::unexpected(database_beyond_redis(globals.db));
   }
   const auto status = session.client().call<std::string>({.code = CommandCode::status});
-  if (!status) {
+  if (status) {
+    const auto document = nlohmann::json::parse(*status, nullptr, false);
+    session.redis_address = document.is_object() ? document.value("redis", std::string()) : "";
+  } else if (status.error().code != ErrorCode::refused || session.redis_address.empty()) {
     return std::unexpected(describe(status.error(), "redis", session.where(), session.greeted()));
   }
-  const auto document = nlohmann::json::parse(*status, nullptr, false);
-  const std::string address =
-      document.is_object() ? document.value("redis", std::string()) : std::string();
+  const std::string& address = session.redis_address;
   const auto failed = [&](std::string what, std::string advice) {
     return std::unexpected(Failure{.exit = exit_cannot_connect,
                                    .code = "connection",

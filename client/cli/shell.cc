@@ -98,7 +98,6 @@ class Shell {
       const auto words = split_words(*line);
       if (!words) {
         status = usage(words.error(), session_.globals().json);
-        transaction_.lacks_line = transaction_.has_begun;
       } else if (!words->empty()) {
         if (!may_have_secrets(*words)) {
           editor_.remember(*line);
@@ -108,6 +107,8 @@ class Shell {
         }
         status = execute(*words);
       }
+      const bool is_command = !words || (!words->empty() && words->front() != "help");
+      transaction_.lacks_line |= transaction_.has_begun && is_command && status == exit_usage;
       if (!flush_output()) {
         return exit_failed;
       }
@@ -201,7 +202,9 @@ class Shell {
       return answer_in_lost_transaction(words);
     }
     if (transaction_.lacks_line && redis_name(words) == "EXEC") {
-      redis_.reset();  // the node forgets the transaction with its connection
+      if (redis_ && !redis_->call({"DISCARD"})) {
+        redis_.reset();  // the node forgets the transaction with its connection
+      }
       transaction_ = {};
       return fail_transaction("one of its lines could not be sent");
     }
@@ -219,7 +222,6 @@ class Shell {
     if ((*redis)->is_broken()) {
       note_lost_connection(redis_name(words));
     } else {
-      transaction_.lacks_line |= transaction_.has_begun && outcome.exit == exit_usage;
       follow(words, outcome);
     }
     return outcome.exit;

@@ -248,7 +248,8 @@ def scenario_shell_transactions(lab):
 def scenario_shell_sends_no_half_transaction(lab):
     """a line that the shell cannot read fails the EXEC behind it, and input that ends before EXEC is an error"""
     a = lab.node("a")
-    check_contains(a.fails(1, "shell", stdin="MULTI\nINCR alice\nINCR o'brien\nEXEC\n"), "one of its lines could not be sent", "EXEC")
+    for line in ("INCR o'brien", "shell", "HELLO 3", "UNSUBSCRIBE a b"):
+        check_contains(a.fails(1, "shell", stdin=f"MULTI\nINCR alice\n{line}\nEXEC\n"), "one of its lines could not be sent", line)
     check_contains(a.fails(1, "shell", stdin="MULTI\nINCR alice\n"), "ends before its EXEC", "the end of the input")
     check_equal(a.ok("shell", stdin="MULTI\n'\nEXEC\nEXISTS alice\nQUIT\nPING\n").split(), ["OK", "0"], "commands behind such an EXEC")
 
@@ -260,6 +261,9 @@ def scenario_shell_keeps_user_and_replies(lab):
     a.ok("redis", "ACL", "SETUSER", "reader", "on", ">secret", "~*", "+@read", "+@connection")
     for login in ("AUTH reader secret", "HELLO 2 SETNAME x AUTH reader secret"):
         a.fails(7, "shell", stdin=f"{login}\ndel k\n")
+    a.ok("redis", "ACL", "SETUSER", "reader", "-crdt.status", "+client")
+    lines = "AUTH reader secret\nCLIENT KILL USER reader SKIPME no\nPING\nGET k\n"
+    check_equal(a.ok("shell", stdin=lines).split()[-1], "v", "a new connection of a user who may not see the status")
     check_equal(a.ok("shell", stdin="UNSUBSCRIBE one two\nGET k\n").split()[-2:], ["0", "v"], "the reply behind UNSUBSCRIBE")
     check_equal(a.ok("shell", stdin="scan 0\n").split(), ["0", "k"], "scan 0")
 
