@@ -103,7 +103,7 @@ int import_foreign_text(Session& session, const Invocation& call, migration::Byt
   JsonRecords json(source);
   FirstRecord first;
   if (form == TextForm::table) {
-    auto header = table.header();
+    auto header = table.header(shape ? &*shape : nullptr);
     if (!header) {
       return fail(globals, import_failure("import: " + header.error(), "mend the first row"));
     }
@@ -111,7 +111,8 @@ int import_foreign_text(Session& session, const Invocation& call, migration::Byt
   } else {
     first = first_record(source.peek(64u << 10));
   }
-  const std::vector<std::string>& names = first.names;
+  std::vector<std::string> names = std::move(first.names);
+  names.insert(names.end(), first.nulls.begin(), first.nulls.end());
   const bool is_table = form == TextForm::table;
   const bool has_records =
       is_table || source.peek(1) == "[" || has_several_values(source.peek(64u << 10));
@@ -133,6 +134,10 @@ int import_foreign_text(Session& session, const Invocation& call, migration::Byt
                                    : json.next(record, shape ? &*shape : nullptr, globals.db);
   };
   const int exit = import_records(session, std::move(options), next, source);
+  if (exit == exit_ok && shape && !first.is_whole && shape->has_found_no_value()) {
+    return fail(globals, import_failure("import: no record has a value besides its key",
+                                        "see whether --value names a field of the records"));
+  }
   if (shape && shape->repeated() > 0) {
     fmt::print(
         stderr,
@@ -158,6 +163,19 @@ std::optional<Failure> problem_of_call(const Invocation& call, ImportSource sour
                         "name a file that does not exist yet");
 }
 
+// Empty if the bytes are not those of a packer that kvctl lacks.
+std::string_view foreign_packer(std::string_view first) {
+  if (first.starts_with("BZh") && first.find("1AY&SY") == 4) {
+    return "bzip2";
+  }
+  return first.starts_with(
+             "\xFD"
+             "7zXZ")
+             ? "xz"
+         : first.starts_with("PK\x03\x04") ? "zip"
+                                           : "";
+}
+
 // Content that is no text of records, although it is no dump and no append-only file either.
 std::optional<Failure> problem_of_text(const std::string& path, migration::ByteSource& source) {
   constexpr std::size_t magic_of_tar = 257;
@@ -166,16 +184,10 @@ std::optional<Failure> problem_of_text(const std::string& path, migration::ByteS
     return import_failure(fmt::format("import: {} is a tar archive", path),
                           "unpack it, and name the dump or the folder of the append-only files");
   }
-  for (const auto& [magic, name] : {std::pair{"\xFD"
-                                              "7zXZ",
-                                              "xz"},
-                                    {"PK\x03\x04", "zip"},
-                                    {"BZh91AY", "bzip2"}}) {
-    if (first.starts_with(magic)) {
-      return import_failure(fmt::format("import: {} is packed with {}", path, name),
-                            "unpack it first; kvctl unpacks only gzip and zstd. Save a workbook of "
-                            "a spreadsheet as CSV");
-    }
+  if (const std::string_view packer = foreign_packer(first); !packer.empty()) {
+    return import_failure(fmt::format("import: {} is packed with {}", path, packer),
+                          "unpack it first; kvctl unpacks only gzip and zstd. Save a workbook of a "
+                          "spreadsheet as CSV");
   }
   if (first.empty() && source.error().empty()) {
     if (path.contains(".rdb")) {

@@ -65,7 +65,7 @@ Loaded table(std::string_view text, const std::string& key = "id", const std::st
   auto source = file.open(encoding);
   TableRecords records(source);
   RecordShape shape(key, value, 0);
-  const auto header = records.header();
+  const auto header = records.header(&shape);
   if (!header) {
     return {{}, header.error()};
   }
@@ -131,6 +131,9 @@ TEST_CASE("a quote within a cell is a letter, and a row without values writes no
 TEST_CASE(
     "a name may have a comma beside semicolons, and blanks count unless the header has them") {
   CHECK(table("id;name, first\n1;Ada, L\n") == Loaded{{{"1", {"name, first", "Ada, L"}}}, ""});
+  CHECK(table(" \nid;a, b, c\n1;x\n") == Loaded{{{"1", {"a, b, c", "x"}}}, ""});
+  CHECK(table("id, tags;list\n1, a;b\n") == Loaded{{{"1", {"tags;list", "a;b"}}}, ""});
+  CHECK(table("id, \"a,b\"\n1, x\n") == Loaded{{{"1", {"a,b", "x"}}}, ""});
   CHECK(table("id,a;b\n1,x\n") == Loaded{{{"1", {"a;b", "x"}}}, ""});
   CHECK(table("id,a\n1, x\n") == Loaded{{{"1", {"a", " x"}}}, ""});
 }
@@ -207,7 +210,7 @@ TEST_CASE("an object without a shape gives a key for each member") {
 
 TEST_CASE("the first record tells its names, and whether they are all") {
   const FirstRecord whole = first_record(R"([{"id":1,"v":null},{"x)");
-  CHECK((whole.is_whole && whole.names == Words{"id", "v"}));
+  CHECK((whole.is_whole && whole.names == Words{"id"} && whole.nulls == Words{"v"}));
   CHECK_FALSE(first_record(R"([{"body":"long)").is_whole);
   CHECK_FALSE(first_record("[]").is_whole);
 }

@@ -67,6 +67,8 @@ def scenario_records_without_values(lab):
     check_contains(a.fails(2, *table, "--db", "3:0"), "--db wants one number", "a table with two databases")
     for records in ([{"id": 1, "v": None}, {"id": 2, "v": "x"}], [{"v": "x" * 70_000, "id": 3}], []):
         a.ok("import", text(json.dumps(records)), "--key", "id", "--value", "v")
+    a.fails(1, "import", text(json.dumps([{"v": "x" * 70_000, "id": 4}])), "--key", "id", "--value", "typo")
+    a.ok("import", text('{"key":null,"type":"rsa","name":"x"}'))
     check_equal((a.ok("get", "2"), len(a.ok("get", "3"))), ("x", 70_000), "the values")
     check_contains(a.fails(1, "import", text('[{"a":1,"a":2,"id":1}]'), "--key", "id"), 'line 1: the field "a" occurs twice', "a mistake")
 

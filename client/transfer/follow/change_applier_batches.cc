@@ -154,7 +154,9 @@ bool ChangeApplier::flush(bool waits) {
   if (options_.is_dry) {
     for (const Unit& unit : std::exchange(units_, {})) {
       for (const Command& command : unit.commands) {
-        note_usual_limits(first_key_of(command), command.args, left_out_);
+        if (!command.args.empty()) {  // not the DEL before it
+          note_usual_limits(first_key_of(command), command.args, left_out_);
+        }
       }
     }
     bytes_ = 0;

@@ -319,7 +319,7 @@ FirstRecord first_record(std::string_view text) {
   for (const auto& [name, value] : collector.fields) {
     first.names.push_back(name);
   }
-  first.names.insert(first.names.end(), collector.nulls.begin(), collector.nulls.end());
+  first.nulls = std::move(collector.nulls);
   return first;
 }
 

@@ -49,8 +49,9 @@ class JsonRecords {
 // True if another value follows the first one. False if the text ends before that.
 [[nodiscard]] bool has_several_values(std::string_view text);
 struct FirstRecord {
-  std::vector<std::string> names;  // of its fields
-  bool is_whole = false;           // false: the text ends in it, or has a mistake there
+  std::vector<std::string> names;    // of its fields with a value
+  std::vector<std::string> nulls{};  // the names of the others
+  bool is_whole = false;             // false: the text ends in it, or has a mistake there
 };
 // The text may go on behind the record.
 [[nodiscard]] FirstRecord first_record(std::string_view text);

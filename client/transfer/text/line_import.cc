@@ -93,6 +93,9 @@ class Import {
                  "was kept\n",
                  siblings_);
     }
+    if (failure_ && !session_.globals().json) {
+      print_left_out(left_out_);
+    }
     return failure_ ? fail(session_.globals(), *failure_) : report();
   }
 
@@ -219,7 +222,9 @@ class Import {
     if (options_.common.loader.is_dry) {
       lines_ += batch.lines;
       for (const Command& command : batch.commands) {
-        note_usual_limits(command.key, command.args, left_out_);
+        if (!command.args.empty()) {  // not the DEL before it
+          note_usual_limits(command.key, command.args, left_out_);
+        }
       }
       return;
     }

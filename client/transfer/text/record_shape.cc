@@ -64,6 +64,7 @@ std::expected<ImportLine, std::string> RecordShape::line(const Fields& fields) {
     }
     fill.key += part.is_field ? found->second : part.text;
   }
+  has_records_ = true;
   const bool is_in_key_alone = key_.size() == 1;  // in "user:{id}" the field stays in the hash
   if (!value_.empty()) {
     fill.code = CommandCode::set;

@@ -33,6 +33,8 @@ class RecordShape {
   // Records whose key had come before. They add to it, and the last value of a field counts.
   [[nodiscard]] std::uint64_t repeated() const { return repeated_; }
   [[nodiscard]] const std::string& repeated_key() const { return repeated_key_; }
+  // True if there were records, and none had a value besides its key.
+  [[nodiscard]] bool has_found_no_value() const { return has_records_ && seen_.empty(); }
 
  private:
   struct Part {
@@ -44,6 +46,7 @@ class RecordShape {
   std::string value_;
   std::uint8_t db_;
   std::unordered_map<std::uint64_t, bool> seen_;  // hashes of the keys
+  bool has_records_ = false;
   std::uint64_t repeated_ = 0;
   std::string repeated_key_;
 };

@@ -11,6 +11,7 @@ namespace starling::cli {
 namespace {
 
 constexpr std::string_view blanks = " \t\r\n";
+constexpr std::string_view separators = ",;\t|";
 constexpr std::string_view no_break_space = "\xC2\xA0";
 
 std::string trimmed(std::string_view text) {
@@ -56,15 +57,16 @@ char separator_of(std::string_view header) {
       return !quoted && letter == candidate;
     });
   };
-  // The first one wins a tie. The comma in `id;Name, First name` is part of a name.
-  const bool has_prose = header.contains(", ") && !header.contains("; ");
-  return std::ranges::max(std::string_view(has_prose && count_of(';') > 0 ? ";,\t|" : ",;\t|"), {},
-                          count_of);
+  return std::ranges::max(separators, {}, count_of);  // the first one wins a tie
 }
 
 // True for `id, name, age`. The cells of such a table begin with a blank, too.
 bool is_padded(std::string_view header, char separator) {
-  const auto is_bare = [&](char letter, char next) { return letter == separator && next != ' '; };
+  bool quoted = false;
+  const auto is_bare = [&](char letter, char next) {
+    quoted = quoted != (letter == '"');
+    return !quoted && letter == separator && next != ' ';
+  };
   return header.contains(std::string{separator, ' '}) &&
          std::ranges::adjacent_find(header, is_bare) == header.end();
 }
@@ -186,7 +188,29 @@ std::expected<void, std::string> TableRecords::split(Row& row) const {
   }
 }
 
-std::expected<std::vector<std::string>, std::string> TableRecords::header() {
+// In `id;Name, first name, title` the commas are more, and only --key id tells the separator.
+void TableRecords::choose_separator(std::string_view header, const RecordShape* shape) {
+  const char likely = separator_of(header);
+  for (const char candidate : likely + std::string(separators)) {
+    separator_ = candidate;
+    Row row{.line = 0, .text = trimmed(header), .cells = {}};
+    if (shape != nullptr && split(row) && shape->problem_with(names_in(row)).empty()) {
+      return;
+    }
+  }
+  separator_ = likely;
+}
+
+std::vector<std::string> TableRecords::names_in(const Row& header) {
+  std::vector<std::string> names;
+  for (const auto& name : header.cells) {
+    names.push_back(trimmed(name.value_or("")));
+  }
+  return names;
+}
+
+std::expected<std::vector<std::string>, std::string> TableRecords::header(
+    const RecordShape* shape) {
   const auto next_line = [&] {
     const std::string_view text = source_.peek(64u << 10);
     return std::string(text.substr(0, std::min(text.find('\n'), text.size() - 1) + 1));
@@ -196,7 +220,8 @@ std::expected<std::vector<std::string>, std::string> TableRecords::header() {
     ++lines_;
   };
   std::string first = next_line();
-  while (first == "\n" || first == "\r\n" || first.starts_with("#TYPE ")) {  // of PowerShell
+  while ((!first.empty() && trimmed(first).empty()) ||
+         first.starts_with("#TYPE ")) {  // of PowerShell
     skip_line();
     first = next_line();
   }
@@ -204,7 +229,7 @@ std::expected<std::vector<std::string>, std::string> TableRecords::header() {
     separator_ = first[4];
     skip_line();
   } else {
-    separator_ = separator_of(first);
+    choose_separator(first, shape);
   }
   const auto names = row();
   if (!names) {
@@ -214,11 +239,11 @@ std::expected<std::vector<std::string>, std::string> TableRecords::header() {
     return std::unexpected("the file is empty");
   }
   is_padded_ = is_padded((*names)->text, separator_);
-  for (const auto& name : (*names)->cells) {
-    names_.push_back(trimmed(name.value_or("")));
-    if (!names_.back().empty() && std::ranges::count(names_, names_.back()) > 1) {
-      return std::unexpected(with_line(
-          (*names)->line, fmt::format("two columns have the name \"{}\"", names_.back())));
+  names_ = names_in(**names);
+  for (const std::string& name : names_) {
+    if (!name.empty() && std::ranges::count(names_, name) > 1) {
+      return std::unexpected(
+          with_line((*names)->line, fmt::format("two columns have the name \"{}\"", name)));
     }
   }
   return names_;

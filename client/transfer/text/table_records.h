@@ -17,12 +17,14 @@ namespace starling::cli {
 // The first row has the names. The separator is a tab if one stands between two names, else the one
 // of , ; and | that the first row has most, or that of a line "sep=;". Cells may be in double
 // quotes, with line ends in them. An empty cell without quotes has no value.
+// Another separator is taken if only that one gives the columns that --key and --value name.
 class TableRecords {
  public:
   explicit TableRecords(migration::ByteSource& source) : source_(source) {}
 
-  // The names of the columns. The error is a sentence with the line.
-  [[nodiscard]] std::expected<std::vector<std::string>, std::string> header();
+  // The names of the columns. `shape` may be null. The error is a sentence with the line.
+  [[nodiscard]] std::expected<std::vector<std::string>, std::string> header(
+      const RecordShape* shape);
   // False at the end.
   bool next(Record& record, RecordShape& shape);
 
@@ -39,6 +41,8 @@ class TableRecords {
   // nullopt at the end.
   std::expected<std::optional<Row>, Problem> row();
   [[nodiscard]] std::expected<void, std::string> split(Row& row) const;
+  void choose_separator(std::string_view header, const RecordShape* shape);
+  [[nodiscard]] static std::vector<std::string> names_in(const Row& header);
 
   migration::ByteSource& source_;
   char separator_ = ',';
