@@ -61,6 +61,11 @@ std::deque<wire::Result> decode_results(std::string_view bytes) {
   return results;
 }
 
+wire::Error entry_too_large() {
+  return {wire::ErrorCode::too_large,
+          "the request would write an entry of more than 64 MiB; split it"};
+}
+
 constexpr std::size_t max_answer_bytes = 64u << 20;  // must fit a frame
 
 }  // namespace
@@ -108,7 +113,7 @@ std::expected<Group::Executed, wire::Error> Group::execute(const wire::Request& 
       return std::unexpected(std::move(*error));
     }
     if (transaction.bytes() > max_entry_payload) {
-      break;  // `write` refuses this entry
+      return std::unexpected(entry_too_large());
     }
     executed.results.push_back(std::move(result));
   }
@@ -158,9 +163,7 @@ std::expected<void, wire::Error> Group::write(Transaction& transaction,
                                               const std::optional<OpId>& op_id,
                                               std::string_view outcome, bool tells) {
   if (transaction.bytes() + outcome.size() > max_entry_payload) {
-    return std::unexpected(
-        wire::Error{wire::ErrorCode::too_large,
-                    "the request would write an entry of more than 64 MiB; split it"});
+    return std::unexpected(entry_too_large());
   }
   if (transaction.op_count() > max_ops_per_entry) {
     return std::unexpected(
