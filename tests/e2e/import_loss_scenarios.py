@@ -102,3 +102,31 @@ def scenario_other_ways_to_pack(lab):
         done = subprocess.run([BIN / "kvctl", "-n", a.doors["client"], "import", "-"], input=packed, capture_output=True, check=False)
         check_contains(done.stderr.decode(), said, packer)
     check_contains(a.fails(2, "import", "--from-redis", free_address(), "--redis-ca", "ca.crt"), "rediss://", "a plain address")
+
+
+def scenario_small_limit_of_values(lab):
+    """a node with a small --max-value restores its own backup: a HyperLogLog, a user and names may be longer"""
+    a = lab.node("a", "--max-value", "1K")
+    here, name = Connection(a.doors["resp"], 2), b"n" * 1024
+    for first in range(0, 6000, 100):
+        here.ask(b"PFADD", b"visitors", *(b"%d" % i for i in range(first, first + 100)))
+    here.ask(b"ACL", b"SETUSER", b"app", b"on", b">secret", *(b"~tenant%d:*" % i for i in range(120)))
+    here.ask(b"XADD", b"jobs", b"1-1", b"f", b"v")
+    here.ask(b"XGROUP", b"CREATE", b"jobs", name, b"0")
+    here.ask(b"XREADGROUP", b"GROUP", name, name, b"STREAMS", b"jobs", b">")
+    a.ok("set-add", "tags", "e" * 2000)
+    a.ok("backup", lab.path / "x.backup")
+    b = lab.node("b", "--max-value", "1K")
+    b.ok("restore", lab.path / "x.backup")
+    there = Connection(b.doors["resp"], 2)
+    for question in ([b"PFCOUNT", b"visitors"], [b"ACL", b"USERS"], [b"XPENDING", b"jobs", name], [b"SMEMBERS", b"tags"]):
+        check_equal(there.ask(*question), here.ask(*question), question[0].decode())
+
+
+def scenario_batch_outgrows_its_entry(lab):
+    """a batch whose first command outgrows the entry is refused as a whole, and the node lives on"""
+    a = lab.node("a")
+    batch = lab.path / "batch"
+    batch.write_text(f"set-add {'k' * 65_536} {' '.join(map(str, range(1100)))}\n" + "set k v\n" * 200_000)
+    check_contains(a.fails(7, "batch", batch), "an entry of more than 64 MiB", "the refusal")
+    check_equal(Connection(a.doors["resp"], 2).ask(b"DBSIZE"), 0, "keys after the refusal")

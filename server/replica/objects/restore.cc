@@ -317,6 +317,23 @@ class Restore {
   bool existed_;
 };
 
+// False for names, and for data that the node builds by itself. A node stores these even if they
+// are longer than --max-value, so it must take them back.
+bool is_value(const ObjectRecord& record, std::size_t item) {
+  switch (record.kind) {
+    case RecordKind::string:
+    case RecordKind::mv_register:
+    case RecordKind::list:
+      return true;
+    case RecordKind::hash:
+      return item % 3 == 1 && !is_internal(record.db, record.key);
+    case RecordKind::stream:
+      return item % 2 == 1;
+    default:
+      return false;
+  }
+}
+
 }  // namespace
 
 wire::Result restore_record(Object& object, const wire::Command& command,
@@ -331,7 +348,9 @@ wire::Result restore_record(Object& object, const wire::Command& command,
     const std::string_view item = record->items[i];
     const bool is_entry = record->kind == RecordKind::stream && i % 2 == 1;
     const std::size_t bytes = is_entry ? stream_value_bytes(item) : item.size();
-    if (bytes > limits.max_value_bytes) {
+    // The name of a consumer has one byte in front.
+    const bool may_be_longer = !is_value(*record, i) && bytes <= limits.max_subkey_bytes + 1;
+    if (bytes > limits.max_value_bytes && !may_be_longer) {
       return value_too_large(bytes, limits);
     }
   }
