@@ -23,6 +23,7 @@ struct StoreError {
     refused,      // foreign, newer, locked or damaged directory
     stopped,      // the caller has cancelled the request
     would_block,  // the row is not in the cache; `message` is its key
+    too_large,    // the writes do not fit into one entry
   };
   Code code = Code::io;
   std::string message;  // problem, place, likely cause and remedy

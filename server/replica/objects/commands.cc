@@ -455,8 +455,14 @@ Error value_too_large(std::size_t bytes, const CommandLimits& limits) {
 }
 
 Error client_error(const StoreError& error) {
-  return {error.code == StoreError::Code::refused ? ErrorCode::refused : ErrorCode::storage,
-          error.message};
+  switch (error.code) {
+    case StoreError::Code::refused:
+      return {ErrorCode::refused, error.message};
+    case StoreError::Code::too_large:
+      return {ErrorCode::too_large, error.message};
+    default:
+      return {ErrorCode::storage, error.message};
+  }
 }
 
 Result run_command(Transaction& transaction, const wire::Command& command,

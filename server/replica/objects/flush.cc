@@ -38,8 +38,8 @@ void reset_all(Transaction& transaction, const ObjectKey& object,
                const std::vector<CellName>& counters) {
   for (const CellName& name : counters) {
     transaction.reset({object, name});
+    check_size(transaction);
   }
-  check_size(transaction);
 }
 
 void kill_rest(Transaction& transaction, ScopeLevel level, std::uint8_t db) {

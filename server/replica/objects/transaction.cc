@@ -36,6 +36,14 @@ std::size_t weight(const CellKey& key, const Change& change) {
 
 }  // namespace
 
+StoreError entry_too_large(std::size_t ops) {
+  return {StoreError::Code::too_large,
+          ops > max_ops_per_entry
+              ? "the request would write more than " + std::to_string(max_ops_per_entry) +
+                    " cells at once; split it"
+              : "the request would write an entry of more than 64 MiB; split it"};
+}
+
 MemTable::Visit collect_counters(std::vector<CellName>& names) {
   return [&names](const CellName& name, const CellValue& value) {
     if (!is_totals(name.kind())) {
@@ -175,6 +183,12 @@ bool Transaction::spend(std::size_t steps) {
   return true;
 }
 
+void Transaction::stop_too_large() {
+  if (!error_ && spend(SIZE_MAX)) {
+    fail(entry_too_large(ops_.size()));
+  }
+}
+
 bool Transaction::step(std::size_t steps) {
   if (error_ || !spend(steps)) {
     return false;
@@ -255,6 +269,10 @@ void Transaction::emit(CellKey&& key, What&& change) {
 template <typename What>
 void Transaction::emit_later_put(CellKey&& key, What&& change, Seen seen) {
   constexpr std::size_t most_pending = 1024;
+  if (!fits_entry()) [[unlikely]] {  // further ops would only take memory
+    stop_too_large();
+    return;
+  }
   if (pending_.size() == most_pending) {
     settle();
   }

@@ -26,6 +26,9 @@ class Transaction;
 // The most bytes of the ops of an entry. The rest is for its header and the names of origins.
 inline constexpr std::size_t max_entry_payload = max_entry_size - (64u << 10);
 
+// The error for ops that do not fit into an entry, by their bytes or by their number.
+[[nodiscard]] StoreError entry_too_large(std::size_t ops);
+
 // A visitor that adds the names of visible counter cells to `names`.
 [[nodiscard]] MemTable::Visit collect_counters(std::vector<CellName>& names);
 
@@ -260,6 +263,8 @@ class Transaction {
  private:
   // Counts cells against `limit_steps`. Returns false if the limit is reached.
   bool spend(std::size_t steps);
+  // Stops a command whose ops have outgrown their entry. It runs again as a long command if it may.
+  void stop_too_large();
   void note_written();
   // Called before each op. If a long command has enough ops for an entry, writes that entry.
   void part();

@@ -61,11 +61,6 @@ std::deque<wire::Result> decode_results(std::string_view bytes) {
   return results;
 }
 
-wire::Error entry_too_large() {
-  return {wire::ErrorCode::too_large,
-          "the request would write an entry of more than 64 MiB; split it"};
-}
-
 constexpr std::size_t max_answer_bytes = 64u << 20;  // must fit a frame
 
 }  // namespace
@@ -111,9 +106,6 @@ std::expected<Group::Executed, wire::Error> Group::execute(const wire::Request& 
     }
     if (auto* error = std::get_if<wire::Error>(&result)) {
       return std::unexpected(std::move(*error));
-    }
-    if (transaction.bytes() > max_entry_payload) {
-      return std::unexpected(entry_too_large());
     }
     executed.results.push_back(std::move(result));
   }
@@ -162,14 +154,8 @@ Transaction Group::begin_transaction(std::uint64_t unix_ms, std::int64_t expiry_
 std::expected<void, wire::Error> Group::write(Transaction& transaction,
                                               const std::optional<OpId>& op_id,
                                               std::string_view outcome, bool tells) {
-  if (transaction.bytes() + outcome.size() > max_entry_payload) {
-    return std::unexpected(entry_too_large());
-  }
-  if (transaction.op_count() > max_ops_per_entry) {
-    return std::unexpected(
-        wire::Error{wire::ErrorCode::too_large, "the request would write more than " +
-                                                    std::to_string(max_ops_per_entry) +
-                                                    " cells at once; split it"});
+  if (!transaction.fits_entry() || transaction.bytes() + outcome.size() > max_entry_payload) {
+    return std::unexpected(client_error(entry_too_large(transaction.op_count())));
   }
   clock_.reach(transaction.hlc());
   transaction.take_ops(own_entry_.ops);

@@ -188,6 +188,24 @@ TEST_CASE("an entry has at most 64 MiB") {
   CHECK(a.own().empty());
 }
 
+TEST_CASE("a transaction takes no more ops once it has outgrown its entry") {
+  TestGroup a(1);
+  const ObjectKey object{0, std::string(64u << 10, 'k')};
+  std::size_t bytes = 0;
+  const auto ran = a->run(
+      [&](replica::Transaction& transaction) {
+        for (int i = 0; i < 3000; ++i) {
+          transaction.assign({object, {CellKind::set_element, std::to_string(i)}}, {});
+        }
+        bytes = transaction.bytes();
+      },
+      1, 1);
+  REQUIRE_FALSE(ran);
+  CHECK(ran.error().code == ErrorCode::too_large);
+  CHECK(bytes < replica::max_entry_payload + 2 * object.key.size());
+  CHECK(a.own().empty());
+}
+
 TEST_CASE("missing arguments are named, whatever the command") {
   TestGroup a(1);
   for (const CommandCode code :
