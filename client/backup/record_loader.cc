@@ -31,6 +31,14 @@ Options patient_options(const cli::Session& session) {
   return options;
 }
 
+// About the bytes that the record takes in an entry of the log. Each op there repeats the key.
+std::size_t entry_bytes(const ObjectRecord& record, std::string_view encoded) {
+  const std::size_t group =
+      record.kind == RecordKind::stream_group ? record.items.front().size() : 0;
+  return encoded.size() +
+         (record.key.size() + group) * std::max<std::size_t>(1, record.items.size()) + 32;
+}
+
 }  // namespace
 
 RecordLoader::RecordLoader(cli::Session& session, bool only_counts, OnRestored on_restored)
@@ -50,7 +58,7 @@ bool RecordLoader::add(const ObjectRecord& record, std::string_view bytes) {
                                .args = {std::string(bytes)},
                                .number = only_counts_ ? 1 : 0});
   request_.parts.push_back({record.db, std::string(record.key), record.kind, record.before});
-  request_.bytes += bytes.size() + record.key.size() + 32;
+  request_.bytes += entry_bytes(record, bytes);
   if (request_.commands.size() >= request_records || request_.bytes >= request_bytes) {
     send();
   }
@@ -89,8 +97,8 @@ void RecordLoader::settle() {
       failure_ = failure_of(reply.error(), "restore", session_, node_.is_greeted());
       if (reply.error().code != ErrorCode::unsupported) {
         failure_->what = fmt::format("restore: among the keys from \"{}\" to \"{}\": {}",
-                                     cli::escaped(parts.front().key),
-                                     cli::escaped(parts.back().key), reply.error().message);
+                                     cli::escaped_key(parts.front().key),
+                                     cli::escaped_key(parts.back().key), reply.error().message);
         failure_->advice += failure_->advice.empty() ? "" : "; ";
         failure_->advice += "run the same command again: it goes on where it stood";
       }
@@ -133,7 +141,7 @@ void RecordLoader::end_key() {
             "the list \"{}\" of database {} has only a first part of the saved one: a client "
             "has trimmed it, or changed it during a restore. To return to the saved "
             "list, delete it and restore again",
-            cli::escaped(key_.key), key_.db));
+            cli::escaped_key(key_.key), key_.db));
     if (key_answer_ <= 0) {
       return;
     }

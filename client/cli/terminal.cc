@@ -193,6 +193,11 @@ std::string escaped(std::string_view bytes) {
   return text;
 }
 
+std::string escaped_key(std::string_view key) {
+  constexpr std::size_t most_shown = 200;
+  return escaped(key.substr(0, most_shown)) + (key.size() > most_shown ? "…" : "");
+}
+
 bool is_utf8(std::string_view bytes) {
   while (!bytes.empty()) {
     const std::size_t size = utf8_sequence(bytes);

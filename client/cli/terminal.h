@@ -40,6 +40,8 @@ bool flush_output();
 // Writes control characters and bytes that are not UTF-8 as \n, \t or \xHH, so that a value cannot
 // send escape sequences to the terminal.
 [[nodiscard]] std::string escaped(std::string_view bytes);
+// The same for a key in a message: "…" stands for all but the first 200 bytes.
+[[nodiscard]] std::string escaped_key(std::string_view key);
 [[nodiscard]] bool is_utf8(std::string_view bytes);
 
 // "12.3 MB"

@@ -569,3 +569,20 @@ def scenario_merged_values(lab):
     check_equal(len(at_a.ask(b"XRANGE", b"s", b"-", b"+")), 3, "entries after a restore")
     check_equal(at_a.ask(b"RESTORE", b"copy", b"0", at_a.ask(b"DUMP", b"k")), OK, "RESTORE")
     check_equal(at_a.ask(b"LRANGE", b"copy", b"0", b"-1"), [b"a", b"b", b"12345678"], "the copy")
+
+
+def scenario_group_with_long_names(lab):
+    """a group comes back whole although its key and its name, repeated for each pending entry, are more than an entry takes"""
+    a = lab.node("a")
+    here, key, group = Connection(a.doors["resp"], 2), b"k" * 32_000, b"g" * 32_000
+    here.ask(b"XGROUP", b"CREATE", key, group, b"0", b"MKSTREAM")
+    for consumer in range(40):  # these alone fill the first record
+        for _ in range(30):
+            here.ask(b"XADD", key, b"*", b"f", b"v")
+        here.ask(b"XREADGROUP", b"GROUP", group, b"c%d" % consumer, b"STREAMS", key, b">")
+    a.ok("backup", lab.path / "x.backup")
+    b = lab.node("b")
+    b.ok("restore", lab.path / "x.backup")
+    pending = Connection(b.doors["resp"], 2).ask(b"XPENDING", key, group)
+    check_equal(pending[0], 1200, "pending entries")
+    check_equal(pending, here.ask(b"XPENDING", key, group), "XPENDING")

@@ -164,7 +164,7 @@ void ObjectRecords::for_each_entry(const VisitEntry& visit) const {
 // everything before the first entry that it has not delivered yet, as in a copy.
 void ObjectRecords::write_groups(const ObjectKey& object, const ForEachEntry& entries,
                                  std::string& out) const {
-  constexpr std::size_t record_bytes = 1u << 20;
+  constexpr std::size_t record_bytes = 2u << 20;
   const auto found = rows_.find(ObjectType::stream);
   if (found == rows_.end()) {
     return;
@@ -209,7 +209,7 @@ void ObjectRecords::write_groups(const ObjectKey& object, const ForEachEntry& en
              cell_of_group->name.subkey().starts_with(prefix);
            ++cell_of_group) {
         const auto& [part, content] = *cell_of_group;
-        if (is_pending && bytes >= record_bytes) {
+        if (pending > written && bytes >= record_bytes) {  // only the first record has `before` 0
           append(object, RecordKind::stream_group, std::exchange(written, pending), items, out);
           items = head;
           bytes = 0;
@@ -218,7 +218,8 @@ void ObjectRecords::write_groups(const ObjectKey& object, const ForEachEntry& en
         items.push_back(prefix.substr(0, 1).append(part.subkey().substr(prefix.size())));
         items.push_back(is_pending ? encode_pending_entry(pending_entry(dots))
                                    : encode_consumer(consumer_seen_ms(dots), true));
-        bytes += items.back().size() + 20;
+        // A restore writes the key and the name of the group again with each of these cells.
+        bytes += object.key.size() + part.subkey().size() + items.back().size();
         pending += is_pending ? 1 : 0;
       }
     }
