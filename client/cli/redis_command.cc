@@ -259,8 +259,8 @@ RedisOutcome ask_redis(const Session& session, migration::RedisConnection& redis
   if (redis_name(words) == "HELLO" && words.size() > 1 && words[1] == "3") {
     return {.exit = fail(globals, resp3_failure())};
   }
-  if (shell.in_transaction &&
-      replies_to(words) > 1) {  // EXEC would give more replies than it counts
+  // EXEC would give more replies than it counts.
+  if (shell.in_transaction && replies_to(words) > 1) {
     return {.exit = fail(globals,
                          usage_failure(fmt::format("redis: {} takes one name within a transaction",
                                                    redis_name(words)),

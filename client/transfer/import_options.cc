@@ -191,7 +191,7 @@ void print_left_out(const migration::LeftOut& left_out) {
   for (const auto& [what, kind] : left_out.kinds()) {
     std::vector<std::string> examples;
     for (const std::string& key : kind.examples) {
-      examples.push_back('"' + escaped(key) + '"');
+      examples.push_back('"' + escaped_key(key) + '"');
     }
     fmt::print(stderr, "left out: {} × {}{}{}\n", kind.count, what, examples.empty() ? "" : ": ",
                fmt::join(examples, ", "));

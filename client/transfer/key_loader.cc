@@ -141,6 +141,13 @@ void note_usual_limits(const std::string& key, std::span<const std::string> item
   }
 }
 
+void note_usual_limits(const std::string& key, const Command& command,
+                       migration::LeftOut& left_out) {
+  if (!command.args.empty()) {  // the DEL before a value would count its key twice
+    note_usual_limits(key, command.args, left_out);
+  }
+}
+
 KeyLoader::KeyLoader(Session& session, const Options& options)
     : session_(session),
       options_(options),
@@ -280,8 +287,8 @@ void KeyLoader::fail(const std::vector<Command>& commands, const Error& error) {
   }
   failure_ = describe(error, "import", session_.where());
   failure_->what = fmt::format("import: among the keys from \"{}\" to \"{}\": {}",
-                               escaped(key_of(commands.front())), escaped(key_of(commands.back())),
-                               error.message);
+                               escaped_key(key_of(commands.front())),
+                               escaped_key(key_of(commands.back())), error.message);
   add_advice(*failure_, error,
              options_.is_strict && is_about_data(error)
                  ? "without --strict such a key is left out and named"

@@ -44,6 +44,8 @@ void add_advice(Failure& failure, const Error& error, std::string_view next_run)
 // For a dry run: names a key or a value that a node with the usual limits would refuse.
 void note_usual_limits(const std::string& key, std::span<const std::string> items,
                        migration::LeftOut& left_out);
+void note_usual_limits(const std::string& key, const Command& command,
+                       migration::LeftOut& left_out);
 
 // The loader sends atomic batches, several at a time. Each batch has an operation id, so that a
 // retry is applied once. Loading is idempotent: a second load of the same keys changes nothing. If

@@ -95,7 +95,8 @@ RedisTarget::Done RedisTarget::ask(const std::vector<std::string_view>& words,
     command.node = map_.owners[migration::slot_of(key)];
     command.words.assign(words.begin(), words.end());
     if (command.node.empty()) {
-      return std::unexpected(fmt::format("no master has the slot of the key \"{}\"", escaped(key)));
+      return std::unexpected(
+          fmt::format("no master has the slot of the key \"{}\"", escaped_key(key)));
     }
     if (auto selected = select_at(command.node, db_); !selected) {  // `select` has settled
       return selected;
@@ -292,7 +293,8 @@ RedisTarget::Done RedisTarget::check(const Open& command, const RedisReply& repl
                    command.key);
     return {};
   }
-  return std::unexpected(fmt::format("at the key \"{}\": {}", escaped(command.key), reply.text));
+  return std::unexpected(
+      fmt::format("at the key \"{}\": {}", escaped_key(command.key), reply.text));
 }
 
 RedisTarget::Done RedisTarget::settle() {
@@ -303,7 +305,7 @@ RedisTarget::Done RedisTarget::settle() {
                        : std::expected<RedisReply, std::string>(std::unexpect, redis.error());
     if (!reply) {
       return std::unexpected(
-          fmt::format("at the key \"{}\": {}", escaped(command.key), reply.error()));
+          fmt::format("at the key \"{}\": {}", escaped_key(command.key), reply.error()));
     }
     if (cluster_ && (redirect_of(*reply, command.node) || reply->is_error("TRYAGAIN") ||
                      reply->is_error("CLUSTERDOWN"))) {
@@ -352,7 +354,7 @@ RedisTarget::Done RedisTarget::send_again(const Open& command, RedisReply reply)
     auto again = (*redis)->read();
     if (!again) {
       return std::unexpected(
-          fmt::format("at the key \"{}\": {}", escaped(command.key), again.error()));
+          fmt::format("at the key \"{}\": {}", escaped_key(command.key), again.error()));
     }
     reply = std::move(*again);
     if (redirect && redirect->asks) {

@@ -69,8 +69,25 @@ NextRecord exported_lines(migration::ByteSource& source, std::uint8_t db) {
 
 enum class TextForm : std::uint8_t { exported, json, table };
 
+// Holds the longest key in JSON, where a byte may take six.
+constexpr std::size_t first_bytes_of_text = 512u << 10;
+
+// True if another JSON value follows the first one, which may be as long as a line.
+bool has_several_records(migration::ByteSource& source) {
+  for (std::size_t size = first_bytes_of_text;; size *= 2) {
+    const std::string_view text = source.peek(size);
+    if (has_several_values(text)) {
+      return true;
+    }
+    if (text.size() < size || size >= migration::longest_line) {
+      return false;
+    }
+  }
+}
+
 // An export is told by the names in its first line. A single object may have one of them by chance.
-TextForm form_of(std::string_view text) {
+TextForm form_of(migration::ByteSource& source) {
+  std::string_view text = source.peek(first_bytes_of_text);
   text.remove_prefix(std::min(text.find_first_not_of(" \t\r\n"), text.size()));
   if (text.starts_with('[')) {
     return TextForm::json;
@@ -81,7 +98,8 @@ TextForm form_of(std::string_view text) {
   const auto names = first_record(text.substr(0, text.find('\n'))).names;
   const auto has = [&](const char* name) { return std::ranges::find(names, name) != names.end(); };
   const int marks = (has("key") ? 1 : 0) + (has("type") ? 1 : 0);
-  const bool is_export = marks == 2 || (marks == 1 && (has("value") || has_several_values(text)));
+  const bool is_export =
+      marks == 2 || (marks == 1 && (has("value") || has_several_records(source)));
   return is_export ? TextForm::exported : TextForm::json;
 }
 
@@ -109,13 +127,13 @@ int import_foreign_text(Session& session, const Invocation& call, migration::Byt
     }
     first = {.names = std::move(*header), .is_whole = true};
   } else {
-    first = first_record(source.peek(64u << 10));
+    first = first_record(source.peek(first_bytes_of_text));
   }
   std::vector<std::string> names = std::move(first.names);
   names.insert(names.end(), first.nulls.begin(), first.nulls.end());
   const bool is_table = form == TextForm::table;
   const bool has_records =
-      is_table || source.peek(1) == "[" || has_several_values(source.peek(64u << 10));
+      shape || is_table || source.peek(1) == "[" || has_several_records(source);
   const std::string problem =
       shape ? shape->problem_with(first.is_whole ? std::optional(names) : std::nullopt)
       : has_records
@@ -143,7 +161,7 @@ int import_foreign_text(Session& session, const Invocation& call, migration::Byt
         stderr,
         "kvctl: import: records with the key of an earlier one: {}, such as \"{}\"; the last "
         "value of a field counts\n",
-        shape->repeated(), escaped(shape->repeated_key()));
+        shape->repeated(), escaped_key(shape->repeated_key()));
   }
   return exit;
 }
@@ -168,12 +186,10 @@ std::string_view foreign_packer(std::string_view first) {
   if (first.starts_with("BZh") && first.find("1AY&SY") == 4) {
     return "bzip2";
   }
-  return first.starts_with(
-             "\xFD"
-             "7zXZ")
-             ? "xz"
-         : first.starts_with("PK\x03\x04") ? "zip"
-                                           : "";
+  if (first.starts_with("\3757zXZ")) {
+    return "xz";
+  }
+  return first.starts_with("PK\3\4") ? "zip" : "";
 }
 
 // Content that is no text of records, although it is no dump and no append-only file either.
@@ -279,7 +295,7 @@ int run_import(Session& session, const Invocation& call) {
   if (auto decoded = source->decode(call.option("--encoding")); !decoded) {
     return fail(globals, import_usage("import: " + decoded.error()));
   }
-  const TextForm form = form_of(source->peek(64u << 10));
+  const TextForm form = form_of(*source);
   if (form != TextForm::exported || call.has("--key")) {
     options->options_shape_keys = true;
     return import_foreign_text(session, call, *source,

@@ -130,3 +130,16 @@ def scenario_batch_outgrows_its_entry(lab):
     batch.write_text(f"set-add {'k' * 65_536} {' '.join(map(str, range(1100)))}\n" + "set k v\n" * 200_000)
     check_contains(a.fails(7, "batch", batch), "an entry of more than 64 MiB", "the refusal")
     check_equal(Connection(a.doors["resp"], 2).ask(b"DBSIZE"), 0, "keys after the refusal")
+
+
+def scenario_long_first_record(lab):
+    """the form of a file does not depend on the length of its first record"""
+    a, b = lab.node("a"), lab.node("b")
+    key = b"\1" * 65_536  # six bytes each in JSON
+    Connection(a.doors["resp"], 2).ask(b"SET", key, b"v")
+    a.ok("export", lab.path / "export")
+    b.ok("import", lab.path / "export")
+    check_equal(Connection(b.doors["resp"], 2).ask(b"KEYS", b"*"), [key], "the keys of an export")
+    records = lab.path / "records"
+    records.write_text(json.dumps({"id": 1, "text": "x" * 3_000_000}) + "\n" + json.dumps({"id": 2, "text": "y"}) + "\n")
+    check_contains(b.fails(1, "import", records), "nothing says which field is the key", "records without --key")

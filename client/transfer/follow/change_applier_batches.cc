@@ -154,9 +154,7 @@ bool ChangeApplier::flush(bool waits) {
   if (options_.is_dry) {
     for (const Unit& unit : std::exchange(units_, {})) {
       for (const Command& command : unit.commands) {
-        if (!command.args.empty()) {  // not the DEL before it
-          note_usual_limits(first_key_of(command), command.args, left_out_);
-        }
+        note_usual_limits(first_key_of(command), command, left_out_);
       }
     }
     bytes_ = 0;
@@ -227,9 +225,8 @@ bool ChangeApplier::settle() {
 bool ChangeApplier::fail(const Error& error, const Units& units) {
   failure_ = describe(error, "import", session_.where());
   if (const auto& commands = units.front().commands; !commands.empty()) {
-    failure_->what =
-        fmt::format("import: among the changes from that of \"{}\" on: {}",
-                    escaped(first_key_of(commands.front()).substr(0, 200)), error.message);
+    failure_->what = fmt::format("import: among the changes from that of \"{}\" on: {}",
+                                 escaped_key(first_key_of(commands.front())), error.message);
   }
   add_advice(*failure_, error,
              options_.is_strict && is_about_data(error)

@@ -461,8 +461,9 @@ std::expected<std::optional<ValueOfSource>, Failure> FollowedServer::read_key(
     const bool may_pass = !redis || (*redis)->is_broken();
     if (!may_pass || migration::is_about_access(value.error()) || context_.is_stopped() ||
         std::chrono::steady_clock::now() > end) {
-      return std::unexpected(unreachable(fmt::format(
-          "a change needs the value that \"{}\" has there, but {}", escaped(key), value.error())));
+      return std::unexpected(
+          unreachable(fmt::format("a change needs the value that \"{}\" has there, but {}",
+                                  escaped_key(key), value.error())));
     }
     std::this_thread::sleep_for(std::chrono::milliseconds(100));
   }

@@ -222,9 +222,7 @@ class Import {
     if (options_.common.loader.is_dry) {
       lines_ += batch.lines;
       for (const Command& command : batch.commands) {
-        if (!command.args.empty()) {  // not the DEL before it
-          note_usual_limits(command.key, command.args, left_out_);
-        }
+        note_usual_limits(command.key, command, left_out_);
       }
       return;
     }
