@@ -22,8 +22,9 @@ std::optional<std::string> problem_of_certificates(const Config& config) {
 // The directory and its parent may be missing, because people check a file on another machine.
 std::optional<std::string> problem_of_directory(const std::filesystem::path& data) {
   std::error_code ignored;
-  const auto status = std::filesystem::status(data, ignored);
-  return std::filesystem::exists(status) && !std::filesystem::is_directory(status)
+  const std::filesystem::path name = data.has_filename() ? data : data.parent_path();
+  const bool exists = std::filesystem::exists(std::filesystem::symlink_status(name, ignored));
+  return exists && !std::filesystem::is_directory(name, ignored)
              ? std::optional("--data: " + data.string() + " is no directory")
              : std::nullopt;
 }

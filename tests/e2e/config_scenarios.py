@@ -148,8 +148,10 @@ def scenario_check_of_files(lab):
         check_equal(done.returncode, code, f"--check-config {flags}: {done.stderr}")
         return done.stderr
 
-    done = subprocess.run([BIN / "kvd", "--check-config", "--data", BIN / "kvd"], capture_output=True, text=True, timeout=60)
-    check_contains(done.stderr, "is no directory", "--data that names a file")
+    (lab.path / "link").symlink_to("nowhere")
+    for data in (BIN / "kvd", f"{BIN}/kvd/", lab.path / "link"):
+        done = subprocess.run([BIN / "kvd", "--check-config", "--data", data], capture_output=True, text=True, timeout=60)
+        check_contains(done.stderr, "is no directory", f"--data {data}")
     file = lab.path / "file"
     for flag in ("--acl-file", "--default-password-file"):
         check_contains(checked(2, flag, file), "No such file", flag)
