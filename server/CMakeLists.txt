@@ -74,6 +74,7 @@ starling_library(starling_replica SIMULATED
     replica/objects/transaction.cc
     replica/objects/transaction_order.cc
     replica/objects/transaction_walks.cc
+    replica/replication/catch_up.cc
     replica/replication/channels.cc
     replica/replication/members.cc
     replica/replication/replicator.cc

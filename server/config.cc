@@ -418,6 +418,7 @@ std::expected<Config, std::string> configure(GivenValues given, const Host& host
     reader.size("--log-budget", config.log_budget_bytes.emplace(), 0, std::uint64_t{1} << 60);
   }
   reader.number("--away-limit", config.away_limit_hours, 0, 100'000);
+  reader.number("--expiry-wait", config.expiry_wait_seconds, 0, 10'000'000);
   read_redis_settings(reader, config.redis);
   reader.size("--checkpoint-bytes", config.checkpoint_bytes, 4096, std::uint64_t{1} << 40);
   reader.size("--state-file-bytes", config.state_file_bytes, 4096, std::uint64_t{1} << 40);

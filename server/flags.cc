@@ -52,6 +52,10 @@ constexpr std::array table{
          "A member that no other has heard for so long is forgotten, as by kvctl forget, if most "
          "are up; 0: never; default: 72",
          Flag::Kind::while_running},
+    Flag{"--expiry-wait", "SECONDS",
+         "Expired keys are hidden but not deleted for so long while a member is out of reach, "
+         "because it may have renewed them; default: 300",
+         Flag::Kind::while_running},
     Flag{"--notify-keyspace-events", "LETTERS",
          "Changes of keys that subscribers hear, as in Redis, for example Ex; default: none",
          Flag::Kind::while_running},

@@ -250,6 +250,7 @@ resp::NodeFacts Node::Impl::facts() const {
       {"client-output-buffer-limit",
        "normal " + unsent + " 0 0 slave 0 0 0 pubsub " + unsent + " 0 0"},
       {"dir", absolute_path(config.data)},
+      {"expiry-wait", std::to_string(config.expiry_wait_seconds)},
       {"log-budget", std::to_string(running.log_budget_bytes)},
       {"max-clients", std::to_string(config.max_clients)},  // `maxclients` may be lower
       {"output-limit", unsent},

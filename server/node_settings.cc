@@ -154,6 +154,7 @@ void Node::Impl::take_over(Config wanted) {
   config.refuse_overload = wanted.refuse_overload;
   config.log_budget_bytes = wanted.log_budget_bytes;
   config.away_limit_hours = wanted.away_limit_hours;
+  config.expiry_wait_seconds = wanted.expiry_wait_seconds;
   config.redis = std::move(wanted.redis);
 
   core->change(settings());

@@ -57,6 +57,7 @@ Effects Replica::Impl::end_tick(Now now) {
   }
   retry_waiting(now);
   checkpoints_.note_memory();
+  replicator_.follow_members(transfer_.is_under_way(), now);
   expire(now);
   if (!transfer_.is_under_way()) {
     replicator_.seal_ended(now);
@@ -196,8 +197,9 @@ void Replica::Impl::on(const CheckpointDone& done, Now now) {
 
 void Replica::Impl::expire(Now now) {
   constexpr std::size_t entry_bytes = 1u << 20;
+  const bool is_behind = replicator_.catch_up().delays_expiry() && !mutant("expires_while_behind");
   if (readiness_.cannot_serve() || group_->full() || !group_->has_room_to_delete(entry_bytes) ||
-      !replicator_.knows_clocks(now)) {
+      !replicator_.knows_clocks(now) || is_behind) {
     // No key can expire now. Trying again at once would keep the processor busy.
     constexpr std::uint64_t later_us = 100'000;
     pending_.wake_at(now.monotonic_us + (mutant("expiry_spins") ? 1 : later_us));

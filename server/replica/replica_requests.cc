@@ -180,13 +180,12 @@ bool Replica::Impl::serve_special(const ClientRequest& request, Now now) {
       }
       break;
     case CommandCode::forget: {
-      for (const std::string& name : command.args) {
-        if (std::string problem = replicator_.forget(name, command.number == 1); !problem.empty()) {
-          pending_.refuse(request, {wire::ErrorCode::bad_request, std::move(problem)});
-          return true;
-        }
+      if (std::string problem = replicator_.forget(command.args, command.number == 1);
+          !problem.empty()) {
+        pending_.refuse(request, {wire::ErrorCode::bad_request, std::move(problem)});
+      } else {
+        pending_.reply(request, wire::Result(wire::Ok{}));
       }
-      pending_.reply(request, wire::Result(wire::Ok{}));
       break;
     }
     case CommandCode::taken:
@@ -238,13 +237,18 @@ std::vector<std::uint64_t> Replica::Impl::nodes_named(const std::vector<std::str
                                                       std::optional<wire::Error>& problem) const {
   std::vector<std::uint64_t> nodes;
   for (const std::string& name : names) {
-    const wire::Member* member = replicator_.members().find_name(name);
-    if (member == nullptr || member->node == node_) {
+    const std::size_t before = nodes.size();
+    // A node that has lost its disk has the name of the member that it was before.
+    for (const wire::Member& member : replicator_.members().all()) {
+      if (member.name == name && member.node != node_) {
+        nodes.push_back(member.node);
+      }
+    }
+    if (nodes.size() == before) {
       problem = wire::Error{wire::ErrorCode::bad_request, "no other member is called \"" + name +
                                                               "\"; `kvctl status` lists them"};
       return {};
     }
-    nodes.push_back(member->node);
   }
   return nodes;
 }

@@ -25,8 +25,8 @@ StoreResult<void> SalvageSession::begin(MemberCoverage there) {
   const auto too_late = [] {
     return std::unexpected(
         refused("the log of this node no longer holds all that only this node has; use `kvctl "
-                "export` here and `kvctl import` there, which replaces newer values and brings "
-                "deleted keys back"));
+                "backup` here and `kvctl restore` there, which adds the missing keys and elements, "
+                "also those that were deleted meanwhile"));
   };
   for (const auto& c : group_.applied().components()) {
     if (!there.sealed(c.origin)) {

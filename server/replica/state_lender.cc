@@ -6,6 +6,7 @@
 
 #include "crdt/mutants.h"
 #include "server/replica/checkpoint/state_comparison.h"
+#include "wire/frame.h"
 
 namespace starling::replica {
 namespace {
@@ -13,6 +14,14 @@ namespace {
 constexpr std::uint64_t slice_bytes = 1u << 20;
 constexpr std::uint32_t most_symbols_asked = 1u << 24;
 constexpr std::uint64_t idle_lent_us = 300'000'000;  // for a snapshot that nobody reads
+constexpr std::size_t most_answer_bytes = wire::max_frame_body - 2 * slice_bytes;
+
+std::string too_large(std::string_view row_key) {
+  const auto cell = decode_cell_key(row_key);
+  return "the concurrent values of " +
+         (cell ? "\"" + std::string(cell->object.key) + "\"" : "a key") +
+         " do not fit into one message; write that key again, or delete it";
+}
 
 }  // namespace
 
@@ -87,9 +96,10 @@ void StateLender::refuse(const Replicator::StateQuestion& question) {
 void StateLender::send(const Replicator::StateQuestion& question,
                        std::shared_ptr<const RowNumbers> only, SnapshotJobDone done, Now now) {
   nodes_with_job_.erase(question.node);
-  if (done.error) {
+  if (done.error || done.rows.size() > most_answer_bytes) {
     pending_.report(Severity::error,
-                    "cannot give another node the state that it needs: " + done.error->message);
+                    "cannot give another node the state that it needs: " +
+                        (done.error ? done.error->message : too_large(last_key_of(done.rows))));
     refuse(question);
     return;
   }

@@ -40,9 +40,9 @@ bool is_lasting(std::string_view name) {
 
 // The node itself checks and changes these.
 bool belongs_to_node(std::string_view name) {
-  constexpr std::array<std::string_view, 7> names{"appendfsync", "away-limit", "log-budget",
-                                                  "max-clients", "maxclients", "output-limit",
-                                                  "overload"};
+  constexpr std::array<std::string_view, 8> names{"appendfsync",  "away-limit",  "expiry-wait",
+                                                  "log-budget",   "max-clients", "maxclients",
+                                                  "output-limit", "overload"};
   return std::ranges::find(names, name) != names.end();
 }
 

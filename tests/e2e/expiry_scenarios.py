@@ -1,6 +1,7 @@
 """Which node deletes an expired key, and when, on real nodes with right and wrong clocks."""
 
 import pathlib
+import signal
 import time
 
 from harness import Skip, check, check_equal, check_in_time, count_up, cut_off, eventually
@@ -77,7 +78,7 @@ def scenario_slow_clock_holds_up_its_own_only(lab):
 
 def scenario_hidden_at_once_killed_once(lab):
     """an expired key is hidden on every node at its deadline, before a node deletes it, and is deleted once"""
-    a, b = lab.cluster("a", "b")
+    a, b = lab.cluster("a", "b", flags=("--expiry-wait", "3"))
     keys = [b"k%d" % i for i in range(50)]
     with speaks(a) as on_a, speaks(b) as on_b, cut_off(b):
         on_b.send([[b"SET", key, b"v"] for key in keys])
@@ -122,3 +123,33 @@ def scenario_write_to_a_hidden_key(lab):
             check_equal(client.ask(b"ZRANGE", b"z", b"0", b"-1"), [b"new"], f"the sorted set on {node.name}")
             check_equal(client.ask(b"GET", b"n"), b"1", f"the counter on {node.name}")
             check_equal([client.ask(b"TTL", key) for key in (b"h", b"s", b"z", b"n")], [-1] * 4, f"TTLs on {node.name}")
+
+
+def scenario_renewed_without_a_node(lab):
+    """a node that was frozen, down or cut off while the deadlines of keys moved deletes none of them"""
+    a, b = lab.cluster("a", "b")
+    faults = {
+        "frozen": (lambda: b.process.send_signal(signal.SIGSTOP), lambda: b.process.send_signal(signal.SIGCONT)),
+        "down": (b.stop, b.start),
+        "cut off": (lambda: b.ok("partition"), lambda: b.ok("heal")),
+    }
+    with speaks(a) as here:
+        def ask_all(commands):
+            here.send(commands)
+            return [here.read() for _ in commands]
+
+        for name, (begin, end) in faults.items():
+            keys = [b"%s %d" % (name.encode(), i) for i in range(200)]
+            deadline = int(time.time() * 1000) + 3000
+            ask_all([[b"SET", key, b"v", b"PXAT", b"%d" % deadline] for key in keys])
+            a.wait_converged()
+            begin()
+            time.sleep(0.3)  # some heartbeats wait for a frozen node, and are old when it reads them
+            ask_all([[b"SET", b"other", b"x" * 1000]] * 10_000)
+            renewed = ask_all([[b"PERSIST", key] for key in keys])
+            check_in_time(renewed == [1] * len(keys), "the keys were renewed before their deadline")
+            is_past(deadline + 1000)
+            end()
+            eventually(lambda: b.is_ready() and count_up(b) == 1, "b is back")
+            a.wait_converged()
+            check_equal(here.ask(b"EXISTS", *keys), len(keys), f"keys after b was {name}")

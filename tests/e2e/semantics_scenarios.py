@@ -77,7 +77,7 @@ def plays(rows, nodes, pairs):
 def scenario_every_row_of_the_semantics(lab):
     """every row of the semantics, on two cut-off nodes, by RESP, by kvctl, by the native protocol, and by two of them"""
     rows = read_rows(TABLE.read_text())
-    a, b = lab.cluster("a", "b")
+    a, b = lab.cluster("a", "b", flags=("--expiry-wait", "0"))  # the table has deletes that cross writes of the other side
     playing = plays(rows, (a, b), PAIRS)
     check_equal({id(play.row) for play in playing}, {id(row) for row in rows}, "rows that some pair of doors can play")
     for play in playing:

@@ -98,6 +98,8 @@ TEST_CASE("every flag arrives") {
                              "300",
                              "--away-limit",
                              "24",
+                             "--expiry-wait",
+                             "60",
                              "--log-budget",
                              "3G",
                              "--traces",
@@ -126,6 +128,7 @@ TEST_CASE("every flag arrives") {
   CHECK((config->insecure && config->allow_faults && config->accept_loss));
   CHECK(config->log_budget_bytes == std::uint64_t{3} << 30);
   CHECK(config->away_limit_hours == 24);
+  CHECK(config->expiry_wait_seconds == 60);
   CHECK(config->traces == http::Url{false, {"collector", 4318}, "/v1/traces"});
   CHECK(config->trace_one_in == 100);
 }
@@ -312,6 +315,7 @@ TEST_CASE("the sample of the configuration file shows every flag, with its defau
   CHECK(config->output_limit_bytes == usual.output_limit_bytes);
   CHECK(config->refuse_overload == usual.refuse_overload);
   CHECK(config->away_limit_hours == usual.away_limit_hours);
+  CHECK(config->expiry_wait_seconds == usual.expiry_wait_seconds);
   CHECK_FALSE((config->allow_faults || config->insecure || config->accept_loss));
 }
 

@@ -4,6 +4,8 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "crdt/deadline.h"
 #include "tests/sim/checkers.h"
@@ -122,11 +124,48 @@ class TimeIsOver final : public Checker {
   }
 };
 
+class CatchesUpFirst final : public Checker {
+ public:
+  CatchesUpFirst()
+      : Checker("R4.4",
+                "a node that returns deletes no key before it has the writes that it missed") {}
+
+  void looked(NodeHistory& node, const replica::View&, const replica::Config& config) override {
+    waits_us_[node.self] = static_cast<std::uint64_t>(config.expiry_wait.count()) * 1'000'000;
+  }
+
+  void heard(NodeHistory& node, replica::ConnectionId, const wire::PeerMessage& message) override {
+    if (const auto* hello = std::get_if<wire::Hello>(&message)) {
+      hellos_[{node.self, hello->node}].push_back(hello->applied);
+    }
+  }
+
+  void expired(const Expired& event) override {
+    if (event.now_us >= event.node.started_us + waits_us_[event.node.self]) {
+      return;
+    }
+    checked();
+    const auto is_applied = [&](const VersionVector& told) { return told.leq(event.view.applied); };
+    for (const replica::PeerView& peer : event.view.peers) {
+      if (peer.connected &&
+          std::ranges::none_of(hellos_[{event.node.self, peer.node}], is_applied)) {
+        complain(event.node.name + " deletes expired keys before it has the writes of " +
+                 peer.name);
+      }
+    }
+  }
+
+ private:
+  std::map<Origin, std::uint64_t> waits_us_;
+  std::map<std::pair<Origin, std::uint64_t>, std::vector<VersionVector>> hellos_;
+};
+
 }  // namespace
 
 Checkers checkers_of_expiry() {
   Checkers all;
   all.push_back(std::make_unique<SparesNewerValues>());
+  all.push_back(std::make_unique<CatchesUpFirst>());
   // Both see a key that goes too early. Only the second one sees that the clock was wrong, too.
   all.push_back(std::make_unique<TimeIsOver>());
   all.push_back(std::make_unique<AsTheWriterSaid>());

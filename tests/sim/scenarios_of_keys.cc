@@ -327,6 +327,70 @@ void clock_set_while_down(Stage& stage) {
   stage.expect_redis(n1, "EXISTS a", wire::Result(std::int64_t{0}));
 }
 
+// n1 knows the first deadlines of three keys. n0 moves two of them while `lose` keeps n1 away.
+void renew_without_n1(Stage& stage, const std::function<void(NodeIndex)>& lose) {
+  const NodeIndex n0 = stage.node();
+  const NodeIndex n1 = stage.node([](replica::Config& config) { config.window_bytes = 1000; });
+  for (const char* line : {"SET lock me PX 5000", "SET cart 1 PX 5000", "SET old 1 PX 5000"}) {
+    (void)stage.redis(n0, line);
+  }
+  stage.settle();
+  lose(n1);
+  stage.fill(n0, 300);
+  (void)stage.redis(n0, "PEXPIRE lock 3600000");
+  (void)stage.redis(n0, "PERSIST cart");
+  stage.run(20 * second);
+  stage.expect_redis(n0, "EXISTS old", wire::Result(std::int64_t{0}));
+}
+
+void expect_renewed(Stage& stage) {
+  stage.run(10 * second);
+  for (const NodeIndex node : {0, 1}) {
+    stage.expect_value(node, "lock", "me");
+    stage.expect_value(node, "cart", "1");
+    stage.expect_redis(node, "DBSIZE", wire::Result(std::int64_t{302}));
+  }
+}
+
+// A node once deleted such keys on all members, in the moment between Hello and its catching up.
+void renewed_while_down(Stage& stage) {
+  renew_without_n1(stage, [&](NodeIndex n1) { stage.kill(n1); });
+  stage.start(1);
+  stage.expect(!stage.view(1).not_ready_reasons.empty(), "R5.7",
+               "a node that has missed writes asks for clients at once");
+  expect_renewed(stage);
+  stage.expect(stage.view(1).not_ready_reasons.empty(), "R5.7",
+               "a node that has caught up asks for no clients");
+}
+
+void renewed_beyond_a_cut(Stage& stage) {
+  renew_without_n1(stage, [&](NodeIndex n1) { stage.isolate(n1); });
+  stage.heal();
+  expect_renewed(stage);
+}
+
+void expiry_without_a_member(Stage& stage) {
+  const NodeIndex n0 =
+      stage.node([](replica::Config& config) { config.expiry_wait = std::chrono::seconds(20); });
+  const NodeIndex n1 = stage.node();
+  const auto expect_deleted = [&](std::uint64_t keys, const char* otherwise) {
+    stage.expect(stage.view(n0).expired_keys == keys, "R4.4", otherwise);
+  };
+  stage.settle();
+  stage.cluster().stop(n1);
+  (void)stage.redis(n0, "SET a v PX 2000");
+  stage.run(4 * second);
+  expect_deleted(1, "expiry waits for a member that has stopped in order");
+  stage.start(n1);
+  stage.settle();
+  stage.kill(n1);
+  (void)stage.redis(n0, "SET b v PX 2000");
+  stage.run(15 * second);
+  expect_deleted(1, "expiry does not wait for a member that is out of reach");
+  stage.run(10 * second);
+  expect_deleted(2, "expiry waits for longer than --expiry-wait");
+}
+
 // The clock of n1 is an hour ahead. It writes before n0 does, and neither node sees the other.
 void one_clock_ahead(Stage& stage) {
   const NodeIndex n0 = stage.node();
@@ -522,6 +586,14 @@ constexpr std::array rows_of_keys = {
              clock_behind},
     Scenario{"clock_set_while_down", "a restart with another clock expires nothing early",
              clock_set_while_down},
+    Scenario{"renewed_while_down", "a node that returns deletes no key whose deadline has moved",
+             renewed_while_down},
+    Scenario{"renewed_beyond_a_cut",
+             "a node that is cut off deletes no key whose deadline has moved",
+             renewed_beyond_a_cut},
+    Scenario{"expiry_without_a_member",
+             "expiry waits for a lost member only for a while, and not for one that has stopped",
+             expiry_without_a_member},
     Scenario{"one_clock_ahead",
              "the later write wins, though the clock of the earlier one is ahead", one_clock_ahead},
     Scenario{"clock_not_adopted",

@@ -63,7 +63,10 @@ class Play {
 
  private:
   NodeIndex node(const char* name) {
-    return stage_.node([name](replica::Config& config) { config.name = name; });
+    return stage_.node([name](replica::Config& config) {
+      config.name = name;
+      config.expiry_wait = {};  // the table shows deletes that cross writes of the other side
+    });
   }
   void heal() {
     stage_.heal();

@@ -296,7 +296,7 @@ void expires_after_transfer(Stage& stage, bool has_data) {
   stage.heal();
   stage.settle();
   expect_taken_over(stage, n1);
-  stage.kill(n0);
+  stage.cluster().stop(n0);
   stage.run(120 * second);
   stage.expect_redis(n1, "DBSIZE", std::int64_t{has_data ? 1 : 0});
 }

@@ -133,6 +133,7 @@ class Seed {
       config.waiting_bytes = little_waits ? bounds_.between(300, 1'200) : 0;
       config.heartbeat_interval = std::chrono::milliseconds(heartbeat_ms);
       config.peer_timeout = std::chrono::milliseconds(heartbeat_ms * random_.between(4, 8));
+      config.expiry_wait = std::chrono::seconds(heartbeat_ms % 3 * 4);
       config.log_budget_bytes = short_logs_ ? bounds_.between(0, 8u << 10) : UINT64_MAX;
       cluster_.add(std::move(config), random_clock(random_, cluster_.coverage()));
     }

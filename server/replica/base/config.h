@@ -20,6 +20,8 @@ struct RunningSettings {
   std::uint64_t log_budget_bytes = UINT64_MAX;
   // A member that is away for longer is forgotten (--away-limit). 0: never.
   std::chrono::seconds away_limit{0};
+  // A node that lacks writes of a member delays the deletion of expired keys for so long (R4.4).
+  std::chrono::seconds expiry_wait{300};
   std::uint64_t certificate_ends_ms = 0;  // Unix time, for `status`; 0: the node has none
 };
 

@@ -39,11 +39,6 @@ const wire::Member* Members::find(std::uint64_t node) const {
   return at == members_.end() || at->node != node ? nullptr : &*at;
 }
 
-const wire::Member* Members::find_name(std::string_view name) const {
-  const auto at = std::ranges::find(members_, name, &wire::Member::name);
-  return at == members_.end() ? nullptr : &*at;
-}
-
 StreamTag Members::stream_tag(std::uint64_t node) const {
   std::set<StreamTag> taken{0};  // 0 is for a node without other members
   for (const wire::Member& member : members_) {

@@ -31,7 +31,6 @@ class Members {
     const wire::Member* member = find(node);
     return member != nullptr && member->state == wire::MemberState::left;
   }
-  [[nodiscard]] const wire::Member* find_name(std::string_view name) const;
   [[nodiscard]] const std::vector<wire::Member>& all() const { return members_; }
   [[nodiscard]] std::size_t size() const { return members_.size(); }
   [[nodiscard]] bool has_room_for(std::uint64_t node) const {

@@ -18,8 +18,12 @@ Replicator::Replicator(Group& group, const Config& config, std::uint64_t node, K
       members_(std::move(known.members)),
       features_(std::move(known.features)),
       promises_(std::move(known.promises)),
+      catch_up_(node, group.applied(), config),
       fence_(std::move(known.fence)),
       random_state_(splitmix64(config.random_seed ^ node)) {
+  if (!fence_.empty()) {
+    event(Severity::error, fence_);
+  }
   wire::Member facts = self_facts();
   if (const wire::Member* known = members_.find(node_)) {
     facts.revision = known->revision;
@@ -192,7 +196,7 @@ std::size_t Replicator::members_synced(const VersionVector& upto) const {
 void Replicator::note_deadline_clocks(const Link& link, std::uint64_t clock_ms,
                                       const std::vector<wire::ProcessClock>& others, Now now) {
   DeadlineClocks& clocks = group_.deadline_clocks();
-  clocks.heard(link.origin, clock_ms != 0 ? clock_ms : link.clock_ms, now);  // 0: an older version
+  clocks.heard(link.origin, clock_ms, now);
   clocks.told(others, now);
   heard_clocks_.insert(link.node);
 }
@@ -243,7 +247,17 @@ bool Replicator::knows_clocks(Now now) const {
   return !just_begun || std::ranges::all_of(members_.all(), is_heard);
 }
 
+void Replicator::follow_members(bool copies_state, Now now) {
+  for (const std::uint64_t node : catch_up_.update(members_, copies_state, now.monotonic_us)) {
+    event(Severity::info, "expired keys are not deleted until the writes of " +
+                              members_.find(node)->name + " arrive, for at most " +
+                              std::to_string(config_.expiry_wait.count()) +
+                              " s (--expiry-wait); reads hide them");
+  }
+}
+
 void Replicator::on(Link& link, const wire::Heartbeat& message, Now now) {
+  catch_up_.heard({link.node, message.applied, steady_clock_ms(message)}, now.monotonic_us);
   note_vectors(link, message.applied, message.durable);
   link.ready = message.ready;
   consider_join_goal(message.ready, message.applied);
@@ -251,7 +265,7 @@ void Replicator::on(Link& link, const wire::Heartbeat& message, Now now) {
     reconsider_join_goal(message.applied);
   }
   note_clock(link, message.clock_ms, now);
-  note_deadline_clocks(link, message.deadline_clock_ms, message.clocks, now);
+  note_deadline_clocks(link, steady_clock_ms(message), message.clocks, now);
   link.members_hash = message.members_hash;
   note_horizon(link, message.hlc);
   group_.clock().observe(message.hlc, group_.stamp_ms(now));

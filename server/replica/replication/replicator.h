@@ -6,6 +6,7 @@
 #include <array>
 #include <cstdint>
 #include <deque>
+#include <expected>
 #include <map>
 #include <optional>
 #include <set>
@@ -15,6 +16,7 @@
 
 #include "server/replica/base/clock.h"
 #include "server/replica/base/config.h"
+#include "server/replica/replication/catch_up.h"
 #include "server/replica/replication/channels.h"
 #include "server/replica/replication/members.h"
 #include "server/replica/replication/peer_breaker.h"
@@ -96,6 +98,13 @@ struct Link {
   }
 };
 
+// The time in a Hello or Heartbeat on a clock that is not set. Older versions have none, and give
+// their wall clock.
+template <typename Message>
+[[nodiscard]] std::uint64_t steady_clock_ms(const Message& message) {
+  return message.deadline_clock_ms != 0 ? message.deadline_clock_ms : message.clock_ms;
+}
+
 // Exchanges entries and the member list with peers, and seals ended origins.
 // A node pushes its own entries to every member, within the credit that the member grants. It pulls
 // entries of other origins from any peer that has them. The log is the buffer: each peer has a
@@ -137,6 +146,9 @@ class Replicator {
   // than this node how far the clocks of its earlier processes were off. Until then this node must
   // not delete expired keys (R4.4).
   [[nodiscard]] bool knows_clocks(Now now) const;
+  // Brings `catch_up` up to date. Call it once in each tick.
+  void follow_members(bool copies_state, Now now);
+  [[nodiscard]] const CatchUp& catch_up() const { return catch_up_; }
   // The time of the oldest entry that may still come, from any member. 0: this node has not heard
   // every member since its start. Entries that `kvctl salvage` brings back may be older.
   [[nodiscard]] Hlc horizon(Now now);
@@ -152,12 +164,12 @@ class Replicator {
   [[nodiscard]] bool is_cut(std::uint64_t node) const { return cut_all_ || cut_.contains(node); }
 
   // -- members that will not return --
-  // Forgets the members with this name or node id that are away. No log is kept for them, and
+  // Forgets the members with these names or node ids that are away. No log is kept for them, and
   // health no longer reports them. If a forgotten node returns, the members refuse it and tell it
   // what to do.
   // A node that does not see most members does this only with `force`. Returns a problem for
-  // people, or an empty string.
-  [[nodiscard]] std::string forget(std::string_view name, bool force);
+  // people, and then forgets nobody; or an empty string.
+  [[nodiscard]] std::string forget(const std::vector<std::string>& names, bool force);
   // The reason why the other members refuse this node for good. Empty if they do not.
   [[nodiscard]] const std::string& refused_for_good() const { return fence_; }
   void refuse_for_good(const std::string& why);
@@ -370,6 +382,9 @@ class Replicator {
   [[nodiscard]] bool may_live(const Link& asker, const wire::Closed& question, Now now) const;
   void drop_left(Now now);
   void forget(wire::Member member, const std::string& why);
+  // The members that `forget` means by this name, or a problem.
+  [[nodiscard]] std::expected<std::vector<wire::Member>, std::string> away_with_name(
+      std::string_view name) const;
   [[nodiscard]] std::string misses_most() const;
   void forget_long_away(Now now);
   [[nodiscard]] bool is_long_away(std::uint64_t node, Now now) const;
@@ -402,6 +417,7 @@ class Replicator {
   bool features_are_new_ = true;          // for `new_feature_rules`
   std::uint64_t members_with_rules_ = 0;  // the hash of the member list at that time
   SealPromises promises_;
+  CatchUp catch_up_;
   bool promises_changed_ = false;
   std::uint64_t begun_us_ = UINT64_MAX;   // time of the first tick
   std::set<std::uint64_t> heard_clocks_;  // nodes that were heard since the start

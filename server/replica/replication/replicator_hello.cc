@@ -149,10 +149,13 @@ void Replicator::on(Link& link, const wire::Hello& message, Now now) {
   link.floor = message.floor;
   link.resp_address = message.resp_address;
   note_clock(link, message.clock_ms, now);
-  note_deadline_clocks(link, message.deadline_clock_ms, message.clocks, now);
+  note_deadline_clocks(link, steady_clock_ms(message), message.clocks, now);
   learn(message.members);
   note_features(link, message.feature_level);
   note_vectors(link, message.applied, message.durable);
+  if (members_.find(link.node) != nullptr) {  // for the reason at note_vectors
+    catch_up_.greeted({link.node, message.applied, steady_clock_ms(message)}, now.monotonic_us);
+  }
   link.credit = window_;
   link.cursor = link.confirmed = message.applied.at(group_.self());
   link.cursor_moved_us = now.monotonic_us;
@@ -286,6 +289,7 @@ void Replicator::on(Link& link, const wire::Goodbye& message, Now now) {
   }
   if (message.reason == Reason::shutting_down && link.greeted) {
     event(Severity::info, "lost the connection to " + link.name + ": it stops");
+    catch_up_.stopped(link.node, link.applied);
   }
   if (message.reason == Reason::self) {
     own_addresses_.insert(link.dialed);

@@ -244,14 +244,17 @@ void Replicator::dial_missing(Now now) {
     }
   }
   // A --join address is dialled until it has led to a member. If that member has left and this node
-  // has no connections, the address is dialled again, because a new node may be there.
+  // knows no other one, the address is dialled again, because a new node may be there.
+  const bool is_alone =
+      links().empty() && std::ranges::none_of(members_.all(), [&](const wire::Member& m) {
+        return m.node != node_ && m.state == wire::MemberState::active;
+      });
   for (const std::string& address : config_.join) {
     if (address == config_.peer_address && config_.join.size() == 1) {
       note_join_to_itself(address);
     }
     const bool known = std::ranges::any_of(members_.all(), [&](const wire::Member& m) {
-      return m.peer_address == address &&
-             (m.state == wire::MemberState::active || !links().empty());
+      return m.peer_address == address && (m.state == wire::MemberState::active || !is_alone);
     });
     const bool linked =
         std::ranges::any_of(links_, [&](const auto& l) { return l.second.dialed == address; });

@@ -117,7 +117,8 @@ std::string Replicator::misses_most() const {
          "that sees more of them, or with --force if they are gone for good";
 }
 
-std::string Replicator::forget(std::string_view name, bool force) {
+std::expected<std::vector<wire::Member>, std::string> Replicator::away_with_name(
+    std::string_view name) const {
   std::vector<wire::Member> away;
   bool replaced = false;  // by a connected member with the same name
   for (const wire::Member& member : members_.all()) {
@@ -132,13 +133,27 @@ std::string Replicator::forget(std::string_view name, bool force) {
     }
   }
   if (away.empty()) {
-    return "no member called \"" + std::string(name) +
-           "\" is away; `kvctl status` lists them, and who is up cannot be forgotten";
+    return std::unexpected(
+        "no member called \"" + std::string(name) +
+        "\" is away; `kvctl status` lists them, and who is up cannot be forgotten");
   }
   if (away.size() > 1 && !replaced) {
-    return "several members called \"" + std::string(name) +
-           "\" are away; one may have taken the place of another: say its node id, as in `kvctl "
-           "status -o json`";
+    return std::unexpected(
+        "several members called \"" + std::string(name) +
+        "\" are away; one may have taken the place of another: say its node id, as in `kvctl "
+        "status -o json`");
+  }
+  return away;
+}
+
+std::string Replicator::forget(const std::vector<std::string>& names, bool force) {
+  std::vector<wire::Member> away;
+  for (const std::string& name : names) {
+    const auto meant = away_with_name(name);
+    if (!meant) {
+      return meant.error();
+    }
+    away.insert(away.end(), meant->begin(), meant->end());
   }
   if (std::string problem = misses_most(); !problem.empty() && !force) {
     return problem;

@@ -325,8 +325,10 @@ TEST_CASE("a key that expires soon does not wait for the next look at all keys")
 
 TEST_CASE("keys of a node that is away are taken away by those that are left") {
   TestCluster cluster;
+  Config config;
+  config.expiry_wait = std::chrono::seconds(4);
   cluster.add("a");
-  cluster.add("b", {"a"});
+  cluster.add("b", {"a"}, config);
   REQUIRE(cluster.within_ms(5000, [&] { return cluster.view("b").ready; }));
   const auto now = static_cast<std::int64_t>(cluster.now.unix_ms);
   run(cluster, "a", [&](Transaction& transaction) {

@@ -35,11 +35,10 @@ TEST_CASE("nodes that know the same facts have the same hash, however they learn
   CHECK(here.hash() == there.hash());
 }
 
-TEST_CASE("a member is found by its node id or its name") {
+TEST_CASE("a member is found by its node id") {
   Members members;
   members.merge(member(7, "seven", 1));
-  CHECK(members.find_name("seven")->node == 7);
-  CHECK(members.find_name("eight") == nullptr);
+  CHECK(members.find(7)->name == "seven");
   CHECK(members.find(8) == nullptr);
 }
 

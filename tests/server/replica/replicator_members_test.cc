@@ -70,7 +70,9 @@ TEST_CASE("nobody waits for a member that was forgotten, and it is refused when 
   CHECK(cluster.refusal("a", forget) == ErrorCode::bad_request);  // the member is not away
   cluster.kill("c");
   cluster.run_ms(500);
-  CHECK_FALSE(cluster.refusal("a", forget));
+  CHECK(cluster.refusal("a", command(CommandCode::forget, "", {"c", "typo"})) ==
+        ErrorCode::bad_request);
+  CHECK_FALSE(cluster.refusal("a", forget));  // the refused command has forgotten nobody
   REQUIRE(cluster.within_ms(5000, [&] { return cluster.view("b").peers.size() == 1; }));
   CHECK(cluster.view("a").degraded_reasons.empty());
   CHECK(cluster.refusal("a", forget) == ErrorCode::bad_request);  // it is no member any more
@@ -87,6 +89,70 @@ TEST_CASE("nobody waits for a member that was forgotten, and it is refused when 
   CHECK(cluster.view("a").peers.size() == 1);
   cluster.restart("c");  // c remembers it after a restart
   CHECK_FALSE(cluster.view("c").ready);
+  cluster.at("c").events.clear();
+  cluster.restart("c");
+  cluster.run_ms(100);
+  CHECK(cluster.said("c", "refuse this node for good"));
+}
+
+TEST_CASE("the --join address of a forgotten member leads to no stranger") {
+  TestCluster cluster;
+  meet(cluster, {"b", "c"});
+  cluster.kill("a");
+  cluster.run_ms(500);
+  REQUIRE_FALSE(cluster.refusal("b", command(CommandCode::forget, "", {"a"})));
+  cluster.run_ms(2000);
+  cluster.at("a").store = std::make_unique<TestStore>();
+  cluster.at("a").config.random_seed = 99;
+  cluster.start("a");
+  cluster.restart("b");
+  cluster.run_ms(5000);
+  CHECK(cluster.view("a").peers.empty());
+  CHECK(cluster.view("b").peers.size() == 1);
+}
+
+TEST_CASE("partition cuts off the member that has the name now") {
+  for (const std::uint64_t seed : {11, 12, 13, 14}) {  // its id is below or above the earlier one
+    TestCluster cluster;
+    meet(cluster, {"b"});
+    cluster.kill("b");
+    cluster.at("b").store = std::make_unique<TestStore>();
+    cluster.at("b").config.random_seed = seed;
+    cluster.start("b");
+    REQUIRE(cluster.within_ms(5000, [&] { return cluster.view("b").ready; }));
+    REQUIRE_FALSE(cluster.refusal("a", command(CommandCode::partition, "", {"b"})));
+    CHECK(std::ranges::none_of(cluster.view("a").peers, &replica::PeerView::connected));
+  }
+}
+
+// The copy knows no members, so it seals its earlier process alone, and too early.
+TEST_CASE("an old copy of the first member does not put the others out of service") {
+  TestCluster cluster;
+  cluster.add("a");
+  cluster.ask("a", set("k", "old"));
+  cluster.run_ms(2000);
+  auto copy = cluster.at("a").store->restarted();
+  cluster.add("b", {"a"});
+  cluster.add("c", {"a"});
+  cluster.run_ms(2000);
+  cluster.ask("a", set("k", "new"));
+  REQUIRE(cluster.converge());
+  cluster.run_ms(2000);
+  for (const char* name : {"a", "b", "c"}) {
+    cluster.kill(name);
+  }
+  cluster.at("a").store = std::move(copy);
+  cluster.start("a");
+  cluster.ask("a", set("other", "v"));  // syncs the log
+  REQUIRE(cluster.within_ms(20'000, [&] { return !cluster.view("a").applied.seals().empty(); }));
+  for (const char* name : {"b", "c"}) {
+    cluster.start(name);
+    cluster.run_ms(5000);
+  }
+  for (const char* name : {"b", "c"}) {
+    REQUIRE(cluster.view(name).ready);
+    CHECK(cluster.text(name, get("k")) == "new");
+  }
 }
 
 TEST_CASE("who misses most of the others forgets nobody unless it is forced to") {

@@ -1,0 +1,124 @@
+#include "server/replica/replication/catch_up.h"
+
+#include <algorithm>
+#include <chrono>
+
+namespace starling::replica {
+namespace {
+
+constexpr std::uint64_t second_us = 1'000'000;
+
+std::uint64_t in_us(std::chrono::microseconds duration) {
+  return static_cast<std::uint64_t>(duration.count());
+}
+
+// The number of ops that both vectors cover.
+std::uint64_t common_ops(const VersionVector& one, const VersionVector& other) {
+  std::uint64_t ops = 0;
+  for (const auto& component : one.components()) {
+    ops += std::min(component.n, other.at(component.origin));
+  }
+  return ops;
+}
+
+}  // namespace
+
+void CatchUp::greeted(const Report& hello, std::uint64_t now_us) {
+  Progress& member = members_[hello.node] = {};
+  member.goal = hello.applied;
+  member.goal_us = now_us;
+  member.clock_ms = hello.clock_ms;
+  member.sent_us = now_us;
+  reach(member);
+}
+
+void CatchUp::heard(const Report& heartbeat, std::uint64_t now_us) {
+  const auto known = members_.find(heartbeat.node);
+  if (known == members_.end() || !known->second.sent_us) {
+    return;
+  }
+  Progress& member = known->second;
+  // A message may have waited in the socket while this process stood still. So the clock of the
+  // sender tells its age, with a margin for clocks that run at different speeds.
+  constexpr std::uint64_t longest_ms = 86'400'000;
+  const std::uint64_t passed_us =
+      std::min(heartbeat.clock_ms - std::min(heartbeat.clock_ms, member.clock_ms), longest_ms) *
+      1000;
+  member.sent_us = std::min(now_us, *member.sent_us + passed_us + passed_us / 64);
+  member.clock_ms = heartbeat.clock_ms;
+  reach(member);
+  if (member.reached_us == member.goal_us || !member.goal.leq(heartbeat.applied)) {
+    member.goal = heartbeat.applied;
+    member.goal_us = *member.sent_us;
+    reach(member);
+  }
+}
+
+// The first report may be far ahead. The wait for it begins again as long as entries arrive.
+void CatchUp::reach(Progress& member) const {
+  if (member.goal.leq(applied_)) {
+    member.reached_us = member.goal_us;
+  } else if (!member.reached_us) {
+    if (const std::uint64_t ops = common_ops(member.goal, applied_); ops > member.ops_of_hello) {
+      member.ops_of_hello = ops;
+      member.waited_us = 0;
+    }
+  }
+}
+
+void CatchUp::stopped(std::uint64_t node, const VersionVector& applied) {
+  if (const auto known = members_.find(node); known != members_.end()) {
+    known->second.has_stopped = applied.leq(applied_);
+  }
+}
+
+bool CatchUp::is_behind(const Progress& member, std::uint64_t now_us) const {
+  const std::uint64_t recent_us = 5 * in_us(config_.heartbeat_interval);
+  return !member.has_stopped && (!member.reached_us || *member.reached_us + recent_us < now_us);
+}
+
+// A member that is up answers within a second after the start. One that falls silent, or whose
+// entries do not arrive, must not keep this node from its clients.
+bool CatchUp::delays_start(const Progress& member, std::uint64_t now_us) const {
+  constexpr std::uint64_t longest_stall_us = 30 * second_us;
+  if (!member.sent_us) {
+    return member.waited_us < second_us;
+  }
+  return !member.reached_us && !member.has_stopped && member.waited_us < longest_stall_us &&
+         now_us < *member.sent_us + in_us(config_.peer_timeout);
+}
+
+std::vector<std::uint64_t> CatchUp::update(const Members& members, bool copies_state,
+                                           std::uint64_t now_us) {
+  constexpr std::uint64_t long_us = 10 * second_us;
+  // Ticks come once a second at least. In a longer gap the process stood still and heard nobody.
+  const std::uint64_t passed_us =
+      copies_state ? 0 : std::min(now_us - updated_us_.value_or(now_us), second_us);
+  updated_us_ = now_us;
+  std::vector<std::uint64_t> waited_long;
+  bool is_returning = false;
+  delays_expiry_ = false;
+  for (const wire::Member& facts : members.all()) {
+    if (facts.node == node_ || facts.state != wire::MemberState::active) {
+      continue;
+    }
+    Progress& member = members_[facts.node];
+    if (!is_behind(member, now_us)) {
+      member.waited_us = 0;
+      continue;
+    }
+    const bool was_short = member.waited_us < long_us;
+    member.waited_us += passed_us;
+    is_returning = is_returning || delays_start(member, now_us);
+    if (member.waited_us < in_us(config_.expiry_wait)) {
+      delays_expiry_ = true;
+      if (was_short && member.waited_us >= long_us) {
+        waited_long.push_back(facts.node);
+      }
+    }
+  }
+  is_returning_ = is_returning_ && is_returning;
+  return waited_long;
+}
+
+}  // namespace starling::replica

@@ -1,0 +1,74 @@
+// Tells whether this node has the recent writes of the other members (R4.4, R5.7).
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <vector>
+
+#include "crdt/version_vector.h"
+#include "server/replica/base/config.h"
+#include "server/replica/replication/members.h"
+
+namespace starling::replica {
+
+// Each Hello and Heartbeat reports the V of its sender. This node has reached a report once its own
+// V covers that one. It is behind a member if the latest report that it has reached is older than
+// five heartbeats: the member is away, or its entries are still on their way.
+// A node that is behind must not delete expired keys, because the missing entries may have moved
+// their deadlines.
+// Runs on: core strand.
+class CatchUp {
+ public:
+  struct Report {
+    std::uint64_t node = 0;
+    const VersionVector& applied;
+    std::uint64_t clock_ms = 0;  // of the sender, when it wrote the message
+  };
+
+  // `applied` is the V of this node. Both references must outlive the object.
+  CatchUp(std::uint64_t node, const VersionVector& applied, const Config& config)
+      : node_(node), applied_(applied), config_(config) {}
+
+  void greeted(const Report& hello, std::uint64_t now_us);
+  void heard(const Report& heartbeat, std::uint64_t now_us);
+  // The member has ended in order. Nothing is left to wait for if this node has all of `applied`.
+  void stopped(std::uint64_t node, const VersionVector& applied);
+  // Call this in each tick, before the queries. `copies_state`: a state transfer is under way, and
+  // its time does not count as waiting. Returns the members for which the wait has just become
+  // long.
+  std::vector<std::uint64_t> update(const Members& members, bool copies_state,
+                                    std::uint64_t now_us);
+
+  // True while this node is behind a member and has waited for it less than `--expiry-wait`.
+  [[nodiscard]] bool delays_expiry() const { return delays_expiry_; }
+  // True from the start until this node has the writes that it missed while it was down, as far as
+  // members that answer have them.
+  [[nodiscard]] bool is_returning() const { return is_returning_; }
+
+ private:
+  struct Progress {
+    VersionVector goal;                       // the oldest report that is not reached yet
+    std::uint64_t goal_us = 0;                // when the member sent it
+    std::optional<std::uint64_t> reached_us;  // the same for the latest one that is reached
+    std::uint64_t ops_of_hello = 0;           // that this node has
+    std::uint64_t clock_ms = 0;               // in the latest report
+    std::optional<std::uint64_t> sent_us;     // of the latest report
+    std::uint64_t waited_us = 0;
+    bool has_stopped = false;
+  };
+
+  void reach(Progress& member) const;
+  [[nodiscard]] bool is_behind(const Progress& member, std::uint64_t now_us) const;
+  [[nodiscard]] bool delays_start(const Progress& member, std::uint64_t now_us) const;
+
+  std::uint64_t node_;
+  const VersionVector& applied_;
+  const Config& config_;
+  std::map<std::uint64_t, Progress> members_;
+  std::optional<std::uint64_t> updated_us_;
+  bool delays_expiry_ = true;
+  bool is_returning_ = true;
+};
+
+}  // namespace starling::replica
