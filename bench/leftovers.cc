@@ -162,6 +162,7 @@ std::string numbered(const char* prefix, std::uint64_t which) {
 Report run_leftovers(const Context& context, const LeftoversOptions& options) {
   Context often{context.nursery, context.cores, context.kvd_flags};
   often.kvd_flags.push_back(fmt::format("--checkpoint-age={}", checkpoint_age.count()));
+  often.kvd_flags.emplace_back("--expiry-wait=1");  // one workload kills a node
   Report report{.title = "leftovers"};
   const Use elements{[](std::string& out, std::uint64_t i) {
                        append_command(out, {"SADD", "basket", numbered("item:", i)});

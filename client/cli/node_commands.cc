@@ -316,7 +316,7 @@ int run_salvage(Session& session, const Invocation& call) {
         {.code = CommandCode::salvage, .db = 0, .key = {}, .args = args, .number = 0});
     if (!page) {
       Failure failure = describe(page.error(), "salvage", session.where(), session.greeted());
-      if (page.error().message.contains("use `kvctl export`")) {  // the remedy is in it
+      if (page.error().message.contains("use `kvctl ")) {  // the remedy is in it
         failure.cause.clear();
         failure.advice.clear();
       }

@@ -100,9 +100,6 @@ View Replica::Impl::view(Now now) const {
         : config_.join.empty()  ? "its first start had --join, and it has not joined yet: start it "
                                   "with --join, or empty the directory to begin a new cluster"
                                 : not_joined(replicator_));
-  } else if (replicator_.catch_up().is_returning() && refused.empty()) {
-    view.not_ready_reasons.emplace_back(
-        "catching up with the writes that it missed while it was down");
   }
   view.state_sync = transfer_.progress();
   if (view.state_sync) {

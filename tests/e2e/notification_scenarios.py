@@ -152,7 +152,7 @@ def scenario_changes_from_elsewhere(lab):
 
 def scenario_renewed_key(lab):
     """a key that has ended on one side of a cut, and was renewed on the other one, is not reported there as expired"""
-    a, b = lab.cluster("a", "b")
+    a, b = lab.cluster("a", "b", flags=("--expiry-wait", "0"))
     on_a, on_b = Listener(a.doors["resp"]), Listener(b.doors["resp"])
     for listener in (on_a, on_b):
         listener.redis.config_set("notify-keyspace-events", "Ex")

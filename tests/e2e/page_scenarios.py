@@ -151,7 +151,7 @@ def scenario_page_with_long_texts(lab):
 
 def scenario_page_with_login(lab):
     """the page takes a login from its address, and shows faults to a user who may not see conflicts"""
-    a = lab.node("a")
+    a = lab.node("a", "--max-clients", "100")  # else a low limit of open files is a fault on the page
     a.ok("redis", "ACL", "SETUSER", "watcher", "on", ">p@ss", "+crdt.status")
     a.ok("redis", "ACL", "SETUSER", "default", "resetpass", ">top")
     eventually(lambda: a.http("/health")[0] == 401, "the pages want a login")

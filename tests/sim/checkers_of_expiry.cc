@@ -131,7 +131,7 @@ class CatchesUpFirst final : public Checker {
                 "a node that returns deletes no key before it has the writes that it missed") {}
 
   void looked(NodeHistory& node, const replica::View&, const replica::Config& config) override {
-    waits_us_[node.self] = static_cast<std::uint64_t>(config.expiry_wait.count()) * 1'000'000;
+    waits_us_[node.name] = static_cast<std::uint64_t>(config.expiry_wait.count()) * 1'000'000;
   }
 
   void heard(NodeHistory& node, replica::ConnectionId, const wire::PeerMessage& message) override {
@@ -141,7 +141,7 @@ class CatchesUpFirst final : public Checker {
   }
 
   void expired(const Expired& event) override {
-    if (event.now_us >= event.node.started_us + waits_us_[event.node.self]) {
+    if (event.now_us >= event.node.started_us + waits_us_[event.node.name]) {
       return;
     }
     checked();
@@ -156,7 +156,7 @@ class CatchesUpFirst final : public Checker {
   }
 
  private:
-  std::map<Origin, std::uint64_t> waits_us_;
+  std::map<std::string, std::uint64_t> waits_us_;  // by node name
   std::map<std::pair<Origin, std::uint64_t>, std::vector<VersionVector>> hellos_;
 };
 

@@ -33,7 +33,7 @@ constexpr std::array all = {
     // sorted sets, deadlines, flushing
     Mutant{"raise_is_plain", "of concurrent ZADD GT the later score is read, not the greater one",
            "ZADD GT ‖ ZADD GT, LT ‖ LT", 0},
-    Mutant{"score_kept", "the score index keeps a removed member", "", 200},
+    Mutant{"score_kept", "the score index keeps a removed member", "removed_from_the_index", 0},
     Mutant{"list_line_torn", "pushes of one node in a row do not stay together",
            "LPUSH, RPUSH, LINSERT ‖ the same", 0},
     Mutant{"popped_kept", "the position index keeps a removed element", "LPOP ‖ LPOP", 0},

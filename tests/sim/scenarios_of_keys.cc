@@ -356,11 +356,7 @@ void expect_renewed(Stage& stage) {
 void renewed_while_down(Stage& stage) {
   renew_without_n1(stage, [&](NodeIndex n1) { stage.kill(n1); });
   stage.start(1);
-  stage.expect(!stage.view(1).not_ready_reasons.empty(), "R5.7",
-               "a node that has missed writes asks for clients at once");
   expect_renewed(stage);
-  stage.expect(stage.view(1).not_ready_reasons.empty(), "R5.7",
-               "a node that has caught up asks for no clients");
 }
 
 void renewed_beyond_a_cut(Stage& stage) {
@@ -389,6 +385,19 @@ void expiry_without_a_member(Stage& stage) {
   expect_deleted(1, "expiry does not wait for a member that is out of reach");
   stage.run(10 * second);
   expect_deleted(2, "expiry waits for longer than --expiry-wait");
+}
+
+void removed_from_the_index(Stage& stage) {
+  const NodeIndex node = stage.node();
+  std::vector<std::string> members;
+  for (int i = 0; i < 200; ++i) {
+    members.push_back("m" + std::to_string(i));
+    (void)stage.redis(node, "ZADD z " + std::to_string(i) + " " + members.back());
+  }
+  stage.expect_redis(node, "ZRANGE z 0 -1", members);
+  (void)stage.redis(node, "ZREM z m199");
+  members.pop_back();
+  stage.expect_redis(node, "ZRANGE z 0 -1", members);
 }
 
 // The clock of n1 is an hour ahead. It writes before n0 does, and neither node sees the other.
@@ -594,6 +603,8 @@ constexpr std::array rows_of_keys = {
     Scenario{"expiry_without_a_member",
              "expiry waits for a lost member only for a while, and not for one that has stopped",
              expiry_without_a_member},
+    Scenario{"removed_from_the_index", "a removed member leaves the index of a large sorted set",
+             removed_from_the_index},
     Scenario{"one_clock_ahead",
              "the later write wins, though the clock of the earlier one is ahead", one_clock_ahead},
     Scenario{"clock_not_adopted",

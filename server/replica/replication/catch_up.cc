@@ -77,17 +77,6 @@ bool CatchUp::is_behind(const Progress& member, std::uint64_t now_us) const {
   return !member.has_stopped && (!member.reached_us || *member.reached_us + recent_us < now_us);
 }
 
-// A member that is up answers within a second after the start. One that falls silent, or whose
-// entries do not arrive, must not keep this node from its clients.
-bool CatchUp::delays_start(const Progress& member, std::uint64_t now_us) const {
-  constexpr std::uint64_t longest_stall_us = 30 * second_us;
-  if (!member.sent_us) {
-    return member.waited_us < second_us;
-  }
-  return !member.reached_us && !member.has_stopped && member.waited_us < longest_stall_us &&
-         now_us < *member.sent_us + in_us(config_.peer_timeout);
-}
-
 std::vector<std::uint64_t> CatchUp::update(const Members& members, bool copies_state,
                                            std::uint64_t now_us) {
   constexpr std::uint64_t long_us = 10 * second_us;
@@ -96,7 +85,6 @@ std::vector<std::uint64_t> CatchUp::update(const Members& members, bool copies_s
       copies_state ? 0 : std::min(now_us - updated_us_.value_or(now_us), second_us);
   updated_us_ = now_us;
   std::vector<std::uint64_t> waited_long;
-  bool is_returning = false;
   delays_expiry_ = false;
   for (const wire::Member& facts : members.all()) {
     if (facts.node == node_ || facts.state != wire::MemberState::active) {
@@ -109,7 +97,6 @@ std::vector<std::uint64_t> CatchUp::update(const Members& members, bool copies_s
     }
     const bool was_short = member.waited_us < long_us;
     member.waited_us += passed_us;
-    is_returning = is_returning || delays_start(member, now_us);
     if (member.waited_us < in_us(config_.expiry_wait)) {
       delays_expiry_ = true;
       if (was_short && member.waited_us >= long_us) {
@@ -117,7 +104,6 @@ std::vector<std::uint64_t> CatchUp::update(const Members& members, bool copies_s
       }
     }
   }
-  is_returning_ = is_returning_ && is_returning;
   return waited_long;
 }
 

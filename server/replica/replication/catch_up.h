@@ -1,4 +1,4 @@
-// Tells whether this node has the recent writes of the other members (R4.4, R5.7).
+// Tells whether this node has the recent writes of the other members (R4.4).
 #pragma once
 
 #include <cstdint>
@@ -34,17 +34,14 @@ class CatchUp {
   void heard(const Report& heartbeat, std::uint64_t now_us);
   // The member has ended in order. Nothing is left to wait for if this node has all of `applied`.
   void stopped(std::uint64_t node, const VersionVector& applied);
-  // Call this in each tick, before the queries. `copies_state`: a state transfer is under way, and
-  // its time does not count as waiting. Returns the members for which the wait has just become
+  // Call this in each tick, before `delays_expiry`. `copies_state`: a state transfer is under way,
+  // and its time does not count as waiting. Returns the members for which the wait has just become
   // long.
   std::vector<std::uint64_t> update(const Members& members, bool copies_state,
                                     std::uint64_t now_us);
 
   // True while this node is behind a member and has waited for it less than `--expiry-wait`.
   [[nodiscard]] bool delays_expiry() const { return delays_expiry_; }
-  // True from the start until this node has the writes that it missed while it was down, as far as
-  // members that answer have them.
-  [[nodiscard]] bool is_returning() const { return is_returning_; }
 
  private:
   struct Progress {
@@ -60,7 +57,6 @@ class CatchUp {
 
   void reach(Progress& member) const;
   [[nodiscard]] bool is_behind(const Progress& member, std::uint64_t now_us) const;
-  [[nodiscard]] bool delays_start(const Progress& member, std::uint64_t now_us) const;
 
   std::uint64_t node_;
   const VersionVector& applied_;
@@ -68,7 +64,6 @@ class CatchUp {
   std::map<std::uint64_t, Progress> members_;
   std::optional<std::uint64_t> updated_us_;
   bool delays_expiry_ = true;
-  bool is_returning_ = true;
 };
 
 }  // namespace starling::replica
