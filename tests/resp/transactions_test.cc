@@ -130,6 +130,18 @@ TEST_CASE("a script that runs behind SCRIPT FLUSH in one transaction is known af
   CHECK(redis.ask({"EVALSHA", sha, "0"}) == "1");
 }
 
+TEST_CASE("a push that outgrows the entry of its transaction says so") {
+  TestServer redis;
+  std::string push = "RPUSH " + std::string(60'000, 'k');
+  for (int i = 0; i < 1250; ++i) {
+    push += " e";
+  }
+  CHECK(redis.ask("MULTI") == "OK");
+  CHECK(redis.ask(push) == "QUEUED");
+  CHECK(redis.ask("EXEC").contains("an entry of more than 64 MiB"));
+  CHECK(redis.ask("DBSIZE") == "0");
+}
+
 TEST_CASE("a script that writes or publishes without end stops at the size of an entry") {
   TestServer redis;
   const std::string limit =
