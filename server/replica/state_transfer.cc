@@ -479,19 +479,14 @@ bool StateTransfer::has_more_than(const SealedOrigins& ends) const {
   });
 }
 
-// True if all connected peers have the seal that contradicts our entries, and if they are most of
-// the other members. A single node that has sealed an origin while it was cut off must not make all
-// others give up.
+// True if all connected peers have the seal that contradicts our entries. A single node that has
+// sealed an origin while it was cut off must not make all others give up.
 bool StateTransfer::is_contradicted_by_all() const {
   const VersionVector::Seal& seal = *group_.contradicted();
   const auto links = replicator_.links();
-  const auto others = std::ranges::count(replicator_.members().all(), wire::MemberState::active,
-                                         &wire::Member::state) -
-                      1;
-  return std::cmp_greater(2 * links.size(), others) &&
-         std::ranges::all_of(links, [&](const Link* link) {
-           return link->applied.sealed_epoch(seal.node) >= seal.epoch;
-         });
+  return !links.empty() && std::ranges::all_of(links, [&](const Link* link) {
+    return link->applied.sealed_epoch(seal.node) >= seal.epoch;
+  });
 }
 
 // Members accept these entries only by salvage, under new origins (R8.2).

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <utility>
 
 namespace starling::replica {
 namespace {
@@ -23,44 +24,49 @@ std::uint64_t common_ops(const VersionVector& one, const VersionVector& other) {
 
 }  // namespace
 
-void CatchUp::greeted(const Report& hello, std::uint64_t now_us) {
-  Progress& member = members_[hello.node] = {};
-  member.goal = hello.applied;
-  member.goal_us = now_us;
-  member.clock_ms = hello.clock_ms;
-  member.sent_us = now_us;
-  reach(member);
+std::uint64_t SendTimes::of(std::uint64_t clock_ms, std::uint64_t opened_us, std::uint64_t now_us) {
+  constexpr std::uint64_t longest_ms = 86'400'000;
+  const std::uint64_t before_ms = std::min(clock_ms, clock_ms_.value_or(clock_ms));
+  const std::uint64_t passed_us = std::min(clock_ms - before_ms, longest_ms) * 1000;
+  // The margin makes up for a first heartbeat that was late, and for a clock that has stood still.
+  sent_us_ = std::min(now_us, std::max(sent_us_, opened_us) + passed_us + passed_us / 16);
+  clock_ms_ = clock_ms;
+  return sent_us_;
 }
 
-void CatchUp::heard(const Report& heartbeat, std::uint64_t now_us) {
-  const auto known = members_.find(heartbeat.node);
-  if (known == members_.end() || !known->second.sent_us) {
+void CatchUp::greeted(std::uint64_t node) {
+  Progress& member = members_[node];
+  member.goal_us.reset();
+  member.first_ops = 0;
+  member.waited_us = 0;
+  member.has_stopped = false;
+}
+
+void CatchUp::heard(std::uint64_t node, const VersionVector& applied, std::uint64_t sent_us) {
+  const auto known = members_.find(node);
+  if (known == members_.end()) {
     return;
   }
   Progress& member = known->second;
-  // A message may have waited in the socket while this process stood still. So the clock of the
-  // sender tells its age, with a margin for clocks that run at different speeds.
-  constexpr std::uint64_t longest_ms = 86'400'000;
-  const std::uint64_t passed_us =
-      std::min(heartbeat.clock_ms - std::min(heartbeat.clock_ms, member.clock_ms), longest_ms) *
-      1000;
-  member.sent_us = std::min(now_us, *member.sent_us + passed_us + passed_us / 64);
-  member.clock_ms = heartbeat.clock_ms;
   reach(member);
-  if (member.reached_us == member.goal_us || !member.goal.leq(heartbeat.applied)) {
-    member.goal = heartbeat.applied;
-    member.goal_us = *member.sent_us;
+  if (!member.goal_us || !member.goal.leq(applied)) {
+    member.goal = applied;
+    member.goal_us = sent_us;
     reach(member);
   }
 }
 
 // The first report may be far ahead. The wait for it begins again as long as entries arrive.
 void CatchUp::reach(Progress& member) const {
+  if (!member.goal_us) {
+    return;
+  }
   if (member.goal.leq(applied_)) {
-    member.reached_us = member.goal_us;
-  } else if (!member.reached_us) {
-    if (const std::uint64_t ops = common_ops(member.goal, applied_); ops > member.ops_of_hello) {
-      member.ops_of_hello = ops;
+    member.reached_us = std::max(member.reached_us, std::exchange(member.goal_us, {}));
+    member.first_ops.reset();
+  } else if (member.first_ops) {
+    if (const std::uint64_t ops = common_ops(member.goal, applied_); ops > *member.first_ops) {
+      member.first_ops = ops;
       member.waited_us = 0;
     }
   }

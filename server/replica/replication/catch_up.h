@@ -12,26 +12,35 @@
 
 namespace starling::replica {
 
-// Each Hello and Heartbeat reports the V of its sender. This node has reached a report once its own
-// V covers that one. It is behind a member if the latest report that it has reached is older than
-// five heartbeats: the member is away, or its entries are still on their way.
+// Tells when the heartbeats of one connection were sent, on the monotonic clock of this node. They
+// may have waited in the socket while this process stood still, so their arrival does not tell it.
+class SendTimes {
+ public:
+  // `clock_ms` is the time in the message. The peer sends the first heartbeat after it has read our
+  // Hello, so not before `opened_us`.
+  [[nodiscard]] std::uint64_t of(std::uint64_t clock_ms, std::uint64_t opened_us,
+                                 std::uint64_t now_us);
+
+ private:
+  std::optional<std::uint64_t> clock_ms_;
+  std::uint64_t sent_us_ = 0;
+};
+
+// Each heartbeat reports the V of its sender. This node has reached a report once its own V covers
+// that one. It is behind a member if the latest report that it has reached is older than five
+// heartbeats: the member is away, or its entries are still on their way.
 // A node that is behind must not delete expired keys, because the missing entries may have moved
 // their deadlines.
 // Runs on: core strand.
 class CatchUp {
  public:
-  struct Report {
-    std::uint64_t node = 0;
-    const VersionVector& applied;
-    std::uint64_t clock_ms = 0;  // of the sender, when it wrote the message
-  };
-
   // `applied` is the V of this node. Both references must outlive the object.
   CatchUp(std::uint64_t node, const VersionVector& applied, const Config& config)
       : node_(node), applied_(applied), config_(config) {}
 
-  void greeted(const Report& hello, std::uint64_t now_us);
-  void heard(const Report& heartbeat, std::uint64_t now_us);
+  // A new connection begins the wait anew. Its Hello is no report, because nothing tells its age.
+  void greeted(std::uint64_t node);
+  void heard(std::uint64_t node, const VersionVector& applied, std::uint64_t sent_us);
   // The member has ended in order. Nothing is left to wait for if this node has all of `applied`.
   void stopped(std::uint64_t node, const VersionVector& applied);
   // Call this in each tick, before `delays_expiry`. `copies_state`: a state transfer is under way,
@@ -46,11 +55,10 @@ class CatchUp {
  private:
   struct Progress {
     VersionVector goal;                       // the oldest report that is not reached yet
-    std::uint64_t goal_us = 0;                // when the member sent it
+    std::optional<std::uint64_t> goal_us;     // when the member sent it; empty: there is none
     std::optional<std::uint64_t> reached_us;  // the same for the latest one that is reached
-    std::uint64_t ops_of_hello = 0;           // that this node has
-    std::uint64_t clock_ms = 0;               // in the latest report
-    std::optional<std::uint64_t> sent_us;     // of the latest report
+    // The ops that this node has of the first report of a connection; empty once that is reached.
+    std::optional<std::uint64_t> first_ops;
     std::uint64_t waited_us = 0;
     bool has_stopped = false;
   };

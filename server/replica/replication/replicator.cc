@@ -257,7 +257,8 @@ void Replicator::follow_members(bool copies_state, Now now) {
 }
 
 void Replicator::on(Link& link, const wire::Heartbeat& message, Now now) {
-  catch_up_.heard({link.node, message.applied, steady_clock_ms(message)}, now.monotonic_us);
+  catch_up_.heard(link.node, message.applied,
+                  link.send_times.of(steady_clock_ms(message), link.opened_us, now.monotonic_us));
   note_vectors(link, message.applied, message.durable);
   link.ready = message.ready;
   consider_join_goal(message.ready, message.applied);

@@ -53,6 +53,7 @@ struct Link {
   std::int64_t clock_skew_ms = 0;
   std::uint64_t clock_ms = 0;  // its wall clock, as last reported
   PeerClock clock;
+  SendTimes send_times;
   std::uint64_t told_clocks = 0;  // revision of our deadline clocks that the peer has
   std::uint64_t members_hash = 0;
   std::uint64_t members_sent_us = 0;

@@ -154,7 +154,7 @@ void Replicator::on(Link& link, const wire::Hello& message, Now now) {
   note_features(link, message.feature_level);
   note_vectors(link, message.applied, message.durable);
   if (members_.find(link.node) != nullptr) {  // for the reason at note_vectors
-    catch_up_.greeted({link.node, message.applied, steady_clock_ms(message)}, now.monotonic_us);
+    catch_up_.greeted(link.node);
   }
   link.credit = window_;
   link.cursor = link.confirmed = message.applied.at(group_.self());

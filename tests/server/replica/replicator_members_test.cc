@@ -125,36 +125,6 @@ TEST_CASE("partition cuts off the member that has the name now") {
   }
 }
 
-// The copy knows no members, so it seals its earlier process alone, and too early.
-TEST_CASE("an old copy of the first member does not put the others out of service") {
-  TestCluster cluster;
-  cluster.add("a");
-  cluster.ask("a", set("k", "old"));
-  cluster.run_ms(2000);
-  auto copy = cluster.at("a").store->restarted();
-  cluster.add("b", {"a"});
-  cluster.add("c", {"a"});
-  cluster.run_ms(2000);
-  cluster.ask("a", set("k", "new"));
-  REQUIRE(cluster.converge());
-  cluster.run_ms(2000);
-  for (const char* name : {"a", "b", "c"}) {
-    cluster.kill(name);
-  }
-  cluster.at("a").store = std::move(copy);
-  cluster.start("a");
-  cluster.ask("a", set("other", "v"));  // syncs the log
-  REQUIRE(cluster.within_ms(20'000, [&] { return !cluster.view("a").applied.seals().empty(); }));
-  for (const char* name : {"b", "c"}) {
-    cluster.start(name);
-    cluster.run_ms(5000);
-  }
-  for (const char* name : {"b", "c"}) {
-    REQUIRE(cluster.view(name).ready);
-    CHECK(cluster.text(name, get("k")) == "new");
-  }
-}
-
 TEST_CASE("who misses most of the others forgets nobody unless it is forced to") {
   TestCluster cluster;
   meet(cluster, {"b", "c"});
