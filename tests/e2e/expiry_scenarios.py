@@ -157,16 +157,16 @@ def scenario_renewed_without_a_node(lab):
 
 def scenario_old_hello(lab):
     """a node that wakes up takes no Hello that has waited for it as proof that it has all writes"""
-    a, b = lab.cluster("a", "b", flags=("--peer-timeout-ms", "2000"))
+    a, b = lab.cluster("a", "b")
     keys = [b"k%d" % i for i in range(200)]
     with speaks(a) as on_a, speaks(b) as on_b:
-        deadline = int(time.time() * 1000) + 4500
+        deadline = int(time.time() * 1000) + 7500
         on_b.send([[b"SET", key, b"v", b"PXAT", b"%d" % deadline] for key in keys])
         check_equal([on_b.read() for _ in keys], [(b"+", b"OK")] * len(keys), "what b says")
         a.wait_converged()
         b.process.send_signal(signal.SIGSTOP)
         try:
-            time.sleep(2.7)  # a has given up the link and dialled again
+            time.sleep(5.5)  # a has given up the link and dialled again
             on_a.send([[b"PERSIST", key] for key in keys])
             check_in_time([on_a.read() for _ in keys] == [1] * len(keys), "the keys were renewed before their deadline")
             is_past(deadline + 500)
