@@ -6,15 +6,14 @@
 
 #include "crdt/mutants.h"
 #include "server/replica/checkpoint/state_comparison.h"
-#include "wire/frame.h"
 
 namespace starling::replica {
 namespace {
 
 constexpr std::uint64_t slice_bytes = 1u << 20;
 constexpr std::uint32_t most_symbols_asked = 1u << 24;
-constexpr std::uint64_t idle_lent_us = 300'000'000;  // for a snapshot that nobody reads
-constexpr std::size_t most_answer_bytes = wire::max_frame_body - 2 * slice_bytes;
+constexpr std::uint64_t idle_lent_us = 300'000'000;   // for a snapshot that nobody reads
+constexpr std::size_t most_answer_bytes = 78u << 20;  // of the 80 MiB of a frame
 
 std::string too_large(std::string_view row_key) {
   const auto cell = decode_cell_key(row_key);
