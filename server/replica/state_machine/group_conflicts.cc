@@ -65,8 +65,13 @@ void Group::note_conflicts_of(const Entry& entry) {
     return;
   }
   for (const Op& op : entry.ops) {
-    // A kill causes no new conflict: the values that it spares were compared before.
-    if (!std::holds_alternative<Kill>(op.change) && is_value(op.key.cell.kind())) {
+    // The values that a kill spares were compared before. But it may remove the number that won,
+    // so that a text hides the increments of the string.
+    if (const auto* kill = std::get_if<Kill>(&op.change)) {
+      if (kill->level == ScopeLevel::key) {
+        look_for_conflicts({op.key.object, {CellKind::string_register, {}}});
+      }
+    } else if (is_value(op.key.cell.kind())) {
       look_for_conflicts(op.key);
     }
   }
