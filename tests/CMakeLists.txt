@@ -285,6 +285,9 @@ starling_executable(sim SIMULATED
     sim/reference_state.cc
     sim/scenarios.cc
     sim/scenarios_of_keys.cc
+    sim/scenarios_of_conflicts.cc
+    sim/scenarios_of_expiry.cc
+    sim/scenarios_of_clocks.cc
     sim/scenarios_of_operators.cc
     sim/scenarios_of_origins.cc
     sim/scenarios_of_tombstones.cc

@@ -235,7 +235,7 @@ int run_wait(Session& session, const Invocation& call) {
         view->digest = last.digest;
         last = std::move(*view);
       }
-      const std::string who = laggards(last);
+      const std::string who = last.stalled.empty() ? laggards(last) : escaped(last.stalled);
       return fail(globals, {.exit = exit_unhealthy,
                             .code = "not_converged",
                             .what = fmt::format("wait: not converged after {} ms: {}",

@@ -38,6 +38,7 @@ struct StatusView {
   std::string version;
   std::string digest;
   std::string certificate_expires;  // of the asked node; empty without TLS
+  std::string stalled;  // why the node does not accept entries of a peer; empty if it accepts all
   std::int64_t cells = -1;
   std::vector<std::string> reasons;  // why the node is not ready, or problems of a ready node
   std::vector<MemberView> members;

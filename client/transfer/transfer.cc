@@ -132,11 +132,9 @@ int import_foreign_text(Session& session, const Invocation& call, migration::Byt
   std::vector<std::string> names = std::move(first.names);
   names.insert(names.end(), first.nulls.begin(), first.nulls.end());
   const bool is_table = form == TextForm::table;
-  const bool has_records =
-      shape || is_table || source.peek(1) == "[" || has_several_records(source);
   const std::string problem =
       shape ? shape->problem_with(first.is_whole ? std::optional(names) : std::nullopt)
-      : has_records
+      : is_table || source.peek(1) == "[" || has_several_records(source)
           ? fmt::format("this is {}, and nothing says which {} is the key; there are: {}",
                         is_table ? "a table" : "JSON", is_table ? "column" : "field",
                         names.empty() ? "none" : fmt::format("{}", fmt::join(names, ", ")))

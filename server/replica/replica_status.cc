@@ -145,9 +145,8 @@ View Replica::Impl::view(Now now) const {
   for (const std::string& conflict : replicator_.conflicts(now)) {
     view.degraded_reasons.push_back(conflict);
   }
-  for (const auto& [origin, problem] : group_->stalled()) {
-    view.degraded_reasons.push_back("entries of node " + std::to_string(origin.node) +
-                                    " are not accepted: " + problem);
+  for (std::string& stall : replicator_.stalls()) {
+    view.degraded_reasons.push_back(std::move(stall));
   }
   if (checkpoints_.quarantined() > 0) {
     view.degraded_reasons.push_back(std::to_string(checkpoints_.quarantined()) +
@@ -222,7 +221,9 @@ std::string Replica::Impl::status(Now now, const DigestRound* round) const {
     const auto found = round->answers.find(node_);
     own = found == round->answers.end() ? nullptr : &found->second;
   }
-  bool converged = own != nullptr;
+  // Of two processes with one identity only one answers for the member. The other may have more.
+  const std::vector<std::string> stalls = replicator_.stalls();
+  bool converged = own != nullptr && stalls.empty();
   JsonWriter json;
   json.begin_object();
   json.key("cluster").value(config_.cluster);
@@ -243,6 +244,9 @@ std::string Replica::Impl::status(Now now, const DigestRound* round) const {
     json.value(round->failure);
   }
   json.end_array();
+  if (!stalls.empty()) {
+    json.key("stalled").value(stalls.front());
+  }
   if (config_.certificate_ends_ms > 0) {
     json.key("certificate_expires").value(utc(config_.certificate_ends_ms));
   }

@@ -12,21 +12,25 @@ constexpr std::size_t salvage_page_bytes = 4u << 20;
 
 StoreError refused(std::string message) { return {StoreError::Code::refused, std::move(message)}; }
 
+// The advice continues the sentence of `why`.
+std::unexpected<StoreError> advise_backup(const std::string& why) {
+  return std::unexpected(
+      refused(why +
+              " use `kvctl backup` here and `kvctl restore` there, which adds the missing keys and "
+              "elements, also those that were deleted meanwhile"));
+}
+
 }  // namespace
 
 StoreResult<void> SalvageSession::begin(MemberCoverage there) {
   const auto not_yet = [] {
-    return std::unexpected(
-        refused("the members have not agreed yet on what they keep of this node, or this member "
-                "still lacks entries of others: try again 15 seconds after all of them are up; if "
-                "that does not help, use `kvctl export` here and `kvctl import` there, which "
-                "replaces newer values and brings deleted keys back"));
+    return advise_backup(
+        "the members have not agreed yet on what they keep of this node, or this member still "
+        "lacks entries of others: try again 15 seconds after all of them are up; if that does not "
+        "help,");
   };
   const auto too_late = [] {
-    return std::unexpected(
-        refused("the log of this node no longer holds all that only this node has; use `kvctl "
-                "backup` here and `kvctl restore` there, which adds the missing keys and elements, "
-                "also those that were deleted meanwhile"));
+    return advise_backup("the log of this node no longer holds all that only this node has;");
   };
   for (const auto& c : group_.applied().components()) {
     if (!there.sealed(c.origin)) {
@@ -39,10 +43,9 @@ StoreResult<void> SalvageSession::begin(MemberCoverage there) {
     }
     const auto end = there.ends.of(c.origin);
     if (!end) {
-      return std::unexpected(refused(
-          "this member does not know what the others have kept of this node: give it to "
-          "one that was there before, or use `kvctl export` here and `kvctl import` there, which "
-          "replaces newer values and brings deleted keys back"));
+      return advise_backup(
+          "this member does not know what the others have kept of this node: give it to one that "
+          "was there before, or");
     }
     const auto log = group_.log().read(c.origin, *end, c.n, 1);
     if (!log || log->below_floor) {

@@ -166,6 +166,26 @@ def scenario_a_copied_directory(lab):
             eventually(lambda n=node, k=key, v=value: n.kvctl("get", k).stdout == v + "\n", f"{key} on {node.name}")
 
 
+def scenario_a_copy_whose_entries_are_not_accepted(lab):
+    """`wait converged` fails for as long as a connected process has entries that this node does not accept"""
+    a = lab.node("a")
+    a.ok("set", "before", "v")
+    a.process.send_signal(signal.SIGSTOP)
+    shutil.copytree(a.data, lab.path / "copy")
+    a.process.send_signal(signal.SIGCONT)
+    copy = lab.node("copy", data=lab.path / "copy")
+    a.ok("set", "of a", "1")
+    time.sleep(12)  # the copy seals the origin of a, which goes on writing
+    third = lab.node("third", join=[a])
+    copy.restart("--join", third.doors["peer"])
+    copy.ok("set", "of the copy", "2")
+    eventually(lambda: "stalled" in third.status(), "the third node meets entries that it cannot accept", seconds=60)
+    check_contains(third.fails(6, "wait", "converged", "--timeout", "1s"), "are not accepted", "message")
+    copy.stop()
+    third.wait_converged()
+    check(not any("are not accepted" in reason for reason in third.status()["reasons"]), "the problem is still reported")
+
+
 def scenario_foreign_cluster(lab):
     """nodes of different clusters do not talk, and say so without shouting"""
     a = lab.node("a", "--cluster", "north")

@@ -128,6 +128,8 @@ constexpr std::array all = {
     Mutant{"replay_notes_nothing", "replay notes no conflicts", "", 200},
     Mutant{"flush_decides_nothing", "FLUSHALL does not decide open conflicts first",
            "flush_of_undecided", 0},
+    Mutant{"kill_hides_silently", "no conflict is noted after a delete of the value that won",
+           "winner_deleted", 0},
     // peers
     Mutant{"no_pull", "a node never pulls missing entries", "", 50},
     Mutant{"later_origin_last", "later origins of a node always wait for its earlier ones",

@@ -32,6 +32,9 @@ struct ScenarioResult {
 [[nodiscard]] std::vector<Scenario> scenarios_of_semantics();
 void play_row(Stage& stage, const SemanticsRow& row);
 [[nodiscard]] std::span<const Scenario> scenarios_of_keys();
+[[nodiscard]] std::span<const Scenario> scenarios_of_conflicts();
+[[nodiscard]] std::span<const Scenario> scenarios_of_expiry();
+[[nodiscard]] std::span<const Scenario> scenarios_of_clocks();
 [[nodiscard]] std::span<const Scenario> scenarios_of_origins();
 [[nodiscard]] std::span<const Scenario> scenarios_of_operators();
 [[nodiscard]] std::span<const Scenario> scenarios_of_tombstones();

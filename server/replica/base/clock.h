@@ -5,6 +5,8 @@
 
 namespace starling::replica {
 
+inline constexpr std::uint64_t second_us = 1'000'000;
+
 // The core reads no clock and gets both times as arguments. The monotonic time drives timers; the
 // wall time is only used for timestamps and deadlines.
 struct Now {

@@ -111,7 +111,6 @@ void DeadlineClocks::begin(const Origin& self) {
 }
 
 void DeadlineClocks::follow(Now now) {
-  constexpr std::uint64_t second_us = 1'000'000;
   constexpr std::int64_t slowest = 2000;  // 1 ms in two seconds
   const std::uint64_t passed_us = now.monotonic_us - anchor_monotonic_us_;
   if (passed_us < second_us) {

@@ -6,13 +6,9 @@
 namespace starling::replica {
 namespace {
 
-// A transaction that has failed takes no more ops, so its dots and positions repeat. Its own error
-// is then the cause.
-void fail_without_room(Transaction& transaction) {
-  if (!transaction.error()) {
-    transaction.fail({StoreError::Code::refused,
-                      "a list has no room left at its end; COPY the list, which numbers it anew"});
-  }
+StoreError no_room() {
+  return {StoreError::Code::refused,
+          "a list has no room left at its end; COPY the list, which numbers it anew"};
 }
 
 }  // namespace
@@ -167,7 +163,7 @@ void List::push(ListEnd end, std::span<const std::string_view> values) {
   for (const std::string_view value : values) {
     auto position = pushed_list_position(last, end, tx_.upcoming());
     if (!position) {
-      fail_without_room(tx_);
+      tx_.fail(no_room());
       return;
     }
     last = std::move(*position);
@@ -230,7 +226,7 @@ void List::take_in(ListEnd end, Element element) {
   object_.create(ObjectType::list);
   const auto position = moved_list_position(element.position, end, last(end));
   if (!position) {
-    fail_without_room(tx_);
+    tx_.fail(no_room());
     return;
   }
   add(*position, std::move(element.value));

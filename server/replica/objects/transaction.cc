@@ -162,7 +162,7 @@ void Transaction::hide(const std::function<void()>& work) {
 const FeatureRules Transaction::no_feature_rules{};
 
 bool Transaction::may_write_format_2() {
-  if (!feature_rules_->problem.empty() && !error_) {
+  if (!feature_rules_->problem.empty()) {
     fail({StoreError::Code::refused, feature_rules_->problem});
   }
   return feature_rules_->problem.empty();

@@ -216,7 +216,12 @@ class Transaction {
   [[nodiscard]] std::string first_name(const ObjectKey& object, CellKind kind);
   // True if this entry has killed the whole database. Then only `touched` keys can exist.
   [[nodiscard]] bool emptied(std::uint8_t db) const { return overlay_.emptied(db); }
-  void fail(StoreError error) { error_ = std::move(error); }
+  // Keeps the first error. Later ones may follow from it, because reads return nothing then.
+  void fail(StoreError error) {
+    if (!error_) {
+      error_ = std::move(error);
+    }
+  }
 
   [[nodiscard]] bool empty() const { return ops_.empty(); }
 

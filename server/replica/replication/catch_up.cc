@@ -4,10 +4,10 @@
 #include <chrono>
 #include <utility>
 
+#include "server/replica/base/clock.h"
+
 namespace starling::replica {
 namespace {
-
-constexpr std::uint64_t second_us = 1'000'000;
 
 std::uint64_t in_us(std::chrono::microseconds duration) {
   return static_cast<std::uint64_t>(duration.count());

@@ -99,8 +99,8 @@ struct Link {
   }
 };
 
-// The time in a Hello or Heartbeat on a clock that is not set. Older versions have none, and give
-// their wall clock.
+// The time in a Hello or Heartbeat on the sender's steady clock, which does not jump when its wall
+// clock is set. Older versions send only their wall clock.
 template <typename Message>
 [[nodiscard]] std::uint64_t steady_clock_ms(const Message& message) {
   return message.deadline_clock_ms != 0 ? message.deadline_clock_ms : message.clock_ms;
@@ -237,6 +237,8 @@ class Replicator {
   // Problems with the identity of nodes, as sentences for people: two live nodes share a name or a
   // node id, a refused node keeps connecting, or two nodes have different histories of one origin.
   [[nodiscard]] std::vector<std::string> conflicts(Now now) const;
+  // Entries that a connected peer has and that this node does not accept, as sentences for people.
+  [[nodiscard]] std::vector<std::string> stalls() const;
   // The number of Goodbye messages that this node has sent, by reason.
   using Refused = std::array<std::uint64_t, wire::goodbye_reasons>;
   [[nodiscard]] const Refused& refused() const { return refused_; }
@@ -289,7 +291,6 @@ class Replicator {
     std::set<ConnectionId> refused;  // peers whose logs begin too late
   };
 
-  static constexpr std::uint64_t second_us = 1'000'000;
   static constexpr std::uint32_t all_epochs = UINT32_MAX;
 
   using Links = std::map<ConnectionId, Link>;

@@ -249,6 +249,20 @@ void Replicator::ask(const Origin& origin, PullState& pull, const std::vector<Li
   }
 }
 
+std::vector<std::string> Replicator::stalls() const {
+  std::vector<std::string> found;
+  for (const auto& [origin, problem] : group_.stalled()) {
+    const Dot next{origin, group_.applied().at(origin) + 1};
+    if (std::ranges::any_of(links_, [&](const auto& link) {
+          return link.second.greeted && link.second.applied.covers(next);
+        })) {
+      found.push_back("entries of node " + std::to_string(origin.node) +
+                      " are not accepted: " + problem);
+    }
+  }
+  return found;
+}
+
 void Replicator::has_answered(Link& link, const Origin& origin, Now now) {
   link.breaker.answered(now.monotonic_us);
   if (const auto pull = pulls_.find(origin);

@@ -48,6 +48,21 @@ bool is_register(CellKind kind) {
          kind == CellKind::stream_entry;
 }
 
+// The fields in memory that have live increments.
+std::vector<CellName> incremented_fields(const MemTable::Glance& glance) {
+  std::vector<CellName> fields;
+  if (glance.cells == nullptr) {
+    return fields;
+  }
+  for (auto cell = glance.cells->lower_bound(CellName::first_at(CellKind::hash_totals));
+       cell != glance.cells->end() && cell->first.kind() == CellKind::hash_totals; ++cell) {
+    if (is_present(cell->second.value())) {
+      fields.push_back(twin_of(cell->first));
+    }
+  }
+  return fields;
+}
+
 }  // namespace
 
 StoreResult<void> Group::restore_conflicts() {
@@ -66,10 +81,13 @@ void Group::note_conflicts_of(const Entry& entry) {
   }
   for (const Op& op : entry.ops) {
     // The values that a kill spares were compared before. But it may remove the number that won,
-    // so that a text hides the increments of the string.
+    // so that a text hides the increments of a string or field.
     if (const auto* kill = std::get_if<Kill>(&op.change)) {
-      if (kill->level == ScopeLevel::key) {
+      if (kill->level == ScopeLevel::key && !mutant("kill_hides_silently")) {
         look_for_conflicts({op.key.object, {CellKind::string_register, {}}});
+        for (CellName& field : incremented_fields(memtable_.glance(op.key.object))) {
+          look_for_conflicts({op.key.object, std::move(field)});
+        }
       }
     } else if (is_value(op.key.cell.kind())) {
       look_for_conflicts(op.key);

@@ -7,8 +7,7 @@
 namespace starling::resp {
 
 void ScriptLog::write(bool warns, std::string_view line) {
-  constexpr std::uint64_t second_us = 1'000'000;
-  const std::uint64_t second = backend_.now().monotonic_us / second_us;
+  const std::uint64_t second = backend_.now().monotonic_us / replica::second_us;
   if (second != second_) {
     second_ = second;
     written_ = 0;
