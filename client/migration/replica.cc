@@ -22,13 +22,18 @@ std::optional<std::string_view> fact_in(std::string_view info, std::string_view 
                                          : std::optional(info.substr(found + name.size()));
 }
 
+// Empty if the server has no such id.
+std::string id_in(std::string_view info, std::string_view name) {
+  const std::string_view id = fact_in(info, name).value_or("");
+  return std::string(id.substr(0, id.find('\r')));
+}
+
 std::expected<StreamPosition, std::string> head_in(std::string_view info) {
   const auto offset = fact_in(info, "\nmaster_repl_offset:");
   if (!offset) {
     return std::unexpected("INFO replication has no master_repl_offset");
   }
-  const std::string_view id = fact_in(info, "\nmaster_replid:").value_or("");
-  return StreamPosition{std::string(id.substr(0, id.find('\r'))), leading_number(*offset)};
+  return StreamPosition{id_in(info, "\nmaster_replid:"), leading_number(*offset)};
 }
 
 std::string refusal(const std::string& reply) {
@@ -353,6 +358,15 @@ std::expected<std::optional<DumpedValue>, std::string> ask_value(RedisConnection
 std::expected<StreamPosition, std::string> ask_head(RedisConnection& redis) {
   const auto info = redis.call({"INFO", "replication"});
   return info ? head_in(info->text) : std::unexpected(info.error());
+}
+
+std::expected<std::vector<std::string>, std::string> ask_streams(RedisConnection& redis) {
+  const auto info = redis.call({"INFO", "replication"});
+  const auto head = info ? head_in(info->text) : std::unexpected(info.error());
+  if (!head) {
+    return std::unexpected(head.error());
+  }
+  return std::vector{head->stream, id_in(info->text, "\nmaster_replid2:")};
 }
 
 void note_lost_master(RedisConnection& redis, LeftOut& left_out) {

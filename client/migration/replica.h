@@ -122,6 +122,10 @@ struct DumpedValue {
 // The id of the server's stream, and the offset up to which it is written. Servers before Redis 4
 // have no id.
 [[nodiscard]] std::expected<StreamPosition, std::string> ask_head(RedisConnection& redis);
+// The ids with which a replica may go on at the server: that of its stream, and the one that the
+// stream had before a promotion or a restart.
+[[nodiscard]] std::expected<std::vector<std::string>, std::string> ask_streams(
+    RedisConnection& redis);
 // Notes it if the server is a replica whose link to its master is down.
 void note_lost_master(RedisConnection& redis, LeftOut& left_out);
 

@@ -13,6 +13,7 @@
 #include "client/cli/terminal.h"
 #include "client/migration/command_parser.h"
 #include "client/migration/rdb_reader.h"
+#include "client/migration/whole_transactions.h"
 #include "client/transfer/aof_manifest.h"
 #include "client/transfer/follow/change_applier.h"
 #include "client/transfer/follow/follow_notes.h"
@@ -114,13 +115,13 @@ class AofImport {
   // Returns the damage that ends the file too early. Also ends if the applier has failed.
   std::optional<std::string> load_commands(ByteSource& source, migration::CommandParser& parser,
                                            Progress& progress, bool may_be_cut) {
-    std::vector<migration::Words> transaction;  // it counts only with its EXEC
+    migration::WholeTransactions changes;
     std::vector<char> buffer(256u << 10);
     std::size_t got = 0;
     do {
       auto words = parser.next();
       for (; words && *words; words = parser.next()) {
-        if (!take(std::move(**words), transaction)) {
+        if (!take(std::move(**words), changes)) {
           return std::nullopt;
         }
       }
@@ -134,10 +135,10 @@ class AofImport {
     if (!source.error().empty()) {
       return source.error();
     }
-    if (!may_be_cut && (!transaction.empty() || parser.is_inside())) {
+    if (!may_be_cut && (changes.is_open() || parser.is_inside())) {
       return "it ends in the middle of a command or a transaction, and is not the last file";
     }
-    if (!transaction.empty()) {
+    if (changes.is_open()) {
       left_out_.note("last transaction of a file, which has no EXEC", "");
     } else if (parser.is_inside()) {
       left_out_.note("last command of a file, which is not complete", "");
@@ -145,19 +146,16 @@ class AofImport {
     return std::nullopt;
   }
 
-  bool take(migration::Words words, std::vector<migration::Words>& transaction) {
-    const migration::ChangeKind kind = migration::kind_of_change(words);
+  bool take(migration::Words words, migration::WholeTransactions& changes) {
     pace_.wait(loader_.keys() + applier_.changes());
-    if (transaction.empty() && kind != migration::ChangeKind::begin) {
-      return applier_.take(std::move(words), ++changes_);
+    changes.add(std::move(words), ++changes_);
+    auto whole = changes.take();
+    for (std::size_t i = 0; i < whole.words.size(); ++i) {
+      if (!applier_.take(std::move(whole.words[i]), whole.ends[i])) {
+        return false;
+      }
     }
-    transaction.push_back(std::move(words));
-    if (kind != migration::ChangeKind::end) {
-      return true;
-    }
-    auto whole = std::exchange(transaction, {});
-    return std::ranges::all_of(
-        whole, [&](migration::Words& one) { return applier_.take(std::move(one), ++changes_); });
+    return true;
   }
 
   const ImportOptions& options_;
@@ -183,7 +181,7 @@ int import_append_only_file(Session& session, const Invocation& call, const std:
   if (!options) {
     return fail(session.globals(), options.error());
   }
-  if (const auto failure = restart_follow(session, *options, std::nullopt)) {
+  if (const auto failure = prepare_to_replace(session, *options, {.may_be_any = true})) {
     return fail(session.globals(), *failure);
   }
   AofImport import(session, *options);
@@ -211,7 +209,7 @@ int import_append_only_folder(Session& session, const Invocation& call, const st
     sources.push_back(std::move(*source));
   }
   AofImport import(session, *options);
-  std::optional<Failure> failure = restart_follow(session, *options, std::nullopt);
+  std::optional<Failure> failure = prepare_to_replace(session, *options, {.may_be_any = true});
   for (std::size_t i = 0; i < sources.size() && !failure; ++i) {
     failure = import.load((*files)[i], sources[i], i + 1 == sources.size());
   }

@@ -64,11 +64,11 @@ std::expected<std::vector<std::string>, std::string> streams_of(
   std::vector<std::string> streams;
   for (const std::string& master : masters) {
     const auto node = cluster ? cluster->node(master) : &redis;
-    const auto head = node ? migration::ask_head(**node) : std::unexpected(node.error());
-    if (!head) {
-      return std::unexpected(head.error());
+    const auto ids = node ? migration::ask_streams(**node) : std::unexpected(node.error());
+    if (!ids) {
+      return std::unexpected(ids.error());
     }
-    streams.push_back(head->stream);
+    streams.insert(streams.end(), ids->begin(), ids->end());
   }
   return streams;
 }
@@ -154,7 +154,7 @@ int import_from_redis(Session& session, const Invocation& call) {
   if (!streams) {
     return unreachable(streams.error());
   }
-  if (const auto failure = restart_follow(session, *options, *streams)) {
+  if (const auto failure = prepare_to_replace(session, *options, {.ids = *streams})) {
     return fail(globals, *failure);
   }
   const auto map = *cluster ? (*cluster)->map() : migration::ClusterMap();

@@ -255,7 +255,9 @@ def scenario_the_node_of_the_last_run_is_away(lab):
         there.incr("n")
         a.ok(*words)
         eventually(lambda: not any(up for name, up in b.metrics().items() if name.startswith("starling_peer_connected")), "b misses a")
-        check_contains(b.fails(1, *words), "kvctl forget a", "a run at the other node")
+        for more in [], ["--fresh"]:
+            check_contains(b.fails(1, *words, *more), "kvctl forget a", f"a run at the other node with {more}")
+        check_contains(b.kvctl("import", "--from-redis", redis.address, "--keys", "x").stderr, "b cannot reach a", "a plain import")
         a.ok("heal")
         a.wait_converged()
         b.ok(*words)

@@ -72,13 +72,13 @@ bool ChangeApplier::take(std::vector<std::string> words, std::uint64_t end) {
       is_in_multi_ = false;
       break;
     case ChangeKind::flush:
-      return flush_databases(at_.db);
+      return flush_earlier_changes() && flush_databases(at_.db);
     case ChangeKind::flush_all:
-      return flush_databases(std::nullopt);
+      return flush_earlier_changes() && flush_databases(std::nullopt);
     case ChangeKind::flush_slots:
-      return empty_slots(words, false);
+      return flush_earlier_changes() && empty_slots(words, false);
     case ChangeKind::trim_slots:
-      return empty_slots(words, true);
+      return flush_earlier_changes() && empty_slots(words, true);
     case ChangeKind::swap:
       failure_ = import_failure(
           "import: the source has swapped two databases (SWAPDB)",
@@ -310,13 +310,16 @@ void ChangeApplier::send_restore(std::uint32_t db, std::vector<std::string> word
   queue(db, std::move(words));
 }
 
-void ChangeApplier::send_effects(const std::vector<std::string>& words) {
-  // The node needs all earlier changes, and their mark has to stand before this one.
+bool ChangeApplier::flush_earlier_changes() {
   const std::uint64_t behind = std::exchange(at_.offset, change_offset_);
   end_unit();
   const bool is_flushed = flush(true);
   at_.offset = behind;
-  if (!is_flushed || options_.is_dry) {
+  return is_flushed;
+}
+
+void ChangeApplier::send_effects(const std::vector<std::string>& words) {
+  if (!flush_earlier_changes() || options_.is_dry) {
     return;
   }
   auto effects = effects_of_change(words, [this](std::vector<std::string> question) {

@@ -106,7 +106,8 @@ class ChangeApplier {
   // Call it before `take` of these changes. A resumed run asks the node for the deadlines of their
   // keys, if earlier runs have written any deadline.
   void ask_deadlines(std::span<const migration::Words> changes);
-  // `end`: the offset behind the change. False if the applier has failed.
+  // `end`: the offset behind the change. False if the applier has failed. The changes of a MULTI
+  // must come without a call of `save_mark` or `begin` in between.
   bool take(std::vector<std::string> words, std::uint64_t end);
   // Takes a change that the server has sent earlier. The filter does not see it.
   bool replay(std::uint32_t db, std::vector<std::string> words);
@@ -179,6 +180,8 @@ class ChangeApplier {
   void read_anew(const migration::KeyUse& use, const std::string& key);
   void know_key(std::uint8_t db, const std::string& key);
   void end_unit();
+  // Waits until the node has all changes before the one that is being taken, and a mark before it.
+  bool flush_earlier_changes();
   // A short mark lists no keys that are ahead. If there are any, no run can go on at it.
   enum class MarkSize : std::uint8_t { whole, short_ };
   [[nodiscard]] std::string mark_text(const ChangeMark& at, MarkSize size) const;

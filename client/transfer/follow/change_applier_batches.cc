@@ -268,6 +268,7 @@ bool ChangeApplier::apply_alone(Unit unit, const Error& refusal) {
   Unit second{.commands = {std::move_iterator(middle), std::move_iterator(unit.commands.end())},
               .after = unit.after};
   unit.commands.erase(middle, unit.commands.end());
+  unit.after.stream = ChangeMark::no_stream;  // no run can go on between the halves
   for (Unit* const half : {&unit, &second}) {
     const auto reply = execute({*half});
     if (!reply && !is_about_data(reply.error())) {

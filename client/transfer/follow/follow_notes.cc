@@ -11,6 +11,7 @@
 #include <utility>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "client/cli/key_page.h"
 #include "client/transfer/import_messages.h"
@@ -180,9 +181,9 @@ std::expected<std::size_t, Failure> forget_places(Session& session, const Stream
     return std::unexpected(describe(error, "import", session.where()));
   };
   const auto is_one = [&](std::string_view text) {
-    return streams && std::ranges::any_of(*streams, [&](const std::string& stream) {
-             return !stream.empty() && text.starts_with(stream + " ");
-           });
+    return std::ranges::any_of(streams.ids, [&](const std::string& stream) {
+      return !stream.empty() && text.starts_with(stream + " ");
+    });
   };
   std::vector<Command> deletes;
   std::string cursor;
@@ -211,7 +212,7 @@ std::expected<std::size_t, Failure> forget_places(Session& session, const Stream
         if (*value && is_one(key.substr(lease_mark.size())) && is_another(**value)) {
           return std::unexpected(is_followed(**value));
         }
-      } else if (*value && (!streams || is_one(**value))) {
+      } else if (*value && (streams.may_be_any || is_one(**value))) {
         deletes.push_back(note_command(CommandCode::del, key));
       }
     }
@@ -226,8 +227,24 @@ std::expected<std::size_t, Failure> forget_places(Session& session, const Stream
   return places;
 }
 
-std::optional<Failure> restart_follow(Session& session, const ImportOptions& options,
-                                      const Streams& streams) {
+void warn_of_absent_members(Session& session) {
+  const StatusView status = status_of_node(session);
+  std::vector<std::string> away;
+  for (const MemberView& member : status.members) {
+    if (member.is_away()) {
+      away.push_back(member.name);
+    }
+  }
+  if (!away.empty()) {
+    tell_of_import(
+        fmt::format("warning: {} cannot reach {}. If these keys were imported there and not here, "
+                    "list elements and increments count twice when both sides meet",
+                    status.name, fmt::join(away, ", ")));
+  }
+}
+
+std::optional<Failure> prepare_to_replace(Session& session, const ImportOptions& options,
+                                          const Streams& streams) {
   if (options.loader.is_dry) {
     return std::nullopt;
   }
@@ -235,6 +252,7 @@ std::optional<Failure> restart_follow(Session& session, const ImportOptions& opt
   if (!places) {
     return places.error();
   }
+  warn_of_absent_members(session);
   if (*places > 0) {
     tell_of_import("the next import of these keys with --follow begins with a full copy");
   }

@@ -65,18 +65,27 @@ class FollowLease {
   std::thread thread_;
 };
 
+// The streams of changes from which the data of an import comes.
+struct Streams {
+  std::vector<std::string> ids{};
+  // For files. An append-only file names no stream, and the id in a dump may have changed since.
+  bool may_be_any = false;
+};
+
 // Call it before an import replaces keys that came from these streams: the next import that follows
-// some of these keys begins with a full copy. An append-only file does not name its stream, so
-// nullopt stands for all of them. Returns the number of places that were forgotten. The error names
-// another import that follows such keys of a stream right now.
-using Streams = std::optional<std::vector<std::string>>;
+// some of these keys begins with a full copy. It would otherwise repeat changes that the new values
+// contain already. Returns the number of places that were forgotten. The error names another import
+// that follows such keys of a stream right now.
 [[nodiscard]] std::expected<std::size_t, Failure> forget_places(Session& session,
                                                                 const Streams& streams,
                                                                 const Selection& selection);
 
-// An import with --follow must not go on where it stood after another one has replaced its keys: it
-// would repeat changes that the new values contain already.
-[[nodiscard]] std::optional<Failure> restart_follow(Session& session, const ImportOptions& options,
-                                                    const Streams& streams);
+// A copy replaces only the values that its node has seen. So this warns of members that are away.
+void warn_of_absent_members(Session& session);
+
+// Calls both functions above for an import without --follow, unless it is a dry run.
+[[nodiscard]] std::optional<Failure> prepare_to_replace(Session& session,
+                                                        const ImportOptions& options,
+                                                        const Streams& streams);
 
 }  // namespace starling::cli

@@ -94,37 +94,51 @@ Failure FollowedServer::stopped() const {
                         "run the same command again: it begins the copy again");
 }
 
+std::expected<std::optional<ChangeMark>, Failure> FollowedServer::last_place(bool is_fresh) {
+  if (is_fresh && replica_) {
+    return std::nullopt;  // the place is of this run
+  }
+  const auto found = applier_.mark();
+  const auto is_emptied = found && *found && !is_fresh ? applier_.is_emptied() : false;
+  if (!found || !is_emptied) {
+    return std::unexpected(
+        describe(found ? is_emptied.error() : found.error(), "import", context_.session.where()));
+  }
+  if (!*found) {
+    return std::nullopt;
+  }
+  // A new copy would not replace the later changes of that node either.
+  if (auto failure = check_last_node(context_.session, (*found)->node)) {
+    return std::unexpected(std::move(*failure));
+  }
+  if (*is_emptied) {
+    context_.tell(
+        "the keys of the last run were flushed here, or have expired; copying everything again");
+  }
+  return is_fresh || *is_emptied ? std::nullopt : std::optional((*found)->at);
+}
+
 FollowedServer::Ended FollowedServer::start(bool is_fresh) {
   reader_.reset();  // the server may have closed it since the last start
   const auto redis = ask(reader_, redis_patience);
   const auto head = redis ? migration::ask_head(**redis) : std::unexpected(redis.error());
-  if (!head) {
-    return unreachable(head.error());
+  auto streams = head ? migration::ask_streams(**redis) : std::unexpected(head.error());
+  if (!streams) {
+    return unreachable(streams.error());
   }
+  streams_at_start_ = std::move(*streams);
   if (auto taken = context_.lease.take(head->stream); !taken) {
     return taken.error();
   }
   head_at_start_ = head->offset;
-  std::optional<ChangeMark> mark;
-  if (!is_fresh) {
-    auto found = applier_.mark();
-    const auto is_emptied = found && *found ? applier_.is_emptied() : false;
-    if (!found || !is_emptied) {
-      return describe(found ? is_emptied.error() : found.error(), "import",
-                      context_.session.where());
-    }
-    if (*is_emptied) {
-      context_.tell(
-          "the keys of the last run were flushed here, or have expired; copying everything again");
-    } else if (*found) {
-      if (auto failure = check_last_node(context_.session, (*found)->node)) {
-        return failure;
-      }
-      mark = std::move((*found)->at);
-    }
+  const auto place = last_place(is_fresh);
+  if (!place) {
+    return place.error();
   }
+  const std::optional<ChangeMark>& mark = *place;
   replica_.reset();
   parser_ = {};
+  changes_ = {};
   imports_.clear();
   applier_.set_resumable(true);
   goal_.reset();
@@ -200,16 +214,23 @@ FollowedServer::Ended FollowedServer::load(bool is_late) {
   return ended;
 }
 
+FollowedServer::Ended FollowedServer::forget_old_places() {
+  if (!applier_.forget_mark()) {
+    return applier_.failure();
+  }
+  Streams own{.ids = streams_at_start_};
+  own.ids.push_back(replica_->stream());
+  const auto places = forget_places(context_.session, own, context_.options.selection);
+  return places ? std::nullopt : Ended(places.error());
+}
+
 FollowedServer::Ended FollowedServer::load_copy(bool is_late) {
   if (replica_->has_copy()) {
     applier_.forget_keys();
-    if (!applier_.forget_mark()) {
-      return applier_.failure();
+    if (auto ended = forget_old_places()) {
+      return ended;
     }
-    const Streams own{{replica_->stream()}};
-    if (auto others = forget_places(context_.session, own, context_.options.selection); !others) {
-      return others.error();
-    }
+    warn_of_absent_members(context_.session);
     KeyLoader::Options options = context_.options.loader;
     options.is_stopped = context_.is_stopped;
     KeyLoader loader(context_.session, options);
@@ -280,13 +301,11 @@ FollowedServer::Ended FollowedServer::apply(std::chrono::milliseconds patience) 
   const std::size_t got = replica_->changes().read(buffer.data(), buffer.size(), patience);
   context_.reads += got > 0 ? 1 : 0;
   parser_.feed({buffer.data(), got});
-  std::vector<migration::Words> changes;
-  std::vector<std::uint64_t> ends;
   auto words = parser_.next();
   for (; words && *words; words = parser_.next()) {
-    changes.push_back(std::move(**words));
-    ends.push_back(first_ + parser_.position() - 1);
+    changes_.add(std::move(**words), first_ + parser_.position() - 1);
   }
+  auto [changes, ends] = changes_.take();
   applier_.set_stream(replica_->stream());  // it has a new id if the server was promoted
   applier_.ask_deadlines(changes);
   for (std::size_t i = 0; i < changes.size(); ++i) {

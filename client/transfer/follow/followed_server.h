@@ -14,6 +14,7 @@
 #include "client/migration/key_holders.h"
 #include "client/migration/replica.h"
 #include "client/migration/slot_imports.h"
+#include "client/migration/whole_transactions.h"
 #include "client/transfer/follow/change_applier.h"
 #include "client/transfer/follow/follow_notes.h"
 #include "client/transfer/follow/key_sample.h"
@@ -99,6 +100,10 @@ class FollowedServer {
  private:
   [[nodiscard]] Failure unreachable(const std::string& error) const;
   [[nodiscard]] Failure stopped() const;
+  // The place at which the last run stood; nullopt if this run has to begin with a copy.
+  std::expected<std::optional<ChangeMark>, Failure> last_place(bool is_fresh);
+  // Before a copy: no later run may go on at a place in a stream of this server.
+  Ended forget_old_places();
   // Loads the copy once.
   Ended load_copy(bool is_late);
   Ended take(migration::Words words, std::uint64_t end);
@@ -120,6 +125,7 @@ class FollowedServer {
   ChangeApplier applier_;
   std::unique_ptr<migration::Replica> replica_;
   migration::CommandParser parser_;
+  migration::WholeTransactions changes_;
   migration::SlotImports imports_;
   std::uint64_t first_ = 0;  // the offset of the first byte that the parser has got
   std::uint32_t db_ = 0;     // selected there
@@ -129,6 +135,7 @@ class FollowedServer {
   std::optional<std::uint64_t> head_;                   // of the stream, when we asked last
   std::optional<std::uint64_t> before_;                 // the head when we asked the time before
   std::uint64_t head_at_start_ = 0;
+  std::vector<std::string> streams_at_start_;
   std::optional<std::uint64_t> goal_;
   int lost_copies_ = 0;
   std::uint64_t keys_ = 0;

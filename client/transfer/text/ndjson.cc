@@ -303,7 +303,9 @@ std::expected<ImportLine, std::string> parse_ndjson(std::string_view line, std::
   }
   for (const char* field : {"key", "type", "value"}) {
     if (!document.contains(field)) {
-      return std::unexpected(fmt::format("\"{}\" is missing", field));
+      return std::unexpected(fmt::format(
+          "\"{}\" is missing; for lines that are not from `kvctl export`, name the key with --key",
+          field));
     }
   }
   Command base;

@@ -1,0 +1,165 @@
+"""import --follow ends at a bad moment, or another import comes between two runs. Each change must count once."""
+
+import contextlib
+import select
+import shutil
+import signal
+import socket
+import threading
+
+from follow_scenarios import Follower, client, source
+from harness import check_contains, check_equal, eventually, need_redis_py
+
+EXEC = b"*1\r\n$4\r\nEXEC\r\n"
+
+
+def follow(node, address):
+    node.ok("import", "--from-redis", address, "--follow", "--until-caught-up")
+
+
+@contextlib.contextmanager
+def relay_that_cuts_a_transaction(address, has_goal):
+    """An address of the Redis. A resumed stream waits there for its first EXEC, and then arrives without it."""
+    host, port = address.rsplit(":", 1)
+
+    def pass_on(near):
+        with contextlib.suppress(OSError), near, socket.create_connection((host, int(port))) as far:
+            asked, held = b"", None
+            while data := (sender := select.select([near, far], [], [])[0][0]).recv(1 << 16):
+                if sender is near:
+                    asked += data
+                    far.sendall(data)
+                elif held is None and b"+CONTINUE" in data and not has_goal.is_set():
+                    line, end, held = data.partition(b"\r\n")
+                    near.sendall(line + end)
+                elif held is None:
+                    near.sendall(data)
+                    if b"SCAN" in asked and b"master_repl_offset" in data:
+                        has_goal.set()
+                elif EXEC not in held and EXEC in (held := held + data):
+                    near.sendall(held.partition(EXEC)[0])
+
+    def serve():
+        with contextlib.suppress(OSError):
+            while True:
+                threading.Thread(target=pass_on, args=(listener.accept()[0],), daemon=True).start()
+
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        threading.Thread(target=serve, daemon=True).start()
+        yield f"127.0.0.1:{listener.getsockname()[1]}"
+
+
+def scenario_a_run_that_ends_within_a_transaction(lab):
+    """the next run gets the whole transaction"""
+    need_redis_py()
+    a = lab.node("a")
+    has_goal = threading.Event()
+    with source() as redis, relay_that_cuts_a_transaction(redis.address, has_goal) as address:
+        there = client(redis.address)
+        there.set("n", 0)
+        follow(a, address)
+        there.incr("n")
+        has_goal.clear()
+        follower = Follower(lab, a, address, "--until-caught-up")
+        eventually(has_goal.is_set, "the import knows where it will end")
+        there.pipeline(transaction=True).incr("n").incr("n").execute()
+        check_equal(follower.process.wait(30), 0, f"exit code of the import, which said {follower.said()!r}")
+        follow(a, address)
+        check_equal(a.ok("get", "n"), "3", "the counter")
+
+
+def scenario_a_new_copy_after_half_of_a_transaction(lab):
+    """the half is dropped, because the copy has all of the transaction"""
+    need_redis_py()
+    a = lab.node("a")
+    with source() as redis:
+        there = client(redis.address)
+        there.set("n", 0)
+        there.config_set("repl-backlog-size", 16384)
+        follower = Follower(lab, a, redis.address)
+        follower.await_line("caught up")
+        follower.process.send_signal(signal.SIGSTOP)
+        there.eval("for i = 1, 3000 do redis.call('INCR', 'n') redis.call('SET', 'pad', string.rep('x', 10000)) end", 0)
+        there.ping()  # the first part has left by now
+        there.execute_command("CLIENT", "KILL", "TYPE", "replica")
+        for _ in range(300):  # Redis trims its backlog in small steps
+            there.set("pad", b"x" * 9000)
+        follower.process.send_signal(signal.SIGCONT)
+        eventually(lambda: follower.said().count("following the changes") == 2, "the second copy has ended")
+        there.pipeline(transaction=True).incr("n").incr("n").execute()
+        follower.finish()
+        check_equal(a.ok("get", "n"), "3002", "the counter")
+
+
+def scenario_a_kill_within_a_transaction_that_is_too_large(lab):
+    """the node takes it in parts; the next run brings the missing ones"""
+    need_redis_py()
+    from servers import Redis
+
+    a = lab.node("a")
+    here = client(a.doors["resp"])
+    with Redis("--repl-diskless-sync-delay", "0", "--repl-backlog-size", "200mb") as redis:
+        there = client(redis.address)
+        there.set("stays", 1)
+        follower = Follower(lab, a, redis.address)
+        follower.await_line("caught up")
+        there.eval("for i = 1, 200 do redis.call('SET', 'k' .. i, string.rep('v', 500000)) end", 0)
+        eventually(lambda: here.exists("k1"), "the first part arrives", step=0.001)
+        follower.process.kill()
+        follower.process.wait()
+        follow(a, redis.address)
+        check_equal(here.dbsize(), 201, "keys")
+
+
+def scenario_a_kill_during_a_flush(lab):
+    """the next run deletes the rest"""
+    need_redis_py()
+    a = lab.node("a")
+    here = client(a.doors["resp"])
+    with source() as redis:
+        there = client(redis.address)
+        there.eval("for i = 1, 50000 do redis.call('SET', 'k' .. i, i) end", 0)
+        follower = Follower(lab, a, redis.address)
+        follower.await_line("caught up")
+        there.pipeline(transaction=False).set("k1", 0).flushall().set("after", 1).execute()
+        eventually(lambda: here.dbsize() < 50_000, "the first keys are deleted", step=0.001)
+        follower.process.kill()
+        follower.process.wait()
+        follow(a, redis.address)
+        check_equal(here.dbsize(), 1, "keys")
+
+
+def scenario_the_old_master_after_its_promoted_replica(lab):
+    """the copy of the replica ends the place at the old master, whose id the replica still accepts"""
+    need_redis_py()
+    a = lab.node("a")
+    for more in ["--follow", "--until-caught-up"], []:
+        with source() as first, source() as second:
+            old, new = client(first.address), client(second.address)
+            new.replicaof(*first.address.rsplit(":", 1))
+            eventually(lambda: new.info("replication")["master_link_status"] == "up", "the replica has its copy")
+            old.set("n", 0)
+            follow(a, first.address)
+            old.incrby("n", 5)
+            old.execute_command("FAILOVER")
+            eventually(lambda: old.info("replication").get("master_link_status") == "up", "the roles have changed")
+            a.ok("import", "--from-redis", second.address, *more)
+            follow(a, first.address)
+            check_equal(a.ok("get", "n"), "5", f"the counter after an import with {more}")
+
+
+def scenario_a_dump_from_before_the_first_run(lab):
+    """the dump does not name the stream, but the next run begins with a copy all the same"""
+    need_redis_py()
+    a = lab.node("a")
+    with source() as redis:
+        there = client(redis.address)
+        there.set("n", 1)
+        there.save()
+        dump = shutil.copy(redis.directory + "/dump.rdb", lab.path)
+        there.set("n", 100)
+        follow(a, redis.address)
+        check_contains(a.kvctl("import", dump).stderr, "begins with a full copy", "the import of the dump")
+        there.incr("n")
+        follow(a, redis.address)
+        check_equal(a.ok("get", "n"), "101", "the counter")
