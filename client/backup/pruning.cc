@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <ranges>
 #include <set>
 #include <system_error>
 
@@ -71,6 +72,9 @@ FileResult<Pruning> delete_old(const std::string& fresh, std::size_t keep) {
     if (backup.is_dated && !backup.index) {
       pruning.unreadable.push_back(backup.index.error());
     }
+  }
+  // The newest first: if the command ends in between, no backup lacks a file that it needs.
+  for (const ListedBackup& backup : all | std::views::reverse) {
     std::error_code error;
     if (old.contains(backup.name) && std::filesystem::remove(backup.path, error)) {
       ++pruning.deleted;

@@ -240,9 +240,10 @@ int run_wait(Session& session, const Invocation& call) {
                             .code = "not_converged",
                             .what = fmt::format("wait: not converged after {} ms: {}",
                                                 globals.timeout_or(10s).count(),
-                                                !last.ready    ? last.name + " is not ready"
-                                                : !who.empty() ? who
-                                                               : "no member answered in time"),
+                                                last.name.empty() ? "the node has not answered"
+                                                : !last.ready     ? last.name + " is not ready"
+                                                : !who.empty()    ? who
+                                                                  : "no member answered in time"),
                             .where = fmt::format("{} ({})", session.where(), last.name),
                             .cause = "writes are still coming in, a link is cut, or a node is slow",
                             .advice = "see `kvctl status`; `kvctl heal` restores cut links"});

@@ -181,7 +181,7 @@ int import_append_only_file(Session& session, const Invocation& call, const std:
   if (!options) {
     return fail(session.globals(), options.error());
   }
-  if (const auto failure = prepare_to_replace(session, *options, {.may_be_any = true})) {
+  if (const auto failure = prepare_to_replace(session, *options, {})) {
     return fail(session.globals(), *failure);
   }
   AofImport import(session, *options);
@@ -209,7 +209,7 @@ int import_append_only_folder(Session& session, const Invocation& call, const st
     sources.push_back(std::move(*source));
   }
   AofImport import(session, *options);
-  std::optional<Failure> failure = prepare_to_replace(session, *options, {.may_be_any = true});
+  std::optional<Failure> failure = prepare_to_replace(session, *options, {});
   for (std::size_t i = 0; i < sources.size() && !failure; ++i) {
     failure = import.load((*files)[i], sources[i], i + 1 == sources.size());
   }

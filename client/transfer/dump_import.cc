@@ -62,8 +62,7 @@ int import_dump_of_redis(Session& session, const Invocation& call, const std::st
                                                     checked ? again.error() : checked.error()),
                                         "nothing was loaded; `redis-check-rdb` tells more"));
   }
-  if (const auto failure =
-          prepare_to_replace(session, *options, {.ids = {checked->stream}, .may_be_any = true})) {
+  if (const auto failure = prepare_to_replace(session, *options, {checked->stream})) {
     return fail(globals, *failure);
   }
   const std::string name = fmt::format("dump-{}-{:x}", checked->bytes, checked->checksum);

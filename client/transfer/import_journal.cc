@@ -14,6 +14,8 @@
 
 #include <fmt/format.h>
 
+#include "client/transfer/import_messages.h"
+
 namespace starling::cli {
 namespace {
 
@@ -47,6 +49,18 @@ bool is_line_of_journal(std::string_view line, JournalKind kind) {
   return words.size() == 3 && is_made_of(words[1], digits) && is_made_of(words[2], hexadecimal) &&
          (words[0] == line_of_setting || words[0] == line_of_refusals ||
           words[0].starts_with("dump-") || words[0].size() >= shortest_run_id);
+}
+
+// A full disk may have cut the last line, and a part of a cursor is another cursor.
+void drop_cut_line(const std::string& path) {
+  std::ifstream lines(path);
+  std::uintmax_t whole = 0;
+  for (std::string line; std::getline(lines, line); whole += line.size() + 1) {
+    if (lines.eof()) {
+      std::error_code ignored;  // the file cannot be opened for writing then either
+      std::filesystem::resize_file(path, whole, ignored);
+    }
+  }
 }
 
 }  // namespace
@@ -88,6 +102,7 @@ ImportJournal::ImportJournal(std::string path, const std::string& setting)
     errno = EEXIST;
     return;
   }
+  drop_cut_line(path_);
   std::ifstream lines(path_);
   for (migration::ScanPosition one; lines >> one.server >> one.db >> one.cursor;) {
     if (one.server == line_of_setting) {
@@ -110,8 +125,13 @@ migration::ScanPosition ImportJournal::begin(const std::string& source) const {
 }
 
 void ImportJournal::note(const migration::ScanPosition& at) {
-  if (!path_.empty()) {
-    file_ << fmt::format("{} {} {}\n", at.server, at.db, at.cursor) << std::flush;
+  if (path_.empty() || !file_.good()) {
+    return;
+  }
+  if (!(file_ << fmt::format("{} {} {}\n", at.server, at.db, at.cursor) << std::flush)) {
+    tell_of_import(fmt::format(
+        "cannot write the journal {}: {}. After a break the next run repeats all from here on",
+        path_, std::strerror(errno)));
   }
 }
 

@@ -154,7 +154,7 @@ int import_from_redis(Session& session, const Invocation& call) {
   if (!streams) {
     return unreachable(streams.error());
   }
-  if (const auto failure = prepare_to_replace(session, *options, {.ids = *streams})) {
+  if (const auto failure = prepare_to_replace(session, *options, *streams)) {
     return fail(globals, *failure);
   }
   const auto map = *cluster ? (*cluster)->map() : migration::ClusterMap();

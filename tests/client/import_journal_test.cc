@@ -89,6 +89,15 @@ TEST_CASE("a position counts only for the setting in which it was noted") {
   CHECK(cursor("b:*") == "0");  // the old position is still in the file
 }
 
+TEST_CASE("a line that a full disk has cut is no position") {
+  const JournalFile file("");
+  ImportJournal(file.path(), "").note({.server = run_id, .db = 0, .cursor = "7"});
+  const std::string whole = file.text();
+  std::ofstream(file.path(), std::ios::app) << run_id << " 0 17";
+  CHECK(ImportJournal(file.path(), "").begin(run_id).cursor == "7");
+  CHECK(file.text() == whole);
+}
+
 TEST_CASE("a journal sums up the keys that were refused in all earlier runs") {
   const JournalFile file("");
   for (const std::uint64_t earlier : {0u, 3u, 6u}) {

@@ -6,9 +6,11 @@ import shutil
 import signal
 import socket
 import threading
+import time
 
 from follow_scenarios import Follower, client, source
-from harness import check_contains, check_equal, eventually, need_redis_py
+from harness import check_contains, check_equal, count_up, eventually, need_redis_py
+from redis_contents import Door
 
 EXEC = b"*1\r\n$4\r\nEXEC\r\n"
 
@@ -163,3 +165,96 @@ def scenario_a_dump_from_before_the_first_run(lab):
         there.incr("n")
         follow(a, redis.address)
         check_equal(a.ok("get", "n"), "101", "the counter")
+
+
+def scenario_a_new_copy_while_changes_wait(lab):
+    """no change of the old stream is applied behind the copy"""
+    need_redis_py()
+    a = lab.node("a")
+    with source() as redis:
+        there = client(redis.address)
+        there.set("n", 0)
+        there.config_set("repl-backlog-size", 16384)
+        follower = Follower(lab, a, redis.address)
+        follower.await_line("caught up")
+        for copies in range(2, 6):  # the import is behind in most rounds
+            loss = ["MULTI", "CLIENT KILL TYPE replica", ["SET", "pad", "x" * 3_000_000], "DEL pad", "EXEC"]
+            Door(redis.address).ok(*["INCR n", "RPUSH list x"] * 50_000, *loss, *["SET pad 1"] * 50)
+            eventually(lambda n=copies: follower.said().count("following the changes") >= n, "the next copy has ended")
+            there.incr("end")
+            eventually(lambda: a.kvctl("get", "end").stdout.strip() == there.get("end").decode(), "the import has caught up")
+            check_equal(a.ok("get", "n"), there.get("n").decode(), "the counter")
+        follower.finish()
+
+
+def scenario_a_kill_behind_a_flush(lab):
+    """the next run does not repeat the flush"""
+    need_redis_py()
+    a = lab.node("a")
+    with source() as redis:
+        there = client(redis.address)
+        there.set("old", 1)
+        follower = Follower(lab, a, redis.address)
+        follower.await_line("caught up")
+        check_equal(there.pipeline(transaction=False).flushdb().wait(1, 10_000).execute()[-1], 1, "replicas with the flush")
+        a.ok("set", "mine", "1")
+        follower.process.kill()
+        follower.process.wait()
+        follow(a, redis.address)
+        check_equal(a.ok("get", "mine"), "1", "the key of the node")
+
+
+def scenario_a_run_that_has_stood_still(lab):
+    """it ends with an error if another run has gone on meanwhile"""
+    need_redis_py()
+    a = lab.node("a")
+    with source() as redis:
+        there = client(redis.address)
+        there.set("n", 0)
+        follower = Follower(lab, a, redis.address)
+        follower.await_line("caught up")
+        follower.process.send_signal(signal.SIGSTOP)
+        there.incrby("n", 5)
+        time.sleep(2.5)
+        for key in a.ok("scan", "--db", "254").splitlines():
+            if key.startswith("follow now"):
+                a.ok("del", key, "--db", "254")  # the lease would run out after 20 s
+        follow(a, redis.address)
+        follower.process.send_signal(signal.SIGCONT)
+        check_equal(follower.process.wait(30), 1, f"exit code of the first run, which said {follower.said()!r}")
+        check_equal(a.ok("get", "n"), "5", "the counter")
+
+
+def scenario_a_kill_before_the_summary(lab):
+    """the next run says once that data was left out"""
+    need_redis_py()
+    a = lab.node("a", "--max-value", "64K")
+    with source() as redis:
+        client(redis.address).mset({"small": 1, "large": b"x" * 100_000})
+        follower = Follower(lab, a, redis.address)
+        follower.await_line("caught up")
+        follower.process.kill()
+        follower.process.wait()
+        said = [a.kvctl("import", "--from-redis", redis.address, "--follow", "--until-caught-up").stderr for _ in range(2)]
+        check_equal(["an earlier run has left out" in text for text in said], [True, False], f"the next runs, which said {said}")
+
+
+def scenario_another_node_that_is_behind(lab):
+    """it goes on only when it has the writes of the node of the last run"""
+    need_redis_py()
+    a, b = lab.cluster("a", "b")
+    with source() as redis:
+        there = client(redis.address)
+        there.set("n", 0)
+        follow(a, redis.address)
+        a.wait_converged()
+        a.ok("partition")
+        for _ in range(40):
+            there.eval("for i = 1, 1000 do redis.call('INCR', 'n') redis.call('SET', 'k' .. i, string.rep('v', 1000)) end", 0)
+        follow(a, redis.address)
+        eventually(lambda: count_up(b) == 0, "b misses a")
+        a.ok("heal")
+        words = ["import", "--from-redis", redis.address, "--follow", "--until-caught-up"]
+        eventually(lambda: b.kvctl(*words).returncode == 0, "a run at b", step=0.001)
+        a.wait_converged()
+        check_equal(a.ok("get", "n"), "40000", "the counter")

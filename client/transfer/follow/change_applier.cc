@@ -72,13 +72,13 @@ bool ChangeApplier::take(std::vector<std::string> words, std::uint64_t end) {
       is_in_multi_ = false;
       break;
     case ChangeKind::flush:
-      return flush_earlier_changes() && flush_databases(at_.db);
+      return apply_flush([&] { return flush_databases(at_.db); });
     case ChangeKind::flush_all:
-      return flush_earlier_changes() && flush_databases(std::nullopt);
+      return apply_flush([&] { return flush_databases(std::nullopt); });
     case ChangeKind::flush_slots:
-      return flush_earlier_changes() && empty_slots(words, false);
+      return apply_flush([&] { return empty_slots(words, false); });
     case ChangeKind::trim_slots:
-      return flush_earlier_changes() && empty_slots(words, true);
+      return apply_flush([&] { return empty_slots(words, true); });
     case ChangeKind::swap:
       failure_ = import_failure(
           "import: the source has swapped two databases (SWAPDB)",
@@ -316,6 +316,11 @@ bool ChangeApplier::flush_earlier_changes() {
   const bool is_flushed = flush(true);
   at_.offset = behind;
   return is_flushed;
+}
+
+bool ChangeApplier::apply_flush(const std::function<bool()>& delete_keys) {
+  return flush_earlier_changes() && owns_mark() && delete_keys() &&
+         (options_.mark_key.empty() || save_mark());
 }
 
 void ChangeApplier::send_effects(const std::vector<std::string>& words) {

@@ -92,6 +92,7 @@ class ChangeApplier {
     ahead_.clear();
     expiries_ = {};
     backlog_end_ = 0;
+    stored_offset_.reset();
     first_old_deadline_ = INT64_MAX;
   }
   // Fails instead if the copy is of another `stream` and nearly all keys would go: the source has
@@ -124,6 +125,9 @@ class ChangeApplier {
   bool flush(bool waits);
   // Stores the mark alone. Call it after `flush(true)`.
   bool save_mark();
+  // Marks tell the next run of data that was left out, until the summary is about to name it.
+  void note_unnamed_losses() { has_unnamed_losses_ = true; }
+  bool save_last_mark();
   [[nodiscard]] const std::optional<Failure>& failure() const { return failure_; }
 
   [[nodiscard]] std::uint32_t db() const { return at_.db; }         // selected at the source
@@ -182,6 +186,10 @@ class ChangeApplier {
   void end_unit();
   // Waits until the node has all changes before the one that is being taken, and a mark before it.
   bool flush_earlier_changes();
+  // A flush takes many entries. The mark stands before it until the last one.
+  bool apply_flush(const std::function<bool()>& delete_keys);
+  // False if another run has moved the mark while this process stood still.
+  bool owns_mark();
   // A short mark lists no keys that are ahead. If there are any, no run can go on at it.
   enum class MarkSize : std::uint8_t { whole, short_ };
   [[nodiscard]] std::string mark_text(const ChangeMark& at, MarkSize size) const;
@@ -214,6 +222,10 @@ class ChangeApplier {
   std::uint64_t backlog_end_ = 0;    // 0: the run began with a full copy
   std::int64_t first_old_deadline_ = INT64_MAX;  // of earlier runs, in Unix ms
   bool has_old_doubts_ = false;                  // the last run may have made expired keys anew
+  std::optional<std::uint64_t> stored_offset_;   // of the latest mark that the node has confirmed
+  std::int64_t owned_mark_ms_ = 0;               // when `owns_mark` has asked the node last
+  bool has_unnamed_losses_ = false;
+  bool is_last_mark_ = false;
   bool is_in_multi_ = false;
   bool is_resumable_ = true;
   FunctionLibraries libraries_;

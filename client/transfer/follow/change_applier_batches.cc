@@ -1,5 +1,6 @@
 // Sends the changes to the node in batches, each with the mark that says where they end.
 #include <algorithm>
+#include <cstdlib>
 #include <iterator>
 #include <utility>
 
@@ -30,6 +31,15 @@ void halve_command(std::vector<Command>& commands, const Error& refusal) {
   }
 }
 
+Result<std::optional<StoredMark>> read_mark(Client& client, const std::string& key) {
+  const auto text = client.call<std::optional<std::string>>(
+      {.code = CommandCode::get, .db = follow_notes_db, .key = key});
+  if (!text) {
+    return std::unexpected(text.error());
+  }
+  return StoredMark::parse(text->value_or(""));
+}
+
 const std::string& first_key_of(const Command& command) {
   const auto keys = command.code == CommandCode::redis ? migration::keys_of_change(command.args)
                                                        : std::vector<std::size_t>();
@@ -41,15 +51,11 @@ const std::string& first_key_of(const Command& command) {
 // ---------------------------------------------------------------- the mark
 
 std::expected<std::optional<StoredMark>, Error> ChangeApplier::mark() {
-  const auto text = client_.call<std::optional<std::string>>(
-      {.code = CommandCode::get, .db = follow_notes_db, .key = options_.mark_key});
-  if (!text) {
-    return std::unexpected(text.error());
+  const auto found = read_mark(client_, options_.mark_key);
+  if (!found || !*found) {
+    return found;
   }
-  auto stored = StoredMark::parse(text->value_or(""));
-  if (!stored) {
-    return std::nullopt;
-  }
+  const std::optional<StoredMark>& stored = *found;
   filled_.insert(stored->filled.begin(), stored->filled.end());
   first_old_deadline_ = stored->first_deadline;
   has_old_doubts_ = stored->has_doubts;
@@ -89,12 +95,14 @@ std::expected<bool, Error> ChangeApplier::is_emptied() {
 }
 
 std::string ChangeApplier::mark_text(const ChangeMark& at, MarkSize size) const {
-  StoredMark mark{.at = at,
-                  .filled = filled_,
-                  .first_deadline = std::min(first_old_deadline_, expiries_.first_deadline()),
-                  .has_doubts = expiries_.has_doubtful() ||
-                                (at.offset <= backlog_end_ && may_old_keys_have_expired()),
-                  .node = client_.connected_to()};
+  StoredMark mark{
+      .at = at,
+      .filled = filled_,
+      .first_deadline = std::min(first_old_deadline_, expiries_.first_deadline()),
+      .has_doubts =
+          expiries_.has_doubtful() || (at.offset <= backlog_end_ && may_old_keys_have_expired()),
+      .node = client_.connected_to(),
+      .has_unnamed_losses = !is_last_mark_ && (has_unnamed_losses_ || !left_out_.empty())};
   for (const auto& [key, ahead] : ahead_) {
     if (ahead.since < at.offset && ahead.until >= at.offset) {
       mark.ahead[key] = ahead.until;
@@ -134,7 +142,36 @@ Result<Reply> ChangeApplier::retry_with_short_mark(Result<Reply> reply, const Un
   return may_be_mark ? client_.execute(request(units, MarkSize::short_)) : std::move(reply);
 }
 
+// A process that was stopped or asleep for longer than its lease may have been replaced. The wall
+// clock also counts the time in which the machine slept.
+bool ChangeApplier::owns_mark() {
+  constexpr std::int64_t sure_ms = 2000;
+  const std::int64_t now_ms = unix_ms();
+  if (options_.mark_key.empty() || !stored_offset_ || std::abs(now_ms - owned_mark_ms_) < sure_ms) {
+    return true;
+  }
+  owned_mark_ms_ = now_ms;
+  const auto stored = read_mark(client_, options_.mark_key);
+  if (!stored) {
+    return fail(stored.error(), {Unit()});
+  }
+  if (*stored && (*stored)->at.offset > *stored_offset_) {
+    failure_ = import_failure(
+        "import: another run has followed this server meanwhile, and changes would count twice",
+        "run the same command again: it goes on where that run stood");
+  }
+  return !failure_;
+}
+
+bool ChangeApplier::save_last_mark() {
+  is_last_mark_ = true;
+  return save_mark();
+}
+
 bool ChangeApplier::save_mark() {
+  if (!owns_mark()) {
+    return false;
+  }
   const Units units{{.commands = {}, .after = at_}};
   const auto reply = execute(units);
   return reply ? true : fail(reply.error(), units);
@@ -160,6 +197,9 @@ bool ChangeApplier::flush(bool waits) {
     bytes_ = 0;
   }
   if (!units_.empty()) {
+    if (!owns_mark()) {
+      return false;
+    }
     under_way_ = std::exchange(units_, {});
     bytes_ = 0;
     reply_ = client_.start(request(under_way_));
@@ -177,6 +217,7 @@ Result<Reply> ChangeApplier::execute(const Units& units) {
 
 // Names the changes that took effect at the source, and found no key here.
 void ChangeApplier::note_replies(const Units& units, const Reply& reply) {
+  stored_offset_ = units.back().after.offset;
   auto value = reply.values.begin();
   for (const Unit& unit : units) {
     for (auto command = unit.commands.begin();

@@ -12,6 +12,7 @@ namespace starling::cli {
 std::string StoredMark::text() const {
   std::string text = fmt::format("{} {} {} {},@{}{}", at.stream, at.offset, at.db,
                                  fmt::join(filled, ","), first_deadline, has_doubts ? ",?" : "");
+  text += has_unnamed_losses ? ",!" : "";
   text += node.empty() ? "" : ",=" + node;
   for (const auto& [key, until] : ahead) {
     text += fmt::format(" {} {}", key, until);
@@ -35,6 +36,8 @@ std::optional<StoredMark> StoredMark::parse(const std::string& text) {
       mark.node = fact.substr(1);
     } else if (fact == "?") {
       mark.has_doubts = true;
+    } else if (fact == "!") {
+      mark.has_unnamed_losses = true;
     } else if (!fact.empty()) {
       mark.filled.insert(static_cast<std::uint8_t>(migration::integer_in(fact)));
     }

@@ -21,8 +21,9 @@ struct ChangeMark {
   friend bool operator==(const ChangeMark&, const ChangeMark&) = default;
 };
 
-// A mark with all that the next run has to know. Example of its text, in the order of the fields:
-//   8c2f…e1 5120 0 0,3,@1790000000000,?,=a 7712094 5377
+// A mark with all that the next run has to know. Example of its text, in which ? stands for
+// `has_doubts` and ! for `has_unnamed_losses`:
+//   8c2f…e1 5120 0 0,3,@1790000000000,?,!,=a 7712094 5377
 struct StoredMark {
   ChangeMark at;
   std::set<std::uint8_t> filled{};  // the databases into which the import has written keys
@@ -31,6 +32,7 @@ struct StoredMark {
   std::string node{};               // the name of the node that has taken the changes
   // Keys with a value that is newer than `at`: their hashes, and the last change that it contains.
   std::map<std::uint64_t, std::uint64_t> ahead{};
+  bool has_unnamed_losses = false;  // a run has left data out, and has not printed its summary
 
   [[nodiscard]] std::string text() const;
   // nullopt: the text is no mark.

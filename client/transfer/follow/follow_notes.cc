@@ -175,8 +175,8 @@ void FollowLease::renew(const std::string& stream) {
   }
 }
 
-std::expected<std::size_t, Failure> forget_places(Session& session, const Streams& streams,
-                                                  const Selection& selection) {
+std::expected<OtherRuns, Failure> forget_places(Session& session, const Streams& streams,
+                                                const Selection& selection) {
   const auto failed = [&](const Error& error) {
     return std::unexpected(describe(error, "import", session.where()));
   };
@@ -185,13 +185,14 @@ std::expected<std::size_t, Failure> forget_places(Session& session, const Stream
       return !stream.empty() && text.starts_with(stream + " ");
     });
   };
+  OtherRuns others;
   std::vector<Command> deletes;
   std::string cursor;
   do {
     constexpr std::int64_t keys_a_page = 1000;
     auto page = key_page(session, follow_notes_db, {}, cursor, keys_a_page);
     if (!page && page.error().code == ErrorCode::refused) {
-      return 0;  // the user may only write some keys, and has followed nothing
+      return OtherRuns{};  // the user may only write some keys, and has followed nothing
     }
     if (!page) {
       return failed(page.error());
@@ -209,22 +210,24 @@ std::expected<std::size_t, Failure> forget_places(Session& session, const Stream
         return failed(value.error());
       }
       if (key.starts_with(lease_mark)) {
-        if (*value && is_one(key.substr(lease_mark.size())) && is_another(**value)) {
+        const bool is_running = *value && is_another(**value);
+        if (is_running && is_one(key.substr(lease_mark.size()))) {
           return std::unexpected(is_followed(**value));
         }
+        others.is_one_running = others.is_one_running || is_running;
       } else if (*value && (streams.may_be_any || is_one(**value))) {
         deletes.push_back(note_command(CommandCode::del, key));
       }
     }
     cursor = std::move(page->cursor);
   } while (!cursor.empty());
-  const std::size_t places = deletes.size();
-  if (places > 0) {
+  others.places = deletes.size();
+  if (others.places > 0) {
     if (const auto gone = session.client().execute(std::move(deletes)); !gone) {
       return failed(gone.error());
     }
   }
-  return places;
+  return others;
 }
 
 void warn_of_absent_members(Session& session) {
@@ -244,16 +247,21 @@ void warn_of_absent_members(Session& session) {
 }
 
 std::optional<Failure> prepare_to_replace(Session& session, const ImportOptions& options,
-                                          const Streams& streams) {
+                                          std::vector<std::string> streams) {
   if (options.loader.is_dry) {
     return std::nullopt;
   }
-  const auto places = forget_places(session, streams, options.selection);
-  if (!places) {
-    return places.error();
+  const auto others =
+      forget_places(session, {.ids = std::move(streams), .may_be_any = true}, options.selection);
+  if (!others) {
+    return others.error();
   }
   warn_of_absent_members(session);
-  if (*places > 0) {
+  if (others->is_one_running) {
+    tell_of_import(
+        "warning: another import follows a server now. If that server has these keys, too, end "
+        "that import and run it again with --fresh");
+  } else if (others->places > 0) {
     tell_of_import("the next import of these keys with --follow begins with a full copy");
   }
   return std::nullopt;

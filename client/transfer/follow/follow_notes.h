@@ -68,17 +68,20 @@ class FollowLease {
 // The streams of changes from which the data of an import comes.
 struct Streams {
   std::vector<std::string> ids{};
-  // For files. An append-only file names no stream, and the id in a dump may have changed since.
+  // An append-only file names no stream, and a server may have got new ids since a dump or a copy.
   bool may_be_any = false;
 };
 
+struct OtherRuns {
+  std::size_t places = 0;       // that were forgotten
+  bool is_one_running = false;  // it follows such keys of another stream
+};
 // Call it before an import replaces keys that came from these streams: the next import that follows
 // some of these keys begins with a full copy. It would otherwise repeat changes that the new values
-// contain already. Returns the number of places that were forgotten. The error names another import
-// that follows such keys of a stream right now.
-[[nodiscard]] std::expected<std::size_t, Failure> forget_places(Session& session,
-                                                                const Streams& streams,
-                                                                const Selection& selection);
+// contain already. The error names another import that follows such keys of a stream right now.
+[[nodiscard]] std::expected<OtherRuns, Failure> forget_places(Session& session,
+                                                              const Streams& streams,
+                                                              const Selection& selection);
 
 // A copy replaces only the values that its node has seen. So this warns of members that are away.
 void warn_of_absent_members(Session& session);
@@ -86,6 +89,6 @@ void warn_of_absent_members(Session& session);
 // Calls both functions above for an import without --follow, unless it is a dry run.
 [[nodiscard]] std::optional<Failure> prepare_to_replace(Session& session,
                                                         const ImportOptions& options,
-                                                        const Streams& streams);
+                                                        std::vector<std::string> streams);
 
 }  // namespace starling::cli

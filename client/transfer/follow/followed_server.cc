@@ -23,22 +23,38 @@ constexpr std::chrono::seconds question_patience(2);  // for questions between t
 
 namespace {
 
-// A node that is away may have later changes than the mark here says.
-std::optional<Failure> check_last_node(Session& session, const std::string& name) {
-  const StatusView status = status_of_node(session);
-  const bool is_away = std::ranges::any_of(status.members, [&](const MemberView& member) {
-    return member.name == name && member.is_away();
-  });
-  if (!is_away) {
-    return std::nullopt;
+// The node of the last run may have later changes than the mark here says. Waits until they are
+// here.
+std::optional<Failure> await_last_node(const FollowContext& context, const std::string& name) {
+  const auto end = std::chrono::steady_clock::now() + context.options.loader.retry_for;
+  while (true) {
+    const StatusView status = status_of_node(context.session);
+    const auto member = std::ranges::find_if(status.members, [&](const MemberView& one) {
+      return one.name == name && !one.self &&
+             (one.is_away() || (one.reachable() && one.ahead_ops > 0));
+    });
+    if (member == status.members.end()) {
+      return std::nullopt;
+    }
+    if (member->is_away()) {
+      return import_failure(
+          fmt::format("import: the last run wrote to the node {}, which is away; it may have later "
+                      "changes, which would count twice when it returns",
+                      name),
+          fmt::format("run the same command again when {0} is back with its directory, or after "
+                      "`kvctl forget {0}`",
+                      name));
+    }
+    if (context.is_stopped() || std::chrono::steady_clock::now() > end) {
+      return import_failure(
+          fmt::format(
+              "import: the last run wrote to the node {}, whose writes have not all arrived here; "
+              "changes would count twice",
+              name),
+          fmt::format("run the same command again, best at {}", name));
+    }
+    std::this_thread::sleep_for(std::chrono::milliseconds(50));
   }
-  return import_failure(
-      fmt::format("import: the last run wrote to the node {}, which is away; it may have later "
-                  "changes, which would count twice when it returns",
-                  name),
-      fmt::format("run the same command again when {0} is back with its directory, or after `kvctl "
-                  "forget {0}`",
-                  name));
 }
 
 }  // namespace
@@ -94,28 +110,28 @@ Failure FollowedServer::stopped() const {
                         "run the same command again: it begins the copy again");
 }
 
-std::expected<std::optional<ChangeMark>, Failure> FollowedServer::last_place(bool is_fresh) {
+std::expected<std::optional<StoredMark>, Failure> FollowedServer::last_place(bool is_fresh) {
   if (is_fresh && replica_) {
     return std::nullopt;  // the place is of this run
   }
-  const auto found = applier_.mark();
+  auto found = applier_.mark();
+  // A new copy would not replace the later changes of that node either.
+  for (std::string awaited; found && *found && (*found)->node != awaited; found = applier_.mark()) {
+    awaited = (*found)->node;
+    if (auto failure = await_last_node(context_, awaited)) {
+      return std::unexpected(std::move(*failure));
+    }
+  }
   const auto is_emptied = found && *found && !is_fresh ? applier_.is_emptied() : false;
   if (!found || !is_emptied) {
     return std::unexpected(
         describe(found ? is_emptied.error() : found.error(), "import", context_.session.where()));
   }
-  if (!*found) {
-    return std::nullopt;
-  }
-  // A new copy would not replace the later changes of that node either.
-  if (auto failure = check_last_node(context_.session, (*found)->node)) {
-    return std::unexpected(std::move(*failure));
-  }
   if (*is_emptied) {
     context_.tell(
         "the keys of the last run were flushed here, or have expired; copying everything again");
   }
-  return is_fresh || *is_emptied ? std::nullopt : std::optional((*found)->at);
+  return is_fresh || *is_emptied ? std::nullopt : *found;
 }
 
 FollowedServer::Ended FollowedServer::start(bool is_fresh) {
@@ -135,7 +151,7 @@ FollowedServer::Ended FollowedServer::start(bool is_fresh) {
   if (!place) {
     return place.error();
   }
-  const std::optional<ChangeMark>& mark = *place;
+  const ChangeMark* const mark = *place ? &(*place)->at : nullptr;
   replica_.reset();
   parser_ = {};
   changes_ = {};
@@ -160,6 +176,11 @@ FollowedServer::Ended FollowedServer::start(bool is_fresh) {
   applier_.set_backlog_end(goes_on ? head_at_start_ : 0);
   if (goes_on) {
     context_.tell("going on where the last run stood");
+    if ((*place)->has_unnamed_losses) {
+      left_out_.note(
+          "data that an earlier run has left out, and ended before it could name; --fresh names it",
+          "");
+    }
   } else if (mark) {
     context_.tell(fmt::format(
         "{}; copying everything again. Keys that were deleted there meanwhile stay here",
@@ -226,6 +247,9 @@ FollowedServer::Ended FollowedServer::forget_old_places() {
 
 FollowedServer::Ended FollowedServer::load_copy(bool is_late) {
   if (replica_->has_copy()) {
+    if (!applier_.flush(true)) {  // no change of the old stream may follow the copy
+      return applier_.failure();
+    }
     applier_.forget_keys();
     if (auto ended = forget_old_places()) {
       return ended;
@@ -289,6 +313,9 @@ FollowedServer::Ended FollowedServer::load_copy(bool is_late) {
     left_out_.add(intake.left_out());
     left_out_.add(loader.left_out());
     keys_ = loader.keys() - loader.refused_keys();
+  }
+  if (!left_out_.empty()) {
+    applier_.note_unnamed_losses();
   }
   const migration::StreamPosition begin = replica_->begin();
   first_ = begin.offset;
@@ -443,7 +470,7 @@ FollowedServer::Ended FollowedServer::save() {
       migration::note_lost_master(**redis, left_out_);
     }
   }
-  return applier_.flush(true) && applier_.save_mark() ? std::nullopt : applier_.failure();
+  return applier_.flush(true) && applier_.save_last_mark() ? std::nullopt : applier_.failure();
 }
 
 FollowedServer::Asked FollowedServer::ask(std::unique_ptr<migration::RedisConnection>& redis,

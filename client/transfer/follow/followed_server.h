@@ -101,7 +101,7 @@ class FollowedServer {
   [[nodiscard]] Failure unreachable(const std::string& error) const;
   [[nodiscard]] Failure stopped() const;
   // The place at which the last run stood; nullopt if this run has to begin with a copy.
-  std::expected<std::optional<ChangeMark>, Failure> last_place(bool is_fresh);
+  std::expected<std::optional<StoredMark>, Failure> last_place(bool is_fresh);
   // Before a copy: no later run may go on at a place in a stream of this server.
   Ended forget_old_places();
   // Loads the copy once.
