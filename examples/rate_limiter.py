@@ -19,9 +19,9 @@ class RateLimiter:
     def ask(self, user):
         """The number of requests in this window, this one included."""
         with self.redis.pipeline(transaction=True) as pipe:
-            pipe.set(f"requests:{user}", 0, ex=WINDOW_SECONDS, nx=True)
             pipe.incr(f"requests:{user}")
-            return pipe.execute()[-1]
+            pipe.expire(f"requests:{user}", WINDOW_SECONDS, nx=True)
+            return pipe.execute()[0]
 
     def count(self, user):
         return int(self.redis.get(f"requests:{user}") or 0)

@@ -65,6 +65,7 @@ starling_library(starling_replica SIMULATED
     replica/objects/list.cc
     replica/objects/list_changes.cc
     replica/objects/object.cc
+    replica/objects/object_fields.cc
     replica/objects/overlay.cc
     replica/objects/pending_ops.cc
     replica/objects/restore.cc
@@ -72,6 +73,7 @@ starling_library(starling_replica SIMULATED
     replica/objects/set_elements.cc
     replica/objects/stream.cc
     replica/objects/transaction.cc
+    replica/objects/transaction_hidden.cc
     replica/objects/transaction_order.cc
     replica/objects/transaction_walks.cc
     replica/replication/catch_up.cc

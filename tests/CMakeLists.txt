@@ -352,7 +352,7 @@ add_test(NAME e2e_faults COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run fault_scena
 add_test(NAME e2e_faults_tls COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run fault_scenarios)  # the same with TLS between nodes
 add_test(NAME e2e_cluster COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run
   start_scenarios semantics_scenarios session_scenarios kvctl_scenarios cluster_scenarios expiry_scenarios away_scenarios
-  notification_scenarios queue_scenarios script_scenarios)
+  ended_field_scenarios notification_scenarios queue_scenarios script_scenarios)
 add_test(NAME e2e_doors COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run
   door_scenarios overload_scenarios resp_scenarios config_scenarios bad_input_scenarios trace_scenarios)
 add_test(NAME e2e_operation COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run

@@ -197,6 +197,10 @@ void Replica::Impl::on(const CheckpointDone& done, Now now) {
 
 void Replica::Impl::expire(Now now) {
   constexpr std::size_t entry_bytes = 1u << 20;
+  if (TrackedKeys& tracked = group_->tracked_keys(); tracked.has_deadlines()) {
+    const std::int64_t wait_ms = std::min<std::int64_t>(tracked.report_ended(expiry_ms(now)), 1000);
+    pending_.wake_at(now.monotonic_us + static_cast<std::uint64_t>(wait_ms) * 1000);
+  }
   const bool is_behind = replicator_.catch_up().delays_expiry() && !mutant("expires_while_behind");
   if (readiness_.cannot_serve() || group_->full() || !group_->has_room_to_delete(entry_bytes) ||
       !replicator_.knows_clocks(now) || is_behind) {
@@ -205,8 +209,11 @@ void Replica::Impl::expire(Now now) {
     pending_.wake_at(now.monotonic_us + (mutant("expiry_spins") ? 1 : later_us));
     return;
   }
-  const auto stepped =
-      expiry_.step(*group_, [&](const ObjectKey& key) { return rank(key); }, now, expiry_ms(now));
+  const std::int64_t now_ms = expiry_ms(now);
+  const std::int64_t lag_ms =
+      mutant("expires_at_once") ? 0 : replicator_.catch_up().expiry_lag_ms();
+  const auto stepped = expiry_.step(*group_, [&](const ObjectKey& key) { return rank(key); },
+                                    {now, now_ms, now_ms - lag_ms});
   if (!stepped) {
     pending_.report(Severity::error, "keys could not be expired: " + stepped.error().message);
   }

@@ -26,14 +26,15 @@ void count_look(const Call& call, const replica::Object& object) {
 
 }  // namespace
 
-replica::Object Call::object(std::string_view key) const {
-  replica::Object object(*tx, ObjectKey{db, key});
+replica::Object Call::object(std::string_view key, Fields fields) const {
+  replica::Object object(*tx, ObjectKey{db, key}, fields);
   count_look(*this, object);
   return object;
 }
 
-std::optional<replica::Object> Call::object(std::string_view key, ObjectType wanted) {
-  std::optional<replica::Object> object(std::in_place, *tx, ObjectKey{db, key});
+std::optional<replica::Object> Call::object(std::string_view key, ObjectType wanted,
+                                            Fields fields) {
+  std::optional<replica::Object> object(std::in_place, *tx, ObjectKey{db, key}, fields);
   count_look(*this, *object);
   if (!object->is(wanted)) {
     wrong_type();

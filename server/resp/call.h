@@ -39,10 +39,16 @@ struct Call {
   // The name as in error texts: "set", "client|list".
   [[nodiscard]] std::string name() const { return std::string(facts.name); }
 
-  [[nodiscard]] replica::Object object(std::string_view key) const;
+  using Fields = replica::Object::Fields;
+  [[nodiscard]] replica::Object object(std::string_view key, Fields fields = Fields::all) const;
   // The object for a command that works on one type. If the key holds another type, answers the
   // error and returns nullopt.
-  [[nodiscard]] std::optional<replica::Object> object(std::string_view key, ObjectType wanted);
+  [[nodiscard]] std::optional<replica::Object> object(std::string_view key, ObjectType wanted,
+                                                      Fields fields = Fields::all);
+  // For a command that reads and writes fields of a hash only by their names.
+  [[nodiscard]] std::optional<replica::Object> named_fields(std::string_view key) {
+    return object(key, ObjectType::hash, Fields::named);
+  }
 
   // Errors in Redis's own words.
   void wrong_type() const {

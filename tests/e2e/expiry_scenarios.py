@@ -175,3 +175,12 @@ def scenario_old_hello(lab):
         eventually(lambda: count_up(a) == 1, "b is back")
         a.wait_converged()
         check_equal(on_a.ask(b"EXISTS", *keys), len(keys), "keys")
+
+
+def scenario_a_link_that_carries_only_hellos(lab):
+    """expiry goes on after --expiry-wait, also at a node that is greeted again and again and then hears nothing"""
+    a, b = lab.cluster("a", "b", flags=("--expiry-wait", "8"))
+    a.ok("partition", "b")
+    with speaks(b) as on_b:
+        on_b.ask(b"SET", b"k", b"v", b"PX", b"1000")
+    eventually(lambda: killed_by(b) == 1, "b deletes the key")

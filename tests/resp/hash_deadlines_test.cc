@@ -65,6 +65,26 @@ TEST_CASE("expiry catches up at once if a command has had to hide many fields") 
   CHECK(ops() - before == 2 * count);  // each field and its deadline
 }
 
+TEST_CASE("a command that names its fields, or none, does not look at all that have ended") {
+  constexpr int count = 3000;
+  std::string pairs;
+  for (int i = 0; i < count; ++i) {
+    pairs += " f" + std::to_string(i) + " v";
+  }
+  for (const char* command : {"HGET h f1", "HSET h f1 v", "HINCRBY h f1 1", "EXISTS h", "TTL h"}) {
+    CAPTURE(command);
+    TestServer redis;
+    CHECK(redis.ask("HSETEX h PX 1000 FIELDS 3000" + pairs) == "1");
+    CHECK(redis.ask("HSET h stays v") == "1");
+    const auto ops = [&] { return redis.backend.replica().applied().components().front().n; };
+    const auto before = ops();
+    redis.backend.idle_ms(1000);
+    (void)redis.ask(command);
+    redis.backend.pass_ms(20);
+    CHECK(ops() - before < count);  // expiry had no reason to catch up at once
+  }
+}
+
 TEST_CASE("ended fields stay hidden after a restart, and expiry finds them on the disk") {
   TestServer redis;
   CHECK(redis.ask("HSET h a 1 b 2") == "2");

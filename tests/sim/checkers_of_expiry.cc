@@ -128,7 +128,8 @@ class CatchesUpFirst final : public Checker {
  public:
   CatchesUpFirst()
       : Checker("R4.4",
-                "a node that returns deletes no key before it has the writes that it missed") {}
+                "a node deletes no key before it has the writes that it missed, or that may be on "
+                "their way") {}
 
   void looked(NodeHistory& node, const replica::View&, const replica::Config& config) override {
     waits_us_[node.name] = static_cast<std::uint64_t>(config.expiry_wait.count()) * 1'000'000;
@@ -151,6 +152,17 @@ class CatchesUpFirst final : public Checker {
           std::ranges::none_of(hellos_[{event.node.self, peer.node}], is_applied)) {
         complain(event.node.name + " deletes expired keys before it has the writes of " +
                  peer.name);
+      }
+    }
+    if (std::ranges::none_of(event.view.peers, &replica::PeerView::connected)) {
+      return;
+    }
+    constexpr std::int64_t least_ms = 490;  // half a second, less rounding
+    for (const ObjectKey& key : event.keys) {
+      const auto at = history().oracle().deadline(key, event.entry.entry.deps, event.expiry);
+      if (at && at->unix_ms > event.expiry.ms - least_ms) {
+        complain(event.node.name + " deletes " + shown(key) + " only " +
+                 std::to_string(event.expiry.ms - at->unix_ms) + " ms after its deadline");
       }
     }
   }

@@ -53,6 +53,8 @@ constexpr std::array all = {
     Mutant{"clock_stays_ahead", "a restart goes on from a time when the clock was ahead",
            "clock_once_ahead", 0},
     Mutant{"hint_believed", "expiry deletes a key without looking at its deadline again", "", 50},
+    Mutant{"expires_at_once", "a node deletes a key before the last writes of members can arrive",
+           "increment_before_the_deadline", 0},
     Mutant{"expires_while_behind",
            "a node deletes expired keys although it lacks writes of a member", "renewed_while_down",
            0},

@@ -63,12 +63,13 @@ Result act_at_native_door(Act& act, const Command& command) {
       return Ok{};
     case CommandCode::incr:
       return act.add(object.string, Act::Part::string_increment, {}, command.number);
-    case CommandCode::del:
-      if (!act.exists()) {
-        return std::int64_t{0};
+    case CommandCode::del: {
+      const bool existed = act.exists();
+      if (existed || object.expired) {
+        act.erase();
       }
-      act.erase();
-      return std::int64_t{1};
+      return std::int64_t{existed ? 1 : 0};
+    }
     case CommandCode::exists:
       return std::int64_t{act.exists() ? 1 : 0};
     case CommandCode::type:

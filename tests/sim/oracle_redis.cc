@@ -92,7 +92,7 @@ class OtherCommand : public OracleCommand {
   // -- any key --
   Result del() {
     const bool existed = act_.exists();
-    if (existed) {
+    if (existed || act_.object().expired) {
       act_.erase();
     }
     return std::int64_t{existed ? 1 : 0};
@@ -209,6 +209,9 @@ class OtherCommand : public OracleCommand {
     const std::int64_t deadline = act_.now_ms() + integer(words_.at(2));
     const std::string condition = words_.size() > 3 ? words_[3] : "";
     const auto now = act_.deadline();
+    if (act_.object().expired && deadline <= act_.now_ms() && condition.empty()) {
+      act_.erase();
+    }
     if (!act_.exists() || (condition == "NX" && now) || (condition == "XX" && !now) ||
         (condition == "GT" && (!now || deadline <= *now)) ||
         (condition == "LT" && now && deadline >= *now)) {

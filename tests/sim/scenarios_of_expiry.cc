@@ -177,6 +177,36 @@ void expiry_without_a_member(Stage& stage) {
   expect_deleted(2, "expiry waits for longer than --expiry-wait");
 }
 
+// n0 increments counters just before their deadline. Another node once deleted them before these
+// increments arrived. They survived without a deadline, and a rate limiter refused its user for
+// ever.
+void increment_before_the_deadline(Stage& stage) {
+  const NodeIndex n0 = stage.node();
+  (void)stage.node();
+  (void)stage.node();
+  stage.settle();
+  stage.cluster().network.slow(n0, 80 * ms);
+  constexpr int keys = 9;  // each node ranks first for some
+  for (int i = 0; i < keys; ++i) {
+    const std::string key = "n" + std::to_string(i);
+    (void)stage.redis(n0, "SET " + key + " 0 PX 2000");
+    const auto left = stage.redis(n0, "PTTL " + key);
+    stage.run(static_cast<std::uint64_t>(std::get<std::int64_t>(left) - 30) * ms);
+    stage.expect_redis(n0, "INCRBY " + key + " 1", wire::Result(std::int64_t{1}));
+  }
+  stage.run(5 * second);
+  stage.expect_redis(n0, "DBSIZE", wire::Result(std::int64_t{0}));
+}
+
+// The key seems to have expired at b, and a has renewed it.
+void delete_of_a_hidden_key(Stage& stage) {
+  TwoSides two(stage, {"SET session me PX 10000"});
+  two.a_answers("PEXPIRE session 3600000", 1);
+  stage.run(12 * second);
+  two.b_answers("DEL session", 0);
+  two.agree("EXISTS session", 0);
+}
+
 // An expired key, and a field that has ended, is hidden before any node has deleted it, and reads
 // do not delete it.
 void hidden_at_once(Stage& stage) {
@@ -274,6 +304,11 @@ constexpr std::array rows_of_expiry = {
     Scenario{"expiry_without_a_member",
              "expiry waits for a lost member only for a while, and not for one that has stopped",
              expiry_without_a_member},
+    Scenario{"increment_before_the_deadline",
+             "a write that is on its way at the deadline ends with its key",
+             increment_before_the_deadline},
+    Scenario{"delete_of_a_hidden_key", "DEL at a node that has missed a renewal deletes the key",
+             delete_of_a_hidden_key},
     Scenario{"hidden_at_once", "reads hide expired keys and fields at once, and write nothing",
              hidden_at_once},
     Scenario{"field_deadline_on_disk",

@@ -42,8 +42,9 @@ void FieldDeadlineIndex::erase(ByTime::iterator node) {
   by_time_.erase(node);
 }
 
-std::optional<std::int64_t> FieldDeadlineIndex::first() const {
-  const std::int64_t first = by_time_.empty() ? horizon_ms_ : by_time_.begin()->first;
+std::optional<std::int64_t> FieldDeadlineIndex::first(std::int64_t from_ms) const {
+  const auto next = from_ms == INT64_MIN ? by_time_.begin() : by_time_.lower_bound({from_ms, {}});
+  const std::int64_t first = next == by_time_.end() ? horizon_ms_ : next->first;
   return first == never_expires ? std::nullopt : std::optional(first);
 }
 
@@ -62,12 +63,23 @@ std::optional<std::int64_t> FieldDeadlines::end_of(const CellValue& deadline) co
   return deadline_of(std::get<DottedCell>(deadline), cells_.offsets());
 }
 
-StoreResult<std::optional<std::int64_t>> FieldDeadlines::first_end(const ObjectKey& hash) {
+StoreResult<std::optional<std::int64_t>> FieldDeadlines::first_end(const ObjectKey& hash,
+                                                                   std::int64_t from_ms) {
   const auto cached = get(hash);
   if (!cached) {
     return std::unexpected(cached.error());
   }
-  return (*cached)->index.first();
+  return (*cached)->index.first(from_ms);
+}
+
+StoreResult<FieldDeadlines::Outline> FieldDeadlines::outline(const ObjectKey& hash,
+                                                             std::int64_t now_ms) {
+  const auto cached = get(hash);
+  if (!cached) {
+    return std::unexpected(cached.error());
+  }
+  const FieldDeadlineIndex& index = (*cached)->index;
+  return Outline{index.reaches(now_ms) ? index.size() : UINT64_MAX, index.last()};
 }
 
 StoreResult<std::vector<std::string>> FieldDeadlines::all_ended(const ObjectKey& hash,

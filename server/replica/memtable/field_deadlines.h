@@ -34,8 +34,12 @@ class FieldDeadlineIndex {
 
   // nullopt: the field does not expire.
   void set(std::string_view field, std::optional<std::int64_t> unix_ms);
-  // No field ends before this time; nullopt: no field expires.
-  [[nodiscard]] std::optional<std::int64_t> first() const;
+  // No field ends from `from_ms` until this time; nullopt: none ends from then on.
+  [[nodiscard]] std::optional<std::int64_t> first(std::int64_t from_ms = INT64_MIN) const;
+  // The field with the latest deadline that the index has.
+  [[nodiscard]] std::optional<std::string> last() const {
+    return by_time_.empty() ? std::nullopt : std::optional(by_time_.rbegin()->second);
+  }
   // True if the index has all deadlines up to this time.
   [[nodiscard]] bool reaches(std::int64_t unix_ms) const { return unix_ms < horizon_ms_; }
   // Up to `count` fields whose deadline has come, the earliest first. Some may be missing unless
@@ -66,8 +70,15 @@ class FieldDeadlines : public IndexCache<FieldDeadlineIndex> {
   FieldDeadlines(MemTable& cells, LazyFree& garbage, std::uint64_t& uses, std::size_t most_bytes)
       : IndexCache(garbage, uses), cells_(cells), most_bytes_(most_bytes) {}
 
-  // No field of the hash ends before this time; nullopt: none expires.
-  [[nodiscard]] StoreResult<std::optional<std::int64_t>> first_end(const ObjectKey& hash);
+  // Like FieldDeadlineIndex::first.
+  [[nodiscard]] StoreResult<std::optional<std::int64_t>> first_end(
+      const ObjectKey& hash, std::int64_t from_ms = INT64_MIN);
+  // Facts from which a command may tell that a field lives, without a look at each one.
+  struct Outline {
+    std::uint64_t most_ended = 0;     // no more fields have ended; UINT64_MAX: unknown
+    std::optional<std::string> last;  // a field with a late deadline; it may have been deleted
+  };
+  [[nodiscard]] StoreResult<Outline> outline(const ObjectKey& hash, std::int64_t now_ms);
   // All fields whose deadline has come, for a command that has to hide them.
   [[nodiscard]] StoreResult<std::vector<std::string>> all_ended(const ObjectKey& hash,
                                                                 std::int64_t now_ms);

@@ -89,6 +89,23 @@ Needs needs_of(CommandCode code) {
   }
 }
 
+Object::Fields fields_of(CommandCode code) {
+  switch (code) {
+    case CommandCode::hash_get:
+    case CommandCode::hash_set:
+    case CommandCode::hash_del:
+    case CommandCode::hash_incr:
+      return Object::Fields::named;
+    case CommandCode::exists:
+    case CommandCode::type:
+    case CommandCode::del:
+    case CommandCode::expire:
+      return Object::Fields::none;
+    default:
+      return Object::Fields::all;
+  }
+}
+
 // Runs one command on its key.
 class Execution {
  public:
@@ -99,7 +116,7 @@ class Execution {
         object_(command.code == CommandCode::set && !command.args.empty()
                     ? Object(transaction, {command.db, command.key},
                              Object::NewText{command.args[0].size()})
-                    : Object(transaction, {command.db, command.key})) {}
+                    : Object(transaction, {command.db, command.key}, fields_of(command.code))) {}
 
   Result run() {
     if (auto error = command_.code == CommandCode::restore ? std::nullopt : check_limits()) {
@@ -259,11 +276,9 @@ class Execution {
   }
 
   Result del() {
-    if (!object_.exists()) {
-      return std::int64_t{0};
-    }
+    const bool existed = object_.exists();
     object_.erase();
-    return std::int64_t{1};
+    return std::int64_t{existed ? 1 : 0};
   }
 
   Result exists() { return std::int64_t{object_.exists() ? 1 : 0}; }
@@ -323,6 +338,8 @@ class Execution {
       if (CountedRegister field = CountedRegister::field(object_, name); field.exists()) {
         field.erase();
         ++removed;
+      } else {
+        object_.erase_hidden_field(name);
       }
     }
     if (removed > 0) {

@@ -55,6 +55,7 @@ void CountedRegister::assign_string(const Object& object, std::string bytes) {
 
 bool CountedRegister::assign_field(const Object& object, std::string_view name, std::string bytes) {
   Transaction& tx = object.transaction();
+  object.hide_if_ended(name);
   if (object.holds(ObjectType::hash) && may_have(object, CellKind::hash_totals)) {
     CountedRegister field = CountedRegister::field(object, name);
     field.assign(std::move(bytes));

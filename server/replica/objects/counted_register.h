@@ -24,6 +24,7 @@ class CountedRegister {
     return {object, CellKind::string_register, CellKind::string_totals, {}};
   }
   static CountedRegister field(const Object& object, std::string_view name) {
+    object.hide_if_ended(name);
     return {object, CellKind::hash_field, CellKind::hash_totals, name};
   }
   static CountedRegister member(const Object& object, std::string_view name) {

@@ -6,7 +6,6 @@
 
 #include "crdt/deadline.h"
 #include "crdt/mutants.h"
-#include "server/replica/objects/counted_register.h"
 
 namespace starling::replica {
 namespace {
@@ -19,18 +18,19 @@ bool is_collection(ObjectType type) {
 
 }  // namespace
 
-Object::Object(Transaction& transaction, ObjectKey key) : tx_(transaction), key_(std::move(key)) {
-  look();
+Object::Object(Transaction& transaction, ObjectKey key, Fields fields)
+    : tx_(transaction), key_(std::move(key)) {
+  look(fields);
 }
 
 Object::Object(Transaction& transaction, ObjectKey key, NewText text)
     : tx_(transaction), key_(std::move(key)) {
   if (!tx_.memtable().prefers_blind_write(key_, text.size) || tx_.has_changed(key_)) {
-    look();
+    look(Fields::none);
   }
 }
 
-void Object::look() {
+void Object::look(Fields fields) {
   const MemTable::Look look = tx_.look(key_);
   types_ = look.types;
   has_increments_ = look.has_increments;
@@ -48,39 +48,17 @@ void Object::look() {
   list_elements_ = types_ != 0 ? look.list_elements : 0;
   choose();
   first_field_ends_ = look.first_field_ends;
-  if (first_field_ends_ && *first_field_ends_ <= tx_.now_ms() && !expired_) {
+  if (!first_field_ends_ || *first_field_ends_ > tx_.now_ms() || expired_ ||
+      mutant("ended_fields_shown")) {
+    return;
+  }
+  if (const auto through_ms = tx_.expires_through()) {
+    delete_ended_fields(*through_ms);
+  } else if (may_hide_by_name(fields)) {
+    hides_by_name_ = true;
+  } else {
     hide_ended_fields();
   }
-}
-
-// Fields that have ended are deleted for this transaction, so that no command has to look at
-// deadlines. A transaction that writes deletes them for all. Expiry deletes a bounded number.
-void Object::hide_ended_fields() {
-  FieldDeadlines& deadlines = tx_.memtable().field_deadlines();
-  const auto ended = tx_.keeps_hidden()
-                         ? deadlines.some_ended(key_, tx_.now_ms(), fields_per_expiry)
-                         : deadlines.all_ended(key_, tx_.now_ms());
-  if (!ended) {
-    tx_.fail(ended.error());
-    return;
-  }
-  if (mutant("ended_fields_shown")) {
-    return;
-  }
-  tx_.hide([&] {
-    for (const std::string& field : *ended) {
-      const auto at = field_deadline(field);  // this transaction may have changed it
-      if (at && *at <= tx_.now_ms()) {
-        if (!is_newer(cell(CellKind::hash_field, field), cell(CellKind::field_deadline, field))) {
-          CountedRegister::field(*this, field).erase();
-        }
-        clear_field_deadline(field);  // also if it was left of a deleted field
-      }
-    }
-    if (holds(ObjectType::hash)) {
-      settle(ObjectType::hash);
-    }
-  });
 }
 
 bool Object::is_newer(const CellKey& value, const CellKey& deadline) const {
@@ -104,61 +82,6 @@ bool Object::outlives_deadline() const {
     }
   }
   return false;
-}
-
-std::optional<std::int64_t> Object::field_deadline(std::string_view field) const {
-  return has_field_deadlines() ? deadline_of(tx_.dotted(cell(CellKind::field_deadline, field)),
-                                             tx_.memtable().offsets())
-                               : std::nullopt;
-}
-
-std::vector<std::pair<std::string, std::int64_t>> Object::field_deadlines() const {
-  std::vector<std::pair<std::string, std::int64_t>> found;
-  if (!has_field_deadlines() || type() != ObjectType::hash) {
-    return found;
-  }
-  tx_.for_each(
-      key_, CellName::first_at(CellKind::field_deadline), CellKind::field_deadline,
-      [&](const CellName& name, const CellValue& value) {
-        if (const auto at = deadline_of(std::get<DottedCell>(value), tx_.memtable().offsets())) {
-          found.emplace_back(name.subkey(), *at);
-        }
-        return MemTable::Walk::on;
-      });
-  std::erase_if(found, [&](const auto& one) {  // some may be left of deleted fields
-    return !CountedRegister::field(*this, one.first).exists();
-  });
-  return found;
-}
-
-// A new hash must not inherit those of a deleted one.
-void Object::clear_field_deadlines() {
-  std::vector<CellName> names;
-  tx_.for_each(key_, CellName::first_at(CellKind::field_deadline), CellKind::field_deadline,
-               [&](const CellName& name, const CellValue&) {
-                 names.push_back(name);
-                 return MemTable::Walk::on;
-               });
-  for (const CellName& name : names) {
-    tx_.remove({key_, name});
-  }
-  first_field_ends_.reset();
-}
-
-void Object::expire_field_at(std::string_view field, std::int64_t unix_ms) {
-  if (tx_.may_write_format_2()) {
-    tx_.assign(cell(CellKind::field_deadline, field), encode_deadline(unix_ms));
-    first_field_ends_ = std::min(first_field_ends_.value_or(never_expires), unix_ms);
-  }
-}
-
-void Object::clear_field_deadline(std::string_view field) const {
-  if (has_field_deadlines()) {
-    const CellKey deadline = cell(CellKind::field_deadline, field);
-    if (!tx_.dotted(deadline).empty()) {
-      tx_.remove(deadline);
-    }
-  }
 }
 
 // The times of creation are only needed if the key has several types.
@@ -251,9 +174,10 @@ void Object::settle_list(std::size_t removed) {
 }
 
 void Object::erase() {
-  if (exists() || expired_) {
+  if (exists() || expired_ || tx_.has_hidden(key_)) {
     tx_.kill(key_, expired_);
     first_field_ends_.reset();
+    hides_by_name_ = false;
     types_ = 0;
     visible_ = ObjectType::none;
     expired_ = false;

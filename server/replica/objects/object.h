@@ -22,7 +22,14 @@ namespace starling::replica {
 // Runs on: core strand, within one step.
 class Object {
  public:
-  Object(Transaction& transaction, ObjectKey key);
+  // The fields of a hash that a command reads. Each field that has ended and must be hidden costs
+  // time, and many may wait for expiry.
+  enum class Fields : std::uint8_t {
+    all,
+    none,   // the command asks only about the key
+    named,  // only through CountedRegister; `exists` may be true although all fields have ended
+  };
+  Object(Transaction& transaction, ObjectKey key, Fields fields = Fields::all);
   // For a command that gives the key a new text, and whose answer does not depend on the old value.
   // An old text on the disk is perhaps not read, and the key then seems not to exist.
   struct NewText {
@@ -67,7 +74,8 @@ class Object {
   // Like `settle`, after `removed` elements of the list were removed. Usually the known length
   // shows that elements are left, and nothing is read.
   void settle_list(std::size_t removed);
-  // DEL: removes every object under the key, and its deadline.
+  // DEL: removes every object under the key, and its deadline. It does so even if they are hidden,
+  // because another node may have renewed them.
   void erase();
   // Removes the old objects under the key before a write that replaces the whole value (SET,
   // …STORE). The deadline is removed, too, unless `keep_deadline`.
@@ -88,9 +96,17 @@ class Object {
   void expire_field_at(std::string_view field, std::int64_t unix_ms);
   // A new value has no deadline.
   void clear_field_deadline(std::string_view field) const;
+  // CountedRegister calls this before it reads a field.
+  void hide_if_ended(std::string_view field) const {
+    if (hides_by_name_ && !tx_.is_hiding()) [[unlikely]] {
+      tx_.hide([&] { remove_if_ended(field, tx_.now_ms()); });
+    }
+  }
+  // HDEL of a field that does not exist: removes it if it is only hidden, like `erase`.
+  void erase_hidden_field(std::string_view field);
 
  private:
-  void look();
+  void look(Fields fields);
   // True if the latest write of the cell `value` outlives the deadline (R4.4).
   [[nodiscard]] bool is_newer(const CellKey& value, const CellKey& deadline) const;
   [[nodiscard]] bool outlives_deadline() const;
@@ -100,7 +116,12 @@ class Object {
   [[nodiscard]] CellKey header(ObjectType type) const;
   [[nodiscard]] bool has_lone_deadline() const;
   void kill_expired();
+  [[nodiscard]] bool may_hide_by_name(Fields fields) const;
+  [[nodiscard]] bool surely_has_live_field() const;
   void hide_ended_fields();
+  void delete_ended_fields(std::int64_t through_ms);
+  void remove_ended(const StoreResult<std::vector<std::string>>& fields, std::int64_t through_ms);
+  void remove_if_ended(std::string_view field, std::int64_t through_ms) const;
   void clear_field_deadlines();
 
   Transaction& tx_;
@@ -111,6 +132,7 @@ class Object {
   std::int64_t list_elements_ = 0;
   std::int64_t list_removed_ = 0;                 // through this Object
   std::optional<std::int64_t> first_field_ends_;  // as MemTable::Look
+  bool hides_by_name_ = false;                    // fields have ended, and are not hidden yet
   bool has_increments_ = false;
   bool has_deadline_cell_ = false;
   bool expired_ = false;   // an object is stored, but its deadline has passed

@@ -137,6 +137,18 @@ MemTable::Look Transaction::look_at_changed(const ObjectKey& object) {
   return look;
 }
 
+std::optional<std::int64_t> Transaction::next_deadline(const ObjectKey& object) {
+  const MemTable::Look seen = look(object);
+  std::int64_t next = seen.deadline > now_ms_ ? *seen.deadline : never_expires;
+  if (seen.first_field_ends) {
+    const auto field = memtable_.field_deadlines().first_end(object, now_ms_ + 1);
+    if (field && *field > now_ms_) {
+      next = std::min(next, **field);
+    }
+  }
+  return next == never_expires ? std::nullopt : std::optional(next);
+}
+
 const DottedCell& Transaction::dotted(const ObjectKey& object, const CellName& name) {
   return std::get<DottedCell>(read(object, name));
 }
@@ -151,12 +163,6 @@ VersionVector Transaction::context() const {
     context.advance({origin_, last});
   }
   return context;
-}
-
-void Transaction::hide(const std::function<void()>& work) {
-  const std::size_t before = ops_.size();
-  together(work);
-  hidden_ops_ += ops_.size() - std::min(before, ops_.size());
 }
 
 const FeatureRules Transaction::no_feature_rules{};
@@ -202,7 +208,7 @@ bool Transaction::step(std::size_t steps) {
 
 bool Transaction::end_part() {
   if (long_run_ != nullptr && walks_ == 0 && !ops_.empty()) {
-    long_run_->write_part(*this);
+    write_part();
   }
   return step();
 }
@@ -236,8 +242,14 @@ void Transaction::part() {
     if (mutant("part_drops_op")) {
       ops_.pop_back();
     }
-    long_run_->write_part(*this);
+    write_part();
   }
+}
+
+// The overlay ends with its part, and the command must not see the hidden fields again.
+void Transaction::write_part() {
+  write_all_hidden();
+  long_run_->write_part(*this);
 }
 
 void Transaction::note_written() {
@@ -280,28 +292,34 @@ void Transaction::emit_later_put(CellKey&& key, What&& change, Seen seen) {
   pending_.add_last(ops_, seen);
 }
 
+void Transaction::emit_hidden(const ObjectKey& object, const CellName& name, Change&& change) {
+  emit({object, name}, std::move(change));
+}
+
 void Transaction::settle() {
   const auto pending = std::exchange(pending_, {});
   for (const auto& [i, seen] : pending) {
-    const auto& [key, change] = ops_[i];
-    const Dot dot{origin_, first_ + i};
-    if (const auto* assign = std::get_if<Assign>(&change)) {
-      DottedCell value;
-      value.assign({dot, has_payload(key.cell.kind()) ? hlc_ : 0, assign->bytes});
-      put(key, std::move(value), seen);
-    } else if (std::holds_alternative<Remove>(change)) {
-      put(key, empty_cell(key.cell.kind()), seen);
-    } else if (const auto* increment = std::get_if<Increment>(&change)) {
-      OriginTotals sum = totals(key);
-      sum.join(part_of(*increment, dot));
-      put(key, std::move(sum), seen);
-    } else if (const auto* reset = std::get_if<Reset>(&change)) {
-      OriginTotals left = totals(key);
-      for (const ObservedTotal& total : reset->observed) {
-        left.reset(total, dot);
-      }
-      put(key, std::move(left), seen);
+    put_change(ops_[i].key, ops_[i].change, {origin_, first_ + i}, seen);
+  }
+}
+
+void Transaction::put_change(const CellKey& key, const Change& change, const Dot& dot, Seen seen) {
+  if (const auto* assign = std::get_if<Assign>(&change)) {
+    DottedCell value;
+    value.assign({dot, has_payload(key.cell.kind()) ? hlc_ : 0, assign->bytes});
+    put(key, std::move(value), seen);
+  } else if (std::holds_alternative<Remove>(change)) {
+    put(key, empty_cell(key.cell.kind()), seen);
+  } else if (const auto* increment = std::get_if<Increment>(&change)) {
+    OriginTotals sum = totals(key);
+    sum.join(part_of(*increment, dot));
+    put(key, std::move(sum), seen);
+  } else if (const auto* reset = std::get_if<Reset>(&change)) {
+    OriginTotals left = totals(key);
+    for (const ObservedTotal& total : reset->observed) {
+      left.reset(total, dot);
     }
+    put(key, std::move(left), seen);
   }
 }
 
@@ -397,23 +415,23 @@ void Transaction::put(const CellKey& key, CellValue value, Seen seen) {
 }
 
 void Transaction::assign(CellKey key, std::string bytes, Seen seen) {
-  part();
+  prepare_write(key);
   emit_later_put(std::move(key), Assign{std::move(bytes)}, seen);
 }
 
 void Transaction::remove(CellKey key, Seen seen) {
-  part();
-  emit_later_put(std::move(key), Remove{}, seen);
+  prepare_write(key);
+  is_hiding_ ? put_hidden(key, Remove{}, seen) : emit_later_put(std::move(key), Remove{}, seen);
 }
 
 void Transaction::increment(CellKey key, const Total& delta) {
-  part();
+  prepare_write(key);
   const TotalPart* const own = totals(key).find(origin_);
   emit_increment(std::move(key), delta, own);
 }
 
 void Transaction::increment(CellKey key, const Total& delta, const TotalPart* own) {
-  part();
+  prepare_write(key);
   emit_increment(std::move(key), delta, own);
 }
 
@@ -423,10 +441,10 @@ void Transaction::emit_increment(CellKey&& key, const Total& delta, const TotalP
 }
 
 void Transaction::reset(CellKey key) {
-  part();
-  auto observed = totals(key).observed();
-  if (!observed.empty()) {
-    emit_later_put(std::move(key), Reset{std::move(observed)}, {});
+  prepare_write(key);
+  if (Reset seen{totals(key).observed()}; !seen.observed.empty()) {
+    is_hiding_ ? put_hidden(key, std::move(seen), {})
+               : emit_later_put(std::move(key), std::move(seen), {});
   }
 }
 
@@ -457,6 +475,7 @@ void Transaction::kill(const ObjectKey& object, bool expired, const CellName& fr
     remove_counted_items(object, totals);
   }
   ++walks_;  // no part may end here: a counter would show its increments without its base
+  write_hidden(object, true);
   emit({object, {}}, Kill{ScopeLevel::key, expired});
   overlay_.kill(object);
   for (const CellName& name : totals) {
@@ -469,6 +488,7 @@ void Transaction::kill(const ObjectKey& object, bool expired, const CellName& fr
 
 void Transaction::kill_all(ScopeLevel level, std::uint8_t db) {
   settle();
+  write_all_hidden();
   emit({{db, {}}, {}}, Kill{level});
   overlay_.kill_all(level, db);
 }

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <optional>
 #include <span>
 #include <string>
@@ -143,6 +144,8 @@ class Transaction {
   [[nodiscard]] std::optional<MemTable::Count> count(const ObjectKey& object);
   // The types under a key, and its deadline.
   [[nodiscard]] MemTable::Look look(const ObjectKey& object);
+  // The first deadline of the key or of its fields that is still to come.
+  [[nodiscard]] std::optional<std::int64_t> next_deadline(const ObjectKey& object);
   // Like `read`, for a dotted cell (class D) or a counter cell (class L).
   [[nodiscard]] const DottedCell& dotted(const ObjectKey& object, const CellName& name);
   [[nodiscard]] const DottedCell& dotted(const CellKey& key) {
@@ -223,18 +226,23 @@ class Transaction {
     }
   }
 
-  [[nodiscard]] bool empty() const { return ops_.empty(); }
+  // True if the memtable has the present value of every object.
+  [[nodiscard]] bool empty() const { return ops_.empty() && hidden_.empty(); }
+  [[nodiscard]] bool writes_nothing() const { return ops_.empty(); }
 
-  // -- fields of hashes that have ended --
-  // The ops of `work` delete what readers must not see any more. If the transaction has no others,
-  // it writes nothing, because expiry will delete the same.
+  // -- fields of hashes that have ended (transaction_hidden.cc) --
+  // The removes and resets of `work` hold for this transaction alone. Another node may have renewed
+  // the fields, so expiry decides when they go. Such a change becomes an op only before a write
+  // that would mix with the hidden data.
   void hide(const std::function<void()>& work);
-  // Expiry itself: writes these ops, too.
-  void keep_hidden() { keeps_hidden_ = true; }
-  [[nodiscard]] bool keeps_hidden() const { return keeps_hidden_; }
-  [[nodiscard]] bool writes_nothing() const {
-    return ops_.empty() || (hidden_ops_ == ops_.size() && !keeps_hidden_);
-  }
+  [[nodiscard]] bool is_hiding() const { return is_hiding_; }
+  [[nodiscard]] bool has_hidden(const ObjectKey& object) const { return hidden_.contains(object); }
+  // Writes the hidden changes of a field. Returns false if there are none.
+  bool write_hidden_field(const ObjectKey& object, std::string_view field);
+  // For expiry itself: fields with deadlines up to this time are deleted, and none are hidden.
+  void expire_through(std::int64_t unix_ms) { expires_through_ms_ = unix_ms; }
+  [[nodiscard]] std::optional<std::int64_t> expires_through() const { return expires_through_ms_; }
+
   [[nodiscard]] std::size_t op_count() const { return ops_.size(); }
   [[nodiscard]] std::span<const Op> ops() const { return ops_; }
   // The objects that earlier entries of this long command have changed. `ops` has only the ops of
@@ -251,7 +259,6 @@ class Transaction {
   // so nothing here may refer to these ops any more.
   void take_ops(std::vector<Op>& ops) {
     pending_.clear();
-    hidden_ops_ = 0;
     if (long_run_ != nullptr) {
       note_written();
     }
@@ -273,9 +280,24 @@ class Transaction {
   void note_written();
   // Called before each op. If a long command has enough ops for an entry, writes that entry.
   void part();
+  void write_part();
+  // Called before each op on a cell.
+  void prepare_write(const CellKey& key) {
+    part();
+    if (!hidden_.empty() && !is_hiding_) [[unlikely]] {
+      write_hidden_before(key);
+    }
+  }
+  void put_hidden(const CellKey& key, Change change, Seen seen);
+  void write_hidden_before(const CellKey& key);
+  bool write_hidden_cell(const ObjectKey& object, const CellName& name);
+  // `only_resets`: a kill follows, which covers the removes.
+  void write_hidden(const ObjectKey& object, bool only_resets = false);
+  void write_all_hidden();
+  void emit_hidden(const ObjectKey& object, const CellName& name, Change&& change);
   // The long command, if it may pause now; null otherwise. It may not pause during a walk, or while
-  // there are ops to write.
-  [[nodiscard]] Yielder* turns() { return ops_.empty() && walks_ == 0 ? long_run_ : nullptr; }
+  // there are ops to write or hidden fields.
+  [[nodiscard]] Yielder* turns() { return empty() && walks_ == 0 ? long_run_ : nullptr; }
   [[nodiscard]] Dot next_dot() const { return {origin_, first_ + ops_.size()}; }
   [[nodiscard]] bool killed(const ObjectKey& object) const { return overlay_.killed(object); }
   void remove_counted_items(const ObjectKey& object, std::vector<CellName>& totals);
@@ -309,6 +331,7 @@ class Transaction {
     }
   }
   void settle();
+  void put_change(const CellKey& key, const Change& change, const Dot& dot, Seen seen);
 
   MemTable& memtable_;
   Origin origin_;
@@ -327,8 +350,10 @@ class Transaction {
   GroupStarts* group_starts_ = nullptr;
   std::string_view trace_;
   std::vector<Op> ops_;
-  std::size_t hidden_ops_ = 0;  // by `hide`
-  bool keeps_hidden_ = false;
+  // Changes that the overlay has and `ops_` has not. No inner map is empty.
+  std::map<ObjectKey, std::map<CellName, Change>> hidden_;
+  bool is_hiding_ = false;
+  std::optional<std::int64_t> expires_through_ms_;
   std::size_t bytes_ = 0;
   // The change of the counts by a pending op; nullopt if `seen` does not tell enough.
   [[nodiscard]] std::optional<Counts> counted(const PendingOps::Pending& pending) const;

@@ -38,7 +38,7 @@ void CatchUp::greeted(std::uint64_t node) {
   Progress& member = members_[node];
   member.goal_us.reset();
   member.first_ops = 0;
-  member.waited_us = 0;
+  member.awaits_heartbeat = true;
   member.has_stopped = false;
 }
 
@@ -48,6 +48,9 @@ void CatchUp::heard(std::uint64_t node, const VersionVector& applied, std::uint6
     return;
   }
   Progress& member = known->second;
+  if (std::exchange(member.awaits_heartbeat, false)) {
+    member.waited_us = 0;
+  }
   reach(member);
   if (!member.goal_us || !member.goal.leq(applied)) {
     member.goal = applied;
@@ -92,6 +95,7 @@ std::vector<std::uint64_t> CatchUp::update(const Members& members, bool copies_s
   updated_us_ = now_us;
   std::vector<std::uint64_t> waited_long;
   delays_expiry_ = false;
+  expiry_lag_ms_ = 0;
   for (const wire::Member& facts : members.all()) {
     if (facts.node == node_ || facts.state != wire::MemberState::active) {
       continue;
@@ -99,6 +103,10 @@ std::vector<std::uint64_t> CatchUp::update(const Members& members, bool copies_s
     Progress& member = members_[facts.node];
     if (!is_behind(member, now_us)) {
       member.waited_us = 0;
+      if (!member.has_stopped && config_.expiry_wait.count() > 0) {
+        const auto age_ms = static_cast<std::int64_t>((now_us - *member.reached_us) / 1000);
+        expiry_lag_ms_ = std::max(expiry_lag_ms_, age_ms + round_trip_ms);
+      }
       continue;
     }
     const bool was_short = member.waited_us < long_us;

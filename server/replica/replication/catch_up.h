@@ -38,7 +38,8 @@ class CatchUp {
   CatchUp(std::uint64_t node, const VersionVector& applied, const Config& config)
       : node_(node), applied_(applied), config_(config) {}
 
-  // A new connection begins the wait anew. Its Hello is no report, because nothing tells its age.
+  // A Hello is no report, because nothing tells its age. The first heartbeat behind it begins the
+  // wait anew; a link that carries only Hellos does not.
   void greeted(std::uint64_t node);
   void heard(std::uint64_t node, const VersionVector& applied, std::uint64_t sent_us);
   // The member has ended in order. Nothing is left to wait for if this node has all of `applied`.
@@ -51,6 +52,12 @@ class CatchUp {
 
   // True while this node is behind a member and has waited for it less than `--expiry-wait`.
   [[nodiscard]] bool delays_expiry() const { return delays_expiry_; }
+  // Expiry may delete only keys whose deadline is so long ago. A write that a member has made just
+  // before the deadline would otherwise survive the delete, and lose the deadline. 0 if this node
+  // waits for no member.
+  [[nodiscard]] std::int64_t expiry_lag_ms() const { return expiry_lag_ms_; }
+  // A member reads a deadline late by the delay of the link, and its report needs as long again.
+  static constexpr std::int64_t round_trip_ms = 500;
 
  private:
   struct Progress {
@@ -60,6 +67,7 @@ class CatchUp {
     // The ops that this node has of the first report of a connection; empty once that is reached.
     std::optional<std::uint64_t> first_ops;
     std::uint64_t waited_us = 0;
+    bool awaits_heartbeat = false;  // the first one of a connection
     bool has_stopped = false;
   };
 
@@ -72,6 +80,7 @@ class CatchUp {
   std::map<std::uint64_t, Progress> members_;
   std::optional<std::uint64_t> updated_us_;
   bool delays_expiry_ = true;
+  std::int64_t expiry_lag_ms_ = 0;
 };
 
 }  // namespace starling::replica

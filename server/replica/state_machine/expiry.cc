@@ -24,59 +24,57 @@ constexpr std::int64_t shared_cursor_ms = 2000;  // clocks that differ by less m
 
 }  // namespace
 
-StoreResult<void> Expiry::step(Group& group, const Rank& rank, Now now, std::int64_t expiry_ms) {
+StoreResult<void> Expiry::step(Group& group, const Rank& rank, const Time& time) {
   if (const auto next = group.memtable().next_deadline(); next && *next < next_ms_) {
     next_ms_ = *next;  // a command has set an earlier deadline than those before
-    due_us_ = std::min(due_us_, now.monotonic_us + std::max(wait_us(expiry_ms), step_us));
+    due_us_ = std::min(due_us_, time.now.monotonic_us + std::max(wait_us(time.due_ms), step_us));
   }
   // Each command on a hash pays for all of its fields that have ended. Such commands would leave
   // expiry few steps, so it catches up at once, which takes about as long as one of them.
   const std::size_t hidden = group.memtable().field_deadlines().take_most_hidden();
   steps_behind_ = std::max(steps_behind_, hidden / Object::fields_per_expiry);
-  if (now.monotonic_us < due_us_ && hidden < Object::fields_per_expiry) {
+  if (time.now.monotonic_us < due_us_ && hidden < Object::fields_per_expiry) {
     return {};
   }
-  due_us_ = now.monotonic_us + step_us;
-  StoreResult<void> done = expire_due(group, rank, now, expiry_ms);
+  due_us_ = time.now.monotonic_us + step_us;
+  StoreResult<void> done = expire_due(group, rank, time);
   if (done && large_) {
-    done = expire_part(group, now, expiry_ms);
+    done = expire_part(group, time);
   }
-  schedule(group.memtable(), now, expiry_ms);
+  schedule(group.memtable(), time);
   return done;
 }
 
 // Does the work of one step, and of those that expiry is behind.
-StoreResult<void> Expiry::expire_due(Group& group, const Rank& rank, Now now,
-                                     std::int64_t expiry_ms) {
+StoreResult<void> Expiry::expire_due(Group& group, const Rank& rank, const Time& time) {
   for (;; --steps_behind_) {
-    if (auto found = find_due(group, rank, now, expiry_ms); !found) {
+    if (auto found = find_due(group, rank, time); !found) {
       return found;
     }
     if (turns_.empty()) {
       steps_behind_ = 0;
       return {};
     }
-    if (turns_.begin()->first > now.monotonic_us) {
+    if (turns_.begin()->first > time.now.monotonic_us) {
       return {};  // the steps are kept, because the hash may be locked now
     }
-    auto done = expire_keys(group, now, expiry_ms);
+    auto done = expire_keys(group, time);
     if (!done || steps_behind_ == 0 || group.full()) {
       return done;
     }
   }
 }
 
-StoreResult<void> Expiry::find_due(Group& group, const Rank& rank, Now now,
-                                   std::int64_t expiry_ms) {
+StoreResult<void> Expiry::find_due(Group& group, const Rank& rank, const Time& time) {
   if (turns_.size() >= max_turns) {
     return {};
   }
-  auto due = group.memtable().take_due(expiry_ms, keys_per_step);
+  auto due = group.memtable().take_due(time.due_ms, keys_per_step);
   if (!due) {
     return std::unexpected(due.error());
   }
   for (auto& [object, by_row] : *due) {
-    const std::uint64_t turn_us = now.monotonic_us + rank(object) * rank_us;
+    const std::uint64_t turn_us = time.now.monotonic_us + rank(object) * rank_us;
     turns_.emplace(turn_us, Turn{std::move(object), by_row});
   }
   return {};
@@ -114,8 +112,8 @@ struct Expiry::Findings {
 
 // Deletes all keys of a step with one entry. If that entry would be too large, the keys are tried
 // one by one. A key that is too large by itself is deleted in parts.
-StoreResult<void> Expiry::expire_keys(Group& group, Now now, std::int64_t expiry_ms) {
-  std::vector<Turn> mine = take_turns(group, now);
+StoreResult<void> Expiry::expire_keys(Group& group, const Time& time) {
+  std::vector<Turn> mine = take_turns(group, time.now);
   if (mine.empty()) {
     return {};
   }
@@ -124,15 +122,15 @@ StoreResult<void> Expiry::expire_keys(Group& group, Now now, std::int64_t expiry
   const auto ran = group.run(
       [&](Transaction& transaction) {
         transaction.limit_steps(cells_per_step);
-        transaction.keep_hidden();
+        transaction.expire_through(time.due_ms);
         for (const Turn& turn : mine) {
-          expire_key(transaction, group.memtable(), turn, expiry_ms, findings);
+          expire_key(transaction, group.memtable(), turn, time.due_ms, findings);
         }
         too_long = transaction.too_long();
       },
-      group.stamp_ms(now), expiry_ms);
+      group.stamp_ms(time.now), time.now_ms);
   if (ran) {
-    follow_up(group, std::move(findings), now, expiry_ms);
+    follow_up(group, std::move(findings), time);
     return {};
   }
   if (mine.size() == 1 && too_long && !large_) {
@@ -140,7 +138,7 @@ StoreResult<void> Expiry::expire_keys(Group& group, Now now, std::int64_t expiry
     return {};
   }
   // Nothing was written. Try the same keys again.
-  const std::uint64_t again_us = now.monotonic_us + (mine.size() == 1 ? idle_us : 0);
+  const std::uint64_t again_us = time.now.monotonic_us + (mine.size() == 1 ? idle_us : 0);
   one_by_one_ = mine.size() == 1 ? one_by_one_ : mine.size();
   const bool failed = mine.size() == 1 && !too_long;  // otherwise the key waits for `large_`
   for (Turn& turn : mine) {
@@ -153,7 +151,7 @@ StoreResult<void> Expiry::expire_keys(Group& group, Now now, std::int64_t expiry
 }
 
 void Expiry::expire_key(Transaction& transaction, const MemTable& memtable, const Turn& turn,
-                        std::int64_t expiry_ms, Findings& findings) {
+                        std::int64_t due_ms, Findings& findings) {
   const auto& [key, by_row] = turn;
   const std::size_t before = transaction.op_count();
   Object object(transaction, key);  // deletes the fields that have ended
@@ -163,29 +161,29 @@ void Expiry::expire_key(Transaction& transaction, const MemTable& memtable, cons
   if (object.has_field_deadlines()) {
     findings.hashes.push_back(key);
   }
-  if (object.expired() || (mutant("hint_believed") && object.exists())) {
+  const DottedCell& cell = transaction.dotted(object.cell(CellKind::deadline));
+  const bool has_several = cell.siblings().size() > 1;
+  const auto at = deadline_of(cell, memtable.offsets());
+  if ((object.expired() && at <= due_ms) || (mutant("hint_believed") && object.exists())) {
     object.erase();
     findings.gone.push_back(key);
     return;
   }
-  const DottedCell& cell = transaction.dotted(object.cell(CellKind::deadline));
-  const bool has_several = cell.siblings().size() > 1;
-  const auto at = deadline_of(cell, memtable.offsets());
   if (!at) {
     return;
   }
-  if (!object.deadline()) {
+  if (!object.deadline() && !object.expired()) {
     // It belongs to no key, or the value is newer (R4.4).
     transaction.remove(object.cell(CellKind::deadline));
   } else if (!by_row || memtable.offsets() == nullptr) {
     findings.later.emplace_back(key, *at);
-  } else if (has_several || *at - expiry_ms < shared_cursor_ms) {
-    findings.waiting.emplace_back(key, *at - expiry_ms);
+  } else if (has_several || *at - due_ms < shared_cursor_ms) {
+    findings.waiting.emplace_back(key, *at - due_ms);
   }
 }
 
 // Reports the deletes of a step, and arranges the next look at the keys that are left.
-void Expiry::follow_up(Group& group, Findings findings, Now now, std::int64_t expiry_ms) {
+void Expiry::follow_up(Group& group, Findings findings, const Time& time) {
   MemTable& memtable = group.memtable();
   expired_ += findings.gone.size();
   for (const ObjectKey& key : findings.gone) {
@@ -202,19 +200,19 @@ void Expiry::follow_up(Group& group, Findings findings, Now now, std::int64_t ex
       // Nothing has ended although the time has come: a concurrent deadline is later. Do not spin.
       const bool too_early = std::ranges::find(findings.changed, key) == findings.changed.end();
       constexpr std::int64_t pause_ms = 1000;
-      memtable.hint_deadline(key, too_early ? std::max(**next, expiry_ms + pause_ms) : **next);
+      memtable.hint_deadline(key, too_early ? std::max(**next, time.due_ms + pause_ms) : **next);
     }
   }
   for (auto& [key, wait_ms] : findings.waiting) {
     const auto wait_us = static_cast<std::uint64_t>(std::max<std::int64_t>(wait_ms, 1)) * 1000;
-    turns_.emplace(now.monotonic_us + wait_us, Turn{std::move(key), true});
+    turns_.emplace(time.now.monotonic_us + wait_us, Turn{std::move(key), true});
   }
 }
 
 // Deletes the next part of a large collection. Counters are reset by name, so a collection with
 // many counters takes more than one entry. Clients never see a part of it: the key stays expired
 // until the last entry, which also deletes the deadline.
-StoreResult<void> Expiry::expire_part(Group& group, Now now, std::int64_t expiry_ms) {
+StoreResult<void> Expiry::expire_part(Group& group, const Time& time) {
   const auto& [key, from] = *large_;
   if (!group.locks().allows(key.key, KeyLocks::Use::write)) {
     return {};
@@ -223,7 +221,7 @@ StoreResult<void> Expiry::expire_part(Group& group, Now now, std::int64_t expiry
   bool erased = false;
   const auto ran = group.run(
       [&](Transaction& transaction) {
-        if (!Object(transaction, key).expired()) {
+        if (!Object(transaction, key, Object::Fields::named).expired()) {
           return;  // a client has written the key again
         }
         std::vector<CellName> counters;
@@ -252,9 +250,9 @@ StoreResult<void> Expiry::expire_part(Group& group, Now now, std::int64_t expiry
           erased = true;
         }
       },
-      group.stamp_ms(now), expiry_ms);
+      group.stamp_ms(time.now), time.now_ms);
   if (!ran) {
-    due_us_ = now.monotonic_us + idle_us;
+    due_us_ = time.now.monotonic_us + idle_us;
     return std::unexpected(StoreError{StoreError::Code::io, ran.error().message});
   }
   if (next) {
@@ -270,21 +268,21 @@ StoreResult<void> Expiry::expire_part(Group& group, Now now, std::int64_t expiry
 }
 
 // Until the next deadline, or until the next look at the keys.
-std::uint64_t Expiry::wait_us(std::int64_t expiry_ms) const {
-  const auto wait_ms = static_cast<std::uint64_t>(std::max<std::int64_t>(next_ms_ - expiry_ms, 0));
+std::uint64_t Expiry::wait_us(std::int64_t due_ms) const {
+  const auto wait_ms = static_cast<std::uint64_t>(std::max<std::int64_t>(next_ms_ - due_ms, 0));
   return next_ms_ == never_expires ? idle_us : std::min(wait_ms, idle_us / 1000) * 1000;
 }
 
-void Expiry::schedule(const MemTable& memtable, Now now, std::int64_t expiry_ms) {
+void Expiry::schedule(const MemTable& memtable, const Time& time) {
   next_ms_ = memtable.next_deadline().value_or(never_expires);
-  std::uint64_t due = now.monotonic_us + wait_us(expiry_ms);
+  std::uint64_t due = time.now.monotonic_us + wait_us(time.due_ms);
   if (large_) {
-    due = now.monotonic_us;
+    due = time.now.monotonic_us;
   }
   if (!turns_.empty()) {
     due = std::min(due, turns_.begin()->first);
   }
-  due_us_ = std::max({due, now.monotonic_us + step_us, due_us_});
+  due_us_ = std::max({due, time.now.monotonic_us + step_us, due_us_});
 }
 
 }  // namespace starling::replica

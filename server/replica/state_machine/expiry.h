@@ -23,10 +23,14 @@ class Expiry {
   // The number of connected nodes that rank before this one for a key.
   using Rank = std::function<std::uint64_t(const ObjectKey&)>;
 
-  // Writes at most two entries, unless commands have met many fields that have ended. `expiry_ms`
-  // is the current time on the clock for deadlines.
-  [[nodiscard]] StoreResult<void> step(Group& group, const Rank& rank, Now now,
-                                       std::int64_t expiry_ms);
+  struct Time {
+    Now now;
+    std::int64_t now_ms = 0;  // on the clock for deadlines
+    std::int64_t due_ms = 0;  // keys and fields with deadlines up to here are deleted
+  };
+
+  // Writes at most two entries, unless commands have met many fields that have ended.
+  [[nodiscard]] StoreResult<void> step(Group& group, const Rank& rank, const Time& time);
   // The monotonic time at which the next step may find work.
   [[nodiscard]] std::uint64_t due_us() const { return due_us_; }
   [[nodiscard]] std::uint64_t expired() const { return expired_; }
@@ -40,18 +44,16 @@ class Expiry {
   };
   struct Findings;
 
-  [[nodiscard]] StoreResult<void> expire_due(Group& group, const Rank& rank, Now now,
-                                             std::int64_t expiry_ms);
-  [[nodiscard]] StoreResult<void> find_due(Group& group, const Rank& rank, Now now,
-                                           std::int64_t expiry_ms);
+  [[nodiscard]] StoreResult<void> expire_due(Group& group, const Rank& rank, const Time& time);
+  [[nodiscard]] StoreResult<void> find_due(Group& group, const Rank& rank, const Time& time);
   [[nodiscard]] std::vector<Turn> take_turns(Group& group, Now now);
-  [[nodiscard]] StoreResult<void> expire_keys(Group& group, Now now, std::int64_t expiry_ms);
+  [[nodiscard]] StoreResult<void> expire_keys(Group& group, const Time& time);
   static void expire_key(Transaction& transaction, const MemTable& memtable, const Turn& turn,
-                         std::int64_t expiry_ms, Findings& findings);
-  void follow_up(Group& group, Findings findings, Now now, std::int64_t expiry_ms);
-  [[nodiscard]] StoreResult<void> expire_part(Group& group, Now now, std::int64_t expiry_ms);
-  void schedule(const MemTable& memtable, Now now, std::int64_t expiry_ms);
-  [[nodiscard]] std::uint64_t wait_us(std::int64_t expiry_ms) const;
+                         std::int64_t due_ms, Findings& findings);
+  void follow_up(Group& group, Findings findings, const Time& time);
+  [[nodiscard]] StoreResult<void> expire_part(Group& group, const Time& time);
+  void schedule(const MemTable& memtable, const Time& time);
+  [[nodiscard]] std::uint64_t wait_us(std::int64_t due_ms) const;
 
   std::multimap<std::uint64_t, Turn> turns_;  // by the monotonic time of this node's turn, in us
   std::optional<Large> large_;

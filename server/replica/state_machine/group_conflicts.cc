@@ -1,6 +1,6 @@
 // Finds the entries that may cause a conflict, and compares the cells that they write.
-#include <algorithm>
 #include <bit>
+#include <iterator>
 #include <span>
 #include <utility>
 #include <variant>
@@ -21,8 +21,13 @@ struct Kinds {
   bool several_types = false;  // some of them may be empty
 
   explicit Kinds(const Cells& cells) {
-    const auto first =
-        std::ranges::find_if(cells, [](const auto& cell) { return is_value(cell.first.kind()); });
+    auto first = cells.begin();
+    while (first != cells.end() && !is_value(first->first.kind())) {
+      // A hash may have as many deadlines as fields.
+      first = first->first.kind() == CellKind::field_deadline
+                  ? cells.lower_bound(CellName::behind(CellKind::field_deadline))
+                  : std::next(first);
+    }
     if (first != cells.end()) {
       const CellKind last = cells.back().first.kind();
       several_types = object_type(first->first.kind()) != object_type(last);

@@ -16,17 +16,30 @@ void TrackedKeys::limit(Limits limits) {
   make_room();
 }
 
-void TrackedKeys::remember(const ObjectKey& key, Reader reader) {
+void TrackedKeys::remember(const ObjectKey& key, Reader reader,
+                           std::optional<std::int64_t> ends_ms) {
   const auto [at, is_new] = keys_.try_emplace(key);
-  std::vector<Reader>& readers = at->second;
-  const auto place = std::ranges::lower_bound(readers, reader);
-  if (place != readers.end() && *place == reader) {
-    return;
+  auto& [readers, deadline] = at->second;
+  if (ends_ms && !deadline) {
+    deadline = deadlines_.emplace(*ends_ms, &at->first);
+    bytes_ += bytes_of_deadline;
   }
-  readers.insert(place, reader);
-  ++readers_;
-  bytes_ += sizeof(Reader) + (is_new ? bytes_of(key) : 0);
+  if (const auto place = std::ranges::lower_bound(readers, reader);
+      place == readers.end() || *place != reader) {
+    readers.insert(place, reader);
+    ++readers_;
+    bytes_ += sizeof(Reader) + (is_new ? bytes_of(key) : 0);
+  }
   make_room();
+}
+
+std::int64_t TrackedKeys::report_ended(std::int64_t now_ms) {
+  constexpr int most_keys = 10'000;  // of one call
+  for (int i = 0; i < most_keys && has_deadlines() && deadlines_.begin()->first <= now_ms; ++i) {
+    report(keys_.find(*deadlines_.begin()->second));
+  }
+  return has_deadlines() ? std::max<std::int64_t>(deadlines_.begin()->first - now_ms, 1)
+                         : INT64_MAX;
 }
 
 // Keys go in the order of the table, which is nearly random.
@@ -40,10 +53,15 @@ void TrackedKeys::make_room() {
 }
 
 void TrackedKeys::report(Table::iterator at) {
-  readers_ -= at->second.size();
-  bytes_ -= bytes_of(at->first) + at->second.size() * sizeof(Reader);
+  const auto& [readers, deadline] = at->second;
+  readers_ -= readers.size();
+  bytes_ -= bytes_of(at->first) + readers.size() * sizeof(Reader);
+  if (deadline) {
+    deadlines_.erase(*deadline);
+    bytes_ -= bytes_of_deadline;
+  }
   auto node = keys_.extract(at);
-  changes_.read.push_back({std::move(node.key()), std::move(node.mapped())});
+  changes_.read.push_back({std::move(node.key()), std::move(node.mapped().readers)});
   has_changes_ = true;
 }
 
@@ -65,6 +83,7 @@ void TrackedKeys::wrote(const ObjectKey& key) {
 
 void TrackedKeys::clear() {
   keys_ = {};
+  deadlines_.clear();
   readers_ = bytes_ = 0;
   changes_ = {};
   has_changes_ = false;

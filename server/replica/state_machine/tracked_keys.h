@@ -4,6 +4,8 @@
 #include <cstddef>
 #include <cstdint>
 #include <limits>
+#include <map>
+#include <optional>
 #include <unordered_map>
 #include <utility>
 #include <vector>
@@ -14,11 +16,10 @@
 namespace starling::replica {
 
 // Remembers who has read which key, and reports a key to its readers when it changes here, whether
-// a client, another node or an expiry has changed it. The key is then forgotten: a reader that
-// reads it again is remembered again.
-// The table is bounded. A key that has to go is reported as if it had changed, so that nobody keeps
-// a copy without being told of changes.
-// Runs on: core strand.
+// a client or another node has changed it, or its deadline has come. The key is then forgotten: a
+// reader that reads it again is remembered again. The table is bounded. A key that has to go is
+// reported as if it had changed, so that nobody keeps a copy without being told of changes. Runs
+// on: core strand.
 class TrackedKeys {
  public:
   using Reader = std::uint64_t;
@@ -39,10 +40,12 @@ class TrackedKeys {
   static constexpr std::size_t most_written = 100'000;
   // The memory of one key besides its name and its readers.
   static constexpr std::size_t bytes_of_key = 128;
+  static constexpr std::size_t bytes_of_deadline = 64;
 
   void limit(Limits limits);
   [[nodiscard]] const Limits& limits() const { return limits_; }
-  void remember(const ObjectKey& key, Reader reader);
+  // `ends_ms`: when the key or one of its fields expires next.
+  void remember(const ObjectKey& key, Reader reader, std::optional<std::int64_t> ends_ms = {});
   // Reports all written keys, too, whoever has read them.
   void list_all(bool wanted) { lists_all_ = wanted; }
 
@@ -52,6 +55,10 @@ class TrackedKeys {
   }
   [[nodiscard]] bool any() const { return lists_all_ || !keys_.empty(); }
   void wrote(const ObjectKey& key);
+  [[nodiscard]] bool has_deadlines() const { return !deadlines_.empty(); }
+  // Reports the keys whose time has come, because their deletes may be minutes away. Returns the
+  // milliseconds until the next call has work.
+  [[nodiscard]] std::int64_t report_ended(std::int64_t now_ms);
   // After a flush or a state transfer.
   void wrote_everything();
 
@@ -65,13 +72,19 @@ class TrackedKeys {
   [[nodiscard]] std::size_t readers() const { return readers_; }  // summed over all keys
 
  private:
-  using Table = std::unordered_map<ObjectKey, std::vector<Reader>, ObjectKeyHash>;
+  using Deadlines = std::multimap<std::int64_t, const ObjectKey*>;  // the keys are in `keys_`
+  struct Tracked {
+    std::vector<Reader> readers;
+    std::optional<Deadlines::iterator> deadline;
+  };
+  using Table = std::unordered_map<ObjectKey, Tracked, ObjectKeyHash>;
 
   void report(Table::iterator at);
   void make_room();
 
   Limits limits_;
   Table keys_;
+  Deadlines deadlines_;
   std::size_t readers_ = 0;
   std::size_t bytes_ = 0;
   std::size_t next_to_go_ = 0;  // a bucket of `keys_`

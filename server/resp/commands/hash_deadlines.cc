@@ -114,7 +114,7 @@ bool is_met(FieldCondition condition, std::optional<std::int64_t> now, std::int6
 }
 
 void expire_fields(Call& call, ExpireUnit unit) {
-  auto object = call.object(call[1], ObjectType::hash);
+  auto object = call.named_fields(call[1]);
   const auto at = object ? field_time(call, 2, unit) : std::nullopt;
   if (!at) {
     return;
@@ -152,7 +152,7 @@ void hpexpireat(Call& call) { expire_fields(call, {.seconds = false, .from_now =
 // ---------------------------------------------------------------- HTTL
 
 void tell_field_deadlines(Call& call, ExpireUnit unit) {
-  const auto object = call.object(call[1], ObjectType::hash);
+  const auto object = call.named_fields(call[1]);
   const auto fields = object ? fields_at(call, 2, not_positive) : std::nullopt;
   if (!fields) {
     return;
@@ -181,7 +181,7 @@ void hpexpiretime(Call& call) { tell_field_deadlines(call, {.seconds = false, .f
 
 // Writes "no deadline" as a deadline, so that it wins over a concurrent HEXPIRE.
 void hpersist(Call& call) {
-  auto object = call.object(call[1], ObjectType::hash);
+  auto object = call.named_fields(call[1]);
   const auto fields = object ? fields_at(call, 2, not_positive) : std::nullopt;
   if (!fields) {
     return;
@@ -207,7 +207,7 @@ void reply_field_text(const Call& call, const Object& object, std::string_view f
 }
 
 void hgetdel(Call& call) {
-  auto object = call.object(call[1], ObjectType::hash);
+  auto object = call.named_fields(call[1]);
   const auto fields = object ? fields_at(call, 2, not_positive) : std::nullopt;
   if (!fields) {
     return;
@@ -220,6 +220,8 @@ void hgetdel(Call& call) {
     if (field.exists()) {
       field.erase();
       deleted = true;
+    } else {
+      object->erase_hidden_field(name);
     }
   }
   if (deleted) {
@@ -228,7 +230,7 @@ void hgetdel(Call& call) {
 }
 
 void hgetex(Call& call) {
-  auto object = call.object(call[1], ObjectType::hash);
+  auto object = call.named_fields(call[1]);
   if (!object) {
     return;
   }
@@ -319,7 +321,7 @@ std::optional<HsetexOptions> hsetex_options(const Call& call) {
 
 void hsetex(Call& call) {
   const auto options = hsetex_options(call);
-  auto object = options ? call.object(call[1], ObjectType::hash) : std::nullopt;
+  auto object = options ? call.named_fields(call[1]) : std::nullopt;
   if (!object || !call.elements_fit(options->first, 2)) {
     return;
   }

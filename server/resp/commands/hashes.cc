@@ -32,13 +32,13 @@ std::int64_t size_of(const Object& object) { return object.size(ObjectType::hash
 // ---------------------------------------------------------------- reading
 
 void hget(Call& call) {
-  if (const auto object = hash_at(call, call[1])) {
+  if (const auto object = call.named_fields(call[1])) {
     reply_field(call, *object, call[2]);
   }
 }
 
 void hmget(Call& call) {
-  const auto object = hash_at(call, call[1]);
+  const auto object = call.named_fields(call[1]);
   if (!object) {
     return;
   }
@@ -49,7 +49,7 @@ void hmget(Call& call) {
 }
 
 void hexists(Call& call) {
-  if (const auto object = hash_at(call, call[1])) {
+  if (const auto object = call.named_fields(call[1])) {
     call.reply.integer(CountedRegister::field(*object, call[2]).exists() ? 1 : 0);
   }
 }
@@ -61,7 +61,7 @@ void hlen(Call& call) {
 }
 
 void hstrlen(Call& call) {
-  if (const auto object = hash_at(call, call[1])) {
+  if (const auto object = call.named_fields(call[1])) {
     const auto text = CountedRegister::field(*object, call[2]).text();
     call.reply.integer(static_cast<std::int64_t>(text.value_or("").size()));
   }
@@ -129,7 +129,7 @@ std::optional<std::int64_t> set_fields(Call& call) {
     call.wrong_arity();
     return std::nullopt;
   }
-  auto object = hash_at(call, call[1]);
+  auto object = call.named_fields(call[1]);
   if (!object || !call.elements_fit(2, 2)) {
     return std::nullopt;
   }
@@ -154,7 +154,7 @@ void hmset(Call& call) {
 }
 
 void hsetnx(Call& call) {
-  auto object = hash_at(call, call[1]);
+  auto object = call.named_fields(call[1]);
   if (!object) {
     return;
   }
@@ -172,7 +172,7 @@ void hsetnx(Call& call) {
 }
 
 void hdel(Call& call) {
-  auto object = hash_at(call, call[1]);
+  auto object = call.named_fields(call[1]);
   if (!object) {
     return;
   }
@@ -182,6 +182,8 @@ void hdel(Call& call) {
     if (field.exists()) {
       field.erase();
       ++removed;
+    } else {
+      object->erase_hidden_field(call[i]);
     }
   }
   if (removed > 0) {
@@ -197,7 +199,7 @@ void hincrby(Call& call) {
   if (!delta) {
     return;
   }
-  auto object = hash_at(call, call[1]);
+  auto object = call.named_fields(call[1]);
   if (!object) {
     return;
   }
@@ -227,7 +229,7 @@ void hincrbyfloat(Call& call) {
     infinite ? call.reply.error("ERR value is NaN or Infinity") : call.not_a_float();
     return;
   }
-  auto object = hash_at(call, call[1]);
+  auto object = call.named_fields(call[1]);
   if (!object) {
     return;
   }

@@ -22,16 +22,18 @@ namespace {
 
 using replica::Object;
 
+Object key_at(const Call& call, std::size_t place) {
+  return call.object(call[place], Object::Fields::none);
+}
+
 // ---------------------------------------------------------------- existence
 
 void del(Call& call) {
   std::int64_t deleted = 0;
   for (std::size_t i = 1; i < call.size(); ++i) {
-    Object object = call.object(call[i]);
-    if (object.exists()) {
-      object.erase();
-      ++deleted;
-    }
+    Object object = key_at(call, i);
+    deleted += object.exists() ? 1 : 0;
+    object.erase();
   }
   call.reply.integer(deleted);
 }
@@ -40,7 +42,7 @@ void del(Call& call) {
 void exists(Call& call) {
   std::int64_t found = 0;
   for (std::size_t i = 1; i < call.size(); ++i) {
-    found += call.object(call[i]).exists() ? 1 : 0;
+    found += key_at(call, i).exists() ? 1 : 0;
   }
   call.reply.integer(found);
 }
@@ -50,7 +52,7 @@ std::string_view redis_type(ObjectType type) {
   return type_name(type == ObjectType::hyperloglog ? ObjectType::string : type);
 }
 
-void type(Call& call) { call.reply.simple(redis_type(call.object(call[1]).type())); }
+void type(Call& call) { call.reply.simple(redis_type(key_at(call, 1).type())); }
 
 // ---------------------------------------------------------------- deadlines
 
@@ -97,8 +99,11 @@ void expire(Call& call, ExpireUnit unit) {
   if (!deadline) {
     return;
   }
-  Object object = call.object(call[1]);
+  Object object = key_at(call, 1);
   const auto now = object.deadline();
+  if (!object.exists() && *deadline <= call.tx->now_ms() && call.size() == 3) {
+    object.erase();  // like DEL
+  }
   if (!object.exists() || (condition->none && now) || (condition->some && !now) ||
       (condition->greater && (!now || *deadline <= *now)) ||
       (condition->less && now && *deadline >= *now)) {
@@ -119,7 +124,7 @@ void expire_at_second(Call& call) { expire(call, {.seconds = true, .from_now = f
 void expire_at_ms(Call& call) { expire(call, {.seconds = false, .from_now = false}); }
 
 void tell_deadline(Call& call, ExpireUnit unit) {
-  const Object object = call.object(call[1]);
+  const Object object = key_at(call, 1);
   if (!object.exists()) {
     call.reply.integer(-2);
     return;
@@ -142,7 +147,7 @@ void pexpiretime(Call& call) { tell_deadline(call, {.seconds = false, .from_now 
 
 // Writes "no deadline" as a deadline, so that it wins over a concurrent EXPIRE.
 void persist(Call& call) {
-  Object object = call.object(call[1]);
+  Object object = key_at(call, 1);
   const bool had = object.deadline().has_value();
   if (had) {
     object.expire_at(never_expires);

@@ -71,7 +71,7 @@ void watch(Call& call) {
           if (std::ranges::any_of(session.watched, [&](const auto& w) { return w.key == key; })) {
             continue;
           }
-          const bool exists = replica::Object(transaction, key).exists();
+          const bool exists = replica::Object(transaction, key, Call::Fields::none).exists();
           session.watched.push_back({key, backend.replica().watched_keys().watch(key), exists});
         }
       },

@@ -198,7 +198,7 @@ void add_misses(const Call& call, const KeysBefore& before, std::vector<KeyEvent
 void note_one(const Call& call, const EventRule& name, const KeysBefore::Key& before,
               std::vector<KeyEvent>& events) {
   const ObjectKey& key = before.key;
-  const Object now(*call.tx, key);
+  const Object now(*call.tx, key, Object::Fields::none);
   if (before.expired) {
     events.push_back({key, "expired", 'x'});
   }
@@ -317,7 +317,8 @@ std::optional<KeyEvent> event_of(const replica::KeyspaceEvents::Changed& changed
 bool exists(Backend& backend, const ObjectKey& key) {
   bool is_there = true;
   (void)backend.replica().run(
-      [&](replica::Transaction& tx) { is_there = Object(tx, key).exists(); }, {}, backend.now());
+      [&](replica::Transaction& tx) { is_there = Object(tx, key, Object::Fields::none).exists(); },
+      {}, backend.now());
   return is_there;
 }
 
@@ -355,7 +356,7 @@ KeysBefore KeyEvents::look(const Call& call) const {
   KeysBefore before;
   before.ops = call.tx->op_count();
   for (const std::size_t place : places_of_keys(call.facts, call.args)) {
-    const Object object(*call.tx, {call.db, call[place]});
+    const Object object(*call.tx, {call.db, call[place]}, Object::Fields::none);
     if (before.places.try_emplace(object.key(), before.keys.size()).second) {
       before.keys.push_back(
           {object.key(), object.exists(), object.expired(), object.size(ObjectType::set)});

@@ -119,7 +119,8 @@ void NearCaches::remember(const Session& session, const Call& call) {
   session.tracking->has_read = true;
   replica::TrackedKeys& keys = server_.backend().replica().tracked_keys();
   for (const std::size_t place : places_of_keys(call.facts, call.args)) {
-    keys.remember({call.db, call[place]}, session.id());
+    const ObjectKey key{call.db, call[place]};
+    keys.remember(key, session.id(), call.tx->next_deadline(key));
   }
 }
 

@@ -415,7 +415,7 @@ TEST_CASE("a large collection of counters expires in parts, and holds up no othe
   for (; expiry.expired() < 2 && steps < 1000; ++steps) {
     const std::size_t before = group->record_bytes();
     const replica::Now now{static_cast<std::uint64_t>(steps + 1) * 2'000'000, group.now_ms};
-    REQUIRE(expiry.step(*group, rank, now, deadline + 1));
+    REQUIRE(expiry.step(*group, rank, {now, deadline + 1, deadline + 1}));
     largest = std::max(largest, group->record_bytes() - before);
     group.tick();
     session_gone = session_gone == 0 && !is_there("session") ? steps : session_gone;

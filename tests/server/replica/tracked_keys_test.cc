@@ -54,6 +54,22 @@ TEST_CASE("a changed key is reported once, to all who have read it") {
   CHECK((keys.keys() == 1 && keys.readers() == 1));
 }
 
+TEST_CASE("a key is reported at its deadline, unless it has changed before") {
+  TrackedKeys keys;
+  keys.remember(tracked_key("a"), 1, 100);
+  keys.remember(tracked_key("a"), 2, 100);
+  keys.remember(tracked_key("b"), 1, 150);
+  keys.remember(tracked_key("c"), 1, 400);
+  CHECK(keys.report_ended(90) == 10);
+  CHECK_FALSE(keys.has_changes());
+  keys.wrote(tracked_key("b"));
+  keys.remember(tracked_key("b"), 1);
+  CHECK(keys.report_ended(200) == 200);
+  CHECK(changes(keys) == Texts{"b: 1", "a: 1 2"});
+  keys.wrote_everything();
+  CHECK_FALSE(keys.has_deadlines());
+}
+
 TEST_CASE("a key that has to leave the table is reported as changed") {
   TrackedKeys keys;
   keys.limit({.keys = 10});
