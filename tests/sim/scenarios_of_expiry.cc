@@ -190,8 +190,9 @@ void increment_before_the_deadline(Stage& stage) {
   for (int i = 0; i < keys; ++i) {
     const std::string key = "n" + std::to_string(i);
     (void)stage.redis(n0, "SET " + key + " 0 PX 2000");
-    const auto left = stage.redis(n0, "PTTL " + key);
-    stage.run(static_cast<std::uint64_t>(std::get<std::int64_t>(left) - 30) * ms);
+    const auto told = stage.redis(n0, "PTTL " + key);
+    const auto* left = std::get_if<std::int64_t>(&told);  // null after a violation
+    stage.run(left != nullptr && *left > 30 ? static_cast<std::uint64_t>(*left - 30) * ms : 0);
     stage.expect_redis(n0, "INCRBY " + key + " 1", wire::Result(std::int64_t{1}));
   }
   stage.run(5 * second);
