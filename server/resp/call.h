@@ -47,7 +47,8 @@ struct Call {
                                                       Fields fields = Fields::all);
   // For a command that reads and writes fields of a hash only by their names.
   [[nodiscard]] std::optional<replica::Object> named_fields(std::string_view key) {
-    return object(key, ObjectType::hash, Fields::named);
+    return object(key, ObjectType::hash,
+                  facts.has(flag::write) ? Fields::named : Fields::named_reads);
   }
 
   // Errors in Redis's own words.

@@ -3,7 +3,7 @@
 import random
 import time
 
-from harness import check_equal, check_in_time, count_up, cut_off, eventually
+from harness import check, check_equal, check_in_time, count_up, cut_off, eventually
 from redis_contents import Door
 
 FAR_MS = 4102444800000  # 2100-01-01
@@ -108,3 +108,36 @@ def scenario_a_cached_copy_ends_in_time(lab):
         check_in_time(here.ok(write, read) is not None, "the value was read before its deadline")
         check_equal(listener.read()[-1], [key], "the message")
         check_equal(here.ok(read), None, "the value after the message")
+
+
+def scenario_a_new_hash_beside_ended_fields(lab):
+    """it is a new key, which an older deadline from another node does not end"""
+    a, b = lab.cluster("a", "b")
+    here, there = Door(a.doors["resp"]), Door(b.doors["resp"])
+    await_field_deadlines(here)
+    here.ok("HSETEX k PX 2000 FIELDS 1 old 1")
+    a.wait_converged()
+    with cut_off(b):
+        check_in_time(there.ok("PEXPIRE k 500") == 1, "the hash got its deadline before its field had ended")
+        time.sleep(3)
+        here.ok("HSET k new 1")
+    a.wait_converged()
+    check_equal((there.ok("HGETALL k"), there.ok("TTL k")), ([b"new", b"1"], -1), "the hash")
+
+
+def scenario_events_of_hidden_keys(lab):
+    """each end of a key is reported once, whether a command or expiry deletes its data"""
+    a, _ = lab.cluster("a", "b", flags=("--notify-keyspace-events", "Kgx"))
+    here, listener = Door(a.doors["resp"]), Door(a.doors["resp"])
+    await_field_deadlines(here)
+    listener.ok("PSUBSCRIBE __keyspace@0__:k*")
+    here.ok("SET k1 v PX 1", "SET from v", "HSETEX k2 PX 1 FIELDS 1 f 1", "HSETEX k3 PX 1 FIELDS 1 f 1", "HSET k3 last 1")
+    here.ok("HSETEX k4 PX 1 FIELDS 1 f 1", "HSETEX k4 PX 300 FIELDS 1 g 1", "HSETEX k5 PX 1 FIELDS 1 f 1")
+    time.sleep(0.05)
+    here.ok("RENAME from k1", "DEL k2", "HDEL k3 last", "HDEL k5 f")
+    eventually(lambda: here.ok("DBSIZE") == 1, "expiry has deleted the rest")
+    here.ok("PUBLISH __keyspace@0__:k end")
+    heard = sorted((message[2][-2:], message[3]) for message in iter(listener.read, [b"pmessage", b"__keyspace@0__:k*", b"__keyspace@0__:k", b"end"]))
+    ends = [event for event in heard if event[1] in (b"del", b"expired")]
+    check_equal(ends, [(b"k1", b"expired"), *((key, b"del") for key in (b"k2", b"k3", b"k4", b"k5"))], "events")
+    check("header" not in a.kvctl("explain", "k5").stdout, "the header of a hash has outlived its last field")

@@ -53,6 +53,18 @@ TEST_CASE("WATCH stops EXEC after a write of somebody else, or an expiry") {
   CHECK(redis.ask("EXEC") == "nil");
 }
 
+TEST_CASE("WATCH lets EXEC through after the delete of a key that had expired before") {
+  TestServer redis;
+  redis.ask("SET k 1 PX 1000");
+  redis.backend.idle_ms(1000);
+  redis.ask("WATCH k");
+  by_another(redis, "DEL k");
+  redis.backend.pass_ms(100);
+  redis.ask("MULTI");
+  redis.ask("SET k mine");
+  CHECK(redis.ask("EXEC") == "[OK]");
+}
+
 TEST_CASE("WATCH lets EXEC through after UNWATCH, and after writes to other keys") {
   TestServer redis;
   redis.ask("WATCH k");

@@ -92,15 +92,15 @@ Needs needs_of(CommandCode code) {
 Object::Fields fields_of(CommandCode code) {
   switch (code) {
     case CommandCode::hash_get:
+      return Object::Fields::named_reads;
     case CommandCode::hash_set:
     case CommandCode::hash_del:
     case CommandCode::hash_incr:
-      return Object::Fields::named;
     case CommandCode::exists:
     case CommandCode::type:
     case CommandCode::del:
     case CommandCode::expire:
-      return Object::Fields::none;
+      return Object::Fields::named;
     default:
       return Object::Fields::all;
   }
@@ -335,16 +335,9 @@ class Execution {
   Result hash_del() {
     std::int64_t removed = 0;
     for (const std::string& name : command_.args) {
-      if (CountedRegister field = CountedRegister::field(object_, name); field.exists()) {
-        field.erase();
-        ++removed;
-      } else {
-        object_.erase_hidden_field(name);
-      }
+      removed += object_.erase_field(name) ? 1 : 0;
     }
-    if (removed > 0) {
-      object_.settle(ObjectType::hash);
-    }
+    object_.settle_fields();
     return removed;
   }
 

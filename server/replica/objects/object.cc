@@ -26,7 +26,7 @@ Object::Object(Transaction& transaction, ObjectKey key, Fields fields)
 Object::Object(Transaction& transaction, ObjectKey key, NewText text)
     : tx_(transaction), key_(std::move(key)) {
   if (!tx_.memtable().prefers_blind_write(key_, text.size) || tx_.has_changed(key_)) {
-    look(Fields::none);
+    look(Fields::named);
   }
 }
 
@@ -143,6 +143,9 @@ void Object::kill_expired() {
 }
 
 void Object::create(ObjectType type) {
+  if (type != ObjectType::hash && !exists() && tx_.has_hidden(key_)) {
+    erase();  // a hash whose fields have all ended
+  }
   kill_expired();
   if (!holds(type)) {
     if (type == ObjectType::hash && has_field_deadlines()) {

@@ -26,8 +26,10 @@ class Object {
   // time, and many may wait for expiry.
   enum class Fields : std::uint8_t {
     all,
-    none,   // the command asks only about the key
-    named,  // only through CountedRegister; `exists` may be true although all fields have ended
+    named,  // only through CountedRegister, or none
+    // The same, and the command writes nothing. `exists` is then true even if all fields have
+    // ended.
+    named_reads,
   };
   Object(Transaction& transaction, ObjectKey key, Fields fields = Fields::all);
   // For a command that gives the key a new text, and whose answer does not depend on the old value.
@@ -102,8 +104,10 @@ class Object {
       tx_.hide([&] { remove_if_ended(field, tx_.now_ms()); });
     }
   }
-  // HDEL of a field that does not exist: removes it if it is only hidden, like `erase`.
-  void erase_hidden_field(std::string_view field);
+  // HDEL: returns true if the field existed. Like `erase`, it also removes a field that is hidden.
+  // Call `settle_fields` after the last one.
+  bool erase_field(std::string_view field);
+  void settle_fields();
 
  private:
   void look(Fields fields);
@@ -133,6 +137,7 @@ class Object {
   std::int64_t list_removed_ = 0;                 // through this Object
   std::optional<std::int64_t> first_field_ends_;  // as MemTable::Look
   bool hides_by_name_ = false;                    // fields have ended, and are not hidden yet
+  bool has_erased_fields_ = false;
   bool has_increments_ = false;
   bool has_deadline_cell_ = false;
   bool expired_ = false;   // an object is stored, but its deadline has passed

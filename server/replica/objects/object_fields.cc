@@ -66,11 +66,10 @@ void Object::clear_field_deadline(std::string_view field) const {
 
 // ---------------------------------------------------------------- fields that have ended
 
-// A hash without fields is no key. A command on named fields does not notice that, unless a new
-// field would inherit the deadline of the key.
+// A hash without fields is no key. A new field then makes a new key, without the old deadline.
 bool Object::may_hide_by_name(Fields fields) const {
   return fields != Fields::all && holds_only(ObjectType::hash) &&
-         ((fields == Fields::named && !has_deadline_cell_) || surely_has_live_field());
+         (fields == Fields::named_reads || surely_has_live_field());
 }
 
 bool Object::surely_has_live_field() const {
@@ -120,8 +119,17 @@ void Object::remove_if_ended(std::string_view field, std::int64_t through_ms) co
   }
 }
 
-void Object::erase_hidden_field(std::string_view field) {
-  if (tx_.write_hidden_field(key_, field) && holds(ObjectType::hash)) {
+bool Object::erase_field(std::string_view field) {
+  CountedRegister value = CountedRegister::field(*this, field);
+  if (value.exists()) {
+    value.erase();
+  }
+  has_erased_fields_ = value.exists() || tx_.write_hidden_field(key_, field) || has_erased_fields_;
+  return value.exists();
+}
+
+void Object::settle_fields() {
+  if (has_erased_fields_) {
     settle(ObjectType::hash);
   }
 }

@@ -248,7 +248,7 @@ void Transaction::part() {
 
 // The overlay ends with its part, and the command must not see the hidden fields again.
 void Transaction::write_part() {
-  write_all_hidden();
+  write_all_hidden(std::nullopt, false);
   long_run_->write_part(*this);
 }
 
@@ -292,8 +292,8 @@ void Transaction::emit_later_put(CellKey&& key, What&& change, Seen seen) {
   pending_.add_last(ops_, seen);
 }
 
-void Transaction::emit_hidden(const ObjectKey& object, const CellName& name, Change&& change) {
-  emit({object, name}, std::move(change));
+void Transaction::emit_change(CellKey&& key, Change&& change) {
+  emit(std::move(key), std::move(change));
 }
 
 void Transaction::settle() {
@@ -421,7 +421,11 @@ void Transaction::assign(CellKey key, std::string bytes, Seen seen) {
 
 void Transaction::remove(CellKey key, Seen seen) {
   prepare_write(key);
-  is_hiding_ ? put_hidden(key, Remove{}, seen) : emit_later_put(std::move(key), Remove{}, seen);
+  if (is_hiding_) {
+    put_hidden(key, Remove{}, seen);
+  } else {
+    emit_later_put(std::move(key), Remove{}, seen);
+  }
 }
 
 void Transaction::increment(CellKey key, const Total& delta) {
@@ -442,9 +446,14 @@ void Transaction::emit_increment(CellKey&& key, const Total& delta, const TotalP
 
 void Transaction::reset(CellKey key) {
   prepare_write(key);
-  if (Reset seen{totals(key).observed()}; !seen.observed.empty()) {
-    is_hiding_ ? put_hidden(key, std::move(seen), {})
-               : emit_later_put(std::move(key), std::move(seen), {});
+  Reset seen{totals(key).observed()};
+  if (seen.observed.empty()) {
+    return;
+  }
+  if (is_hiding_) {
+    put_hidden(key, std::move(seen), {});
+  } else {
+    emit_later_put(std::move(key), std::move(seen), {});
   }
 }
 
@@ -488,7 +497,7 @@ void Transaction::kill(const ObjectKey& object, bool expired, const CellName& fr
 
 void Transaction::kill_all(ScopeLevel level, std::uint8_t db) {
   settle();
-  write_all_hidden();
+  write_all_hidden(level == ScopeLevel::group ? std::nullopt : std::optional(db), true);
   emit({{db, {}}, {}}, Kill{level});
   overlay_.kill_all(level, db);
 }

@@ -290,11 +290,13 @@ class Transaction {
   }
   void put_hidden(const CellKey& key, Change change, Seen seen);
   void write_hidden_before(const CellKey& key);
-  bool write_hidden_cell(const ObjectKey& object, const CellName& name);
-  // `only_resets`: a kill follows, which covers the removes.
-  void write_hidden(const ObjectKey& object, bool only_resets = false);
-  void write_all_hidden();
-  void emit_hidden(const ObjectKey& object, const CellName& name, Change&& change);
+  // `only_resets`: a kill follows, which covers the removes. Returns false if there was no change.
+  bool write_hidden(const ObjectKey& object, const CellName& first, const CellName& last,
+                    bool only_resets = false);
+  void write_hidden(const ObjectKey& object, bool only_resets);
+  // Of one database, or of all.
+  void write_all_hidden(std::optional<std::uint8_t> db, bool only_resets);
+  void emit_change(CellKey&& key, Change&& change);
   // The long command, if it may pause now; null otherwise. It may not pause during a walk, or while
   // there are ops to write or hidden fields.
   [[nodiscard]] Yielder* turns() { return empty() && walks_ == 0 ? long_run_ : nullptr; }

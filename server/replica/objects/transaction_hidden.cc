@@ -1,6 +1,8 @@
 // Fields of hashes that have ended, and that expiry has not deleted yet (R4.4). Example: `a` and
 // `b` have ended. `HGETALL h` hides both and writes nothing. `HINCRBY h a 1` in the same
 // transaction first writes the removes of `a` and its deadline, and leaves `b` to expiry.
+#include <algorithm>
+#include <array>
 #include <utility>
 #include <variant>
 
@@ -9,9 +11,11 @@
 namespace starling::replica {
 namespace {
 
+constexpr std::array kinds_of_field{CellKind::field_deadline, CellKind::hash_field,
+                                    CellKind::hash_totals};
+
 bool is_of_field(CellKind kind) {
-  return kind == CellKind::hash_field || kind == CellKind::hash_totals ||
-         kind == CellKind::field_deadline;
+  return std::ranges::find(kinds_of_field, kind) != kinds_of_field.end();
 }
 
 }  // namespace
@@ -32,56 +36,52 @@ void Transaction::put_hidden(const CellKey& key, Change change, Seen seen) {
 
 // The header and the deadline of the key are hidden if the hash has no field left.
 void Transaction::write_hidden_before(const CellKey& key) {
-  if (!has_hidden(key.object)) {
-    return;
-  }
-  const CellName header(CellKind::header, std::string(1, static_cast<char>(ObjectType::hash)));
   if (is_of_field(key.cell.kind())) {
     (void)write_hidden_field(key.object, key.cell.subkey());
-  } else if (key.cell.kind() != CellKind::deadline && key.cell != header) {
-    write_hidden(key.object);  // another type takes the place of the hash
   }
-  (void)write_hidden_cell(key.object, header);
-  (void)write_hidden_cell(key.object, {CellKind::deadline, {}});
+  (void)write_hidden(key.object, CellName::first_at(CellKind::header), {CellKind::deadline, {}});
 }
 
 bool Transaction::write_hidden_field(const ObjectKey& object, std::string_view field) {
   bool has_written = false;
-  for (const CellKind kind :
-       {CellKind::field_deadline, CellKind::hash_field, CellKind::hash_totals}) {
-    has_written = write_hidden_cell(object, {kind, field}) || has_written;
+  for (const CellKind kind : kinds_of_field) {
+    const CellName name(kind, field);
+    has_written = write_hidden(object, name, name) || has_written;
   }
   return has_written;
 }
 
-bool Transaction::write_hidden_cell(const ObjectKey& object, const CellName& name) {
-  const auto changes = hidden_.find(object);
-  if (changes == hidden_.end()) {
+bool Transaction::write_hidden(const ObjectKey& object, const CellName& first, const CellName& last,
+                               bool only_resets) {
+  const auto found = hidden_.find(object);
+  if (found == hidden_.end()) {
     return false;
   }
-  auto change = changes->second.extract(name);
-  if (changes->second.empty()) {
-    hidden_.erase(changes);
+  auto& changes = found->second;
+  const std::size_t before = changes.size();
+  for (auto next = changes.lower_bound(first); next != changes.end() && next->first <= last;
+       next = changes.erase(next)) {
+    if (!only_resets || std::holds_alternative<Reset>(next->second)) {
+      emit_change({object, next->first}, std::move(next->second));
+    }
   }
-  if (change) {
-    emit_hidden(object, name, std::move(change.mapped()));
+  const bool has_written = changes.size() < before;
+  if (changes.empty()) {
+    hidden_.erase(found);
   }
-  return !change.empty();
+  return has_written;
 }
 
 void Transaction::write_hidden(const ObjectKey& object, bool only_resets) {
-  if (auto changes = hidden_.extract(object)) {
-    for (auto& [name, change] : changes.mapped()) {
-      if (!only_resets || std::holds_alternative<Reset>(change)) {
-        emit_hidden(changes.key(), name, std::move(change));
-      }
-    }
-  }
+  (void)write_hidden(object, CellName::first_at(CellKind{0}), CellName::first_at(CellKind{0xFF}),
+                     only_resets);
 }
 
-void Transaction::write_all_hidden() {
-  while (!hidden_.empty()) {
-    write_hidden(hidden_.begin()->first);
+void Transaction::write_all_hidden(std::optional<std::uint8_t> db, bool only_resets) {
+  for (auto next = hidden_.begin(); next != hidden_.end();) {
+    if (const ObjectKey object = (next++)->first; !db || object.db == *db) {
+      write_hidden(object, only_resets);
+    }
   }
 }
 

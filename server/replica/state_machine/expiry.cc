@@ -221,7 +221,7 @@ StoreResult<void> Expiry::expire_part(Group& group, const Time& time) {
   bool erased = false;
   const auto ran = group.run(
       [&](Transaction& transaction) {
-        if (!Object(transaction, key, Object::Fields::named).expired()) {
+        if (!Object(transaction, key, Object::Fields::named_reads).expired()) {
           return;  // a client has written the key again
         }
         std::vector<CellName> counters;

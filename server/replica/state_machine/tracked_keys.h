@@ -15,11 +15,12 @@
 
 namespace starling::replica {
 
-// Remembers who has read which key, and reports a key to its readers when it changes here, whether
-// a client or another node has changed it, or its deadline has come. The key is then forgotten: a
-// reader that reads it again is remembered again. The table is bounded. A key that has to go is
-// reported as if it had changed, so that nobody keeps a copy without being told of changes. Runs
-// on: core strand.
+// Remembers who has read which key, and reports a key to its readers when it changes here: by a
+// client, by another node, or at its deadline. The key is then forgotten: a reader that reads it
+// again is remembered again.
+// The table is bounded. A key that has to go is reported as if it had changed, so that nobody keeps
+// a copy without being told of changes.
+// Runs on: core strand.
 class TrackedKeys {
  public:
   using Reader = std::uint64_t;

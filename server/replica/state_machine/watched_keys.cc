@@ -17,9 +17,10 @@ void WatchedKeys::unwatch(const ObjectKey& key) {
   }
 }
 
-bool WatchedKeys::changed(const ObjectKey& key, Stamp since) const {
+bool WatchedKeys::changed(const ObjectKey& key, Stamp since, bool existed) const {
   const auto found = keys_.find(key);
-  return found == keys_.end() || found->second.stamp != since;
+  return found == keys_.end() || (existed ? found->second.stamp.writes != since.writes
+                                          : found->second.stamp.additions != since.additions);
 }
 
 void WatchedKeys::wrote(const Op& op) {
@@ -28,7 +29,10 @@ void WatchedKeys::wrote(const Op& op) {
     return;
   }
   if (const auto found = keys_.find(op.key.object); found != keys_.end()) {
-    ++found->second.stamp;
+    ++found->second.stamp.writes;
+    if (std::holds_alternative<Assign>(op.change) || std::holds_alternative<Increment>(op.change)) {
+      ++found->second.stamp.additions;
+    }
   }
 }
 
@@ -37,7 +41,7 @@ void WatchedKeys::emptied(const Op& op, const std::function<bool(const ObjectKey
   internal_writes_ += all || op.key.object.db == internal_db ? 1 : 0;
   for (auto& [key, watched] : keys_) {
     if ((all || key.db == op.key.object.db) && existed(key)) {
-      ++watched.stamp;
+      ++watched.stamp.writes;
     }
   }
 }
@@ -45,7 +49,8 @@ void WatchedKeys::emptied(const Op& op, const std::function<bool(const ObjectKey
 void WatchedKeys::wrote_everything() {
   ++internal_writes_;
   for (auto& [key, watched] : keys_) {
-    ++watched.stamp;
+    ++watched.stamp.writes;
+    ++watched.stamp.additions;
   }
 }
 

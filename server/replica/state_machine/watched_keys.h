@@ -17,13 +17,17 @@ namespace starling::replica {
 // Runs on: core strand.
 class WatchedKeys {
  public:
-  using Stamp = std::uint64_t;
+  struct Stamp {
+    std::uint64_t writes = 0;
+    std::uint64_t additions = 0;  // the writes that remove nothing
+  };
 
   // Each `watch` needs one `unwatch`.
   [[nodiscard]] Stamp watch(const ObjectKey& key);
   void unwatch(const ObjectKey& key);
   // True if the key was written after `watch` returned `since`. Requires that the key is watched.
-  [[nodiscard]] bool changed(const ObjectKey& key, Stamp since) const;
+  // If it has not `existed` then, the delete of its expired data does not count.
+  [[nodiscard]] bool changed(const ObjectKey& key, Stamp since, bool existed) const;
 
   [[nodiscard]] bool is_watched(const ObjectKey& key) const {
     return !keys_.empty() && keys_.contains(key);
@@ -41,7 +45,7 @@ class WatchedKeys {
  private:
   struct Watched {
     std::size_t watchers = 0;
-    Stamp stamp = 0;
+    Stamp stamp;
   };
   std::unordered_map<ObjectKey, Watched, ObjectKeyHash> keys_;
   std::uint64_t internal_writes_ = 0;

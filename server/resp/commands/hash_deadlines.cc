@@ -213,20 +213,11 @@ void hgetdel(Call& call) {
     return;
   }
   call.reply.array(fields->size());
-  bool deleted = false;
   for (const std::string_view name : *fields) {
     reply_field_text(call, *object, name);
-    CountedRegister field = CountedRegister::field(*object, name);
-    if (field.exists()) {
-      field.erase();
-      deleted = true;
-    } else {
-      object->erase_hidden_field(name);
-    }
+    (void)object->erase_field(name);
   }
-  if (deleted) {
-    object->settle(ObjectType::hash);
-  }
+  object->settle_fields();
 }
 
 void hgetex(Call& call) {

@@ -178,17 +178,9 @@ void hdel(Call& call) {
   }
   std::int64_t removed = 0;
   for (std::size_t i = 2; i < call.size(); ++i) {
-    CountedRegister field = CountedRegister::field(*object, call[i]);
-    if (field.exists()) {
-      field.erase();
-      ++removed;
-    } else {
-      object->erase_hidden_field(call[i]);
-    }
+    removed += object->erase_field(call[i]) ? 1 : 0;
   }
-  if (removed > 0) {
-    object->settle(ObjectType::hash);
-  }
+  object->settle_fields();
   call.reply.integer(removed);
 }
 

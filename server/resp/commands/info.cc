@@ -438,7 +438,7 @@ KeyFigures key_figures(replica::Transaction& transaction, std::uint8_t db, const
       if (!looked_at.insert(key).second) {
         continue;
       }
-      if (const auto deadline = replica::Object(transaction, key, Call::Fields::none).deadline()) {
+      if (const auto deadline = replica::Object(transaction, key, Call::Fields::named).deadline()) {
         ++figures.expires;
         ttl_ms += static_cast<double>(*deadline - transaction.now_ms());
       }

@@ -23,7 +23,7 @@ namespace {
 using replica::Object;
 
 Object key_at(const Call& call, std::size_t place) {
-  return call.object(call[place], Object::Fields::none);
+  return call.object(call[place], Object::Fields::named);
 }
 
 // ---------------------------------------------------------------- existence

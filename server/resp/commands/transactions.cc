@@ -37,7 +37,7 @@ void exec(Call& call) {
   }
   const replica::WatchedKeys& watched_keys = call.server.backend().replica().watched_keys();
   const bool changed = std::ranges::any_of(session.watched, [&](const Session::Watched& watched) {
-    return watched_keys.changed(watched.key, watched.stamp);
+    return watched_keys.changed(watched.key, watched.stamp, watched.existed);
   });
   if (session.multi->aborted) {
     call.reply.error("EXECABORT Transaction discarded because of previous errors.");
@@ -71,7 +71,7 @@ void watch(Call& call) {
           if (std::ranges::any_of(session.watched, [&](const auto& w) { return w.key == key; })) {
             continue;
           }
-          const bool exists = replica::Object(transaction, key, Call::Fields::none).exists();
+          const bool exists = replica::Object(transaction, key, Call::Fields::named).exists();
           session.watched.push_back({key, backend.replica().watched_keys().watch(key), exists});
         }
       },

@@ -198,7 +198,7 @@ void add_misses(const Call& call, const KeysBefore& before, std::vector<KeyEvent
 void note_one(const Call& call, const EventRule& name, const KeysBefore::Key& before,
               std::vector<KeyEvent>& events) {
   const ObjectKey& key = before.key;
-  const Object now(*call.tx, key, Object::Fields::none);
+  const Object now(*call.tx, key, Object::Fields::named);
   if (before.expired) {
     events.push_back({key, "expired", 'x'});
   }
@@ -214,7 +214,9 @@ void note_one(const Call& call, const EventRule& name, const KeysBefore::Key& be
       !command.starts_with("mset")) {
     events.push_back({key, "expire", 'g'});
   }
-  if (!now.exists() && before.existed && name.gone != Gone::is_meant) {
+  // A hash goes with its last stored field, so expiry reports it if ended fields are left.
+  const bool is_gone = !now.exists() && !call.tx->has_hidden(key);
+  if (is_gone && (before.existed ? name.gone != Gone::is_meant : before.has_ended_fields)) {
     events.push_back({key, "del", 'g'});
   }
 }
@@ -244,7 +246,8 @@ bool trims(const Call& call, const KeysBefore& before) {
   const auto ops = call.tx->ops();
   return call.facts.name == "xadd" &&
          std::ranges::any_of(ops.subspan(std::min(before.ops, ops.size())), [](const Op& op) {
-           return std::holds_alternative<Remove>(op.change);
+           return std::holds_alternative<Remove>(op.change) &&
+                  op.key.cell.kind() == CellKind::stream_entry;
          });
 }
 
@@ -268,6 +271,9 @@ void note_two(const Call& call, const EventRule& name, const KeysBefore& before,
       note_one(call, second, before.of(to), events);
     }
   } else if (to != from.key) {
+    if (before.of(to).expired) {
+      events.push_back({to, "expired", 'x'});
+    }
     events.push_back({to, "new", 'n'});
     if (name.event != name.of_second) {  // COPY does not change the source
       events.push_back({from.key, name.event, name.kind});
@@ -314,10 +320,13 @@ std::optional<KeyEvent> event_of(const replica::KeyspaceEvents::Changed& changed
   }
 }
 
+// True also for a hash whose fields have ended and are not deleted yet.
 bool exists(Backend& backend, const ObjectKey& key) {
   bool is_there = true;
   (void)backend.replica().run(
-      [&](replica::Transaction& tx) { is_there = Object(tx, key, Object::Fields::none).exists(); },
+      [&](replica::Transaction& tx) {
+        is_there = Object(tx, key, Object::Fields::named_reads).exists();
+      },
       {}, backend.now());
   return is_there;
 }
@@ -356,10 +365,10 @@ KeysBefore KeyEvents::look(const Call& call) const {
   KeysBefore before;
   before.ops = call.tx->op_count();
   for (const std::size_t place : places_of_keys(call.facts, call.args)) {
-    const Object object(*call.tx, {call.db, call[place]}, Object::Fields::none);
+    const Object object(*call.tx, {call.db, call[place]}, Object::Fields::named);
     if (before.places.try_emplace(object.key(), before.keys.size()).second) {
-      before.keys.push_back(
-          {object.key(), object.exists(), object.expired(), object.size(ObjectType::set)});
+      before.keys.push_back({object.key(), object.exists(), object.expired(),
+                             object.size(ObjectType::set), call.tx->has_hidden(object.key())});
     }
   }
   return before;

@@ -29,6 +29,7 @@ struct KeysBefore {
     bool existed = false;
     bool expired = false;
     std::int64_t elements = 0;  // of a set: adding an element that it has is no event
+    bool has_ended_fields = false;
   };
   std::vector<Key> keys;
   std::unordered_map<ObjectKey, std::size_t, replica::ObjectKeyHash> places;  // indexes into `keys`

@@ -191,7 +191,7 @@ class Session {
   std::optional<Multi> multi;
   struct Watched {
     ObjectKey key;
-    replica::WatchedKeys::Stamp stamp = 0;
+    replica::WatchedKeys::Stamp stamp;
     bool existed = false;
   };
   std::vector<Watched> watched;

@@ -140,7 +140,7 @@ void Session::fetch(std::string row, const CommandFacts& facts, Args args) {
 void Session::run_queued(replica::Transaction& transaction, std::span<const Queued> commands,
                          ReplyWriter& reply) {
   for (const Watched& key : watched) {
-    if (key.existed && !replica::Object(transaction, key.key, Call::Fields::none).exists()) {
+    if (key.existed && !replica::Object(transaction, key.key, Call::Fields::named).exists()) {
       reply.nil_array();  // it has expired
       return;
     }
