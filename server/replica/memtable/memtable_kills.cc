@@ -1,4 +1,5 @@
 // Kills of a whole object, of a database, or of everything (R3.6).
+#include <algorithm>
 #include <string>
 #include <utility>
 #include <vector>
@@ -104,10 +105,15 @@ void MemTable::kill_key(const ObjectKey& object, const VersionVector& context, b
   tombstones_.add({ScopeLevel::key, object, context});
 }
 
+// A partial cell has to remember the kill. A whole one changes only if the kill has seen a value.
 void MemTable::kill_in_memory(ObjectEntry& entry, const VersionVector& context) {
+  const auto is_seen = [&](const TableCell& cell) {
+    return std::ranges::any_of(std::get<DottedCell>(cell.value()).siblings(),
+                               [&](const Sibling& sibling) { return context.covers(sibling.dot); });
+  };
   std::vector<CellName> names;
   for (const auto& [name, cell] : entry.cells) {
-    if (!is_totals(name.kind()) && !(cell.is_whole() && is_empty(cell.value()))) {
+    if (!is_totals(name.kind()) && (!cell.is_whole() || is_seen(cell))) {
       names.push_back(name);
     }
   }
