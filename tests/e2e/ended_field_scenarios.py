@@ -137,7 +137,8 @@ def scenario_events_of_hidden_keys(lab):
     here.ok("RENAME from k1", "DEL k2", "HDEL k3 last", "HDEL k5 f")
     eventually(lambda: here.ok("DBSIZE") == 1, "expiry has deleted the rest")
     here.ok("PUBLISH __keyspace@0__:k end")
-    heard = sorted((message[2][-2:], message[3]) for message in iter(listener.read, [b"pmessage", b"__keyspace@0__:k*", b"__keyspace@0__:k", b"end"]))
+    end = [b"pmessage", b"__keyspace@0__:k*", b"__keyspace@0__:k", b"end"]
+    heard = sorted((message[2][-2:], message[3]) for message in iter(listener.read, end))
     ends = [event for event in heard if event[1] in (b"del", b"expired")]
     check_equal(ends, [(b"k1", b"expired"), *((key, b"del") for key in (b"k2", b"k3", b"k4", b"k5"))], "events")
     check("header" not in a.kvctl("explain", "k5").stdout, "the header of a hash has outlived its last field")
