@@ -16,6 +16,7 @@ import time
 
 import native
 from harness import BIN, PATIENCE, ROOT, check, check_contains, check_equal, check_in_time, cut_off, eventually, run_kvctl
+from relay import arrivals, relay
 from resp_client import OK, Connection, is_error
 
 
@@ -454,27 +455,15 @@ def next_message(kvctl):
     return kvctl.stderr.readline()
 
 
-def relay_of_the_first_mib(node):
-    """An address for one client, of which the node gets only the first MiB. The connection ends with the node."""
-    listener = socket.create_server(("127.0.0.1", 0))
-    listener.settimeout(PATIENCE)
-
-    def relay():
-        with contextlib.suppress(OSError):
-            with listener:
-                client, _ = listener.accept()
-            with client, node.connect() as door:
-                passed = 0
-                while True:
-                    source = select.select([door, client] if passed < 1 << 20 else [door], [], [])[0][0]
-                    data = source.recv(1 << 16)
-                    if not data:
-                        return
-                    (door if source is client else client).sendall(data)
-                    passed += len(data) if source is client else 0
-
-    threading.Thread(target=relay, daemon=True).start()
-    return f"127.0.0.1:{listener.getsockname()[1]}"
+def first_mib(client, node):
+    """For a relay: the node gets only the first MiB. The connection ends with the node."""
+    passed = 0
+    for sender, data in arrivals(node, client):
+        if sender is node:
+            client.sendall(data)
+        elif passed < 1 << 20:
+            node.sendall(data)
+            passed += len(data)
 
 
 def scenario_node_goes_away(lab):
@@ -491,7 +480,10 @@ def scenario_node_goes_away(lab):
         a.kill()
         check_contains(next_message(kvctl), "the node went away during the backup", "a backup of a killed node")
     empty = lab.node("empty")
-    with running_kvctl([relay_of_the_first_mib(empty), b.doors["client"]], "restore", file) as kvctl:  # so that it cannot end first
+    with (
+        relay(empty.doors["client"], first_mib) as address,  # so that the restore cannot end first
+        running_kvctl([address, b.doors["client"]], "restore", file) as kvctl,
+    ):
         connection = redis(empty)
         eventually(lambda: ask_all(connection, ["DBSIZE"])[0] > 0, "the restore has begun")
         empty.kill()

@@ -1,16 +1,14 @@
 """import --follow ends at a bad moment, or another import comes between two runs. Each change must count once."""
 
-import contextlib
-import select
 import shutil
 import signal
-import socket
 import threading
 import time
 
 from follow_scenarios import Follower, client, source
 from harness import check_contains, check_equal, count_up, eventually, need_redis_py
 from redis_contents import Door
+from relay import arrivals, relay
 
 EXEC = b"*1\r\n$4\r\nEXEC\r\n"
 
@@ -19,36 +17,26 @@ def follow(node, address):
     node.ok("import", "--from-redis", address, "--follow", "--until-caught-up")
 
 
-@contextlib.contextmanager
-def relay_that_cuts_a_transaction(address, has_goal):
-    """An address of the Redis. A resumed stream waits there for its first EXEC, and then arrives without it."""
-    host, port = address.rsplit(":", 1)
+def cut_a_transaction(has_goal):
+    """For a relay: a resumed stream waits for its first EXEC, and then arrives without it."""
 
-    def pass_on(near):
-        with contextlib.suppress(OSError), near, socket.create_connection((host, int(port))) as far:
-            asked, held = b"", None
-            while data := (sender := select.select([near, far], [], [])[0][0]).recv(1 << 16):
-                if sender is near:
-                    asked += data
-                    far.sendall(data)
-                elif held is None and b"+CONTINUE" in data and not has_goal.is_set():
-                    line, end, held = data.partition(b"\r\n")
-                    near.sendall(line + end)
-                elif held is None:
-                    near.sendall(data)
-                    if b"SCAN" in asked and b"master_repl_offset" in data:
-                        has_goal.set()
-                elif EXEC not in held and EXEC in (held := held + data):
-                    near.sendall(held.partition(EXEC)[0])
+    def pass_on(follower, redis):
+        asked, held = b"", None
+        for sender, data in arrivals(follower, redis):
+            if sender is follower:
+                asked += data
+                redis.sendall(data)
+            elif held is None and b"+CONTINUE" in data and not has_goal.is_set():
+                line, end, held = data.partition(b"\r\n")
+                follower.sendall(line + end)
+            elif held is None:
+                follower.sendall(data)
+                if b"SCAN" in asked and b"master_repl_offset" in data:
+                    has_goal.set()
+            elif EXEC not in held and EXEC in (held := held + data):
+                follower.sendall(held.partition(EXEC)[0])
 
-    def serve():
-        with contextlib.suppress(OSError):
-            while True:
-                threading.Thread(target=pass_on, args=(listener.accept()[0],), daemon=True).start()
-
-    with socket.create_server(("127.0.0.1", 0)) as listener:
-        threading.Thread(target=serve, daemon=True).start()
-        yield f"127.0.0.1:{listener.getsockname()[1]}"
+    return pass_on
 
 
 def scenario_a_run_that_ends_within_a_transaction(lab):
@@ -56,7 +44,7 @@ def scenario_a_run_that_ends_within_a_transaction(lab):
     need_redis_py()
     a = lab.node("a")
     has_goal = threading.Event()
-    with source() as redis, relay_that_cuts_a_transaction(redis.address, has_goal) as address:
+    with source() as redis, relay(redis.address, cut_a_transaction(has_goal)) as address:
         there = client(redis.address)
         there.set("n", 0)
         follow(a, address)

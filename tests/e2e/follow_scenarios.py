@@ -3,14 +3,13 @@
 import contextlib
 import random
 import re
-import select
 import signal
-import socket
 import subprocess
 import threading
 import time
 
 from harness import BIN, TooLate, check, check_contains, check_equal, eventually, free_address, need_redis_py
+from relay import arrivals, relay
 
 RATE = 5000  # writes a second
 
@@ -700,35 +699,21 @@ def scenario_transactions_that_the_node_does_not_take_whole(lab):
         check_equal((here.dbsize(), here.get("key:7")), (1050, b"300"), "keys here")
 
 
-@contextlib.contextmanager
-def relay_that_pings_behind_the_copy(address):
-    """An address of the Redis at which a PING comes in one packet with the mark that ends a diskless copy."""
-    host, port = address.rsplit(":", 1)
-
-    def pass_on(near):
-        with contextlib.suppress(OSError), near, socket.create_connection((host, int(port))) as far:
-            seen = b""
-            while data := (sender := select.select([near, far], [], [])[0][0]).recv(1 << 16):
-                if sender is far:
-                    seen += data
-                    data += b"*1\r\n$4\r\nPING\r\n" if re.search(rb"\$EOF:(\w{40}).*\1\Z", seen, re.DOTALL) else b""
-                (near if sender is far else far).sendall(data)
-
-    def serve():
-        with contextlib.suppress(OSError):
-            while True:
-                threading.Thread(target=pass_on, args=(listener.accept()[0],), daemon=True).start()
-
-    with socket.create_server(("127.0.0.1", 0)) as listener:
-        threading.Thread(target=serve, daemon=True).start()
-        yield f"127.0.0.1:{listener.getsockname()[1]}"
+def ping_behind_the_copy(follower, redis):
+    """For a relay: a PING comes in one packet with the mark that ends a diskless copy."""
+    seen = b""
+    for sender, data in arrivals(follower, redis):
+        if sender is redis:
+            seen += data
+            data += b"*1\r\n$4\r\nPING\r\n" if re.search(rb"\$EOF:(\w{40}).*\1\Z", seen, re.DOTALL) else b""
+        (follower if sender is redis else redis).sendall(data)
 
 
 def scenario_changes_right_behind_the_copy(lab):
     """the end of a diskless copy is found also if the stream of changes begins in the same packet"""
     need_redis_py()
     a = lab.node("a")
-    with source() as redis, relay_that_pings_behind_the_copy(redis.address) as address:
+    with source() as redis, relay(redis.address, ping_behind_the_copy) as address:
         client(redis.address).set("k", "v")
         follower = Follower(lab, a, address)
         try:

@@ -1,0 +1,82 @@
+"""TCP relays on the loopback, for scenarios that delay or change the bytes between two programs."""
+
+import collections
+import contextlib
+import select
+import socket
+import threading
+import time
+
+from harness import count_up, eventually
+
+
+@contextlib.contextmanager
+def relay(address, pass_on):
+    """Yields another address for the server at `address`. pass_on(client, server) gets the two sockets of each connection,
+    in a thread of its own. Both are closed when it returns."""
+    host, port = address.rsplit(":", 1)
+
+    def connect(client):
+        with contextlib.suppress(OSError), client, socket.create_connection((host, int(port))) as server:
+            for end in client, server:
+                end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            pass_on(client, server)
+
+    def serve():
+        with contextlib.suppress(OSError):
+            while True:
+                threading.Thread(target=connect, args=(listener.accept()[0],), daemon=True).start()
+
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        threading.Thread(target=serve, daemon=True).start()
+        yield f"127.0.0.1:{listener.getsockname()[1]}"
+        listener.shutdown(socket.SHUT_RDWR)  # ends the accept
+
+
+def arrivals(*ends):
+    """Yields (socket, bytes), until one of the sockets is closed."""
+    while data := (sender := select.select(ends, [], [])[0][0]).recv(1 << 16):
+        yield sender, data
+
+
+def with_delay(seconds):
+    """A pass_on for `relay`: bytes arrive so much later, in both directions."""
+
+    def one_way(sender, receiver):
+        under_way = collections.deque()  # (time of arrival, bytes); no bytes: the sender has closed
+        with contextlib.suppress(OSError):
+            is_open = True
+            while is_open or under_way:
+                left = max(0, under_way[0][0] - time.monotonic()) if under_way else None
+                if select.select([sender] if is_open else [], [], [], left)[0]:
+                    data = sender.recv(1 << 18)
+                    is_open = bool(data)
+                    under_way.append((time.monotonic() + seconds, data))
+                while under_way and under_way[0][0] <= time.monotonic():
+                    receiver.sendall(under_way.popleft()[1])
+        with contextlib.suppress(OSError):
+            receiver.shutdown(socket.SHUT_RDWR)
+
+    def pass_on(client, server):
+        back = threading.Thread(target=one_way, args=(server, client), daemon=True)
+        back.start()
+        one_way(client, server)
+        back.join()
+
+    return pass_on
+
+
+@contextlib.contextmanager
+def distant_cluster(lab, names, seconds, flags=()):
+    """Like Lab.cluster, with this one-way delay between any two nodes."""
+    with contextlib.ExitStack() as relays:
+        nodes, first = [], []
+        for name in names:
+            node = lab.prepare(name, *flags)
+            address = relays.enter_context(relay(node.doors["peer"], with_delay(seconds)))
+            node.flags += ["--advertise", address]
+            node.join, first = first, first or [address]
+            nodes.append(node.start())
+        for node in nodes:
+            eventually(lambda n=node: n.is_ready() and count_up(n) == len(names) - 1, f"{node.name} sees all others")
+        yield nodes
