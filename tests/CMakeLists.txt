@@ -117,6 +117,7 @@ starling_test(test_replica LABEL unit
     server/replica/replicator_links_test.cc
     server/replica/replicator_members_test.cc
     server/replica/push_pace_test.cc
+    server/replica/round_trip_test.cc
     server/replica/replicator_push_pull_test.cc
     server/replica/position_index_test.cc
     server/replica/memtable_lists_test.cc

@@ -117,6 +117,15 @@ void write_peer_metrics(MetricsText& text, const replica::View& view) {
   text.gauge("starling_peer_clock_skew_seconds",
              "Clock of this member minus ours, when it was last heard.");
   per_heard_peer(text, view, &PeerView::Heard::clock_skew_ms);
+  text.gauge("starling_peer_round_trip_seconds",
+             "Time from a push to this member to its acknowledgement, the least of the last 16; "
+             "absent until this node has pushed on the present connection.");
+  for (const PeerView& peer : view.peers) {
+    if (peer.round_trip_us) {
+      text.sample(static_cast<double>(*peer.round_trip_us) / 1e6,
+                  {{"peer", peer.name}, {"node", std::to_string(peer.node)}});
+    }
+  }
   text.counter("starling_peer_push_sent_bytes_total", "Bytes of entries sent to this member.");
   per_peer(text, view, [](const PeerView& p) { return p.bytes_sent; });
   text.counter("starling_peer_push_received_bytes_total",

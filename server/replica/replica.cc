@@ -282,6 +282,7 @@ KeyspaceEvents& Replica::keyspace_events() { return impl_->group().keyspace_even
 Channels& Replica::channels() { return impl_->channels(); }
 std::uint64_t Replica::rank(const ObjectKey& key) const { return impl_->rank(key); }
 std::uint64_t Replica::live_members() const { return impl_->live_members(); }
+std::uint64_t Replica::round_trip_us() const { return impl_->round_trip_us(); }
 bool Replica::is_alone() const { return impl_->is_alone(); }
 std::uint64_t Replica::horizon_ms(Now now) { return impl_->horizon_ms(now); }
 std::uint64_t Replica::node() const { return impl_->node(); }

@@ -163,7 +163,8 @@ class Replica {
   [[nodiscard]] std::uint64_t rank(const ObjectKey& key) const;
   // Counts this node, too.
   [[nodiscard]] std::uint64_t live_members() const;
-  [[nodiscard]] bool is_alone() const;  // as Transaction::alone
+  [[nodiscard]] std::uint64_t round_trip_us() const;  // see Replicator
+  [[nodiscard]] bool is_alone() const;                // as Transaction::alone
   // Unix ms: entries that this node has not seen yet were written then or later, on all nodes. 0 if
   // a member was never heard.
   [[nodiscard]] std::uint64_t horizon_ms(Now now);

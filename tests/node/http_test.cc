@@ -382,10 +382,13 @@ TEST_CASE("a member that was never heard has no time at which it was: not 0") {
   replica::PeerView gone;
   gone.name = "n3";
   gone.heard = {.ms_ago = 8500, .clock_skew_ms = -250};
+  gone.round_trip_us = 80'500;
   snapshot.view.peers.push_back(gone);
   Facts facts;
   facts.answer = answer(snapshot);
   const std::string text = metrics(facts, rejections).body;
+  CHECK_FALSE(text.contains("starling_peer_round_trip_seconds{peer=\"n2\""));
+  CHECK(text.contains("\nstarling_peer_round_trip_seconds{peer=\"n3\",node=\"0\"} 0.0805\n"));
   CHECK_FALSE(text.contains("starling_peer_last_heard_seconds{peer=\"n2\""));
   CHECK_FALSE(text.contains("starling_peer_clock_skew_seconds{peer=\"n2\""));
   CHECK(text.contains("\nstarling_peer_last_heard_seconds{peer=\"n3\",node=\"0\"} 8.5\n"));

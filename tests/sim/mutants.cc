@@ -73,6 +73,8 @@ constexpr std::array all = {
     Mutant{"reply_before_commit", "replies leave before the record is written", "early_reply", 0},
     Mutant{"left_for_ever", "an element that a node leaves to others is not offered again",
            "pushed_elsewhere", 0},
+    Mutant{"round_trip_ignored", "a node takes an element before it can hear that another has it",
+           "shared_by_distant_nodes", 0},
     Mutant{"copy_stays_old", "clients are not told that another node has changed their copies",
            "copies_of_clients", 0},
     Mutant{"always_unsynced", "--sync always does not wait for the sync", "always_means_always", 0},

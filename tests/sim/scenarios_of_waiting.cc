@@ -1,5 +1,6 @@
 // Clients that wait for an element, and elements that arrive in other ways than by a push at the
 // same node.
+#include <algorithm>
 #include <array>
 #include <memory>
 #include <optional>
@@ -34,6 +35,38 @@ void pushed_elsewhere(Stage& stage) {
     stage.run(100 * ms);
     expect_served(stage, clients);
     stage.run(second);
+  }
+}
+
+void shared_by_distant_nodes(Stage& stage) {
+  const std::array nodes{stage.node(), stage.node(), stage.node()};
+  stage.settle();
+  stage.cluster().network.weather.delay_min_us = 40 * ms;
+  stage.cluster().network.weather.delay_max_us = 42 * ms;
+  for (int sample = 0; sample < 20; ++sample) {  // the nodes measure the new delay
+    for (const NodeIndex node : nodes) {
+      (void)stage.redis(node, "INCR writes");
+    }
+    stage.run(100 * ms);
+  }
+  for (const NodeIndex node : nodes) {  // all nodes become takers
+    const Answer client = stage.begin(node, "BLPOP q 0");
+    stage.run(10 * ms);
+    (void)stage.redis(node, "RPUSH q first");
+    stage.run(400 * ms);
+    expect_served(stage, {client});
+  }
+  std::array<Answer, nodes.size()> clients;
+  for (int job = 0; job < 12; ++job) {
+    for (const NodeIndex node : nodes) {
+      if (!clients.at(node) || clients.at(node)->has_value()) {
+        clients.at(node) = stage.begin(node, "BLPOP q 0");
+      }
+    }
+    (void)stage.redis(nodes[0], "RPUSH q job");
+    stage.run(400 * ms);
+    const auto takers = std::ranges::count_if(clients, [](auto& one) { return one->has_value(); });
+    stage.expect(takers == 1, "sharing", std::to_string(takers) + " clients have got one element");
   }
 }
 
@@ -94,6 +127,9 @@ constexpr std::array of_waiting = {
     Scenario{"pushed_elsewhere",
              "elements pushed at one node reach clients that wait at another within 100 ms",
              pushed_elsewhere},
+    Scenario{"shared_by_distant_nodes",
+             "of the clients that wait at three nodes 40 ms apart, one gets each element",
+             shared_by_distant_nodes},
     Scenario{"came_with_a_state", "a client gets an element that came by state transfer",
              came_with_a_state},
     Scenario{"copies_of_clients",

@@ -9,6 +9,9 @@
 namespace starling::replica {
 namespace {
 
+// A member reads a deadline late by the delay of the link, and its report needs as long again.
+constexpr std::int64_t round_trip_ms = 500;
+
 std::uint64_t in_us(std::chrono::microseconds duration) {
   return static_cast<std::uint64_t>(duration.count());
 }

@@ -56,8 +56,6 @@ class CatchUp {
   // before the deadline would otherwise survive the delete, and lose the deadline. 0 if this node
   // waits for no member.
   [[nodiscard]] std::int64_t expiry_lag_ms() const { return expiry_lag_ms_; }
-  // A member reads a deadline late by the delay of the link, and its report needs as long again.
-  static constexpr std::int64_t round_trip_ms = 500;
 
  private:
   struct Progress {

@@ -99,7 +99,7 @@ void Replicator::received(PeerReceived&& input, Now now) {
   } else if (const auto* nack = std::get_if<wire::PullNack>(&input.message)) {
     on(link, *nack, now);
   } else if (const auto* ack = std::get_if<wire::Ack>(&input.message)) {
-    on(link, *ack);
+    on(link, *ack, now);
   } else if (const auto* heartbeat = std::get_if<wire::Heartbeat>(&input.message)) {
     on(link, *heartbeat, now);
   } else if (const auto* facts = std::get_if<wire::MemberFacts>(&input.message)) {
@@ -149,7 +149,8 @@ void Replicator::reconsider_join_goal(const VersionVector& applied) {
   }
 }
 
-void Replicator::on(Link& link, const wire::Ack& message) {
+void Replicator::on(Link& link, const wire::Ack& message, Now now) {
+  link.round_trip.acknowledged(message.received_bytes, now.monotonic_us);
   note_vectors(link, message.applied, message.durable);
   if (message.received_bytes > link.acknowledged_bytes) {
     link.acknowledged_bytes = message.received_bytes;
@@ -191,6 +192,14 @@ std::size_t Replicator::members_with(const VersionVector& upto) const {
 std::size_t Replicator::members_synced(const VersionVector& upto) const {
   return static_cast<std::size_t>(std::ranges::count_if(
       links_, [&](const auto& one) { return one.second.greeted && upto.leq(one.second.durable); }));
+}
+
+std::uint64_t Replicator::round_trip_us() const {
+  std::uint64_t longest_us = 0;
+  for (const auto& [connection, link] : links_) {
+    longest_us = std::max(longest_us, link.round_trip.least_us().value_or(0));
+  }
+  return longest_us;
 }
 
 void Replicator::note_deadline_clocks(const Link& link, std::uint64_t clock_ms,

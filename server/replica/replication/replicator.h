@@ -24,6 +24,7 @@
 #include "server/replica/replication/peer_effects.h"
 #include "server/replica/replication/peer_view.h"
 #include "server/replica/replication/push_pace.h"
+#include "server/replica/replication/round_trip.h"
 #include "server/replica/replication/seal_promises.h"
 #include "server/replica/state_machine/group.h"
 
@@ -63,6 +64,7 @@ struct Link {
   std::uint64_t confirmed = 0;  // the last own op that the peer has applied
   std::uint64_t cursor_moved_us = 0;
   PushPace pace;
+  RoundTrip round_trip;
   std::uint64_t sent_bytes = 0;
   std::uint64_t acknowledged_bytes = 0;
   std::uint64_t credit = 0;
@@ -157,6 +159,8 @@ class Replicator {
   [[nodiscard]] std::size_t members_with(const VersionVector& upto) const;
   // The number of connected members that have all of `upto` on their disks.
   [[nodiscard]] std::size_t members_synced(const VersionVector& upto) const;
+  // The longest round trip to a connected member. 0 until this node has pushed something.
+  [[nodiscard]] std::uint64_t round_trip_us() const;
   [[nodiscard]] bool wants_tick() const { return wants_tick_; }
 
   // -- faults on purpose (`kvctl partition`) --
@@ -320,7 +324,7 @@ class Replicator {
   void on(Link& link, wire::Push& message, Now now);
   void on(Link& link, const wire::Pull& message, Now now);
   void on(Link& link, const wire::PullNack& message, Now now);
-  void on(Link& link, const wire::Ack& message);
+  void on(Link& link, const wire::Ack& message, Now now);
   void on(Link& link, const wire::Heartbeat& message, Now now);
   void on(Link& link, const wire::MemberFacts& message);
   void on(Link& link, const wire::Goodbye& message, Now now);

@@ -253,6 +253,7 @@ std::vector<PeerView> Replicator::views(Now now) const {
         view.bytes_sent += link.sent_bytes;
         view.bytes_received += link.received_bytes;
         view.bytes_under_way = link.under_way();
+        view.round_trip_us = link.round_trip.least_us();
       }
     }
     if (!view.connected) {

@@ -48,7 +48,7 @@ struct StreamWait {
 // Nodes that take from the same key share its elements, so that two nodes rarely take the same one.
 // Each element belongs to one of the nodes that took something lately (rendezvous hashing), and
 // this node takes it at once. The other nodes leave it alone for a while, the next in rank for the
-// shortest time, and none for longer than `longest_us`. So a single consumer gets all elements in
+// shortest time, and longer if nodes are far apart. So a single consumer gets all elements in
 // order, at whichever node it waits, and no client waits for a node that has gone (decision 0021).
 // Runs on: core strand.
 class Waiters {
@@ -130,6 +130,8 @@ class Waiters {
   [[nodiscard]] std::optional<Ticket> next_in_line(const ObjectKey& key, ObjectType type,
                                                    Ticket behind) const;
   [[nodiscard]] std::uint64_t patience_us(const ObjectKey& key, const Offered& offered) const;
+  // The time that each node gets for an element, if so many nodes have a turn one after the other.
+  [[nodiscard]] std::uint64_t turn_us(std::uint64_t turns) const;
   // True if several nodes have taken from the key lately. Otherwise elements are taken in order.
   [[nodiscard]] bool is_shared(const ObjectKey& key) const;
   Key& remember(const ObjectKey& key, std::uint64_t now_us);
