@@ -293,6 +293,7 @@ starling_executable(sim SIMULATED
     sim/scenarios_of_origins.cc
     sim/scenarios_of_tombstones.cc
     sim/scenarios_of_semantics.cc
+    sim/scenarios_of_slow_links.cc
     sim/scenarios_of_states.cc
     sim/scenarios_of_waiting.cc
     sim/seed.cc

@@ -117,6 +117,14 @@ struct Ack {
   friend bool operator==(const Ack&, const Ack&) = default;
 };
 
+// The times with which two nodes measure their round trip.
+struct Echo {
+  std::uint64_t sent_us = 0;   // on the sender's monotonic clock; 0: it sends no echo
+  std::uint64_t heard_us = 0;  // `sent_us` of the latest heartbeat from the receiver; 0: none came
+  std::uint64_t held_us = 0;   // the time since that heartbeat came
+  friend bool operator==(const Echo&, const Echo&) = default;
+};
+
 struct Heartbeat {
   VersionVector applied;
   VersionVector durable;
@@ -128,6 +136,7 @@ struct Heartbeat {
   bool ready = false;
   std::uint64_t deadline_clock_ms = 0;  // as in Hello
   std::vector<ProcessClock> clocks;
+  Echo echo;
   friend bool operator==(const Heartbeat&, const Heartbeat&) = default;
 };
 

@@ -133,6 +133,9 @@ struct Heartbeat {
   ready @7 :Bool;
   deadlineClockMs @8 :UInt64;  # as in Hello
   clocks @9 :List(ProcessClock);
+  sentUs @10 :UInt64;   # on the sender's monotonic clock; 0: it sends no echo
+  heardUs @11 :UInt64;  # the echo: sentUs of the latest heartbeat from the receiver; 0: none came
+  heldUs @12 :UInt64;   # the time since that heartbeat came
 }
 
 struct MemberFacts {

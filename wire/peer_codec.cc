@@ -197,6 +197,9 @@ struct PeerEncoder {
       out.setMembersHash(beat.members_hash);
       out.setReady(beat.ready);
       out.setDeadlineClockMs(beat.deadline_clock_ms);
+      out.setSentUs(beat.echo.sent_us);
+      out.setHeardUs(beat.echo.heard_us);
+      out.setHeldUs(beat.echo.held_us);
       if (!beat.clocks.empty()) {
         put(out.initClocks(list_size(beat.clocks.size())), beat.clocks);
       }
@@ -463,6 +466,7 @@ class PeerDecoder {
     out.ready = in.getReady();
     out.deadline_clock_ms = in.getDeadlineClockMs();
     out.clocks = clocks(in.getClocks());
+    out.echo = {in.getSentUs(), in.getHeardUs(), in.getHeldUs()};
     return out;
   }
 

@@ -118,8 +118,8 @@ void write_peer_metrics(MetricsText& text, const replica::View& view) {
              "Clock of this member minus ours, when it was last heard.");
   per_heard_peer(text, view, &PeerView::Heard::clock_skew_ms);
   text.gauge("starling_peer_round_trip_seconds",
-             "Time from a push to this member to its acknowledgement, the least of the last 16; "
-             "absent until this node has pushed on the present connection.");
+             "Round trip to this member, the least of the last 16 heartbeats. It includes the time "
+             "that they wait behind entries on a link that is too slow.");
   for (const PeerView& peer : view.peers) {
     if (peer.round_trip_us) {
       text.sample(static_cast<double>(*peer.round_trip_us) / 1e6,

@@ -10,10 +10,17 @@
 namespace starling::replica {
 namespace {
 
-constexpr std::uint64_t slice_bytes = 1u << 20;
 constexpr std::uint32_t most_symbols_asked = 1u << 24;
 constexpr std::uint64_t idle_lent_us = 300'000'000;   // for a snapshot that nobody reads
 constexpr std::size_t most_answer_bytes = 78u << 20;  // of the 80 MiB of a frame
+
+// Each slice costs a round trip, so a distant peer gets larger ones.
+std::uint64_t slice_bytes(const Link* link, const Config& config) {
+  constexpr std::uint64_t distant_us = 5000;
+  constexpr std::uint64_t near_bytes = 1u << 20;
+  const bool is_distant = link != nullptr && link->round_trip.least_us() > distant_us;
+  return is_distant ? config.pull_answer() : std::min(near_bytes, config.pull_answer());
+}
 
 std::string too_large(std::string_view row_key) {
   const auto cell = decode_cell_key(row_key);
@@ -62,7 +69,7 @@ void StateLender::answer(Replicator::StateQuestion question, Now now) {
   job.kind = SnapshotJobKind::rows;
   job.symbols = question.pull.symbols;
   job.only = std::make_shared<const RowNumbers>(std::move(*only));
-  job.limit = std::min(slice_bytes, config_.pull_answer());
+  job.limit = slice_bytes(replicator_.link_to(question.node), config_);
   job.cursor = question.pull.after;
   if (question.pull.cut != 0) {
     const auto lent = lent_.find(question.node);

@@ -274,19 +274,25 @@ void StateTransfer::begin_replacement(Now now) {
 
 void StateTransfer::ask_for_rows(Now now) {
   Transfer& transfer = *transfer_;
-  if (transfer.asked_us != 0 && now.monotonic_us >= transfer.heard_us + source_lost_us) {
-    give_up(transfer.name + " is away", now);
+  const Link* source = replicator_.link_to(transfer.node);
+  if (source == nullptr) {
+    if (now.monotonic_us >= transfer.heard_us + source_lost_us) {
+      give_up(transfer.name + " is away", now);
+    }
     return;
   }
-  if (transfer.asked_us == 0 || now.monotonic_us >= transfer.asked_us + ask_rows_again_us) {
+  transfer.heard_us = now.monotonic_us;  // a connected peer counts, because its read may take long
+  // The time that the request and the rows spend on the link does not count: a slice may take
+  // minutes there (scenario state_over_narrow_link). Heartbeats bring the ticks.
+  const std::uint64_t again_us = transfer.asked_us + ask_rows_again_us;
+  const bool is_overdue =
+      now.monotonic_us >= again_us &&
+      (!source->round_trip.is_under_way(again_us) || mutant("rows_asked_early"));
+  if (transfer.asked_us == 0 || is_overdue) {
     transfer.asked_us = now.monotonic_us;
-    const bool connected = replicator_.pull_state(
-        transfer.node, {transfer.snapshot, transfer.after, transfer.symbols, transfer.salt,
-                        transfer.after.empty() ? transfer.only : ""});
-    // A connected peer counts as heard, because its read may take long.
-    transfer.heard_us = connected ? now.monotonic_us : transfer.heard_us;
+    replicator_.pull_state(*source, {transfer.snapshot, transfer.after, transfer.symbols,
+                                     transfer.salt, transfer.after.empty() ? transfer.only : ""});
   }
-  pending_.wake_at(transfer.asked_us + ask_rows_again_us);
 }
 
 void StateTransfer::take_rows(Now now) {

@@ -109,6 +109,7 @@ void SimNetwork::send(std::size_t from, replica::ConnectionId id,
   }
   const auto* push = std::get_if<wire::Push>(&message);
   Packet packet{wire::encode(message), push != nullptr ? push->run.entries.size() : 0};
+  bytes_ += packet.frame.size();
   trace_.mix(timeline_.now_us(), from * 64 + to, roll_hash(0, packet.frame));
   if (trace_.keeps_lines()) {
     trace_.show(timeline_.now_us(),
@@ -141,7 +142,8 @@ void SimNetwork::transmit(std::size_t connection, std::size_t from, Packet packe
     side.parked.push_back(std::move(packet));
     return;
   }
-  std::uint64_t when = timeline_.now_us() + travel_us(side.node, to);
+  std::uint64_t when =
+      departure_us(connection, from, packet.frame.size()) + travel_us(side.node, to);
   if (in_order) {
     when = std::max(when, side.last_delivery_us + 1);
     side.last_delivery_us = when;
@@ -151,6 +153,26 @@ void SimNetwork::transmit(std::size_t connection, std::size_t from, Packet packe
   timeline_.at(when, [this, connection, from, packet = std::move(packet)]() mutable {
     arrive(connection, from, std::move(packet));
   });
+}
+
+// The receiver hears of a long frame once a second, as it does from the peer door.
+std::uint64_t SimNetwork::departure_us(std::size_t connection, std::size_t from,
+                                       std::size_t bytes) {
+  if (weather.bytes_per_second == 0) {
+    return timeline_.now_us();
+  }
+  Side& sender = connections_[connection].side[from];
+  const std::uint64_t begin_us = std::max(timeline_.now_us(), sender.busy_until_us);
+  sender.busy_until_us = begin_us + bytes * second / weather.bytes_per_second;
+  for (std::uint64_t at_us = begin_us + second; at_us < sender.busy_until_us; at_us += second) {
+    timeline_.at(at_us, [this, connection, to = 1 - from] {
+      if (const Side& receiver = connections_[connection].side[to];
+          receiver.open && alive(receiver)) {
+        nodes_.feed(receiver.node, replica::PeerHeard{id_of(connection, to)});
+      }
+    });
+  }
+  return sender.busy_until_us;
 }
 
 void SimNetwork::arrive(std::size_t connection, std::size_t from, Packet packet) {

@@ -43,6 +43,7 @@ class SimNetwork {
     // A TCP connection delivers in order after a delay, until it breaks.
     std::uint64_t delay_min_us = 200;
     std::uint64_t delay_max_us = 2 * ms;
+    std::uint64_t bytes_per_second = 0;  // of each direction of a connection; 0: no limit
     // Faults of single frames after the Hello. A real connection does not have them, but the
     // protocol survives them.
     double loss = 0;
@@ -87,6 +88,7 @@ class SimNetwork {
     return side.repeated ? std::nullopt : std::optional(side.unsent);
   }
   [[nodiscard]] std::uint64_t messages() const { return messages_; }
+  [[nodiscard]] std::uint64_t bytes() const { return bytes_; }
 
  private:
   struct Packet {
@@ -98,6 +100,7 @@ class SimNetwork {
     std::uint64_t lifetime = 0;
     bool open = true;
     std::uint64_t last_delivery_us = 0;  // of the frames that it sent
+    std::uint64_t busy_until_us = 0;     // with frames that it sent, if the rate is limited
     std::deque<Packet> parked;           // frames that wait for the end of a partition
     std::uint64_t unsent = 0;
     bool repeated = false;
@@ -107,6 +110,9 @@ class SimNetwork {
   };
 
   void transmit(std::size_t connection, std::size_t from, Packet packet, bool in_order);
+  // The time at which the last byte of a frame leaves this side.
+  [[nodiscard]] std::uint64_t departure_us(std::size_t connection, std::size_t from,
+                                           std::size_t bytes);
   void arrive(std::size_t connection, std::size_t from, Packet packet);
   [[nodiscard]] std::uint64_t travel_us(std::size_t from, std::size_t to);
   [[nodiscard]] bool alive(const Side& side) const {
@@ -127,6 +133,7 @@ class SimNetwork {
   std::map<std::size_t, std::uint64_t> slow_;
   Filter filter_;
   std::uint64_t messages_ = 0;
+  std::uint64_t bytes_ = 0;
   std::array<std::uint64_t*, std::variant_size_v<wire::PeerMessage>>
       sent_{};  // counters in the coverage
 };

@@ -43,13 +43,10 @@ void shared_by_distant_nodes(Stage& stage) {
   stage.settle();
   stage.cluster().network.weather.delay_min_us = 40 * ms;
   stage.cluster().network.weather.delay_max_us = 42 * ms;
-  for (int sample = 0; sample < 20; ++sample) {  // the nodes measure the new delay
-    for (const NodeIndex node : nodes) {
-      (void)stage.redis(node, "INCR writes");
-    }
-    stage.run(100 * ms);
-  }
-  for (const NodeIndex node : nodes) {  // all nodes become takers
+  stage.run(2 * second);  // the nodes measure the new delay
+  // A node learns of other takers only once it takes from the key itself.
+  for (std::size_t turn = 0; turn < 2 * nodes.size(); ++turn) {
+    const NodeIndex node = nodes.at(turn % nodes.size());
     const Answer client = stage.begin(node, "BLPOP q 0");
     stage.run(10 * ms);
     (void)stage.redis(node, "RPUSH q first");

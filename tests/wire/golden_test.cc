@@ -81,7 +81,8 @@ std::vector<std::pair<std::string, PeerMessage>> peer_messages() {
                               .members_hash = 13,
                               .ready = true,
                               .deadline_clock_ms = 1'790'000'000'001,
-                              .clocks = {{b, 1'790'000'060'000}}}},
+                              .clocks = {{b, 1'790'000'060'000}},
+                              .echo = {.sent_us = 21, .heard_us = 22, .held_us = 23}}},
       {"member_facts", MemberFacts{.members = {member}}},
       {"digest_request", DigestRequest{.id = 4, .wait_ms = 2500}},
       {"digest_reply",
@@ -190,7 +191,7 @@ void check(const Messages& messages) {
 // A message that was sent once must be readable for ever. STARLING_PRINT_GOLDEN=1 prints the lines
 // for new messages, and for messages with a new field. In the second case the old line stays, too.
 TEST_CASE("messages of version 1 are read and written as ever") {
-  constexpr std::size_t older = 8;  // lines of the next test
+  constexpr std::size_t older = 9;  // lines of the next test
   CHECK(std::size(golden) ==
         std::variant_size_v<PeerMessage> + std::variant_size_v<ClientMessage> + older);
   check(peer_messages());
@@ -229,6 +230,11 @@ TEST_CASE("a message from before it got a field is read without it") {
   REQUIRE(heartbeat);
   CHECK(std::get<Heartbeat>(*heartbeat).ready);
   CHECK(std::get<Heartbeat>(*heartbeat).clocks.empty());
+  const auto without_echo =
+      decode_peer(unhex(kept_as("heartbeat, before it had an echo")).substr(frame_header_size));
+  REQUIRE(without_echo);
+  CHECK(std::get<Heartbeat>(*without_echo).clocks.size() == 1);
+  CHECK(std::get<Heartbeat>(*without_echo).echo == Echo{});
   const auto greeting =
       decode_client(unhex(kept_as("client_hello, before it had a user")).substr(frame_header_size));
   REQUIRE(greeting);

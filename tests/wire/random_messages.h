@@ -134,8 +134,17 @@ class RandomMessages {
   wire::PullNack fill(const wire::PullNack&) { return {origin(), number()}; }
   wire::Ack fill(const wire::Ack&) { return {vector(), vector(), number(), number(), number()}; }
   wire::Heartbeat fill(const wire::Heartbeat&) {
-    return {vector(), vector(), number(), number(), vector(), static_cast<std::uint32_t>(number()),
-            number(), maybe(),  number(), clocks()};
+    return {vector(),
+            vector(),
+            number(),
+            number(),
+            vector(),
+            static_cast<std::uint32_t>(number()),
+            number(),
+            maybe(),
+            number(),
+            clocks(),
+            {number(), number(), number()}};
   }
   wire::MemberFacts fill(const wire::MemberFacts&) { return {members()}; }
   wire::DigestRequest fill(const wire::DigestRequest&) { return {number(), number()}; }

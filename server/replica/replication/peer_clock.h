@@ -1,35 +1,34 @@
-// How far the wall clock of a peer is ahead, from the times in its messages (R6.2).
+// How far a clock of a peer is ahead, from the times in its messages (R6.2).
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
-#include <optional>
-
-#include "crdt/mutants.h"
 
 namespace starling::replica {
 
-// A message that was delayed, or that waited while this process stood still, shows the same as a
-// clock that was set back. So a step back counts only when the messages have shown it for a while.
+// A message that waited in a queue, or while this process stood still, shows the same as a clock
+// that was set back. So a message only gives limits: the clock is at least as far ahead as it
+// shows, and at most by its delay more. The estimate moves only as far as the limits demand.
+// Example: the clocks agree, and a heartbeat comes 14 s late. Its round trip is 14.1 s, so the
+// limits are -14 s and 0.1 s. The estimate stays 0.
 class PeerClock {
  public:
-  // `ahead_ms` is that of one message, as DeadlineClocks::ahead_ms gives it.
-  void heard(std::int64_t ahead_ms, std::uint64_t now_us) {
-    constexpr std::int64_t noise_ms = 20;
-    constexpr std::uint64_t doubt_us = 500'000;
-    if (ahead_ms_ && ahead_ms < *ahead_ms_ - noise_ms && !mutant("late_heartbeat_sets_clock")) {
-      behind_since_us_ = behind_since_us_.value_or(now_us);
-      if (now_us < *behind_since_us_ + doubt_us) {
-        return;
-      }
-    }
-    ahead_ms_ = ahead_ms;
-    behind_since_us_.reset();
+  // `ahead_ms` is that of one message, as DeadlineClocks::ahead_ms gives it. The message took at
+  // most `delay_us`, which must be 0 for the first one.
+  void heard(std::int64_t ahead_ms, std::uint64_t delay_us, std::uint64_t now_us) {
+    // Two clocks for deadlines drift apart by at most 1 ms a second. The estimate sinks as fast, so
+    // that no deadline of the peer is read too early.
+    const auto drift_us = static_cast<std::int64_t>((now_us - heard_us_) / 1000);
+    const std::int64_t least_us = ahead_ms * 1000;
+    ahead_us_ =
+        std::clamp(ahead_us_ - drift_us, least_us, least_us + static_cast<std::int64_t>(delay_us));
+    heard_us_ = now_us;
   }
-  [[nodiscard]] std::int64_t ahead_ms() const { return ahead_ms_.value_or(0); }
+  [[nodiscard]] std::int64_t ahead_ms() const { return ahead_us_ / 1000; }
 
  private:
-  std::optional<std::int64_t> ahead_ms_;
-  std::optional<std::uint64_t> behind_since_us_;
+  std::int64_t ahead_us_ = 0;
+  std::uint64_t heard_us_ = 0;
 };
 
 }  // namespace starling::replica

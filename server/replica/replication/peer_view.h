@@ -26,7 +26,7 @@ struct PeerView {
   std::uint64_t behind_ops = 0;       // ops that this node has and the member lacks
   std::uint64_t ahead_ops = 0;        // ops that the member has and this node lacks
   std::optional<Heard> heard;         // the last message; empty: none since the start
-  std::optional<std::uint64_t> round_trip_us;  // empty: nothing was pushed on this connection
+  std::optional<std::uint64_t> round_trip_us;  // empty: no echo came on this connection
   // Entries in Push messages, including answers to pulls, since this process started.
   std::uint64_t bytes_sent = 0;
   std::uint64_t bytes_received = 0;

@@ -99,7 +99,7 @@ void Replicator::received(PeerReceived&& input, Now now) {
   } else if (const auto* nack = std::get_if<wire::PullNack>(&input.message)) {
     on(link, *nack, now);
   } else if (const auto* ack = std::get_if<wire::Ack>(&input.message)) {
-    on(link, *ack, now);
+    on(link, *ack);
   } else if (const auto* heartbeat = std::get_if<wire::Heartbeat>(&input.message)) {
     on(link, *heartbeat, now);
   } else if (const auto* facts = std::get_if<wire::MemberFacts>(&input.message)) {
@@ -149,8 +149,7 @@ void Replicator::reconsider_join_goal(const VersionVector& applied) {
   }
 }
 
-void Replicator::on(Link& link, const wire::Ack& message, Now now) {
-  link.round_trip.acknowledged(message.received_bytes, now.monotonic_us);
+void Replicator::on(Link& link, const wire::Ack& message) {
   note_vectors(link, message.applied, message.durable);
   if (message.received_bytes > link.acknowledged_bytes) {
     link.acknowledged_bytes = message.received_bytes;
@@ -159,14 +158,6 @@ void Replicator::on(Link& link, const wire::Ack& message, Now now) {
   link.credit = message.credit_bytes;
   channels_.acknowledged(link.connection, message.message_bytes);
   wants_tick_ = true;
-}
-
-void Replicator::note_clock(Link& link, std::uint64_t clock_ms, Now now) {
-  clock_ms = std::min(clock_ms, DeadlineClocks::latest_ms);
-  link.clock_skew_ms = static_cast<std::int64_t>(clock_ms) - static_cast<std::int64_t>(now.unix_ms);
-  link.clock_ms = clock_ms;
-  link.clock.heard(group_.deadline_clocks().ahead_ms(clock_ms, now), now.monotonic_us);
-  agree_on_time(now);
 }
 
 // D is remembered for members only. Their number is limited, but any number of other nodes may
@@ -202,11 +193,23 @@ std::uint64_t Replicator::round_trip_us() const {
   return longest_us;
 }
 
-void Replicator::note_deadline_clocks(const Link& link, std::uint64_t clock_ms,
-                                      const std::vector<wire::ProcessClock>& others, Now now) {
+void Replicator::note_clocks(Link& link, Clocks heard, Now now) {
   DeadlineClocks& clocks = group_.deadline_clocks();
-  clocks.heard(link.origin, clock_ms, now);
-  clocks.told(others, now);
+  const auto note = [&](PeerClock& clock, std::uint64_t clock_ms) {
+    clock.heard(clocks.ahead_ms(std::min(clock_ms, DeadlineClocks::latest_ms), now),
+                mutant("late_heartbeat_sets_clock") ? 0 : heard.delay_us, now.monotonic_us);
+    return clock.ahead_ms();
+  };
+  link.clock_skew_ms = note(link.wall_clock, heard.wall_ms) - clocks.ahead_ms(now.unix_ms, now);
+  agree_on_time(now);
+  const auto deadline_ms =
+      static_cast<std::uint64_t>(clocks.now_ms(now) + note(link.deadline_clock, heard.deadline_ms));
+  clocks.heard(link.origin, deadline_ms, now);
+  // The other clocks have run on while the message was late.
+  for (wire::ProcessClock& other : heard.others) {
+    other.clock_ms += deadline_ms - std::min(heard.deadline_ms, deadline_ms);
+  }
+  clocks.told(heard.others, now);
   heard_clocks_.insert(link.node);
 }
 
@@ -220,7 +223,7 @@ void Replicator::agree_on_time(Now now) {
   SmallVector<std::int64_t, 8> ahead_ms;
   for (const auto& [connection, link] : links_) {
     if (link.greeted) {
-      ahead_ms.push_back(link.clock.ahead_ms());
+      ahead_ms.push_back(link.wall_clock.ahead_ms());
     }
   }
   if (ahead_ms.empty()) {
@@ -266,16 +269,18 @@ void Replicator::follow_members(bool copies_state, Now now) {
 }
 
 void Replicator::on(Link& link, const wire::Heartbeat& message, Now now) {
-  catch_up_.heard(link.node, message.applied,
-                  link.send_times.of(steady_clock_ms(message), link.opened_us, now.monotonic_us));
+  const std::uint64_t sent_us =
+      link.send_times.of(steady_clock_ms(message), link.opened_us, now.monotonic_us);
+  const std::uint64_t delay_us =
+      link.round_trip.heard(message.echo, now.monotonic_us).value_or(now.monotonic_us - sent_us);
+  catch_up_.heard(link.node, message.applied, sent_us);
   note_vectors(link, message.applied, message.durable);
   link.ready = message.ready;
   consider_join_goal(message.ready, message.applied);
   if (message.ready) {
     reconsider_join_goal(message.applied);
   }
-  note_clock(link, message.clock_ms, now);
-  note_deadline_clocks(link, steady_clock_ms(message), message.clocks, now);
+  note_clocks(link, {message.clock_ms, steady_clock_ms(message), message.clocks, delay_us}, now);
   link.members_hash = message.members_hash;
   note_horizon(link, message.hlc);
   group_.clock().observe(message.hlc, group_.stamp_ms(now));
@@ -338,6 +343,7 @@ void Replicator::say_heartbeat(Link& link, bool ready, Now now) {
   heartbeat.ready = ready;
   heartbeat.deadline_clock_ms = static_cast<std::uint64_t>(group_.deadline_clocks().now_ms(now));
   heartbeat.clocks = group_.deadline_clocks().to_tell(now);
+  heartbeat.echo = link.round_trip.echo(now.monotonic_us);
   say(link.connection, std::move(heartbeat));
 }
 
@@ -429,9 +435,10 @@ void Replicator::look_around(Now now) {
   dial_missing(now);
 }
 
-bool Replicator::is_linked(std::uint64_t node) const {
-  return std::ranges::any_of(
+const Link* Replicator::link_to(std::uint64_t node) const {
+  const auto found = std::ranges::find_if(
       links_, [&](const auto& link) { return link.second.greeted && link.second.node == node; });
+  return found == links_.end() ? nullptr : &found->second;
 }
 
 void Replicator::request_digests(std::uint64_t id, std::uint64_t wait_ms) {

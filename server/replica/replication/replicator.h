@@ -12,6 +12,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "server/replica/base/clock.h"
@@ -52,8 +53,9 @@ struct Link {
   std::uint64_t last_heard_us = 0;
   std::uint64_t last_heartbeat_us = 0;  // sent
   std::int64_t clock_skew_ms = 0;
-  std::uint64_t clock_ms = 0;  // its wall clock, as last reported
-  PeerClock clock;
+  PeerClock wall_clock;
+  PeerClock deadline_clock;
+  RoundTrip round_trip;
   SendTimes send_times;
   std::uint64_t told_clocks = 0;  // revision of our deadline clocks that the peer has
   std::uint64_t members_hash = 0;
@@ -64,7 +66,6 @@ struct Link {
   std::uint64_t confirmed = 0;  // the last own op that the peer has applied
   std::uint64_t cursor_moved_us = 0;
   PushPace pace;
-  RoundTrip round_trip;
   std::uint64_t sent_bytes = 0;
   std::uint64_t acknowledged_bytes = 0;
   std::uint64_t credit = 0;
@@ -159,7 +160,7 @@ class Replicator {
   [[nodiscard]] std::size_t members_with(const VersionVector& upto) const;
   // The number of connected members that have all of `upto` on their disks.
   [[nodiscard]] std::size_t members_synced(const VersionVector& upto) const;
-  // The longest round trip to a connected member. 0 until this node has pushed something.
+  // The longest round trip to a connected member. 0 if none is known.
   [[nodiscard]] std::uint64_t round_trip_us() const;
   [[nodiscard]] bool wants_tick() const { return wants_tick_; }
 
@@ -208,7 +209,7 @@ class Replicator {
   // Connected nodes that have entries which this node lacks and no log can supply. The node with
   // the most such entries comes first. Empty while some log may still have them.
   [[nodiscard]] const std::vector<std::uint64_t>& state_sources() const { return state_sources_; }
-  bool pull_state(std::uint64_t node, wire::StatePull pull);  // false: the node is not connected
+  void pull_state(const Link& link, wire::StatePull pull) { say(link.connection, std::move(pull)); }
   struct StateRowsOf {
     std::uint64_t node = 0;
     wire::StateRows slice;
@@ -236,6 +237,7 @@ class Replicator {
   [[nodiscard]] const Members& members() const { return members_; }
   [[nodiscard]] bool members_changed();  // since the last call: persist them
   [[nodiscard]] std::vector<const Link*> links() const;
+  [[nodiscard]] const Link* link_to(std::uint64_t node) const;       // null: not connected
   [[nodiscard]] std::string name_of(ConnectionId connection) const;  // empty: not connected
   [[nodiscard]] std::vector<PeerView> views(Now now) const;
   // Problems with the identity of nodes, as sentences for people: two live nodes share a name or a
@@ -293,6 +295,9 @@ class Replicator {
     ConnectionId asked = 0;          // the last one, until it has answered
     bool must_retry = false;         // the last pull has brought nothing
     std::set<ConnectionId> refused;  // peers whose logs begin too late
+    // Peers that may be sending the entries, and since when: a pull has no answer yet, or the peer
+    // pushes them.
+    std::map<ConnectionId, std::uint64_t> awaited_us;
   };
 
   static constexpr std::uint32_t all_epochs = UINT32_MAX;
@@ -310,9 +315,14 @@ class Replicator {
   [[nodiscard]] wire::Hello hello(Now now) const;
   [[nodiscard]] wire::Member self_facts() const;
 
-  void note_clock(Link& link, std::uint64_t clock_ms, Now now);
-  void note_deadline_clocks(const Link& link, std::uint64_t clock_ms,
-                            const std::vector<wire::ProcessClock>& others, Now now);
+  // The times in a Hello or Heartbeat, which took at most `delay_us`.
+  struct Clocks {
+    std::uint64_t wall_ms;
+    std::uint64_t deadline_ms;
+    std::vector<wire::ProcessClock> others;
+    std::uint64_t delay_us;
+  };
+  void note_clocks(Link& link, Clocks heard, Now now);
   void agree_on_time(Now now);
   [[nodiscard]] bool is_credible(std::int64_t ahead_ms, Now now) const;
   void say_heartbeat(Link& link, bool ready, Now now);
@@ -324,7 +334,7 @@ class Replicator {
   void on(Link& link, wire::Push& message, Now now);
   void on(Link& link, const wire::Pull& message, Now now);
   void on(Link& link, const wire::PullNack& message, Now now);
-  void on(Link& link, const wire::Ack& message, Now now);
+  void on(Link& link, const wire::Ack& message);
   void on(Link& link, const wire::Heartbeat& message, Now now);
   void on(Link& link, const wire::MemberFacts& message);
   void on(Link& link, const wire::Goodbye& message, Now now);
@@ -361,7 +371,7 @@ class Replicator {
   void tell_interest();
   void send_messages(Now now);
   void send_due(Now now, bool ready);
-  [[nodiscard]] bool is_linked(std::uint64_t node) const;
+  [[nodiscard]] bool is_linked(std::uint64_t node) const { return link_to(node) != nullptr; }
   [[nodiscard]] std::uint64_t heartbeat_us() const {
     return static_cast<std::uint64_t>(config_.heartbeat_interval.count()) * 1000;
   }

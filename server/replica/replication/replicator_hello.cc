@@ -148,8 +148,7 @@ void Replicator::on(Link& link, const wire::Hello& message, Now now) {
   link.ready = message.ready;
   link.floor = message.floor;
   link.resp_address = message.resp_address;
-  note_clock(link, message.clock_ms, now);
-  note_deadline_clocks(link, steady_clock_ms(message), message.clocks, now);
+  note_clocks(link, {message.clock_ms, steady_clock_ms(message), message.clocks, 0}, now);
   learn(message.members);
   note_features(link, message.feature_level);
   note_vectors(link, message.applied, message.durable);

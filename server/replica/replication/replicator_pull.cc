@@ -189,6 +189,11 @@ bool Replicator::pull(const Origin& origin, std::vector<Link*>& links, Now now) 
     // the same bytes twice.
     (pull.asked_us != 0 ? pull.asked_us : pull.lacking_since_us) = now.monotonic_us;
     pull.must_retry = false;
+    for (const Link* link : links) {
+      if (link->origin == origin) {
+        pull.awaited_us[link->connection] = now.monotonic_us;
+      }
+    }
   }
   pull.n_then = n;
   const auto has_refused = [&](const Link* link) {
@@ -212,6 +217,16 @@ bool Replicator::pull(const Origin& origin, std::vector<Link*>& links, Now now) 
     due(pull.asked_us + 2 * patience_us);
     return false;
   }
+  // On a slow link, a second answer would only queue up behind the first (scenario
+  // pull_over_narrow_link).
+  std::erase_if(links, [&](const Link* link) {
+    const auto awaited = pull.awaited_us.find(link->connection);
+    return awaited != pull.awaited_us.end() && link->round_trip.is_under_way(awaited->second) &&
+           !mutant("pull_repeated_early");
+  });
+  if (links.empty()) {
+    return false;  // the next message of one of them brings a tick
+  }
   if (const auto silent = links_.find(pull.asked); silent != links_.end()) {
     silent->second.breaker.missed(now.monotonic_us);
   }
@@ -232,6 +247,7 @@ void Replicator::ask(const Origin& origin, PullState& pull, const std::vector<Li
     if (link.breaker.wants_probe(now.monotonic_us)) {
       link.breaker.probe(now.monotonic_us, patience_us);
     }
+    pull.awaited_us[link.connection] = now.monotonic_us;
     say(link.connection, wire::Pull{origin, n, link.applied.at(origin)});
   };
   std::vector<Link*> quick = links;
@@ -265,8 +281,12 @@ std::vector<std::string> Replicator::stalls() const {
 
 void Replicator::has_answered(Link& link, const Origin& origin, Now now) {
   link.breaker.answered(now.monotonic_us);
-  if (const auto pull = pulls_.find(origin);
-      pull != pulls_.end() && pull->second.asked == link.connection) {
+  const auto pull = pulls_.find(origin);
+  if (pull == pulls_.end()) {
+    return;
+  }
+  pull->second.awaited_us.erase(link.connection);
+  if (pull->second.asked == link.connection) {
     pull->second.asked = 0;
   }
 }
@@ -280,16 +300,6 @@ void Replicator::note_state_sources(const std::vector<Link*>& links) {
   for (const Link* link : sources) {
     state_sources_.push_back(link->node);
   }
-}
-
-bool Replicator::pull_state(std::uint64_t node, wire::StatePull pull) {
-  for (const auto& [connection, link] : links_) {
-    if (link.greeted && link.node == node) {
-      say(connection, std::move(pull));
-      return true;
-    }
-  }
-  return false;
 }
 
 std::optional<Replicator::StateRowsOf> Replicator::take_state_rows() {

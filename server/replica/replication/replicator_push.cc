@@ -111,7 +111,6 @@ void Replicator::push(Link& link, std::uint64_t end, Now now) {
       }
       link.next_bytes = 0;
       link.sent_bytes += bytes;
-      link.round_trip.sent(link.sent_bytes, now.monotonic_us);
       link.cursor = run.last;
       link.pace.pushed(run.last - run.first + 1, now.monotonic_us);
       const bool ack_may_wait = link.pace.is_steady() && has_spare_credit(link) &&

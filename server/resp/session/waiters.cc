@@ -15,8 +15,8 @@ namespace {
 // them. Between nodes in one place, an element and a waiting client meet within 100 ms
 // (docs/semantics.md).
 constexpr std::uint64_t longest_us = 60'000;
-// A longer round trip is that of a peer in trouble, and clients do not wait for it.
-constexpr std::uint64_t longest_round_trip_us = 500'000;
+// The limit of that wait, however long the round trips are.
+constexpr std::uint64_t longest_distant_us = 1'000'000;
 // A node counts as taking from a key for this long after its last element.
 constexpr std::uint64_t remembered_us = 10'000'000;
 constexpr std::size_t most_idle = 10'000;
@@ -275,20 +275,19 @@ std::uint64_t Waiters::patience_us(const ObjectKey& key, const Offered& offered)
     }
   }
   if (others > 0) {
-    return before == 0 ? 0 : before * turn_us(others);
+    return before == 0 ? 0 : turns_us(before, others);
   }
   // If this node does not take from the key yet, the node of the writer goes first, because a
   // client may wait there.
-  return known || offered.writer == self
-             ? 0
-             : (1 + replica.rank(key)) * turn_us(replica.live_members());
+  return known || offered.writer == self ? 0
+                                         : turns_us(1 + replica.rank(key), replica.live_members());
 }
 
 // The element must reach the node whose turn it is, and the removal must come back.
-std::uint64_t Waiters::turn_us(std::uint64_t turns) const {
+std::uint64_t Waiters::turns_us(std::uint64_t before, std::uint64_t turns) const {
   const std::uint64_t round_trip_us =
       mutant("round_trip_ignored") ? 0 : backend_.replica().round_trip_us();
-  return longest_us / turns + std::min(round_trip_us, longest_round_trip_us);
+  return std::min(before * (longest_us / turns + round_trip_us), longest_distant_us);
 }
 
 bool Waiters::is_shared(const ObjectKey& key) const {

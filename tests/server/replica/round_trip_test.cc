@@ -2,27 +2,23 @@
 
 #include <doctest/doctest.h>
 
+#include "server/replica/replication/peer_clock.h"
+
 namespace starling::replica {
 namespace {
 
-TEST_CASE("a round trip ends with the Ack that covers the first of several pushes") {
-  RoundTrip trip;
-  trip.sent(100, 1000);
-  trip.sent(200, 2000);
-  trip.acknowledged(50, 3000);
-  CHECK(trip.least_us() == std::nullopt);
-  trip.acknowledged(100, 9000);
-  trip.acknowledged(200, 9001);
-  CHECK(trip.least_us() == 8000);
+TEST_CASE("a round trip leaves out the time that the peer has held the heartbeat") {
+  RoundTrip a;
+  RoundTrip b;  // its clock is 5 s ahead
+  CHECK(b.heard(a.echo(1'000'000), 6'040'000) == std::nullopt);
+  CHECK(b.least_us() == std::nullopt);
+  CHECK(a.heard(b.echo(6'070'000), 1'110'000) == 80'000);
+  CHECK(b.heard(a.echo(1'200'000), 6'240'000) == 80'000);
 }
 
-TEST_CASE("a few late Acks do not lengthen the round trip, but a slower link does") {
+TEST_CASE("a few late heartbeats do not lengthen the round trip, but a slower link does") {
   RoundTrip trip;
-  std::uint64_t bytes = 0;
-  const auto measure = [&](std::uint64_t us) {
-    trip.sent(++bytes, 0);
-    trip.acknowledged(bytes, us);
-  };
+  const auto measure = [&](std::uint64_t us) { trip.heard({1, 1, 0}, 1 + us); };
   measure(300);
   for (int i = 0; i < 15; ++i) {
     measure(80'000);
@@ -30,6 +26,39 @@ TEST_CASE("a few late Acks do not lengthen the round trip, but a slower link doe
   CHECK(trip.least_us() == 300);
   measure(80'000);
   CHECK(trip.least_us() == 80'000);
+}
+
+TEST_CASE("an impossible echo gives no round trip that is longer than the time since") {
+  RoundTrip trip;
+  CHECK(trip.heard({1, UINT64_MAX, 0}, 1000) == std::nullopt);
+  CHECK(trip.is_under_way(1));
+  CHECK(trip.heard({1, 900, UINT64_MAX}, 1000) == 0);
+}
+
+TEST_CASE("a message is under way until a later heartbeat is echoed") {
+  RoundTrip trip;
+  CHECK(trip.is_under_way(500));
+  trip.heard({7, 400, 9000}, 10'000);
+  CHECK(trip.is_under_way(500));
+  trip.heard({8, 500, 0}, 11'000);
+  CHECK_FALSE(trip.is_under_way(500));
+}
+
+TEST_CASE("nobody waits for the echo of an older version") {
+  RoundTrip trip;
+  CHECK(trip.heard({}, 1000) == std::nullopt);
+  CHECK_FALSE(trip.is_under_way(500));
+}
+
+TEST_CASE("the clock of a peer moves only as far as the delay of a message cannot explain") {
+  PeerClock clock;
+  clock.heard(3000, 0, 0);
+  clock.heard(-11'000, 14'100'000, 20'000'000);
+  CHECK(clock.ahead_ms() == 2980);  // the possible drift of 20 s
+  clock.heard(3000, 1000, 20'100'000);
+  CHECK(clock.ahead_ms() == 3000);
+  clock.heard(-11'000, 1000, 20'200'000);
+  CHECK(clock.ahead_ms() == -10'999);
 }
 
 }  // namespace
