@@ -42,6 +42,8 @@ constexpr std::array all = {
     Mutant{"first_deadline", "of concurrent deadlines the earliest holds", "EXPIRE ‖ EXPIRE", 0},
     Mutant{"deadline_ends_later_value", "a deadline ends a value that was written after it",
            "written_after_deadline", 0},
+    Mutant{"cursors_not_rewound", "expiry does not look again at rows when a clock jumps ahead",
+           "clock_joins_another", 0},
     Mutant{"deadline_of_any_clock", "a deadline is taken for a time on the reader's own clock", "",
            200},
     Mutant{"deadlines_follow_wall_clock", "a key expires when somebody sets the wall clock", "",

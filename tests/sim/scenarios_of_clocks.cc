@@ -69,6 +69,26 @@ void clock_set_while_down(Stage& stage) {
   stage.expect_redis(n1, "EXISTS a", wire::Result(std::int64_t{0}));
 }
 
+// Nobody has heard the process that wrote the deadline, so it counts by the earlier of two wall
+// clocks. That one is set right after the deadline has passed on the other.
+void clock_joins_another(Stage& stage) {
+  const NodeIndex n0 = stage.node();
+  const NodeIndex n1 = stage.absent_node();
+  (void)stage.redis(n0, "SET k v PX 20000");
+  stage.run(5 * second);
+  stage.kill(n0);
+  stage.start(n0);
+  stage.cluster().clock(n1).skew_ms = -300'000;
+  stage.start(n1);
+  stage.run(30 * second);
+  stage.expect_redis(n0, "EXISTS k", wire::Result(std::int64_t{1}));
+  stage.cluster().clock(n1).skew_ms = 0;
+  stage.run(10 * second);
+  stage.expect_redis(n0, "EXISTS k", wire::Result(std::int64_t{0}));
+  stage.expect(stage.view(n0).expired_keys + stage.view(n1).expired_keys > 0, "TTL",
+               "an expired key was not taken away");
+}
+
 // The clock of n1 is an hour ahead. It writes before n0 does, and neither node sees the other.
 void one_clock_ahead(Stage& stage) {
   const NodeIndex n0 = stage.node();
@@ -155,6 +175,8 @@ constexpr std::array rows_of_clocks = {
              clock_behind},
     Scenario{"clock_set_while_down", "a restart with another clock expires nothing early",
              clock_set_while_down},
+    Scenario{"clock_joins_another", "a key is deleted when a corrected clock has ended it",
+             clock_joins_another},
     Scenario{"one_clock_ahead",
              "the later write wins, though the clock of the earlier one is ahead", one_clock_ahead},
     Scenario{"clock_not_adopted",

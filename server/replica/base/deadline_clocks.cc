@@ -52,6 +52,14 @@ std::int64_t DeadlineOffsets::local(const Origin& process, std::int64_t deadline
   return moved(deadline_ms, -ahead_ms(process));
 }
 
+bool DeadlineOffsets::has_advanced(const DeadlineOffsets& before, std::int64_t by_ms) const {
+  const auto has_advanced = [&](const auto& one) {
+    return ahead_ms(one.first) - before.ahead_ms(one.first) >= by_ms;
+  };
+  return other_ms_ - before.other_ms_ >= by_ms || std::ranges::any_of(by_process_, has_advanced) ||
+         std::ranges::any_of(before.by_process_, has_advanced);
+}
+
 std::optional<std::int64_t> deadline_of(const DottedCell& cell, const DeadlineOffsets* offsets) {
   if (offsets == nullptr || mutant("deadline_of_any_clock")) {
     return starling::deadline_of(cell);

@@ -41,6 +41,8 @@ class DeadlineOffsets {
       use(ahead_ms);
     }
   }
+  // True if some clock is at least `by_ms` further ahead than it was `before`.
+  [[nodiscard]] bool has_advanced(const DeadlineOffsets& before, std::int64_t by_ms) const;
 
  private:
   std::int64_t other_ms_;  // for unknown processes: assume that they follow the wall clock

@@ -5,19 +5,26 @@
 #include <utility>
 
 #include "crdt/deadline.h"
+#include "crdt/mutants.h"
 #include "server/replica/memtable/memtable.h"
 
 namespace starling::replica {
 
 // One cursor for each clock. A clock that was there before keeps its cursor, even if it was
-// measured anew.
+// measured anew. All cursors start again if a clock has jumped ahead: its deadlines are earlier
+// now, and the cursor that it joins may have passed them (scenario clock_joins_another).
 void MemTable::follow_clocks() {
   if (clocks_ == nullptr || clocks_->revision() == followed_) {
     return;
   }
   followed_ = clocks_->revision();
   constexpr std::int64_t same_ms = 1000;
-  const std::vector<RowCursor> before = std::exchange(row_cursors_, {});
+  std::vector<RowCursor> before = std::exchange(row_cursors_, {});
+  DeadlineOffsets present = offsets() == nullptr ? DeadlineOffsets(0, {}) : *offsets();
+  if (present.has_advanced(followed_offsets_, same_ms) && !mutant("cursors_not_rewound")) {
+    before.clear();
+  }
+  followed_offsets_ = std::move(present);
   bool found_new = false;
   const auto add = [&](std::int64_t ahead_ms) {
     const auto is_near = [&](const RowCursor& cursor) {
@@ -32,9 +39,7 @@ void MemTable::follow_clocks() {
     row_cursors_.back().ahead_ms = ahead_ms;
   };
   add(0);
-  if (offsets() != nullptr) {
-    offsets()->for_each(add);
-  }
+  followed_offsets_.for_each(add);
   if (found_new || before.size() != row_cursors_.size()) {
     old_hints_.push_back(std::exchange(deadlines_, {}));
     old_hints_.push_back(std::exchange(frozen_deadlines_, {}));
