@@ -4,6 +4,7 @@ import json
 import time
 
 from harness import check, check_equal, cut_off, eventually
+from relay import SlowLink, distant_nodes
 from resp_client import Connection, is_error
 
 # These flags truncate the log within seconds. Truncation needs frequent checkpoints.
@@ -32,6 +33,21 @@ def check_same(nodes):
     eventually(lambda: nodes[0].kvctl("wait", "converged", "--all", "--timeout", "120s", timeout=150).returncode == 0, "all nodes agree", 120)
     digests = {node.name: node.digest() for node in nodes}
     check(len(set(digests.values())) == 1, f"different digests: {digests}")
+
+
+def scenario_new_member_behind_a_slow_link(lab):
+    """the state crosses the link once, though that takes longer than a node waits for an answer; no clock is blamed"""
+    link = SlowLink(0.05, bytes_per_second=100_000)
+    with distant_nodes(lab, "ab", link, SHORT_LOG) as (a, b):
+        fill(a.start(), "k", 900, size=1000)
+        eventually(lambda: a.metrics()["starling_log_bytes"] < 64 << 10, "a truncates its log")
+        b.start()
+        eventually(b.is_ready, "b is ready", 120)
+        check_equal(takes_over(b), 1, "state transfers")
+        skew = b.metric_of("a", "clock_skew_seconds")
+        check(abs(skew) < 2, f"b takes the clock of a to be {skew} s ahead")
+        check_same([a, b])
+        check(900_000 < link.bytes < 1_700_000, f"{link.bytes} bytes were sent for values of 900,000")
 
 
 def scenario_away_longer_than_the_log(lab):

@@ -39,44 +39,61 @@ def arrivals(*ends):
         yield sender, data
 
 
-def with_delay(seconds):
-    """A pass_on for `relay`: bytes arrive so much later, in both directions."""
+class SlowLink:
+    """Bytes arrive `seconds` later, in both directions. With a rate, they also wait behind all earlier bytes."""
 
-    def one_way(sender, receiver):
+    def __init__(self, seconds, bytes_per_second=None):
+        self.seconds = seconds
+        self.bytes_per_second = bytes_per_second
+        self.bytes = 0  # that were sent so far
+        self._lock = threading.Lock()
+
+    def pass_on(self, client, server):
+        back = threading.Thread(target=self._one_way, args=(server, client), daemon=True)
+        back.start()
+        self._one_way(client, server)
+        back.join()
+
+    def _one_way(self, sender, receiver):
         under_way = collections.deque()  # (time of arrival, bytes); no bytes: the sender has closed
+        rate, free_at = self.bytes_per_second, 0
         with contextlib.suppress(OSError):
             is_open = True
             while is_open or under_way:
                 left = max(0, under_way[0][0] - time.monotonic()) if under_way else None
                 if select.select([sender] if is_open else [], [], [], left)[0]:
-                    data = sender.recv(1 << 18)
+                    data = sender.recv(1 << 14 if rate else 1 << 18)
                     is_open = bool(data)
-                    under_way.append((time.monotonic() + seconds, data))
+                    with self._lock:
+                        self.bytes += len(data)
+                    free_at = max(free_at, time.monotonic()) + (len(data) / rate if rate else 0)
+                    under_way.append((free_at + self.seconds, data))
                 while under_way and under_way[0][0] <= time.monotonic():
                     receiver.sendall(under_way.popleft()[1])
         with contextlib.suppress(OSError):
             receiver.shutdown(socket.SHUT_RDWR)
 
-    def pass_on(client, server):
-        back = threading.Thread(target=one_way, args=(server, client), daemon=True)
-        back.start()
-        one_way(client, server)
-        back.join()
-
-    return pass_on
-
 
 @contextlib.contextmanager
-def distant_cluster(lab, names, seconds, flags=()):
-    """Like Lab.cluster, with this one-way delay between any two nodes."""
+def distant_nodes(lab, names, link, flags=()):
+    """Yields nodes that are not started yet. They reach each other over `link`, and join the first one."""
     with contextlib.ExitStack() as relays:
         nodes, first = [], []
         for name in names:
             node = lab.prepare(name, *flags)
-            address = relays.enter_context(relay(node.doors["peer"], with_delay(seconds)))
+            address = relays.enter_context(relay(node.doors["peer"], link.pass_on))
             node.flags += ["--advertise", address]
             node.join, first = first, first or [address]
-            nodes.append(node.start())
+            nodes.append(node)
+        yield nodes
+
+
+@contextlib.contextmanager
+def distant_cluster(lab, names, seconds):
+    """Like Lab.cluster, with this one-way delay between any two nodes."""
+    with distant_nodes(lab, names, SlowLink(seconds)) as nodes:
+        for node in nodes:
+            node.start()
         for node in nodes:
             eventually(lambda n=node: n.is_ready() and count_up(n) == len(names) - 1, f"{node.name} sees all others")
         yield nodes
