@@ -29,6 +29,7 @@ def run(delay_ms: float, kb_per_second: int, payload: int, value_bytes: int) -> 
         new.launch()
         eventually(lambda: new.is_live() and new.is_ready(), "the new member is ready", seconds=3600)
         seconds, sent = time.monotonic() - begun, link.bytes
+        check_equal(new.metrics()["starling_state_syncs_total"], 1, "state transfers")
         check_equal(new.digest(), old.digest(), "the digest of the new member")
     least_seconds = payload / link.bytes_per_second
     return f"| {delay_ms:g} | {kb_per_second:,} | {seconds:.1f} | {seconds / least_seconds:.2f} | {sent / payload:.2f} |"

@@ -116,6 +116,7 @@ starling_test(test_replica LABEL unit
     server/replica/replicator_handshake_test.cc
     server/replica/replicator_links_test.cc
     server/replica/replicator_members_test.cc
+    server/replica/peer_clock_test.cc
     server/replica/push_pace_test.cc
     server/replica/round_trip_test.cc
     server/replica/replicator_push_pull_test.cc

@@ -70,7 +70,7 @@ void clock_set_while_down(Stage& stage) {
 }
 
 // Nobody has heard the process that wrote the deadline, so it counts by the earlier of two wall
-// clocks. That one is set right after the deadline has passed on the other.
+// clocks. That clock is corrected when the deadline has already passed on the other.
 void clock_joins_another(Stage& stage) {
   const NodeIndex n0 = stage.node();
   const NodeIndex n1 = stage.absent_node();

@@ -53,11 +53,11 @@ std::int64_t DeadlineOffsets::local(const Origin& process, std::int64_t deadline
 }
 
 bool DeadlineOffsets::has_advanced(const DeadlineOffsets& before, std::int64_t by_ms) const {
-  const auto has_advanced = [&](const auto& one) {
+  const auto is_further = [&](const auto& one) {
     return ahead_ms(one.first) - before.ahead_ms(one.first) >= by_ms;
   };
-  return other_ms_ - before.other_ms_ >= by_ms || std::ranges::any_of(by_process_, has_advanced) ||
-         std::ranges::any_of(before.by_process_, has_advanced);
+  return other_ms_ - before.other_ms_ >= by_ms || std::ranges::any_of(by_process_, is_further) ||
+         std::ranges::any_of(before.by_process_, is_further);
 }
 
 std::optional<std::int64_t> deadline_of(const DottedCell& cell, const DeadlineOffsets* offsets) {

@@ -564,7 +564,7 @@ class MemTable {
   // Hints from before a clock was known: some of them may be due earlier than they say.
   std::deque<Deadlines> old_hints_;
   std::vector<RowCursor> row_cursors_{1};
-  std::uint64_t followed_ = 0;  // revision of the clocks that the cursors follow
+  std::uint64_t followed_revision_ = 0;  // of the clocks that the cursors follow
   DeadlineOffsets followed_offsets_{0, {}};
   // A snapshot of the state database, or only of its cache if reads must not wait for the disk.
   [[nodiscard]] std::unique_ptr<Snapshot> rows() const {

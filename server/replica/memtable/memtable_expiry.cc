@@ -14,10 +14,10 @@ namespace starling::replica {
 // measured anew. All cursors start again if a clock has jumped ahead: its deadlines are earlier
 // now, and the cursor that it joins may have passed them (scenario clock_joins_another).
 void MemTable::follow_clocks() {
-  if (clocks_ == nullptr || clocks_->revision() == followed_) {
+  if (clocks_ == nullptr || clocks_->revision() == followed_revision_) {
     return;
   }
-  followed_ = clocks_->revision();
+  followed_revision_ = clocks_->revision();
   constexpr std::int64_t same_ms = 1000;
   std::vector<RowCursor> before = std::exchange(row_cursors_, {});
   DeadlineOffsets present = offsets() == nullptr ? DeadlineOffsets(0, {}) : *offsets();

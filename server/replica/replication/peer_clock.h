@@ -7,10 +7,10 @@
 namespace starling::replica {
 
 // A message that waited in a queue, or while this process stood still, shows the same as a clock
-// that was set back. So a message only gives limits: the clock is at least as far ahead as it
-// shows, and at most by its delay more. The estimate moves only as far as the limits demand.
+// that was set back. So a message only gives bounds: the offset that it shows, and that offset plus
+// its longest possible delay. The estimate moves only if it lies outside of these bounds.
 // Example: the clocks agree, and a heartbeat comes 14 s late. Its round trip is 14.1 s, so the
-// limits are -14 s and 0.1 s. The estimate stays 0.
+// bounds are -14 s and 0.1 s. The estimate stays 0.
 class PeerClock {
  public:
   // `ahead_ms` is that of one message, as DeadlineClocks::ahead_ms gives it. The message took at

@@ -285,13 +285,11 @@ VersionVector Replicator::stable() const {
     if (member.node == node_ || member.state != wire::MemberState::active) {
       continue;
     }
-    const auto link = std::ranges::find_if(links_, [&](const auto& one) {
-      return one.second.greeted && one.second.node == member.node;
-    });
-    if (link == links_.end()) {
+    const Link* link = link_to(member.node);
+    if (link == nullptr) {
       return {};
     }
-    living.emplace(member.node, link->second.origin);
+    living.emplace(member.node, link->origin);
     // Entries that the member wrote before it had seen these ops may still be on their way.
     const VersionVector& there = durable_at(member.node);
     for (const auto& c : there.components()) {

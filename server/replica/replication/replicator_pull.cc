@@ -190,7 +190,7 @@ bool Replicator::pull(const Origin& origin, std::vector<Link*>& links, Now now) 
     (pull.asked_us != 0 ? pull.asked_us : pull.lacking_since_us) = now.monotonic_us;
     pull.must_retry = false;
     for (const Link* link : links) {
-      if (link->origin == origin) {
+      if (link->origin == origin) {  // the writer itself, whose push may be on the link
         pull.awaited_us[link->connection] = now.monotonic_us;
       }
     }

@@ -130,7 +130,7 @@ class Waiters {
   [[nodiscard]] std::optional<Ticket> next_in_line(const ObjectKey& key, ObjectType type,
                                                    Ticket behind) const;
   [[nodiscard]] std::uint64_t patience_us(const ObjectKey& key, const Offered& offered) const;
-  // The time that `before` nodes get for an element, if `turns` nodes have one after the other.
+  // The wait for an element: `turns` nodes may take it in turn, and `before` of them come first.
   [[nodiscard]] std::uint64_t turns_us(std::uint64_t before, std::uint64_t turns) const;
   // True if several nodes have taken from the key lately. Otherwise elements are taken in order.
   [[nodiscard]] bool is_shared(const ObjectKey& key) const;
