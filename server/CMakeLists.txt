@@ -30,6 +30,7 @@ starling_library(starling_replica SIMULATED
     replica/memtable/counts.cc
     replica/memtable/dead_cells.cc
     replica/memtable/deadlines.cc
+    replica/memtable/expiry_queue.cc
     replica/memtable/field_deadlines.cc
     replica/memtable/generation.cc
     replica/memtable/key_lists.cc
@@ -40,7 +41,6 @@ starling_library(starling_replica SIMULATED
     replica/memtable/memtable_conflicts.cc
     replica/memtable/memtable_counts.cc
     replica/memtable/memtable_eviction.cc
-    replica/memtable/memtable_expiry.cc
     replica/memtable/memtable_key_count.cc
     replica/memtable/memtable_kills.cc
     replica/memtable/memtable_lists.cc

@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <array>
 #include <cstdint>
-#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
@@ -25,7 +24,7 @@
 #include "server/replica/base/yielder.h"
 #include "server/replica/memtable/counts.h"
 #include "server/replica/memtable/dead_cells.h"
-#include "server/replica/memtable/deadlines.h"
+#include "server/replica/memtable/expiry_queue.h"
 #include "server/replica/memtable/field_deadlines.h"
 #include "server/replica/memtable/generation.h"
 #include "server/replica/memtable/key_lists.h"
@@ -205,22 +204,11 @@ class MemTable {
   [[nodiscard]] const DeadlineOffsets* offsets() const {
     return clocks_ == nullptr ? nullptr : clocks_->offsets();
   }
-  struct DueKey {
-    ObjectKey key;
-    bool by_row = false;  // a row of the state names it, and is not needed any more
-  };
-  // Returns keys whose deadline has come by `now_ms`. Each key is returned once, and then is the
-  // caller's job. A key may have a new deadline by now, so the caller checks it.
-  [[nodiscard]] StoreResult<std::vector<DueKey>> take_due(std::int64_t now_ms, std::size_t count);
-  // A sample of the keys of a database that have a deadline, or had one recently. Empty if few or
-  // none have one.
-  [[nodiscard]] StoreResult<std::vector<ObjectKey>> some_with_deadline(std::uint8_t db) const;
-  // The earliest time at which `take_due` may find a key, as far as its last call has seen.
-  [[nodiscard]] std::optional<std::int64_t> next_deadline() const;
-  void hint_deadline(const ObjectKey& object, std::int64_t unix_ms) {
-    deadlines_.set_earlier(object, unix_ms);
+  [[nodiscard]] ExpiryQueue& expiry_queue() { return expiry_queue_; }
+  [[nodiscard]] const ExpiryQueue& expiry_queue() const { return expiry_queue_; }
+  [[nodiscard]] StoreResult<std::vector<ObjectKey>> some_with_deadline(std::uint8_t db) const {
+    return expiry_queue_.sample(db, *rows());
   }
-
   [[nodiscard]] FieldDeadlines& field_deadlines() { return field_deadlines_; }
 
   // -- conflicts (memtable_conflicts.cc) --
@@ -390,6 +378,10 @@ class MemTable {
   void unfreeze_strings(Generation& frozen);
 
   // -- reading --
+  // A snapshot of the state database, or only of its cache if reads must not wait for the disk.
+  [[nodiscard]] std::unique_ptr<Snapshot> rows() const {
+    return waits_for_disk_ ? store_.snapshot() : store_.cached_snapshot();
+  }
   StoreResult<ObjectEntry*> load(const ObjectKey& object) { return load(hold(object)); }
   StoreResult<ObjectEntry*> load(ObjectEntry& entry) {
     entry.used = true;
@@ -547,30 +539,7 @@ class MemTable {
   DeadCells dead_cells_;
   KeyLists key_lists_;
   std::map<std::uint8_t, std::int64_t> keys_below_;  // before the live generation, if known
-  Deadlines deadlines_;                              // of the live generation
-  Deadlines frozen_deadlines_;  // of the frozen one; its checkpoint writes them
-  // The index on the disk is in the order of the clocks that wrote the deadlines. Each clock that
-  // differs from the others needs a cursor of its own.
-  struct RowCursor {
-    std::int64_t ahead_ms = 0;         // how far this clock is ahead of ours
-    std::int64_t through = -1;         // rows up to here and …
-    std::string row;                   // … up to this one were given out
-    std::optional<std::int64_t> next;  // the deadline of the row after it, if it was looked at
-  };
-  void follow_clocks();
-  StoreResult<void> take_rows(const Snapshot& snapshot, RowCursor& cursor, std::int64_t now_ms,
-                              std::size_t count, std::vector<DueKey>& due);
-  [[nodiscard]] std::int64_t rows_taken_through() const;
-  // Hints from before a clock was known: some of them may be due earlier than they say.
-  std::deque<Deadlines> old_hints_;
-  std::vector<RowCursor> row_cursors_{1};
-  std::uint64_t followed_revision_ = 0;  // of the clocks that the cursors follow
-  DeadlineOffsets followed_offsets_{0, {}};
-  // A snapshot of the state database, or only of its cache if reads must not wait for the disk.
-  [[nodiscard]] std::unique_ptr<Snapshot> rows() const {
-    return waits_for_disk_ ? store_.snapshot() : store_.cached_snapshot();
-  }
-
+  ExpiryQueue expiry_queue_{store_, clocks_};
   bool waits_for_disk_ = true;
   CellValue scratch_;
   std::string changed_cell_;  // scratch of change_string

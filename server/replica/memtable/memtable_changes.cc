@@ -107,16 +107,16 @@ Cells::node_type MemTable::extract(ObjectEntry& entry, Cells::iterator& cell) {
 }
 
 void MemTable::follow_deadline(const ObjectKey& object, const CellValue& deadline) {
-  deadlines_.set(object, deadline_of(std::get<DottedCell>(deadline), offsets()));
+  expiry_queue_.set(object, deadline_of(std::get<DottedCell>(deadline), offsets()));
   if (const auto first = field_deadlines_.first_known(object)) {
-    deadlines_.set_earlier(object, *first);
+    expiry_queue_.set_earlier(object, *first);
   }
 }
 
 void MemTable::follow_field_deadline(const CellKey& key, const CellDelta& deadline) {
   field_deadlines_.note_change(key, deadline);
   if (const auto at = deadline_of(std::get<DottedCell>(deadline.value()), offsets())) {
-    deadlines_.set_earlier(key.object, *at);
+    expiry_queue_.set_earlier(key.object, *at);
   }
 }
 

@@ -15,7 +15,7 @@ std::shared_ptr<const FrozenMemTable> MemTable::freeze(std::uint64_t position) {
   frozen_ =
       std::make_shared<FrozenMemTable>(position, std::exchange(live_, Generation(++generations_)));
   frozen_->tombstones = std::exchange(tombstones_, {});
-  frozen_deadlines_ = std::exchange(deadlines_, {});
+  expiry_queue_.checkpoint_begins();
   frozen_undecided_ = std::exchange(undecided_, 0);
   return frozen_;
 }
@@ -23,22 +23,15 @@ std::shared_ptr<const FrozenMemTable> MemTable::freeze(std::uint64_t position) {
 void MemTable::checkpoint_done(bool ingested) {
   const std::shared_ptr<FrozenMemTable> frozen = std::exchange(frozen_, nullptr);
   frozen_undecided_ = 0;
+  expiry_queue_.checkpoint_done(ingested, garbage_);
   if (ingested) {
     if (mutant("sweep_old_cut")) {
       tombstones_ = {};  // set since the freeze: the cut that was swept is older than they are
     }
     written_ = std::move(frozen->changes);
     written_.keys().clear();
-    // Deadlines that are rows now need no other note, unless rows of that time were given out
-    // before.
-    frozen_deadlines_.drop_after(rows_taken_through(), garbage_);
-    for (RowCursor& cursor : row_cursors_) {
-      cursor.next.reset();
-    }
-    deadlines_.add_older(std::exchange(frozen_deadlines_, {}));
     return;
   }
-  deadlines_.add_older(std::exchange(frozen_deadlines_, {}));
   Generation& dirty = frozen->changes;
   for (ObjectChanges& object : dirty.objects()) {
     back_to_live(object, dirty.mark());

@@ -7,14 +7,12 @@
 namespace starling::replica {
 
 std::size_t MemTable::bytes() const {
-  constexpr std::size_t deadline_size = 256;
   const auto beside_cells = [](const Generation& generation) {
     return generation.string_bytes() + generation.list_bytes();
   };
   return cell_bytes_ + kept_bytes_ + beside_cells(live_) + beside_cells(written_) +
          (frozen_ ? beside_cells(frozen_->changes) : 0) + objects_.bytes() + packed_bytes_ +
-         stored_.bytes() + index_bytes() +
-         (deadlines_.size() + frozen_deadlines_.size()) * deadline_size;
+         stored_.bytes() + index_bytes() + expiry_queue_.bytes();
 }
 
 bool MemTable::evict_clean(bool spare) {

@@ -25,7 +25,7 @@ constexpr std::int64_t shared_cursor_ms = 2000;  // clocks that differ by less m
 }  // namespace
 
 StoreResult<void> Expiry::step(Group& group, const Rank& rank, const Time& time) {
-  if (const auto next = group.memtable().next_deadline(); next && *next < next_ms_) {
+  if (const auto next = group.memtable().expiry_queue().next_deadline(); next && *next < next_ms_) {
     next_ms_ = *next;  // a command has set an earlier deadline than those before
     due_us_ = std::min(due_us_, time.now.monotonic_us + std::max(wait_us(time.due_ms), step_us));
   }
@@ -69,7 +69,7 @@ StoreResult<void> Expiry::find_due(Group& group, const Rank& rank, const Time& t
   if (turns_.size() >= max_turns) {
     return {};
   }
-  auto due = group.memtable().take_due(time.due_ms, keys_per_step);
+  auto due = group.memtable().expiry_queue().take_due(time.due_ms, keys_per_step);
   if (!due) {
     return std::unexpected(due.error());
   }
@@ -193,14 +193,15 @@ void Expiry::follow_up(Group& group, Findings findings, const Time& time) {
     group.keyspace_events().wrote({{key, {CellKind::hash_field, {}}}, Remove{}});
   }
   for (const auto& [key, at] : findings.later) {
-    memtable.hint_deadline(key, at);
+    memtable.expiry_queue().set_earlier(key, at);
   }
   for (const ObjectKey& key : findings.hashes) {
     if (const auto next = memtable.field_deadlines().first_end(key); next && *next) {
       // Nothing has ended although the time has come: a concurrent deadline is later. Do not spin.
       const bool too_early = std::ranges::find(findings.changed, key) == findings.changed.end();
       constexpr std::int64_t pause_ms = 1000;
-      memtable.hint_deadline(key, too_early ? std::max(**next, time.due_ms + pause_ms) : **next);
+      memtable.expiry_queue().set_earlier(
+          key, too_early ? std::max(**next, time.due_ms + pause_ms) : **next);
     }
   }
   for (auto& [key, wait_ms] : findings.waiting) {
@@ -274,7 +275,7 @@ std::uint64_t Expiry::wait_us(std::int64_t due_ms) const {
 }
 
 void Expiry::schedule(const MemTable& memtable, const Time& time) {
-  next_ms_ = memtable.next_deadline().value_or(never_expires);
+  next_ms_ = memtable.expiry_queue().next_deadline().value_or(never_expires);
   std::uint64_t due = time.now.monotonic_us + wait_us(time.due_ms);
   if (large_) {
     due = time.now.monotonic_us;

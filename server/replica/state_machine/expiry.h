@@ -36,7 +36,7 @@ class Expiry {
   [[nodiscard]] std::uint64_t expired() const { return expired_; }
 
  private:
-  using Turn = MemTable::DueKey;
+  using Turn = ExpiryQueue::DueKey;
   // A collection with more counters than one entry should reset.
   struct Large {
     ObjectKey key;

@@ -128,7 +128,7 @@ class DeadlineHistory {
   void check() {
     const auto now = static_cast<std::int64_t>(group_.now_ms);
     for (bool more = true; more;) {
-      const auto due = group_->memtable().take_due(now, 3);
+      const auto due = group_->memtable().expiry_queue().take_due(now, 3);
       REQUIRE(due);
       more = !due->empty();
       for (const auto& key : *due) {

@@ -1,25 +1,25 @@
-// Finds the keys whose deadline is over, from the hints in memory and the rows of the
-// state.
+#include "server/replica/memtable/expiry_queue.h"
+
 #include <algorithm>
 #include <cstdlib>
 #include <utility>
 
 #include "crdt/deadline.h"
 #include "crdt/mutants.h"
-#include "server/replica/memtable/memtable.h"
+#include "server/replica/memtable/counts.h"
 
 namespace starling::replica {
 
 // One cursor for each clock. A clock that was there before keeps its cursor, even if it was
 // measured anew. All cursors start again if a clock has jumped ahead: its deadlines are earlier
 // now, and the cursor that it joins may have passed them (scenario clock_joins_another).
-void MemTable::follow_clocks() {
+void ExpiryQueue::follow_clocks() {
   if (clocks_ == nullptr || clocks_->revision() == followed_revision_) {
     return;
   }
   followed_revision_ = clocks_->revision();
   constexpr std::int64_t same_ms = 1000;
-  std::vector<RowCursor> before = std::exchange(row_cursors_, {});
+  std::vector<RowCursor> before = std::exchange(cursors_, {});
   DeadlineOffsets present = offsets() == nullptr ? DeadlineOffsets(0, {}) : *offsets();
   if (present.has_advanced(followed_offsets_, same_ms) && !mutant("cursors_not_rewound")) {
     before.clear();
@@ -30,24 +30,24 @@ void MemTable::follow_clocks() {
     const auto is_near = [&](const RowCursor& cursor) {
       return std::abs(cursor.ahead_ms - ahead_ms) < same_ms;
     };
-    if (std::ranges::any_of(row_cursors_, is_near)) {
+    if (std::ranges::any_of(cursors_, is_near)) {
       return;
     }
     const auto known = std::ranges::find_if(before, is_near);
     found_new = found_new || known == before.end();
-    row_cursors_.push_back(known == before.end() ? RowCursor{} : *known);
-    row_cursors_.back().ahead_ms = ahead_ms;
+    cursors_.push_back(known == before.end() ? RowCursor{} : *known);
+    cursors_.back().ahead_ms = ahead_ms;
   };
   add(0);
   followed_offsets_.for_each(add);
-  if (found_new || before.size() != row_cursors_.size()) {
-    old_hints_.push_back(std::exchange(deadlines_, {}));
-    old_hints_.push_back(std::exchange(frozen_deadlines_, {}));
+  if (found_new || before.size() != cursors_.size()) {
+    old_hints_.push_back(std::exchange(live_, {}));
+    old_hints_.push_back(std::exchange(frozen_, {}));
   }
 }
 
-StoreResult<std::vector<MemTable::DueKey>> MemTable::take_due(std::int64_t now_ms,
-                                                              std::size_t count) {
+StoreResult<std::vector<ExpiryQueue::DueKey>> ExpiryQueue::take_due(std::int64_t now_ms,
+                                                                    std::size_t count) {
   follow_clocks();
   std::vector<ObjectKey> hinted;
   while (!old_hints_.empty() && hinted.size() < count) {
@@ -56,8 +56,8 @@ StoreResult<std::vector<MemTable::DueKey>> MemTable::take_due(std::int64_t now_m
       old_hints_.pop_front();
     }
   }
-  deadlines_.take_due(now_ms, count, hinted);
-  frozen_deadlines_.take_due(now_ms, count, hinted);
+  live_.take_due(now_ms, count, hinted);
+  frozen_.take_due(now_ms, count, hinted);
   std::vector<DueKey> due;
   due.reserve(hinted.size());
   for (ObjectKey& key : hinted) {
@@ -66,7 +66,7 @@ StoreResult<std::vector<MemTable::DueKey>> MemTable::take_due(std::int64_t now_m
   const auto has_rows = [&](const RowCursor& cursor) {
     return !cursor.next || moved(*cursor.next, -cursor.ahead_ms) <= now_ms;
   };
-  if (due.size() == count || std::ranges::none_of(row_cursors_, has_rows)) {
+  if (due.size() == count || std::ranges::none_of(cursors_, has_rows)) {
     return due;
   }
   const auto snapshot = store_.snapshot();
@@ -74,7 +74,7 @@ StoreResult<std::vector<MemTable::DueKey>> MemTable::take_due(std::int64_t now_m
   if (!version) {
     return std::unexpected(version.error());
   }
-  for (RowCursor& cursor : row_cursors_) {
+  for (RowCursor& cursor : cursors_) {
     if (*version != derived_version) {
       cursor.next.reset();  // the next checkpoint derives the index anew
     } else if (has_rows(cursor)) {
@@ -86,9 +86,9 @@ StoreResult<std::vector<MemTable::DueKey>> MemTable::take_due(std::int64_t now_m
   return due;
 }
 
-StoreResult<void> MemTable::take_rows(const Snapshot& snapshot, RowCursor& cursor,
-                                      std::int64_t now_ms, std::size_t count,
-                                      std::vector<DueKey>& due) {
+StoreResult<void> ExpiryQueue::take_rows(const Snapshot& snapshot, RowCursor& cursor,
+                                         std::int64_t now_ms, std::size_t count,
+                                         std::vector<DueKey>& due) {
   cursor.next = never_expires;
   const auto rows =
       snapshot.scan(cursor.row.empty() ? deadline_rows_from(0) : cursor.row, deadline_rows_end());
@@ -110,24 +110,37 @@ StoreResult<void> MemTable::take_rows(const Snapshot& snapshot, RowCursor& curso
   return rows->status();
 }
 
+void ExpiryQueue::checkpoint_begins() { frozen_ = std::exchange(live_, {}); }
+
+void ExpiryQueue::checkpoint_done(bool ingested, LazyFree& garbage) {
+  if (ingested) {
+    // Deadlines that are rows now need no hint, unless rows of that time were given out before.
+    frozen_.drop_after(rows_taken_through(), garbage);
+    for (RowCursor& cursor : cursors_) {
+      cursor.next.reset();
+    }
+  }
+  live_.add_older(std::exchange(frozen_, {}));
+}
+
 // On the clock of this process: rows of later deadlines are still to be read.
-std::int64_t MemTable::rows_taken_through() const {
+std::int64_t ExpiryQueue::rows_taken_through() const {
   std::int64_t through = -1;
-  for (const RowCursor& cursor : row_cursors_) {
+  for (const RowCursor& cursor : cursors_) {
     through = std::max(through, moved(cursor.through, -cursor.ahead_ms));
   }
   return offsets() == nullptr ? through : through + 2 * DeadlineClocks::agree_ms;
 }
 
-StoreResult<std::vector<ObjectKey>> MemTable::some_with_deadline(std::uint8_t db) const {
+StoreResult<std::vector<ObjectKey>> ExpiryQueue::sample(std::uint8_t db,
+                                                        const Snapshot& snapshot) const {
   constexpr std::size_t few = 8;  // of each source
   std::vector<ObjectKey> keys;
-  deadlines_.list(db, few, keys);
-  frozen_deadlines_.list(db, few, keys);
-  const auto snapshot = this->rows();
-  const std::string& after = row_cursors_.front().row;
+  live_.list(db, few, keys);
+  frozen_.list(db, few, keys);
+  const std::string& after = cursors_.front().row;
   const auto rows =
-      snapshot->scan(after.empty() ? deadline_rows_from(0) : after, deadline_rows_end());
+      snapshot.scan(after.empty() ? deadline_rows_from(0) : after, deadline_rows_end());
   const std::size_t most = keys.size() + few;
   for (std::size_t looks = 1000; rows->valid() && looks > 0 && keys.size() < most; --looks) {
     if (auto row = decode_deadline_row(rows->key()); row && row->object.db == db) {
@@ -141,10 +154,10 @@ StoreResult<std::vector<ObjectKey>> MemTable::some_with_deadline(std::uint8_t db
   return keys;
 }
 
-std::optional<std::int64_t> MemTable::next_deadline() const {
+std::optional<std::int64_t> ExpiryQueue::next_deadline() const {
   std::optional<std::int64_t> next;
   const auto consider = [&](std::int64_t at) { next = std::min(next.value_or(at), at); };
-  for (const RowCursor& cursor : row_cursors_) {
+  for (const RowCursor& cursor : cursors_) {
     if (cursor.next && *cursor.next != never_expires) {
       consider(moved(*cursor.next, -cursor.ahead_ms));
     }
@@ -152,7 +165,7 @@ std::optional<std::int64_t> MemTable::next_deadline() const {
   if (!old_hints_.empty()) {
     consider(0);
   }
-  for (const auto& first : {deadlines_.first(), frozen_deadlines_.first()}) {
+  for (const auto& first : {live_.first(), frozen_.first()}) {
     if (first) {
       consider(*first);
     }

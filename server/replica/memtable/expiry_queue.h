@@ -1,0 +1,87 @@
+// The keys that have a deadline, in the order in which expiry looks at them.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "crdt/cell_key.h"
+#include "server/replica/base/deadline_clocks.h"
+#include "server/replica/base/lazy_free.h"
+#include "server/replica/memtable/deadlines.h"
+#include "storage/store.h"
+
+namespace starling::replica {
+
+// A deadline is a hint in memory until a checkpoint has written it. From then on it is a row of the
+// deadline index, which cursors read. All times are on the clock of this process.
+// Runs on: core strand.
+class ExpiryQueue {
+ public:
+  // Without `clocks`, all rows are on the clock of this process, too.
+  ExpiryQueue(const Store& store, const DeadlineClocks* clocks) : store_(store), clocks_(clocks) {}
+
+  // nullopt: the key does not expire.
+  void set(const ObjectKey& object, std::optional<std::int64_t> unix_ms) {
+    live_.set(object, unix_ms);
+  }
+  // The same, unless the key has an earlier hint.
+  void set_earlier(const ObjectKey& object, std::int64_t unix_ms) {
+    live_.set_earlier(object, unix_ms);
+  }
+
+  struct DueKey {
+    ObjectKey key;
+    bool by_row = false;  // a row of the state names it, and is not needed any more
+  };
+  // Returns keys whose deadline has come by `now_ms`. Each key is returned once, and then is the
+  // caller's job. A key may have a new deadline by now, so the caller checks it.
+  [[nodiscard]] StoreResult<std::vector<DueKey>> take_due(std::int64_t now_ms, std::size_t count);
+  // The earliest time at which `take_due` may find a key, as far as its last call has seen.
+  [[nodiscard]] std::optional<std::int64_t> next_deadline() const;
+  // Some keys of a database that have a deadline, or had one recently. Empty if few or none have
+  // one.
+  [[nodiscard]] StoreResult<std::vector<ObjectKey>> sample(std::uint8_t db,
+                                                           const Snapshot& snapshot) const;
+
+  void checkpoint_begins();
+  void checkpoint_done(bool ingested, LazyFree& garbage);
+
+  [[nodiscard]] std::size_t bytes() const {
+    constexpr std::size_t hint_bytes = 256;
+    return (live_.size() + frozen_.size()) * hint_bytes;
+  }
+
+ private:
+  // The index on the disk is in the order of the clocks that wrote the deadlines. Each clock that
+  // differs from the others needs a cursor of its own.
+  struct RowCursor {
+    std::int64_t ahead_ms = 0;         // how far this clock is ahead of ours
+    std::int64_t through = -1;         // rows up to here and …
+    std::string row;                   // … up to this one were given out
+    std::optional<std::int64_t> next;  // the deadline of the row after it, if it was looked at
+  };
+  [[nodiscard]] const DeadlineOffsets* offsets() const {
+    return clocks_ == nullptr ? nullptr : clocks_->offsets();
+  }
+  void follow_clocks();
+  static StoreResult<void> take_rows(const Snapshot& snapshot, RowCursor& cursor,
+                                     std::int64_t now_ms, std::size_t count,
+                                     std::vector<DueKey>& due);
+  [[nodiscard]] std::int64_t rows_taken_through() const;
+
+  const Store& store_;
+  const DeadlineClocks* clocks_;
+  Deadlines live_;    // the hints of the live generation
+  Deadlines frozen_;  // those of the frozen one; its checkpoint writes them
+  // Hints from before a clock was known: some of them may be due earlier than they say.
+  std::deque<Deadlines> old_hints_;
+  std::vector<RowCursor> cursors_{1};
+  std::uint64_t followed_revision_ = 0;  // of the clocks that the cursors follow
+  DeadlineOffsets followed_offsets_{0, {}};
+};
+
+}  // namespace starling::replica
