@@ -187,9 +187,10 @@ starling_test(test_resp LABEL unit
   DEPS starling_resp starling_turns starling_storage)
 starling_test(test_users LABEL unit
   SOURCES
+    resp/user_rules_test.cc
     resp/users_apart_test.cc
     resp/users_test.cc
-  DEPS starling_resp starling_turns starling_storage starling_tls)
+  DEPS starling_resp starling_turns starling_storage starling_tls lib::rapidcheck)
 starling_executable(command_table_json  # read by differential/differential.py
   SOURCES resp/command_table_json.cc
   DEPS starling_resp)

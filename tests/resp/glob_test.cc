@@ -1,8 +1,10 @@
 #include "server/resp/values/glob.h"
 
+#include <algorithm>
 #include <chrono>
 #include <random>
 #include <string>
+#include <vector>
 
 #include <doctest/doctest.h>
 
@@ -65,6 +67,33 @@ TEST_CASE("the corners of patterns are Redis's, too") {
   CHECK(matches("[\\", "\\"));
   CHECK(matches("[a-]x", "^"));  // the range reaches to the bracket, so the class has no end
   CHECK_FALSE(matches("[a-]x", "ax"));
+}
+
+TEST_CASE("a pattern that covers another one matches all of its texts") {
+  const auto sequences_of = [](const std::vector<std::string>& parts) {
+    std::vector<std::string> all{""};
+    for (std::size_t i = 0; i < 1 + parts.size() + parts.size() * parts.size(); ++i) {
+      for (const std::string& part : parts) {
+        all.push_back(all[i] + part);
+      }
+    }
+    return all;  // of up to three parts
+  };
+  const auto patterns = sequences_of({"a", "b", "*", "?", "[ab]", "[^a]", "\\*"});
+  const auto texts = sequences_of({"a", "b", "*"});
+  const std::vector<Glob> globs(patterns.begin(), patterns.end());
+  for (std::size_t wide = 0; wide < globs.size(); ++wide) {
+    CHECK(globs[wide].covers(globs[wide]));
+    for (std::size_t narrow = 0; narrow < globs.size(); ++narrow) {
+      const auto is_lost = [&](const std::string& text) {
+        return globs[narrow].matches(text) && !globs[wide].matches(text);
+      };
+      if (globs[wide].covers(globs[narrow]) && std::ranges::any_of(texts, is_lost)) {
+        FAIL(patterns[wide], " does not cover ", patterns[narrow]);
+      }
+    }
+  }
+  CHECK(Glob("a*").covers(Glob("a[bc]?*")));
 }
 
 TEST_CASE("every short pattern of stars, marks and letters matches what the definition says") {

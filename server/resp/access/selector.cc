@@ -25,11 +25,9 @@ bool names_channels(const CommandFacts& facts) {
          facts.name == "ssubscribe" || facts.name == "psubscribe";
 }
 
-// True if everything that `narrow` matches is matched by `wide`, too. A star in `wide` also covers
-// the special characters of `narrow`, and a letter in `wide` only the same letter.
-bool contains_pattern(std::string_view wide, const Glob& glob_of_wide, std::string_view narrow) {
-  return wide == narrow ||
-         (wide.find_first_of("?[\\") == std::string_view::npos && glob_of_wide.matches(narrow));
+bool has_argument(const std::vector<std::string>& arguments, std::string_view wanted) {
+  return std::ranges::any_of(arguments,
+                             [&](const auto& known) { return lower(known) == lower(wanted); });
 }
 
 void add_word(std::string& text, std::string_view word) {
@@ -180,10 +178,9 @@ Selector::Result Selector::allow_first_argument(std::string_view name) {
   if (!facts->subcommands.empty()) {
     return unexpected(unknown_in_rule);
   }
-  auto& arguments = first_arguments_[CommandCatalog::get().number(*facts)];
-  if (std::ranges::none_of(arguments,
-                           [&](const auto& known) { return lower(known) == lower(argument); })) {
-    arguments.emplace_back(argument);
+  const std::size_t number = CommandCatalog::get().number(*facts);
+  if (!allows_first_argument(number, argument)) {
+    first_arguments_[number].emplace_back(argument);
   }
   return {};
 }
@@ -201,14 +198,16 @@ bool Selector::allows_command(const AccessRequest& request) const {
     return true;
   }
   const std::size_t number = CommandCatalog::get().number(request.facts);
-  if (commands_.test(number)) {
+  return request.args.size() > 1 ? allows_first_argument(number, request.args[1])
+                                 : commands_.test(number);
+}
+
+bool Selector::allows_first_argument(std::size_t command, std::string_view argument) const {
+  if (commands_.test(command)) {
     return true;
   }
-  const auto found = first_arguments_.find(number);
-  return found != first_arguments_.end() && request.args.size() > 1 &&
-         std::ranges::any_of(found->second, [&](const std::string& argument) {
-           return lower(argument) == lower(request.args[1]);
-         });
+  const auto found = first_arguments_.find(command);
+  return found != first_arguments_.end() && has_argument(found->second, argument);
 }
 
 bool Selector::allows_key(std::string_view key, KeyUse use) const {
@@ -302,7 +301,7 @@ std::string Selector::describe_commands() const {
       described = allowed ? described | reach : described & ~reach;
     }
     const auto arguments = first_arguments_.find(number);
-    if (!allowed && arguments != first_arguments_.end()) {
+    if (arguments != first_arguments_.end()) {
       for (const std::string& argument : arguments->second) {
         add_word(text, "+" + std::string(facts.name) + "|" + argument);
       }
@@ -314,6 +313,9 @@ std::string Selector::describe_commands() const {
 std::string Selector::describe_keys() const {
   std::string text = all_keys_ ? "~*" : "";
   for (const Pattern& pattern : keys_) {
+    if (pattern.text == "*" && pattern.reads && pattern.writes) {
+      return "~*";  // no other pattern may follow this word
+    }
     add_word(text, (pattern.reads && pattern.writes ? "~"
                     : pattern.reads                 ? "%R~"
                                                     : "%W~") +
@@ -352,8 +354,8 @@ Selector::Patterns Selector::common_part(const Patterns& a, bool all_a, const Pa
   Patterns common;
   for (const Pattern& one : a) {
     for (const Pattern& other : b) {
-      const bool other_is_narrower = contains_pattern(one.text, one.glob, other.text);
-      if (!other_is_narrower && !contains_pattern(other.text, other.glob, one.text)) {
+      const bool other_is_narrower = one.glob.covers(other.glob);
+      if (!other_is_narrower && !other.glob.covers(one.glob)) {
         continue;
       }
       Pattern narrow = other_is_narrower ? other : one;
@@ -381,12 +383,9 @@ Selector Selector::common_part(const Selector& a, const Selector& b) {
   both.commands_ = a.commands_ & b.commands_;
   for (const auto& [one, other] : {std::pair{&a, &b}, std::pair{&b, &a}}) {
     for (const auto& [number, arguments] : one->first_arguments_) {
-      const auto theirs = other->first_arguments_.find(number);
       for (const std::string& argument : arguments) {
-        const bool shared = other->commands_.test(number) ||
-                            (one == &a && theirs != other->first_arguments_.end() &&
-                             std::ranges::find(theirs->second, argument) != theirs->second.end());
-        if (shared && !both.commands_.test(number)) {
+        if (other->allows_first_argument(number, argument) &&
+            !both.allows_first_argument(number, argument)) {
           both.first_arguments_[number].push_back(argument);
         }
       }

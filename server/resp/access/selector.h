@@ -88,6 +88,7 @@ class Selector {
   [[nodiscard]] Result allow_first_argument(std::string_view rule);
   void set(const CommandSet& commands, bool allowed);
   [[nodiscard]] bool allows_command(const AccessRequest& request) const;
+  [[nodiscard]] bool allows_first_argument(std::size_t command, std::string_view argument) const;
   [[nodiscard]] static Patterns common_part(const Patterns& a, bool all_a, const Patterns& b,
                                             bool all_b);
 
@@ -95,7 +96,7 @@ class Selector {
   bool all_keys_ = false;
   bool all_channels_ = false;
   CommandSet commands_;
-  // "+select|0" allows a command only with this first argument.
+  // "+select|0" allows a command only with this first argument. No such command is in `commands_`.
   std::map<std::size_t, std::vector<std::string>> first_arguments_;
   Patterns keys_;
   Patterns channels_;

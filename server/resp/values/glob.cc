@@ -72,20 +72,27 @@ bool Glob::fits(const Token& token, unsigned char c) const {
   return false;
 }
 
-bool Glob::matches(std::string_view text) const {
-  if (everything_ || text.empty()) {
+Glob::Class Glob::characters_of(const Token& token) const {
+  if (token.kind == Kind::one_of) {
+    return classes_[token.of_class];
+  }
+  return token.kind == Kind::one ? Class().set(token.character) : ~Class();
+}
+
+template <class FitsAt>
+bool Glob::matches_symbols(std::size_t size, const FitsAt& fits_at) const {
+  if (everything_ || size == 0) {
     return everything_ || tokens_.empty();
   }
   std::size_t token = 0;
   std::size_t at = 0;
   std::optional<std::size_t> after_star;  // the token behind the latest star
   std::size_t resume = 0;                 // the end of the text that this star matches so far
-  while (at < text.size()) {
+  while (at < size) {
     if (token < tokens_.size() && tokens_[token].kind == Kind::any_run) {
       after_star = ++token;
       resume = at;
-    } else if (token < tokens_.size() &&
-               fits(tokens_[token], static_cast<unsigned char>(text[at]))) {
+    } else if (token < tokens_.size() && fits_at(tokens_[token], at)) {
       ++token;
       ++at;
     } else if (after_star && *after_star < tokens_.size()) {
@@ -101,6 +108,23 @@ bool Glob::matches(std::string_view text) const {
     ++token;
   }
   return token == tokens_.size();
+}
+
+bool Glob::matches(std::string_view text) const {
+  return matches_symbols(text.size(), [&](const Token& token, std::size_t at) {
+    return fits(token, static_cast<unsigned char>(text[at]));
+  });
+}
+
+bool Glob::covers(const Glob& narrow) const {
+  if (narrow.everything_) {  // `**` lacks the empty text
+    return everything_;
+  }
+  return matches_symbols(narrow.tokens_.size(), [&](const Token& token, std::size_t at) {
+    const Token& other = narrow.tokens_[at];
+    return other.kind != Kind::any_run &&
+           (narrow.characters_of(other) & ~characters_of(token)).none();
+  });
 }
 
 }  // namespace starling::resp

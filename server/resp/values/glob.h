@@ -20,6 +20,9 @@ class Glob {
   explicit Glob(std::string_view pattern);
 
   [[nodiscard]] bool matches(std::string_view text) const;
+  // True only if this pattern matches every text that `narrow` matches: `a*` covers `a[bc]?`.
+  // It compares token by token, so it misses that `?*` covers `*a`.
+  [[nodiscard]] bool covers(const Glob& narrow) const;
 
  private:
   using Class = std::bitset<256>;
@@ -32,6 +35,11 @@ class Glob {
 
   void read_class(std::string_view& rest);
   [[nodiscard]] bool fits(const Token& token, unsigned char c) const;
+  [[nodiscard]] Class characters_of(const Token& token) const;
+  // Matches `size` symbols. A star takes any of them; `fits_at(token, at)` decides for other
+  // tokens.
+  template <class FitsAt>
+  [[nodiscard]] bool matches_symbols(std::size_t size, const FitsAt& fits_at) const;
 
   bool everything_ = false;
   std::vector<Token> tokens_;
