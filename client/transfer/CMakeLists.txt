@@ -28,6 +28,7 @@ target_sources(starling_cli PRIVATE
   follow/followed_server.cc
   follow/key_sample.cc
   follow/postponed_deadlines.cc
+  follow/run_fence.cc
   text/json_records.cc
   text/line_import.cc
   text/ndjson.cc

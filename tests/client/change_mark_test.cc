@@ -6,9 +6,9 @@ namespace starling::cli {
 namespace {
 
 TEST_CASE("a mark is read as it was written") {
-  const StoredMark mark{{"8c2f", 5120, 2}, {0, 3}, 1'790'000'000'000, true, "a",
-                        {{7712094, 5377}}, true};
-  CHECK(mark.text() == "8c2f 5120 2 0,3,@1790000000000,?,!,=a 7712094 5377");
+  const StoredMark mark{
+      {"8c2f", 5120, 2}, {0, 3}, 1'790'000'000'000, true, "a", {{7712094, 5377}}, true, "5f0c"};
+  CHECK(mark.text() == "8c2f 5120 2 0,3,@1790000000000,?,!,=a,#5f0c 7712094 5377");
   CHECK((StoredMark::parse(mark.text()) == mark));
 }
 

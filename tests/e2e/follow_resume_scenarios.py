@@ -3,7 +3,6 @@
 import shutil
 import signal
 import threading
-import time
 
 from follow_scenarios import Follower, client, source
 from harness import check_contains, check_equal, count_up, eventually, need_redis_py
@@ -203,14 +202,58 @@ def scenario_a_run_that_has_stood_still(lab):
         follower.await_line("caught up")
         follower.process.send_signal(signal.SIGSTOP)
         there.incrby("n", 5)
-        time.sleep(2.5)
         for key in a.ok("scan", "--db", "254").splitlines():
             if key.startswith("follow now"):
                 a.ok("del", key, "--db", "254")  # the lease would run out after 20 s
         follow(a, redis.address)
         follower.process.send_signal(signal.SIGCONT)
         check_equal(follower.process.wait(30), 1, f"exit code of the first run, which said {follower.said()!r}")
+        check_contains(follower.said(), "another run has imported", "the first run")
         check_equal(a.ok("get", "n"), "5", "the counter")
+
+
+class LateRequest:
+    """For a relay to a node: it keeps the first request with `text` until `release`, although its sender is gone by then."""
+
+    def __init__(self, text):
+        self.text = text
+        self.is_kept, self.may_pass, self.is_answered = (threading.Event() for _ in range(3))
+
+    def pass_on(self, sender, node):
+        for end, data in arrivals(sender, node):
+            if end is sender and self.text in data and not self.is_kept.is_set():
+                self.is_kept.set()
+                self.may_pass.wait(60)
+                node.sendall(data)
+                node.recv(1)
+                self.is_answered.set()
+                return
+            (node if end is sender else sender).sendall(data)
+
+    def release(self):
+        self.may_pass.set()
+        eventually(self.is_answered.is_set, "the node answers the late request")
+
+
+def scenario_a_request_of_a_killed_run_that_arrives_late(lab):
+    """it takes no effect behind the next run, or behind an import without --follow"""
+    need_redis_py()
+    a = lab.node("a")
+    for more in ["--follow", "--until-caught-up"], []:
+        late = LateRequest(b"the counter")
+        with source() as redis, relay(a.doors["client"], late.pass_on) as address:
+            there = client(redis.address)
+            there.set("other", 0)
+            a.kvctl("del", "the counter")
+            follower = Follower(lab, a, redis.address, door=address)
+            follower.await_line("caught up")
+            there.incrby("the counter", 5)
+            eventually(late.is_kept.is_set, "the import sends the increment")
+            follower.process.kill()
+            follower.process.wait()
+            a.ok("import", "--from-redis", redis.address, *more)
+            late.release()
+            check_equal(a.ok("get", "the counter"), "5", f"the counter after an import with {more}")
 
 
 def scenario_a_kill_before_the_summary(lab):

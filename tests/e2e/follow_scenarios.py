@@ -122,9 +122,9 @@ def differences(here, there):
 class Follower:
     """kvctl import --follow in the background."""
 
-    def __init__(self, lab, node, address, *more):
+    def __init__(self, lab, node, address, *more, door=None):
         self.log = lab.path / f"follow-{time.monotonic()}.log"
-        command = [BIN / "kvctl", "-n", node.doors["client"], "import", "--from-redis", address, "--follow", *more]
+        command = [BIN / "kvctl", "-n", door or node.doors["client"], "import", "--from-redis", address, "--follow", *more]
         with open(self.log, "wb") as log:
             self.process = subprocess.Popen(command, stderr=log, stdout=log)
 

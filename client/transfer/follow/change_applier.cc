@@ -319,8 +319,7 @@ bool ChangeApplier::flush_earlier_changes() {
 }
 
 bool ChangeApplier::apply_flush(const std::function<bool()>& delete_keys) {
-  return flush_earlier_changes() && owns_mark() && delete_keys() &&
-         (options_.mark_key.empty() || save_mark());
+  return flush_earlier_changes() && delete_keys() && (options_.mark_key.empty() || save_mark());
 }
 
 void ChangeApplier::send_effects(const std::vector<std::string>& words) {

@@ -70,7 +70,7 @@ class ChangeApplier {
   };
   ChangeApplier(Session& session, const Selection& selection, Options options);
 
-  // Reads the mark that an earlier run left.
+  // Reads the mark that an earlier run left. No request of that run takes effect from now on.
   [[nodiscard]] std::expected<std::optional<StoredMark>, Error> mark();
   void begin(ChangeMark at);  // the next change is there
   // For a resumed run: the source has made the changes up to here before it began.
@@ -92,7 +92,6 @@ class ChangeApplier {
     ahead_.clear();
     expiries_ = {};
     backlog_end_ = 0;
-    stored_offset_.reset();
     first_old_deadline_ = INT64_MAX;
   }
   // Fails instead if the copy is of another `stream` and nearly all keys would go: the source has
@@ -188,8 +187,9 @@ class ChangeApplier {
   bool flush_earlier_changes();
   // A flush takes many entries. The mark stands before it until the last one.
   bool apply_flush(const std::function<bool()>& delete_keys);
-  // False if another run has moved the mark while this process stood still.
-  bool owns_mark();
+  // For writes without a mark. Like the batches, they fail once a later run has begun.
+  Result<Reply> execute_fenced(std::vector<Command> commands);
+  Result<Reply> blame_fence(Result<Reply> reply);
   // A short mark lists no keys that are ahead. If there are any, no run can go on at it.
   enum class MarkSize : std::uint8_t { whole, short_ };
   [[nodiscard]] std::string mark_text(const ChangeMark& at, MarkSize size) const;
@@ -222,8 +222,7 @@ class ChangeApplier {
   std::uint64_t backlog_end_ = 0;    // 0: the run began with a full copy
   std::int64_t first_old_deadline_ = INT64_MAX;  // of earlier runs, in Unix ms
   bool has_old_doubts_ = false;                  // the last run may have made expired keys anew
-  std::optional<std::uint64_t> stored_offset_;   // of the latest mark that the node has confirmed
-  std::int64_t owned_mark_ms_ = 0;               // when `owns_mark` has asked the node last
+  bool is_fenced_ = false;
   bool has_unnamed_losses_ = false;
   bool is_last_mark_ = false;
   bool is_in_multi_ = false;

@@ -1,6 +1,5 @@
 // Sends the changes to the node in batches, each with the mark that says where they end.
 #include <algorithm>
-#include <cstdlib>
 #include <iterator>
 #include <utility>
 
@@ -11,11 +10,10 @@
 #include "client/transfer/follow/change_applier.h"
 #include "client/transfer/follow/follow_notes.h"
 #include "client/transfer/follow/redis_batches.h"
+#include "client/transfer/follow/run_fence.h"
 
 namespace starling::cli {
 namespace {
-
-constexpr std::int64_t mark_days = 7;
 
 // Halves a lone command, so that a value that is too large costs no other one. The keys of MSET may
 // also be refused for other reasons.
@@ -51,7 +49,16 @@ const std::string& first_key_of(const Command& command) {
 // ---------------------------------------------------------------- the mark
 
 std::expected<std::optional<StoredMark>, Error> ChangeApplier::mark() {
-  const auto found = read_mark(client_, options_.mark_key);
+  auto found = read_mark(client_, options_.mark_key);
+  // The last run may move the mark until it has its fence.
+  for (std::string fenced;
+       found && *found && (*found)->is_of_other_run(id_of_this_run()) && (*found)->run != fenced;
+       found = read_mark(client_, options_.mark_key)) {
+    fenced = (*found)->run;
+    if (const auto set = client_.execute({set_fence(fenced)}); !set) {
+      return std::unexpected(set.error());
+    }
+  }
   if (!found || !*found) {
     return found;
   }
@@ -71,8 +78,8 @@ void ChangeApplier::begin(ChangeMark at) {
 }
 
 bool ChangeApplier::forget_mark() {
-  const auto reply = client_.execute(
-      {{.code = CommandCode::del, .db = follow_notes_db, .key = options_.mark_key}});
+  const auto reply =
+      execute_fenced({{.code = CommandCode::del, .db = follow_notes_db, .key = options_.mark_key}});
   return reply ? true : fail(reply.error(), {{}});
 }
 
@@ -102,7 +109,8 @@ std::string ChangeApplier::mark_text(const ChangeMark& at, MarkSize size) const 
       .has_doubts =
           expiries_.has_doubtful() || (at.offset <= backlog_end_ && may_old_keys_have_expired()),
       .node = client_.connected_to(),
-      .has_unnamed_losses = !is_last_mark_ && (has_unnamed_losses_ || !left_out_.empty())};
+      .has_unnamed_losses = !is_last_mark_ && (has_unnamed_losses_ || !left_out_.empty()),
+      .run = is_last_mark_ ? "" : id_of_this_run()};
   for (const auto& [key, ahead] : ahead_) {
     if (ahead.since < at.offset && ahead.until >= at.offset) {
       mark.ahead[key] = ahead.until;
@@ -115,13 +123,14 @@ std::string ChangeApplier::mark_text(const ChangeMark& at, MarkSize size) const 
   return mark.text();
 }
 
-// The changes, and then the mark, which vanishes by itself when it is too old to be of use.
+// The changes, and then the mark.
 std::vector<Command> ChangeApplier::request(const Units& units, MarkSize size) const {
   std::vector<Command> commands;
   for (const Unit& unit : units) {
     commands.insert(commands.end(), unit.commands.begin(), unit.commands.end());
   }
   if (!options_.mark_key.empty()) {
+    commands.push_back(check_own_fence());
     commands.push_back({.code = CommandCode::set,
                         .db = follow_notes_db,
                         .key = options_.mark_key,
@@ -130,7 +139,7 @@ std::vector<Command> ChangeApplier::request(const Units& units, MarkSize size) c
                         .db = follow_notes_db,
                         .key = options_.mark_key,
                         .args = {},
-                        .number = mark_days * 24 * 3600 * 1000});
+                        .number = std::chrono::milliseconds(follow_notes_time).count()});
   }
   return commands;
 }
@@ -139,28 +148,31 @@ std::vector<Command> ChangeApplier::request(const Units& units, MarkSize size) c
 Result<Reply> ChangeApplier::retry_with_short_mark(Result<Reply> reply, const Units& units) {
   const bool may_be_mark = !reply && reply.error().code == ErrorCode::too_large &&
                            !options_.mark_key.empty() && !ahead_.empty();
-  return may_be_mark ? client_.execute(request(units, MarkSize::short_)) : std::move(reply);
+  return blame_fence(may_be_mark ? client_.execute(request(units, MarkSize::short_))
+                                 : std::move(reply));
 }
 
-// A process that was stopped or asleep for longer than its lease may have been replaced. The wall
-// clock also counts the time in which the machine slept.
-bool ChangeApplier::owns_mark() {
-  constexpr std::int64_t sure_ms = 2000;
-  const std::int64_t now_ms = unix_ms();
-  if (options_.mark_key.empty() || !stored_offset_ || std::abs(now_ms - owned_mark_ms_) < sure_ms) {
-    return true;
+Result<Reply> ChangeApplier::execute_fenced(std::vector<Command> commands) {
+  if (!options_.mark_key.empty()) {
+    commands.push_back(check_own_fence());
   }
-  owned_mark_ms_ = now_ms;
-  const auto stored = read_mark(client_, options_.mark_key);
-  if (!stored) {
-    return fail(stored.error(), {Unit()});
+  return blame_fence(client_.execute(std::move(commands)));
+}
+
+// A change may have the same error as the check of the fence, so this asks the fence alone.
+Result<Reply> ChangeApplier::blame_fence(Result<Reply> reply) {
+  if (reply || reply.error().code != ErrorCode::wrong_type || options_.mark_key.empty()) {
+    return reply;
   }
-  if (*stored && (*stored)->at.offset > *stored_offset_) {
-    failure_ = import_failure(
-        "import: another run has followed this server meanwhile, and changes would count twice",
-        "run the same command again: it goes on where that run stood");
+  auto checked = client_.execute({check_own_fence()});
+  if (checked) {
+    return reply;
   }
-  return !failure_;
+  if (checked.error().code == ErrorCode::wrong_type) {
+    is_fenced_ = true;
+    checked.error().code = ErrorCode::refused;  // not because of its data
+  }
+  return checked;
 }
 
 bool ChangeApplier::save_last_mark() {
@@ -169,9 +181,6 @@ bool ChangeApplier::save_last_mark() {
 }
 
 bool ChangeApplier::save_mark() {
-  if (!owns_mark()) {
-    return false;
-  }
   const Units units{{.commands = {}, .after = at_}};
   const auto reply = execute(units);
   return reply ? true : fail(reply.error(), units);
@@ -197,9 +206,6 @@ bool ChangeApplier::flush(bool waits) {
     bytes_ = 0;
   }
   if (!units_.empty()) {
-    if (!owns_mark()) {
-      return false;
-    }
     under_way_ = std::exchange(units_, {});
     bytes_ = 0;
     reply_ = client_.start(request(under_way_));
@@ -217,7 +223,6 @@ Result<Reply> ChangeApplier::execute(const Units& units) {
 
 // Names the changes that took effect at the source, and found no key here.
 void ChangeApplier::note_replies(const Units& units, const Reply& reply) {
-  stored_offset_ = units.back().after.offset;
   auto value = reply.values.begin();
   for (const Unit& unit : units) {
     for (auto command = unit.commands.begin();
@@ -264,6 +269,13 @@ bool ChangeApplier::settle() {
 }
 
 bool ChangeApplier::fail(const Error& error, const Units& units) {
+  if (is_fenced_) {
+    failure_ = import_failure(
+        "import: another run has imported from this server meanwhile, and changes would count "
+        "twice",
+        "run the same command again: it goes on where that run stood");
+    return false;
+  }
   failure_ = describe(error, "import", session_.where());
   if (const auto& commands = units.front().commands; !commands.empty()) {
     failure_->what = fmt::format("import: among the changes from that of \"{}\" on: {}",

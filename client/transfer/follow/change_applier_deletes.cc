@@ -93,9 +93,7 @@ std::optional<std::uint64_t> ChangeApplier::count_own_keys() {
         return std::nullopt;
       }
       for (const std::string& key : page->items) {
-        count += migration::matches(selection_.pattern(), key)
-                     ? known_.count(migration::hash_of(db, key))
-                     : 0;
+        count += migration::matches(selection_.pattern(), key) ? known_.count(migration::hash_of(db, key)) : 0;
       }
       cursor = std::move(page->cursor);
     } while (!cursor.empty());
@@ -150,10 +148,9 @@ bool ChangeApplier::delete_keys(std::uint8_t db,
       }
     }
     const auto reply =
-        page && !deletes.empty() ? client_.execute(std::move(deletes)) : Result<Reply>(Reply{});
+        page && !deletes.empty() ? execute_fenced(std::move(deletes)) : Result<Reply>(Reply{});
     if (!page || !reply) {
-      failure_ = describe(page ? reply.error() : page.error(), "import", session_.where());
-      return false;
+      return fail(page ? reply.error() : page.error(), {Unit()});
     }
     cursor = std::move(page->cursor);
   } while (!cursor.empty());

@@ -14,6 +14,7 @@ std::string StoredMark::text() const {
                                  fmt::join(filled, ","), first_deadline, has_doubts ? ",?" : "");
   text += has_unnamed_losses ? ",!" : "";
   text += node.empty() ? "" : ",=" + node;
+  text += run.empty() ? "" : ",#" + run;
   for (const auto& [key, until] : ahead) {
     text += fmt::format(" {} {}", key, until);
   }
@@ -34,6 +35,8 @@ std::optional<StoredMark> StoredMark::parse(const std::string& text) {
       mark.first_deadline = migration::integer_in(fact.substr(1));
     } else if (fact.starts_with('=')) {
       mark.node = fact.substr(1);
+    } else if (fact.starts_with('#')) {
+      mark.run = fact.substr(1);
     } else if (fact == "?") {
       mark.has_doubts = true;
     } else if (fact == "!") {

@@ -22,8 +22,8 @@ struct ChangeMark {
 };
 
 // A mark with all that the next run has to know. Example of its text, in which ? stands for
-// `has_doubts` and ! for `has_unnamed_losses`:
-//   8c2f…e1 5120 0 0,3,@1790000000000,?,!,=a 7712094 5377
+// `has_doubts`, ! for `has_unnamed_losses`, = for `node` and # for `run`:
+//   8c2f…e1 5120 0 0,3,@1790000000000,?,!,=a,#5f0c…7b 7712094 5377
 struct StoredMark {
   ChangeMark at;
   std::set<std::uint8_t> filled{};  // the databases into which the import has written keys
@@ -33,7 +33,11 @@ struct StoredMark {
   // Keys with a value that is newer than `at`: their hashes, and the last change that it contains.
   std::map<std::uint64_t, std::uint64_t> ahead{};
   bool has_unnamed_losses = false;  // a run has left data out, and has not printed its summary
+  std::string run{};  // the id of the run that may still send changes; empty: it has ended
 
+  [[nodiscard]] bool is_of_other_run(const std::string& own) const {
+    return !run.empty() && run != own;
+  }
   [[nodiscard]] std::string text() const;
   // nullopt: the text is no mark.
   [[nodiscard]] static std::optional<StoredMark> parse(const std::string& text);

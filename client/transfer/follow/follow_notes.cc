@@ -14,6 +14,8 @@
 #include <fmt/ranges.h>
 
 #include "client/cli/key_page.h"
+#include "client/transfer/follow/change_mark.h"
+#include "client/transfer/follow/run_fence.h"
 #include "client/transfer/import_messages.h"
 #include "client/transfer/import_options.h"
 
@@ -186,7 +188,7 @@ std::expected<OtherRuns, Failure> forget_places(Session& session, const Streams&
     });
   };
   OtherRuns others;
-  std::vector<Command> deletes;
+  std::vector<Command> writes;
   std::string cursor;
   do {
     constexpr std::int64_t keys_a_page = 1000;
@@ -198,7 +200,8 @@ std::expected<OtherRuns, Failure> forget_places(Session& session, const Streams&
       return failed(page.error());
     }
     for (const std::string& key : page->items) {
-      if (!is_follow_note(follow_notes_db, key) || !selection.overlaps(selection_of_note(key))) {
+      if (!is_follow_note(follow_notes_db, key) || is_fence_key(key) ||
+          !selection.overlaps(selection_of_note(key))) {
         continue;
       }
       const auto value =
@@ -216,14 +219,19 @@ std::expected<OtherRuns, Failure> forget_places(Session& session, const Streams&
         }
         others.is_one_running = others.is_one_running || is_running;
       } else if (*value && (streams.may_be_any || is_one(**value))) {
-        deletes.push_back(note_command(CommandCode::del, key));
+        ++others.places;
+        writes.push_back(note_command(CommandCode::del, key));
+        // A run of one of these streams has no lease, or this function fails.
+        const auto mark = is_one(**value) ? StoredMark::parse(**value) : std::nullopt;
+        if (mark && mark->is_of_other_run(id_of_this_run())) {
+          writes.push_back(set_fence(mark->run));
+        }
       }
     }
     cursor = std::move(page->cursor);
   } while (!cursor.empty());
-  others.places = deletes.size();
   if (others.places > 0) {
-    if (const auto gone = session.client().execute(std::move(deletes)); !gone) {
+    if (const auto gone = session.client().execute(std::move(writes)); !gone) {
       return failed(gone.error());
     }
   }

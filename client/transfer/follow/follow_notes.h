@@ -2,10 +2,12 @@
 // not see:
 //
 //   follow 127.0.0.1:6379 user:*         -> 8371b4fb1155b71f… 4711 0   where the next run begins
-//   follow now 8371b4fb1155b71f… user:*  -> host pid:[4026531836] 1234   an import follows right
-//   now
+//   follow now 8371b4fb1155b71f… user:*  -> host pid:[4026531836] 1234   an import follows now
+//
+// run_fence.h has a third kind.
 #pragma once
 
+#include <chrono>
 #include <condition_variable>
 #include <cstdint>
 #include <expected>
@@ -27,6 +29,8 @@
 namespace starling::cli {
 
 inline constexpr std::uint8_t follow_notes_db = 254;
+// Marks and fences vanish by themselves when they are too old to be of use.
+inline constexpr std::chrono::days follow_notes_time{7};
 
 // True for the notes, which belong to this cluster alone. An export to a Redis leaves them out.
 [[nodiscard]] inline bool is_follow_note(std::uint8_t db, std::string_view key) {
