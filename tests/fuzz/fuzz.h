@@ -3,16 +3,20 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <cstdio>
 #include <cstdlib>
 #include <cstring>
+#include <source_location>
 #include <string>
 #include <string_view>
 
 namespace starling::fuzz {
 
 // Stops the fuzzer at an input that violates a property, also with NDEBUG.
-inline void require(bool promise) {
+inline void require(bool promise, std::source_location place = std::source_location::current()) {
   if (!promise) {
+    (void)std::fprintf(stderr, "%s:%u: the input violates this property\n", place.file_name(),
+                       place.line());
     std::abort();
   }
 }
