@@ -37,7 +37,6 @@ starling_library(starling_migration
     migration/change.cc
     migration/command_parser.cc
     migration/early_expiries.cc
-    migration/glob.cc
     migration/key_holders.cc
     migration/live_source.cc
     migration/plain_changes.cc
@@ -51,7 +50,7 @@ starling_library(starling_migration
     migration/slot_imports.cc
     migration/spool.cc
     migration/stream_trim.cc
-  DEPS starling_rdb starling_tls lib::zlib lib::zstd)
+  DEPS starling_glob starling_rdb starling_tls lib::zlib lib::zstd)
 
 # kvctl without main, so that its table, parser and readers can be tested.
 starling_library(starling_cli

@@ -244,7 +244,6 @@ starling_library(starling_resp SIMULATED
     resp/values/elements.cc
     resp/values/expire_time.cc
     resp/values/geo_grid.cc
-    resp/values/glob.cc
     resp/values/internal_texts.cc
     resp/values/pop_options.cc
     resp/values/random_elements.cc
@@ -265,7 +264,7 @@ starling_library(starling_resp SIMULATED
     resp/slow_log.cc
     resp/statistics.cc
     resp/users_file.cc
-  DEPS starling_crdt starling_replica starling_replies starling_scripts starling_rdb starling_trace_context lib::json)
+  DEPS starling_crdt starling_glob starling_replica starling_replies starling_scripts starling_rdb starling_trace_context lib::json)
 
 # The threads of long commands.
 starling_library(starling_turns

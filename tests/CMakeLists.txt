@@ -41,10 +41,11 @@ starling_test(test_wire LABEL unit
   SOURCES
     wire/codec_test.cc
     wire/frame_test.cc
+    wire/glob_test.cc
     wire/golden_test.cc
     wire/hostile_test.cc
     wire/trace_context_test.cc
-  DEPS starling_wire starling_trace_context)
+  DEPS starling_wire starling_glob starling_trace_context)
 
 starling_test(test_storage LABEL unit
   SOURCES
@@ -155,7 +156,6 @@ starling_test(test_resp LABEL unit
     resp/tracking_test.cc
     resp/latency_test.cc
     resp/server_commands_test.cc
-    resp/glob_test.cc
     resp/dump_test.cc
     resp/geo_test.cc
     resp/hash_deadlines_test.cc
@@ -245,7 +245,6 @@ add_subdirectory(client)
 starling_test(test_backup LABEL unit
   SOURCES
     backup/backup_file_test.cc
-    backup/key_pattern_test.cc
   DEPS starling_cli)
 
 # The simulator: never Asio, never RocksDB. sim_mutants is the same program with the mutants compiled in.

@@ -27,7 +27,8 @@ RESP_ROOMS = {
     "table": ["command_facts/", "commands/families.h", "call.h"],
     "values": ["call.h", "server.h", "session/session.h"],
 }
-OUTSIDE_RESP = ["crdt/", "wire/rdb/", "wire/editor_text.h", "wire/trace_context.h", "server/replica/", "server/scripts/"]
+OUTSIDE_RESP = ["crdt/", "wire/rdb/", "wire/editor_text.h", "wire/glob.h", "wire/trace_context.h", "server/replica/",
+                "server/scripts/"]
 OUTSIDE_THE_CORE = ["crdt/", "storage/store.h", "wire/messages.h", "server/json_writer.h"]
 # Which of our files a folder may include. The first prefix that fits a file decides; "" is every folder of ours.
 BORDERS = [

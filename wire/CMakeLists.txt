@@ -7,6 +7,11 @@ starling_library(starling_trace_context SIMULATED
     trace_context.cc
   DEPS starling_crdt)
 
+# The patterns of KEYS, for nodes and for kvctl.
+starling_library(starling_glob SIMULATED
+  SOURCES
+    glob.cc)
+
 # peer.capnp -> generated/wire/peer.capnp.{h,c++}
 find_program(CAPNP capnp REQUIRED)
 set(generated_dir ${PROJECT_BINARY_DIR}/generated)

@@ -16,7 +16,6 @@ target_sources(starling_cli PRIVATE
   backup_commands.cc
   cluster_data.cc
   concurrent_values.cc
-  key_pattern.cc
   node_questions.cc
   record_loader.cc
   restore_command.cc

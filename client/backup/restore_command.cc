@@ -13,13 +13,13 @@
 #include "client/backup/cluster_data.h"
 #include "client/backup/commands.h"
 #include "client/backup/concurrent_values.h"
-#include "client/backup/key_pattern.h"
 #include "client/backup/reading.h"
 #include "client/backup/record_loader.h"
 #include "client/backup/snapshot_copy.h"
 #include "client/cli/json.h"
 #include "client/cli/terminal.h"
 #include "client/transfer/follow/follow_notes.h"
+#include "wire/glob.h"
 
 namespace starling::backup {
 namespace {
@@ -38,6 +38,7 @@ class RestoreRun {
                 [this](std::uint8_t db, const std::string& key) { name(db, key); }) {
     if (call.has("--keys")) {
       pattern_ = call.option("--keys");
+      glob_ = Glob(*pattern_);
     }
     if (call.has("--db")) {
       db_ = session.globals().db;
@@ -78,7 +79,7 @@ class RestoreRun {
     if ((db_ && record.db != *db_) || cli::is_follow_note(record.db, record.key)) {
       return false;
     }
-    return !pattern_ || (!is_internal(record.db, record.key) && matches(*pattern_, record.key));
+    return !pattern_ || (!is_internal(record.db, record.key) && glob_.matches(record.key));
   }
 
   void note(std::string_view sentence) const {
@@ -281,6 +282,7 @@ class RestoreRun {
   bool only_counts_;
   bool wants_default_user_;
   std::optional<std::string> pattern_;
+  Glob glob_{"*"};                   // of `pattern_`
   std::optional<std::uint8_t> db_;   // --db; otherwise all
   std::vector<std::size_t> begins_;  // the blocks that begin with another key than the last one
   std::uint64_t wanted_ = 0;         // records

@@ -3,10 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
-#include <cstdlib>
 #include <cstring>
-#include <fcntl.h>
-#include <filesystem>
 #include <sys/stat.h>
 #include <unistd.h>
 #include <utility>
@@ -15,6 +12,7 @@
 #include <zlib.h>
 #include <zstd.h>
 
+#include "client/migration/temporary_file.h"
 #include "wire/editor_text.h"
 
 namespace starling::migration {
@@ -28,16 +26,9 @@ bool is_zstd(std::string_view bytes) {
          (bytes.size() > 3 && (bytes[0] & 0xF0) == 0x50 && bytes.substr(1, 3) == "\x2A\x4D\x18");
 }
 
-// Unlike std::tmpfile, it heeds TMPDIR: a dump may be larger than /tmp.
-std::FILE* temporary_file() {
-  std::error_code error;
-  std::string path = std::filesystem::temp_directory_path(error) / "kvctl-XXXXXX";
-  const int file = error ? -1 : ::mkostemp(path.data(), O_CLOEXEC);
-  if (file < 0) {
-    return std::tmpfile();
-  }
-  (void)::unlink(path.c_str());
-  return ::fdopen(file, "w+b");
+std::FILE* temporary_stream() {
+  const int file = open_temporary_file();
+  return file < 0 ? std::tmpfile() : ::fdopen(file, "w+b");
 }
 
 }  // namespace
@@ -178,7 +169,7 @@ std::expected<ByteSource, std::string> ByteSource::open(const std::string& path)
   if (S_ISREG(info.st_mode)) {
     source.size_ = static_cast<std::uint64_t>(info.st_size);
   } else {
-    source.copy_.reset(temporary_file());  // without one, `rewind` fails
+    source.copy_.reset(temporary_stream());  // without one, `rewind` fails
   }
   return source;
 }

@@ -5,7 +5,7 @@
 #include <thread>
 #include <vector>
 
-#include "client/migration/glob.h"
+#include "wire/glob.h"
 
 namespace starling::migration {
 
@@ -250,9 +250,10 @@ LiveSource::Done LiveSource::read_keys_of_slot(RedisConnection& redis, std::uint
     if (!found) {
       return std::unexpected(found.error());
     }
+    const Glob wanted(options_.source.pattern.empty() ? "*" : options_.source.pattern);
     std::vector<std::string> names;
     for (RedisReply& name : found->parts) {
-      if (matches(options_.source.pattern, name.text)) {
+      if (wanted.matches(name.text)) {
         names.push_back(std::move(name.text));
       }
     }

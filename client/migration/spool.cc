@@ -2,25 +2,12 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <cstdlib>
 #include <cstring>
-#include <fcntl.h>
 #include <unistd.h>
 
+#include "client/migration/temporary_file.h"
+
 namespace starling::migration {
-namespace {
-
-int temporary_file() {
-  const char* const chosen = std::getenv("TMPDIR");
-  std::string path = std::string(chosen == nullptr ? "/tmp" : chosen) + "/kvctl-XXXXXX";
-  const int file = ::mkostemp(path.data(), O_CLOEXEC);
-  if (file >= 0) {
-    (void)::unlink(path.c_str());
-  }
-  return file;
-}
-
-}  // namespace
 
 Spool::~Spool() {
   if (file_ >= 0) {
@@ -31,7 +18,7 @@ Spool::~Spool() {
 bool Spool::append(std::string_view bytes) {
   const std::lock_guard lock(mutex_);
   if (file_ < 0) {
-    file_ = temporary_file();
+    file_ = open_temporary_file();
   }
   while (!bytes.empty() && error_.empty()) {
     const ssize_t wrote =

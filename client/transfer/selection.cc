@@ -6,7 +6,6 @@
 
 #include "client/cli/input.h"
 #include "client/cli/parse.h"
-#include "client/migration/glob.h"
 
 namespace starling::cli {
 namespace {
@@ -63,7 +62,7 @@ Selection Selection::of_name(std::string_view name) {
 }
 
 bool Selection::wants(std::uint32_t db, const std::string& key) const {
-  return wants(db) && migration::matches(pattern_, key);
+  return wants(db) && matches(key);
 }
 
 std::optional<std::uint8_t> Selection::target(std::uint32_t db) const {
@@ -87,7 +86,7 @@ bool Selection::overlaps(const Selection& other) const {
   };
   const bool both_take_all = databases_.empty() && other.databases_.empty();
   return (both_take_all || fills_one_of(*this, other) || fills_one_of(other, *this)) &&
-         migration::have_common_key(pattern_, other.pattern_);
+         glob_.overlaps(other.glob_);
 }
 
 }  // namespace starling::cli

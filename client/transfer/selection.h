@@ -9,6 +9,8 @@
 #include <string_view>
 #include <utility>
 
+#include "wire/glob.h"
+
 namespace starling::cli {
 
 class Selection {
@@ -17,7 +19,9 @@ class Selection {
 
   Selection() = default;
   Selection(std::string pattern, Databases databases)
-      : pattern_(pattern == "*" ? "" : std::move(pattern)), databases_(std::move(databases)) {}
+      : pattern_(pattern == "*" ? "" : std::move(pattern)),
+        glob_(pattern_.empty() ? "*" : pattern_),
+        databases_(std::move(databases)) {}
 
   // "3:0" or "3:0,4:1". The error is a sentence.
   [[nodiscard]] static std::expected<Databases, std::string> parse_databases(std::string_view text);
@@ -26,6 +30,7 @@ class Selection {
   [[nodiscard]] static Selection of_name(std::string_view name);
 
   [[nodiscard]] const std::string& pattern() const { return pattern_; }
+  [[nodiscard]] bool matches(std::string_view key) const { return glob_.matches(key); }
   [[nodiscard]] bool wants(std::uint32_t db) const {
     return databases_.empty() || databases_.contains(db);
   }
@@ -43,6 +48,7 @@ class Selection {
   [[nodiscard]] bool fills(std::uint8_t db) const;
 
   std::string pattern_;  // --keys; empty: all
+  Glob glob_{"*"};
   Databases databases_;  // --db 3:0; empty: all, to the same number
 };
 

@@ -7,7 +7,6 @@
 
 #include "client/migration/change.h"
 #include "client/migration/command_parser.h"
-#include "client/migration/glob.h"
 #include "client/migration/redis_cluster.h"
 
 namespace starling::migration {
@@ -106,15 +105,6 @@ TEST_CASE("a redirection without a host means the node that answered") {
   CHECK_FALSE(redirect->asks);
   CHECK_FALSE(redirect_of({.kind = RedisReply::Kind::error, .text = "MOVED 99999 a:1"}, "b:1"));
   CHECK_FALSE(redirect_of({.kind = RedisReply::Kind::text, .text = "MOVED 1 a:1"}, "b:1"));
-}
-
-TEST_CASE("patterns choose keys as SCAN does") {
-  CHECK(matches("", "any"));
-  CHECK(matches("user:*", "user:1/x"));
-  CHECK(matches("h[^e]llo", "hallo"));
-  CHECK(matches("a\\*", "a*"));
-  CHECK(matches("a?b", std::string_view("a\0b", 3)));
-  CHECK_FALSE(matches("a", std::string_view("a\0b", 3)));
 }
 
 }  // namespace

@@ -2,45 +2,26 @@
 #include "client/transfer/selection.h"
 
 #include <string>
-#include <vector>
 
 #include <doctest/doctest.h>
-
-#include "client/migration/glob.h"
 
 namespace starling::cli {
 namespace {
 
-// All texts of up to `most` of these parts.
-std::vector<std::string> texts_of(const std::vector<std::string>& parts, int most) {
-  std::vector<std::string> texts{""};
-  for (std::size_t begin = 0; most > 0; --most) {
-    for (const std::size_t end = texts.size(); begin < end; ++begin) {
-      for (const std::string& part : parts) {
-        texts.push_back(texts[begin] + part);
-      }
-    }
-  }
-  return texts;
-}
-
-TEST_CASE("two patterns have a common key exactly if a search over all short keys finds one") {
-  const auto keys = texts_of({"a", "b"}, 4);
-  const auto patterns = texts_of({"a", "b", "*", "?"}, 3);
-  for (const std::string& first : patterns) {
-    for (const std::string& second : patterns) {
-      bool is_found = false;
-      for (const std::string& key : keys) {
-        is_found = is_found || (migration::matches(first, key) && migration::matches(second, key));
-      }
-      CAPTURE(first);
-      CAPTURE(second);
-      REQUIRE(migration::have_common_key(first, second) == is_found);
-    }
-  }
-  CHECK_FALSE(migration::have_common_key("[a-m]*", "[n-z]*"));
-  CHECK(migration::have_common_key("[a-n]*", "[n-z]*"));
-  CHECK_FALSE(migration::have_common_key("\\*", "a"));
+TEST_CASE("a pattern chooses the keys that SCAN gives") {
+  const auto wants = [](const char* pattern, const std::string& key) {
+    return Selection(pattern, {}).wants(0, key);
+  };
+  CHECK(wants("", "any"));
+  CHECK(wants("user:*", "user:1/x"));
+  CHECK(wants("a?b", std::string("a\0b", 3)));
+  CHECK_FALSE(wants("a\1b", std::string("a\0b", 3)));
+  // The patterns of a shell differ here.
+  CHECK(wants("[!a]", "a"));
+  CHECK_FALSE(wants("[!a]", "b"));
+  CHECK(wants("[c-a]", "b"));
+  CHECK(wants("a\\", "a\\"));
+  CHECK_FALSE(wants("[[:digit:]]", "1"));
 }
 
 TEST_CASE("imports overlap if they may write the same key of the same database here") {

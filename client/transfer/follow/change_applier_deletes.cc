@@ -4,7 +4,6 @@
 
 #include <fmt/format.h>
 
-#include "client/migration/glob.h"
 #include "client/migration/slot_imports.h"
 #include "client/transfer/follow/change_applier.h"
 
@@ -93,7 +92,7 @@ std::optional<std::uint64_t> ChangeApplier::count_own_keys() {
         return std::nullopt;
       }
       for (const std::string& key : page->items) {
-        count += migration::matches(selection_.pattern(), key) ? known_.count(migration::hash_of(db, key)) : 0;
+        count += selection_.matches(key) ? known_.count(migration::hash_of(db, key)) : 0;
       }
       cursor = std::move(page->cursor);
     } while (!cursor.empty());
@@ -143,7 +142,7 @@ bool ChangeApplier::delete_keys(std::uint8_t db,
     auto page = page_of_keys(client_, db, cursor);
     std::vector<Command> deletes;
     for (std::string& key : page ? page->items : std::vector<std::string>()) {
-      if (migration::matches(selection_.pattern(), key) && is_gone(key)) {
+      if (selection_.matches(key) && is_gone(key)) {
         deletes.push_back({.code = CommandCode::del, .db = db, .key = std::move(key)});
       }
     }

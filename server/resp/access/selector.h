@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "server/resp/access/command_catalog.h"
-#include "server/resp/values/glob.h"
+#include "wire/glob.h"
 
 namespace starling::resp {
 

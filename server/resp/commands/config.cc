@@ -12,7 +12,7 @@
 #include "server/resp/commands/help.h"
 #include "server/resp/server.h"
 #include "server/resp/settings.h"
-#include "server/resp/values/glob.h"
+#include "wire/glob.h"
 
 namespace starling::resp {
 namespace {

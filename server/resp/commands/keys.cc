@@ -14,8 +14,8 @@
 #include "server/resp/values/each_key.h"
 #include "server/resp/values/element_scan.h"
 #include "server/resp/values/expire_time.h"
-#include "server/resp/values/glob.h"
 #include "server/resp/values/internal_texts.h"
+#include "wire/glob.h"
 
 namespace starling::resp {
 namespace {

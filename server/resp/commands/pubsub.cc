@@ -8,7 +8,7 @@
 #include "server/resp/commands/families.h"
 #include "server/resp/commands/help.h"
 #include "server/resp/session/session.h"
-#include "server/resp/values/glob.h"
+#include "wire/glob.h"
 
 namespace starling::resp {
 namespace {

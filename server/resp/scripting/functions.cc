@@ -5,8 +5,8 @@
 
 #include "crdt/string.h"
 #include "server/resp/session/session.h"
-#include "server/resp/values/glob.h"
 #include "server/resp/values/internal_texts.h"
+#include "wire/glob.h"
 #include "wire/rdb/payload.h"
 
 namespace starling::resp {

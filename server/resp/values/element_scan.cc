@@ -6,7 +6,7 @@
 #include <cstdlib>
 #include <string>
 
-#include "server/resp/values/glob.h"
+#include "wire/glob.h"
 
 namespace starling::resp {
 

@@ -6,9 +6,9 @@
 #include <string_view>
 #include <vector>
 
-namespace starling::resp {
+namespace starling {
 
-// Longer patterns are refused, because other clients wait while one is matched.
+// A node refuses longer patterns, because other clients wait while one is matched.
 inline constexpr std::size_t max_pattern_bytes = 1024;
 
 // Matches like Redis's stringmatchlen, its corner cases included: `[]` matches no character, a
@@ -23,6 +23,8 @@ class Glob {
   // True only if this pattern matches every text that `narrow` matches: `a*` covers `a[bc]?`.
   // It compares token by token, so it misses that `?*` covers `*a`.
   [[nodiscard]] bool covers(const Glob& narrow) const;
+  // False only if no text matches both patterns: `user:*` and `*:7` have `user:7` in common.
+  [[nodiscard]] bool overlaps(const Glob& other) const;
 
  private:
   using Class = std::bitset<256>;
@@ -46,4 +48,4 @@ class Glob {
   std::vector<Class> classes_;
 };
 
-}  // namespace starling::resp
+}  // namespace starling

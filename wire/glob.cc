@@ -1,9 +1,9 @@
-#include "server/resp/values/glob.h"
+#include "wire/glob.h"
 
 #include <algorithm>
 #include <optional>
 
-namespace starling::resp {
+namespace starling {
 namespace {
 
 unsigned char take(std::string_view& rest) {
@@ -127,4 +127,30 @@ bool Glob::covers(const Glob& narrow) const {
   });
 }
 
-}  // namespace starling::resp
+// reached[i][j]: one text leads to token i of this pattern and to token j of the other one.
+bool Glob::overlaps(const Glob& other) const {
+  const std::vector<Token>& a = tokens_;
+  const std::vector<Token>& b = other.tokens_;
+  const auto is_star = [](const std::vector<Token>& tokens, std::size_t at) {
+    return at < tokens.size() && tokens[at].kind == Kind::any_run;
+  };
+  std::vector reached(a.size() + 2, std::vector<bool>(b.size() + 2));
+  reached[0][0] = true;
+  for (std::size_t i = 0; i <= a.size(); ++i) {
+    for (std::size_t j = 0; j <= b.size(); ++j) {
+      if (!reached[i][j]) {
+        continue;
+      }
+      if (is_star(a, i) || is_star(b, j)) {
+        reached[i + 1][j] = true;  // a star ends, or takes the character of the other pattern
+        reached[i][j + 1] = true;
+      } else if (i < a.size() && j < b.size() &&
+                 (characters_of(a[i]) & other.characters_of(b[j])).any()) {
+        reached[i + 1][j + 1] = true;
+      }
+    }
+  }
+  return reached[a.size()][b.size()];
+}
+
+}  // namespace starling

@@ -1,4 +1,4 @@
-#include "server/resp/values/glob.h"
+#include "wire/glob.h"
 
 #include <algorithm>
 #include <chrono>
@@ -8,7 +8,7 @@
 
 #include <doctest/doctest.h>
 
-namespace starling::resp {
+namespace starling {
 namespace {
 
 bool matches(std::string_view pattern, std::string_view text) {
@@ -26,6 +26,19 @@ bool by_definition(std::string_view pattern, std::string_view text) {
   }
   return (pattern[0] == '?' || pattern[0] == text[0]) &&
          by_definition(pattern.substr(1), text.substr(1));
+}
+
+// All texts of up to `most` of these parts.
+std::vector<std::string> texts_of(const std::vector<std::string>& parts, int most) {
+  std::vector<std::string> texts{""};
+  for (std::size_t begin = 0; most > 0; --most) {
+    for (const std::size_t end = texts.size(); begin < end; ++begin) {
+      for (const std::string& part : parts) {
+        texts.push_back(texts[begin] + part);
+      }
+    }
+  }
+  return texts;
 }
 
 TEST_CASE("patterns match as in Redis") {
@@ -70,17 +83,8 @@ TEST_CASE("the corners of patterns are Redis's, too") {
 }
 
 TEST_CASE("a pattern that covers another one matches all of its texts") {
-  const auto sequences_of = [](const std::vector<std::string>& parts) {
-    std::vector<std::string> all{""};
-    for (std::size_t i = 0; i < 1 + parts.size() + parts.size() * parts.size(); ++i) {
-      for (const std::string& part : parts) {
-        all.push_back(all[i] + part);
-      }
-    }
-    return all;  // of up to three parts
-  };
-  const auto patterns = sequences_of({"a", "b", "*", "?", "[ab]", "[^a]", "\\*"});
-  const auto texts = sequences_of({"a", "b", "*"});
+  const auto patterns = texts_of({"a", "b", "*", "?", "[ab]", "[^a]", "\\*"}, 3);
+  const auto texts = texts_of({"a", "b", "*"}, 3);
   const std::vector<Glob> globs(patterns.begin(), patterns.end());
   for (std::size_t wide = 0; wide < globs.size(); ++wide) {
     CHECK(globs[wide].covers(globs[wide]));
@@ -94,6 +98,25 @@ TEST_CASE("a pattern that covers another one matches all of its texts") {
     }
   }
   CHECK(Glob("a*").covers(Glob("a[bc]?*")));
+}
+
+TEST_CASE("two patterns overlap exactly if a search over all short texts finds one") {
+  const auto texts = texts_of({"a", "b"}, 4);
+  auto patterns = texts_of({"a", "b", "*", "?"}, 3);
+  patterns.erase(patterns.begin());  // the empty one, whose text `**` lacks
+  for (const std::string& first : patterns) {
+    for (const std::string& second : patterns) {
+      const auto fits_both = [&](const std::string& text) {
+        return matches(first, text) && matches(second, text);
+      };
+      CAPTURE(first);
+      CAPTURE(second);
+      REQUIRE(Glob(first).overlaps(Glob(second)) == std::ranges::any_of(texts, fits_both));
+    }
+  }
+  CHECK_FALSE(Glob("[a-m]*").overlaps(Glob("[n-z]*")));
+  CHECK(Glob("[a-n]*").overlaps(Glob("[n-z]*")));
+  CHECK_FALSE(Glob("\\*").overlaps(Glob("a")));
 }
 
 TEST_CASE("every short pattern of stars, marks and letters matches what the definition says") {
@@ -135,4 +158,4 @@ TEST_CASE("no pattern takes long") {
 }
 
 }  // namespace
-}  // namespace starling::resp
+}  // namespace starling
