@@ -170,13 +170,16 @@ std::optional<std::int64_t> ConsumerGroup::lag() const {
 // ---------------------------------------------------------------- consumers
 
 // A consumer whose cell was removed on another node still has the entries that it got meanwhile.
-std::vector<ConsumerGroup::Consumer> ConsumerGroup::consumers() const {
+std::vector<ConsumerGroup::Consumer> ConsumerGroup::consumers(const SeePending& see) const {
   std::map<std::string, Consumer, std::less<>> found;
   for_each_cell(consumers_prefix(name_), [&](std::string_view name, const DottedCell& cell) {
     found[std::string(name)].seen_ms = consumer_seen_ms(cell);
     return true;
   });
-  for_each_pending({}, last_stream_id, [&](const StreamId&, const PendingEntry& entry) {
+  for_each_pending({}, last_stream_id, [&](const StreamId& id, const PendingEntry& entry) {
+    if (see) {
+      see(id, entry);
+    }
     Consumer& consumer = found[entry.consumer];
     ++consumer.pending;
     if (consumer.seen_ms == 0) {
@@ -388,14 +391,13 @@ void ConsumerGroup::copy(Object& from, Object& to) {
     const ConsumerGroup source(from, name);
     ConsumerGroup target(to, name);
     target.create(source.delivered_upto(), source.group_.entries_read);
-    for (const Consumer& consumer : source.consumers()) {
+    std::vector<std::pair<StreamId, PendingEntry>> pending;
+    const auto collect = [&](const StreamId& id, const PendingEntry& entry) {
+      pending.emplace_back(id, entry);
+    };
+    for (const Consumer& consumer : source.consumers(collect)) {
       target.put_consumer(consumer.name, consumer.seen_ms);
     }
-    std::vector<std::pair<StreamId, PendingEntry>> pending;
-    source.for_each_pending({}, last_stream_id, [&](const StreamId& id, const PendingEntry& entry) {
-      pending.emplace_back(id, entry);
-      return true;
-    });
     for (const auto& [id, entry] : pending) {
       target.keep(id, entry);
     }

@@ -53,7 +53,9 @@ class ConsumerGroup {
     std::uint64_t seen_ms = 0;  // when it last got entries
     std::uint64_t pending = 0;
   };
-  [[nodiscard]] std::vector<Consumer> consumers() const;  // by name
+  using SeePending = std::function<void(const StreamId& id, const PendingEntry& entry)>;
+  // By name. It walks all pending entries, and shows them to `see`, in the order of their IDs.
+  [[nodiscard]] std::vector<Consumer> consumers(const SeePending& see = {}) const;
   [[nodiscard]] bool has_consumer(std::string_view consumer) const;
   void see_consumer(std::string_view consumer);  // creates it if it is new
   // Returns the number of its pending entries, which are removed.

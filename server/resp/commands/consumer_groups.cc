@@ -197,11 +197,10 @@ void reply_pending_summary(Call& call, const ConsumerGroup& group) {
   std::optional<StreamId> first;
   StreamId last;
   std::int64_t size = 0;
-  group.for_each_pending({}, last_stream_id, [&](const StreamId& id, const PendingEntry&) {
+  auto consumers = group.consumers([&](const StreamId& id, const PendingEntry&) {
     first = first.value_or(id);
     last = id;
     ++size;
-    return true;
   });
   call.reply.array(4);
   call.reply.integer(size);
@@ -213,7 +212,6 @@ void reply_pending_summary(Call& call, const ConsumerGroup& group) {
   }
   call.reply.bulk(stream_id_text(*first));
   call.reply.bulk(stream_id_text(last));
-  auto consumers = group.consumers();
   std::erase_if(consumers, [](const ConsumerGroup::Consumer& one) { return one.pending == 0; });
   call.reply.array(consumers.size());
   for (const ConsumerGroup::Consumer& consumer : consumers) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <utility>
@@ -91,66 +92,67 @@ void xinfo_consumers(Call& call) {
   }
 }
 
+// The number of some pending entries, and the first ones of them.
+struct PendingSample {
+  std::int64_t size = 0;
+  std::vector<std::pair<StreamId, PendingEntry>> first;
+
+  void add(const StreamId& id, const PendingEntry& entry, std::uint64_t most) {
+    ++size;
+    if (most == 0 || first.size() < most) {
+      first.emplace_back(id, entry);
+    }
+  }
+};
+
+void reply_pending(Call& call, const PendingSample& sample, bool with_consumer) {
+  call.reply.bulk("pel-count");
+  call.reply.integer(sample.size);
+  call.reply.bulk("pending");
+  call.reply.array(sample.first.size());
+  for (const auto& [id, entry] : sample.first) {
+    call.reply.array(with_consumer ? 4 : 3);
+    call.reply.bulk(stream_id_text(id));
+    if (with_consumer) {
+      call.reply.bulk(entry.consumer);
+    }
+    call.reply.integer(static_cast<std::int64_t>(entry.delivered_ms));
+    call.reply.integer(static_cast<std::int64_t>(entry.deliveries));
+  }
+}
+
+// `count`: the most pending entries in each list; 0: all.
+void reply_group_in_full(Call& call, const ConsumerGroup& group, std::uint64_t count) {
+  PendingSample of_group;
+  std::map<std::string, PendingSample> of_consumers;
+  const auto consumers = group.consumers([&](const StreamId& id, const PendingEntry& entry) {
+    of_group.add(id, entry, count);
+    of_consumers[entry.consumer].add(id, entry, count);
+  });
+  call.reply.map(7);
+  call.reply.bulk("name");
+  call.reply.bulk(group.name());
+  reply_progress(call, group);
+  reply_pending(call, of_group, true);
+  call.reply.bulk("consumers");
+  call.reply.array(consumers.size());
+  for (const ConsumerGroup::Consumer& consumer : consumers) {
+    call.reply.map(4);
+    call.reply.bulk("name");
+    call.reply.bulk(consumer.name);
+    call.reply.bulk("seen-time");
+    call.reply.integer(static_cast<std::int64_t>(consumer.seen_ms));
+    reply_pending(call, of_consumers[consumer.name], false);
+  }
+}
+
 }  // namespace
 
 void reply_groups_in_full(Call& call, Object& object, std::uint64_t count) {
   const auto names = ConsumerGroup::names(object);
   call.reply.array(names.size());
   for (const std::string& name : names) {
-    const ConsumerGroup group(object, name);
-    const auto consumers = group.consumers();
-    std::vector<std::pair<StreamId, PendingEntry>> pending;
-    group.for_each_pending({}, last_stream_id, [&](const StreamId& id, const PendingEntry& entry) {
-      pending.emplace_back(id, entry);
-      return true;
-    });
-    const auto shown = [&](std::uint64_t size) {
-      return count == 0 ? size : std::min(size, count);
-    };
-    const auto reply_entry = [&](const StreamId& id, const PendingEntry& entry,
-                                 bool with_consumer) {
-      call.reply.array(with_consumer ? 4 : 3);
-      call.reply.bulk(stream_id_text(id));
-      if (with_consumer) {
-        call.reply.bulk(entry.consumer);
-      }
-      call.reply.integer(static_cast<std::int64_t>(entry.delivered_ms));
-      call.reply.integer(static_cast<std::int64_t>(entry.deliveries));
-    };
-    call.reply.map(7);
-    call.reply.bulk("name");
-    call.reply.bulk(name);
-    reply_progress(call, group);
-    call.reply.bulk("pel-count");
-    call.reply.integer(static_cast<std::int64_t>(pending.size()));
-    call.reply.bulk("pending");
-    call.reply.array(shown(pending.size()));
-    for (std::size_t i = 0; i < shown(pending.size()); ++i) {
-      reply_entry(pending[i].first, pending[i].second, true);
-    }
-    call.reply.bulk("consumers");
-    call.reply.array(consumers.size());
-    for (const ConsumerGroup::Consumer& consumer : consumers) {
-      call.reply.map(4);
-      call.reply.bulk("name");
-      call.reply.bulk(consumer.name);
-      call.reply.bulk("seen-time");
-      call.reply.integer(static_cast<std::int64_t>(consumer.seen_ms));
-      call.reply.bulk("pel-count");
-      call.reply.integer(static_cast<std::int64_t>(consumer.pending));
-      call.reply.bulk("pending");
-      // A read that was stopped may have found fewer entries than `consumer.pending` (Transaction).
-      std::vector<const std::pair<StreamId, PendingEntry>*> own;
-      for (const auto& entry : pending) {
-        if (own.size() < shown(consumer.pending) && entry.second.consumer == consumer.name) {
-          own.push_back(&entry);
-        }
-      }
-      call.reply.array(own.size());
-      for (const auto* entry : own) {
-        reply_entry(entry->first, entry->second, false);
-      }
-    }
+    reply_group_in_full(call, ConsumerGroup(object, name), count);
   }
 }
 

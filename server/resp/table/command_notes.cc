@@ -97,7 +97,7 @@ constexpr CommandNotes all_notes[] = {
     {"xinfo|consumers", "O(N) for the pending entries of the group", ""},
     {"xinfo|groups", "O(N) for the pending entries of the groups", ""},
     {"xinfo|help", "O(1)", ""},
-    {"xinfo|stream", "O(log N); with FULL O(COUNT)",
+    {"xinfo|stream", "O(log N); with FULL O(COUNT), and O(N) for the pending entries",
      "Shows the entries that this node has seen."},
     {"acl|cat", "O(N) for the commands", ""},
     {"acl|deluser", "O(N) for all users",
