@@ -68,6 +68,34 @@ TEST_CASE("the description of a user makes the same user") {
   check_property("descriptions are read back", 2'000, [] { assert_is_read_back(random_user()); });
 }
 
+TEST_CASE("the description of a user keeps the right to each command of the catalog") {
+  const auto& catalog = resp::CommandCatalog::get();
+  std::vector<std::string> categories;
+  for (const auto& category : catalog.categories()) {
+    categories.push_back("@" + std::string(category.name));
+  }
+  std::vector<std::string> commands;
+  std::vector<std::string> families;  // commands with subcommands, and these
+  for (const resp::CommandFacts* facts : catalog.commands()) {
+    const bool has_family = facts->name.contains('|') || !facts->subcommands.empty();
+    (has_family ? families : commands).emplace_back(facts->name);
+  }
+  const auto names = rc::gen::oneOf(rc::gen::elementOf(categories), rc::gen::elementOf(commands),
+                                    rc::gen::elementOf(families));
+  check_property("commands are read back", 1'000, [&] {
+    std::string rules = *rc::gen::element<std::string>("~* &* +@all", "~* &* -@all");
+    for (int left = *rc::gen::inRange(0, 30); left > 0; --left) {
+      rules += *rc::gen::element<std::string>(" +", " -") + *names;
+    }
+    const User user = User::parse("u", rules);
+    const User again = User::parse("u", user.describe());
+    for (const resp::CommandFacts* facts : catalog.commands()) {
+      const std::array words{facts->name};
+      RC_ASSERT(again.check(*facts, words).denial == user.check(*facts, words).denial);
+    }
+  });
+}
+
 TEST_CASE("the common part of two users has no right that one of them lacks") {
   check_property("common rights", 2'000, [] {
     const User one = random_user();
