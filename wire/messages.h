@@ -79,8 +79,8 @@ struct Hello {
   std::uint64_t clock_ms = 0;
   bool ready = false;  // false: still loading its first copy of the data, serves no clients
   std::uint64_t deadline_clock_ms = 0;  // the clock for deadlines; 0: clock_ms
-  std::vector<ProcessClock> clocks;  // those of other processes that do not follow the wall clock
-  std::string resp_address;          // host:port of its door for Redis clients, or empty
+  std::vector<ProcessClock> clocks;     // those of other processes, unless all clocks agree
+  std::string resp_address;             // host:port of its door for Redis clients, or empty
   friend bool operator==(const Hello&, const Hello&) = default;
 };
 

@@ -97,7 +97,7 @@ struct Hello {
   clockMs @13 :UInt64;      # Unix time
   ready @14 :Bool;          # false: still loading its first copy of the data, serves no clients
   deadlineClockMs @15 :UInt64;  # the clock by which this process writes deadlines; 0: clockMs
-  clocks @16 :List(ProcessClock);  # those of other processes that do not follow the wall clock
+  clocks @16 :List(ProcessClock);  # those of other processes, unless all clocks agree
   respAddress @17 :Text;  # host:port of its door for Redis clients, or empty
 }
 

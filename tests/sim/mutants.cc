@@ -44,6 +44,8 @@ constexpr std::array all = {
            "written_after_deadline", 0},
     Mutant{"cursors_not_rewound", "expiry does not look again at rows when a clock jumps ahead",
            "clock_joins_another", 0},
+    Mutant{"usual_clocks_not_told", "a node tells only the clocks that differ from its wall clock",
+           "two_wall_clocks", 0},
     Mutant{"deadline_of_any_clock", "a deadline is taken for a time on the reader's own clock", "",
            200},
     Mutant{"deadlines_follow_wall_clock", "a key expires when somebody sets the wall clock", "",

@@ -89,6 +89,30 @@ void clock_joins_another(Stage& stage) {
                "an expired key was not taken away");
 }
 
+// The clocks of n0 and n3 are ahead. Only n1 hears the new process of n2. So the wall clock of the
+// cluster is right at n1, and ahead at n0, which gets the deadline through n1.
+void two_wall_clocks(Stage& stage) {
+  const NodeIndex n0 = stage.node();
+  (void)stage.node();
+  const NodeIndex n2 = stage.node();
+  const NodeIndex n3 = stage.node();
+  stage.settle();
+  stage.kill(n2);
+  for (const NodeIndex ahead : {n0, n3}) {
+    stage.cluster().clock(ahead).skew_ms = 300'000;
+    stage.cluster().network.block(ahead, n2);
+    stage.cluster().network.block(n2, ahead);
+  }
+  stage.run(15 * second);
+  stage.start(n2);
+  stage.run(5 * second);
+  (void)stage.redis(n2, "SET k v PX 60000");
+  stage.run(30 * second);
+  stage.expect_redis(n0, "EXISTS k", wire::Result(std::int64_t{1}));
+  stage.run(35 * second);
+  stage.expect_redis(n0, "EXISTS k", wire::Result(std::int64_t{0}));
+}
+
 // The clock of n1 is an hour ahead. It writes before n0 does, and neither node sees the other.
 void one_clock_ahead(Stage& stage) {
   const NodeIndex n0 = stage.node();
@@ -177,6 +201,8 @@ constexpr std::array rows_of_clocks = {
              clock_set_while_down},
     Scenario{"clock_joins_another", "a key is deleted when a corrected clock has ended it",
              clock_joins_another},
+    Scenario{"two_wall_clocks", "a key lives on at a node that sees mostly wrong clocks",
+             two_wall_clocks},
     Scenario{"one_clock_ahead",
              "the later write wins, though the clock of the earlier one is ahead", one_clock_ahead},
     Scenario{"clock_not_adopted",

@@ -151,6 +151,7 @@ void DeadlineClocks::heard(const Origin& process, std::uint64_t clock_ms, Now no
   constexpr std::int64_t far_ms = 1000;
   const std::int64_t ahead_ms = this->ahead_ms(std::min(clock_ms, latest_ms), now);
   Known& known = known_[process];
+  revision_ += known.source != Source::heard && !all_agree() ? 1 : 0;  // one more to tell
   if (known.source != Source::heard || ahead_ms >= known.ahead_ms) {
     known = {ahead_ms, Source::heard};
   } else {
@@ -174,25 +175,35 @@ void DeadlineClocks::told(const std::vector<wire::ProcessClock>& clocks, Now now
 
 std::vector<wire::ProcessClock> DeadlineClocks::to_tell(Now now) const {
   std::vector<wire::ProcessClock> clocks;
-  if (offsets_ == nullptr) {
+  if (all_agree()) {
     return clocks;
   }
   const std::int64_t now_ms = this->now_ms(now);
   const std::int64_t own_wall_ms = ahead_ms(now.unix_ms, now);
-  // A peer that has no report of a clock assumes that it follows the wall clock.
-  const auto is_assumed = [&](std::int64_t ahead_ms) {
-    return agrees(ahead_ms - wall_ahead_ms_) && agrees(ahead_ms - own_wall_ms);
-  };
-  for (const auto& [process, known] : known_) {
-    if (known.source == Source::heard && !is_assumed(known.ahead_ms) &&
-        clocks.size() < wire::max_process_clocks) {
-      clocks.push_back({process, static_cast<std::uint64_t>(now_ms + known.ahead_ms)});
+  const auto tell = [&](bool those_that_follow) {
+    for (const auto& [process, known] : known_) {
+      const bool follows_wall =
+          agrees(known.ahead_ms - wall_ahead_ms_) && agrees(known.ahead_ms - own_wall_ms);
+      if (known.source == Source::heard && follows_wall == those_that_follow &&
+          clocks.size() < wire::max_process_clocks) {
+        clocks.push_back({process, static_cast<std::uint64_t>(now_ms + known.ahead_ms)});
+      }
     }
+  };
+  tell(false);
+  // A peer assumes that an unknown clock follows the wall clock of the cluster. It may see other
+  // members, and so take another clock for that (scenario two_wall_clocks).
+  if (!mutant("usual_clocks_not_told")) {
+    tell(true);
   }
   return clocks;
 }
 
-void DeadlineClocks::agree(std::int64_t ahead_ms) {
+void DeadlineClocks::agree(std::int64_t ahead_ms, std::int64_t spread_ms) {
+  constexpr std::int64_t far_ms = 1000;
+  const bool did_agree = all_agree();
+  wall_clocks_differ_ = spread_ms >= far_ms;
+  revision_ += did_agree && wall_clocks_differ_ ? 1 : 0;
   wall_ahead_ms_ = ahead_ms;
   publish();
 }
@@ -213,14 +224,14 @@ void DeadlineClocks::publish() {
                      : known.ahead_ms);
   };
   const std::int64_t other_ms = exact(wall_ahead_ms_);
-  bool all_agree = other_ms == 0;
+  bool has_no_offset = other_ms == 0;
   bool as_before = offsets_ != nullptr && std::abs(offsets_->wall_ms() - other_ms) <= noise_ms;
   for (const auto& [process, known] : known_) {
     const std::int64_t ahead_ms = ahead_of(known);
-    all_agree = all_agree && ahead_ms == 0;
+    has_no_offset = has_no_offset && ahead_ms == 0;
     as_before = as_before && std::abs(offsets_->ahead_ms(process) - ahead_ms) <= noise_ms;
   }
-  if (all_agree) {
+  if (has_no_offset) {
     revision_ += offsets_ == nullptr ? 0 : 1;
     offsets_ = nullptr;
   } else if (!as_before) {

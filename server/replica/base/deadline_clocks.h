@@ -92,12 +92,13 @@ class DeadlineClocks {
   // Records clocks of processes that another member has reported. They only add unknown clocks and
   // replace remembered ones.
   void told(const std::vector<wire::ProcessClock>& clocks, Now now);
-  // The clocks that peers need to read the deadlines in our data: those that do not follow the wall
-  // clock. Only clocks that the process itself has reported are included, because remembered ones
-  // may be outdated.
+  // The clocks that peers need to read the deadlines in our data; none while all clocks agree. Only
+  // clocks that the process itself has reported are included, because remembered ones may be
+  // outdated.
   [[nodiscard]] std::vector<wire::ProcessClock> to_tell(Now now) const;
-  // Sets the wall clock of the cluster, as its difference to `now_ms`.
-  void agree(std::int64_t ahead_ms);
+  // Sets the wall clock of the cluster, as its difference to `now_ms`. `spread_ms`: the greatest
+  // difference between two wall clocks that this node sees.
+  void agree(std::int64_t ahead_ms, std::int64_t spread_ms = 0);
   // How far a wall clock that shows `unix_ms` is ahead of `now_ms`.
   [[nodiscard]] std::int64_t ahead_ms(std::uint64_t unix_ms, Now now) const {
     return static_cast<std::int64_t>(unix_ms) - now_ms(now);
@@ -105,7 +106,7 @@ class DeadlineClocks {
 
   [[nodiscard]] const DeadlineOffsets* offsets() const { return offsets_.get(); }
   [[nodiscard]] const SharedOffsets& shared_offsets() const { return offsets_; }
-  // Changes whenever the offsets do.
+  // Changes whenever the offsets do, and when there are more clocks to tell.
   [[nodiscard]] std::uint64_t revision() const { return revision_; }
 
   // The known clocks are stored over restarts, because deadlines are. If `changed` returns true,
@@ -129,6 +130,7 @@ class DeadlineClocks {
     std::int64_t ahead_ms = 0;
     Source source = Source::remembered;
   };
+  [[nodiscard]] bool all_agree() const { return offsets_ == nullptr && !wall_clocks_differ_; }
   void publish();
   void note_stored(Now now);
 
@@ -136,6 +138,7 @@ class DeadlineClocks {
   std::uint64_t anchor_unix_us_ = 0;
   std::uint64_t anchor_monotonic_us_ = 0;
   std::int64_t wall_ahead_ms_ = 0;
+  bool wall_clocks_differ_ = false;
   std::map<Origin, Known> known_;
   SharedOffsets offsets_;
   std::uint64_t revision_ = 0;

@@ -235,7 +235,8 @@ void Replicator::agree_on_time(Now now) {
   ahead_ms.push_back(own_ms);
   const auto middle = ahead_ms.begin() + (ahead_ms.size() - 1) / 2;
   std::nth_element(ahead_ms.begin(), middle, ahead_ms.end());
-  clocks.agree(*middle);
+  const auto [least, greatest] = std::ranges::minmax(ahead_ms);
+  clocks.agree(*middle, greatest - least);
 }
 
 // Without another member to compare with, a wall clock that jumps more than an hour ahead while

@@ -102,6 +102,18 @@ TEST_CASE("members tell each other of clocks that only they have heard") {
   CHECK(other.offsets()->ahead_ms(peer) == -60'000);
 }
 
+TEST_CASE("a clock that agrees is told only while some wall clocks differ") {
+  DeadlineClocks clocks = started();
+  clocks.heard(peer, at(1).unix_ms, at(1));
+  clocks.agree(0, 300);
+  CHECK(clocks.to_tell(at(5)).empty());
+  const std::uint64_t revision = clocks.revision();
+  clocks.agree(0, 60'000);
+  CHECK(clocks.revision() > revision);
+  CHECK(clocks.to_tell(at(5)) == std::vector{wire::ProcessClock{peer, at(5).unix_ms}});
+  CHECK(clocks.offsets() == nullptr);
+}
+
 TEST_CASE("a node remembers over a restart how far clocks were off") {
   DeadlineClocks clocks = started();
   CHECK(clocks.changed());  // the clock has just begun
