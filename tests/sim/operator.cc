@@ -82,6 +82,14 @@ bool lists(const Cluster& cluster, std::size_t node, std::uint64_t id) {
                              [&](const replica::PeerView& peer) { return peer.node == id; });
 }
 
+bool is_refused(const Cluster& cluster, std::size_t node) {
+  if (!cluster.up(node)) {
+    return false;
+  }
+  const auto view = cluster.view(node);
+  return !view.ready && view.not_ready_reasons.front().contains("kvctl salvage");
+}
+
 }  // namespace
 
 void salvage(Cluster& cluster, std::size_t from, std::size_t to, Salvaged done) {
@@ -91,6 +99,9 @@ void salvage(Cluster& cluster, std::size_t from, std::size_t to, Salvaged done) 
 bool forget(Cluster& cluster, std::uint64_t id) {
   bool somebody_waits = false;
   for (std::size_t node = 0; node < cluster.size(); ++node) {
+    if (is_refused(cluster, node)) {
+      continue;  // it will never be ready; the operator replaces it next (seed 20261229102342)
+    }
     if (!cluster.up(node) || !cluster.view(node).ready) {
       somebody_waits = true;  // it may still wait
     } else if (lists(cluster, node, id)) {
@@ -321,13 +332,7 @@ void Operator::order(std::size_t node, CommandCode code) {
   }
 }
 
-bool Operator::refused(std::size_t node) const {
-  if (!cluster_.up(node)) {
-    return false;
-  }
-  const auto view = cluster_.view(node);
-  return !view.ready && view.not_ready_reasons.front().contains("kvctl salvage");
-}
+bool Operator::refused(std::size_t node) const { return is_refused(cluster_, node); }
 
 bool Operator::well(std::size_t node) const {
   return cluster_.up(node) && cluster_.view(node).ready;

@@ -5,6 +5,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <exception>
+#include <ranges>
 #include <string>
 #include <string_view>
 #include <thread>
@@ -142,6 +143,9 @@ int simulate(const Arguments& arguments) {
   const SeedsReport report = run_seeds(arguments.plan);
   if (!report.complaints.empty()) {
     const auto& [seed, complaint] = *report.complaints.begin();
+    for (const auto& [other, its_complaint] : report.complaints | std::views::drop(1)) {
+      std::printf("seed %s fails, too: %s\n", std::to_string(other).c_str(), its_complaint.c_str());
+    }
     print_failure(seed, complaint);
     return 1;
   }
