@@ -104,6 +104,7 @@ class Judge {
   [[nodiscard]] Oracle::Answer wanted(const Ran& ran, const Written* entry,
                                       const VersionVector& seen);
   [[nodiscard]] Oracle::Answer wanted_of_parts(const Ran& ran);
+  [[nodiscard]] static bool has_met_other_type(const Ran& ran);
   void count(const Ran& ran, const Oracle::Answer& wanted);
   void expired(NodeHistory& node, Written& written, const Tick& tick);
   [[nodiscard]] std::vector<const OracleEntry*> applied_before(NodeHistory& node,

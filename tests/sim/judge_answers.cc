@@ -177,6 +177,14 @@ Oracle::Answer Judge::wanted_of_parts(const Ran& ran) {
   return answer;
 }
 
+// True for a batch that was refused as a whole, because of the type of a key.
+bool Judge::has_met_other_type(const Ran& ran) {
+  const auto& results = ran.response.results;
+  const auto* error = results.size() == 1 ? std::get_if<wire::Error>(&results.front()) : nullptr;
+  return ran.request.commands.size() > 1 && error != nullptr &&
+         error->code == wire::ErrorCode::wrong_type;
+}
+
 void Judge::answered(NodeHistory& node, const Ran& ran) {
   const wire::Request& request = ran.request;
   const wire::Response& response = ran.response;
@@ -211,6 +219,10 @@ void Judge::answered(NodeHistory& node, const Ran& ran) {
   if (kind == Answer::Kind::write || kind == Answer::Kind::read) {
     answer.wanted =
         entry == nullptr && ran.in_parts() ? wanted_of_parts(ran) : wanted(ran, entry, answer.seen);
+    if (entry == nullptr && answer.wanted.needs_timestamp && has_met_other_type(ran)) {
+      answer.wanted = {};  // no entry tells the timestamp with which the node has tried the batch
+      answer.wanted.results = response.results;
+    }
     knows_all_ = knows_all_ && answer.wanted.known;
     count(ran, answer.wanted);
   }

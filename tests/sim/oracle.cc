@@ -101,6 +101,10 @@ bool Oracle::Object::has_any() const {
   return std::ranges::any_of(all_types, [&](ObjectType type) { return has(type); });
 }
 
+std::ptrdiff_t Oracle::Object::type_count() const {
+  return std::ranges::count_if(all_types, [&](ObjectType type) { return has(type); });
+}
+
 // The latest write of the string, or the latest header, lies more than two seconds after the
 // deadline, and not in the future. Its node has not set the deadline.
 bool Oracle::Object::is_newer_than_deadline(const ExpiryTime& time) const {

@@ -76,6 +76,7 @@ class Oracle {
     std::size_t placed = 0;             // number of list elements that were added so far
     bool in_place = true;               // false: an element is not between its neighbours
     bool made_id = false;               // it has an ID that only the real entry tells
+    bool needs_timestamp = false;       // the visible type of a key depends on that of the entry
   };
   struct Deadline {
     std::int64_t unix_ms = 0;
@@ -238,6 +239,7 @@ class Oracle {
     bool expired = false;   // the key has expired, but has data
     [[nodiscard]] bool has(ObjectType type) const;
     [[nodiscard]] bool has_any() const;
+    [[nodiscard]] std::ptrdiff_t type_count() const;
     [[nodiscard]] ObjectType visible() const;
     [[nodiscard]] Hlc created(ObjectType type) const;
     [[nodiscard]] bool is_newer_than_deadline(const ExpiryTime& time) const;

@@ -58,6 +58,11 @@ void Act::make_way() {
 
 void Act::create(ObjectType type) {
   make_way();
+  // An object without a header is as old as its values. So a write with a clock that is behind may
+  // make another type under the key the visible one (R4.5; seed 20261229102513).
+  if (object_.has(type) && !object_.headers.contains(type) && object_.type_count() > 1) {
+    answer_.needs_timestamp = true;
+  }
   if (!object_.has(type) && type != ObjectType::string) {
     oracle_.take(key_, view_, [&](const Oracle::Atom& atom) {
       return atom.part == Part::header && atom.type == type;
