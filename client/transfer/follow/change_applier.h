@@ -70,7 +70,7 @@ class ChangeApplier {
   };
   ChangeApplier(Session& session, const Selection& selection, Options options);
 
-  // Reads the mark that an earlier run left. No request of that run takes effect from now on.
+  // Reads the mark that an earlier run left. From now on this node refuses its changes.
   [[nodiscard]] std::expected<std::optional<StoredMark>, Error> mark();
   void begin(ChangeMark at);  // the next change is there
   // For a resumed run: the source has made the changes up to here before it began.

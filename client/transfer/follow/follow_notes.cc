@@ -221,7 +221,7 @@ std::expected<OtherRuns, Failure> forget_places(Session& session, const Streams&
       } else if (*value && (streams.may_be_any || is_one(**value))) {
         ++others.places;
         writes.push_back(note_command(CommandCode::del, key));
-        // A run of one of these streams has no lease, or this function fails.
+        // No active run gets a fence: if it has a lease, this function fails before it writes.
         const auto mark = is_one(**value) ? StoredMark::parse(**value) : std::nullopt;
         if (mark && mark->is_of_other_run(id_of_this_run())) {
           writes.push_back(set_fence(mark->run));

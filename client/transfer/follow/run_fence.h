@@ -5,8 +5,8 @@
 //
 //   follow fence 5f0c9a1e33d2847b  ->  ""      for the run with this id
 //
-// Each request of a run contains a check that fails if its fence exists. A request is atomic, so
-// the node then applies nothing of it.
+// Each batch of changes contains a check that fails if the fence of its run exists. A batch is
+// atomic, so the node then applies nothing of it. The batches of a full copy have no such check.
 #pragma once
 
 #include <string>

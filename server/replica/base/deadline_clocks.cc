@@ -190,7 +190,7 @@ std::vector<wire::ProcessClock> DeadlineClocks::to_tell(Now now) const {
       }
     }
   };
-  tell(false);
+  tell(false);  // first, because the message may not have room for all
   // A peer assumes that an unknown clock follows the wall clock of the cluster. It may see other
   // members, and so take another clock for that (scenario two_wall_clocks).
   if (!mutant("usual_clocks_not_told")) {
