@@ -9,6 +9,7 @@ starling_library(starling_replica SIMULATED
     replica/checkpoint/checkpoint_row.cc
     replica/checkpoint/checkpoint_sweep.cc
     replica/checkpoint/copy_indexer.cc
+    replica/checkpoint/deadline_index_writer.cc
     replica/checkpoint/derived_rows.cc
     replica/checkpoint/key_page.cc
     replica/checkpoint/object_lines.cc

@@ -214,13 +214,24 @@ class Recount final : public Checker {
         return;
       }
     }
+    std::set<std::string> deadline_rows;
     for (const auto& [of, at] : wanted.deadlines) {
-      const auto& [object, field] = of;
-      const auto row = snapshot->get(replica::deadline_row(at, object, field));
-      if (!row || !*row) {
-        complain(state + " has no row for the deadline of \"" + std::string(object.key) + "\"");
+      deadline_rows.insert(replica::deadline_row(at, of.first, of.second));
+    }
+    const auto key_of = [](std::string_view row) {
+      return std::string(replica::decode_deadline_row(row).value().object.key);
+    };
+    for (const auto found =
+             snapshot->scan(replica::deadline_rows_from(0), replica::deadline_rows_end());
+         found->valid(); found->next()) {
+      if (deadline_rows.erase(std::string(found->key())) == 0) {
+        complain(state + " has a row for an old deadline of \"" + key_of(found->key()) + "\"");
         return;
       }
+    }
+    if (!deadline_rows.empty()) {
+      complain(state + " has no row for the deadline of \"" + key_of(*deadline_rows.begin()) +
+               "\"");
     }
   }
 

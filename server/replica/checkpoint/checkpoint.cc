@@ -159,13 +159,16 @@ class CheckpointRun {
       key_.resize(prefix);
       append_cell_name(key_, {kind, {}});
       if (kind == CellKind::deadline) {
-        const auto before = base_.cell(key_, kind);
+        const auto before = deadline_at_w(key_, kind, string.stored_deadline());
         if (!before) {
           return std::unexpected(before.error());
         }
-        derived_.follow_deadline(string.object(), {kind, {}}, *before, decoded(kind, cell));
+        const auto now = plain_index_time(cell);
+        derived_.follow_deadline({key_.data(), prefix}, {}, *before,
+                                 now ? *now : index_time(decoded(kind, cell)));
       }
-      const bool may_have_tombstones = kind == CellKind::string_totals && !cell.empty();
+      const bool may_have_tombstones = kind == CellKind::string_totals && !cell.empty() &&
+                                       !plain_totals(cell, {}, base_.origins());
       if (auto written = may_have_tombstones ? cells_.write(key_, kind, decoded(kind, cell))
                                              : cells_.write(key_, cell);
           !written) {
@@ -210,7 +213,7 @@ class CheckpointRun {
         }
       }
       if (is_deadline(name.kind())) {
-        if (auto followed = follow_deadline(*frozen.key, key, name, cell); !followed) {
+        if (auto followed = follow_deadline(frozen, key, name, cell); !followed) {
           return followed;
         }
       }
@@ -239,18 +242,31 @@ class CheckpointRun {
     return derived_.follow(frozen);
   }
 
-  StoreResult<void> follow_deadline(const ObjectKey& object, const std::string& key,
+  // A read of the row takes longer than all else that a checkpoint does for a key. So the strand
+  // notes the old deadline where it knows it.
+  [[nodiscard]] StoreResult<std::int64_t> deadline_at_w(const std::string& key, CellKind kind,
+                                                        std::optional<std::int64_t> note) const {
+    if (note) {
+      return *note;
+    }
+    const auto cell = base_.cell(key, kind);
+    return cell ? StoreResult<std::int64_t>(index_time(*cell)) : std::unexpected(cell.error());
+  }
+
+  StoreResult<void> follow_deadline(const FrozenObject& frozen, const std::string& key,
                                     const CellName& name, const TableCell& cell) {
-    const auto before = base_.cell(key, name.kind());
+    const bool is_of_key = name.kind() == CellKind::deadline && name.subkey().empty();
+    const auto before =
+        deadline_at_w(key, name.kind(), is_of_key ? frozen.object->stored_deadline : std::nullopt);
     if (!before) {
       return std::unexpected(before.error());
     }
-    const auto now = base_.read(object, name, &cell);
+    const auto now = base_.read(*frozen.key, name, &cell);
     if (!now) {
       return std::unexpected(now.error());
     }
     if (*now) {
-      derived_.follow_deadline(object, name, *before, **now);
+      derived_.follow_deadline(frozen.prefix, name.subkey(), *before, index_time(**now));
     }
     return {};
   }
@@ -379,7 +395,10 @@ class CheckpointRun {
     if (auto written = derived_.write_counts(writer_); !written) {
       return written;
     }
-    return write(after_counts, rows.end());
+    if (auto written = write(after_counts, rows.end()); !written) {
+      return written;
+    }
+    return derived_.write_deadlines(writer_);
   }
 
   void add_conflicts(DerivedRows::Rows& rows) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "crdt/deadline.h"
 #include "crdt/mutants.h"
 #include "server/replica/base/row_keys.h"
 
@@ -52,7 +53,8 @@ StoreResult<void> CheckpointSweep::sweep(const ObjectKey& object, const std::str
     if (is_deadline(kind)) {
       const auto before = cell.stored ? decode_stored(kind, *cell.stored, base_.origins())
                                       : std::expected<CellValue, std::string>(empty_cell(kind));
-      derived_.follow_deadline(object, *cell.name, before ? *before : empty_cell(kind), *value);
+      derived_.follow_deadline(prefix, cell.name->subkey(),
+                               before ? index_time(*before) : never_expires, index_time(*value));
     }
     if (auto counted = count(object, frozen, *cell.name, *value, counts); !counted) {
       return std::unexpected(counted.error());

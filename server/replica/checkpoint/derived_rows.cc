@@ -13,8 +13,14 @@ StoreResult<void> DerivedRows::begin() {
   if (!version) {
     return std::unexpected(version.error());
   }
-  anew_ = *version != derived_version;
-  return {};
+  has_version_ = *version == derived_version;
+  if (has_version_) {
+    return {};
+  }
+  // The first checkpoint of a node has nothing to derive again, and need not sweep.
+  const auto rows = base_.snapshot().scan({}, {});
+  anew_ = base_.snapshot().position() > 0 || rows->valid();
+  return rows->status();
 }
 
 StoreResult<void> DerivedRows::follow(const FrozenObject& frozen) {
@@ -24,19 +30,15 @@ StoreResult<void> DerivedRows::follow(const FrozenObject& frozen) {
 
 // ---------------------------------------------------------------- deadlines
 
-// Replaces the index row of the old deadline by one for the new deadline.
-void DerivedRows::follow_deadline(const ObjectKey& object, const CellName& name,
-                                  const CellValue& before, const CellValue& now) {
-  const auto old_at = deadline_of(std::get<DottedCell>(before));
-  const auto new_at = deadline_of(std::get<DottedCell>(now));
-  if (old_at != new_at || anew_) {
-    if (old_at) {
-      deadlines_.try_emplace(deadline_row(*old_at, object, name.subkey()), std::nullopt);
-    }
-    if (new_at) {
-      deadlines_[deadline_row(*new_at, object, name.subkey())] = "";
-    }
-  }
+void DerivedRows::follow_deadline(std::string_view object_prefix, std::string_view field,
+                                  std::int64_t before_ms, std::int64_t now_ms) {
+  deadlines_.move(object_prefix, field, anew_ ? never_expires : before_ms, now_ms);
+}
+
+StoreResult<void> DerivedRows::write_deadlines(CheckpointWriter& writer) {
+  const auto stale =
+      anew_ ? base_.snapshot().scan(deadline_rows_from(0), deadline_rows_end()) : nullptr;
+  return deadlines_.write(writer, stale.get());
 }
 
 // ---------------------------------------------------------------- keys
@@ -101,8 +103,7 @@ StoreResult<std::int64_t> DerivedRows::keys_at_w(std::uint8_t db) {
 // cells.
 StoreResult<void> DerivedRows::count_items(const FrozenObject& frozen) {
   std::string row = counts_key(frozen.prefix);
-  std::string key = frozen.prefix;
-  std::optional<Counts> counts;
+  std::optional<Counts> counts = frozen.object->stored_counts;
   if (frozen.object->existed == Presence::absent) {
     counts.emplace();  // a load of new keys reads nothing
   }
@@ -123,7 +124,8 @@ StoreResult<void> DerivedRows::count_items(const FrozenObject& frozen) {
     if (counts->zero()) {  // at most a counter tombstone, which is never visible
       return empty_cell(name.kind());
     }
-    set_cell(key, frozen.prefix, name);
+    std::string key = frozen.prefix;
+    append_cell_name(key, name);
     return base_.cell(key, name.kind());
   });
   if (!change) {
@@ -172,14 +174,8 @@ StoreResult<void> DerivedRows::drop_all(const std::string& from, const std::stri
 }
 
 StoreResult<void> DerivedRows::add_to(Rows& rows) {
-  if (anew_) {
+  if (!has_version_) {
     rows[derived_version_key()] = derived_version;
-    if (auto dropped = drop_all(deadline_rows_from(0), deadline_rows_end(), rows); !dropped) {
-      return dropped;
-    }
-  }
-  for (auto& [row, value] : deadlines_) {
-    rows[row] = std::move(value);
   }
   if (keys_anew_) {
     if (auto dropped = drop_all(key_counts_begin(), key_counts_end(), rows); !dropped) {
@@ -200,33 +196,17 @@ StoreResult<void> DerivedRows::add_to(Rows& rows) {
 // Writes the rows in ascending order, as the objects came. Deletes rows of another version that
 // belong to no object.
 StoreResult<void> DerivedRows::write_counts(CheckpointWriter& writer) const {
-  std::unique_ptr<RowIterator> stale;
-  if (anew_) {
-    stale = base_.snapshot().scan(counts_key({}), counts_end());
-  }
-  const auto drop_stale_before = [&](const std::string& row) -> StoreResult<void> {
-    for (; stale != nullptr && stale->valid() && stale->key() <= row; stale->next()) {
-      if (stale->key() != row) {
-        if (auto dropped = writer.erase(stale->key()); !dropped) {
-          return dropped;
-        }
-      }
-    }
-    return {};
-  };
+  const auto stale = anew_ ? base_.snapshot().scan(counts_key({}), counts_end()) : nullptr;
   for (const auto& [row, counts] : counts_) {
-    if (auto dropped = drop_stale_before(row); !dropped) {
-      return dropped;
+    if (auto erased = erase_stale_before(row, stale.get(), writer); !erased) {
+      return erased;
     }
     const auto written = counts.zero() ? writer.erase(row) : writer.put(row, encode_counts(counts));
     if (!written) {
       return written;
     }
   }
-  if (auto dropped = drop_stale_before(counts_end()); !dropped) {
-    return dropped;
-  }
-  return stale != nullptr ? stale->status() : StoreResult<void>{};
+  return erase_stale_before(counts_end(), stale.get(), writer);
 }
 
 }  // namespace starling::replica

@@ -6,10 +6,12 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
 #include "crdt/cell.h"
+#include "server/replica/checkpoint/deadline_index_writer.h"
 #include "server/replica/checkpoint/stored_base.h"
 #include "server/replica/memtable/counts.h"
 #include "server/replica/memtable/generation.h"
@@ -45,9 +47,9 @@ class DerivedRows {
   void follow_key(std::uint8_t db, bool existed, bool exists) {
     key_change_[db] += (exists ? 1 : 0) - (existed ? 1 : 0);
   }
-  // `name`: of the deadline of the key, or of one of its fields.
-  void follow_deadline(const ObjectKey& object, const CellName& name, const CellValue& before,
-                       const CellValue& now);
+  // For the deadline of a key, or of one of its fields. The times are those of `index_time`.
+  void follow_deadline(std::string_view object_prefix, std::string_view field,
+                       std::int64_t before_ms, std::int64_t now_ms);
   // Records the counts of an object that was read as a whole.
   [[nodiscard]] StoreResult<void> note_counts(const std::string& prefix, const Counts& counts);
 
@@ -56,6 +58,8 @@ class DerivedRows {
   [[nodiscard]] StoreResult<void> add_to(Rows& rows);
   // Writes the rows with item counts, one for each changed object.
   [[nodiscard]] StoreResult<void> write_counts(CheckpointWriter& writer) const;
+  // Writes the rows of the deadline index, which are the last ones of the state.
+  [[nodiscard]] StoreResult<void> write_deadlines(CheckpointWriter& writer);
 
  private:
   [[nodiscard]] StoreResult<void> count_key(const FrozenObject& frozen);
@@ -66,9 +70,10 @@ class DerivedRows {
                                            Rows& rows) const;
 
   const StoredBase& base_;
+  bool has_version_ = false;  // the state has the row with the present version
   bool anew_ = false;
   bool keys_anew_ = false;
-  Rows deadlines_;  // that change
+  DeadlineIndexWriter deadlines_;
   std::unique_ptr<RowIterator> looking_;
   std::map<std::uint8_t, std::int64_t> keys_at_w_;      // as far as they were read
   std::map<std::uint8_t, std::int64_t> key_change_;     // from W, or from nothing

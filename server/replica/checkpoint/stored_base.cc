@@ -55,6 +55,9 @@ std::optional<CellValue> StoredBase::joined(const ObjectKey& object, const Merge
 StoreResult<std::optional<CellValue>> StoredBase::read(const ObjectKey& object,
                                                        const CellName& name,
                                                        const CellDelta* change) const {
+  if (change != nullptr && change->is_whole()) {
+    return change->value();
+  }
   const auto stored = snapshot_->get(encode_cell_key(only_group, {object, name}));
   if (!stored) {
     return std::unexpected(stored.error());

@@ -38,7 +38,7 @@ class StoredBase {
   // nullopt, too, if the key of the cell does not decode.
   [[nodiscard]] std::optional<CellValue> joined(const ObjectKey& object,
                                                 const MergedCell& cell) const;
-  // The same, with a read of the row.
+  // The same, with a read of the row if it is needed.
   [[nodiscard]] StoreResult<std::optional<CellValue>> read(const ObjectKey& object,
                                                            const CellName& name,
                                                            const CellDelta* change) const;

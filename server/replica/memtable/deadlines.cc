@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "crdt/deadline.h"
 #include "crdt/varint.h"
 #include "server/replica/base/row_keys.h"
 #include "storage/store.h"
@@ -163,6 +164,18 @@ std::string deadline_row(std::int64_t unix_ms, const ObjectKey& object, std::str
 }
 
 std::string deadline_rows_end() { return meta_key('x' + 1); }
+
+std::int64_t index_time(const CellValue& deadline) {
+  return starling::deadline_of(std::get<DottedCell>(deadline)).value_or(never_expires);
+}
+
+std::optional<std::int64_t> plain_index_time(std::string_view stored) {
+  if (stored.empty()) {
+    return never_expires;
+  }
+  const auto payload = only_payload(stored);
+  return payload ? std::optional(decode_deadline(*payload)) : std::nullopt;
+}
 
 std::optional<DeadlineRow> decode_deadline_row(std::string_view row) {
   ByteReader in(row.substr(std::min(row.size(), meta_prefix.size() + 1)));

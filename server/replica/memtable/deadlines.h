@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "crdt/cell.h"
 #include "crdt/cell_key.h"
 #include "server/replica/base/lazy_free.h"
 #include "server/replica/base/linear_hash_map.h"
@@ -76,6 +77,10 @@ class Deadlines {
                                        std::string_view field = {});
 [[nodiscard]] std::string deadline_rows_from(std::int64_t unix_ms);
 [[nodiscard]] std::string deadline_rows_end();
+// The time under which the index has this deadline cell; `never_expires` if it has no row.
+[[nodiscard]] std::int64_t index_time(const CellValue& deadline);
+// The same for an encoded cell, or for none. nullopt if the cell has several deadlines.
+[[nodiscard]] std::optional<std::int64_t> plain_index_time(std::string_view stored);
 struct DeadlineRow {
   std::int64_t unix_ms = 0;
   ObjectKey object;

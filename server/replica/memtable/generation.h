@@ -49,6 +49,10 @@ class ObjectChanges : public boost::intrusive::list_base_hook<> {
   Presence existed = Presence::unknown;
   Presence exists = Presence::unknown;
   bool undecided = false;  // see MemTable::leave_undecided
+  // The derived rows before these changes, if the strand knew them; the checkpoint reads the
+  // others. They assume that the checkpoint before succeeds, and are dropped if it fails.
+  std::optional<Counts> stored_counts;
+  std::optional<std::int64_t> stored_deadline;  // of the key, as by `index_time`
 
   // -- only for the strand --
   bool waits_for_look = false;  // it is in KeyChange::open

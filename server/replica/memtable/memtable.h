@@ -351,7 +351,8 @@ class MemTable {
   // -- strings, written in one piece (memtable_strings.cc) --
   struct Below {  // a string as it was before the live generation
     Presence existed = Presence::absent;
-    std::uint8_t stored_rows = 0;  // the rows that it may have on disk
+    std::uint8_t stored_rows = 0;          // the rows that it may have on disk
+    std::optional<std::int64_t> deadline;  // see PackedObject::stored_deadline
   };
   [[nodiscard]] static Below below_live(const PackedObject* packed, Where where);
   // True if memory has nothing of the object, and the disk may have a text but nothing else.

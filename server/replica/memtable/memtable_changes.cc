@@ -25,7 +25,11 @@ Cells::value_type& MemTable::make_dirty(ObjectEntry& entry, const CellName& name
   ObjectChanges* object = live_.object(&entry);
   if (object == nullptr) {
     note_dirty(entry.key_hash, entry.cells.empty());
+    const bool is_counted = !has_uncounted(entry);
     object = &enter_live(entry, existed(entry));
+    if (is_counted) {
+      object->stored_counts = entry.counts;
+    }
     entry.unlink();
   }
   auto cell = entry.cells.lower_bound(name);
@@ -50,6 +54,9 @@ Cells::value_type& MemTable::make_dirty(ObjectEntry& entry, const CellName& name
     leave_to_checkpoint(entry, cell);
   } else if (written_.has(cell->second)) {
     written_.remove(*written_.object(&entry), *cell);
+  }
+  if (name.kind() == CellKind::deadline && name.subkey().empty() && cell->second.is_whole()) {
+    object->stored_deadline = index_time(cell->second.value());
   }
   cell->second.was = was;
   cell->second.twin_was = twin_was;

@@ -54,6 +54,10 @@ void MemTable::back_to_live(const ObjectChanges& frozen, std::uint8_t mark) {
   if (live == nullptr) {
     live = &enter_live(entry, Presence::unknown);
   }
+  if (!mutant("stale_stored_counts")) {
+    live->stored_counts.reset();
+  }
+  live->stored_deadline.reset();
   for (Cells::value_type* changed : frozen.cells) {
     const auto& [name, cell] = *changed;
     if (frozen.registers_dropped && !is_totals(name.kind())) {

@@ -63,6 +63,7 @@ void MemTable::unpack_dirty(PackedObject& packed, Where where, ObjectEntry& entr
       });
     }
   }
+  object.stored_deadline.reset();  // the cells were not new, as `make_dirty` has assumed
   if (where == Where::live) {
     live_.let_go(packed);
     PackedObject::Delete()(&packed);

@@ -26,9 +26,11 @@ MemTable::Below MemTable::below_live(const PackedObject* packed, Where where) {
     return {};
   }
   const std::uint8_t stored = where == Where::clean ? std::uint8_t{0} : packed->stored_rows;
-  return where == Where::live ? Below{packed->existed, stored}
-                              : Below{presence(packed->is_visible),
-                                      static_cast<std::uint8_t>(stored | packed->string_rows())};
+  if (where == Where::live) {
+    return {packed->existed, stored, packed->stored_deadline()};
+  }
+  return {presence(packed->is_visible), static_cast<std::uint8_t>(stored | packed->string_rows()),
+          plain_index_time(packed->cell(CellKind::deadline))};
 }
 
 // ---------------------------------------------------------------- changes
@@ -102,7 +104,7 @@ void MemTable::write_string(const ObjectKey& object, PackedObject* old, const St
     return;
   }
   const Below below = below_live(old, where);
-  PackedObject::Ptr made = PackedObject::make(object, cells);
+  PackedObject::Ptr made = PackedObject::make(object, cells, below.deadline);
   made->is_visible = is_visible;
   made->used = true;
   made->existed = below.existed;
@@ -313,6 +315,9 @@ void MemTable::unfreeze_strings(Generation& frozen) {
     const auto [entry, newer] = find(string.object());
     if (newer != nullptr && where_is(*newer) == Where::live) {
       newer->stored_rows |= string.stored_rows;
+      if (!mutant("stale_stored_deadline")) {
+        newer->forget_stored_deadline();
+      }
       if (!live_.keys()[string.db()].emptied) {
         live_.note_existence(*newer, string.existed);
       }

@@ -3,6 +3,7 @@
 #include <cstring>
 #include <new>
 
+#include "crdt/deadline.h"
 #include "crdt/small_vector.h"
 #include "crdt/varint.h"
 
@@ -80,11 +81,35 @@ PackedObject::Ptr PackedObject::make(const ObjectKey& key, std::string_view rows
   return made;
 }
 
-PackedObject::Ptr PackedObject::make(const ObjectKey& key, const StringCells& cells) {
+PackedObject::Ptr PackedObject::make(const ObjectKey& key, const StringCells& cells,
+                                     std::optional<std::int64_t> stored_deadline) {
   const std::size_t size = size_of(cells);
-  Ptr made(new (room(key, size)) PackedObject(key, size, true));
+  const std::int64_t note = stored_deadline.value_or(never_expires);
+  const bool has_note = note != never_expires;
+  Ptr made(new (room(key, size + (has_note ? sizeof note : 0))) PackedObject(key, size, true));
+  made->has_deadline_note = has_note;
+  made->put_deadline_note(note);
   made->string_rows_ = write(cells, made->rows_begin()) & all_string_rows;
   return made;
+}
+
+void PackedObject::put_deadline_note(std::int64_t unix_ms) {
+  if (has_deadline_note) {
+    std::memcpy(rows_begin() - sizeof unix_ms, &unix_ms, sizeof unix_ms);
+  }
+}
+
+void PackedObject::forget_stored_deadline() { put_deadline_note(never_expires); }
+
+std::optional<std::int64_t> PackedObject::stored_deadline() const {
+  if ((stored_rows & string_row(CellKind::deadline)) == 0) {
+    return never_expires;
+  }
+  std::int64_t note = never_expires;
+  if (has_deadline_note) {
+    std::memcpy(&note, data() + key_size_, sizeof note);
+  }
+  return note == never_expires ? std::nullopt : std::optional(note);
 }
 
 StringCells PackedObject::cells() const {
@@ -117,7 +142,7 @@ std::string_view PackedObject::cell(CellKind kind) const {
 
 bool PackedObject::rewrite(const StringCells& cells) {
   const std::size_t size = size_of(cells);
-  const std::size_t others = sizeof(PackedObject) + key_size_;
+  const std::size_t others = sizeof(PackedObject) + rows_at();
   if (allocated(others + size) != allocated(others + rows_size_)) {
     return false;
   }

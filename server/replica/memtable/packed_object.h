@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -23,6 +24,8 @@ struct EntryHeader {
   EntryHeader(bool as_rows, bool is_string) : packed(as_rows), packed_string(is_string) {}
   const bool packed : 1;
   const bool packed_string : 1;
+  // For `PackedObject`, which has no other bits left. They do not change once it is made.
+  bool has_deadline_note : 1 = false;  // see `stored_deadline`
 };
 
 // The cells that a string may have: at most one of each kind, in this order.
@@ -71,7 +74,8 @@ class PackedObject : public boost::intrusive::list_base_hook<
   static constexpr std::size_t most_row_bytes = (1u << 14) - 1;
 
   // The first makes a string, the second an object of any other type.
-  static Ptr make(const ObjectKey& key, const StringCells& cells);
+  static Ptr make(const ObjectKey& key, const StringCells& cells,
+                  std::optional<std::int64_t> stored_deadline = std::nullopt);
   static Ptr make(const ObjectKey& key, std::string_view rows);
   PackedObject(const PackedObject&) = delete;
   PackedObject& operator=(const PackedObject&) = delete;
@@ -87,7 +91,7 @@ class PackedObject : public boost::intrusive::list_base_hook<
   void for_each(const std::function<void(const Row&)>& visit) const;
   [[nodiscard]] std::size_t bytes() const {
     constexpr std::size_t slot = 20;  // a slot of the object table, with its share of free slots
-    return allocated(sizeof(PackedObject) + key_size_ + rows_size_) + slot;
+    return allocated(sizeof(PackedObject) + rows_at() + rows_size_) + slot;
   }
 
   // -- strings, also those of which only a deadline or a tombstone is left --
@@ -104,6 +108,10 @@ class PackedObject : public boost::intrusive::list_base_hook<
   }
 
   // -- objects written since the last checkpoint --
+  // The deadline of the string before this generation, as by `index_time`; nullopt if only the disk
+  // knows it. A string that had one has a note of 8 bytes between its key and its rows.
+  [[nodiscard]] std::optional<std::int64_t> stored_deadline() const;
+  void forget_stored_deadline();
   std::uint8_t mark : 6 = 0;  // of the `Generation` that it belongs to; 0: clean
   bool replaced : 1 = false;  // overwritten while frozen: only the checkpoint still reads it
   bool used : 1 = false;      // since the last round of eviction
@@ -130,8 +138,12 @@ class PackedObject : public boost::intrusive::list_base_hook<
   ~PackedObject() = default;
   [[nodiscard]] static void* room(const ObjectKey& key, std::size_t rows_size);
   [[nodiscard]] const char* data() const { return reinterpret_cast<const char*>(this + 1); }
-  [[nodiscard]] char* rows_begin() { return reinterpret_cast<char*>(this + 1) + key_size_; }
-  [[nodiscard]] std::string_view rows() const { return {data() + key_size_, rows_size_}; }
+  [[nodiscard]] std::size_t rows_at() const {
+    return key_size_ + (has_deadline_note ? sizeof(std::int64_t) : 0);
+  }
+  [[nodiscard]] char* rows_begin() { return reinterpret_cast<char*>(this + 1) + rows_at(); }
+  [[nodiscard]] std::string_view rows() const { return {data() + rows_at(), rows_size_}; }
+  void put_deadline_note(std::int64_t unix_ms);
 };
 static_assert(sizeof(PackedObject) == 24);
 
