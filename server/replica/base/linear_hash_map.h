@@ -6,15 +6,19 @@
 #include <deque>
 #include <functional>
 #include <iterator>
+#include <memory>
+#include <tuple>
 #include <type_traits>
-#include <unordered_map>
 #include <utility>
+
+#include <boost/unordered/unordered_flat_set.hpp>
 
 namespace starling::replica {
 
 // std::unordered_map rehashes all of its elements when it grows. For a million elements that takes
 // 0.2 s, in which the strand does nothing else. Linear hashing (Litwin, VLDB 1980) splits one shard
 // at a time, so no insertion moves more than some thousand elements.
+// A shard is a flat table of hashes and pointers, so a split or a miss reads no element.
 // Elements never move in memory, as in std::unordered_map. Any insertion invalidates all iterators,
 // an erasure only those to the erased element. A moved-from map may only be destroyed or assigned
 // to.
@@ -22,14 +26,39 @@ namespace starling::replica {
 template <typename Key, typename Value, typename Hash = std::hash<Key>,
           typename Equal = std::equal_to<Key>>
 class LinearHashMap {
-  using Shard = std::unordered_map<Key, Value, Hash, Equal>;
+  struct Slot {
+    std::size_t hash;
+    mutable std::unique_ptr<std::pair<const Key, Value>> element;  // a split takes it
+  };
+  template <typename K>
+  struct Probe {
+    std::size_t hash;
+    const K& key;
+  };
+  struct SlotHash {
+    using is_transparent = void;
+    std::size_t operator()(const auto& slot_or_probe) const { return slot_or_probe.hash; }
+  };
+  struct SlotEqual {
+    using is_transparent = void;
+    bool operator()(const Slot& a, const Slot& b) const { return a.element == b.element; }
+    template <typename K>
+    bool operator()(const Probe<K>& a, const Slot& b) const {
+      return a.hash == b.hash && Equal()(a.key, b.element->first);
+    }
+  };
+  using Shard = boost::unordered_flat_set<Slot, SlotHash, SlotEqual>;
   template <bool is_const>
   class Iterator;
 
  public:
-  using value_type = typename Shard::value_type;
+  using value_type = std::pair<const Key, Value>;
   using iterator = Iterator<false>;
   using const_iterator = Iterator<true>;
+
+  LinearHashMap() = default;
+  LinearHashMap(LinearHashMap&&) = default;
+  LinearHashMap& operator=(LinearHashMap&&) = default;
 
   [[nodiscard]] std::size_t size() const { return size_; }
   [[nodiscard]] bool empty() const { return size_ == 0; }
@@ -55,18 +84,21 @@ class LinearHashMap {
   template <typename K, typename... Args>
   std::pair<iterator, bool> try_emplace(K&& key, Args&&... args) {
     make_room();
-    const std::size_t shard = shard_of(Hash()(key));
-    const auto [it, fresh] =
-        shards_[shard].try_emplace(std::forward<K>(key), std::forward<Args>(args)...);
-    size_ += fresh ? 1 : 0;
-    return {iterator(*this, shard, it), fresh};
+    const std::size_t hash = Hash()(key);
+    const std::size_t shard = shard_of(hash);
+    Shard& slots = shards_[shard];
+    if (const auto at = slots.find(Probe<std::decay_t<K>>{hash, key}); at != slots.end()) {
+      return {iterator(*this, shard, at), false};
+    }
+    auto element = std::make_unique<value_type>(std::piecewise_construct,
+                                                std::forward_as_tuple(std::forward<K>(key)),
+                                                std::forward_as_tuple(std::forward<Args>(args)...));
+    ++size_;
+    return {iterator(*this, shard, slots.insert(Slot{hash, std::move(element)}).first), true};
   }
-  // Returns the next element.
-  iterator erase(iterator element) {
+  void erase(iterator element) {
     --size_;
-    iterator next(*this, element.shard_, shards_[element.shard_].erase(element.at_));
-    next.to_element();
-    return next;
+    shards_[element.shard_].erase(element.at_);
   }
 
  private:
@@ -75,19 +107,18 @@ class LinearHashMap {
   template <bool is_const>
   class Iterator {
     using Map = std::conditional_t<is_const, const LinearHashMap, LinearHashMap>;
-    using At =
-        std::conditional_t<is_const, typename Shard::const_iterator, typename Shard::iterator>;
+    using At = typename Shard::const_iterator;
 
    public:
     using iterator_category = std::forward_iterator_tag;
-    using value_type = typename Shard::value_type;
+    using value_type = std::pair<const Key, Value>;
     using difference_type = std::ptrdiff_t;
     using reference = std::conditional_t<is_const, const value_type&, value_type&>;
     using pointer = std::conditional_t<is_const, const value_type*, value_type*>;
 
     Iterator() = default;
-    [[nodiscard]] reference operator*() const { return *at_; }
-    [[nodiscard]] pointer operator->() const { return &*at_; }
+    [[nodiscard]] reference operator*() const { return *at_->element; }
+    [[nodiscard]] pointer operator->() const { return at_->element.get(); }
     Iterator& operator++() {
       ++at_;
       to_element();
@@ -129,8 +160,9 @@ class LinearHashMap {
   template <typename Self, typename K>
   static auto find_in(Self& self, const K& key) {
     using It = Iterator<std::is_const_v<Self>>;
-    const std::size_t shard = self.shard_of(Hash()(key));
-    const auto at = self.shards_[shard].find(key);
+    const std::size_t hash = Hash()(key);
+    const std::size_t shard = self.shard_of(hash);
+    const auto at = self.shards_[shard].find(Probe<K>{hash, key});
     return at == self.shards_[shard].end() ? self.end() : It(self, shard, at);
   }
 
@@ -147,13 +179,10 @@ class LinearHashMap {
       return;
     }
     Shard& split = shards_[shards_.size() - std::bit_floor(shards_.size())];
-    const std::size_t fresh = shards_.size();
-    Shard& next = shards_.emplace_back();
-    for (auto it = split.begin(); it != split.end();) {
-      const auto element = it++;
-      if (shard_of(Hash()(element->first)) == fresh) {
-        next.insert(split.extract(element));
-      }
+    const Shard old = std::exchange(split, Shard(shard_size));
+    shards_.emplace_back(shard_size);
+    for (const Slot& slot : old) {
+      shards_[shard_of(slot.hash)].insert(Slot{slot.hash, std::move(slot.element)});
     }
   }
 

@@ -79,8 +79,8 @@ void Deadlines::set(const ObjectKey& object, std::optional<std::int64_t> unix_ms
   if (is_new) {
     heap_.push_back({*unix_ms, &*at});
   } else {
-    note.unix_ms = *unix_ms;
-    if (heap_[note.place].unix_ms <= *unix_ms) {
+    const bool is_later = std::exchange(note.unix_ms, *unix_ms) <= *unix_ms;
+    if (is_later || heap_[note.place].unix_ms <= *unix_ms) {
       return;
     }
     heap_[note.place].unix_ms = *unix_ms;

@@ -51,7 +51,7 @@ class ExpiryQueue {
   void checkpoint_done(bool ingested, LazyFree& garbage);
 
   [[nodiscard]] std::size_t bytes() const {
-    constexpr std::size_t hint_bytes = 256;
+    constexpr std::size_t hint_bytes = 160;
     return (live_.size() + frozen_.size()) * hint_bytes;
   }
 

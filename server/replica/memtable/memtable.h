@@ -335,6 +335,8 @@ class MemTable {
   void visit_string(const PackedObject& string, const CellName& first, CellKind last,
                     const Visit& visit) const;
   [[nodiscard]] CellValue unpacked(CellKind kind, std::string_view cell) const;
+  // The deadline in an encoded cell, which may be empty.
+  [[nodiscard]] std::optional<std::int64_t> packed_deadline(std::string_view cell) const;
   // Decodes the counter cell of a string, or takes it from a cache. Valid until the next call.
   [[nodiscard]] CellValue& increments(std::string_view stored);
   // These evict the oldest object. With `spare`, an object that was used gets another round
@@ -430,7 +432,7 @@ class MemTable {
   // Updates the index of a sorted set or a list, and the known ends of a list or a stream.
   void follow_order(ObjectEntry& entry, const CellKey& key, Presence now);
   // Notes when expiry has to look at the key again.
-  void follow_deadline(const ObjectKey& object, const CellValue& deadline);
+  void follow_deadline(const ObjectKey& object, std::optional<std::int64_t> unix_ms);
   void follow_field_deadline(const CellKey& key, const CellDelta& deadline);
   // True if no cell of this name was ever here: a list element names the op that made it, and
   // nothing lies behind the last entry of a stream.

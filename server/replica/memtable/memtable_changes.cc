@@ -86,7 +86,7 @@ void MemTable::change(const CellKey& key, const Change& change, bool is_new) {
   count_change(entry, cell, before);
   note_existence(entry, key.cell);
   if (key.cell.kind() == CellKind::deadline) {
-    follow_deadline(key.object, cell.second.value());
+    follow_deadline(key.object, deadline_of(std::get<DottedCell>(cell.second.value()), offsets()));
   } else if (key.cell.kind() == CellKind::field_deadline) {
     follow_field_deadline(key, cell.second);
   }
@@ -113,8 +113,8 @@ Cells::node_type MemTable::extract(ObjectEntry& entry, Cells::iterator& cell) {
   return entry.cells.extract(cell);
 }
 
-void MemTable::follow_deadline(const ObjectKey& object, const CellValue& deadline) {
-  expiry_queue_.set(object, deadline_of(std::get<DottedCell>(deadline), offsets()));
+void MemTable::follow_deadline(const ObjectKey& object, std::optional<std::int64_t> unix_ms) {
+  expiry_queue_.set(object, unix_ms);
   if (const auto first = field_deadlines_.first_known(object)) {
     expiry_queue_.set_earlier(object, *first);
   }

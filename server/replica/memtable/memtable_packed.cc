@@ -20,6 +20,16 @@ CellValue MemTable::unpacked(CellKind kind, std::string_view cell) const {
   return std::move(*value);
 }
 
+std::optional<std::int64_t> MemTable::packed_deadline(std::string_view cell) const {
+  const auto plain = plain_index_time(cell);
+  if (plain == never_expires) {
+    return std::nullopt;
+  }
+  return plain && offsets() == nullptr
+             ? plain
+             : deadline_of(std::get<DottedCell>(unpacked(CellKind::deadline, cell)), offsets());
+}
+
 CellValue& MemTable::increments(std::string_view stored) {
   if (stored != increments_.stored) {
     increments_.value = stored.empty() ? empty_cell(CellKind::string_totals)
@@ -144,9 +154,8 @@ MemTable::Look MemTable::look(PackedObject& string) const {
   look.types = string.is_visible ? bit_of(ObjectType::string) : std::uint16_t{0};
   look.has_increments = (string.string_rows() & string_row(CellKind::string_totals)) != 0;
   if ((string.string_rows() & string_row(CellKind::deadline)) != 0) {
-    const CellValue value = unpacked(CellKind::deadline, string.cell(CellKind::deadline));
     look.has_deadline_cell = true;
-    look.deadline = deadline_of(std::get<DottedCell>(value), offsets());
+    look.deadline = packed_deadline(string.cell(CellKind::deadline));
   }
   return look;
 }

@@ -83,9 +83,7 @@ bool MemTable::change_string(const CellKey& key, const Edit& edit) {
     write_string(key.object, old, cells, is_visible);
   }
   if (key.cell.kind() == CellKind::deadline) {
-    follow_deadline(key.object, changed_cell_.empty()
-                                    ? empty_cell(CellKind::deadline)
-                                    : unpacked(CellKind::deadline, changed_cell_));
+    follow_deadline(key.object, packed_deadline(changed_cell_));
   }
   return true;
 }

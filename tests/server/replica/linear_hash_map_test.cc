@@ -58,7 +58,7 @@ TEST_CASE("a linear hash map can be emptied element by element") {
     numbers.try_emplace(scattered(i), i);
   }
   std::set<std::uint64_t> erased;
-  for (auto next = numbers.begin(); next != numbers.end(); next = numbers.erase(next)) {
+  for (auto next = numbers.begin(); next != numbers.end(); numbers.erase(next++)) {
     erased.insert(next->second);
   }
   CHECK(erased.size() == 20'000);
