@@ -4,6 +4,8 @@
 #include <optional>
 #include <utility>
 
+#include <boost/sort/pdqsort/pdqsort.hpp>
+
 #include "crdt/mutants.h"
 #include "crdt/varint.h"
 #include "server/replica/base/prefetch.h"
@@ -37,14 +39,15 @@ class CheckpointRun {
         conflicts_(meta.conflict_limits) {
     frozen_.reserve(memtable.changes.objects().size());
     for (const ObjectChanges& object : memtable.changes.objects()) {
-      frozen_.push_back({hash_key(object.key()), &object, nullptr});
+      frozen_.push_back({object.key_hash(), &object, nullptr});
     }
     for (const PackedObject& string : memtable.changes.strings()) {
       frozen_.push_back({hash_key(string.db(), string.key()), nullptr, &string});
     }
-    std::ranges::sort(frozen_, [](const Frozen& a, const Frozen& b) {
-      return a.place != b.place ? a.place < b.place : a.prefix() < b.prefix();
-    });
+    boost::sort::pdqsort_branchless(
+        frozen_.begin(), frozen_.end(), [](const Frozen& a, const Frozen& b) {
+          return a.place != b.place ? a.place < b.place : a.prefix() < b.prefix();
+        });
   }
 
   StoreResult<void> write() {
@@ -108,11 +111,23 @@ class CheckpointRun {
   }
 
   // Neighbours in the order of the file lie anywhere in memory.
+  // Each step reads the memory that the step before has prefetched.
   void prefetch_ahead() const {
-    constexpr std::size_t ahead = 8;
+    constexpr std::size_t step = 2;           // objects
     constexpr std::size_t usual_bytes = 160;  // of a packed string with its key
-    if (next_ + ahead < frozen_.size() && frozen_[next_ + ahead].string != nullptr) {
-      prefetch_bytes(frozen_[next_ + ahead].string, usual_bytes);
+    if (next_ + 4 * step >= frozen_.size()) {
+      return;
+    }
+    if (const Frozen& far = frozen_[next_ + 4 * step]; far.string != nullptr) {
+      prefetch_bytes(far.string, usual_bytes);
+    } else {
+      prefetch_object(far.object);
+    }
+    if (const ObjectChanges* const object = frozen_[next_ + 2 * step].object) {
+      object->prefetch_entry();
+    }
+    if (const ObjectChanges* const object = frozen_[next_ + step].object) {
+      object->prefetch_first_cells();
     }
   }
 

@@ -24,6 +24,8 @@ struct Bits {
   void for_each(const Visit& visit) const {
     constexpr int hashes = 6;
     std::uint64_t rest = bits;
+
+#pragma GCC unroll 6
     for (int i = 0; i < hashes; ++i, rest >>= 9) {
       visit((rest >> 6) & 7u, rest & 63u);
     }
@@ -33,14 +35,19 @@ struct Bits {
 }  // namespace
 
 // Looks at all six bits without a branch: the processor could not predict where to stop.
+// The last part has most of the keys, so the search begins there.
 bool BloomFilter::finds(std::uint64_t key_hash) const {
   const Bits bits(key_hash);
-  return std::ranges::any_of(parts_, [&](const Part& part) {
+  const bool is_found = std::any_of(parts_.rbegin(), parts_.rend(), [&](const Part& part) {
     const Block& block = part.blocks[part.index_of(bits.block)];
     std::uint64_t all = 1;
     bits.for_each([&](std::size_t word, std::uint64_t bit) { all &= block[word] >> bit; });
     return all != 0;
   });
+  if (!is_found) {
+    last_miss_ = key_hash;
+  }
+  return is_found;
 }
 
 void BloomFilter::prefetch(std::uint64_t key_hash) const {
@@ -83,6 +90,7 @@ void BloomFilter::add(std::uint64_t key_hash) {
     parts_.push_back({std::exchange(next_, {}), blocks * 8 * sizeof(Block) / bits_each});
     bytes_ += blocks * sizeof(Block);
   }
+  last_miss_.reset();
   Part& part = parts_.back();
   --part.room;
   prepare_next();
@@ -93,6 +101,7 @@ void BloomFilter::add(std::uint64_t key_hash) {
 }
 
 void BloomFilter::join(BloomFilter other) {
+  last_miss_.reset();
   if (other.has_all_ || bytes_ + other.bytes_ > most_bytes_) {
     give_up();
   }

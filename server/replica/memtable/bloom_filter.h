@@ -4,18 +4,22 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <vector>
 
 namespace starling::replica {
 
 // A blocked Bloom filter (Putze, Sanders, Singler 2007) with sixteen bits for each key hash. It
-// grows by adding filters. False positives are rarer than one in a hundred.
+// grows by adding filters. False positives are rarer than one in a hundred. Runs on: one thread at
+// a time.
 class BloomFilter {
  public:
   // `most_bytes`: a filter that would need more gives up and has everything.
   explicit BloomFilter(std::size_t most_bytes) : most_bytes_(most_bytes) {}
 
-  [[nodiscard]] bool has(std::uint64_t key_hash) const { return has_all_ || finds(key_hash); }
+  [[nodiscard]] bool has(std::uint64_t key_hash) const {
+    return has_all_ || (key_hash != last_miss_ && finds(key_hash));
+  }
   void add(std::uint64_t key_hash);
   // Adds all that the other one has.
   void join(BloomFilter other);
@@ -40,6 +44,8 @@ class BloomFilter {
 
   std::size_t most_bytes_;
   bool has_all_ = false;
+  // The write of a new key asks for it several times, and each miss looks into every part.
+  mutable std::optional<std::uint64_t> last_miss_;
   std::vector<Part> parts_;
   std::size_t bytes_ = 0;  // of `parts_`
   // The next part, which grows by a block with each of the last keys. Megabytes of new memory at

@@ -229,15 +229,49 @@ bool Cells::is(const Slot& slot, const CellName& name) {
 }
 
 // Assumes the kind of the last page, which most cells have.
-Cells::Expected::Expected(const Cells& cells, std::uint32_t place)
-    : cells_(&cells), order_((cells.pages_->firsts.back() >> 32) << 32 | place) {
+Cells::Expected::Expected(const Cells& cells, std::uint32_t place) : cells_(&cells), order_(place) {
+  if (!cells.has_pages()) {
+    if (!cells.empty()) {
+      const Slot* const slots = cells.only_.data();
+      prefetch_line(slots);
+      prefetch_line(slots + (std::uint64_t{place} * cells.size() >> 32));
+      prefetch_line(slots + cells.size() - 1);
+    }
+    return;
+  }
   const auto& firsts = cells.pages_->firsts;
+  order_ |= firsts.back() >> 32 << 32;
   page_ = first_not_less(firsts.size(), [&](std::size_t at) { return firsts[at]; }, order_, 0, 0);
   page_ -= page_ > 0 ? 1 : 0;
   prefetch_line(&cells.pages_->pages[page_]);
 }
 
+// A command on a tiny object reads most of its cells.
+void Cells::Expected::step_in_only_page() {
+  constexpr std::size_t tiny = 6;
+  const auto page = cells_->page(0);
+  if (++steps_ == 1) {
+    return;
+  }
+  if (page.size() <= tiny) {
+    for (const Slot& slot : page) {
+      prefetch_object(slot.cell);
+    }
+  } else if (order_ != 0) {
+    const std::uint64_t order = page.back().order >> 32 << 32 | order_;
+    const std::size_t slot =
+        first_not_less(page.size(), [&](std::size_t at) { return page[at].order; }, order, 0, 0);
+    if (slot < page.size()) {
+      prefetch_object(page[slot].cell);
+    }
+  }
+}
+
 void Cells::Expected::step() {
+  if (!cells_->has_pages()) {
+    step_in_only_page();
+    return;
+  }
   const auto& firsts = cells_->pages_->firsts;
   const Page& page = cells_->pages_->pages[page_];
   const std::uint64_t low = firsts[page_];
@@ -255,6 +289,8 @@ void Cells::Expected::step() {
       page.size(), [&](std::size_t at) { return page[at].order; }, order_, low, high);
   if (slot < page.size() && page[slot].order == order_) {
     prefetch_object(page[slot].cell);
+  } else {  // an insertion moves the rest of the page
+    prefetch_bytes(page.data() + slot, (page.size() - slot) * sizeof(Slot));
   }
 }
 

@@ -14,6 +14,7 @@
 #include "crdt/cell.h"
 #include "crdt/cell_key.h"
 #include "crdt/small_vector.h"
+#include "server/replica/base/prefetch.h"
 #include "server/replica/memtable/counts.h"
 
 namespace starling::replica {
@@ -119,18 +120,15 @@ class Cells {
     void step();
 
    private:
+    void step_in_only_page();
+
     const Cells* cells_;
     std::uint64_t order_ = 0;
     std::size_t page_ = 0;
     int steps_ = 0;
   };
-  // True if the map is so large that a search is likely to miss the processor's cache.
+  // True if the map has outgrown one page.
   [[nodiscard]] bool has_pages() const { return pages_ != nullptr; }
-
-  // The cell if the map has exactly one; otherwise null.
-  [[nodiscard]] const value_type* only() const {
-    return pages_ == nullptr && only_.size() == 1 ? only_.front().cell : nullptr;
-  }
 
  private:
   struct Slot {
@@ -205,6 +203,17 @@ class Cells::Iterator {
     return *map_->page(at_.page)[at_.i].cell;
   }
   [[nodiscard, gnu::always_inline]] pointer operator->() const { return &**this; }
+  // The kind of the cell, without an access to the cell.
+  [[nodiscard]] CellKind kind() const {
+    return static_cast<CellKind>(map_->page(at_.page)[at_.i].order >> 32);
+  }
+  // Prefetches the cell so many places behind this one, or before it, if the same page has it.
+  void prefetch(std::ptrdiff_t distance) const {
+    const auto page = map_->page(at_.page);
+    if (const std::size_t i = at_.i + static_cast<std::size_t>(distance); i < page.size()) {
+      prefetch_object(page[i].cell);
+    }
+  }
   Iterator& operator++() {
     ++at_.i;
     to_slot();

@@ -2,6 +2,8 @@
 
 #include <memory>
 
+#include <boost/sort/pdqsort/pdqsort.hpp>
+
 namespace starling::replica {
 namespace {
 
@@ -99,6 +101,17 @@ Cells::value_type& Generation::take(ObjectChanges& object) {
   return cell;
 }
 
+// Each step reads the memory that the call before has prefetched.
+void Generation::prefetch_first_objects() const {
+  if (objects_.size() < 4) {
+    return;
+  }
+  auto next = std::next(objects_.begin());
+  next->prefetch_first_cells();
+  (++next)->prefetch_entry();
+  prefetch_object(&*++next);
+}
+
 void Generation::remove_all(ObjectChanges& object, LazyFree& garbage) {
   cells_ -= object.cells.size();
   account(object, -object.bytes);
@@ -183,7 +196,7 @@ SortedCells::SortedCells(const ObjectChanges& object) {
     std::reverse(elements, numbered.end());
   }
   if (!std::ranges::is_sorted(numbered, less)) {
-    std::ranges::sort(numbered, less);
+    boost::sort::pdqsort_branchless(numbered.begin(), numbered.end(), less);
   }
   cells_.reserve(numbered.size());
   for (const Numbered& one : numbered) {
@@ -216,6 +229,9 @@ SortedCells::const_iterator SortedCells::lower_bound(const CellName& name) const
 }
 
 const TableCell* SortedCells::find(const CellName& name) const {
+  if (cells_.empty() || cells_.back()->first.kind() < name.kind()) {
+    return nullptr;  // nearly no field has increments
+  }
   const auto found = lower_bound(name);
   return found != end() && found->first == name ? &found->second : nullptr;
 }

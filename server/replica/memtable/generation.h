@@ -39,9 +39,22 @@ class ObjectChanges : public boost::intrusive::list_base_hook<> {
   ~ObjectChanges() = default;
 
   [[nodiscard]] const ObjectKey& key() const { return entry_.key; }
+  [[nodiscard]] std::uint64_t key_hash() const { return entry_.key_hash; }
   // Only for the strand.
   [[nodiscard]] ObjectEntry& entry() const { return entry_; }
   [[nodiscard]] std::uint8_t mark() const { return mark_; }
+
+  // For a walk over many objects. The second call reads the memory that the first has prefetched.
+  void prefetch_entry() const {
+    prefetch_object(&entry_);
+    prefetch_line(cells.data());
+  }
+  void prefetch_first_cells() const {
+    for (std::size_t i = 0; i < std::min(cells.size(), cells_ahead); ++i) {
+      prefetch_object(cells[i]);
+    }
+  }
+  static constexpr std::size_t cells_ahead = 8;  // that are prefetched
 
   std::vector<Cells::value_type*> cells;  // in no order
   // Whether the object existed before these changes, and whether it exists with them. `existed`
@@ -122,6 +135,8 @@ class Generation {
   void remove_all(ObjectChanges& object, LazyFree& garbage);
   // Takes out some cell. Requires that the object has one. For a generation that is on disk.
   Cells::value_type& take(ObjectChanges& object);
+  // For a caller that takes the objects out one by one.
+  void prefetch_first_objects() const;
   // Adds to the memory of dirty cells. Negative numbers wrap around.
   void account(ObjectChanges& object, std::size_t bytes) {
     object.bytes += bytes;

@@ -46,7 +46,6 @@ void MemTable::prefetch(std::span<const PrefetchHint> asked) const {
   asked = asked.first(std::min(asked.size(), most_prefetched));
   for (const PrefetchHint& one : asked) {
     objects_.prefetch(one.key_hash);
-    stored_.prefetch(one.key_hash);
   }
   std::uint64_t before = ~std::uint64_t{0};
   const EntryHeader* kept = nullptr;
@@ -54,23 +53,33 @@ void MemTable::prefetch(std::span<const PrefetchHint> asked) const {
     const bool again = std::exchange(before, one.key_hash) == one.key_hash;
     kept = again ? kept : objects_.at(one.key_hash);
     if (kept == nullptr) {
+      if (!again) {
+        stored_.prefetch(one.key_hash);
+      }
       continue;
     }
     if (!again) {
       prefetch_object(static_cast<const ObjectEntry*>(kept));  // or as many bytes of a packed one
     }
-    found.push_back({kept, one.element});
+    if (!again || one.element != 0) {
+      found.push_back({kept, one.element});
+    }
   }
   SmallVector<Cells::Expected, most_prefetched> elements;
   for (const Found& one : found) {
     if (one.kept->packed) {
       continue;
     }
-    const Cells& cells = static_cast<const ObjectEntry*>(one.kept)->cells;
-    if (const auto* cell = cells.only()) {
-      prefetch_object(cell);
-    } else if (one.element != 0 && cells.has_pages()) {
-      elements.emplace_back(cells, one.element);
+    const auto& entry = *static_cast<const ObjectEntry*>(one.kept);
+    if (!entry.cells.has_pages()) {
+      for (const ObjectChanges* changes : entry.changes) {
+        if (changes != nullptr) {
+          prefetch_object(changes);
+        }
+      }
+    }
+    if (one.element != 0 || !entry.cells.has_pages()) {
+      elements.emplace_back(entry.cells, one.element);
     }
   }
   constexpr int steps = 2;
@@ -301,15 +310,16 @@ StoreResult<MemTable::Look> MemTable::look(const ObjectKey& object) {
   std::uint64_t perhaps = entry.complete ? 0 : ~std::uint64_t{0};
   bool items = !entry.complete;
   auto cell = entry.cells.begin();
-  while (cell != entry.cells.end() && !is_element(cell->first.kind())) {
-    const CellKind kind = cell->first.kind();
+  while (cell != entry.cells.end() && !is_element(cell.kind())) {
+    const CellKind kind = cell.kind();
     if (entry.complete) {
       perhaps |= kind_bit(kind);
     } else if (cell->second.is_whole() && is_empty(cell->second.value())) {
       perhaps &= ~kind_bit(kind);
     }
-    if (kind == CellKind::field_deadline) {  // there may be many
-      cell = entry.cells.lower_bound(CellName::first_at(CellKind::string_register));
+    if (kind == CellKind::field_deadline || kind == CellKind::hyperloglog_chunk) {
+      cell = entry.cells.lower_bound(CellName::behind(kind));  // there may be many
+
     } else {
       ++cell;
     }

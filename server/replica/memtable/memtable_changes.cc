@@ -17,7 +17,10 @@ void MemTable::note_dirty(std::uint64_t key_hash, bool is_new) {
 }
 
 ObjectChanges& MemTable::enter_live(ObjectEntry& entry, Presence existed) {
-  stored_.add_beyond_text(entry.key_hash);  // any cell may follow
+  const bool has_elements = entry.counts && !entry.counts->zero();  // so the filter has it
+  if (!has_elements || !stored_.is_complete()) {
+    stored_.add_beyond_text(entry.key_hash);  // any cell may follow
+  }
   return live_.enter(entry, existed);
 }
 

@@ -81,6 +81,7 @@ void MemTable::back_to_live(const ObjectChanges& frozen, std::uint8_t mark) {
 
 void MemTable::thaw(std::size_t cells) {
   for (std::size_t done = thaw_strings(cells); done < cells && !written_.objects().empty();) {
+    written_.prefetch_first_objects();
     done += thaw_object(written_.objects().front(), cells - done);
   }
   if (written_.empty() && frozen_ == nullptr) {

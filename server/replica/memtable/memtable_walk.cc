@@ -167,6 +167,7 @@ StoreResult<MemTable::Walked> MemTable::walk(const ObjectKey& object, const Cell
     if (name != seen) {
       const CellValue* value = &scratch_;
       if (is_here) {
+        cell.prefetch(4);
         const auto read = whole(*entry, cell, row ? &*row : nullptr);
         if (!read) {
           return std::unexpected(read.error());

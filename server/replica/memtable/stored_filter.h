@@ -38,8 +38,11 @@ class StoredFilter {
   void add(std::uint64_t key_hash) { objects_.add(key_hash); }
   void add_beyond_text(std::uint64_t key_hash) { beyond_text_.add(key_hash); }
 
-  // Prefetches the memory that `may_hold` will read.
-  void prefetch(std::uint64_t key_hash) const { objects_.prefetch(key_hash); }
+  // Prefetches the memory that the write of a new object will read.
+  void prefetch(std::uint64_t key_hash) const {
+    objects_.prefetch(key_hash);
+    beyond_text_.prefetch(key_hash);
+  }
   [[nodiscard]] std::size_t bytes() const { return objects_.bytes() + beyond_text_.bytes(); }
 
  private:

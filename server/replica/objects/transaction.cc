@@ -479,7 +479,8 @@ void Transaction::kill(const ObjectKey& object, bool expired, const CellName& fr
   settle();
   // A kill does not remove counters, so each one is reset by name (R3.6).
   std::vector<CellName> totals;
-  for_each(object, from, CellKind{0xFF}, collect_counters(totals));
+  for_each(object, std::max(from, CellName::first_at(CellKind::string_totals)), CellKind{0xFF},
+           collect_counters(totals));
   if (long_run_ != nullptr && totals.size() > long_run_->ops_per_part()) {
     remove_counted_items(object, totals);
   }
