@@ -195,6 +195,23 @@ Cells::At Cells::bound(const CellName& name, std::size_t near) const {
   return {i, slot};
 }
 
+// The lower bound if it is `near` or one of its neighbours. Popped elements stay until a checkpoint
+// has deleted their rows, so the end of a list may lie in any page.
+std::optional<Cells::At> Cells::bound_beside(const CellName& name, At near) const {
+  const Page& page = pages_->pages[near.page];
+  if (near.i < 2 || near.i + 1 >= page.size()) {
+    return std::nullopt;
+  }
+  const auto before = [&](std::size_t i) { return page[i].cell->first < name; };
+  if (before(near.i)) {
+    return before(near.i + 1) ? std::nullopt : std::optional(At{near.page, near.i + 1});
+  }
+  if (before(near.i - 1)) {
+    return near;
+  }
+  return before(near.i - 2) ? std::optional(At{near.page, near.i - 1}) : std::nullopt;
+}
+
 Cells::At Cells::bound_again(const CellName& name) {
   if (!pages_) {
     return bound(name);
@@ -208,7 +225,10 @@ Cells::At Cells::bound_again(const CellName& name) {
       return last.at;
     }
   }
-  const At at = bound(name, last.at.page);
+  const bool is_inside_list =
+      is_sequence(name.kind()) && last.at.page > 0 && last.at.page + 1 < page_count();
+  const auto beside = is_inside_list ? bound_beside(name, last.at) : std::nullopt;
+  const At at = beside ? *beside : bound(name, last.at.page);
   const Page& page = pages_->pages[at.page];
   const bool first_of_page = at.i == 0;
   const bool first = first_of_page

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <iterator>
 #include <memory>
+#include <optional>
 #include <span>
 #include <utility>
 #include <vector>
@@ -153,6 +154,7 @@ class Cells {
   // `near`: the page to try first.
   [[nodiscard]] At bound(const CellName& name, std::size_t near = 0) const;
   [[nodiscard]] At bound_in_list(const CellName& name, std::size_t near) const;
+  [[nodiscard]] std::optional<At> bound_beside(const CellName& name, At near) const;
   [[nodiscard]] At found(const CellName& name) const { return found_at(bound(name), name); }
   [[nodiscard]] At found_at(At at, const CellName& name) const;
   [[nodiscard]] static bool is(const Slot& slot, const CellName& name);

@@ -87,7 +87,7 @@ void Generation::remove(ObjectChanges& object, const Cells::value_type& cell) {
     object.entry().counts.reset();  // the last cell takes the place of this one
   }
   object.cells.back()->second.index = cell.second.index;
-  object.cells[cell.second.index] = object.cells.back();
+  object.cells[cell.second.index - object.first_index] = object.cells.back();
   object.cells.pop_back();
   object.counted = object.cells.size();
   --cells_;
@@ -95,8 +95,12 @@ void Generation::remove(ObjectChanges& object, const Cells::value_type& cell) {
 }
 
 Cells::value_type& Generation::take(ObjectChanges& object) {
-  Cells::value_type& cell = *object.cells.back();
-  object.cells.pop_back();
+  if (object.cells.size() > ObjectChanges::cells_ahead) {
+    prefetch_object(object.cells[ObjectChanges::cells_ahead]);
+  }
+  Cells::value_type& cell = *object.cells.front();
+  object.cells.pop_front();
+  ++object.first_index;
   --cells_;
   return cell;
 }

@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include <boost/container/devector.hpp>
 #include <boost/intrusive/list.hpp>
 
 #include "crdt/allocated.h"
@@ -56,7 +57,8 @@ class ObjectChanges : public boost::intrusive::list_base_hook<> {
   }
   static constexpr std::size_t cells_ahead = 8;  // that are prefetched
 
-  std::vector<Cells::value_type*> cells;  // in no order
+  // Nearly in the order in which they became dirty.
+  boost::container::devector<Cells::value_type*> cells;
   // Whether the object existed before these changes, and whether it exists with them. `existed`
   // only changes with a kill of a whole database.
   Presence existed = Presence::unknown;
@@ -72,6 +74,8 @@ class ObjectChanges : public boost::intrusive::list_base_hook<> {
   // A delete of the whole object has taken its registers out of the memtable. The checkpoint still
   // reads them.
   bool registers_dropped = false;
+  std::uint32_t first_index =
+      0;                  // `TableCell::index` of the first cell; `Generation::take` raises it
   std::size_t bytes = 0;  // memory of the cells
   // If `ObjectEntry::counts` is known, it includes the change by the first so many cells. The
   // others are counted when a command needs the number.
@@ -133,7 +137,8 @@ class Generation {
   void add(ObjectChanges& object, Cells::value_type& cell);
   void remove(ObjectChanges& object, const Cells::value_type& cell);
   void remove_all(ObjectChanges& object, LazyFree& garbage);
-  // Takes out some cell. Requires that the object has one. For a generation that is on disk.
+  // Takes out the first cell. Requires that the object has one. For a generation that is on disk.
+  // In this order the popped elements of a list leave from its ends, where no others have to move.
   Cells::value_type& take(ObjectChanges& object);
   // For a caller that takes the objects out one by one.
   void prefetch_first_objects() const;

@@ -43,6 +43,7 @@ std::optional<MemTable::Element> MemTable::at_end(const ObjectKey& object, ListE
       constexpr int many = 4;
       if (bounds != nullptr || passed > many) {
         note_end(object, end, name.subkey());
+        next.prefetch(left ? many : -many);
       }
       return Element{name.subkey(), &std::get<DottedCell>(cell.value())};
     }
