@@ -46,6 +46,7 @@ starling_library(starling_replica SIMULATED
     replica/memtable/memtable_kills.cc
     replica/memtable/memtable_lists.cc
     replica/memtable/memtable_packed.cc
+    replica/memtable/memtable_packed_reads.cc
     replica/memtable/memtable_strings.cc
     replica/memtable/memtable_walk.cc
     replica/memtable/object_table.cc

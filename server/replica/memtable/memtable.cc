@@ -183,8 +183,8 @@ std::optional<ObjectKey> MemTable::dirty_key(const EntryHeader& object) const {
 
 StoreResult<const CellValue*> MemTable::read(const ObjectKey& object, const CellName& name) {
   const auto found = find(object);
-  if (found.packed != nullptr && found.packed->is_string()) {
-    return &read(*found.packed, name.kind());
+  if (found.packed != nullptr && found.packed->is_read_in_place()) {
+    return &read(*found.packed, name);
   }
   if (nowhere(found, object)) {
     return &empty_cell(name.kind());
@@ -296,7 +296,7 @@ StoreResult<void> MemTable::look_at_single_cells(ObjectEntry& entry, std::uint64
 // A complete object has only the kinds of cells that are in memory, so no other kind is read.
 StoreResult<MemTable::Look> MemTable::look(const ObjectKey& object) {
   const auto found = find(object);
-  if (found.packed != nullptr && found.packed->is_string()) {
+  if (found.packed != nullptr && found.packed->is_read_in_place()) {
     return look(*found.packed);
   }
   if (nowhere(found, object)) {

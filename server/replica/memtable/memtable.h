@@ -330,9 +330,12 @@ class MemTable {
   PackedObject::Ptr forget(PackedObject& clean);
   void drop_clean(PackedObject& packed);
   [[nodiscard]] static bool is_string(const Cells& cells);
-  [[nodiscard]] Look look(PackedObject& string) const;
-  [[nodiscard]] const CellValue& read(PackedObject& string, CellKind kind);
-  void visit_string(const PackedObject& string, const CellName& first, CellKind last,
+  [[nodiscard]] static bool is_plain(const Cells& cells, std::size_t row_bytes);
+  // These four require PackedObject::is_read_in_place (memtable_packed_reads.cc).
+  [[nodiscard]] Look look(PackedObject& packed) const;
+  [[nodiscard]] static Counts counts(const PackedObject& packed);
+  [[nodiscard]] const CellValue& read(PackedObject& packed, const CellName& name);
+  void visit_packed(const PackedObject& packed, const CellName& first, CellKind last,
                     const Visit& visit) const;
   [[nodiscard]] CellValue unpacked(CellKind kind, std::string_view cell) const;
   // The deadline in an encoded cell, which may be empty.
@@ -545,7 +548,7 @@ class MemTable {
   ExpiryQueue expiry_queue_{store_, clocks_};
   bool waits_for_disk_ = true;
   CellValue scratch_;
-  std::string changed_cell_;  // scratch of change_string
+  std::string changed_cell_;  // scratch of change_string and pack
   struct Increments {
     std::string stored;
     CellValue value = OriginTotals();

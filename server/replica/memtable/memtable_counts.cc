@@ -10,8 +10,8 @@ namespace starling::replica {
 
 StoreResult<Counts> MemTable::counts(const ObjectKey& object) {
   const auto [entry, packed] = find(object);
-  if (packed != nullptr && packed->is_string()) {
-    return Counts{};
+  if (packed != nullptr && packed->is_read_in_place()) {
+    return counts(*packed);
   }
   const auto loaded = entry != nullptr ? load(*entry) : load(object);
   if (!loaded) {

@@ -6,7 +6,6 @@
 
 #include "crdt/deadline.h"
 #include "crdt/mutants.h"
-#include "crdt/string.h"
 #include "server/replica/memtable/memtable.h"
 
 namespace starling::replica {
@@ -51,6 +50,9 @@ ObjectEntry& MemTable::unpack(PackedObject& packed) {
     return entry;
   }
   const PackedObject::Ptr rows = forget(packed);
+  if (rows->is_plain) {
+    entry.counts = counts(*rows);
+  }
   rows->for_each([&](const PackedObject::Row& row) {
     (void)put_clean(entry, {row.kind, row.subkey}, unpacked(row.kind, row.cell));
   });
@@ -97,7 +99,8 @@ bool MemTable::pack(ObjectEntry& entry) {
   const bool string = is_string(entry.cells);
   std::array<std::string, string_kinds.size()> cells;
   std::string rows;
-  std::string stored;
+  rows.reserve(entry.bytes);
+  std::string& stored = changed_cell_;
   for (const auto& [name, cell] : entry.cells) {
     const auto* dotted = std::get_if<DottedCell>(&cell.value());
     if (is_empty(cell.value()) ||
@@ -118,6 +121,7 @@ bool MemTable::pack(ObjectEntry& entry) {
   }
   auto packed = string ? PackedObject::make(entry.key, StringCells{cells[0], cells[1], cells[2]})
                        : PackedObject::make(entry.key, rows);
+  packed->is_plain = !string && is_plain(entry.cells, rows.size());
   packed->is_visible = entry.shown > 0;
   packed->used = entry.used;
   cell_bytes_ -= entry.bytes;
@@ -146,75 +150,6 @@ PackedObject::Ptr MemTable::forget(PackedObject& clean) {
     last_found_ = {};
   }
   return PackedObject::Ptr(&clean);
-}
-
-MemTable::Look MemTable::look(PackedObject& string) const {
-  string.used = true;
-  Look look;
-  look.types = string.is_visible ? bit_of(ObjectType::string) : std::uint16_t{0};
-  look.has_increments = (string.string_rows() & string_row(CellKind::string_totals)) != 0;
-  if ((string.string_rows() & string_row(CellKind::deadline)) != 0) {
-    look.has_deadline_cell = true;
-    look.deadline = packed_deadline(string.cell(CellKind::deadline));
-  }
-  return look;
-}
-
-const CellValue& MemTable::read(PackedObject& string, CellKind kind) {
-  string.used = true;
-  const auto cell = string.cell(kind);
-  if (cell.empty()) {
-    return empty_cell(kind);
-  }
-  if (kind == CellKind::string_totals) {
-    return increments(cell);
-  }
-  scratch_ = unpacked(kind, cell);
-  return scratch_;
-}
-
-std::optional<std::string_view> MemTable::plain_text(const ObjectKey& object) const {
-  const PackedObject* const string = find(object).packed;
-  return string != nullptr && string->is_string() &&
-                 (string->string_rows() & string_row(CellKind::string_totals)) == 0
-             ? only_payload(string->cell(CellKind::string_register))
-             : std::nullopt;
-}
-
-std::optional<MemTable::Count> MemTable::count(const ObjectKey& object,
-                                               const Origin& origin) const {
-  const PackedObject* const string = find(object).packed;
-  const auto added = string != nullptr && string->is_string()
-                         ? plain_totals(string->cell(CellKind::string_totals), origin, origins_)
-                         : std::nullopt;
-  if (!added) {
-    return std::nullopt;
-  }
-  const std::string_view stored = string->cell(CellKind::string_register);
-  if (stored.empty()) {
-    return Count{saturate(added->sum), added->own};
-  }
-  const auto text = only_payload(stored);
-  const auto base = text ? parse_integer(*text) : std::nullopt;
-  return base ? std::optional(Count{saturate(wrapping_add(*base, added->sum)), added->own})
-              : std::nullopt;
-}
-
-// The visitor may read or write, which may unpack the string. So the cells are decoded first.
-void MemTable::visit_string(const PackedObject& string, const CellName& first, CellKind last,
-                            const Visit& visit) const {
-  SmallVector<std::pair<CellKind, CellValue>, string_kinds.size()> cells;
-  for (const CellKind kind : string_kinds) {
-    const auto cell = string.cell(kind);
-    if (kind >= first.kind() && kind <= last && !cell.empty()) {
-      cells.emplace_back(kind, unpacked(kind, cell));
-    }
-  }
-  for (const auto& [kind, cell] : cells) {
-    if (visit({kind, {}}, cell) == Walk::stop) {
-      return;
-    }
-  }
 }
 
 bool MemTable::evict_packed(bool spare) {

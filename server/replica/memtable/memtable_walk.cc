@@ -72,8 +72,9 @@ class RowWalk {
 // A walk that yields continues by name, because the object may have changed meanwhile.
 StoreResult<void> MemTable::for_each(const ObjectKey& object, const CellName& first, CellKind last,
                                      const Visit& visit, Yielder* turns) {
-  if (const PackedObject* packed = find(object).packed; packed != nullptr && packed->is_string()) {
-    visit_string(*packed, first, last, visit);
+  if (const PackedObject* packed = find(object).packed;
+      packed != nullptr && packed->is_read_in_place()) {
+    visit_packed(*packed, first, last, visit);
     return {};
   }
   CellName from = first;
@@ -120,8 +121,9 @@ StoreResult<void> MemTable::for_each_and_cache(const ObjectKey& object, const Ce
 
 StoreResult<void> MemTable::walk(const ObjectKey& object, const CellName& first, CellKind last,
                                  const Visit& visit) {
-  if (const PackedObject* packed = find(object).packed; packed != nullptr && packed->is_string()) {
-    visit_string(*packed, first, last, visit);
+  if (const PackedObject* packed = find(object).packed;
+      packed != nullptr && packed->is_read_in_place()) {
+    visit_packed(*packed, first, last, visit);
     return {};
   }
   std::optional<CellName> seen;

@@ -10,13 +10,6 @@
 namespace starling::replica {
 namespace {
 
-// Reads a row that put_row wrote.
-PackedObject::Row read_row(ByteReader& in) {
-  const auto kind = static_cast<CellKind>(in.u8());
-  const std::string_view subkey = in.bytes();
-  return {kind, subkey, in.bytes()};
-}
-
 // The masks tell the compiler that the values fit into their bit fields. Callers ensure that they
 // do.
 constexpr std::uint32_t key_size_mask = (1u << 17) - 1;
@@ -138,6 +131,22 @@ std::string_view PackedObject::cell(CellKind kind) const {
     return {};
   }
   return string_rows_ == row ? rows() : cells()[index_of(kind)];
+}
+
+std::string_view PackedObject::cell(const CellName& name) const {
+  if (is_string()) {
+    return cell(name.kind());
+  }
+  for (ByteReader in(rows()); !in.at_end();) {
+    const Row row = read_row(in);
+    if (row.kind > name.kind()) {
+      break;
+    }
+    if (row.kind == name.kind() && row.subkey == name.subkey()) {
+      return row.cell;
+    }
+  }
+  return {};
 }
 
 bool PackedObject::rewrite(const StringCells& cells) {

@@ -14,6 +14,7 @@
 
 #include "crdt/allocated.h"
 #include "crdt/cell_key.h"
+#include "crdt/varint.h"
 #include "server/replica/memtable/counts.h"
 
 namespace starling::replica {
@@ -26,6 +27,8 @@ struct EntryHeader {
   const bool packed_string : 1;
   // For `PackedObject`, which has no other bits left. They do not change once it is made.
   bool has_deadline_note : 1 = false;  // see `stored_deadline`
+  // Reads scan the rows of this collection and do not unpack it (memtable_packed_reads.cc).
+  bool is_plain : 1 = false;
 };
 
 // The cells that a string may have: at most one of each kind, in this order.
@@ -70,6 +73,11 @@ class PackedObject : public boost::intrusive::list_base_hook<
     std::string_view cell;  // as written by encode_stored
   };
   static void put_row(std::string& rows, const Row& row);
+  [[nodiscard, gnu::always_inline]] static Row read_row(ByteReader& in) {
+    const auto kind = static_cast<CellKind>(in.u8());
+    const std::string_view subkey = in.bytes();
+    return {kind, subkey, in.bytes()};
+  }
   // For all rows of one object together.
   static constexpr std::size_t most_row_bytes = (1u << 14) - 1;
 
@@ -89,6 +97,11 @@ class PackedObject : public boost::intrusive::list_base_hook<
     return db_ == object.db && key() == object.key.view();
   }
   void for_each(const std::function<void(const Row&)>& visit) const;
+  // An encoded cell; empty if there is none.
+  [[nodiscard]] std::string_view cell(const CellName& name) const;
+  // For `read_row`, unless the object is a string.
+  [[nodiscard]] std::string_view rows() const { return {data() + rows_at(), rows_size_}; }
+  [[nodiscard]] bool is_read_in_place() const { return packed_string || is_plain; }
   [[nodiscard]] std::size_t bytes() const {
     constexpr std::size_t slot = 20;  // a slot of the object table, with its share of free slots
     return allocated(sizeof(PackedObject) + rows_at() + rows_size_) + slot;
@@ -142,7 +155,6 @@ class PackedObject : public boost::intrusive::list_base_hook<
     return key_size_ + (has_deadline_note ? sizeof(std::int64_t) : 0);
   }
   [[nodiscard]] char* rows_begin() { return reinterpret_cast<char*>(this + 1) + rows_at(); }
-  [[nodiscard]] std::string_view rows() const { return {data() + rows_at(), rows_size_}; }
   void put_deadline_note(std::int64_t unix_ms);
 };
 static_assert(sizeof(PackedObject) == 24);
