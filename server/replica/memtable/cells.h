@@ -89,6 +89,11 @@ class Cells {
   [[nodiscard]] const value_type& back() const { return from_end(0); }
   // The cell with so many behind it. Requires that there is one.
   [[nodiscard]] const value_type& from_end(std::size_t behind) const;
+  // The cell in a random slot; null if that slot is free. Each cell is equally likely.
+  [[nodiscard]] const value_type* draw(std::uint64_t random) const {
+    const auto slots = page(random / page_slots % page_count());
+    return random % page_slots < slots.size() ? slots[random % page_slots].cell : nullptr;
+  }
   // True if no cell is of this kind or a greater one. For example, a hash without incremented
   // fields has no totals.
   [[nodiscard]] bool ends_before(CellKind kind) const {

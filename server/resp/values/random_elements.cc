@@ -34,10 +34,33 @@ std::uint64_t Chooser::below(std::uint64_t bound) {
   return call_.server.backend().random() % bound;
 }
 
+// Draws among the cells in memory, if each element is exactly one of them. Returns nullopt
+// otherwise, and if most of the cells are removed ones.
+std::optional<std::string> Chooser::pick_in_memory() {
+  constexpr int most_draws = 64;
+  replica::Transaction& tx = object_.transaction();
+  const CellKind kind = register_kind(type_);
+  if (tx.has_changed(object_.key()) || !tx.step() ||
+      (totals_kind(type_) && tx.counts(object_.key()).totals_beside(kind) > 0)) {
+    return std::nullopt;
+  }
+  const MemTable::Glance glance = tx.memtable().glance(object_.key());
+  for (int draws = 0; glance.complete && draws < most_draws; ++draws) {
+    const auto* const cell = glance.cells->draw(call_.server.backend().random());
+    if (cell != nullptr && cell->first.kind() == kind && is_present(cell->second.value())) {
+      return std::string(cell->first.subkey());
+    }
+  }
+  return std::nullopt;
+}
+
 // Divides the hashes into equal windows. Chooses a window and a number below `window_bound`, and
 // takes the element with that number in the window. If the window has fewer elements, chooses
 // again. So every element has the same probability.
 std::string Chooser::pick() {
+  if (auto name = pick_in_memory()) {
+    return std::move(*name);
+  }
   unsigned bits = 0;  // there are 1 << bits windows
   while ((size_ >> bits) >= 8) {
     ++bits;

@@ -30,6 +30,7 @@ class Chooser {
  private:
   [[nodiscard]] std::uint64_t below(std::uint64_t bound);
   [[nodiscard]] std::string pick();
+  [[nodiscard]] std::optional<std::string> pick_in_memory();
 
   Call& call_;
   const replica::Object& object_;
