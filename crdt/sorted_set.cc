@@ -2,8 +2,8 @@
 
 #include <algorithm>
 #include <array>
+#include <charconv>
 #include <cmath>
-#include <cstdio>
 
 #include "crdt/mutants.h"
 #include "crdt/varint.h"
@@ -37,8 +37,9 @@ std::string format_score(double score) {
     return score > 0 ? "inf" : "-inf";
   }
   std::array<char, 40> text{};
-  const int length = std::snprintf(text.data(), text.size(), "%.17g", score);
-  return {text.data(), static_cast<std::size_t>(length)};
+  // As "%.17g", in a fraction of the time.
+  return {text.data(),
+          std::to_chars(text.begin(), text.end(), score, std::chars_format::general, 17).ptr};
 }
 
 std::optional<double> ScoreView::score() const {

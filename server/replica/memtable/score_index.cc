@@ -54,20 +54,50 @@ std::size_t bytes_of(const std::string& member) {
 
 }  // namespace
 
-ScoreIndex::ScoreIndex() : members_(std::make_unique<Members>()) {}
+ScoreIndex::ScoreIndex() = default;
 ScoreIndex::ScoreIndex(ScoreIndex&&) noexcept = default;
 ScoreIndex& ScoreIndex::operator=(ScoreIndex&&) noexcept = default;
 ScoreIndex::~ScoreIndex() = default;
 
-std::size_t ScoreIndex::size() const { return members_->scores.size(); }
-std::size_t ScoreIndex::bytes() const { return members_->bytes; }
+std::size_t ScoreIndex::size() const { return members_ ? members_->scores.size() : few_.size(); }
+
+std::size_t ScoreIndex::bytes() const {
+  std::size_t bytes = members_ ? members_->bytes : 0;
+  for (const auto& [score, member] : few_) {
+    bytes += bytes_of(member);
+  }
+  return bytes;
+}
 
 std::optional<double> ScoreIndex::score(std::string_view member) const {
+  if (!members_) {
+    const auto at = rank(member);
+    return at ? std::optional(few_[*at].first) : std::nullopt;
+  }
   const auto found = members_->scores.find(member);
   return found == members_->scores.end() ? std::nullopt : std::optional(found->second);
 }
 
+void ScoreIndex::put_in_vector(std::string_view member, std::optional<double> score) {
+  std::pair<double, std::string> entry(score.value_or(0), member);
+  std::erase_if(few_, [&](const auto& old) { return old.second == entry.second; });
+  if (score) {
+    const auto place = std::ranges::lower_bound(few_, entry);
+    few_.insert(place, std::move(entry));
+  }
+  if (few_.size() > most_in_vector) {
+    members_ = std::make_unique<Members>();
+    for (const auto& [its_score, name] : std::exchange(few_, {})) {
+      put(name, its_score);
+    }
+  }
+}
+
 void ScoreIndex::put(std::string_view member, std::optional<double> score) {
+  if (!members_) {
+    put_in_vector(member, score);
+    return;
+  }
   auto& [scores, order, bytes] = *members_;
   auto found = scores.find(member);
   if (found != scores.end()) {
@@ -92,6 +122,11 @@ void ScoreIndex::put(std::string_view member, std::optional<double> score) {
 }
 
 std::size_t ScoreIndex::count_before(const std::function<bool(const Entry&)>& before) const {
+  if (!members_) {
+    const auto end = std::ranges::partition_point(
+        few_, [&](const auto& one) { return before({one.first, one.second}); });
+    return static_cast<std::size_t>(end - few_.begin());
+  }
   const Members::Order& order = members_->order;
   std::size_t count = 0;
   for (auto node = order.node_begin(); node != order.node_end();) {
@@ -108,6 +143,11 @@ std::size_t ScoreIndex::count_before(const std::function<bool(const Entry&)>& be
 }
 
 std::optional<std::size_t> ScoreIndex::rank(std::string_view member) const {
+  if (!members_) {
+    const auto at = std::ranges::find(few_, member, &Vector::value_type::second);
+    return at == few_.end() ? std::nullopt
+                            : std::optional(static_cast<std::size_t>(at - few_.begin()));
+  }
   const auto found = members_->scores.find(member);
   if (found == members_->scores.end()) {
     return std::nullopt;
@@ -120,8 +160,15 @@ void ScoreIndex::for_each(std::size_t rank, std::size_t count, Direction directi
   if (rank >= size() || count == 0) {
     return;
   }
-  const Members::Order& order = members_->order;
   const bool up = direction == Direction::up;
+  if (!members_) {
+    for (; rank < few_.size() && count > 0; ++rank, --count) {
+      const auto& [score, member] = few_[up ? rank : few_.size() - 1 - rank];
+      visit({score, member});
+    }
+    return;
+  }
+  const Members::Order& order = members_->order;
   auto at = order.find_by_order(up ? rank : size() - 1 - rank);
   for (std::size_t left = std::min(count, size() - rank); left > 0; --left) {
     visit({at->score, *at->member});
@@ -138,7 +185,10 @@ struct ScoreIndexBuilder::Parts {
   std::vector<std::pair<double, std::string>> members;
 };
 
-ScoreIndexBuilder::ScoreIndexBuilder() : parts_(std::make_unique<Parts>()) {}
+ScoreIndexBuilder::ScoreIndexBuilder() : parts_(std::make_unique<Parts>()) {
+  parts_->members.reserve(ScoreIndex::most_in_vector);
+}
+
 ScoreIndexBuilder::~ScoreIndexBuilder() = default;
 
 void ScoreIndexBuilder::increments(const CellName& name, const CellValue& value) {
@@ -152,7 +202,9 @@ void ScoreIndexBuilder::member(const CellName& name, const CellValue& value) {
     return;
   }
   static const OriginTotals none;
-  const auto increments = parts_->increments.find(std::string(name.subkey()));
+  const auto increments = parts_->increments.empty()
+                              ? parts_->increments.end()
+                              : parts_->increments.find(std::string(name.subkey()));
   const bool both = increments != parts_->increments.end();
   const ScoreView view(std::get<DottedCell>(value), both ? increments->second : none);
   parts_->members.emplace_back(*view.score(), name.subkey());
@@ -170,6 +222,20 @@ std::optional<ScoreIndex> ScoreIndexBuilder::finish(Yielder* turns) {
     members.emplace_back(*ScoreView(none, totals).score(), name);
   }
   increments.clear();
+  ScoreIndex index;
+  if (members.size() <= ScoreIndex::most_in_vector) {
+    // Strings are slow to swap, so their addresses are sorted.
+    SmallVector<ScoreIndex::Vector::value_type*, ScoreIndex::most_in_vector> order;
+    for (auto& member : members) {
+      order.push_back(&member);
+    }
+    std::sort(order.begin(), order.end(), [](const auto* a, const auto* b) { return *a < *b; });
+    index.few_.reserve(order.size());
+    for (auto* const member : order) {
+      index.few_.push_back(std::move(*member));
+    }
+    return index;
+  }
   const auto goes_on = [&] { return turns == nullptr || !turns->should_yield() || turns->yield(); };
   constexpr std::ptrdiff_t run = 2048;
   using Member = std::vector<std::pair<double, std::string>>::iterator;
@@ -188,7 +254,6 @@ std::optional<ScoreIndex> ScoreIndexBuilder::finish(Yielder* turns) {
       return std::nullopt;
     }
   }
-  ScoreIndex index;
   while (!runs.empty()) {
     auto [next, end] = runs.top();
     runs.pop();

@@ -8,6 +8,8 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 #include "crdt/cell.h"
 #include "crdt/cell_key.h"
@@ -18,7 +20,7 @@ namespace starling::replica {
 // The members of one sorted set, ordered by score and then by name. Derived from the member cells
 // of the object, local, never replicated (R4.1).
 // A tree whose nodes know the size of their subtrees gives ranks and positions in O(log n). A hash
-// table finds the score of a member.
+// table finds the score of a member. Up to 64 members are a sorted vector instead.
 class ScoreIndex {
  public:
   struct Entry {
@@ -49,8 +51,15 @@ class ScoreIndex {
                 const std::function<void(const Entry&)>& visit) const;
 
  private:
+  friend class ScoreIndexBuilder;
+  static constexpr std::size_t most_in_vector = 64;
+  using Vector = std::vector<std::pair<double, std::string>>;
   struct Members;
-  std::unique_ptr<Members> members_;
+
+  void put_in_vector(std::string_view member, std::optional<double> score);
+
+  Vector few_;                        // empty if there is a tree
+  std::unique_ptr<Members> members_;  // null until the vector is outgrown
 };
 
 // Builds an index from the cells of an object. The cells arrive kind by kind.
