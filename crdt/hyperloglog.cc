@@ -12,6 +12,8 @@
 namespace starling {
 namespace {
 
+using Ranks = HyperLogLog::Ranks;
+
 constexpr unsigned index_bits = 14;
 constexpr unsigned rank_bits = 6;
 constexpr std::size_t highest_rank = 64 - index_bits + 1;
@@ -43,29 +45,58 @@ std::uint64_t hash_of(std::string_view bytes) {
   return hash ^ (hash >> shift);
 }
 
-// Registers of 6 bits each. The first one is in the lowest bits of the first byte.
-class SixBits {
- public:
-  static std::uint8_t read(std::string_view bytes, std::size_t index) {
-    const std::size_t bit = index * rank_bits;
-    unsigned two = static_cast<std::uint8_t>(bytes[bit / 8]);
-    if (bit / 8 + 1 < bytes.size()) {
-      two |= static_cast<unsigned>(static_cast<std::uint8_t>(bytes[bit / 8 + 1])) << 8U;
+// The dense form has 6 bits for each register, so four registers in three bytes. The first one is
+// in the lowest bits of the first byte.
+void append_dense(std::string& out, const Ranks& ranks) {
+  append_in_place(out, dense_chunk_bytes, [&](char* to) {
+    for (std::size_t i = 0; i < ranks.size(); i += 4) {
+      *to++ = static_cast<char>(ranks[i] | ranks[i + 1] << 6U);
+      *to++ = static_cast<char>(ranks[i + 1] >> 2U | ranks[i + 2] << 4U);
+      *to++ = static_cast<char>(ranks[i + 2] >> 4U | ranks[i + 3] << 2U);
     }
-    return static_cast<std::uint8_t>(two >> (bit % 8) & 63U);
-  }
-  static void write(std::string& bytes, std::size_t first, std::size_t index, std::uint8_t rank) {
-    const std::size_t bit = index * rank_bits;
-    const unsigned two = static_cast<unsigned>(rank) << (bit % 8);
-    const auto put = [&](std::size_t at, unsigned bits) {
-      if (bits != 0) {
-        bytes[first + at] = static_cast<char>(static_cast<std::uint8_t>(bytes[first + at]) | bits);
-      }
+  });
+}
+
+// Requires `dense_chunk_bytes` bytes. A rank that no element can have counts as 0.
+Ranks read_dense(std::string_view bytes) {
+  Ranks ranks;
+  for (std::size_t i = 0; i < ranks.size(); i += 4, bytes.remove_prefix(3)) {
+    const auto byte = [&](std::size_t at) -> unsigned {
+      return static_cast<std::uint8_t>(bytes[at]);
     };
-    put(bit / 8, two & 255U);
-    put(bit / 8 + 1, two >> 8U);
+    const unsigned four = byte(0) | byte(1) << 8U | byte(2) << 16U;
+    ranks[i] = four & 63U;
+    ranks[i + 1] = four >> 6U & 63U;
+    ranks[i + 2] = four >> 12U & 63U;
+    ranks[i + 3] = four >> 18U & 63U;
   }
-};
+  for (std::uint8_t& rank : ranks) {
+    rank = rank > highest_rank ? 0 : rank;
+  }
+  return ranks;
+}
+
+// `more` is a copy. So the compiler knows that the two do not overlap, and uses vector
+// instructions.
+void raise_all(Ranks& ranks, const Ranks more) {
+  for (std::size_t i = 0; i < ranks.size(); ++i) {
+    ranks[i] = std::max(ranks[i], more[i]);
+  }
+}
+
+// With few elements, nearly all registers are 0. The loop skips eight zeros at a time.
+template <typename Visit>
+void for_each_used(const Ranks& ranks, const Visit& visit) {
+  for (std::size_t i = 0; i < ranks.size(); i += 8) {
+    std::uint64_t eight = 0;
+    std::memcpy(&eight, ranks.data() + i, 8);
+    for (std::size_t at = i; eight != 0 && at < i + 8; ++at) {
+      if (ranks[at] != 0) {
+        visit(at);
+      }
+    }
+  }
+}
 
 // Corrections from Ertl 2017, "New cardinality estimation algorithms for HyperLogLog sketches".
 // They are the terms of the harmonic mean for registers that are still 0 and for registers at the
@@ -98,9 +129,23 @@ double tau(double share) {
 
 }  // namespace
 
+const HyperLogLog::Ranks& HyperLogLog::ranks_of(std::size_t chunk) const {
+  static constexpr Ranks zeros{};
+  return has(chunk) ? chunks_[places_[chunk] - 1U] : zeros;
+}
+
+HyperLogLog::Ranks& HyperLogLog::ranks_to_raise(std::size_t chunk) {
+  if (!has(chunk)) {
+    chunks_.emplace_back();
+    places_[chunk] = static_cast<std::uint8_t>(chunks_.size());
+  }
+  return chunks_[places_[chunk] - 1U];
+}
+
 void HyperLogLog::raise(std::size_t index, std::size_t rank) {
-  if (index < register_count && rank <= highest_rank && rank > ranks_[index]) {
-    ranks_[index] = static_cast<std::uint8_t>(rank);
+  if (index < register_count && rank <= highest_rank && rank > 0) {
+    std::uint8_t& now = ranks_to_raise(index / chunk_registers)[index % chunk_registers];
+    now = std::max(now, static_cast<std::uint8_t>(rank));
   }
 }
 
@@ -110,62 +155,53 @@ void HyperLogLog::add(std::string_view element) {
   raise(hash % register_count, static_cast<std::size_t>(std::countr_zero(rest)) + 1);
 }
 
-// With few elements, nearly all registers are 0. The loop skips eight zeros at a time.
-template <typename Visit>
-void HyperLogLog::for_each_used(std::size_t first, std::size_t end, const Visit& visit) const {
-  for (std::size_t i = first; i < end; i += 8) {
-    std::uint64_t eight = 0;
-    std::memcpy(&eight, ranks_.data() + i, 8);
-    for (std::size_t at = i; eight != 0 && at < i + 8; ++at) {
-      if (ranks_[at] != 0 && !visit(at)) {
-        return;
-      }
+void HyperLogLog::join(const HyperLogLog& other) {
+  for (std::size_t chunk = 0; chunk < chunk_count; ++chunk) {
+    if (other.has(chunk)) {
+      raise_all(ranks_to_raise(chunk), other.ranks_of(chunk));
     }
   }
 }
 
-void HyperLogLog::join(const HyperLogLog& other) {
-  other.for_each_used(0, register_count, [&](std::size_t i) {
-    ranks_[i] = std::max(ranks_[i], other.ranks_[i]);
-    return true;
-  });
-}
-
 std::size_t HyperLogLog::used() const {
-  std::size_t used = 0;
-  for_each_used(0, register_count, [&](std::size_t) { return ++used > 0; });
-  return used;
+  std::size_t sum = 0;
+  for (std::size_t chunk = 0; chunk < chunk_count; ++chunk) {
+    sum += used(chunk);
+  }
+  return sum;
 }
 
-std::size_t HyperLogLog::used(std::size_t chunk) const {
-  std::size_t used = 0;
-  const std::size_t first = chunk * chunk_registers;
-  for_each_used(first, first + chunk_registers, [&](std::size_t) { return ++used > 0; });
-  return used;
-}
-
-bool HyperLogLog::covers(const HyperLogLog& other, std::size_t first, std::size_t end) const {
-  bool covered = true;
-  other.for_each_used(first, end, [&](std::size_t i) {
-    covered = ranks_[i] >= other.ranks_[i];
-    return covered;
-  });
-  return covered;
+std::size_t HyperLogLog::count_used(std::size_t chunk) const {
+  const Ranks& ranks = ranks_of(chunk);
+  std::uint16_t sum = 0;
+  for (std::size_t i = 0; i < chunk_registers; ++i) {
+    sum = static_cast<std::uint16_t>(sum + (ranks[i] != 0 ? 1 : 0));
+  }
+  return sum;
 }
 
 bool HyperLogLog::covers(const HyperLogLog& other) const {
-  return covers(other, 0, register_count);
+  for (std::size_t chunk = 0; chunk < chunk_count; ++chunk) {
+    if (other.has(chunk) && !covers(other, chunk)) {
+      return false;
+    }
+  }
+  return true;
 }
 
 bool HyperLogLog::covers(const HyperLogLog& other, std::size_t chunk) const {
-  return covers(other, chunk * chunk_registers, (chunk + 1) * chunk_registers);
+  Ranks both = ranks_of(chunk);
+  raise_all(both, other.ranks_of(chunk));
+  return both == ranks_of(chunk);
 }
 
 std::uint64_t HyperLogLog::count() const {
   std::array<unsigned, highest_rank + 1> having{};
-  for (const std::uint8_t rank : ranks_) {
-    ++having[rank];
+  having[0] = register_count;
+  for (const Ranks& ranks : chunks_) {
+    for_each_used(ranks, [&](std::size_t i) { ++having[ranks[i]]; });
   }
+  having[0] -= static_cast<unsigned>(used());
   constexpr double all = register_count;
   double sum = all * tau((all - having[highest_rank]) / all);
   for (std::size_t rank = highest_rank - 1; rank > 0; --rank) {
@@ -180,10 +216,13 @@ std::uint64_t HyperLogLog::count() const {
 
 std::string HyperLogLog::root() const {
   std::string bytes;
-  for (std::size_t i = 0; i < register_count; ++i) {
-    if (ranks_[i] != 0) {
-      put_be(bytes, static_cast<std::uint16_t>(i));
-      put_u8(bytes, ranks_[i]);
+  for (std::size_t chunk = 0; chunk < chunk_count; ++chunk) {
+    if (has(chunk)) {
+      const Ranks& ranks = ranks_of(chunk);
+      for_each_used(ranks, [&](std::size_t i) {
+        put_be(bytes, static_cast<std::uint16_t>(chunk * chunk_registers + i));
+        put_u8(bytes, ranks[i]);
+      });
     }
   }
   return bytes;
@@ -197,17 +236,15 @@ void HyperLogLog::join_root(std::string_view bytes) {
 }
 
 std::string HyperLogLog::chunk(std::size_t number) const {
-  const std::size_t first = number * chunk_registers;
-  const bool dense = used(number) * 2 >= dense_chunk_bytes;
-  std::string bytes(dense ? dense_chunk_bytes : 0, '\0');
-  for (std::size_t i = 0; i < chunk_registers; ++i) {
-    const std::uint8_t rank = ranks_[first + i];
-    if (dense) {
-      SixBits::write(bytes, 0, i, rank);
-    } else if (rank != 0) {
+  const Ranks& ranks = ranks_of(number);
+  std::string bytes;
+  if (used(number) * 2 >= dense_chunk_bytes) {
+    append_dense(bytes, ranks);
+  } else {
+    for_each_used(ranks, [&](std::size_t i) {
       put_u8(bytes, static_cast<std::uint8_t>(i));
-      put_u8(bytes, rank);
-    }
+      put_u8(bytes, ranks[i]);
+    });
   }
   return bytes;
 }
@@ -215,17 +252,7 @@ std::string HyperLogLog::chunk(std::size_t number) const {
 void HyperLogLog::join_chunk(std::size_t number, std::string_view bytes) {
   const std::size_t first = number * chunk_registers;
   if (bytes.size() == dense_chunk_bytes && number < chunk_count) {
-    std::uint8_t* to = ranks_.data() + first;
-    for (std::size_t i = 0; i < dense_chunk_bytes; i += 3) {
-      const auto byte = [&](std::size_t at) {
-        return static_cast<unsigned>(static_cast<std::uint8_t>(bytes[i + at]));
-      };
-      const unsigned four = byte(0) | byte(1) << 8U | byte(2) << 16U;
-      for (unsigned at = 0; at < 4; ++at, ++to) {
-        const unsigned rank = four >> (at * rank_bits) & 63U;
-        *to = static_cast<std::uint8_t>(std::max<unsigned>(*to, rank > highest_rank ? 0 : rank));
-      }
-    }
+    raise_all(ranks_to_raise(number), read_dense(bytes));
     return;
   }
   for (ByteReader in(bytes); in.remaining() >= 2;) {
@@ -269,13 +296,17 @@ void put_run(std::string& out, std::uint8_t rank, std::size_t length) {
 }  // namespace
 
 std::string HyperLogLog::redis_string() const {
+  std::vector<std::uint8_t> ranks;
+  for (std::size_t chunk = 0; chunk < chunk_count; ++chunk) {
+    ranks.insert(ranks.end(), ranks_of(chunk).begin(), ranks_of(chunk).end());
+  }
   std::string runs;
-  for (auto from = ranks_.begin(); from != ranks_.end();) {
-    const auto to = std::find_if(from, ranks_.end(), [&](std::uint8_t r) { return r != *from; });
+  for (auto from = ranks.begin(); from != ranks.end();) {
+    const auto to = std::find_if(from, ranks.end(), [&](std::uint8_t r) { return r != *from; });
     put_run(runs, *from, static_cast<std::size_t>(to - from));
     from = to;
   }
-  const bool dense = runs.size() > most_run_bytes || std::ranges::max(ranks_) > highest_rank_of_run;
+  const bool dense = runs.size() > most_run_bytes || std::ranges::max(ranks) > highest_rank_of_run;
   std::string bytes(magic);
   put_u8(bytes, dense ? 0 : 1);
   bytes.resize(head_bytes, '\0');
@@ -283,9 +314,8 @@ std::string HyperLogLog::redis_string() const {
   if (!dense) {
     return bytes + runs;
   }
-  bytes.resize(head_bytes + dense_bytes, '\0');
-  for (std::size_t i = 0; i < register_count; ++i) {
-    SixBits::write(bytes, head_bytes, i, ranks_[i]);
+  for (std::size_t chunk = 0; chunk < chunk_count; ++chunk) {
+    append_dense(bytes, ranks_of(chunk));
   }
   return bytes;
 }
@@ -324,8 +354,8 @@ std::optional<HyperLogLog> HyperLogLog::from_redis_string(std::string_view bytes
   if (bytes[magic.size()] != 0 || registers.size() != dense_bytes) {
     return std::nullopt;
   }
-  for (std::size_t i = 0; i < register_count; ++i) {
-    value.raise(i, SixBits::read(registers, i));
+  for (std::size_t chunk = 0; chunk < chunk_count; ++chunk) {
+    value.join_chunk(chunk, registers.substr(chunk * dense_chunk_bytes, dense_chunk_bytes));
   }
   return value;
 }

@@ -2,6 +2,7 @@
 // al. 2007; the estimator: Ertl 2017).
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -27,15 +28,18 @@ class HyperLogLog {
   static constexpr std::size_t chunk_registers = 256;
   static constexpr std::size_t chunk_count = register_count / chunk_registers;
   static constexpr std::size_t most_in_root = 128;
-  static constexpr std::string_view spread = "*";  // a root: see the chunks
-
-  HyperLogLog() : ranks_(register_count) {}
+  static constexpr std::string_view spread = "*";           // a root: see the chunks
+  using Ranks = std::array<std::uint8_t, chunk_registers>;  // of one chunk
 
   void add(std::string_view element);
   void join(const HyperLogLog& other);
-  [[nodiscard]] std::uint8_t rank(std::size_t index) const { return ranks_[index]; }
+  [[nodiscard]] std::uint8_t rank(std::size_t index) const {
+    return ranks_of(index / chunk_registers)[index % chunk_registers];
+  }
   [[nodiscard]] std::size_t used() const;  // registers that are not 0
-  [[nodiscard]] std::size_t used(std::size_t chunk) const;
+  [[nodiscard]] std::size_t used(std::size_t chunk) const {
+    return has(chunk) ? count_used(chunk) : 0;
+  }
   // True if no register of `other` is greater than the same register here.
   [[nodiscard]] bool covers(const HyperLogLog& other) const;
   [[nodiscard]] bool covers(const HyperLogLog& other, std::size_t chunk) const;
@@ -52,17 +56,22 @@ class HyperLogLog {
   // nullopt if `bytes` are not a HyperLogLog.
   [[nodiscard]] static std::optional<HyperLogLog> from_redis_string(std::string_view bytes);
 
-  friend bool operator==(const HyperLogLog&, const HyperLogLog&) = default;
+  friend bool operator==(const HyperLogLog& a, const HyperLogLog& b) {
+    return a.covers(b) && b.covers(a);
+  }
 
  private:
+  [[nodiscard]] bool has(std::size_t chunk) const { return places_[chunk] != 0; }
+  [[nodiscard]] const Ranks& ranks_of(std::size_t chunk) const;
+  [[nodiscard]] Ranks& ranks_to_raise(std::size_t chunk);
+  [[nodiscard]] std::size_t count_used(std::size_t chunk) const;
   void raise(std::size_t index, std::size_t rank);
-  // Visits the registers that are not 0, until the visitor asks to stop.
-  template <typename Visit>
-  void for_each_used(std::size_t first, std::size_t end, const Visit& visit) const;
-  [[nodiscard]] bool covers(const HyperLogLog& other, std::size_t first, std::size_t end) const;
   [[nodiscard]] bool join_runs(std::string_view runs);
 
-  std::vector<std::uint8_t> ranks_;
+  // A chunk gets its memory with its first register, so PFADD of one element handles 256 bytes.
+  std::vector<Ranks> chunks_;
+  std::array<std::uint8_t, chunk_count>
+      places_{};  // 1 + the index in `chunks_`; 0: all ranks are 0
 };
 
 }  // namespace starling
