@@ -106,6 +106,8 @@ constexpr std::array all = {
            400},
     Mutant{"stale_stored_deadline",
            "a checkpoint deletes the deadline row that a failed one never wrote", "", 400},
+    Mutant{"tail_has_gaps", "reads of the tail of a stream skip entries that have left memory", "",
+           400},
     Mutant{"blind_write_existed", "a text that is written without a read counts as an old key", "",
            200},
     Mutant{"blind_over_anything", "SET does not read a key that has more than a text on disk", "",

@@ -35,7 +35,9 @@ StoreResult<std::optional<std::string>> MemTable::for_each_back(const ObjectKey&
     }
     tell(cell->first.subkey(), ++told);
   }
-  if (!entry->complete && (is_totals(kind) || !are_stored_registers_killed(object))) {
+  const bool is_in_tail = !told_from.empty() && entry->has_tail_from({kind, told_from});
+  if (!entry->complete && !is_in_tail &&
+      (is_totals(kind) || !are_stored_registers_killed(object))) {
     const std::string from = encode_cell_key(only_group, {object, CellName::first_at(kind)});
     const auto keys = rows()->last_keys(from, encode_cell_key(only_group, {object, end}), count);
     if (!keys) {

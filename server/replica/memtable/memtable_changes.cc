@@ -99,6 +99,9 @@ void MemTable::change(const CellKey& key, const Change& change, bool is_new) {
 void MemTable::follow_order(ObjectEntry& entry, const CellKey& key, Presence now) {
   const CellKind kind = key.cell.kind();
   if (ListBounds* const bounds = entry.bounds(kind); bounds != nullptr && now != Presence::absent) {
+    if (kind == CellKind::stream_entry && !bounds->tail && bounds->last) {
+      bounds->tail = *bounds->last + '\0';  // nothing lies behind the last entry
+    }
     bounds->include(key.cell.subkey());
   }
   if (kind == CellKind::list_element) {
@@ -113,6 +116,10 @@ Cells::node_type MemTable::extract(ObjectEntry& entry, Cells::iterator& cell) {
   entry.bytes -= size;
   cell_bytes_ -= size;
   entry.shown -= is_visible(cell->first, cell->second) ? 1 : 0;
+  if (entry.has_tail_from(cell->first) && presence_of(cell->second) != Presence::absent &&
+      !mutant("tail_has_gaps")) {
+    entry.list->tail->assign(cell->first.subkey()).push_back('\0');
+  }
   return entry.cells.extract(cell);
 }
 

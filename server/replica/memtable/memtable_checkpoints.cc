@@ -177,6 +177,9 @@ void MemTable::drop_clean_cells(ObjectEntry& entry) {
   cell_bytes_ -= std::exchange(entry.bytes, 0);
   entry.shown = 0;
   entry.loaded = entry.complete = entry.registers_complete = false;
+  if (entry.list != nullptr) {
+    entry.list->tail.reset();
+  }
   entry.counts.reset();
   for (const ObjectChanges* object : entry.changes) {
     if (object == nullptr) {

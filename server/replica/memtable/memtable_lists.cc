@@ -58,7 +58,7 @@ void MemTable::note_end(const ObjectKey& object, ListEnd end, std::string_view p
     return;
   }
   if (entry->bounds(kind) == nullptr) {
-    entry->list = std::make_unique<ListBounds>(ListBounds{kind, {}, {}});
+    entry->list = std::make_unique<ListBounds>(ListBounds{kind, {}, {}, {}});
   }
   if (end == ListEnd::left) {
     entry->list->first = position;

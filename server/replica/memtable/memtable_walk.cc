@@ -140,7 +140,7 @@ StoreResult<MemTable::Walked> MemTable::walk(const ObjectKey& object, const Cell
   ObjectEntry* const entry = this->entry(object);
   Cells& cells = entry != nullptr ? entry->cells : nothing;
   std::optional<RowWalk> stored;
-  if (entry == nullptr || !entry->complete) {
+  if (entry == nullptr || !(entry->complete || entry->has_tail_from(first))) {
     stored.emplace(rows(), object, are_stored_registers_killed(object));
     stored->seek(first);
   }

@@ -31,6 +31,9 @@ struct ListBounds {
   CellKind kind = CellKind::list_element;
   std::string first;
   std::optional<std::string> last;
+  // From this position on, memory has a cell for every visible entry of the stream. So readers of
+  // its tail need no iterator of the state database.
+  std::optional<std::string> tail;
 
   void include(std::string_view position) {
     if (position < first) {
@@ -72,6 +75,11 @@ struct ObjectEntry
 
   [[nodiscard]] ListBounds* bounds(CellKind kind) const {
     return list != nullptr && list->kind == kind ? list.get() : nullptr;
+  }
+  // True if `cells` has all visible entries of the stream from this one on.
+  [[nodiscard]] bool has_tail_from(const CellName& name) const {
+    const ListBounds* const known = bounds(name.kind());
+    return known != nullptr && known->tail && *known->tail <= name.subkey();
   }
   [[nodiscard]] bool has_changes() const { return changes[0] != nullptr || changes[1] != nullptr; }
   // True if a cell that is not in `cells` does not exist. Then no cell of this kind is partial.

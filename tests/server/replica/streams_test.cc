@@ -257,6 +257,33 @@ TEST_CASE("of a long stream only the last entries stay in memory once they are o
   CHECK(a->memtable().counts(a_stream)->stream_entries == 1299);
 }
 
+TEST_CASE("the tail of a long stream is read without the disk, also after a restart") {
+  TestGroup a(1, small_objects(8));  // so 32 entries stay
+  const auto count_from = [&](std::uint64_t first) {
+    int entries = 0;
+    a.work([&](Transaction& tx) {
+      Object object(tx, a_stream);
+      const Stream stream(object);
+      a.store().scanned_rows = 0;
+      stream.for_each({first, 0}, last_stream_id,
+                      [&](const StreamId&, const DottedCell&) { return ++entries > 0; });
+    });
+    return entries;
+  };
+  for (const std::uint64_t end : {100U, 200U}) {
+    for (std::uint64_t i = end - 99; i <= end; ++i) {
+      add(a, {i, 1}, "v");
+    }
+    a.checkpoint();
+    a->memtable().thaw(SIZE_MAX);
+    CHECK(count_from(end - 31) == 32);
+    CHECK(a.store().scanned_rows == 0);
+    CHECK(count_from(end - 32) == 33);
+    CHECK(a.store().scanned_rows > 0);
+    a.restart();
+  }
+}
+
 TEST_CASE("a stream that is kept short leaves nothing in memory") {
   TestGroup a(1);
   std::uint64_t next = 0;
