@@ -84,6 +84,27 @@ void raise_all(Ranks& ranks, const Ranks more) {
   }
 }
 
+// Adds the number of registers with each rank. A chunk has about a dozen different ranks, and a
+// pass with vector instructions for each of them is faster than an increment for each register.
+void tally_ranks(const Ranks& ranks, std::array<unsigned, highest_rank + 1>& having) {
+  constexpr std::size_t half = HyperLogLog::chunk_registers / 2;  // its count fits into a byte
+  std::uint8_t lowest = highest_rank;
+  std::uint8_t highest = 0;
+  for (const std::uint8_t rank : ranks) {
+    lowest = rank < lowest ? rank : lowest;
+    highest = rank > highest ? rank : highest;
+  }
+  for (std::uint8_t rank = lowest; rank <= highest; ++rank) {
+    std::uint8_t lower = 0;
+    std::uint8_t upper = 0;
+    for (std::size_t i = 0; i < half; ++i) {
+      lower = static_cast<std::uint8_t>(lower + (ranks[i] == rank ? 1 : 0));
+      upper = static_cast<std::uint8_t>(upper + (ranks[half + i] == rank ? 1 : 0));
+    }
+    having[rank] += unsigned{lower} + upper;
+  }
+}
+
 // With few elements, nearly all registers are 0. The loop skips eight zeros at a time.
 template <typename Visit>
 void for_each_used(const Ranks& ranks, const Visit& visit) {
@@ -156,6 +177,7 @@ void HyperLogLog::add(std::string_view element) {
 }
 
 void HyperLogLog::join(const HyperLogLog& other) {
+  chunks_.reserve(other.chunks_.size());
   for (std::size_t chunk = 0; chunk < chunk_count; ++chunk) {
     if (other.has(chunk)) {
       raise_all(ranks_to_raise(chunk), other.ranks_of(chunk));
@@ -197,11 +219,10 @@ bool HyperLogLog::covers(const HyperLogLog& other, std::size_t chunk) const {
 
 std::uint64_t HyperLogLog::count() const {
   std::array<unsigned, highest_rank + 1> having{};
-  having[0] = register_count;
+  having[0] = static_cast<unsigned>((chunk_count - chunks_.size()) * chunk_registers);
   for (const Ranks& ranks : chunks_) {
-    for_each_used(ranks, [&](std::size_t i) { ++having[ranks[i]]; });
+    tally_ranks(ranks, having);
   }
-  having[0] -= static_cast<unsigned>(used());
   constexpr double all = register_count;
   double sum = all * tau((all - having[highest_rank]) / all);
   for (std::size_t rank = highest_rank - 1; rank > 0; --rank) {
@@ -229,6 +250,7 @@ std::string HyperLogLog::root() const {
 }
 
 void HyperLogLog::join_root(std::string_view bytes) {
+  chunks_.reserve(std::min(chunk_count, bytes.size() / 3 + 1));
   for (ByteReader in(bytes); in.remaining() >= 3;) {
     const std::size_t index = in.be<std::uint16_t>();
     raise(index, in.u8());
