@@ -36,6 +36,17 @@ void reply_text(const Call& call, const Object& object) {
   text ? call.reply.bulk(*text) : call.reply.nil();
 }
 
+// The text without a copy, valid until the next read. `room` takes a text that has to be computed.
+std::string_view view_of(const Object& object, std::string& room) {
+  const auto plain =
+      object.type() == ObjectType::string ? CountedRegister::plain_text(object) : std::nullopt;
+  if (plain) {
+    return *plain;
+  }
+  room = text_of(object);
+  return room;
+}
+
 // The string under a key. If the key has another type, answers the error and returns nullopt.
 std::optional<Object> string_at(Call& call, std::string_view key) {
   return call.object(key, ObjectType::string);
@@ -90,7 +101,8 @@ void mget(Call& call) {
 
 void strlen_(Call& call) {
   if (const auto object = text_at(call, call[1])) {
-    call.reply.integer(static_cast<std::int64_t>(text_of(*object).size()));
+    std::string room;
+    call.reply.integer(static_cast<std::int64_t>(view_of(*object, room).size()));
   }
 }
 
@@ -104,7 +116,8 @@ void getrange(Call& call) {
   if (!object) {
     return;
   }
-  const std::string text = text_of(*object);
+  std::string room;
+  const std::string_view text = view_of(*object, room);
   const auto size = static_cast<std::int64_t>(text.size());
   std::int64_t from = *start;
   std::int64_t to = *stop;
@@ -118,8 +131,8 @@ void getrange(Call& call) {
     call.reply.bulk("");
     return;
   }
-  call.reply.bulk(std::string_view(text).substr(static_cast<std::size_t>(from),
-                                                static_cast<std::size_t>(to - from + 1)));
+  call.reply.bulk(
+      text.substr(static_cast<std::size_t>(from), static_cast<std::size_t>(to - from + 1)));
 }
 
 // ---------------------------------------------------------------- writing
