@@ -203,9 +203,7 @@ std::optional<BackupPage::Inside> BackupPage::write_object(const SnapshotRow& fi
     }
     done_.keys.see(row->key, row->value);
     if (whole.look_at(row->key, row->value) == MemTable::Walk::next_kind) {
-      std::string kind = prefix;
-      put_u8(kind, static_cast<std::uint8_t>(row->key.cell.kind()));
-      reader_.seek(prefix_end(std::move(kind)));
+      reader_.skip_kind(row->key);
     }
   }
   const ObjectType type = whole.shown().type();

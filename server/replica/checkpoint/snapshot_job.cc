@@ -34,8 +34,11 @@ std::string walk_objects(SnapshotReader& reader, const SnapshotJob::Params& para
   while (row) {
     const ObjectKey object = row->key.object;
     VisibleType shown(params.now_ms, params.clocks.get());
-    for (; row && row->key.object == object; row = reader.next()) {
-      (void)shown.see(row->key.cell, row->value);
+    constexpr std::size_t few_rows = 16;  // to read on takes less time than a search
+    for (std::size_t rows = 0; row && row->key.object == object; row = reader.next(), ++rows) {
+      if (shown.see(row->key.cell, row->value) == MemTable::Walk::next_kind && rows >= few_rows) {
+        reader.skip_kind(row->key);
+      }
     }
     if (!use(object, shown)) {
       return row ? encode_object_prefix(only_group, row->key.object) : std::string();
@@ -107,9 +110,7 @@ class ExportPage {
     for (; row && row->key.object == object; row = reader_.next()) {
       done_.keys.see(row->key, row->value);
       if (lines.look_at(row->key, row->value) == MemTable::Walk::next_kind) {
-        std::string kind = encode_object_prefix(only_group, object);
-        put_u8(kind, static_cast<std::uint8_t>(row->key.cell.kind()));
-        reader_.seek(prefix_end(std::move(kind)));
+        reader_.skip_kind(row->key);
       }
     }
     return large;

@@ -60,6 +60,12 @@ class SnapshotReader {
   }
   // Skips the rows before this key.
   void seek(std::string_view key) { rows_->seek(key); }
+  // Skips the other rows that have the object and the kind of this cell.
+  void skip_kind(const CellKey& key) {
+    std::string kind = encode_object_prefix(only_group, key.object);
+    put_u8(kind, static_cast<std::uint8_t>(key.cell.kind()));
+    seek(prefix_end(std::move(kind)));
+  }
 
   // False at the end or on an error. Then there is no present row.
   [[nodiscard]] bool valid() {

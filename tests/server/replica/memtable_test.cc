@@ -540,5 +540,17 @@ TEST_CASE("a large kill survives a checkpoint that fails") {
   CHECK(members(a) == std::set<std::string>{"after"});
 }
 
+TEST_CASE("a scan of the keys passes over the elements of a large collection") {
+  TestGroup a(1);
+  a.run(set_add("large", names(0, 2000)));
+  a.run(set("k", "v"));
+  a.checkpoint();
+  a.store().scanned_rows = 0;
+  const auto page = a.page(replica::SnapshotJobKind::scan);
+  CHECK(std::ranges::count(page, "large") == 1);
+  CHECK(std::ranges::count(page, "k") == 1);
+  CHECK(a.store().scanned_rows < 50);
+}
+
 }  // namespace
 }  // namespace starling::test
