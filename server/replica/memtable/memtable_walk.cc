@@ -145,6 +145,10 @@ StoreResult<MemTable::Walked> MemTable::walk(const ObjectKey& object, const Cell
     stored->seek(first);
   }
   auto cell = cells.lower_bound(first);
+  constexpr std::ptrdiff_t cells_ahead = 6;
+  for (std::ptrdiff_t i = 1; i < cells_ahead; ++i) {
+    cell.prefetch(i);
+  }
   std::uint32_t version = cells.version();
   CellName name;  // a copy, because a visitor may change the map; it keeps its memory
   for (;;) {
@@ -169,7 +173,7 @@ StoreResult<MemTable::Walked> MemTable::walk(const ObjectKey& object, const Cell
     if (name != seen) {
       const CellValue* value = &scratch_;
       if (is_here) {
-        cell.prefetch(4);
+        cell.prefetch(cells_ahead);
         const auto read = whole(*entry, cell, row ? &*row : nullptr);
         if (!read) {
           return std::unexpected(read.error());

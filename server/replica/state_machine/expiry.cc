@@ -123,8 +123,10 @@ StoreResult<void> Expiry::expire_keys(Group& group, const Time& time) {
       [&](Transaction& transaction) {
         transaction.limit_steps(cells_per_step);
         transaction.expire_through(time.due_ms);
-        for (const Turn& turn : mine) {
-          expire_key(transaction, group.memtable(), turn, time.due_ms, findings);
+        for (std::size_t i = 0; i < mine.size(); ++i) {
+          group.memtable().prefetch_at(i, std::span<const Turn>(mine),
+                                       [](const Turn& turn) { return hash_key(turn.key); });
+          expire_key(transaction, group.memtable(), mine[i], time.due_ms, findings);
         }
         too_long = transaction.too_long();
       },
