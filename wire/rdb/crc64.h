@@ -16,10 +16,14 @@ class Crc64 {
     std::size_t at = 0;
     for (; at + 8 <= bytes.size(); at += 8) {
       std::uint64_t word = value_;
+
+#pragma GCC unroll 8
       for (std::size_t i = 0; i < 8; ++i) {
         word ^= std::uint64_t{static_cast<std::uint8_t>(bytes[at + i])} << (8 * i);
       }
       value_ = 0;
+
+#pragma GCC unroll 8
       for (std::size_t i = 0; i < 8; ++i) {
         value_ ^= tables[7 - i][word >> (8 * i) & 0xFF];
       }

@@ -299,9 +299,11 @@ std::optional<std::string> read_lzf(std::string_view packed, std::uint64_t size)
     if (distance > out.size() || out.size() + length > size) {
       return std::nullopt;
     }
-    for (std::size_t i = 0; i < length;
-         ++i) {  // byte by byte, because source and target may overlap
-      out += out[out.size() - distance];
+    // Source and target may overlap. Then the bytes repeat, and each round doubles them.
+    for (const std::size_t from = out.size() - distance; length > 0;) {
+      const std::size_t part = std::min(length, out.size() - from);
+      out.append(out, from, part);
+      length -= part;
     }
   }
   return in.good() && out.size() == size ? std::optional(std::move(out)) : std::nullopt;
