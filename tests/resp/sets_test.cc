@@ -1,3 +1,4 @@
+#include <map>
 #include <set>
 
 #include "crdt/cell_key.h"
@@ -159,6 +160,23 @@ TEST_CASE("SRANDMEMBER: one, different ones, repetitions") {
   const std::string long_name((64u << 10) - 1, 'x');
   redis.ask({"SADD", "long", long_name});
   CHECK(redis.ask("SRANDMEMBER long -1000000") == "-ERR value is out of range");
+}
+
+TEST_CASE("each element of a large set is chosen equally often") {
+  TestServer redis;
+  fill(redis, "s", 300);  // pages of different sizes
+  std::map<std::string, int> times;
+  for (int i = 0; i < 6000; ++i) {
+    for (const std::string& name : redis.sorted("SRANDMEMBER s -10")) {
+      ++times[name];
+    }
+  }
+  REQUIRE(times.size() == 300);
+  double chi_square = 0;
+  for (const auto& [name, count] : times) {
+    chi_square += (count - 200.0) * (count - 200.0) / 200;
+  }
+  CHECK(chi_square < 420);  // its mean is 299, and its standard deviation 24
 }
 
 TEST_CASE("elements that share a place are met together, and chosen") {

@@ -42,5 +42,17 @@ TEST_CASE("a filter that would exceed its bound has everything") {
   CHECK(filter.has(1));
 }
 
+TEST_CASE("a filter has the key that it has just missed, once it is added or joined") {
+  replica::BloomFilter filter(1u << 20);
+  replica::BloomFilter other(1u << 20);
+  CHECK_FALSE(filter.has(1));
+  filter.add(1);
+  CHECK(filter.has(1));
+  other.add(2);
+  CHECK_FALSE(filter.has(2));
+  filter.join(other);
+  CHECK(filter.has(2));
+}
+
 }  // namespace
 }  // namespace starling::replica

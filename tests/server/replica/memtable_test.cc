@@ -1,4 +1,5 @@
 // Cells in layers over the state on disk: reads, checkpoints and evictions (R5.2, R5.3, R3.6).
+#include <algorithm>
 #include <map>
 #include <random>
 #include <set>
@@ -550,6 +551,25 @@ TEST_CASE("a scan of the keys passes over the elements of a large collection") {
   CHECK(std::ranges::count(page, "large") == 1);
   CHECK(std::ranges::count(page, "k") == 1);
   CHECK(a.store().scanned_rows < 50);
+}
+
+TEST_CASE("reads of small collections take neither memory nor the disk") {
+  TestGroup a(1);
+  a.run(hash_set("h", {"a", "1", "b", "2"}));
+  a.run(set_add("s", {"x", "y", "z"}));
+  a.checkpoint();
+  a->memtable().thaw(SIZE_MAX);
+  const std::size_t bytes = a->memtable().bytes();
+  a.store().reads = 0;
+  CHECK(a.text(hash_get("h", "b")) == "2");
+  CHECK(std::holds_alternative<wire::Nil>(a.run(hash_get("h", "c"))));
+  CHECK(a.number(hash_size("h")) == 2);
+  CHECK(a.list(set_members("s")) == List{"x", "y", "z"});
+  CHECK(a.refusal(get("s")) == ErrorCode::wrong_type);
+  CHECK(a->memtable().bytes() == bytes);
+  CHECK(a.number(hash_set("h", {"b", "3", "c", "4"})) == 1);
+  CHECK(a.number(hash_size("h")) == 3);
+  CHECK(a.store().reads == 0);
 }
 
 }  // namespace

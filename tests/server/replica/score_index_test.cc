@@ -32,8 +32,11 @@ TEST_CASE("an index knows order, ranks and bounds as a sorted list does") {
   ScoreIndex index;
   std::map<std::string, double> scores;
   std::mt19937 random(5);
+  unsigned members = 0;
+  SUBCASE("in a vector") { members = 40; }
+  SUBCASE("in a tree") { members = 200; }
   for (int step = 0; step < 3000; ++step) {
-    const std::string name = "member with a long name " + std::to_string(random() % 200);
+    const std::string name = "member with a long name " + std::to_string(random() % members);
     if (random() % 4 == 0) {
       index.put(name, std::nullopt);
       scores.erase(name);
