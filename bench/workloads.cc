@@ -1,11 +1,13 @@
 #include "bench/workloads.h"
 
 #include <algorithm>
+#include <iterator>
 #include <memory>
 #include <utility>
 
 #include <fmt/format.h>
 
+#include "bench/application_workloads.h"
 #include "bench/failure.h"
 #include "bench/resp.h"
 
@@ -298,6 +300,7 @@ std::vector<Workload> workloads(const WorkloadSizes& sizes) {
   add_list_reader(list, sizes, values, "LPOP", {}, sizes.keys);
   add_queue(list, sizes, values);
   add_list_reader(list, sizes, values, "LRANGE", {"0", "99"}, 1000);
+  std::ranges::move(application_workloads(sizes, values), std::back_inserter(list));
   return list;
 }
 
