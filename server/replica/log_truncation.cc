@@ -27,7 +27,10 @@ bool LogTruncation::is_due(Now now) {
 
 void LogTruncation::run(std::uint64_t needed, Effects& effects) {
   const std::uint64_t end = std::min(store_.state_position(), needed);
-  if (store_.log_bytes(store_.state_position()) > most_bytes()) {
+  // Writes to a few keys fill the log and hardly any memory.
+  const std::uint64_t replay_bytes = store_.log_bytes(store_.state_position());
+  if (replay_bytes > most_bytes() ||
+      (replay_bytes > config_.replay_bytes && !group_.checkpointing())) {
     checkpoints_.request();
   }
   const TruncationPoints::Mark* mark = points_.covered(end, replicator_.durable_everywhere());

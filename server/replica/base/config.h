@@ -50,6 +50,8 @@ struct Config : RunningSettings {
   // A checkpoint begins when so many bytes are dirty, or so long after the first change (R5.2).
   std::uint64_t checkpoint_bytes = 64u << 20;
   std::chrono::milliseconds checkpoint_age{60'000};
+  // One also begins when a start would have to replay so much of the log.
+  std::uint64_t replay_bytes = 256u << 20;
   std::chrono::milliseconds heartbeat_interval{100};
   std::chrono::milliseconds peer_timeout{5'000};
 

@@ -11,6 +11,7 @@ class WritingNode {
   WritingNode() {
     Config config;
     config.checkpoint_bytes = 64u << 10;
+    config.replay_bytes = 256u << 10;
     cluster.add("a", {}, config);
     REQUIRE(checkpoint_within_ms(minute_ms + 1000));  // what the first start has written
   }
@@ -37,7 +38,19 @@ TEST_CASE("a load that has ended gets its checkpoint after 3 seconds") {
   CHECK(node.checkpoint_within_ms(200));
 }
 
-TEST_CASE("a load that goes on has a checkpoint once a minute, however often it writes one key") {
+TEST_CASE("writes to one key get a checkpoint when their log is long") {
+  WritingNode node;
+  const auto checkpoint_after = [&](int writes) {
+    for (int i = 0; i < writes; ++i) {
+      node.write(1000);
+    }
+    return node.checkpoint_within_ms(2500);
+  };
+  CHECK_FALSE(checkpoint_after(200));
+  CHECK(checkpoint_after(100));
+}
+
+TEST_CASE("a light load that goes on has a checkpoint once a minute") {
   WritingNode node;
   node.write(16'000);
   for (std::uint64_t waited = 0; waited < minute_ms - 3000; waited += 2000) {
