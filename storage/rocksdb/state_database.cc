@@ -9,6 +9,7 @@
 #include <vector>
 
 #include <fmt/format.h>
+#include <rocksdb/cache.h>
 #include <rocksdb/filter_policy.h>
 #include <rocksdb/table.h>
 
@@ -24,6 +25,7 @@ namespace starling {
 namespace {
 
 constexpr std::uint64_t max_level0_files = 12;
+constexpr int more_level0_files = 8;  // before a compaction and before a stall, if it can wait
 // While a compaction lacks room, deletes must still reach the state: they are what it waits for.
 constexpr std::uint64_t max_level0_files_on_full_disk = 200;
 constexpr double bloom_bits_per_key = 10;
@@ -156,6 +158,22 @@ StoreResult<void> StateDatabase::open_database() {
   return read_position();
 }
 
+// A compaction writes the whole next level again, however small the new files are. So under load it
+// waits for more of them, until they are as large as the older ones. Each file makes reads slower,
+// so this holds only for a state that fits into the cache: the memtable then answers nearly all
+// reads.
+bool StateDatabase::can_compaction_wait() {
+  constexpr std::chrono::seconds under_load(15);
+  rocksdb::ColumnFamilyMetaData state;
+  database_->GetColumnFamilyMetaData(&state);
+  const std::uint64_t new_bytes = state.levels.front().size;
+  const std::uint64_t old_bytes = state.size - new_bytes;
+  const bool is_small = old_bytes < options_.file_bytes / 4;
+  allows_more_files_ = !is_small && state.size <= options_.block_cache->GetCapacity();
+  return allows_more_files_ && new_bytes < old_bytes &&
+         std::chrono::steady_clock::now() < last_ingestion_ + under_load;
+}
+
 // RocksDB compacts from four new files on. While the disk lacks room, deletes must not wait for so
 // many, because writes wait for them. A file that deletes a large part of all rows is compacted at
 // once, too: scans pass over its tombstones one by one, and an idle node writes no more files.
@@ -166,9 +184,9 @@ void StateDatabase::choose_trigger(std::uint64_t deletes) {
       deletes >= many &&
       database_->GetIntProperty(rocksdb::DB::Properties::kEstimateNumKeys, &rows) &&
       deletes > rows / 4;
-  const int wanted = lacks_room() || has_many_deletes
-                         ? 1
-                         : rocksdb::ColumnFamilyOptions().level0_file_num_compaction_trigger;
+  const int usual = rocksdb::ColumnFamilyOptions().level0_file_num_compaction_trigger +
+                    (can_compaction_wait() ? more_level0_files : 0);
+  const int wanted = lacks_room() || has_many_deletes ? 1 : usual;
   if (std::exchange(trigger_, wanted) != wanted) {
     // After an error the option counts all the same.
     (void)database_->SetOptions({{"level0_file_num_compaction_trigger", std::to_string(wanted)}});
@@ -319,6 +337,7 @@ StoreResult<void> StateDatabase::ingest(const std::string& file, std::uint64_t p
   position_ = position;
   room_->checkpoint_arrived(*database_);
   choose_trigger(deletes);
+  last_ingestion_ = std::chrono::steady_clock::now();
   hit(options_.failpoint, "checkpoint ingested");
   return {};
 }
@@ -336,8 +355,8 @@ bool StateDatabase::stalled() const {
   database_->GetProperty(rocksdb::DB::Properties::kNumFilesAtLevelPrefix + "0", &level0_files);
   database_->GetIntProperty(rocksdb::DB::Properties::kEstimatePendingCompactionBytes,
                             &pending_bytes);
-  return std::stoull("0" + level0_files) >
-             (lacks_room ? max_level0_files_on_full_disk : max_level0_files) ||
+  const std::uint64_t usual = max_level0_files + (allows_more_files_ ? more_level0_files : 0);
+  return std::stoull("0" + level0_files) > (lacks_room ? max_level0_files_on_full_disk : usual) ||
          (!lacks_room && pending_bytes > options_.pending_compaction_limit_bytes);
 }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <atomic>
+#include <chrono>
 #include <cstdint>
 #include <filesystem>
 #include <memory>
@@ -81,6 +82,7 @@ class StateDatabase {
   [[nodiscard]] StoreResult<void> read_position();
   // `deletes`: of the newest file.
   void choose_trigger(std::uint64_t deletes);
+  [[nodiscard]] bool can_compaction_wait();
   // Makes all rows of the file and the position visible and durable together, or none of them.
   [[nodiscard]] StoreResult<void> ingest(const std::string& file, std::uint64_t position,
                                          std::uint64_t deletes);
@@ -105,7 +107,9 @@ class StateDatabase {
   mutable std::mutex ingest_or_snapshot_;
   mutable std::atomic<std::uint64_t> readers_ = 0;  // snapshots and iterators
   std::atomic<std::uint64_t> position_ = 0;
-  int trigger_ = 0;                                // so many new files begin a compaction
+  int trigger_ = 0;  // so many new files begin a compaction
+  std::chrono::steady_clock::time_point last_ingestion_;
+  std::atomic<bool> allows_more_files_ = false;    // see `can_compaction_wait`
   std::atomic<bool> writing_ = false;              // only one checkpoint is written at a time
   std::atomic<std::uint64_t> incoming_bytes_ = 0;  // of that checkpoint that are written already
 };

@@ -89,6 +89,34 @@ TEST_CASE("a checkpoint that deletes most rows begins a compaction") {
   CHECK(happens_within(std::chrono::seconds(30), [&] { return bytes() < before / 4; }));
 }
 
+TEST_CASE(
+    "small checkpoints in a row wait longer for a compaction if the state fits into the cache") {
+  TempDir dir;
+  RocksDbOptions options;
+  options.state_file_bytes = 1 << 20;
+  int files_that_wait = 11;
+  SUBCASE("it fits") {}
+  SUBCASE("it does not fit") {
+    options.block_cache_bytes = 100 << 10;
+    files_that_wait = 3;
+  }
+  const auto store = open(dir / "data", options);
+  // This table overlaps all others, so that a compaction leaves only one.
+  checkpoint(*store, 0, {{row_key(0), "first"}, {std::string(meta_prefix) + "z", "v"}});
+  const auto is_compacted = [&] { return tables_of(dir / "data") == 1; };
+  for (int round = 0; !happens_within(std::chrono::seconds(1), is_compacted); ++round) {
+    REQUIRE(round < 20);
+    checkpoint_round(*store, round);
+  }
+  for (int i = 0; i < files_that_wait; ++i) {
+    checkpoint(*store, 0, {{row_key(i), "new"}});
+  }
+  std::this_thread::sleep_for(std::chrono::milliseconds(300));
+  CHECK(tables_of(dir / "data") == 1 + files_that_wait);
+  checkpoint(*store, 0, {{row_key(0), "last"}});
+  CHECK(happens_within(std::chrono::seconds(30), is_compacted));
+}
+
 const std::string object = encode_object_prefix(0, {0, "s"});
 const std::string behind_object = object + "\xFF";
 
