@@ -6,11 +6,8 @@ namespace {
 // False if the object surely has no increments of this kind. Nearly no field or member has any, and
 // the known counts tell that without a read.
 bool may_have(const Object& object, CellKind increments) {
-  if (!is_element(increments)) {
-    return true;
-  }
-  const Counts counts = object.transaction().counts(object.key());
-  return (increments == CellKind::hash_totals ? counts.field_totals : counts.member_totals) > 0;
+  return !is_element(increments) ||
+         object.transaction().has_totals_beside(object.key(), twin_of(increments));
 }
 
 }  // namespace

@@ -378,6 +378,16 @@ Counts Transaction::counts(const ObjectKey& object) {
   return counts;
 }
 
+// Only an increment adds totals. So HSET need not count its earlier fields for each new one.
+bool Transaction::has_totals_beside(const ObjectKey& object, CellKind kind) {
+  if (!has_increments_ && !error_ && !killed(object)) {
+    if (const auto below = memtable_.counts(object); below && below->totals_beside(kind) == 0) {
+      return false;
+    }
+  }
+  return counts(object).totals_beside(kind) > 0;
+}
+
 void Transaction::put(const CellKey& key, CellValue value, Seen seen) {
   Counts change;
   if (is_element(key.cell.kind())) {
@@ -440,6 +450,7 @@ void Transaction::increment(CellKey key, const Total& delta, const TotalPart* ow
 }
 
 void Transaction::emit_increment(CellKey&& key, const Total& delta, const TotalPart* own) {
+  has_increments_ = true;
   const TotalPart part = next_part(own, next_dot(), delta);
   emit_later_put(std::move(key), Increment{part.life, part.total, delta}, {});
 }

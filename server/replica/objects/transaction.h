@@ -168,6 +168,8 @@ class Transaction {
                      const MemTable::Visit& visit);
   // The numbers of elements, fields and members, with the changes of this entry.
   [[nodiscard]] Counts counts(const ObjectKey& object);
+  // True if some field or member has increments. `kind`: that of their registers.
+  [[nodiscard]] bool has_totals_beside(const ObjectKey& object, CellKind kind);
   // Calls `use` with the members of a sorted set by score, with the changes of this entry. `use`
   // must not use the transaction, and the order is valid only during the call.
   void by_score(const ObjectKey& object, const std::function<void(const ScoreOrder&)>& use);
@@ -346,6 +348,7 @@ class Transaction {
   LongRun* long_run_ = nullptr;
   unsigned walks_ = 0;  // nested walks and calls of `together`; no pause is allowed meanwhile
   bool alone_ = false;
+  bool has_increments_ = false;  // among its ops
   const VersionVector* applied_ = nullptr;
   static const FeatureRules no_feature_rules;
   const FeatureRules* feature_rules_ = &no_feature_rules;

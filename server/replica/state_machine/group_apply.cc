@@ -67,10 +67,16 @@ void Group::apply(Entry& entry) {
   // A write can conflict only with writes that its writer had not seen.
   const bool may_meet = entry.origin != self_ && !applied_.leq(entry.deps);
   const bool saw_all = !may_meet;
-  VersionVector& context = entry.ops.size() == 1 ? entry.deps : (op_context_ = entry.deps);
+  const bool has_one_key = entry.ops.size() == 1 ||
+                           entry.ops.front().key.object == entry.ops.back().key.object;  // probably
+  // The context grows with each op. Nobody reads the dependencies of a new own entry afterwards.
+  VersionVector& context =
+      entry.ops.size() == 1 || &entry == &own_entry_ ? entry.deps : (op_context_ = entry.deps);
   for (std::size_t i = 0; i < entry.ops.size(); ++i) {
-    memtable_.prefetch_at(i, std::span<const Op>(entry.ops),
-                          [](const Op& one) { return hash_key(one.key.object); });
+    if (!has_one_key) {
+      memtable_.prefetch_at(i, std::span<const Op>(entry.ops),
+                            [](const Op& one) { return hash_key(one.key.object); });
+    }
     Op& op = entry.ops[i];
     const auto* kill = std::get_if<Kill>(&op.change);
     if (kill != nullptr && kill->level != ScopeLevel::key) {

@@ -41,7 +41,7 @@ std::optional<std::string> Chooser::pick_in_memory() {
   replica::Transaction& tx = object_.transaction();
   const CellKind kind = register_kind(type_);
   if (tx.has_changed(object_.key()) || !tx.step() ||
-      (totals_kind(type_) && tx.counts(object_.key()).totals_beside(kind) > 0)) {
+      (totals_kind(type_) && tx.has_totals_beside(object_.key(), kind))) {
     return std::nullopt;
   }
   const MemTable::Glance glance = tx.memtable().glance(object_.key());
