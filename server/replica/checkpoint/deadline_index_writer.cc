@@ -21,10 +21,14 @@ void DeadlineIndexWriter::move(std::string_view object_prefix, std::string_view 
       changes_.push_back({std::max<std::int64_t>(unix_ms, 0), names_.size() & INT64_MAX, is_put});
     }
   };
+  const std::size_t before = changes_.size();
   add(from_ms, false);
   add(to_ms, true);
   put_varint(names_, object_prefix.size() + field.size());
   names_.append(object_prefix).append(field);
+  if (before > 0 && name_of(changes_.back()) < name_of(changes_[before - 1])) {
+    names_ascend_ = false;
+  }
 }
 
 std::string_view DeadlineIndexWriter::name_of(const Change& change) const {
@@ -33,8 +37,11 @@ std::string_view DeadlineIndexWriter::name_of(const Change& change) const {
 
 StoreResult<void> DeadlineIndexWriter::write(CheckpointWriter& writer, RowIterator* stale) {
   boost::sort::pdqsort_branchless(
-      changes_.begin(), changes_.end(), [](const Change& a, const Change& b) {
-        return a.unix_ms != b.unix_ms ? a.unix_ms < b.unix_ms : a.name_at < b.name_at;
+      changes_.begin(), changes_.end(), [this](const Change& a, const Change& b) {
+        if (a.unix_ms != b.unix_ms) {
+          return a.unix_ms < b.unix_ms;
+        }
+        return names_ascend_ ? a.name_at < b.name_at : name_of(a) < name_of(b);
       });
   std::string row;
   for (auto next = changes_.begin(); next != changes_.end();) {

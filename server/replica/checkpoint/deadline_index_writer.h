@@ -16,8 +16,7 @@ namespace starling::replica {
 // Runs on: checkpoint thread.
 class DeadlineIndexWriter {
  public:
-  // Moves the row of a key, or of one of its fields. `never_expires` stands for no row. Calls must
-  // come in the order of `object_prefix`, then of `field`.
+  // Moves the row of a key, or of one of its fields. `never_expires` stands for no row.
   void move(std::string_view object_prefix, std::string_view field, std::int64_t from_ms,
             std::int64_t to_ms);
   // Writes the changes. Also deletes each row of `stale` that is not put again; it may be null.
@@ -26,13 +25,15 @@ class DeadlineIndexWriter {
  private:
   struct Change {
     std::int64_t unix_ms;
-    std::uint64_t name_at : 63;  // in `names_`; it orders the rows of one time
+    std::uint64_t name_at : 63;  // in `names_`
     bool is_put : 1;
   };
   [[nodiscard]] std::string_view name_of(const Change& change) const;
 
   std::vector<Change> changes_;
   std::string names_;  // bytes(object prefix + field) for each call of `move`
+  // Then `name_at` orders the rows of one time. Only odd cells of a peer break this order.
+  bool names_ascend_ = true;
 };
 
 // Deletes the rows of `stale` before `row`, and passes over `row` itself. `stale` may be null.

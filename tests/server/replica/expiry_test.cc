@@ -249,6 +249,19 @@ TEST_CASE("a failed checkpoint leaves no index row of an old deadline, and no wr
   CHECK(replica::decode_counts(counts.value().value()).value().fields == 3);
 }
 
+// No command writes such a cell, but the format of entries allows it.
+TEST_CASE("a deadline cell with a name stops no checkpoint") {
+  TestGroup a(1);
+  const auto at = static_cast<std::int64_t>(a.now_ms) + 1000;
+  a.run(hash_set("h", {"a", "v"}));
+  a.work([&](Transaction& transaction) {
+    transaction.assign({{0, "h"}, {CellKind::deadline, "z"}}, encode_deadline(at));
+    transaction.assign({{0, "h"}, {CellKind::field_deadline, "a"}}, encode_deadline(at));
+  });
+  CHECK_FALSE(a.checkpoint().error);
+  CHECK(index_times(a) == std::vector{at, at});
+}
+
 // -- a cluster --
 
 template <typename CommandFn>
