@@ -85,9 +85,11 @@ void MemTable::unpack_dirty(PackedObject& packed, Where where, ObjectEntry& entr
   live_.note_existence(object, object.existed, presence(is_visible));
 }
 
+// A concurrent HEXPIRE may leave the deadline of a field between the cells of a string.
 bool MemTable::is_string(const Cells& cells) {
-  return !cells.empty() && cells.size() <= string_kinds.size() &&
-         string_row(cells.begin()->first.kind()) != 0 && string_row(cells.back().first.kind()) != 0;
+  return !cells.empty() && std::ranges::all_of(cells, [](const Cells::value_type& cell) {
+    return string_row(cell.first.kind()) != 0 && cell.first.subkey().empty();
+  });
 }
 
 bool MemTable::pack(ObjectEntry& entry) {

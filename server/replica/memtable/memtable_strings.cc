@@ -58,7 +58,8 @@ std::optional<PackedObject*> MemTable::string_to_change(const ObjectKey& object)
 
 template <typename Edit>
 bool MemTable::change_string(const CellKey& key, const Edit& edit) {
-  const auto found = string_row(key.cell.kind()) != 0 ? string_to_change(key.object) : std::nullopt;
+  const bool is_of_string = string_row(key.cell.kind()) != 0 && key.cell.subkey().empty();
+  const auto found = is_of_string ? string_to_change(key.object) : std::nullopt;
   if (!found) {
     return false;
   }
@@ -182,7 +183,8 @@ bool MemTable::assign_string(const CellKey& key, const Sibling& sibling) {
     append_stored(now, key.cell.kind(), sibling, origins_);
     return true;
   });
-  if (changed || key.cell.kind() != CellKind::string_register || !allows_blind_write(key.object)) {
+  if (changed || key.cell != CellName(CellKind::string_register, {}) ||
+      !allows_blind_write(key.object)) {
     return changed;
   }
   write_blindly(key.object, sibling);

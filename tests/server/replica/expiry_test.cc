@@ -262,6 +262,23 @@ TEST_CASE("a deadline cell with a name stops no checkpoint") {
   CHECK(index_times(a) == std::vector{at, at});
 }
 
+TEST_CASE("a string with a deadline stays sound beside the concurrent deadline of a field") {
+  TestGroup a(1);
+  TestGroup b(2);
+  const auto at = static_cast<std::int64_t>(a.now_ms) + 100'000;
+  a.run(hash_set("k", {"f", "v"}));
+  b.pull_from(a);
+  b.work([&](Transaction& transaction) { Object(transaction, {0, "k"}).expire_field_at("f", at); });
+  a.run(set("k", "text"));
+  a.work([&](Transaction& transaction) { Object(transaction, {0, "k"}).expire_at(at); });
+  a.pull_from(b);
+  a.checkpoint();
+  a->memtable().thaw(SIZE_MAX);
+  CHECK(a.text(get("k")) == "text");
+  a.run(set("k", "next"));
+  CHECK(a.text(get("k")) == "next");
+}
+
 // -- a cluster --
 
 template <typename CommandFn>
