@@ -32,7 +32,7 @@ struct TableCell : CellDelta {
   std::uint8_t mark : 6 = 0;  // the `Generation` to which the last change belongs; 0: clean
   bool is_new : 1 = false;    // no older version of the cell is anywhere
   bool is_copy : 1 = false;   // copied because a checkpoint was writing the older version
-  std::uint32_t index = 0;    // in `ObjectChanges::cells`, if the cell is dirty
+  std::uint32_t index = 0;    // if dirty: in `ObjectChanges::cells`, from its `first_index` on
 };
 static_assert(sizeof(TableCell) == sizeof(CellDelta));
 
