@@ -261,6 +261,25 @@ void field_deadline_on_disk(Stage& stage) {
   }
 }
 
+// The key ends with three cells: its deadline, that of the field, and the text.
+void string_beside_field_deadline(Stage& stage) {
+  const NodeIndex n0 = stage.node();
+  const NodeIndex n1 = stage.node();
+  stage.settle();
+  (void)stage.redis(n0, "HSET k f v");
+  stage.settle();
+  stage.isolate(n1);
+  (void)stage.redis(n1, "HPEXPIRE k 600000 FIELDS 1 f");
+  (void)stage.redis(n0, "SET k text PX 600000");
+  stage.heal();
+  stage.settle();
+  for (const NodeIndex node : {n0, n1}) {
+    stage.checkpoint(node);
+    stage.run(second);
+    stage.expect_redis(node, "GET k", wire::Result(std::string("text")));
+  }
+}
+
 // Expired content never mixes with new content, even if it was a counter or had another type.
 void write_after_expiry(Stage& stage) {
   TwoSides two(stage, {"INCRBY n 5", "PEXPIRE n 1000", "SADD k old", "PEXPIRE k 1000"});
@@ -315,6 +334,9 @@ constexpr std::array rows_of_expiry = {
     Scenario{"field_deadline_on_disk",
              "a concurrent deadline of a field holds, also if only the disk has it",
              field_deadline_on_disk},
+    Scenario{"string_beside_field_deadline",
+             "a string that replaces a hash is read beside a concurrent deadline of a field",
+             string_beside_field_deadline},
     Scenario{"write_after_expiry", "a write to an expired key deletes the old value first",
              write_after_expiry},
 };
