@@ -280,6 +280,26 @@ void string_beside_field_deadline(Stage& stage) {
   }
 }
 
+// The third SET assumes that the running checkpoint stores the second deadline. The checker of
+// disks finds the index row of the first one if it stays.
+void renewed_during_failed_checkpoint(Stage& stage) {
+  const NodeIndex node =
+      stage.node([](replica::Config& config) { config.checkpoint_age = std::chrono::seconds(1); });
+  (void)stage.redis(node, "SET k first PX 600000");
+  stage.checkpoint(node);
+  stage.cluster().delay_checkpoints(node, 20 * second);
+  stage.cluster().disk(node).leave_no_room_for_checkpoints(true);
+  (void)stage.redis(node, "SET k second PX 700000");
+  stage.run(5 * second);
+  (void)stage.redis(node, "SET k third PX 800000");
+  stage.cluster().delay_checkpoints(node, 0);
+  stage.run(20 * second);
+  stage.expect(stage.view(node).checkpoint_failures > 0, "R5.2", "no checkpoint has failed");
+  stage.cluster().disk(node).leave_no_room_for_checkpoints(false);
+  stage.checkpoint(node);
+  stage.expect_value(node, "k", "third");
+}
+
 // Expired content never mixes with new content, even if it was a counter or had another type.
 void write_after_expiry(Stage& stage) {
   TwoSides two(stage, {"INCRBY n 5", "PEXPIRE n 1000", "SADD k old", "PEXPIRE k 1000"});
@@ -337,6 +357,9 @@ constexpr std::array rows_of_expiry = {
     Scenario{"string_beside_field_deadline",
              "a string that replaces a hash is read beside a concurrent deadline of a field",
              string_beside_field_deadline},
+    Scenario{"renewed_during_failed_checkpoint",
+             "a deadline that changes while a checkpoint fails leaves no old index row",
+             renewed_during_failed_checkpoint},
     Scenario{"write_after_expiry", "a write to an expired key deletes the old value first",
              write_after_expiry},
 };

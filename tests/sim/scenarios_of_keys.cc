@@ -84,6 +84,23 @@ void removed_from_the_index(Stage& stage) {
   stage.expect_redis(node, "ZRANGE z 0 -1", members);
 }
 
+// Eight entries stay in memory after a checkpoint. The oracle checks each answer.
+void group_behind_the_tail(Stage& stage) {
+  constexpr int entries = 30;
+  const NodeIndex node = stage.node([](replica::Config& config) { config.whole_object_rows = 2; });
+  (void)stage.redis(node, "XGROUP CREATE s g 0 MKSTREAM");
+  for (int round = 0; round < 2; ++round) {
+    for (int i = 0; i < entries; ++i) {
+      (void)stage.redis(node, "XADD s * f v");
+    }
+    stage.checkpoint(node);
+    stage.run(second);
+    for (int i = 0; i < entries; ++i) {
+      (void)stage.redis(node, "XREADGROUP GROUP g c COUNT 1 STREAMS s >");
+    }
+  }
+}
+
 constexpr std::array rows_of_keys = {
     Scenario{"string_beside_hyperloglog",
              "GET shows the HyperLogLog if it is newer than the string", string_beside_hyperloglog},
@@ -95,6 +112,8 @@ constexpr std::array rows_of_keys = {
     Scenario{"flushall_write", "FLUSHALL || write: only the values that FLUSHALL saw are deleted",
              flushall_write},
     Scenario{"flushdb_spares_others", "FLUSHDB deletes one database only", flushdb_spares_others},
+    Scenario{"group_behind_the_tail",
+             "a consumer group also gets the entries that have left memory", group_behind_the_tail},
     Scenario{"removed_from_the_index", "a removed member leaves the index of a large sorted set",
              removed_from_the_index},
 };

@@ -48,7 +48,7 @@ class ObjectChanges : public boost::intrusive::list_base_hook<> {
   // For a walk over many objects. The second call reads the memory that the first has prefetched.
   void prefetch_entry() const {
     prefetch_object(&entry_);
-    prefetch_line(cells.data());
+    prefetch_line(static_cast<const void*>(cells.data()));
   }
   void prefetch_first_cells() const {
     for (std::size_t i = 0; i < std::min(cells.size(), cells_ahead); ++i) {

@@ -206,32 +206,32 @@ std::vector<std::int64_t> index_times(TestGroup& group) {
 
 TEST_CASE("a checkpoint reads neither deadlines nor counts of keys that are in memory") {
   TestGroup a(1);
-  const auto now = static_cast<std::int64_t>(a.now_ms);
+  const auto later = static_cast<std::int64_t>(a.now_ms) + 100'000;
   constexpr int keys = 100;
   for (int round = 1; round <= 3; ++round) {
     for (int i = 0; i < keys; ++i) {
       const std::string hash = "h" + std::to_string(i);
       a.run(hash_set(hash, {"f" + std::to_string(round), "v"}));
       a.work([&](Transaction& transaction) {
-        put(transaction, "s" + std::to_string(i), now + round);
-        Object(transaction, {0, hash}).expire_at(now + round);
+        put(transaction, "s" + std::to_string(i), later + round);
+        Object(transaction, {0, hash}).expire_at(later + round);
       });
     }
     a.store().reads = 0;
     a.checkpoint();
     CHECK(a.store().reads < keys / 4);
-    CHECK(index_times(a) == std::vector<std::int64_t>(std::size_t{2} * keys, now + round));
+    CHECK(index_times(a) == std::vector<std::int64_t>(std::size_t{2} * keys, later + round));
   }
 }
 
 TEST_CASE("a failed checkpoint leaves no index row of an old deadline, and no wrong count") {
   TestGroup a(1);
-  const auto now = static_cast<std::int64_t>(a.now_ms);
+  const auto later = static_cast<std::int64_t>(a.now_ms) + 100'000;
   const auto write = [&](int round) {
     a.run(hash_set("h", {"f" + std::to_string(round), "v"}));
     a.work([&](Transaction& transaction) {
-      put(transaction, "s", now + round);
-      Object(transaction, {0, "h"}).expire_at(now + round);
+      put(transaction, "s", later + round);
+      Object(transaction, {0, "h"}).expire_at(later + round);
     });
   };
   write(1);
@@ -242,9 +242,9 @@ TEST_CASE("a failed checkpoint leaves no index row of an old deadline, and no wr
   while (a.writing() || a.written()) {
     a.step_checkpoint([] { return true; });
   }
-  REQUIRE(index_times(a) == std::vector{now + 1, now + 1});
+  REQUIRE(index_times(a) == std::vector{later + 1, later + 1});
   a.checkpoint();
-  CHECK(index_times(a) == std::vector{now + 3, now + 3});
+  CHECK(index_times(a) == std::vector{later + 3, later + 3});
   const auto counts = a.store().get(replica::counts_key(encode_object_prefix(0, {0, "h"})));
   CHECK(replica::decode_counts(counts.value().value()).value().fields == 3);
 }
