@@ -5,7 +5,7 @@ add_library(doctest_main OBJECT support/doctest_main.cc)
 target_link_libraries(doctest_main PUBLIC lib::doctest)
 add_custom_target(unit_tests)
 
-starling_test(test_crdt LABEL unit
+starling_test(test_crdt LABEL unit OPTIMIZED
   SOURCES
     crdt/allocation_test.cc
     crdt/causality_test.cc
@@ -47,7 +47,7 @@ starling_test(test_wire LABEL unit
     wire/trace_context_test.cc
   DEPS starling_wire starling_glob starling_trace_context)
 
-starling_test(test_storage LABEL unit
+starling_test(test_storage LABEL unit OPTIMIZED
   SOURCES
     storage/crash_test.cc
     storage/log_segment_test.cc
@@ -77,7 +77,7 @@ target_compile_definitions(test_disk_format PRIVATE STARLING_GOLDEN="${PROJECT_S
 if(NOT STARLING_SANITIZE)  # a sanitizer has an allocator of its own
   set(tests_of_malloc server/replica/memtable_memory_test.cc server/replica/transaction_work_test.cc)
 endif()
-starling_test(test_replica LABEL unit
+starling_test(test_replica LABEL unit OPTIMIZED
   SOURCES
     server/replica/backup_test.cc
     server/replica/bloom_filter_test.cc
@@ -309,8 +309,12 @@ set_source_files_properties(sim/semantics_table.cc PROPERTIES
   COMPILE_DEFINITIONS STARLING_SEMANTICS="${CMAKE_CURRENT_SOURCE_DIR}/semantics.txt")
 if(NOT STARLING_SANITIZE)  # as kvd
   starling_find_libraries(mimalloc)
-  target_link_libraries(sim PRIVATE lib::mimalloc)
-  target_link_options(sim PRIVATE -static-libstdc++ -static-libgcc)
+  foreach(program sim sim_mutants)
+    if(TARGET ${program})
+      target_link_libraries(${program} PRIVATE lib::mimalloc)
+      target_link_options(${program} PRIVATE -static-libstdc++ -static-libgcc)
+    endif()
+  endforeach()
 endif()
 add_test(NAME sim_seeds COMMAND sim --seeds 50 --jobs 1)
 add_test(NAME sim_determinism COMMAND sim --seeds 5 --seed 7000 --jobs 1 --determinism)

@@ -319,7 +319,7 @@ class Restore {
 
 // False for names, and for data that the node builds by itself. A node stores these even if they
 // are longer than --max-value, so it must take them back.
-bool is_value(const ObjectRecord& record, std::size_t item) {
+bool is_value_item(const ObjectRecord& record, std::size_t item) {
   switch (record.kind) {
     case RecordKind::string:
     case RecordKind::mv_register:
@@ -349,7 +349,7 @@ wire::Result restore_record(Object& object, const wire::Command& command,
     const bool is_entry = record->kind == RecordKind::stream && i % 2 == 1;
     const std::size_t bytes = is_entry ? stream_value_bytes(item) : item.size();
     // The name of a consumer has one byte in front.
-    const bool may_be_longer = !is_value(*record, i) && bytes <= limits.max_subkey_bytes + 1;
+    const bool may_be_longer = !is_value_item(*record, i) && bytes <= limits.max_subkey_bytes + 1;
     if (bytes > limits.max_value_bytes && !may_be_longer) {
       return value_too_large(bytes, limits);
     }
