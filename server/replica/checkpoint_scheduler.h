@@ -16,10 +16,10 @@ namespace starling::replica {
 
 // A checkpoint begins when enough memory is dirty (by default 64 MiB), when the first change since
 // the last one is old enough (60 seconds), when a load has ended (a sixteenth of those 64 MiB is
-// dirty, and nobody has written for 3 seconds), or when another part requests one. At most one runs
-// at a time. A failed checkpoint is tried again after a pause, which grows. The log names the first
-// failure, and the end of the failures.
-// Runs on: core strand.
+// dirty, and nobody has written for 3 seconds), when a start would replay too much log (256 MiB),
+// or when another part requests one. At most one runs at a time. A failed checkpoint is tried again
+// after a pause, which grows. The log names the first failure, and the end of the failures. Runs
+// on: core strand.
 class CheckpointScheduler {
  public:
   CheckpointScheduler(const Store& store, Group& group, const Replicator& replicator,
