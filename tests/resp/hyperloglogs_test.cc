@@ -77,5 +77,22 @@ TEST_CASE("a large one lies in chunks, is copied, merged and renamed") {
   CHECK(redis.ask("PFADD h2 x y") == "1");
 }
 
+TEST_CASE("PFCOUNT shows each change, also one of its own transaction") {
+  TestServer redis;
+  redis.ask("PFADD h a b");
+  CHECK(redis.ask("PFCOUNT h") == "2");
+  for (const char* line :
+       {"MULTI", "PFCOUNT h", "PFADD h c", "PFCOUNT h", "DEL h", "PFCOUNT h", "PFADD h d"}) {
+    redis.ask(line);
+  }
+  CHECK(redis.ask("EXEC") == "[2, 1, 3, 1, 0, 1]");
+  CHECK(redis.ask("PFCOUNT h") == "1");
+  redis.ask("PFADD h e");
+  CHECK(redis.ask("PFCOUNT h") == "2");
+  redis.ask("PFADD other x y z");
+  redis.ask("RENAME other h");
+  CHECK(redis.ask("PFCOUNT h") == "3");
+}
+
 }  // namespace
 }  // namespace starling::test

@@ -39,6 +39,8 @@ constexpr std::array all = {
     Mutant{"popped_kept", "the position index keeps a removed element", "LPOP ‖ LPOP", 0},
     Mutant{"hll_own_only", "PFADD drops the elements that other nodes have counted",
            "PFADD, PFMERGE ‖ the same", 0},
+    Mutant{"estimate_survives_kill", "PFCOUNT repeats its result after a delete took registers",
+           "pfcount_after_delete", 0},
     Mutant{"first_deadline", "of concurrent deadlines the earliest holds", "EXPIRE ‖ EXPIRE", 0},
     Mutant{"deadline_ends_later_value", "a deadline ends a value that was written after it",
            "written_after_deadline", 0},

@@ -20,11 +20,16 @@ void string_beside_hyperloglog(Stage& stage) {
   stage.expect_redis(two.node_b(), "GET k", as_string);
 }
 
-void pfadd_large(Stage& stage) {
+std::string pfadd_of_many() {
   std::string many = "PFADD h";
   for (int i = 0; i < 400; ++i) {
     many += " x" + std::to_string(i);
   }
+  return many;
+}
+
+void pfadd_large(Stage& stage) {
+  const std::string many = pfadd_of_many();
   TwoSides two(stage, {"PFADD h y1"});
   two.a(many);
   two.b("PFADD h y2");
@@ -33,6 +38,23 @@ void pfadd_large(Stage& stage) {
   two.b_answers(many, 0);
   two.a("PFADD h y3");
   two.agree("PFADD h y1 y2 y3", 0);
+}
+
+// The concurrent PFADD keeps the key, and the delete is the only change that its node gets.
+void pfcount_after_delete(Stage& stage) {
+  TwoSides two(stage);
+  for (const char* const removal : {"DEL h", "FLUSHDB"}) {
+    two.a(pfadd_of_many());
+    two.heal();
+    stage.isolate(two.node_b());
+    two.a(removal);
+    two.b_answers(std::string("PFADD h ") + removal, 1);
+    const wire::Result before = two.b("PFCOUNT h");
+    two.heal();
+    const wire::Result after = two.a("PFCOUNT h");
+    stage.expect(after != before, "spec", "the delete took no registers");
+    stage.expect_redis(two.node_b(), "PFCOUNT h", after);
+  }
 }
 
 void watch_sees_changes(Stage& stage) {
@@ -107,6 +129,8 @@ constexpr std::array rows_of_keys = {
     Scenario{"pfadd_large",
              "PFADD || PFADD: each element counts once, if one side has the large form, too",
              pfadd_large},
+    Scenario{"pfcount_after_delete",
+             "PFADD || DEL: PFCOUNT counts only the registers that are left", pfcount_after_delete},
     Scenario{"watch_sees_changes", "WATCH protects against the writes that this node has seen",
              watch_sees_changes},
     Scenario{"flushall_write", "FLUSHALL || write: only the values that FLUSHALL saw are deleted",

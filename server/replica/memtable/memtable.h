@@ -27,6 +27,7 @@
 #include "server/replica/memtable/expiry_queue.h"
 #include "server/replica/memtable/field_deadlines.h"
 #include "server/replica/memtable/generation.h"
+#include "server/replica/memtable/hyperloglog_estimates.h"
 #include "server/replica/memtable/key_lists.h"
 #include "server/replica/memtable/object_table.h"
 #include "server/replica/memtable/position_indexes.h"
@@ -103,6 +104,7 @@ class MemTable {
   [[nodiscard]] StoreResult<Counts> counts(const ObjectKey& object);
   [[nodiscard]] ScoreIndexes& scores() { return scores_; }
   [[nodiscard]] PositionIndexes& positions() { return positions_; }
+  [[nodiscard]] HyperLogLogEstimates& estimates() { return estimates_; }
   // The element at an end of a list; nullopt if a short search in memory does not find it. The
   // result is valid until the next change. Both of its members are empty if the list is empty.
   struct Element {
@@ -351,7 +353,7 @@ class MemTable {
   // Drops the least recently used indexes until all together have at most `goal` bytes.
   void evict_indexes(std::size_t goal);
   [[nodiscard]] std::size_t index_bytes() const {
-    return scores_.bytes() + positions_.bytes() + field_deadlines_.bytes();
+    return scores_.bytes() + positions_.bytes() + field_deadlines_.bytes() + estimates_.bytes();
   }
   // -- strings, written in one piece (memtable_strings.cc) --
   struct Below {  // a string as it was before the live generation
@@ -433,7 +435,7 @@ class MemTable {
   void edit(ObjectEntry& entry, Cells::value_type& cell, const Change& change);
   Cells::node_type extract(ObjectEntry& entry, Cells::iterator& cell);
   // Updates the index of a sorted set or a list, and the known ends of a list or a stream.
-  void follow_order(ObjectEntry& entry, const CellKey& key, Presence now);
+  void follow_indexes(ObjectEntry& entry, const CellKey& key, Presence now);
   // Notes when expiry has to look at the key again.
   void follow_deadline(const ObjectKey& object, std::optional<std::int64_t> unix_ms);
   void follow_field_deadline(const CellKey& key, const CellDelta& deadline);
@@ -541,6 +543,7 @@ class MemTable {
   ScoreIndexes scores_{*this, garbage_, index_uses_};
   PositionIndexes positions_{*this, garbage_, index_uses_};
   FieldDeadlines field_deadlines_{*this, garbage_, index_uses_, limits_.memory_bytes / 16};
+  HyperLogLogEstimates estimates_{garbage_, index_uses_, limits_.memory_bytes / 256};
   RangeTombstones tombstones_;
   DeadCells dead_cells_;
   KeyLists key_lists_;

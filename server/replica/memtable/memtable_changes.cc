@@ -93,10 +93,10 @@ void MemTable::change(const CellKey& key, const Change& change, bool is_new) {
   } else if (key.cell.kind() == CellKind::field_deadline) {
     follow_field_deadline(key, cell.second);
   }
-  follow_order(entry, key, presence_of(cell.second));
+  follow_indexes(entry, key, presence_of(cell.second));
 }
 
-void MemTable::follow_order(ObjectEntry& entry, const CellKey& key, Presence now) {
+void MemTable::follow_indexes(ObjectEntry& entry, const CellKey& key, Presence now) {
   const CellKind kind = key.cell.kind();
   if (ListBounds* const bounds = entry.bounds(kind); bounds != nullptr && now != Presence::absent) {
     if (kind == CellKind::stream_entry && !bounds->tail && bounds->last) {
@@ -108,6 +108,8 @@ void MemTable::follow_order(ObjectEntry& entry, const CellKey& key, Presence now
     positions_.note_change(key, now);
   } else if (object_type(kind) == ObjectType::sorted_set) {
     scores_.note_change(key);
+  } else if (object_type(kind) == ObjectType::hyperloglog) {
+    estimates_.drop(key.object);
   }
 }
 
@@ -207,7 +209,7 @@ bool MemTable::pop_element(const CellKey& key, const VersionVector& context) {
   }
   const auto gone = extract(*entry, found);
   note_existence(*entry, key.cell);
-  follow_order(*entry, key, Presence::absent);
+  follow_indexes(*entry, key, Presence::absent);
   return true;
 }
 

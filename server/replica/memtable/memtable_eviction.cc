@@ -76,7 +76,7 @@ void MemTable::evict_indexes(std::size_t goal) {
     // Every command on a hash needs its deadlines, so they keep a share even if memory is full.
     const bool keeps_deadlines = field_deadlines_.bytes() <= limits_.memory_bytes / 4;
     const std::uint64_t oldest =
-        std::min({scores_.oldest_use(), positions_.oldest_use(),
+        std::min({scores_.oldest_use(), positions_.oldest_use(), estimates_.oldest_use(),
                   keeps_deadlines ? UINT64_MAX : field_deadlines_.oldest_use()});
     if (oldest == UINT64_MAX) {
       return;
@@ -85,6 +85,8 @@ void MemTable::evict_indexes(std::size_t goal) {
       scores_.drop_oldest();
     } else if (oldest == positions_.oldest_use()) {
       positions_.drop_oldest();
+    } else if (oldest == estimates_.oldest_use()) {
+      estimates_.drop_oldest();
     } else {
       field_deadlines_.drop_oldest();
     }

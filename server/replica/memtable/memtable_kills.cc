@@ -23,6 +23,7 @@ void MemTable::kill_scope(ScopeLevel level, const ObjectKey& scope, const Versio
   kill_strings(tombstone);
   scores_.drop(tombstone);
   positions_.drop(tombstone);
+  estimates_.drop(tombstone);
   field_deadlines_.drop(tombstone);
   for (auto next = clean_.begin(); next != clean_.end();) {
     ObjectEntry& entry = *next++;
@@ -66,6 +67,9 @@ void MemTable::kill_key(const ObjectKey& object, const VersionVector& context, b
   }
   scores_.drop(object);
   positions_.drop(object);
+  if (!mutant("estimate_survives_kill")) {
+    estimates_.drop(object);
+  }
   field_deadlines_.drop(object);
   ObjectEntry& entry = hold(object);
   if (has_uncounted(entry)) {

@@ -54,6 +54,20 @@ HyperLogLog read_hyperloglog(const Object& object) {
   return all;
 }
 
+std::uint64_t count_hyperloglog(const Object& object) {
+  Transaction& tx = object.transaction();
+  HyperLogLogEstimates& estimates = tx.memtable().estimates();
+  const bool is_committed = object.holds(ObjectType::hyperloglog) && !tx.has_changed(object.key());
+  if (const auto known = is_committed ? estimates.get(object.key()) : std::nullopt) {
+    return *known;
+  }
+  const std::uint64_t count = read_hyperloglog(object).count();
+  if (is_committed && !tx.error()) {
+    estimates.put(object.key(), count);
+  }
+  return count;
+}
+
 // The root is written with every chunk. So the root exists as long as any chunk does, whatever a
 // concurrent delete removes, and readers know that there are chunks.
 bool join_hyperloglog(Object& object, const HyperLogLog& more) {

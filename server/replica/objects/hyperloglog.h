@@ -1,7 +1,7 @@
 // The HyperLogLog under a key, for the commands of all doors.
 #pragma once
 
-#include <optional>
+#include <cstdint>
 
 #include "crdt/hyperloglog.h"
 #include "server/replica/objects/object.h"
@@ -11,6 +11,8 @@ namespace starling::replica {
 // The stored HyperLogLog: each register has its maximum over all concurrent writes. Empty if the
 // key has none.
 [[nodiscard]] HyperLogLog read_hyperloglog(const Object& object);
+// Its estimate, which is computed only once after each change.
+[[nodiscard]] std::uint64_t count_hyperloglog(const Object& object);
 
 // Merges `more` into the stored HyperLogLog, and creates the object if it does not exist. A written
 // cell includes all siblings that it replaces, so nothing is lost. Returns false if no register was

@@ -79,6 +79,12 @@ std::optional<HyperLogLog> read_union(const Call& call, std::size_t first) {
 }
 
 void pfcount(Call& call) {
+  if (call.size() == 2) {
+    if (const Object object = call.object(call[1]); object.is(ObjectType::hyperloglog)) {
+      call.reply.integer(static_cast<std::int64_t>(replica::count_hyperloglog(object)));
+      return;
+    }
+  }
   if (const auto all = read_union(call, 1)) {
     call.reply.integer(static_cast<std::int64_t>(all->count()));
   }

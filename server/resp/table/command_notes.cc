@@ -381,7 +381,7 @@ constexpr CommandNotes all_notes[] = {
      "Writes the whole value: of two concurrent ones the later is read, and their bits do not merge."},
     {"pfadd", "O(N) for the given elements, and for the bytes of a small HyperLogLog",
      "The elements of both sides count, each once."},
-    {"pfcount", "O(N) for the given keys, with a large constant", ""},
+    {"pfcount", "O(1) for one key that has not changed; otherwise O(N) for the keys, with a large constant", ""},
     {"pfdebug", "O(1), with a large constant", ""},
     {"pfmerge", "O(N) for the given keys, with a large constant",
      "The elements of both sides count, each once."},
