@@ -33,6 +33,8 @@ constexpr std::array recipes{
     Recipe{"HGET-small", "HGET user:%k name", profile},
     Recipe{"HGETALL-small", "HGETALL user:%k", profile},
     Recipe{"ZADD-window", "ZADD window:%g %n %n;ZREMRANGEBYSCORE window:%g 0 %o;ZCARD window:%g"},
+    Recipe{"ZRANGE-small", "ZREVRANGE board:%g 0 9",
+           "ZADD board:%g %k player:%k;ZREMRANGEBYRANK board:%g 0 -51"},
     Recipe{"SRANDMEMBER", "SRANDMEMBER pool", "SADD pool element:%k"},
     Recipe{"PFADD", "PFADD visitors user:%n"},
     Recipe{"PFCOUNT", "PFCOUNT visitors", "PFADD visitors user:%k"},

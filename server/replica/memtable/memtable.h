@@ -540,7 +540,7 @@ class MemTable {
   std::size_t frozen_undecided_ = 0;
   LazyFree garbage_;
   std::uint64_t index_uses_ = 0;
-  ScoreIndexes scores_{*this, garbage_, index_uses_};
+  ScoreIndexes scores_{*this, garbage_, index_uses_, limits_.memory_bytes};
   PositionIndexes positions_{*this, garbage_, index_uses_};
   FieldDeadlines field_deadlines_{*this, garbage_, index_uses_, limits_.memory_bytes / 16};
   HyperLogLogEstimates estimates_{garbage_, index_uses_, limits_.memory_bytes / 256};

@@ -1,5 +1,6 @@
 #include "server/replica/memtable/score_indexes.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "crdt/mutants.h"
@@ -11,6 +12,10 @@ namespace {
 
 using Walk = MemTable::Walk;
 
+constexpr unsigned votes_for_index = 4;
+constexpr std::size_t memory_per_slot = 64U << 10U;
+constexpr std::size_t most_slots = 8192;
+
 void set_score(ScoreIndex& index, const std::string& member, const CellValue& base,
                const CellValue& increments) {
   const ScoreView view(std::get<DottedCell>(base), std::get<OriginTotals>(increments));
@@ -20,6 +25,35 @@ void set_score(ScoreIndex& index, const std::string& member, const CellValue& ba
 }
 
 }  // namespace
+
+ScoreIndexes::ScoreIndexes(MemTable& cells, LazyFree& garbage, std::uint64_t& uses,
+                           std::size_t memory_bytes)
+    : IndexCache(garbage, uses),
+      cells_(cells),
+      slot_count_(std::clamp<std::size_t>(memory_bytes / memory_per_slot, 1, most_slots)) {}
+
+ScoreIndexes::Slot& ScoreIndexes::slot_of(const ObjectKey& object) {
+  slots_.resize(slot_count_);
+  return slots_[ObjectKeyHash()(object) % slot_count_];
+}
+
+bool ScoreIndexes::is_hot(const ObjectKey& object) {
+  Slot& slot = slot_of(object);
+  if (slot.holder == object) {
+    slot.votes = std::min(slot.votes + 1, votes_for_index);
+    return slot.votes == votes_for_index;
+  }
+  if (slot.votes > 0) {
+    --slot.votes;
+    return false;
+  }
+  const Cached* const old = find(slot.holder);
+  if (old != nullptr && old->pins == 0 && std::cmp_less(old->index.size(), few_members)) {
+    drop(slot.holder);
+  }
+  slot = {object, 1};
+  return false;
+}
 
 StoreResult<ScoreIndex*> ScoreIndexes::get(const ObjectKey& object, Yielder* turns) {
   Cached* cached = find(object);
@@ -35,6 +69,11 @@ StoreResult<ScoreIndex*> ScoreIndexes::get(const ObjectKey& object, Yielder* tur
   }
   weigh(*cached);
   use(*cached, turns != nullptr);
+  if (std::cmp_less(cached->index.size(), few_members)) {
+    if (Slot& slot = slot_of(object); slot.holder == object) {
+      slot.votes = votes_for_index;
+    }
+  }
   return &cached->index;
 }
 
@@ -75,7 +114,7 @@ void ScoreIndexes::note_change(const CellKey& key) {
     cached->pending.emplace_back(key.cell.subkey());
   }
   // The index is updated after so many changes, so that the next reader has little to do.
-  constexpr std::size_t most_pending = 256;
+  const std::size_t most_pending = std::clamp<std::size_t>(cached->index.size(), 16, 256);
   if (cached->pending.size() < 2 * cached->pending_on_disk + most_pending) {
     return;
   }

@@ -1,7 +1,10 @@
 // The indexes of sorted sets by score (decision 0006).
 #pragma once
 
+#include <cstddef>
+#include <cstdint>
 #include <string>
+#include <vector>
 
 #include "crdt/cell.h"
 #include "crdt/cell_key.h"
@@ -18,8 +21,13 @@ class MemTable;
 // each change updates it. Runs on: core strand.
 class ScoreIndexes : public IndexCache<ScoreIndex> {
  public:
-  ScoreIndexes(MemTable& cells, LazyFree& garbage, std::uint64_t& uses)
-      : IndexCache(garbage, uses), cells_(cells) {}
+  ScoreIndexes(MemTable& cells, LazyFree& garbage, std::uint64_t& uses, std::size_t memory_bytes);
+
+  // A set with fewer members is sorted for each read, unless it is hot.
+  static constexpr std::int64_t few_members = 64;
+  // Counts an ordered read of a small set without an index. Returns true if the set is read so
+  // often that it should get one. Another small set may lose its index for that.
+  [[nodiscard]] bool is_hot(const ObjectKey& object);
 
   // The pointer is valid until the next change or eviction. With `turns`, the index is built in
   // turns, and is pinned until the caller calls `unpin`.
@@ -28,11 +36,21 @@ class ScoreIndexes : public IndexCache<ScoreIndex> {
   void note_change(const CellKey& key);
 
  private:
+  // Small sets compete for slots, which bounds their indexes. A read of the holder is a vote for
+  // it, and a read of another set is one against it (Boyer and Moore 1981).
+  struct Slot {
+    ObjectKey holder;
+    unsigned votes = 0;
+  };
+  [[nodiscard]] Slot& slot_of(const ObjectKey& object);
+
   StoreResult<ScoreIndex> build(const ObjectKey& object, Yielder* turns);
   void catch_up_in_memory(const ObjectKey& object, Cached& cached);
   StoreResult<void> catch_up(const ObjectKey& object, Cached& cached);
 
   MemTable& cells_;
+  std::size_t slot_count_;
+  std::vector<Slot> slots_;  // empty until the first read of a small set
 };
 
 }  // namespace starling::replica

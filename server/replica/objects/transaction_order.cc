@@ -65,7 +65,8 @@ const ScoreChanges* Transaction::score_changes(const ObjectKey& object, const Sc
 
 void Transaction::by_score(const ObjectKey& object,
                            const std::function<void(const ScoreOrder&)>& use) {
-  constexpr std::int64_t few = 64;  // an index would cost more than it saves
+  constexpr std::int64_t few = ScoreIndexes::few_members;
+  constexpr std::int64_t very_few = 4;  // an index would cost more than it saves
   settle(object);
   const auto use_few = [&](const ScoreIndex& stored) {
     const ScoreChanges* const changes = error_ ? nullptr : score_changes(object, stored);
@@ -82,7 +83,8 @@ void Transaction::by_score(const ObjectKey& object,
     } else if (counts->members >= few) {
       (void)spend(static_cast<std::size_t>(counts->members));
     }
-    if (error_ || counts->members < few) {
+    if (error_ || counts->members < very_few ||
+        (counts->members < few && !memtable_.scores().is_hot(object))) {
       use_few(error_ ? ScoreIndex() : few_scores(object));
       return;
     }

@@ -262,5 +262,27 @@ TEST_CASE("an index is counted as memory, and goes when that is short") {
   CHECK(z.order().size() == 6000);  // the index is built again
 }
 
+TEST_CASE("a small set keeps its index only while it is read more than its rivals") {
+  OrderedTables z({.memory_bytes = 64u << 10});  // one slot
+  replica::ScoreIndexes& indexes = z.memtable().scores();
+  int members = 10;
+  SUBCASE("it stays small") {}
+  SUBCASE("it grows") { members = 100; }
+  CHECK_FALSE(indexes.is_hot(z.object));
+  CHECK_FALSE(indexes.is_hot(z.object));
+  CHECK_FALSE(indexes.is_hot(z.object));
+  CHECK(indexes.is_hot(z.object));
+  for (int i = 0; i < members; ++i) {
+    z.assign("m" + std::to_string(i), i);
+    CHECK(z.order().back().first == i);
+    CHECK_FALSE(indexes.is_hot({0, "rival" + std::to_string(i)}));
+    CHECK(indexes.has(z.object));
+  }
+  for (int i = 0; i < 10; ++i) {
+    CHECK_FALSE(indexes.is_hot({0, "rival" + std::to_string(i)}));
+  }
+  CHECK(indexes.has(z.object) == (members == 100));
+}
+
 }  // namespace
 }  // namespace starling::test
