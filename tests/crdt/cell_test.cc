@@ -28,7 +28,7 @@ struct ComparableDelta {
   }
 };
 
-ComparableDelta joined(const ComparableDelta& newer, const ComparableDelta& older) {
+ComparableDelta join_deltas(const ComparableDelta& newer, const ComparableDelta& older) {
   ComparableDelta result = newer;
   result.delta.join_onto(older.delta);
   return result;
@@ -81,21 +81,21 @@ OriginTable table_of(const CellValue& value) {
 TEST_CASE("deltas of dotted cells are a lattice") {
   check_join_laws(
       "dotted deltas", [] { return ComparableDelta{random_delta(CellKind::string_register)}; },
-      joined);
+      join_deltas);
   for (const CellKind kind : {CellKind::scored_member, CellKind::deadline}) {
     check_join_laws(
         "deltas of scores and deadlines", [&] { return ComparableDelta{random_delta(kind)}; },
-        joined);
+        join_deltas);
   }
 }
 
 TEST_CASE("deltas of totals are a lattice") {
   check_join_laws(
       "total deltas", [] { return ComparableDelta{random_delta(CellKind::string_totals)}; },
-      joined);
+      join_deltas);
   check_join_laws(
       "deltas of increments of scores",
-      [] { return ComparableDelta{random_delta(CellKind::scored_totals)}; }, joined);
+      [] { return ComparableDelta{random_delta(CellKind::scored_totals)}; }, join_deltas);
 }
 
 TEST_CASE("a change is the join of one operand: applying it twice changes nothing") {
@@ -108,7 +108,7 @@ TEST_CASE("a change is the join of one operand: applying it twice changes nothin
     RC_ASSERT(ComparableDelta{once} == ComparableDelta{twice});
     CellDelta operand(CellKind::string_register);
     apply(operand, change);
-    RC_ASSERT(joined({operand}, {once}) == ComparableDelta{once});
+    RC_ASSERT(join_deltas({operand}, {once}) == ComparableDelta{once});
   });
 }
 
