@@ -41,19 +41,28 @@ void pfadd_large(Stage& stage) {
 }
 
 // The concurrent PFADD keeps the key, and the delete is the only change that its node gets.
+// The cells of the key have left memory by then, so the delete changes none of them.
 void pfcount_after_delete(Stage& stage) {
-  TwoSides two(stage);
+  const NodeIndex deleter = stage.node();
+  const NodeIndex reader =
+      stage.node([](replica::Config& config) { config.memory_bytes = 128U << 10U; });
+  stage.settle();
   for (const char* const removal : {"DEL h", "FLUSHDB"}) {
-    two.a(pfadd_of_many());
-    two.heal();
-    stage.isolate(two.node_b());
-    two.a(removal);
-    two.b_answers(std::string("PFADD h ") + removal, 1);
-    const wire::Result before = two.b("PFCOUNT h");
-    two.heal();
-    const wire::Result after = two.a("PFCOUNT h");
+    (void)stage.redis(deleter, pfadd_of_many());
+    stage.settle();
+    stage.isolate(reader);
+    (void)stage.redis(deleter, removal);
+    (void)stage.redis(reader, std::string("PFADD h ") + removal);
+    const wire::Result before = stage.redis(reader, "PFCOUNT h");
+    for (int i = 0; i < 60; ++i) {
+      stage.checkpoint(reader);
+      (void)stage.redis(reader, "HSET other" + std::to_string(i) + " f " + std::string(8000, 'v'));
+    }
+    stage.heal();
+    stage.settle();
+    const wire::Result after = stage.redis(deleter, "PFCOUNT h");
     stage.expect(after != before, "spec", "the delete took no registers");
-    stage.expect_redis(two.node_b(), "PFCOUNT h", after);
+    stage.expect_redis(reader, "PFCOUNT h", after);
   }
 }
 
