@@ -52,7 +52,7 @@ void pfcount_after_delete(Stage& stage) {
     stage.settle();
     stage.isolate(reader);
     (void)stage.redis(deleter, removal);
-    (void)stage.redis(reader, std::string("PFADD h ") + removal);
+    stage.expect_redis(reader, std::string("PFADD h ") + removal, Wanted(1));
     const wire::Result before = stage.redis(reader, "PFCOUNT h");
     for (int i = 0; i < 60; ++i) {
       stage.checkpoint(reader);

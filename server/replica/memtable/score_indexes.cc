@@ -12,6 +12,7 @@ namespace {
 
 using Walk = MemTable::Walk;
 
+constexpr std::int64_t least_members = 4;  // with fewer, an index costs more than it saves
 constexpr unsigned votes_for_index = 4;
 constexpr std::size_t memory_per_slot = 64U << 10U;
 constexpr std::size_t most_slots = 8192;
@@ -37,7 +38,13 @@ ScoreIndexes::Slot& ScoreIndexes::slot_of(const ObjectKey& object) {
   return slots_[ObjectKeyHash()(object) % slot_count_];
 }
 
-bool ScoreIndexes::is_hot(const ObjectKey& object) {
+bool ScoreIndexes::admit(const ObjectKey& object, std::int64_t members) {
+  if (members >= few_members) {
+    return true;
+  }
+  if (members < least_members) {
+    return false;
+  }
   Slot& slot = slot_of(object);
   if (slot.holder == object) {
     slot.votes = std::min(slot.votes + 1, votes_for_index);
@@ -114,6 +121,7 @@ void ScoreIndexes::note_change(const CellKey& key) {
     cached->pending.emplace_back(key.cell.subkey());
   }
   // The index is updated after so many changes, so that the next reader has little to do.
+  // A small set waits for fewer, because the pending names do not count as memory.
   const std::size_t most_pending = std::clamp<std::size_t>(cached->index.size(), 16, 256);
   if (cached->pending.size() < 2 * cached->pending_on_disk + most_pending) {
     return;

@@ -23,11 +23,11 @@ class ScoreIndexes : public IndexCache<ScoreIndex> {
  public:
   ScoreIndexes(MemTable& cells, LazyFree& garbage, std::uint64_t& uses, std::size_t memory_bytes);
 
-  // A set with fewer members is sorted for each read, unless it is hot.
+  // A set with fewer members is sorted for each read, unless it is read often.
   static constexpr std::int64_t few_members = 64;
-  // Counts an ordered read of a small set without an index. Returns true if the set is read so
-  // often that it should get one. Another small set may lose its index for that.
-  [[nodiscard]] bool is_hot(const ObjectKey& object);
+  // Counts an ordered read of a set without an index, and returns true if the set should get one:
+  // it is large, or it is read often. Another small set may lose its index.
+  [[nodiscard]] bool admit(const ObjectKey& object, std::int64_t members);
 
   // The pointer is valid until the next change or eviction. With `turns`, the index is built in
   // turns, and is pinned until the caller calls `unpin`.
@@ -36,8 +36,8 @@ class ScoreIndexes : public IndexCache<ScoreIndex> {
   void note_change(const CellKey& key);
 
  private:
-  // Small sets compete for slots, which bounds their indexes. A read of the holder is a vote for
-  // it, and a read of another set is one against it (Boyer and Moore 1981).
+  // Small sets compete for slots, which bounds the number of their indexes. A read of the holder is
+  // a vote for it, and a read of another set is one against it (Boyer and Moore's majority vote).
   struct Slot {
     ObjectKey holder;
     unsigned votes = 0;

@@ -65,8 +65,6 @@ const ScoreChanges* Transaction::score_changes(const ObjectKey& object, const Sc
 
 void Transaction::by_score(const ObjectKey& object,
                            const std::function<void(const ScoreOrder&)>& use) {
-  constexpr std::int64_t few = ScoreIndexes::few_members;
-  constexpr std::int64_t very_few = 4;  // an index would cost more than it saves
   settle(object);
   const auto use_few = [&](const ScoreIndex& stored) {
     const ScoreChanges* const changes = error_ ? nullptr : score_changes(object, stored);
@@ -80,11 +78,10 @@ void Transaction::by_score(const ObjectKey& object,
     const auto counts = memtable_.counts(object);
     if (!counts) {
       error_ = counts.error();
-    } else if (counts->members >= few) {
+    } else if (counts->members >= ScoreIndexes::few_members) {
       (void)spend(static_cast<std::size_t>(counts->members));
     }
-    if (error_ || counts->members < very_few ||
-        (counts->members < few && !memtable_.scores().is_hot(object))) {
+    if (error_ || !memtable_.scores().admit(object, counts->members)) {
       use_few(error_ ? ScoreIndex() : few_scores(object));
       return;
     }

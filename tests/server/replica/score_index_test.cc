@@ -268,18 +268,18 @@ TEST_CASE("a small set keeps its index only while it is read more than its rival
   int members = 10;
   SUBCASE("it stays small") {}
   SUBCASE("it grows") { members = 100; }
-  CHECK_FALSE(indexes.is_hot(z.object));
-  CHECK_FALSE(indexes.is_hot(z.object));
-  CHECK_FALSE(indexes.is_hot(z.object));
-  CHECK(indexes.is_hot(z.object));
+  CHECK_FALSE(indexes.admit(z.object, 10));
+  CHECK_FALSE(indexes.admit(z.object, 10));
+  CHECK_FALSE(indexes.admit(z.object, 10));
+  CHECK(indexes.admit(z.object, 10));
   for (int i = 0; i < members; ++i) {
     z.assign("m" + std::to_string(i), i);
     CHECK(z.order().back().first == i);
-    CHECK_FALSE(indexes.is_hot({0, "rival" + std::to_string(i)}));
+    CHECK_FALSE(indexes.admit({0, "rival" + std::to_string(i)}, 10));
     CHECK(indexes.has(z.object));
   }
   for (int i = 0; i < 10; ++i) {
-    CHECK_FALSE(indexes.is_hot({0, "rival" + std::to_string(i)}));
+    CHECK_FALSE(indexes.admit({0, "rival" + std::to_string(i)}, 10));
   }
   CHECK(indexes.has(z.object) == (members == 100));
 }
