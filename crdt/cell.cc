@@ -196,7 +196,7 @@ std::size_t heap_size(const CellValue& cell) {
   const auto siblings = dotted->siblings();
   std::size_t size = siblings.size() > 1 ? allocated(siblings.size() * sizeof(Sibling)) : 0;
   for (const Sibling& sibling : siblings) {
-    size += sibling.bytes.capacity() > 15 ? allocated(sibling.bytes.capacity() + 1) : 0;
+    size += allocated(sibling.bytes.heap_bytes());
   }
   return size;
 }

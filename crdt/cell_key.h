@@ -116,7 +116,7 @@ class CellName {
   // The view is valid as long as this name.
   [[nodiscard, gnu::always_inline]] std::string_view subkey() const { return subkey_.view(); }
   // The bytes that the subkey needs outside of the name.
-  [[nodiscard]] std::size_t heap_bytes() const { return subkey_.is_short() ? 0 : subkey_.size(); }
+  [[nodiscard]] std::size_t heap_bytes() const { return subkey_.heap_bytes(); }
   // The name of another cell of the same element, field or register. For example, `hash_totals` is
   // the counter beside `hash_field`. Both names have the same hash.
   [[nodiscard]] CellName as(CellKind kind) const& { return CellName(*this).as(kind); }

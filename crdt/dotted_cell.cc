@@ -57,7 +57,7 @@ void DottedCell::replace(Sibling&& sibling, const VersionVector& context) {
       one != nullptr && size == one->bytes.size() && size <= most_copied) {
     one->dot = sibling.dot;
     one->hlc = sibling.hlc;
-    sibling.bytes.copy(one->bytes.data(), size);
+    sibling.bytes.view().copy(one->bytes.data(), size);
   } else {
     siblings_ = std::move(sibling);
   }

@@ -2,12 +2,12 @@
 #pragma once
 
 #include <span>
-#include <string>
 #include <variant>
 #include <vector>
 
 #include "crdt/hybrid_clock.h"
 #include "crdt/origin.h"
+#include "crdt/short_string.h"
 #include "crdt/version_vector.h"
 
 namespace starling {
@@ -15,8 +15,8 @@ namespace starling {
 // A dot with the value that its op assigned. The payload of a dot never changes.
 struct Sibling {
   Dot dot;
-  Hlc hlc = 0;        // of the entry that wrote it; 0 in cells that carry no payload
-  std::string bytes;  // empty for set elements and flags
+  Hlc hlc = 0;    // of the entry that wrote it; 0 in cells that carry no payload
+  Payload bytes;  // empty for set elements and flags
 
   friend bool operator==(const Sibling&, const Sibling&) = default;
 };

@@ -16,13 +16,14 @@
 #include "crdt/origin.h"
 #include "crdt/origin_stream.h"
 #include "crdt/origin_totals.h"
+#include "crdt/short_string.h"
 #include "crdt/version_vector.h"
 
 namespace starling {
 
 // The change that an op makes to its cell or scope.
 struct Assign {  // class D: this op's dot with `bytes`; kills everything in the cell <= its context
-  std::string bytes;
+  Payload bytes;
   friend bool operator==(const Assign&, const Assign&) = default;
 };
 struct Remove {  // class D: kills all dots <= its context, or <= an older one of a client

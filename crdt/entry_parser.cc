@@ -291,7 +291,7 @@ class EntryParser {
   Change change(EntryOpCode code) {
     switch (code) {
       case EntryOpCode::assign:
-        return Assign{std::string(in_.bytes())};
+        return Assign{in_.bytes()};
       case EntryOpCode::remove:
         return Remove{};
       case EntryOpCode::remove_older:

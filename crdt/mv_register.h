@@ -14,7 +14,7 @@ namespace starling {
 [[nodiscard]] inline std::vector<std::string> mv_values(const DottedCell& cell) {
   std::vector<std::string> values;
   for (const Sibling& sibling : cell.siblings()) {
-    values.push_back(sibling.bytes);
+    values.emplace_back(sibling.bytes);
   }
   std::ranges::sort(values);
   const auto repeated = std::ranges::unique(values);

@@ -1,7 +1,8 @@
-// Immutable text that needs no allocation if it is short. Each command copies and compares its key
-// and the names of its cells several times, and memory has millions of them.
+// Text of a fixed size that needs no allocation if it is short. Each command copies and compares
+// its key and the names of its cells several times, and memory has millions of them.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <compare>
 #include <concepts>
@@ -27,15 +28,27 @@ class ShortString {
   ShortString(const Text& text) : ShortString(std::string_view(text)) {}
   ShortString(std::string_view text) {
     if (text.size() > room) {
-      allocate(text);
+      copy_to_heap(text);
     } else if (!text.empty()) {
       std::memcpy(bytes_.data(), text.data(), text.size());
       bytes_.back() = static_cast<char>(text.size());
     }
   }
+  // The text, followed by zero bytes if it is shorter than `least_size`.
+  [[nodiscard]] static ShortString with_padding(std::string_view text, std::size_t least_size) {
+    const std::size_t size = std::max(text.size(), least_size);
+    ShortString result;
+    if (size > room) {
+      std::memset(result.allocate(size) + text.size(), 0, size - text.size());
+    } else {
+      result.bytes_.back() = static_cast<char>(size);
+    }
+    text.copy(result.data(), text.size());
+    return result;
+  }
   [[gnu::always_inline]] ShortString(const ShortString& other) : bytes_(other.bytes_) {
     if (!is_short()) {
-      allocate(other.view());
+      copy_to_heap(other.view());
     }
   }
   [[gnu::always_inline]] ShortString(ShortString&& other) noexcept : bytes_(other.bytes_) {
@@ -64,7 +77,11 @@ class ShortString {
   }
   explicit operator std::string() const { return std::string(view()); }
 
+  [[nodiscard]] char* data() { return is_short() ? bytes_.data() : at<char*>(0); }
+
   [[nodiscard]] std::size_t size() const { return view().size(); }
+  [[nodiscard]] bool empty() const { return mark() == 0; }
+  [[nodiscard]] std::size_t heap_bytes() const { return is_short() ? 0 : size(); }
   // True if the text needs no allocation.
   [[nodiscard, gnu::always_inline]] bool is_short() const { return mark() != long_mark; }
 
@@ -101,13 +118,16 @@ class ShortString {
   }
 
   // Frames and requests limit a text to far less than 4 GiB.
-  [[gnu::noinline]] void allocate(std::string_view text) {
-    char* const copy = new char[text.size()];  // NOLINT(cppcoreguidelines-owning-memory)
-    text.copy(copy, text.size());
-    const auto size = static_cast<std::uint32_t>(text.size());
-    std::memcpy(bytes_.data(), static_cast<const void*>(&copy), sizeof copy);
-    std::memcpy(bytes_.data() + sizeof copy, &size, sizeof size);
+  char* allocate(std::size_t bytes) {
+    char* const memory = new char[bytes];  // NOLINT(cppcoreguidelines-owning-memory)
+    const auto size = static_cast<std::uint32_t>(bytes);
+    std::memcpy(bytes_.data(), static_cast<const void*>(&memory), sizeof memory);
+    std::memcpy(bytes_.data() + sizeof memory, &size, sizeof size);
     bytes_.back() = static_cast<char>(long_mark);
+    return memory;
+  }
+  [[gnu::noinline]] void copy_to_heap(std::string_view text) {
+    text.copy(allocate(text.size()), text.size());
   }
   [[gnu::always_inline]] void release() {
     if (!is_short()) {
@@ -123,5 +143,8 @@ using KeyText = ShortString<30>;
 // The name of an element, field or member, or the position of a list element, which has 32 bytes.
 // With the kind and the hash of its cell it takes 40 bytes.
 using Subkey = ShortString<34>;
+// The value that an op assigns. It takes half the room of a std::string, and holds a score or a
+// deadline itself.
+using Payload = ShortString<15>;
 
 }  // namespace starling

@@ -173,7 +173,7 @@ PendingEntry decode_pending_entry(std::string_view payload) {
 
 PendingEntry pending_entry(const DottedCell& cell) {
   const Sibling* const latest = cell.winner();
-  return decode_pending_entry(latest == nullptr ? std::string_view() : latest->bytes);
+  return decode_pending_entry(latest == nullptr ? std::string_view() : latest->bytes.view());
 }
 
 std::string encode_consumer(std::uint64_t seen_ms, bool is_new) {

@@ -34,7 +34,7 @@ std::optional<std::int64_t> whole_sum(const Sibling* winner, const Total& increm
 std::optional<std::string> StringView::text() const {
   const Sibling* winner = base_.winner();
   if (!increments_.exists()) {
-    return winner == nullptr ? std::nullopt : std::optional(winner->bytes);
+    return winner == nullptr ? std::nullopt : std::optional<std::string>(winner->bytes);
   }
   const Total sum = increments_.value();
   if (const auto whole = whole_sum(winner, sum)) {
@@ -42,7 +42,7 @@ std::optional<std::string> StringView::text() const {
   }
   const auto base = winner == nullptr ? DoubleDouble{} : parse_decimal(winner->bytes);
   if (!base) {
-    return winner->bytes;
+    return std::string(winner->bytes);
   }
   return format_real(*base + exactly(sum.units) + sum.real);
 }

@@ -82,7 +82,7 @@ std::string ConcurrentValues::run_of(std::size_t writer, const Value& value) {
   entry.first = stream.n + 1;
   entry.hlc = hlc_at(unix_ms());
   entry.deps.advance({origin, stream.n});
-  const auto assign = [&](const CellName& name, std::string bytes) {
+  const auto assign = [&](const CellName& name, Payload bytes) {
     entry.ops.push_back({{value.cell.object, name}, Assign{std::move(bytes)}});
   };
   assign({CellKind::header, std::string(1, static_cast<char>(type))}, {});

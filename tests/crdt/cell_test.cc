@@ -17,7 +17,7 @@ struct ComparableDelta {
   friend std::ostream& operator<<(std::ostream& out, const ComparableDelta& x) {
     if (const auto* cell = std::get_if<DottedCell>(&x.delta.value())) {
       for (const Sibling& s : cell->siblings()) {
-        out << s.bytes << ' ';
+        out << s.bytes.view() << ' ';
       }
     }
     out << "killed";

@@ -9,11 +9,11 @@
 namespace starling::test {
 namespace {
 
-// Texts of each size around the room of a `KeyText` and a `Subkey`. Each size has texts that differ
+// Texts of each size around the room of each kind of short string. Each size has texts that differ
 // in a single byte, at any place. The bytes include those with which a ShortString fills and marks.
 std::vector<std::string> similar_texts() {
   std::vector<std::string> texts;
-  for (const std::size_t size : {0U, 1U, 7U, 8U, 9U, 29U, 30U, 31U, 32U, 34U, 35U, 40U}) {
+  for (const std::size_t size : {0U, 1U, 7U, 8U, 9U, 15U, 16U, 29U, 30U, 31U, 32U, 34U, 35U, 40U}) {
     texts.emplace_back(size, '\0');
     for (std::size_t place = 0; place < size; ++place) {
       texts.emplace_back(size, '\0').at(place) = '\xFF';
@@ -24,7 +24,7 @@ std::vector<std::string> similar_texts() {
 
 }  // namespace
 
-TEST_CASE_TEMPLATE("short strings compare as their texts do", Text, KeyText, Subkey) {
+TEST_CASE_TEMPLATE("short strings compare as their texts do", Text, KeyText, Subkey, Payload) {
   const std::vector<std::string> texts = similar_texts();
   const std::vector<Text> shorts(texts.begin(), texts.end());
   for (std::size_t i = 0; i < texts.size(); ++i) {
@@ -37,7 +37,7 @@ TEST_CASE_TEMPLATE("short strings compare as their texts do", Text, KeyText, Sub
 }
 
 TEST_CASE_TEMPLATE("a copy or a move replaces a short or long text by any other", Text, KeyText,
-                   Subkey) {
+                   Subkey, Payload) {
   const std::vector<std::string> texts{"", "short", std::string(30, 'a'), std::string(100, 'b')};
   for (const std::string& before : texts) {
     for (const std::string& text : texts) {
@@ -51,6 +51,16 @@ TEST_CASE_TEMPLATE("a copy or a move replaces a short or long text by any other"
       CHECK(copy == Text(text));
       CHECK(moved == Text(text));
       CHECK(Text(std::move(copy)).view() == text);
+    }
+  }
+}
+
+TEST_CASE("padding adds zero bytes and cuts nothing") {
+  for (const std::size_t size : {0U, 3U, 15U, 16U, 40U}) {
+    for (const std::size_t least : {0U, 3U, 15U, 16U, 40U}) {
+      const std::string text(size, 'x');
+      const std::string zeros(least > size ? least - size : 0, '\0');
+      CHECK(Payload::with_padding(text, least) == Payload(text + zeros));
     }
   }
 }

@@ -148,7 +148,7 @@ class TrueConflicts final : public Checker {
         return text;
       }
       default:
-        return assign.bytes;
+        return std::string(assign.bytes);
     }
   }
   static bool shows_as(const CellKey& cell, const ConflictSide& side, const Assign& assign) {

@@ -133,7 +133,7 @@ void Oracle::apply(const Op& op, const View& view) {
       atom.delta = static_cast<std::int64_t>(entry.number);
       atom.bytes = entry.fields;
     } else if (atom.part == Part::stream_state && atom.sub.starts_with(group_prefix)) {
-      atom.delivered = delivered(key, assign->bytes, view);
+      atom.delivered = delivered(key, std::string(assign->bytes), view);
     } else if (atom.part == Part::stream_state && atom.sub.starts_with('p')) {
       DottedCell cell;
       cell.assign({{}, 0, assign->bytes});

@@ -27,6 +27,9 @@ void prefetch_object(const T* object) {
   for (std::size_t at = 0; at < sizeof(T); at += line) {
     prefetch_line(reinterpret_cast<const char*>(object) + at);
   }
+  if constexpr (sizeof(T) % line != 0) {  // the object may begin anywhere in a line
+    prefetch_line(reinterpret_cast<const char*>(object) + sizeof(T) - 1);
+  }
 }
 
 }  // namespace starling::replica

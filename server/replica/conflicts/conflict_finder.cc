@@ -30,7 +30,8 @@ std::string text_of(const CellKey& key, const Sibling& sibling) {
   if (key.cell.kind() == CellKind::stream_entry) {
     return text_of(decode_stream_entry(sibling.bytes));
   }
-  return is_member(key) ? format_score(decode_score(sibling.bytes).value) : sibling.bytes;
+  return is_member(key) ? format_score(decode_score(sibling.bytes).value)
+                        : std::string(sibling.bytes);
 }
 
 // Writes that only raise or only lower a score merge: the greatest or smallest score is read, and

@@ -47,7 +47,7 @@ static_assert(sizeof(TableCell) == sizeof(CellDelta));
 class Cells {
  public:
   using value_type = std::pair<const CellName, TableCell>;
-  static_assert(sizeof(value_type) == 128, "the next size of the allocator is 160");
+  static_assert(sizeof(value_type) == 112, "the next size of the allocator is 128");
 
  private:
   template <bool is_const>

@@ -221,7 +221,7 @@ void SortedCells::const_iterator::prefetch_texts(const value_type& cell) {
   const auto* const dotted =
       cell.second.is_whole() ? std::get_if<DottedCell>(&cell.second.value()) : nullptr;
   if (dotted != nullptr && !dotted->empty()) {
-    const std::string& payload = dotted->siblings().front().bytes;
+    const std::string_view payload = dotted->siblings().front().bytes;
     prefetch_bytes(payload.data(), std::min(payload.size(), most_bytes));
   }
 }

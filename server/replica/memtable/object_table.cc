@@ -11,8 +11,6 @@ namespace {
 
 constexpr std::uint64_t low_bits(unsigned count) { return (std::uint64_t{1} << count) - 1; }
 
-std::size_t heap_bytes(const KeyText& key) { return key.is_short() ? 0 : key.size(); }
-
 }  // namespace
 
 ObjectTable::Slot::Slot(std::uint64_t key_hash, EntryHeader& header)
@@ -190,7 +188,7 @@ ObjectEntry& ObjectTable::add(const ObjectKey& key, std::uint64_t key_hash) {
   // NOLINTNEXTLINE(cppcoreguidelines-owning-memory): the table owns it
   auto* const entry = new ObjectEntry(key, key_hash);
   insert(*entry, key_hash);
-  key_bytes_ += heap_bytes(entry->key.key);
+  key_bytes_ += entry->key.key.heap_bytes();
   return *entry;
 }
 
@@ -216,7 +214,7 @@ void ObjectTable::replace(const EntryHeader& old, EntryHeader& header, std::uint
 
 PackedObject& ObjectTable::replace(ObjectEntry& entry, PackedObject::Ptr packed) {
   replace(entry, *packed, entry.key_hash);
-  key_bytes_ -= heap_bytes(entry.key.key);
+  key_bytes_ -= entry.key.key.heap_bytes();
   ++packed_;
   delete &entry;  // NOLINT(cppcoreguidelines-owning-memory): the table owns it
   return *packed.release();
@@ -232,14 +230,14 @@ ObjectEntry& ObjectTable::replace(PackedObject& packed) {
   // NOLINTNEXTLINE(cppcoreguidelines-owning-memory): the table owns it
   auto* const entry = new ObjectEntry(packed.object(), key_hash);
   replace(packed, *entry, key_hash);
-  key_bytes_ += heap_bytes(entry->key.key);
+  key_bytes_ += entry->key.key.heap_bytes();
   --packed_;
   return *entry;
 }
 
 void ObjectTable::erase(ObjectEntry& entry) {
   Shard& shard = shard_of(entry.key_hash);
-  key_bytes_ -= heap_bytes(entry.key.key);
+  key_bytes_ -= entry.key.key.heap_bytes();
   erase(shard, index_of(shard, entry, entry.key_hash));
   delete &entry;  // NOLINT(cppcoreguidelines-owning-memory): the table owns it
 }

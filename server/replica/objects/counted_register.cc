@@ -29,7 +29,7 @@ CountedRegister::CountedRegister(const Object& object, CellKind base, CellKind i
   }
 }
 
-void CountedRegister::assign(std::string bytes) {
+void CountedRegister::assign(Payload bytes) {
   Transaction& tx = object_.transaction();
   if (name_.kind() == CellKind::hash_field) {
     object_.clear_field_deadline(name_.subkey());
@@ -42,7 +42,7 @@ void CountedRegister::assign(std::string bytes) {
   tx.assign(base_key(), std::move(bytes), is_element(name_.kind()) ? seen : Seen{});
 }
 
-void CountedRegister::assign_string(const Object& object, std::string bytes) {
+void CountedRegister::assign_string(const Object& object, Payload bytes) {
   Transaction& tx = object.transaction();
   if (object.has_increments()) {
     tx.reset(object.cell(CellKind::string_totals));
@@ -50,7 +50,7 @@ void CountedRegister::assign_string(const Object& object, std::string bytes) {
   tx.assign(object.cell(CellKind::string_register), std::move(bytes));
 }
 
-bool CountedRegister::assign_field(const Object& object, std::string_view name, std::string bytes) {
+bool CountedRegister::assign_field(const Object& object, std::string_view name, Payload bytes) {
   Transaction& tx = object.transaction();
   object.hide_if_ended(name);
   if (object.holds(ObjectType::hash) && may_have(object, CellKind::hash_totals)) {

@@ -48,12 +48,12 @@ class CountedRegister {
   }
 
   // Replaces the register and resets the visible increments.
-  void assign(std::string bytes);
+  void assign(Payload bytes);
   // The same for a string, without a read of its register. Not allowed after an `add` in the same
   // command, because the Object does not know these increments.
-  static void assign_string(const Object& object, std::string bytes);
+  static void assign_string(const Object& object, Payload bytes);
   // The same for a field. Returns true if the field existed.
-  static bool assign_field(const Object& object, std::string_view name, std::string bytes);
+  static bool assign_field(const Object& object, std::string_view name, Payload bytes);
   // The text of a string without increments, not copied; nullopt for other strings. Not allowed
   // after an `add` in the same command. Valid until the next read.
   [[nodiscard]] static std::optional<std::string_view> plain_text(const Object& object);

@@ -24,7 +24,7 @@ bool join_root(const Object& object, HyperLogLog& into) {
   if (object.holds(ObjectType::hyperloglog)) {
     Transaction& tx = object.transaction();
     for (const Sibling& sibling : tx.dotted(root_cell(object)).siblings()) {
-      spread = spread || sibling.bytes == HyperLogLog::spread;
+      spread = spread || sibling.bytes.view() == HyperLogLog::spread;
       if (counts_for(tx, sibling)) {
         into.join_root(sibling.bytes);
       }
@@ -107,10 +107,10 @@ bool join_hyperloglog(Object& object, const HyperLogLog& more) {
   }
   tx.together([&] {
     object.create(ObjectType::hyperloglog);
-    for (auto& [number, bytes] : raised) {
-      tx.assign(chunk_cell(object, number), std::move(bytes));
+    for (const auto& [number, bytes] : raised) {
+      tx.assign(chunk_cell(object, number), bytes);
     }
-    tx.assign(root_cell(object), std::string(HyperLogLog::spread));
+    tx.assign(root_cell(object), HyperLogLog::spread);
   });
   return true;
 }

@@ -152,7 +152,7 @@ std::vector<List::Element> List::ends(ListEnd end, std::size_t count) const {
   return elements;
 }
 
-void List::add(std::string_view position, std::string&& value) {
+void List::add(std::string_view position, Payload&& value) {
   tx_.assign(object_.cell(CellKind::list_element, position), std::move(value),
              {.base = Presence::absent});
 }
@@ -167,16 +167,16 @@ void List::push(ListEnd end, std::span<const std::string_view> values) {
       return;
     }
     last = std::move(*position);
-    add(last, std::string(value));
+    add(last, value);
   }
 }
 
-void List::set(const std::string& position, std::string value) {
+void List::set(const std::string& position, Payload value) {
   tx_.assign(object_.cell(CellKind::list_element, position), std::move(value),
              {.base = Presence::present});
 }
 
-bool List::insert(const std::string& before, const std::string& after, std::string value) {
+bool List::insert(const std::string& before, const std::string& after, Payload value) {
   const auto position = list_position(before, after, tx_.upcoming());
   if (position) {
     add(*position, std::move(value));

@@ -48,10 +48,10 @@ class List {
   [[nodiscard]] std::vector<Element> ends(ListEnd end, std::size_t count) const;
 
   void push(ListEnd end, std::span<const std::string_view> values);
-  void set(const std::string& position, std::string value);
+  void set(const std::string& position, Payload value);
   // Inserts an element between two neighbours. An empty position means that there is no neighbour
   // on that side. Returns false if there is no room for a position between them.
-  [[nodiscard]] bool insert(const std::string& before, const std::string& after, std::string value);
+  [[nodiscard]] bool insert(const std::string& before, const std::string& after, Payload value);
   void remove(std::span<const Element> elements);
   // Shows the element at this end to `see`, then removes it. Returns false if the list is empty.
   bool pop(ListEnd end, const std::function<void(std::string_view value)>& see);
@@ -65,7 +65,7 @@ class List {
   [[nodiscard]] Subkey last(ListEnd end) const;
   // Visits the last `count` elements backwards, until the visitor returns false.
   void for_each_back(std::size_t count, const Visit& visit) const;
-  void add(std::string_view position, std::string&& value);
+  void add(std::string_view position, Payload&& value);
 
   Object& object_;
   Transaction& tx_;

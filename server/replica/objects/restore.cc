@@ -89,13 +89,13 @@ class Restore {
   void whole() {
     if (record_.kind == RecordKind::string) {
       object_.clear_for(ObjectType::string);
-      CountedRegister::string(object_).assign(std::string(items_[0]));
+      CountedRegister::string(object_).assign(items_[0]);
     } else if (record_.kind == RecordKind::flag) {
       object_.create(type_);
       tx_.assign(object_.cell(CellKind::flag), {});
     } else if (record_.kind == RecordKind::mv_register) {
       object_.create(type_);
-      tx_.assign(object_.cell(CellKind::mv_register), std::string(items_.back()));
+      tx_.assign(object_.cell(CellKind::mv_register), items_.back());
     } else if (const auto registers = HyperLogLog::from_redis_string(items_[0])) {
       join_hyperloglog(object_, *registers);
     }
@@ -132,7 +132,7 @@ class Restore {
       ++restored;
       if (writes_) {
         object_.create(type_);
-        CountedRegister::assign_field(object_, name, std::string(items_[i + 1]));
+        CountedRegister::assign_field(object_, name, items_[i + 1]);
         if (ends != never_expires) {
           object_.expire_field_at(name, ends);
         }
@@ -198,7 +198,7 @@ class Restore {
         tx_.fail({StoreError::Code::refused, "this list has no room at its end"});
         return;
       }
-      tx_.assign(object_.cell(CellKind::list_element, *position), std::string(items_[i]),
+      tx_.assign(object_.cell(CellKind::list_element, *position), items_[i],
                  {.base = Presence::absent});
       last = std::move(*position);
     }

@@ -424,7 +424,7 @@ void Transaction::put(const CellKey& key, CellValue value, Seen seen) {
   object.cells.insert_or_assign(key.cell, std::move(value));
 }
 
-void Transaction::assign(CellKey key, std::string bytes, Seen seen) {
+void Transaction::assign(CellKey key, Payload bytes, Seen seen) {
   prepare_write(key);
   emit_later_put(std::move(key), Assign{std::move(bytes)}, seen);
 }

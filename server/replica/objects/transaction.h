@@ -184,7 +184,7 @@ class Transaction {
 
   // Elements, fields and members are counted. If `seen` does not tell whether the cell existed, a
   // later read of the object or its counts has to read the old cell. Other cells need no `seen`.
-  void assign(CellKey key, std::string bytes, Seen seen = {});
+  void assign(CellKey key, Payload bytes, Seen seen = {});
   void remove(CellKey key, Seen seen = {});
   // Adds to the total of this origin. `own`: its part before, if the caller has read the cell; null
   // if there is none. Without the argument, the function reads the cell.

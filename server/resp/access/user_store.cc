@@ -20,7 +20,7 @@ UserStore::Versions UserStore::read() const {
   for_each_element(object, ObjectType::hash, [&](const Element& field) {
     std::vector<std::string>& texts = versions[std::string(field.name)];
     for (const Sibling& sibling : field.base.siblings()) {
-      texts.push_back(sibling.bytes);
+      texts.emplace_back(sibling.bytes);
     }
   });
   return versions;
@@ -28,10 +28,10 @@ UserStore::Versions UserStore::read() const {
 
 // A member of an older version would let everybody in. It does not know streams either. If there
 // are users already, the writer of the first one has heard from every member.
-void UserStore::put(std::string_view name, std::string text) {
+void UserStore::put(std::string_view name, std::string_view text) {
   InternalTexts users(tx_, InternalTexts::users);
   if (users.count() > 0 || tx_.may_write_format_2()) {
-    users.set(name, std::move(text));
+    users.set(name, text);
   }
 }
 

@@ -28,7 +28,7 @@ class UserStore {
   void remove(std::string_view name);
 
  private:
-  void put(std::string_view name, std::string text);
+  void put(std::string_view name, std::string_view text);
 
   replica::Transaction& tx_;
 };

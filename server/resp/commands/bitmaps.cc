@@ -34,7 +34,7 @@ class Bits {
     }
   }
 
-  [[nodiscard]] std::string_view bytes() const { return stored_ ? *stored_ : copy_; }
+  [[nodiscard]] std::string_view bytes() const { return stored_ ? *stored_ : copy_.view(); }
   [[nodiscard]] std::uint64_t size() const { return std::uint64_t{bytes().size()} * 8; }
   [[nodiscard]] bool at(std::uint64_t i) const {
     return i < size() && ((byte(i / 8) >> (7 - i % 8)) & 1U) != 0;
@@ -53,14 +53,16 @@ class Bits {
   void set(std::uint64_t i, bool on) {
     const unsigned mask = 1U << (7 - i % 8);
     const unsigned before = byte(i / 8);
-    own()[i / 8] = static_cast<char>(on ? before | mask : before & ~mask);
+    own().data()[i / 8] = static_cast<char>(on ? before | mask : before & ~mask);
   }
   void grow_to_hold(std::uint64_t last) {
-    std::string& text = own();
-    text.resize(std::max<std::size_t>(text.size(), last / 8 + 1), '\0');
+    if (stored_ || last >= size()) {
+      copy_ = Payload::with_padding(bytes(), last / 8 + 1);
+      stored_.reset();
+    }
   }
   // Ends the view.
-  std::string& own() {
+  Payload& own() {
     if (stored_) {
       copy_ = *std::exchange(stored_, std::nullopt);
     }
@@ -69,11 +71,11 @@ class Bits {
 
  private:
   std::optional<std::string_view> stored_;
-  std::string copy_;
+  Payload copy_;
 };
 
 void store_bits(Object& object, Bits bits) {
-  std::string bytes = std::move(bits.own());
+  Payload bytes = std::move(bits.own());
   object.create(ObjectType::string);
   CountedRegister::assign_string(object, std::move(bytes));
 }
@@ -312,7 +314,7 @@ void bitop(Call& call) {
     target.erase();
   } else {
     target.clear_for(ObjectType::string);
-    CountedRegister::assign_string(target, std::move(result));
+    CountedRegister::assign_string(target, result);
   }
   call.reply.integer(static_cast<std::int64_t>(longest));
 }

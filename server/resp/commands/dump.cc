@@ -140,14 +140,14 @@ std::optional<RestoreOptions> restore_options(const Call& call) {
 void write_dumped(Object& target, const Dumped& dumped) {
   target.clear_for(dumped.type);
   replica::Transaction& tx = target.transaction();
-  const auto write = [&](CellKind kind, std::string_view name, std::string bytes) {
+  const auto write = [&](CellKind kind, std::string_view name, Payload bytes) {
     tx.assign(target.cell(kind, name), std::move(bytes),
               {.base = Presence::absent, .totals = Presence::absent});
   };
   const auto& parts = dumped.parts;
   switch (dumped.type) {
     case ObjectType::string:
-      CountedRegister::assign_string(target, std::string(parts.front()));
+      CountedRegister::assign_string(target, parts.front());
       break;
     case ObjectType::list:
       List(target).push(ListEnd::right, parts);
@@ -164,7 +164,7 @@ void write_dumped(Object& target, const Dumped& dumped) {
         if (at > 0 && here <= tx.now_ms()) {
           continue;
         }
-        write(CellKind::hash_field, parts[i], std::string(parts[i + 1]));
+        write(CellKind::hash_field, parts[i], parts[i + 1]);
         if (at > 0) {
           target.expire_field_at(parts[i], here);
         }
@@ -189,7 +189,7 @@ void write_dumped(Object& target, const Dumped& dumped) {
       tx.assign(target.cell(CellKind::flag), {});
       break;
     case ObjectType::mv_register:
-      tx.assign(target.cell(CellKind::mv_register), std::string(parts.front()));
+      tx.assign(target.cell(CellKind::mv_register), parts.front());
       break;
     case ObjectType::hyperloglog:
     case ObjectType::none:

@@ -326,7 +326,7 @@ void hsetex(Call& call) {
   bool deleted = false;
   for (std::size_t i = options->first; i < call.size(); i += 2) {
     const auto kept = options->keeps ? object->field_deadline(call[i]) : std::nullopt;
-    (void)CountedRegister::assign_field(*object, call[i], std::string(call[i + 1]));
+    (void)CountedRegister::assign_field(*object, call[i], call[i + 1]);
     if (const auto at = options->at ? options->at : kept) {
       deleted = expire_field(call, *object, call[i], *at) == was_deleted || deleted;
     }

@@ -136,7 +136,7 @@ std::optional<std::int64_t> set_fields(Call& call) {
   object->create(ObjectType::hash);
   std::int64_t added = 0;
   for (std::size_t i = 2; i < call.size(); i += 2) {
-    added += CountedRegister::assign_field(*object, call[i], std::string(call[i + 1])) ? 0 : 1;
+    added += CountedRegister::assign_field(*object, call[i], call[i + 1]) ? 0 : 1;
   }
   return added;
 }
@@ -167,7 +167,7 @@ void hsetnx(Call& call) {
     return;
   }
   object->create(ObjectType::hash);
-  field.assign(std::string(call[3]));
+  field.assign(call[3]);
   call.reply.integer(1);
 }
 

@@ -23,9 +23,9 @@ using replica::Object;
 
 // Reads all elements before it writes the first. Other commands may run during the long read, but
 // not between the writes. A small hash keeps the order of its fields.
-template <typename Payload>
-void write_elements(const Object& from, Object& to, CellKind kind, const Payload& payload) {
-  std::vector<std::pair<std::string, std::string>> elements;
+template <typename PayloadOf>
+void write_elements(const Object& from, Object& to, CellKind kind, const PayloadOf& payload) {
+  std::vector<std::pair<std::string, Payload>> elements;
   for_each_in_order(from, from.type(), [&](const Element& element) {
     elements.emplace_back(element.name, payload(element));
   });
@@ -78,9 +78,9 @@ void write_copy(const Object& from, Object& to) {
   const auto deadline = from.deadline();
   switch (from.type()) {
     case ObjectType::string: {
-      std::string text = CountedRegister::string(from).text().value_or("");
+      const std::string text = CountedRegister::string(from).text().value_or("");
       to.clear_for(ObjectType::string);
-      CountedRegister::string(to).assign(std::move(text));
+      CountedRegister::string(to).assign(text);
       break;
     }
     case ObjectType::hash:

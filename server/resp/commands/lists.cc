@@ -318,7 +318,7 @@ void lset(Call& call) {
     return;
   }
   List list(*object);
-  list.set(list.position(*number), std::string(call[3]));
+  list.set(list.position(*number), call[3]);
   call.reply.ok();
 }
 
@@ -416,7 +416,7 @@ void linsert(Call& call) {
   });
   if (!found) {
     call.reply.integer(-1);
-  } else if (list.insert(left, right, std::string(call[4]))) {
+  } else if (list.insert(left, right, call[4])) {
     call.reply.integer(length(*object));
   } else {
     call.reply.error(

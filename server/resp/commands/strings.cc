@@ -67,16 +67,10 @@ Object to_overwrite(const Call& call, std::size_t key, std::size_t text) {
   return {*call.tx, {call.db, call[key]}, Object::NewText{call[text].size()}};
 }
 
-// Replaces the whole value and keeps the deadline.
-void rewrite(Object& object, std::string value) {
-  object.create(ObjectType::string);
-  CountedRegister::assign_string(object, std::move(value));
-}
-
 // `keep_deadline`: also if the caller gives the key another deadline next, which replaces this one.
 void replace(Object& object, std::string_view value, bool keep_deadline = false) {
   object.clear_for(ObjectType::string, keep_deadline);
-  CountedRegister::assign_string(object, std::string(value));
+  CountedRegister::assign_string(object, value);
 }
 
 // ---------------------------------------------------------------- reading
@@ -319,22 +313,32 @@ void msetnx(Call& call) {
   call.reply.integer(1);
 }
 
+// Writes `patch` over the text of the string from `offset` on, and answers the new size. The
+// deadline stays.
+void write_patch(Call& call, Object& object, std::string_view text, std::size_t offset,
+                 std::string_view patch, bool becomes_raw) {
+  if (!call.value_fits(offset + patch.size())) {
+    return;
+  }
+  Payload value = Payload::with_padding(text, offset + patch.size());
+  patch.copy(value.data() + offset, patch.size());
+  const auto size = static_cast<std::int64_t>(value.size());
+  if (becomes_raw) {
+    call.server.raw_strings().changed(object.key(), value);
+  }
+  object.create(ObjectType::string);
+  CountedRegister::assign_string(object, std::move(value));
+  call.reply.integer(size);
+}
+
 void append(Call& call) {
   auto object = string_at(call, call[1]);
   if (!object) {
     return;
   }
-  std::string text = text_of(*object);
-  if (!call.value_fits(text.size() + call[2].size())) {
-    return;
-  }
-  text.append(call[2]);
-  const auto size = static_cast<std::int64_t>(text.size());
-  if (object->exists()) {
-    call.server.raw_strings().changed(object->key(), text);
-  }
-  rewrite(*object, std::move(text));
-  call.reply.integer(size);
+  std::string room;
+  const std::string_view text = view_of(*object, room);
+  write_patch(call, *object, text, text.size(), call[2], /*becomes_raw=*/object->exists());
 }
 
 void setrange(Call& call) {
@@ -350,22 +354,14 @@ void setrange(Call& call) {
   if (!object) {
     return;
   }
-  std::string text = text_of(*object);
+  std::string room;
+  const std::string_view text = view_of(*object, room);
   const std::string_view patch = call[3];
   if (patch.empty()) {
     call.reply.integer(static_cast<std::int64_t>(text.size()));
     return;
   }
-  const auto at = static_cast<std::size_t>(*offset);
-  if (!call.value_fits(at + patch.size())) {
-    return;
-  }
-  text.resize(std::max(text.size(), at + patch.size()), '\0');
-  std::ranges::copy(patch, text.begin() + *offset);
-  const auto size = static_cast<std::int64_t>(text.size());
-  call.server.raw_strings().changed(object->key(), text);
-  rewrite(*object, std::move(text));
-  call.reply.integer(size);
+  write_patch(call, *object, text, static_cast<std::size_t>(*offset), patch, /*becomes_raw=*/true);
 }
 
 // ---------------------------------------------------------------- counting

@@ -133,7 +133,7 @@ void Scripts::eval(Call& call) {
   if (!is_known(call, *script) && !call.tx->error()) {
     InternalTexts texts(*call.tx, InternalTexts::scripts);
     if (texts.count() < most_texts_of_eval && call[1].size() <= max_element_bytes) {
-      texts.set(script->first, std::string(call[1]));
+      texts.set(script->first, call[1]);
     }
   }
   run(call, *script);
@@ -161,7 +161,7 @@ void Scripts::load(Call& call) {
   }
   if (auto* const script = compile(call, call[2])) {
     if (!is_known(call, *script)) {
-      InternalTexts(*call.tx, InternalTexts::scripts).set(script->first, std::string(call[2]));
+      InternalTexts(*call.tx, InternalTexts::scripts).set(script->first, call[2]);
     }
     call.reply.bulk(script->first);
   }

@@ -46,9 +46,9 @@ bool InternalTexts::contains(std::string_view name) const {
   return CountedRegister::field(object_, name).exists();
 }
 
-void InternalTexts::set(std::string_view name, std::string text) {
+void InternalTexts::set(std::string_view name, std::string_view text) {
   object_.create(ObjectType::hash);
-  CountedRegister::assign_field(object_, name, std::move(text));
+  CountedRegister::assign_field(object_, name, text);
 }
 
 bool InternalTexts::remove(std::string_view name) {

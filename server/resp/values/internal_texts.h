@@ -28,7 +28,7 @@ class InternalTexts {
   [[nodiscard]] std::size_t count() const;
   [[nodiscard]] std::optional<std::string> get(std::string_view name) const;
   [[nodiscard]] bool contains(std::string_view name) const;
-  void set(std::string_view name, std::string text);
+  void set(std::string_view name, std::string_view text);
   bool remove(std::string_view name);  // false if there was none
   void clear();
   // Returns names and texts, sorted by name.
