@@ -85,7 +85,7 @@ Cells::~Cells() { clear(); }
 void Cells::clear() {
   for (std::size_t i = 0; i < page_count(); ++i) {
     for (const Slot& slot : page(i)) {
-      delete slot.cell;  // NOLINT(cppcoreguidelines-owning-memory): slots own them
+      delete slot.cell.get();  // NOLINT(cppcoreguidelines-owning-memory): slots own them
     }
   }
   only_.clear();
@@ -275,14 +275,14 @@ void Cells::Expected::step_in_only_page() {
   }
   if (page.size() <= tiny) {
     for (const Slot& slot : page) {
-      prefetch_object(slot.cell);
+      prefetch_object(slot.cell.get());
     }
   } else if (order_ != 0) {
     const std::uint64_t order = page.back().order >> 32 << 32 | order_;
     const std::size_t slot =
         first_not_less(page.size(), [&](std::size_t at) { return page[at].order; }, order, 0, 0);
     if (slot < page.size()) {
-      prefetch_object(page[slot].cell);
+      prefetch_object(page[slot].cell.get());
     }
   }
 }
@@ -298,7 +298,7 @@ void Cells::Expected::step() {
   const std::uint64_t high = page_ + 1 < firsts.size() ? firsts[page_ + 1] : 0;
   if (++steps_ == 1) {
     // The guess is a few slots off, so the cache lines on both sides are needed, too.
-    constexpr std::size_t line = 4;
+    constexpr std::size_t line = 64 / sizeof(Slot);
     const std::size_t guess = page.empty() ? 0 : guess_place(page.size(), order_, low, high);
     prefetch_line(page.data() + guess);
     prefetch_line(page.data() + (guess - std::min(guess, line)));
@@ -308,7 +308,7 @@ void Cells::Expected::step() {
   const std::size_t slot = first_not_less(
       page.size(), [&](std::size_t at) { return page[at].order; }, order_, low, high);
   if (slot < page.size() && page[slot].order == order_) {
-    prefetch_object(page[slot].cell);
+    prefetch_object(page[slot].cell.get());
   } else {  // an insertion moves the rest of the page
     prefetch_bytes(page.data() + slot, (page.size() - slot) * sizeof(Slot));
   }
@@ -346,7 +346,7 @@ Cells::At Cells::put(At at, std::unique_ptr<value_type> cell) {
       at = {at.page + 1, at.i - lower};
     }
   }
-  const Slot slot{cell->first.order(), cell.release()};
+  const Slot slot{UInt48(cell->first.order()), cell.release()};
   const auto i = static_cast<std::ptrdiff_t>(at.i);
   if (!pages_) {
     only_.insert(only_.begin() + i, slot);
@@ -375,12 +375,12 @@ Cells::node_type Cells::replace_by_copy(iterator cell) {
   const At at = cell.at_;
   Slot& slot = pages_ ? pages_->pages[at.page][at.i] : only_[at.i];
   auto copy = std::make_unique<value_type>(*slot.cell);
-  return node_type(std::unique_ptr<value_type>(std::exchange(slot.cell, copy.release())));
+  return node_type(std::unique_ptr<value_type>(std::exchange(slot.cell, copy.release()).get()));
 }
 
 Cells::node_type Cells::extract(iterator& cell) {
   const At at = cell.at_;
-  node_type node{std::unique_ptr<value_type>(page(at.page)[at.i].cell)};
+  node_type node{std::unique_ptr<value_type>(page(at.page)[at.i].cell.get())};
   --size_;
   ++version_;
   const auto i = static_cast<std::ptrdiff_t>(at.i);

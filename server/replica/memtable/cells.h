@@ -15,6 +15,7 @@
 #include "crdt/cell.h"
 #include "crdt/cell_key.h"
 #include "crdt/small_vector.h"
+#include "server/replica/base/packed_pointer.h"
 #include "server/replica/base/prefetch.h"
 #include "server/replica/memtable/counts.h"
 
@@ -37,7 +38,7 @@ struct TableCell : CellDelta {
 static_assert(sizeof(TableCell) == sizeof(CellDelta));
 
 // A sorted map from names to cells, with the part of the interface of std::map that is needed.
-// Names are in hash order, so a 64-bit number made of kind and hash tells nearly all of them apart.
+// Names are in hash order, so a number made of kind and hash tells nearly all of them apart.
 // The map has pages of such numbers with pointers to the cells, and a directory of the pages. A
 // lookup among a million cells touches a handful of cache lines, where a tree of nodes touches
 // twenty. List elements have no hash and are compared by name. A map with one cell needs no page.
@@ -92,7 +93,7 @@ class Cells {
   // The cell in a random slot; null if that slot is free. Each cell is equally likely.
   [[nodiscard]] const value_type* draw(std::uint64_t random) const {
     const auto slots = page(random / page_slots % page_count());
-    return random % page_slots < slots.size() ? slots[random % page_slots].cell : nullptr;
+    return random % page_slots < slots.size() ? slots[random % page_slots].cell.get() : nullptr;
   }
   // True if no cell is of this kind or a greater one. For example, a hash without incremented
   // fields has no totals.
@@ -138,8 +139,8 @@ class Cells {
 
  private:
   struct Slot {
-    std::uint64_t order = 0;  // made of kind and hash
-    value_type* cell = nullptr;
+    UInt48 order;  // made of kind and hash
+    PackedPointer<value_type> cell;
   };
   using Page = std::vector<Slot>;
   struct At {  // the position of a slot, or the end of the last page
@@ -218,7 +219,7 @@ class Cells::Iterator {
   void prefetch(std::ptrdiff_t distance) const {
     const auto page = map_->page(at_.page);
     if (const std::size_t i = at_.i + static_cast<std::size_t>(distance); i < page.size()) {
-      prefetch_object(page[i].cell);
+      prefetch_object(page[i].cell.get());
     }
   }
   Iterator& operator++() {

@@ -98,7 +98,7 @@ class ObjectChanges : public boost::intrusive::list_base_hook<> {
 class Generation {
  public:
   using Objects = boost::intrusive::list<ObjectChanges>;
-  using Strings = boost::intrusive::list<PackedObject, boost::intrusive::constant_time_size<false>>;
+  using Strings = PackedList<PackedObject>;
 
   // At most three generations exist at a time, so their marks differ. A mark has six bits
   // (`PackedObject::mark`) and is never 0.
@@ -255,7 +255,7 @@ using ReadBase = std::function<StoreResult<CellValue>(const CellName&)>;
 
 // The memory of a cell: its slot, its name, the cell itself and its data on the heap.
 [[nodiscard]] inline std::size_t cell_size(const CellName& name, const CellDelta& delta) {
-  constexpr std::size_t slot = 22;  // a slot of a page, with its share of free slots
+  constexpr std::size_t slot = 17;  // a slot of a page, with its share of free slots
   return sizeof(Cells::value_type) + slot + allocated(name.heap_bytes()) + heap_size(delta);
 }
 // True if the cell alone makes its object exist, whatever the cell on disk contains.

@@ -7,19 +7,6 @@
 #include "server/replica/base/prefetch.h"
 
 namespace starling::replica {
-namespace {
-
-constexpr std::uint64_t low_bits(unsigned count) { return (std::uint64_t{1} << count) - 1; }
-
-}  // namespace
-
-ObjectTable::Slot::Slot(std::uint64_t key_hash, EntryHeader& header)
-    : key_hash_(key_hash & low_bits(key_hash_bits)),
-      address_(std::bit_cast<std::uintptr_t>(&header) & low_bits(address_bits)) {
-  if (this->header() != &header) {
-    std::abort();
-  }
-}
 
 // The slot is found by proportion, so that the number of slots need not be a power of two, and the
 // slots are nearly in the order of key hashes.

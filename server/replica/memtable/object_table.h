@@ -2,7 +2,6 @@
 #pragma once
 
 #include <array>
-#include <bit>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -16,6 +15,7 @@
 #include <boost/intrusive/list_hook.hpp>
 
 #include "crdt/cell_key.h"
+#include "server/replica/base/packed_pointer.h"
 #include "server/replica/memtable/cells.h"
 #include "server/replica/memtable/counts.h"
 #include "server/replica/memtable/packed_object.h"
@@ -123,24 +123,19 @@ class ObjectTable {
   void prefetch(std::uint64_t key_hash) const;
   // The first object with this key hash, or null.
   [[nodiscard]] const EntryHeader* at(std::uint64_t key_hash) const;
-  // A key hash and an address have 48 bits each, so a slot has 12 bytes instead of 16. Linux gives
-  // a process higher addresses only if it asks for them.
-  class __attribute__((packed, aligned(4))) Slot {
+  class Slot {
    public:
     Slot() = default;
-    Slot(std::uint64_t key_hash, EntryHeader& header);
+    Slot(std::uint64_t key_hash, EntryHeader& header) : key_hash_(key_hash), header_(&header) {}
 
-    [[nodiscard]] bool is_free() const { return address_ == 0; }
+    [[nodiscard]] bool is_free() const { return header() == nullptr; }
     [[nodiscard]] std::uint64_t key_hash() const { return key_hash_; }
     // Owned by the table. Null if the slot is free.
-    [[nodiscard]] EntryHeader* header() const {
-      return std::bit_cast<EntryHeader*>(std::uintptr_t{address_});
-    }
+    [[nodiscard]] EntryHeader* header() const { return header_.get(); }
 
    private:
-    static constexpr unsigned address_bits = 48;
-    std::uint64_t key_hash_ : key_hash_bits = 0;
-    std::uint64_t address_ : address_bits = 0;
+    UInt48 key_hash_;
+    PackedPointer<EntryHeader> header_;
   };
   static_assert(sizeof(Slot) == 12);
   // Lists the next objects from a key hash on, by key hash. Returns the key hash where the next

@@ -10,11 +10,10 @@
 #include <string>
 #include <string_view>
 
-#include <boost/intrusive/list_hook.hpp>
-
 #include "crdt/allocated.h"
 #include "crdt/cell_key.h"
 #include "crdt/varint.h"
+#include "server/replica/base/packed_list.h"
 #include "server/replica/memtable/counts.h"
 
 namespace starling::replica {
@@ -58,9 +57,7 @@ using StringCells = std::array<std::string_view, string_kinds.size()>;
 // checkpoint has written it. There may be millions of these objects, so each byte counts: hence the
 // bit fields. The strand changes some fields while a checkpoint reads the others, so the two groups
 // lie in different bytes.
-class PackedObject : public boost::intrusive::list_base_hook<
-                         boost::intrusive::link_mode<boost::intrusive::auto_unlink>>,
-                     public EntryHeader {
+class PackedObject : public PackedLinks, public EntryHeader {
  public:
   struct Delete {
     void operator()(PackedObject* packed) const;
@@ -89,6 +86,8 @@ class PackedObject : public boost::intrusive::list_base_hook<
   PackedObject& operator=(const PackedObject&) = delete;
   PackedObject(PackedObject&&) = delete;
   PackedObject& operator=(PackedObject&&) = delete;
+
+  void unlink() { leave_list(*this); }
 
   [[nodiscard]] std::uint8_t db() const { return db_; }
   [[nodiscard]] std::string_view key() const { return {data(), key_size_}; }
@@ -148,7 +147,7 @@ class PackedObject : public boost::intrusive::list_base_hook<
 
  private:
   PackedObject(const ObjectKey& key, std::size_t rows_size, bool is_string);
-  ~PackedObject() = default;
+  ~PackedObject() { unlink(); }
   [[nodiscard]] static void* room(const ObjectKey& key, std::size_t rows_size);
   [[nodiscard]] const char* data() const { return reinterpret_cast<const char*>(this + 1); }
   [[nodiscard]] std::size_t rows_at() const {
@@ -157,6 +156,6 @@ class PackedObject : public boost::intrusive::list_base_hook<
   [[nodiscard]] char* rows_begin() { return reinterpret_cast<char*>(this + 1) + rows_at(); }
   void put_deadline_note(std::int64_t unix_ms);
 };
-static_assert(sizeof(PackedObject) == 24);
+static_assert(sizeof(PackedObject) == 20);
 
 }  // namespace starling::replica

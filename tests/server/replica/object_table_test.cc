@@ -158,8 +158,8 @@ TEST_CASE("a packed string has each of its cells, whichever there are") {
       cells[i] = (some >> i & 1u) != 0 ? std::string_view(all[i]) : std::string_view();
     }
     // With a key of this size, each allocation has a few bytes to spare.
-    const auto packed = PackedObject::make({7, "a counter"}, cells);
-    CHECK(packed->key() == "a counter");
+    const auto packed = PackedObject::make({7, "a hit counter"}, cells);
+    CHECK(packed->key() == "a hit counter");
     CHECK(packed->is_string());
     CHECK(packed->string_rows() == some);
     CHECK(packed->cells() == cells);
