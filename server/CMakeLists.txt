@@ -125,7 +125,7 @@ starling_library(starling_replica SIMULATED
     replica/state_transfer.cc
     replica/traced_writes.cc
     replica/waiting_requests.cc
-  DEPS starling_crdt starling_storage starling_messages lib::zstd)
+  DEPS starling_crdt starling_storage starling_messages lib::lz4 lib::zstd)
 
 # Replies in Redis's protocol.
 starling_library(starling_replies SIMULATED

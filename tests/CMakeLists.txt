@@ -98,6 +98,7 @@ starling_test(test_replica LABEL unit OPTIMIZED
     server/replica/gate_test.cc
     server/replica/object_rows_test.cc
     server/replica/object_table_test.cc
+    server/replica/packed_object_test.cc
     server/replica/hold_buffer_test.cc
     server/replica/join_test.cc
     server/replica/flush_test.cc

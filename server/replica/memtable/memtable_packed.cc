@@ -121,9 +121,11 @@ bool MemTable::pack(ObjectEntry& entry) {
       return false;
     }
   }
-  auto packed = string ? PackedObject::make(entry.key, StringCells{cells[0], cells[1], cells[2]})
-                       : PackedObject::make(entry.key, rows);
-  packed->is_plain = !string && is_plain(entry.cells, rows.size());
+  const bool plain = !string && is_plain(entry.cells, rows.size());
+  auto packed = string  ? PackedObject::make(entry.key, StringCells{cells[0], cells[1], cells[2]})
+                : plain ? PackedObject::make(entry.key, rows)
+                        : PackedObject::compress(entry.key, rows);
+  packed->is_plain = plain;
   packed->is_visible = entry.shown > 0;
   packed->used = entry.used;
   cell_bytes_ -= entry.bytes;

@@ -1,7 +1,10 @@
 #include "server/replica/memtable/packed_object.h"
 
+#include <cstdlib>
 #include <cstring>
 #include <new>
+
+#include <lz4.h>
 
 #include "crdt/deadline.h"
 #include "crdt/small_vector.h"
@@ -42,6 +45,18 @@ std::uint8_t write(const StringCells& cells, char* to) {
   return there & all_string_rows;
 }
 
+// This process has compressed the rows, so a failure is a bug.
+std::string decompress(std::string_view block) {
+  ByteReader in(block);
+  std::string rows(in.varint(), '\0');
+  const auto size = static_cast<int>(rows.size());
+  const std::string_view rest = in.rest();
+  if (LZ4_decompress_safe(rest.data(), rows.data(), static_cast<int>(rest.size()), size) != size) {
+    std::abort();
+  }
+  return rows;
+}
+
 }  // namespace
 
 void PackedObject::Delete::operator()(PackedObject* packed) const {
@@ -71,6 +86,28 @@ void* PackedObject::room(const ObjectKey& key, std::size_t rows_size) {
 PackedObject::Ptr PackedObject::make(const ObjectKey& key, std::string_view rows) {
   Ptr made(new (room(key, rows.size())) PackedObject(key, rows.size(), false));
   rows.copy(made->rows_begin(), rows.size());
+  return made;
+}
+
+PackedObject::Ptr PackedObject::compress(const ObjectKey& key, std::string_view rows) {
+  // LZ4 first clears a table of 16 KiB, which does not pay for a few rows.
+  constexpr std::size_t least_bytes = 512;
+  if (rows.size() < least_bytes) {
+    return make(key, rows);
+  }
+  std::string block;
+  put_varint(block, rows.size());
+  const std::size_t begin = block.size();
+  block.resize(rows.size() - rows.size() / 4);
+  const int size =
+      LZ4_compress_default(rows.data(), block.data() + begin, static_cast<int>(rows.size()),
+                           static_cast<int>(block.size() - begin));
+  if (size == 0) {
+    return make(key, rows);
+  }
+  block.resize(begin + static_cast<std::size_t>(size));
+  Ptr made = make(key, block);
+  made->is_compressed = true;
   return made;
 }
 
@@ -173,7 +210,8 @@ void PackedObject::for_each(const std::function<void(const Row&)>& visit) const 
     }
     return;
   }
-  for (ByteReader in(rows()); !in.at_end();) {
+  const std::string copy = is_compressed ? decompress(rows()) : std::string();
+  for (ByteReader in(is_compressed ? copy : rows()); !in.at_end();) {
     visit(read_row(in));
   }
 }

@@ -28,6 +28,8 @@ struct EntryHeader {
   bool has_deadline_note : 1 = false;  // see `stored_deadline`
   // Reads scan the rows of this collection and do not unpack it (memtable_packed_reads.cc).
   bool is_plain : 1 = false;
+  // The rows are one block of LZ4, behind their size as a varint.
+  bool is_compressed : 1 = false;
 };
 
 // The cells that a string may have: at most one of each kind, in this order.
@@ -82,6 +84,9 @@ class PackedObject : public PackedLinks, public EntryHeader {
   static Ptr make(const ObjectKey& key, const StringCells& cells,
                   std::optional<std::int64_t> stored_deadline = std::nullopt);
   static Ptr make(const ObjectKey& key, std::string_view rows);
+  // For a collection that is not read in place. The names, dots and clocks of its rows are much
+  // alike. The rows stay as they are if compression saves less than a quarter.
+  static Ptr compress(const ObjectKey& key, std::string_view rows);
   PackedObject(const PackedObject&) = delete;
   PackedObject& operator=(const PackedObject&) = delete;
   PackedObject(PackedObject&&) = delete;
@@ -96,9 +101,9 @@ class PackedObject : public PackedLinks, public EntryHeader {
     return db_ == object.db && key() == object.key.view();
   }
   void for_each(const std::function<void(const Row&)>& visit) const;
-  // An encoded cell; empty if there is none.
+  // An encoded cell; empty if there is none. Requires `is_read_in_place`.
   [[nodiscard]] std::string_view cell(const CellName& name) const;
-  // For `read_row`, unless the object is a string.
+  // For `read_row`, if the object `is_plain`.
   [[nodiscard]] std::string_view rows() const { return {data() + rows_at(), rows_size_}; }
   [[nodiscard]] bool is_read_in_place() const { return packed_string || is_plain; }
   [[nodiscard]] std::size_t bytes() const {
