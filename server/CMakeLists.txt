@@ -295,6 +295,7 @@ starling_library(starling_node
     fault_log.cc
     first_users.cc
     freed_memory.cc
+    heap_sweep.cc
     host.cc
     log.cc
     metrics.cc

@@ -25,6 +25,16 @@ void FreedMemory::after_second(double busy_cores) {
     for (Executor* thread : threads_) {
       thread->run([] { mi_collect(/*force=*/true); });
     }
+    if (!sweep_) {
+      sweep_ = std::make_unique<HeapSweep>();
+    }
+  }
+  if (sweep_ && is_busy) {
+    sweep_->cancel();
+  }
+  constexpr std::chrono::milliseconds longest_pause(4);
+  if (sweep_ && sweep_->run_for(longest_pause)) {
+    sweep_.reset();
   }
 }
 

@@ -1,9 +1,11 @@
 // How long kvd keeps freed memory before it returns it to the system.
 #pragma once
 
+#include <memory>
 #include <utility>
 #include <vector>
 
+#include "server/heap_sweep.h"
 #include "server/loop.h"
 
 namespace starling {
@@ -23,6 +25,7 @@ class FreedMemory {
  private:
   std::vector<Executor*> threads_;
   int idle_seconds_ = 0;
+  std::unique_ptr<HeapSweep> sweep_;  // of the heap of the strand, which has the memtable
 };
 
 }  // namespace starling

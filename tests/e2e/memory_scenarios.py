@@ -59,3 +59,19 @@ def scenario_freed_memory(lab):
         check_equal(client.ask(b"FLUSHALL"), (b"+", b"OK"), "FLUSHALL")
     eventually(lambda: resident_mib(node) < empty + (full - empty) / 2, "half of the memory is back")
     return f"{empty} MiB empty, {full} full, {resident_mib(node)} afterwards"
+
+
+def scenario_gaps_between_pages(lab):
+    """an idle node returns the memory of deleted values that lie between others"""
+    node = lab.node("a")
+    with speaks(node) as client:
+        for i in range(600):
+            check_equal(client.ask(b"SET", b"key:%d" % i, bytes(250_000)), (b"+", b"OK"), "SET")
+        eventually(lambda: is_idle(node), "the checkpoint after the load has ended")
+        full = resident_mib(node)
+        # A node keeps freed memory only while it is busy.
+        end = time.monotonic() + 2.5
+        while time.monotonic() < end:
+            client.ask(b"EVAL", b"for i = 1, 1e6 do end", b"0")
+        check_equal(client.ask(b"DEL", *(b"key:%d" % i for i in range(600) if i % 4)), 450, "DEL")
+    eventually(lambda: resident_mib(node) < full - 80, "most of the 107 MiB are back")
