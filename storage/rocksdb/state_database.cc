@@ -24,6 +24,7 @@
 namespace starling {
 namespace {
 
+constexpr int usual_trigger = 4;  // new files that begin a compaction; the default of RocksDB
 constexpr std::uint64_t max_level0_files = 12;
 constexpr int more_level0_files = 8;  // before a compaction and before a stall, if it can wait
 // While a compaction lacks room, deletes must still reach the state: they are what it waits for.
@@ -174,22 +175,36 @@ bool StateDatabase::can_compaction_wait() {
          std::chrono::steady_clock::now() < last_ingestion_ + under_load;
 }
 
-// RocksDB compacts from four new files on. While the disk lacks room, deletes must not wait for so
-// many, because writes wait for them. A file that deletes a large part of all rows is compacted at
-// once, too: scans pass over its tombstones one by one, and an idle node writes no more files.
-void StateDatabase::choose_trigger(std::uint64_t deletes) {
+// True if the new files delete a large part of all rows. Scans pass over their tombstones one by
+// one, and an idle node writes no more files. While the deletes go on, a compaction would write
+// rows that the next checkpoints delete. So it then waits until half of the rows are gone. Records
+// behind W always bring another checkpoint.
+bool StateDatabase::has_many_tombstones(std::uint64_t last_deletes) const {
   constexpr std::uint64_t many = 4096;
-  std::uint64_t rows = 0;
-  const bool has_many_deletes =
-      deletes >= many &&
-      database_->GetIntProperty(rocksdb::DB::Properties::kEstimateNumKeys, &rows) &&
-      deletes > rows / 4;
-  const int usual = rocksdb::ColumnFamilyOptions().level0_file_num_compaction_trigger +
-                    (can_compaction_wait() ? more_level0_files : 0);
-  const int wanted = lacks_room() || has_many_deletes ? 1 : usual;
-  if (std::exchange(trigger_, wanted) != wanted) {
+  rocksdb::ColumnFamilyMetaData state;
+  database_->GetColumnFamilyMetaData(&state);
+  std::uint64_t tombstones = 0;
+  for (const rocksdb::SstFileMetaData& file : state.levels.front().files) {
+    tombstones += file.being_compacted ? 0 : file.num_deletions;
+  }
+  const bool deletes_go_on = last_deletes >= many && log_.bounds().last > position_;
+  std::uint64_t rows = 0;  // that are left
+  return tombstones >= many &&
+         database_->GetIntProperty(rocksdb::DB::Properties::kEstimateNumKeys, &rows) &&
+         tombstones > (deletes_go_on ? rows : rows / 4);
+}
+
+// RocksDB compacts from four new files on. While the disk lacks room, deletes must not wait for so
+// many, because writes wait for them.
+void StateDatabase::choose_trigger(std::uint64_t deletes) {
+  const int usual = usual_trigger + (can_compaction_wait() ? more_level0_files : 0);
+  set_trigger(lacks_room() || has_many_tombstones(deletes) ? 1 : usual);
+}
+
+void StateDatabase::set_trigger(int files) {
+  if (std::exchange(trigger_, files) != files) {
     // After an error the option counts all the same.
-    (void)database_->SetOptions({{"level0_file_num_compaction_trigger", std::to_string(wanted)}});
+    (void)database_->SetOptions({{"level0_file_num_compaction_trigger", std::to_string(files)}});
   }
 }
 
@@ -322,6 +337,9 @@ StoreResult<void> StateDatabase::ingest(const std::string& file, std::uint64_t p
   how.allow_global_seqno = true;
   how.write_global_seqno = false;
   how.ingest_behind = false;
+  if (trigger_ == 1 && !lacks_room()) {
+    set_trigger(usual_trigger);  // or the new file would begin a compaction, whatever it has
+  }
   const std::lock_guard lock(ingest_or_snapshot_);
   // Links the file into state/, syncs it and the directory, then commits it to the synced MANIFEST.
   errors_->ingestion_begins(file);

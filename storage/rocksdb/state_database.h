@@ -82,7 +82,9 @@ class StateDatabase {
   [[nodiscard]] StoreResult<void> read_position();
   // `deletes`: of the newest file.
   void choose_trigger(std::uint64_t deletes);
+  void set_trigger(int files);
   [[nodiscard]] bool can_compaction_wait();
+  [[nodiscard]] bool has_many_tombstones(std::uint64_t last_deletes) const;
   // Makes all rows of the file and the position visible and durable together, or none of them.
   [[nodiscard]] StoreResult<void> ingest(const std::string& file, std::uint64_t position,
                                          std::uint64_t deletes);

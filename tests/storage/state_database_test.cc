@@ -89,6 +89,28 @@ TEST_CASE("a checkpoint that deletes most rows begins a compaction") {
   CHECK(happens_within(std::chrono::seconds(30), [&] { return bytes() < before / 4; }));
 }
 
+TEST_CASE("while deletes go on, a compaction waits until they end or half of the rows are gone") {
+  TempDir dir;
+  const auto store = open(dir / "data");
+  const auto write = [&](int from, int to, const std::optional<std::string>& value) {
+    Changes changes{{std::string(meta_prefix) + "z", "overlaps all other tables"}};
+    for (int i = from; i < to; ++i) {
+      changes[row_key(i)] = value;
+    }
+    checkpoint(*store, 0, changes);
+  };
+  const auto is_compacted = [&] { return tables_of(dir / "data") == 1; };
+  write(0, 25'000, "v");
+  write(18'000, 25'000, std::nullopt);
+  REQUIRE(happens_within(std::chrono::seconds(30), is_compacted));
+  append(*store, "a record for a later checkpoint");
+  write(0, 6000, std::nullopt);
+  CHECK_FALSE(happens_within(std::chrono::seconds(1), is_compacted));
+  SUBCASE("they end") { write(0, 1, "v"); }
+  SUBCASE("half of the rows are gone") { write(6000, 11'000, std::nullopt); }
+  CHECK(happens_within(std::chrono::seconds(30), is_compacted));
+}
+
 TEST_CASE(
     "small checkpoints in a row wait longer for a compaction if the state fits into the cache") {
   TempDir dir;
