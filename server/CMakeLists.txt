@@ -193,6 +193,7 @@ starling_library(starling_resp SIMULATED
     resp/commands/key_inspection.cc
     resp/commands/keys.cc
     resp/commands/latency.cc
+    resp/commands/lcs.cc
     resp/commands/lists.cc
     resp/commands/named_group.cc
     resp/commands/pubsub.cc

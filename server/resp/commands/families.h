@@ -9,6 +9,7 @@ namespace starling::resp {
 
 // Commands on data. They run within a transaction.
 [[nodiscard]] std::span<const Binding> string_commands();
+[[nodiscard]] std::span<const Binding> lcs_commands();
 [[nodiscard]] std::span<const Binding> key_commands();
 [[nodiscard]] std::span<const Binding> key_copy_commands();
 [[nodiscard]] std::span<const Binding> key_inspection_commands();

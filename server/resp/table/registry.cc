@@ -9,6 +9,7 @@ namespace starling::resp {
 std::vector<CommandFamily> command_families() {
   return {
       {string_commands(), true},
+      {lcs_commands(), true},
       {key_commands(), true},
       {key_copy_commands(), true},
       {key_inspection_commands(), true},
