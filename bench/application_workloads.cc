@@ -17,6 +17,7 @@ namespace {
 //   %g  that key modulo 1,000
 //   %n  the number of the round
 //   %o  the number of the round 30,000 rounds earlier
+//   %r  a random number below --keys
 //   %v  a value
 struct Recipe {
   std::string_view name;
@@ -25,6 +26,7 @@ struct Recipe {
 };
 
 constexpr std::string_view profile = "HSET user:%k name %v visits %g city Lisbon";
+constexpr std::string_view player = "ZADD board %r player:%k";
 constexpr std::array recipes{
     Recipe{"SET-EX", "SET page:%k %v EX 3600"},
     Recipe{"INCR-EXPIRE", "INCR limit:%k;EXPIRE limit:%k 3600"},
@@ -35,6 +37,9 @@ constexpr std::array recipes{
     Recipe{"ZADD-window", "ZADD window:%g %n %n;ZREMRANGEBYSCORE window:%g 0 %o;ZCARD window:%g"},
     Recipe{"ZRANGE-small", "ZREVRANGE board:%g 0 9",
            "ZADD board:%g %k player:%k;ZREMRANGEBYRANK board:%g 0 -51"},
+    Recipe{"ZADD-ZRANK", "ZADD board %r player:%k;ZREVRANK board player:%k", player},
+    Recipe{"ZRANGE-page", "ZRANGEBYSCORE board %r +inf LIMIT 0 20", player},
+    Recipe{"ZPOPMIN", "ZADD board %n job:%n;ZPOPMIN board", player},
     Recipe{"SRANDMEMBER", "SRANDMEMBER pool", "SADD pool element:%k"},
     Recipe{"PFADD", "PFADD visitors user:%n"},
     Recipe{"PFCOUNT", "PFCOUNT visitors", "PFADD visitors user:%k"},
@@ -88,10 +93,12 @@ class Rounds {
     append_numbered(word_, word.substr(0, mark), number_for(word.back()), 1);
     return word_;
   }
-  [[nodiscard]] std::uint64_t number_for(char letter) const {
+  [[nodiscard]] std::uint64_t number_for(char letter) {
     switch (letter) {
       case 'k':
         return key_;
+      case 'r':
+        return random_.below(keys_);
       case 'g':
         return key_ % 1000;
       case 'o':

@@ -29,8 +29,9 @@ struct MemoryOptions {
 struct MemoryType {
   std::string name;
   std::string workload;
-  std::uint64_t payload_bytes;  // size of key or member, and value
-  std::string sample_key;       // a key for metadata_of
+  std::uint64_t payload_bytes;   // size of key or member, and value
+  std::string sample_key;        // a key for metadata_of
+  bool is_read_by_rank = false;  // a kvd then has an index by score
 };
 
 std::vector<MemoryType> memory_types(std::size_t value_bytes) {
@@ -41,13 +42,16 @@ std::vector<MemoryType> memory_types(std::size_t value_bytes) {
           {"hash, one key", "HSET", 18 + value_bytes, "collection:000000"},
           {"hash, many keys", "HSET-many", 18 + value_bytes, "collection:000000"},
           {"sorted set, one key", "ZADD", 20 + 8, "collection:000000"},
-          {"sorted set, many keys", "ZADD-many", 20 + 8, "collection:000000"}};
+          {"sorted set, read by rank", "ZADD", 20 + 8, "collection:000000", true},
+          {"sorted set, many keys", "ZADD-many", 20 + 8, "collection:000000"},
+          {"list, one key", "LPUSH", value_bytes, "collection:000000"}};
 }
 
 // Bytes per key or element.
 struct MemoryUse {
   double resident = 0;
   double disk = 0;
+  double state = 0;     // kvd only: the disk without the log
   double tables = 0;    // kvd only: memtable size according to kvd
   double metadata = 0;  // kvd only: dots, times and origins of a cell, according to `explain`
 };
@@ -94,6 +98,9 @@ MemoryUse measure_memory(Server& server, const MemoryType& type, const Workload&
   const bool kvd = server.options().kind == ServerKind::kvd;
   const double before_tables = kvd ? server.metric("starling_table_bytes") : 0;
   fill(server, workload.preload_count, workload.preload());
+  if (type.is_read_by_rank) {
+    RespConnection::open(server.port()).must({"ZRANGE", type.sample_key, "0", "0"});
+  }
   std::this_thread::sleep_for(idle);
   server.settle();
   const auto count = static_cast<double>(workload.preload_count);
@@ -105,6 +112,7 @@ MemoryUse measure_memory(Server& server, const MemoryType& type, const Workload&
     rewrite_log(server);
   }
   return {resident, each(before_disk, static_cast<double>(server.disk_bytes())),
+          kvd ? each(0, static_cast<double>(server.disk_bytes("state"))) : 0,
           kvd ? each(before_tables, server.metric("starling_table_bytes")) : 0,
           kvd ? metadata_of(server, type.sample_key) : 0};
 }
@@ -120,7 +128,7 @@ Report run_memory(const Context& context, const MemoryOptions& options) {
   Json types = Json::array();
   Table table{.title = fmt::format("Bytes for each key or element, {} of them", options.keys),
               .columns = {"type", "payload", "kvd RSS", "redis RSS", "ratio", "kvd tables",
-                          "kvd disk", "redis disk", "ratio", "metadata", "share %"},
+                          "kvd state", "kvd disk", "redis disk", "ratio", "metadata", "share %"},
               .rows = {},
               .note =
                   "Payload: key or member, and value; 100 members on each of many keys. Ratios: "
@@ -153,6 +161,7 @@ Report run_memory(const Context& context, const MemoryOptions& options) {
                       {{"resident_bytes", ours.resident},
                        {"table_bytes", ours.tables},
                        {"disk_bytes", ours.disk},
+                       {"state_bytes", ours.state},
                        {"metadata_bytes", ours.metadata}}},
                      {"redis", {{"resident_bytes", theirs.resident}, {"disk_bytes", theirs.disk}}},
                      {"resident_ratio", ratio},
@@ -163,7 +172,7 @@ Report run_memory(const Context& context, const MemoryOptions& options) {
       row.push_back(fmt::format("{:.0f}", bytes));
     }
     row.push_back(fmt::format("{:.2f}", ratio));
-    for (const double bytes : {ours.tables, ours.disk, theirs.disk}) {
+    for (const double bytes : {ours.tables, ours.state, ours.disk, theirs.disk}) {
       row.push_back(fmt::format("{:.0f}", bytes));
     }
     row.push_back(fmt::format("{:.2f}", disk_ratio));
