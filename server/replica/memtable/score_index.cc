@@ -8,26 +8,23 @@
 #include <utility>
 #include <vector>
 
-#include <ext/pb_ds/assoc_container.hpp>
-#include <ext/pb_ds/tree_policy.hpp>
-
+#include "crdt/allocated.h"
 #include "crdt/sorted_set.h"
 #include "server/replica/base/linear_hash_map.h"
+#include "server/replica/base/prefetch.h"
+#include "server/replica/base/rank_tree.h"
 
 namespace starling::replica {
 struct ScoreIndex::Members {
   // `member` points into the table of scores, whose nodes never move.
   struct Position {
     double score;
-    const std::string* member;
-  };
-  struct Before {
-    bool operator()(const Position& a, const Position& b) const {
-      return a.score != b.score ? a.score < b.score : *a.member < *b.member;
+    const Name* member;
+
+    bool operator<(const Position& other) const {
+      return score != other.score ? score < other.score : *member < *other.member;
     }
   };
-  using Order = __gnu_pbds::tree<Position, __gnu_pbds::null_type, Before, __gnu_pbds::rb_tree_tag,
-                                 __gnu_pbds::tree_order_statistics_node_update>;
 
   struct NameHash {
     using is_transparent = void;
@@ -35,21 +32,21 @@ struct ScoreIndex::Members {
       return std::hash<std::string_view>()(name);
     }
   };
-  using Scores = LinearHashMap<std::string, double, NameHash, std::equal_to<>>;
+  using Scores = LinearHashMap<Name, double, NameHash, std::equal_to<std::string_view>>;
 
   Scores scores;
-  Order order;
+  RankTree<Position> order;
   std::size_t bytes = 0;
 };
 
 namespace {
 
-// The memory of one member: a node of the tree, a node and a bucket of the table, and the name if
-// it is too long for the string itself.
-std::size_t bytes_of(const std::string& member) {
-  constexpr std::size_t nodes = 64 + 64 + 8;
-  constexpr std::size_t within = 15;
-  return nodes + (member.capacity() > within ? member.capacity() + 1 : 0);
+// The memory of one member. The slots include their share of free ones.
+std::size_t bytes_of(const ScoreIndex::Name& member) {
+  constexpr std::size_t slot_of_tree = 24;
+  constexpr std::size_t slot_of_table = 32;
+  return slot_of_tree + slot_of_table + sizeof(double) + sizeof member +
+         allocated(member.heap_bytes());
 }
 
 }  // namespace
@@ -79,7 +76,7 @@ std::optional<double> ScoreIndex::score(std::string_view member) const {
 }
 
 void ScoreIndex::put_in_vector(std::string_view member, std::optional<double> score) {
-  std::pair<double, std::string> entry(score.value_or(0), member);
+  Vector::value_type entry(score.value_or(0), member);
   std::erase_if(few_, [&](const auto& old) { return old.second == entry.second; });
   if (score) {
     const auto place = std::ranges::lower_bound(few_, entry);
@@ -113,7 +110,7 @@ void ScoreIndex::put(std::string_view member, std::optional<double> score) {
     }
     found->second = *score;
   } else if (score) {
-    found = scores.try_emplace(std::string(member), *score).first;
+    found = scores.try_emplace(member, *score).first;
     bytes += bytes_of(found->first);
   } else {
     return;
@@ -127,24 +124,14 @@ std::size_t ScoreIndex::count_before(const std::function<bool(const Entry&)>& be
         few_, [&](const auto& one) { return before({one.first, one.second}); });
     return static_cast<std::size_t>(end - few_.begin());
   }
-  const Members::Order& order = members_->order;
-  std::size_t count = 0;
-  for (auto node = order.node_begin(); node != order.node_end();) {
-    const Members::Position& here = **node;
-    const auto left = node.get_l_child();
-    if (before({here.score, *here.member})) {
-      count += 1 + (left == order.node_end() ? 0 : left.get_metadata());
-      node = node.get_r_child();
-    } else {
-      node = left;
-    }
-  }
-  return count;
+  return members_->order.count_before(
+      [&](const Members::Position& one) { return before({one.score, *one.member}); });
 }
 
 std::optional<std::size_t> ScoreIndex::rank(std::string_view member) const {
   if (!members_) {
-    const auto at = std::ranges::find(few_, member, &Vector::value_type::second);
+    const auto at =
+        std::ranges::find(few_, member, [](const auto& one) { return one.second.view(); });
     return at == few_.end() ? std::nullopt
                             : std::optional(static_cast<std::size_t>(at - few_.begin()));
   }
@@ -152,7 +139,8 @@ std::optional<std::size_t> ScoreIndex::rank(std::string_view member) const {
   if (found == members_->scores.end()) {
     return std::nullopt;
   }
-  return members_->order.order_of_key(Members::Position{found->second, &found->first});
+  const Members::Position position{found->second, &found->first};
+  return members_->order.count_before([&](const Members::Position& one) { return one < position; });
 }
 
 void ScoreIndex::for_each(std::size_t rank, std::size_t count, Direction direction,
@@ -168,13 +156,18 @@ void ScoreIndex::for_each(std::size_t rank, std::size_t count, Direction directi
     }
     return;
   }
-  const Members::Order& order = members_->order;
-  auto at = order.find_by_order(up ? rank : size() - 1 - rank);
-  for (std::size_t left = std::min(count, size() - rank); left > 0; --left) {
-    visit({at->score, *at->member});
-    if (left > 1) {
-      up ? ++at : --at;
+  for (const std::size_t end = rank + std::min(count, size() - rank); rank < end;) {
+    const auto [leaf, first] = members_->order.find(up ? rank : size() - 1 - rank);
+    const std::size_t some = std::min(end - rank, up ? leaf.size() - first : first + 1);
+    const auto positions = leaf.subspan(up ? first : first + 1 - some, some);
+    for (const Members::Position& one : positions) {
+      prefetch_line(one.member);
     }
+    for (std::size_t i = 0; i < some; ++i) {
+      const Members::Position& one = positions[up ? i : some - 1 - i];
+      visit({one.score, *one.member});
+    }
+    rank += some;
   }
 }
 
@@ -182,7 +175,7 @@ void ScoreIndex::for_each(std::size_t rank, std::size_t count, Direction directi
 
 struct ScoreIndexBuilder::Parts {
   std::unordered_map<std::string, OriginTotals> increments;
-  std::vector<std::pair<double, std::string>> members;
+  ScoreIndex::Vector members;
 };
 
 ScoreIndexBuilder::ScoreIndexBuilder() : parts_(std::make_unique<Parts>()) {
@@ -224,21 +217,13 @@ std::optional<ScoreIndex> ScoreIndexBuilder::finish(Yielder* turns) {
   increments.clear();
   ScoreIndex index;
   if (members.size() <= ScoreIndex::most_in_vector) {
-    // Strings are slow to swap, so their addresses are sorted.
-    SmallVector<ScoreIndex::Vector::value_type*, ScoreIndex::most_in_vector> order;
-    for (auto& member : members) {
-      order.push_back(&member);
-    }
-    std::sort(order.begin(), order.end(), [](const auto* a, const auto* b) { return *a < *b; });
-    index.few_.reserve(order.size());
-    for (auto* const member : order) {
-      index.few_.push_back(std::move(*member));
-    }
+    std::sort(members.begin(), members.end());
+    index.few_.assign(std::move_iterator(members.begin()), std::move_iterator(members.end()));
     return index;
   }
   const auto goes_on = [&] { return turns == nullptr || !turns->should_yield() || turns->yield(); };
   constexpr std::ptrdiff_t run = 2048;
-  using Member = std::vector<std::pair<double, std::string>>::iterator;
+  using Member = ScoreIndex::Vector::iterator;
   struct Run {
     Member next;
     Member end;

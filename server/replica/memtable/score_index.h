@@ -13,19 +13,21 @@
 
 #include "crdt/cell.h"
 #include "crdt/cell_key.h"
+#include "crdt/short_string.h"
 #include "server/replica/base/yielder.h"
 
 namespace starling::replica {
 
 // The members of one sorted set, ordered by score and then by name. Derived from the member cells
 // of the object, local, never replicated (R4.1).
-// A tree whose nodes know the size of their subtrees gives ranks and positions in O(log n). A hash
+// A `RankTree` gives ranks and positions in O(log n). A hash
 // table finds the score of a member. Up to 64 members are a sorted vector instead.
 class ScoreIndex {
  public:
+  using Name = ShortString<23>;  // with a score it takes 32 bytes
   struct Entry {
     double score = 0;
-    const std::string& member;
+    const Name& member;
   };
 
   ScoreIndex();
@@ -53,7 +55,7 @@ class ScoreIndex {
  private:
   friend class ScoreIndexBuilder;
   static constexpr std::size_t most_in_vector = 64;
-  using Vector = std::vector<std::pair<double, std::string>>;
+  using Vector = std::vector<std::pair<double, Name>>;
   struct Members;
 
   void put_in_vector(std::string_view member, std::optional<double> score);

@@ -8,7 +8,7 @@ namespace {
 // An entry that can be copied.
 struct Ranked {
   double score = 0;
-  const std::string* member = nullptr;
+  const ScoreIndex::Name* member = nullptr;
 };
 
 bool ranks_before(const Ranked& a, const Ranked& b, ScoreOrder::Direction direction) {
@@ -61,7 +61,7 @@ std::optional<std::size_t> ScoreOrder::rank(std::string_view member) const {
     return std::nullopt;
   }
   return count_before([&](const Entry& entry) {
-    return entry.score != *score ? entry.score < *score : entry.member < member;
+    return entry.score != *score ? entry.score < *score : entry.member.view() < member;
   });
 }
 

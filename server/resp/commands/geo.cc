@@ -319,15 +319,15 @@ std::vector<Found> found_in(const Object& object, const GeoSearch& search) {
       if (found.size() >= enough || !object.transaction().step(end - first)) {
         return;
       }
-      index.for_each(
-          first, end - first, ScoreOrder::Direction::up, [&](const ScoreOrder::Entry& entry) {
-            const GeoPlace place = geo_place(entry.score);
-            if (found.size() < enough && search.area.holds(place)) {
-              found.push_back(
-                  {entry.member, entry.score, place, geo_distance_m(search.area.center, place)});
-            }
-            object.transaction().step(0);
-          });
+      index.for_each(first, end - first, ScoreOrder::Direction::up,
+                     [&](const ScoreOrder::Entry& entry) {
+                       const GeoPlace place = geo_place(entry.score);
+                       if (found.size() < enough && search.area.holds(place)) {
+                         found.push_back({std::string(entry.member), entry.score, place,
+                                          geo_distance_m(search.area.center, place)});
+                       }
+                       object.transaction().step(0);
+                     });
     }
   });
   return found;

@@ -107,8 +107,9 @@ std::vector<std::string> elements_of(const Object& object, const SortOptions& op
   } else if (object.type() == ObjectType::sorted_set && !options.in_order) {
     object.transaction().by_score(object.key(), [&](const ScoreOrder& index) {
       if (object.transaction().step(index.size())) {
-        index.for_each(0, index.size(), ScoreOrder::Direction::up,
-                       [&](const ScoreOrder::Entry& entry) { elements.push_back(entry.member); });
+        index.for_each(
+            0, index.size(), ScoreOrder::Direction::up,
+            [&](const ScoreOrder::Entry& entry) { elements.emplace_back(entry.member); });
       }
     });
   } else if (object.exists()) {

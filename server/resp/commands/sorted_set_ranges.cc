@@ -47,10 +47,10 @@ struct NameBound {
   std::string name;
   bool exclusive;
 
-  [[nodiscard]] bool includes_from_below(const std::string& other) const {
+  [[nodiscard]] bool includes_from_below(std::string_view other) const {
     return kind == Kind::name ? (exclusive ? other < name : other <= name) : kind == Kind::greatest;
   }
-  [[nodiscard]] bool includes_from_above(const std::string& other) const {
+  [[nodiscard]] bool includes_from_above(std::string_view other) const {
     return kind == Kind::name ? (exclusive ? other > name : other >= name) : kind == Kind::least;
   }
 };
@@ -206,7 +206,7 @@ ScoredMembers members_in(const Object& object, const Range& range, Direction dir
     }
     members.reserve(wanted.count);
     index.for_each(wanted.first, wanted.count, direction, [&](const Entry& entry) {
-      members.push_back({entry.score, entry.member});
+      members.push_back({entry.score, std::string(entry.member)});
       object.transaction().step(0);
     });
   });

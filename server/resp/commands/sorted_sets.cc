@@ -224,7 +224,7 @@ ScoredMembers pop(Object& object, std::size_t count, Direction direction, std::s
       return;
     }
     index.for_each(passed, count, direction, [&](const ScoreOrder::Entry& entry) {
-      popped.push_back({entry.score, entry.member});
+      popped.push_back({entry.score, std::string(entry.member)});
       object.transaction().step(0);
     });
   });
@@ -301,8 +301,9 @@ Taking taking_from(Direction direction) {
   taking.next = [direction](Object& object, std::size_t count) {
     std::vector<Offered> next;
     object.transaction().by_score(object.key(), [&](const ScoreOrder& index) {
-      index.for_each(0, count, direction,
-                     [&](const ScoreOrder::Entry& entry) { next.push_back({entry.member, 0, 0}); });
+      index.for_each(0, count, direction, [&](const ScoreOrder::Entry& entry) {
+        next.push_back({std::string(entry.member), 0, 0});
+      });
     });
     for (Offered& member : next) {
       const CellName cell(CellKind::scored_member, member.name);

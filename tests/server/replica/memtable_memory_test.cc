@@ -7,6 +7,7 @@
 #include <doctest/doctest.h>
 
 #include "crdt/allocated.h"
+#include "server/replica/base/splitmix.h"
 #include "server/replica/memtable/memtable.h"
 #include "storage/memory_store.h"
 #include "tests/server/replica/allocations.h"
@@ -45,9 +46,9 @@ namespace {
 
 using replica::MemTable;
 
-void check_count(const MemTable& memtable, std::size_t before) {
+void check_count(const auto& table, std::size_t before) {
   const auto there_is = static_cast<double>(taken - before);
-  const auto count = static_cast<double>(memtable.bytes());
+  const auto count = static_cast<double>(table.bytes());
   CAPTURE(there_is);
   CAPTURE(count);
   CHECK(count > 0.9 * there_is);
@@ -86,6 +87,18 @@ TEST_CASE("tables count what they take, before a checkpoint and after it") {
     (void)memtable.thaw(SIZE_MAX);
     (void)memtable.garbage().take();
     check_count(memtable, before);
+  }
+}
+
+TEST_CASE("an index by score counts what it takes") {
+  for (const std::size_t name_bytes : {10U, 36U}) {
+    const std::size_t before = taken;
+    replica::ScoreIndex index;
+    for (std::uint64_t n = 10'000; n < 60'000; ++n) {
+      index.put(std::string(name_bytes - 5, 'm') + std::to_string(n),
+                static_cast<double>(replica::splitmix64(n)));
+    }
+    check_count(index, before);
   }
 }
 

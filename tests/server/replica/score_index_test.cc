@@ -59,13 +59,18 @@ TEST_CASE("an index knows order, ranks and bounds as a sorted list does") {
     for (std::size_t i = 0; i < order.size(); ++i) {
       REQUIRE(index.rank(order[i].second) == i);
       REQUIRE(index.count_before([&](const ScoreIndex::Entry& entry) {
-        return std::pair(entry.score, entry.member) < order[i];
+        return std::pair(entry.score, std::string(entry.member)) < order[i];
       }) == i);
     }
+    Order backwards;
+    index.for_each(0, SIZE_MAX, ScoreIndex::Direction::down, [&](const ScoreIndex::Entry& entry) {
+      backwards.emplace_back(entry.score, entry.member);
+    });
+    REQUIRE(backwards == Order(order.rbegin(), order.rend()));
     if (order.size() > 3) {
       std::vector<std::string> down;
       index.for_each(1, 2, ScoreIndex::Direction::down,
-                     [&](const ScoreIndex::Entry& entry) { down.push_back(entry.member); });
+                     [&](const ScoreIndex::Entry& entry) { down.emplace_back(entry.member); });
       REQUIRE(down == List{order[order.size() - 2].second, order[order.size() - 3].second});
     }
   }
@@ -255,7 +260,7 @@ TEST_CASE("an index is counted as memory, and goes when that is short") {
   CHECK_FALSE(z.memtable().scores().has(z.object));
   const std::size_t cells = z.memtable().bytes();
   CHECK(z.order().size() == 6000);
-  CHECK(z.memtable().bytes() > cells + 6000 * 100);
+  CHECK(z.memtable().bytes() > cells + 6000 * 80);
   z.memtable().evict();
   CHECK_FALSE(z.memtable().scores().has(z.object));
   CHECK(z.memtable().bytes() <= cells + 1000);

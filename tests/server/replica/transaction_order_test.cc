@@ -191,7 +191,7 @@ TEST_CASE("a transaction finds members by score while it changes the sorted set"
           REQUIRE(order.rank(wanted[i].second) == i);
           REQUIRE(order.score(wanted[i].second) == wanted[i].first);
           REQUIRE(order.count_before([&](const ScoreOrder::Entry& entry) {
-            return std::pair(entry.score, entry.member) < wanted[i];
+            return std::pair(entry.score, std::string(entry.member)) < wanted[i];
           }) == i);
         }
         REQUIRE_FALSE(order.rank("nobody"));
