@@ -9,8 +9,6 @@
 #include <utility>
 #include <vector>
 
-#include "server/replica/base/prefetch.h"
-
 namespace starling::replica {
 
 // A B+ tree whose inner nodes know the number of items under each child (an order-statistic tree;
@@ -81,9 +79,6 @@ class RankTree {
     [[nodiscard]] bool is_leaf() const { return children.empty(); }
     [[nodiscard]] bool is_full() const { return items.size() == fan_out; }
     [[nodiscard]] std::size_t bound(const auto& before) const {
-      if (is_leaf()) {  // else each step of the search would wait for its cache line
-        prefetch_bytes(items.data(), items.size() * sizeof(Item));
-      }
       return static_cast<std::size_t>(std::ranges::partition_point(items, before) - items.begin());
     }
     [[nodiscard]] std::size_t index_of(const Item& item) const {
