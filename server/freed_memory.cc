@@ -21,20 +21,36 @@ void FreedMemory::after_second(double busy_cores) {
   idle_seconds_ = is_busy ? 0 : idle_seconds_ + 1;
   // A large checkpoint counts as load. A small one has ended six seconds after the load.
   if (idle_seconds_ == 2 || idle_seconds_ == 6) {
-    mi_collect(/*force=*/true);  // a few milliseconds for each GiB
-    for (Executor* thread : threads_) {
-      thread->run([] { mi_collect(/*force=*/true); });
-    }
-    if (!sweep_) {
-      sweep_ = std::make_unique<HeapSweep>();
-    }
+    collect();
   }
   if (sweep_ && is_busy) {
     sweep_->cancel();
   }
-  constexpr std::chrono::milliseconds longest_pause(4);
-  if (sweep_ && sweep_->run_for(longest_pause)) {
+  constexpr int turns_each_second = 100;
+  run_sweep(turns_each_second);
+}
+
+void FreedMemory::collect() {
+  mi_collect(/*force=*/true);  // a few milliseconds for each GiB
+  if (!sweep_) {
+    sweep_ = std::make_unique<HeapSweep>();
+  }
+  for (Executor* thread : threads_) {
+    thread->run([] {
+      constexpr std::chrono::milliseconds enough(100);  // their heaps are small
+      (void)HeapSweep().run_for(enough);
+      mi_collect(/*force=*/true);
+    });
+  }
+}
+
+// The strand serves clients between two turns.
+void FreedMemory::run_sweep(int turns) {
+  constexpr std::chrono::microseconds turn(500);
+  if (!sweep_ || sweep_->run_for(turn)) {
     sweep_.reset();
+  } else if (turns > 1) {
+    loop_.post([this, turns] { run_sweep(turns - 1); });
   }
 }
 

@@ -17,12 +17,17 @@ namespace starling {
 class FreedMemory {
  public:
   // Each thread has a heap of its own, and only this thread can return its pages.
-  explicit FreedMemory(std::vector<Executor*> threads) : threads_(std::move(threads)) {}
+  FreedMemory(Loop& loop, std::vector<Executor*> threads)
+      : loop_(loop), threads_(std::move(threads)) {}
 
   // Called once a second with the processor time that the process took in it, in cores.
   void after_second(double busy_cores);
 
  private:
+  void collect();
+  void run_sweep(int turns);
+
+  Loop& loop_;
   std::vector<Executor*> threads_;
   int idle_seconds_ = 0;
   std::unique_ptr<HeapSweep> sweep_;  // of the heap of the strand, which has the memtable

@@ -181,7 +181,7 @@ class Node::Impl final : public net::Core, public Doors, public resp::Backend {
   asio::signal_set reloads{context};
 
   std::function<void(const std::string&)> on_ready;  // empty after the call
-  FreedMemory freed_memory{{&checkpoints, &urgent, &readers}};
+  FreedMemory freed_memory{loop, {&checkpoints, &urgent, &readers}};
   bool resp_goes_first = false;
   std::chrono::steady_clock::time_point stop_begun;
   bool stopping = false;
