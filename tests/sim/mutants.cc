@@ -194,7 +194,7 @@ constexpr std::array all = {
     Mutant{"damage_spreads", "a node with a damaged state gives it to other nodes",
            "damaged_source", 0},
     Mutant{"seal_without_close", "an origin is sealed without asking who has more of its entries",
-           "", 50},
+           "", 200, "R8.1"},
     Mutant{"closed_for_good", "after its promise a node refuses entries that other members have",
            "promised_too_little", 0},
     Mutant{"gc_eager", "the tombstone of a counter is deleted at once", "adds_to_what_was_deleted",

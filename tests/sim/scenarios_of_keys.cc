@@ -3,6 +3,7 @@
 #include <string>
 #include <vector>
 
+#include "server/replica/base/splitmix.h"
 #include "tests/sim/door_command.h"
 #include "tests/sim/scenarios.h"
 #include "tests/sim/two_sides.h"
@@ -26,6 +27,14 @@ std::string pfadd_of_many() {
     many += " x" + std::to_string(i);
   }
   return many;
+}
+
+std::string incompressible_text(std::size_t size) {
+  std::string text;
+  while (text.size() < size) {
+    text += static_cast<char>('a' + replica::splitmix64(text.size()) % 26);
+  }
+  return text;
 }
 
 void pfadd_large(Stage& stage) {
@@ -56,7 +65,8 @@ void pfcount_after_delete(Stage& stage) {
     const wire::Result before = stage.redis(reader, "PFCOUNT h");
     for (int i = 0; i < 60; ++i) {
       stage.checkpoint(reader);
-      (void)stage.redis(reader, "HSET other" + std::to_string(i) + " f " + std::string(8000, 'v'));
+      (void)stage.redis(reader,
+                        "HSET other" + std::to_string(i) + " f " + incompressible_text(8000));
     }
     stage.heal();
     stage.settle();
