@@ -152,6 +152,9 @@ constexpr std::array all = {
     Mutant{"kill_hides_silently", "no conflict is noted after a delete of the value that won",
            "winner_deleted", 0},
     // peers
+    Mutant{"cold_kill_is_silent",
+           "a checkpoint does not compare the values of a string that a delete has spared",
+           "cold_winner_deleted", 0},
     Mutant{"no_pull", "a node never pulls missing entries", "", 50},
     Mutant{"later_origin_last", "later origins of a node always wait for its earlier ones",
            "copied_directory", 0},

@@ -91,7 +91,8 @@ void flush_of_undecided(Stage& stage) {
 
 // n0 writes a text, n1 a later number, and n2 an increment. n3 deletes the key and has seen only
 // the number. The journal once missed that the text then hides the increment (seed 358).
-void delete_the_winner(Stage& stage, const std::array<const char*, 3>& writes) {
+void delete_the_winner(Stage& stage, const std::array<const char*, 3>& writes,
+                       bool is_cold = false) {
   const std::array nodes{stage.node(), stage.node(), stage.node(), stage.node()};
   stage.settle();
   for (const NodeIndex node : {nodes[0], nodes[2]}) {
@@ -106,6 +107,10 @@ void delete_the_winner(Stage& stage, const std::array<const char*, 3>& writes) {
   stage.run(10 * second);
   stage.checkpoint(nodes[0]);
   expect_conflicts(stage, nodes[0], 1, "before the delete");
+  if (is_cold) {
+    stage.kill(nodes[0]);
+    stage.start(nodes[0]);
+  }
   (void)stage.redis(nodes[3], "DEL k");
   stage.heal();
   stage.settle();
@@ -115,6 +120,11 @@ void delete_the_winner(Stage& stage, const std::array<const char*, 3>& writes) {
 
 void winner_deleted(Stage& stage) {
   delete_the_winner(stage, {"SET k text", "SET k 5", "INCRBY k 2"});
+}
+
+// The delete changes no value in memory, so the checkpoint once compared none (seed 736).
+void cold_winner_deleted(Stage& stage) {
+  delete_the_winner(stage, {"SET k text", "SET k 5", "INCRBY k 2"}, /*is_cold=*/true);
 }
 
 void winning_field_deleted(Stage& stage) {
@@ -133,6 +143,8 @@ constexpr std::array rows_of_conflicts = {
     Scenario{"winner_deleted",
              "DEL of the number that won: the journal names the increments that a text hides now",
              winner_deleted},
+    Scenario{"cold_winner_deleted", "the same for a string that is only on disk",
+             cold_winner_deleted},
     Scenario{"winning_field_deleted", "the same for a field of a hash", winning_field_deleted},
 };
 

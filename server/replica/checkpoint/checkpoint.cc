@@ -310,17 +310,28 @@ class CheckpointRun {
       return found;
     }
     VisibleType types;
+    bool has_unchanged_text = false;
     conflict_rows_->seek(frozen.prefix);
     const auto merged = merge_cells(
         frozen.prefix, frozen.cells, *conflict_rows_,
         [&](const MergedCell& cell) -> StoreResult<MemTable::Walk> {
           const auto value = base_.joined(*frozen.key, cell);
-          return value && !is_empty(*value) ? types.see(*cell.name, *value) : MemTable::Walk::on;
+          if (!value || is_empty(*value)) {
+            return MemTable::Walk::on;
+          }
+          has_unchanged_text =
+              has_unchanged_text ||
+              (cell.change == nullptr && cell.name->kind() == CellKind::string_register);
+          return types.see(*cell.name, *value);
         });
-    if (merged) {
-      finder.compare(*frozen.key, types);
+    if (!merged) {
+      return std::unexpected(merged.error());
     }
-    return merged;
+    finder.compare(*frozen.key, types);
+    // A kill may have taken the winner of a string on disk, so that another value wins now.
+    return has_unchanged_text && !mutant("cold_kill_is_silent")
+               ? compare_register(finder, *frozen.key, {CellKind::string_register, {}}, read)
+               : StoreResult<void>();
   }
 
   // -- objects that are read as a whole --

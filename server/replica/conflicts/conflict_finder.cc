@@ -192,6 +192,26 @@ void ConflictFinder::compare(const ObjectKey& object, const VisibleType& shown) 
 
 // ---------------------------------------------------------------- a frozen object
 
+StoreResult<void> compare_register(const ConflictFinder& finder, const ObjectKey& object,
+                                   const CellName& name, const ReadCell& read) {
+  const auto base = read(name);
+  if (!base) {
+    return std::unexpected(base.error());
+  }
+  static const std::optional<CellValue> no_increments = OriginTotals();
+  const auto other = increments_of(name);
+  const auto increments =
+      other ? read(*other) : StoreResult<std::optional<CellValue>>(no_increments);
+  if (!increments) {
+    return std::unexpected(increments.error());
+  }
+  if (*base && *increments) {
+    finder.compare(object, name, std::get<DottedCell>(**base),
+                   std::get<OriginTotals>(**increments));
+  }
+  return {};
+}
+
 StoreResult<void> find_conflicts(const ConflictFinder& finder, const ObjectKey& object,
                                  const SortedCells& cells, const ReadCell& read) {
   for (const auto& [name, cell] : cells) {
@@ -199,20 +219,8 @@ StoreResult<void> find_conflicts(const ConflictFinder& finder, const ObjectKey& 
     if (!base_name || (name != *base_name && cells.contains(*base_name))) {
       continue;  // it is compared at its register
     }
-    const auto base = read(*base_name);
-    if (!base) {
-      return std::unexpected(base.error());
-    }
-    static const std::optional<CellValue> no_increments = OriginTotals();
-    const auto other = increments_of(*base_name);
-    const auto increments =
-        other ? read(*other) : StoreResult<std::optional<CellValue>>(no_increments);
-    if (!increments) {
-      return std::unexpected(increments.error());
-    }
-    if (*base && *increments) {
-      finder.compare(object, *base_name, std::get<DottedCell>(**base),
-                     std::get<OriginTotals>(**increments));
+    if (auto compared = compare_register(finder, object, *base_name, read); !compared) {
+      return compared;
     }
   }
   return {};

@@ -56,5 +56,9 @@ using ReadCell = std::function<StoreResult<std::optional<CellValue>>(const CellN
 [[nodiscard]] StoreResult<void> find_conflicts(const ConflictFinder& finder,
                                                const ObjectKey& object, const SortedCells& cells,
                                                const ReadCell& read);
+// The same for one register and its increments.
+[[nodiscard]] StoreResult<void> compare_register(const ConflictFinder& finder,
+                                                 const ObjectKey& object, const CellName& name,
+                                                 const ReadCell& read);
 
 }  // namespace starling::replica
