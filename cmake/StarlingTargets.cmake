@@ -1,13 +1,10 @@
 # The kinds of targets. All but the last take SOURCES (by name) and DEPS (targets starling_* or lib::*).
 #
-#   starling_library(starling_crdt SOURCES ... DEPS ... [SIMULATED])
-#   starling_executable(kvd SOURCES main.cc ... DEPS ... [SIMULATED])
+#   starling_library(starling_crdt SOURCES ... DEPS ...)
+#   starling_executable(kvd SOURCES main.cc ... DEPS ...)
 #   starling_test(test_crdt LABEL unit SOURCES ... DEPS ... [OPTIMIZED])
 #   starling_fuzz(fuzz_frame SOURCES ... DEPS ...)
 #   starling_test_target(e2e_disk NEEDS kvd kvctl)
-#
-# SIMULATED: with STARLING_MUTANTS=ON there is also a twin NAME_mutants, compiled with -DSTARLING_MUTANTS from the
-# same sources and linked against twins only. So mutant code exists in sim_mutants and nowhere else.
 
 function(_starling_find_deps)
   foreach(dep ${ARGN})
@@ -17,23 +14,11 @@ function(_starling_find_deps)
   endforeach()
 endfunction()
 
-# Maps starling_crdt to starling_crdt_mutants if that twin exists. Other names stay as they are.
-function(_starling_twins out)
-  set(twins)
-  foreach(dep ${ARGN})
-    list(APPEND twins $<IF:$<TARGET_EXISTS:${dep}_mutants>,${dep}_mutants,${dep}>)
-  endforeach()
-  set(${out} ${twins} PARENT_SCOPE)
-endfunction()
-
-# A twin is built to run once, and rarely after a small edit. So it takes large batches, which read the headers less often.
-function(_starling_set_twin_properties twin)
-  set_target_properties(${twin} PROPERTIES EXCLUDE_FROM_ALL ON UNITY_BUILD_BATCH_SIZE 64)
-endfunction()
-
-function(_starling_add_library name sources deps)
-  if(sources)
-    add_library(${name} STATIC ${sources})
+function(starling_library name)
+  cmake_parse_arguments(PARSE_ARGV 1 arg "" "" "SOURCES;DEPS")
+  _starling_find_deps(${arg_DEPS})
+  if(arg_SOURCES)
+    add_library(${name} STATIC ${arg_SOURCES})
     set(scope PUBLIC)
   else()
     add_library(${name} INTERFACE)
@@ -41,41 +26,18 @@ function(_starling_add_library name sources deps)
   endif()
   target_include_directories(${name} ${scope}
     $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}> $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}/starling>)
-  target_link_libraries(${name} ${scope} ${deps})
+  target_link_libraries(${name} ${scope} ${arg_DEPS})
   target_compile_features(${name} ${scope} cxx_std_23)
-endfunction()
-
-function(starling_library name)
-  cmake_parse_arguments(PARSE_ARGV 1 arg "SIMULATED" "" "SOURCES;DEPS")
-  _starling_find_deps(${arg_DEPS})
-  _starling_add_library(${name} "${arg_SOURCES}" "${arg_DEPS}")
   string(REPLACE "starling_" "" short ${name})
   add_library(starling::${short} ALIAS ${name})
   set_target_properties(${name} PROPERTIES EXPORT_NAME ${short})
-  if(arg_SIMULATED AND STARLING_MUTANTS)
-    _starling_twins(twins ${arg_DEPS})
-    _starling_add_library(${name}_mutants "${arg_SOURCES}" "${twins}")
-    _starling_set_twin_properties(${name}_mutants)
-    if(arg_SOURCES)
-      target_compile_definitions(${name}_mutants PUBLIC STARLING_MUTANTS)
-    else()
-      target_compile_definitions(${name}_mutants INTERFACE STARLING_MUTANTS)
-    endif()
-  endif()
 endfunction()
 
 function(starling_executable name)
-  cmake_parse_arguments(PARSE_ARGV 1 arg "SIMULATED" "" "SOURCES;DEPS")
+  cmake_parse_arguments(PARSE_ARGV 1 arg "" "" "SOURCES;DEPS")
   _starling_find_deps(${arg_DEPS})
   add_executable(${name} ${arg_SOURCES})
   target_link_libraries(${name} PRIVATE ${arg_DEPS})
-  if(arg_SIMULATED AND STARLING_MUTANTS)
-    _starling_twins(twins ${arg_DEPS})
-    add_executable(${name}_mutants ${arg_SOURCES})
-    _starling_set_twin_properties(${name}_mutants)
-    target_link_libraries(${name}_mutants PRIVATE ${twins})
-    target_compile_definitions(${name}_mutants PRIVATE STARLING_MUTANTS)
-  endif()
 endfunction()
 
 # One doctest executable, one CTest test. OPTIMIZED is for tests that spend much time in their own code.

@@ -1,14 +1,16 @@
 # Pure values. New .cc files are named here; headers need no mention.
-starling_library(starling_crdt SIMULATED
+starling_library(starling_crdt
   SOURCES
     cell.cc
     cell_key.cc
     coded_symbols.cc
+    deadline.cc
     digest.cc
     dotted_cell.cc
     entry.cc
     entry_parser.cc
     entry_writer.cc
+    hybrid_clock.cc
     hyperloglog.cc
     list.cc
     nearest.cc

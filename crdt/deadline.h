@@ -1,7 +1,6 @@
 // The deadline of a key. It is an attribute of the key, not of its value (R4.4).
 #pragma once
 
-#include <algorithm>
 #include <cstdint>
 #include <limits>
 #include <optional>
@@ -9,7 +8,6 @@
 #include <string_view>
 
 #include "crdt/dotted_cell.h"
-#include "crdt/mutants.h"
 #include "crdt/varint.h"
 
 namespace starling {
@@ -32,15 +30,6 @@ inline constexpr std::int64_t never_expires = std::numeric_limits<std::int64_t>:
 }
 
 // The latest live deadline applies. nullopt if there is none, or if the key is persistent.
-[[nodiscard]] inline std::optional<std::int64_t> deadline_of(const DottedCell& cell) {
-  std::optional<std::int64_t> latest;
-  for (const Sibling& sibling : cell.siblings()) {
-    const std::int64_t at = decode_deadline(sibling.bytes);
-    latest = !latest                    ? at
-             : mutant("first_deadline") ? std::min(*latest, at)
-                                        : std::max(*latest, at);
-  }
-  return latest == never_expires ? std::nullopt : latest;
-}
+[[nodiscard]] std::optional<std::int64_t> deadline_of(const DottedCell& cell);
 
 }  // namespace starling

@@ -6,8 +6,6 @@
 #include <chrono>
 #include <cstdint>
 
-#include "crdt/mutants.h"
-
 namespace starling {
 
 // The upper 48 bits are Unix milliseconds, the lower 16 bits a counter. So timestamps compare as
@@ -41,21 +39,12 @@ class HybridClock {
 
   // Moves the clock forward to a remote timestamp, but to at most physical time +
   // max_clock_adoption.
-  void observe(Hlc seen, std::uint64_t unix_ms) {
-    const Hlc limit = hlc_at(unix_ms + static_cast<std::uint64_t>(max_clock_adoption.count()));
-    last_ = std::max(last_, mutant("clock_unclamped") ? seen : std::min(seen, limit));
-  }
+  void observe(Hlc seen, std::uint64_t unix_ms);
 
   // Restores the latest timestamp after a restart. A timestamp far ahead of the wall clock comes
   // from a time when the wall clock was wrong. It is dropped; otherwise this node would win all
   // conflicts until that time has come.
-  void restore(Hlc high_water, std::uint64_t unix_ms) {
-    constexpr std::uint64_t far_ms = 60'000;
-    const bool was_ahead = hlc_unix_ms(high_water) > unix_ms + far_ms;
-    if (!was_ahead || unix_ms < first_plausible_ms || mutant("clock_stays_ahead")) {
-      last_ = std::max(last_, high_water);
-    }
-  }
+  void restore(Hlc high_water, std::uint64_t unix_ms);
 
   [[nodiscard]] Hlc last() const { return last_; }
 

@@ -1,5 +1,5 @@
 # The sans-IO core.
-starling_library(starling_replica SIMULATED
+starling_library(starling_replica
   SOURCES
     replica/base/bytes_json.cc
     replica/base/deadline_clocks.cc
@@ -101,6 +101,7 @@ starling_library(starling_replica SIMULATED
     replica/state_machine/group_recovery.cc
     replica/state_machine/group_turns.cc
     replica/state_machine/hold_buffer.cc
+    replica/state_machine/key_locks.cc
     replica/state_machine/log_index.cc
     replica/state_machine/record.cc
     replica/state_machine/tracked_keys.cc
@@ -128,13 +129,13 @@ starling_library(starling_replica SIMULATED
   DEPS starling_crdt starling_storage starling_messages lib::lz4 lib::zstd)
 
 # Replies in Redis's protocol.
-starling_library(starling_replies SIMULATED
+starling_library(starling_replies
   SOURCES
     resp/protocol/reply_writer.cc
   DEPS starling_crdt)
 
 # cjson, cmsgpack, struct and bit, for Lua scripts.
-starling_library(starling_scripts_libraries SIMULATED
+starling_library(starling_scripts_libraries
   SOURCES
     scripts/libraries/bit.cc
     scripts/libraries/cjson.cc
@@ -145,7 +146,7 @@ starling_library(starling_scripts_libraries SIMULATED
   DEPS lib::bitop lib::lua)
 
 # Lua scripts in Redis's sandbox.
-starling_library(starling_scripts SIMULATED
+starling_library(starling_scripts
   SOURCES
     scripts/interpreter.cc
     scripts/patterns.cc
@@ -158,7 +159,7 @@ starling_library(starling_scripts SIMULATED
   DEPS starling_replies starling_scripts_libraries lib::lua)
 
 # Redis's protocol: bytes to requests, requests to commands on the core, replies to bytes.
-starling_library(starling_resp SIMULATED
+starling_library(starling_resp
   SOURCES
     resp/access/command_catalog.cc
     resp/access/denial_log.cc
@@ -268,6 +269,8 @@ starling_library(starling_resp SIMULATED
     resp/statistics.cc
     resp/users_file.cc
   DEPS starling_crdt starling_glob starling_replica starling_replies starling_scripts starling_rdb starling_trace_context lib::json)
+# sim_mutants replaces this object of the library (tests/sim/CMakeLists.txt).
+set_source_files_properties(resp/session/waiters.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 # The threads of long commands.
 starling_library(starling_turns

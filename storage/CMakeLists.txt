@@ -1,5 +1,5 @@
 # The interface with a store in memory, the log and other files, and the store on disk. Only starling_rocksdb uses RocksDB.
-starling_library(starling_storage SIMULATED
+starling_library(starling_storage
   SOURCES
     memory_store.cc
   DEPS starling_crdt)

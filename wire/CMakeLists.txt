@@ -1,14 +1,14 @@
 # Plain message structs, and the codec, the only place that sees Cap'n Proto.
-starling_library(starling_messages SIMULATED DEPS starling_crdt)
+starling_library(starling_messages DEPS starling_crdt)
 
 # The texts by which programs hand each other a trace.
-starling_library(starling_trace_context SIMULATED
+starling_library(starling_trace_context
   SOURCES
     trace_context.cc
   DEPS starling_crdt)
 
 # The patterns of KEYS, for nodes and for kvctl.
-starling_library(starling_glob SIMULATED
+starling_library(starling_glob
   SOURCES
     glob.cc)
 
@@ -31,7 +31,7 @@ add_custom_target(starling_generated DEPENDS ${generated})  # clang-tidy needs t
 set_source_files_properties(${generated} PROPERTIES
   COMPILE_OPTIONS "-w;-include;${CMAKE_CURRENT_SOURCE_DIR}/capnp_shim.h" SKIP_LINTING ON)
 
-starling_library(starling_wire SIMULATED
+starling_library(starling_wire
   SOURCES
     client_codec.cc
     codec.cc
@@ -40,12 +40,8 @@ starling_library(starling_wire SIMULATED
     plain_text.cc
     ${generated}
   DEPS starling_messages lib::capnp)
-foreach(target starling_wire starling_wire_mutants)
-  if(TARGET ${target})  # the twin exists only with STARLING_MUTANTS
-    target_include_directories(${target} PRIVATE ${generated_dir})
-    add_dependencies(${target} starling_generated)
-  endif()
-endforeach()
+target_include_directories(starling_wire PRIVATE ${generated_dir})
+add_dependencies(starling_wire starling_generated)
 
 add_subdirectory(tls)
 if(NOT STARLING_CLIENT_ONLY)

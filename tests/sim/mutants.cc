@@ -7,13 +7,11 @@
 #include <string>
 #include <vector>
 
-#include "crdt/mutants.h"
 #include "tests/sim/scenarios.h"
 #include "tests/sim/seed.h"
 #include "tests/sim/workers.h"
 
-namespace starling {
-namespace sim {
+namespace starling::sim {
 namespace {
 
 constexpr std::array all = {
@@ -333,6 +331,7 @@ bool all_checkers_spoke(const std::set<std::string>& spoke) {
 
 std::span<const Mutant> mutants() { return all; }
 void switch_on(std::string_view name) { active = name; }
+bool is_on(std::string_view name) { return active == name; }
 
 bool hunt_mutants(std::string_view only, std::uint64_t jobs) {
   std::vector<Mutant> hunted;
@@ -360,10 +359,4 @@ bool hunt_mutants(std::string_view only, std::uint64_t jobs) {
   return passes && complete && killed == hunted.size() && killed > 0;
 }
 
-}  // namespace sim
-
-#ifdef STARLING_MUTANTS
-bool mutant(std::string_view name) { return sim::active == name; }
-#endif
-
-}  // namespace starling
+}  // namespace starling::sim

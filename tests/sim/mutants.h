@@ -23,6 +23,7 @@ struct Mutant {
 // Switches one mutant on, and all others off. An empty name switches all off. Only sim_mutants has
 // mutants.
 void switch_on(std::string_view name);
+[[nodiscard]] bool is_on(std::string_view name);
 
 // Runs all mutants, or one, each in its own process, and prints how each was found. The shipping
 // code must also pass the same seeds and scenarios, and every checker must have found a mutant.

@@ -13,11 +13,11 @@ import sys
 SHIPPING = ("crdt", "storage", "wire", "server")
 
 
-def planted(root):
+def planted(root, suffix=".cc"):
     names = set()
     for folder in SHIPPING:
         for path in (root / folder).rglob("*"):
-            if path.suffix in (".h", ".cc"):
+            if path.suffix == suffix:
                 names.update(re.findall(r'\bmutant\("(\w+)"\)', path.read_text()))
     return names
 
@@ -27,6 +27,7 @@ def main():
     listed = set(re.findall(r'\bMutant\{\s*"(\w+)"', (root / "tests/sim/mutants.cc").read_text()))
     problems = [f"{name} is planted and not hunted: name it in tests/sim/mutants.cc" for name in planted(root) - listed]
     problems += [f"{name} is hunted and not planted" for name in listed - planted(root)]
+    problems += [f"{name} is in a header, whose users are not all compiled with mutants: move it to a .cc file" for name in planted(root, ".h")]
     for program in sys.argv[2:]:
         content = pathlib.Path(program).read_bytes()
         problems += [f"{program} contains the mutant {name}" for name in sorted(listed) if name.encode() in content]

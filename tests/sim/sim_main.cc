@@ -10,6 +10,7 @@
 #include <string_view>
 #include <thread>
 
+#include "crdt/mutants.h"
 #include "tests/sim/mutants.h"
 #include "tests/sim/scenarios.h"
 #include "tests/sim/seed.h"
@@ -187,6 +188,10 @@ int play_scenarios(const Arguments& arguments) {
 }
 
 }  // namespace
+
+#ifdef STARLING_MUTANTS
+bool starling::mutant(std::string_view name) { return sim::is_on(name); }
+#endif
 
 int main(int argc, char** argv) try {
   Arguments arguments;

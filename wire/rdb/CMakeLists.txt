@@ -1,5 +1,5 @@
 # The values of Redis in the form of dump files, for imports and for RESTORE.
-starling_library(starling_rdb SIMULATED
+starling_library(starling_rdb
   SOURCES
     input.cc
     packed_values.cc

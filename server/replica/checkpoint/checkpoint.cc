@@ -510,6 +510,10 @@ CheckpointJob::CheckpointJob(std::uint64_t number, std::uint64_t position,
 
 CheckpointJob::~CheckpointJob() = default;
 
+std::uint64_t CheckpointJob::position() const {
+  return mutant("state_ahead_of_log") ? 0 : position_;
+}
+
 CheckpointDone CheckpointJob::run(Store& store) const {
   CheckpointDone done;
   done.number = number_;

@@ -13,7 +13,6 @@
 
 #include "crdt/cell.h"
 #include "crdt/digest.h"
-#include "crdt/mutants.h"
 #include "crdt/version_vector.h"
 #include "server/replica/base/deadline_clocks.h"
 #include "server/replica/checkpoint/key_tally.h"
@@ -56,9 +55,7 @@ class CheckpointJob {
   ~CheckpointJob();
 
   // The log must be synced up to this position before `run` (log before state, R5.2).
-  [[nodiscard]] std::uint64_t position() const {
-    return mutant("state_ahead_of_log") ? 0 : position_;
-  }
+  [[nodiscard]] std::uint64_t position() const;
   // Runs on: checkpoint thread.
   [[nodiscard]] CheckpointDone run(Store& store) const;
 

@@ -8,11 +8,9 @@
 #include <string_view>
 #include <unordered_map>
 #include <utility>
-#include <variant>
 #include <vector>
 
 #include "crdt/entry.h"
-#include "crdt/mutants.h"
 
 namespace starling::replica {
 
@@ -54,13 +52,7 @@ class KeyLocks {
     });
   }
   // True if an entry of a peer may be applied, because it writes no locked key.
-  [[nodiscard]] bool allow(const Entry& entry) const {
-    return !any() || mutant("locks_ignored") || std::ranges::none_of(entry.ops, [&](const Op& op) {
-      const auto* kill = std::get_if<Kill>(&op.change);
-      return (kill != nullptr && kill->level != ScopeLevel::key) ||
-             !allows(op.key.object.key, Use::write);
-    });
-  }
+  [[nodiscard]] bool allow(const Entry& entry) const;
 
   // Requires that `allows` is true for each key.
   void lock(std::span<const std::string> keys, Use use) {

@@ -1,0 +1,107 @@
+# The simulator: never Asio, never RocksDB.
+starling_library(starling_simulator
+  SOURCES
+    checkers_of_answers.cc
+    checkers_of_conflicts.cc
+    checkers_of_disks.cc
+    checkers_of_entries.cc
+    checkers_of_expiry.cc
+    checkers_of_peers.cc
+    blocked_clients.cc
+    clients.cc
+    cluster.cc
+    cluster_disks.cc
+    commands.cc
+    coverage.cc
+    describe.cc
+    door.cc
+    faults.cc
+    faulty_store.cc
+    fiber_command.cc
+    final_checks.cc
+    history.cc
+    judge.cc
+    judge_answers.cc
+    judge_disks.cc
+    mutants.cc
+    network.cc
+    operator.cc
+    oracle.cc
+    oracle_act.cc
+    oracle_entries.cc
+    oracle_native.cc
+    oracle_redis.cc
+    oracle_redis_lists.cc
+    oracle_redis_streams.cc
+    oracle_redis_sorted_sets.cc
+    reference_state.cc
+    scenarios.cc
+    scenarios_of_keys.cc
+    scenarios_of_conflicts.cc
+    scenarios_of_expiry.cc
+    scenarios_of_clocks.cc
+    scenarios_of_operators.cc
+    scenarios_of_origins.cc
+    scenarios_of_tombstones.cc
+    scenarios_of_semantics.cc
+    scenarios_of_slow_links.cc
+    scenarios_of_states.cc
+    scenarios_of_waiting.cc
+    seed.cc
+    seeds.cc
+    semantics_table.cc
+    stage.cc
+    talk.cc
+    trace.cc
+    workers.cc
+  DEPS starling_replica starling_resp starling_wire starling_storage)
+set_source_files_properties(semantics_table.cc PROPERTIES
+  COMPILE_DEFINITIONS STARLING_SEMANTICS="${PROJECT_SOURCE_DIR}/tests/semantics.txt")
+starling_executable(sim SOURCES sim_main.cc DEPS starling_simulator)
+
+# add_mutants(LIBRARY [SOURCE...]) compiles a library, or these of its sources, a second time for sim_mutants. The linker
+# takes these objects instead of those in the library.
+function(add_mutants library)
+  set(sources ${ARGN})
+  if(NOT sources)
+    get_target_property(sources ${library} SOURCES)
+  endif()
+  get_target_property(folder ${library} SOURCE_DIR)
+  list(TRANSFORM sources PREPEND ${folder}/)
+  set(twin ${library}_mutants)
+  add_library(${twin} OBJECT EXCLUDE_FROM_ALL ${sources})
+  target_link_libraries(${twin} PRIVATE ${library})
+  target_compile_definitions(${twin} PUBLIC STARLING_MUTANTS)
+  # A twin runs once, and is rarely built after a small edit. Large batches read the headers less often.
+  target_compile_options(${twin} PRIVATE $<$<CONFIG:Release>:-O1>)
+  set_target_properties(${twin} PROPERTIES UNITY_BUILD_BATCH_SIZE 64)
+  target_link_libraries(sim_mutants PRIVATE ${twin})
+endfunction()
+
+if(STARLING_MUTANTS)
+  starling_executable(sim_mutants SOURCES sim_main.cc DEPS starling_simulator)
+  set_target_properties(sim_mutants PROPERTIES EXCLUDE_FROM_ALL ON)
+  add_mutants(starling_crdt)
+  add_mutants(starling_replica)
+  add_mutants(starling_resp resp/session/waiters.cc)
+endif()
+
+if(NOT STARLING_SANITIZE)  # as kvd
+  starling_find_libraries(mimalloc)
+  foreach(program sim sim_mutants)
+    if(TARGET ${program})
+      target_link_libraries(${program} PRIVATE lib::mimalloc)
+      target_link_options(${program} PRIVATE -static-libstdc++ -static-libgcc)
+    endif()
+  endforeach()
+endif()
+add_test(NAME sim_seeds COMMAND sim --seeds 50 --jobs 1)
+add_test(NAME sim_determinism COMMAND sim --seeds 5 --seed 7000 --jobs 1 --determinism)
+add_test(NAME sim_scenarios COMMAND sim --scenarios)
+set_tests_properties(sim_seeds sim_determinism sim_scenarios PROPERTIES LABELS sim TIMEOUT 300)
+starling_test_target(sim_seeds sim_determinism sim_scenarios NEEDS sim)
+if(TARGET kvd AND CMAKE_BUILD_TYPE STREQUAL "Release")
+  add_test(NAME sim_no_mutants COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/no_mutants.py ${PROJECT_SOURCE_DIR} $<TARGET_FILE:kvd>)
+  set_tests_properties(sim_no_mutants PROPERTIES LABELS sim)
+  starling_test_target(sim_no_mutants NEEDS kvd)
+endif()
