@@ -6,10 +6,10 @@
 #include <functional>
 #include <memory>
 #include <optional>
-#include <semaphore>
 #include <thread>
 
 #include "server/resp/long_command.h"
+#include "server/turns/semaphore.h"
 
 namespace starling {
 
@@ -56,8 +56,8 @@ class CommandThread final : public resp::LongCommand, private replica::Yielder {
   bool unwanted_ = false;
   std::atomic<bool> aside_ = false;
   // Each semaphore wakes one side and so hands the turn to it.
-  std::binary_semaphore to_command_{0};
-  std::binary_semaphore to_strand_{0};
+  Semaphore to_command_;
+  Semaphore to_strand_;
   std::thread thread_;  // the last member, because the thread uses all others
 };
 
