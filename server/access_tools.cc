@@ -22,10 +22,7 @@ std::string AccessTools::random_digits(std::size_t count) { return tls::random_d
 
 void AccessTools::derive(std::string digest, std::string salt,
                          std::function<void(std::string key)> done) {
-  if (!worker_) {
-    worker_.emplace("passwords");  // logins of a busy machine must not wait for long
-  }
-  worker_->run(
+  worker_.run(
       [this, digest = std::move(digest), salt = std::move(salt), done = std::move(done)]() mutable {
         loop_.post([done = std::move(done), key = tls::derive_key(digest, salt)]() mutable {
           done(std::move(key));

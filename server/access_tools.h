@@ -3,7 +3,6 @@
 
 #include <expected>
 #include <functional>
-#include <optional>
 #include <string>
 #include <string_view>
 
@@ -33,13 +32,13 @@ class AccessTools final : public resp::AccessTools {
   [[nodiscard]] std::expected<std::string, std::string> read_users() override;
   [[nodiscard]] std::expected<void, std::string> write_users(std::string_view text) override;
   // Drops the keys that are not derived yet.
-  void stop() { worker_.reset(); }
+  void stop() { worker_.stop(); }
 
  private:
   Loop& loop_;
   Rejections& rejections_;
   std::string users_file_;
-  std::optional<Worker> worker_;  // started by the first password
+  Worker worker_{"passwords"};  // at full priority: logins must not wait on a busy machine
 };
 
 }  // namespace starling

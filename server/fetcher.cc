@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <memory>
 #include <utility>
 
 #include "server/replica/base/row_keys.h"
@@ -39,14 +40,11 @@ struct Fetch {
 }  // namespace
 
 void Fetcher::fetch(std::vector<std::string> prefixes, Task done) {
-  while (threads_.size() < most_threads) {
-    threads_.push_back(std::make_unique<Worker>("fetch"));
-  }
   const auto fetch = std::make_shared<Fetch>(std::move(prefixes), std::move(done));
   const std::size_t readers = std::min(fetch->prefixes.size(), most_threads);
   fetch->readers = readers;
   for (std::size_t i = 0; i < readers; ++i) {
-    threads_[next_++ % most_threads]->run([this, fetch] {
+    threads_.run([this, fetch] {
       const auto snapshot = store_.snapshot();
       for (std::size_t one = fetch->next++; one < fetch->prefixes.size(); one = fetch->next++) {
         read(*snapshot, fetch->prefixes[one]);

@@ -2,7 +2,6 @@
 #pragma once
 
 #include <cstddef>
-#include <memory>
 #include <string>
 #include <vector>
 
@@ -24,15 +23,14 @@ class Fetcher {
   // even if a read failed: the command meets the same error when it runs again.
   void fetch(std::vector<std::string> prefixes, Task done);
   // Drops the reads that have not begun.
-  void stop() { threads_.clear(); }
+  void stop() { threads_.stop(); }
 
  private:
   static constexpr std::size_t most_threads = 4;  // parallel disk reads
 
   const Store& store_;
   Loop& loop_;
-  std::vector<std::unique_ptr<Worker>> threads_;  // started by the first fetch
-  std::size_t next_ = 0;
+  Worker threads_{"fetch", Worker::Rank::equal, most_threads};
 };
 
 }  // namespace starling

@@ -5,6 +5,7 @@
 #include <signal.h>
 #include <string>
 #include <sys/stat.h>
+#include <system_error>
 #include <unistd.h>
 #include <vector>
 
@@ -23,6 +24,15 @@ void say(std::FILE* file, const std::string& text) {
 
 // Handles signals until the node does. No write has been acknowledged by then, so nothing is lost.
 void end_at_once(int) { ::_exit(0); }
+
+// std::thread says only "Resource temporarily unavailable", also for the threads of RocksDB.
+std::string reason_of(const std::exception& error) {
+  const auto* system = dynamic_cast<const std::system_error*>(&error);
+  return system != nullptr && system->code() == std::errc::resource_unavailable_try_again
+             ? "the system refuses a thread; raise the limit of tasks (TasksMax, --pids-limit, "
+               "ulimit -u)"
+             : error.what();
+}
 
 }  // namespace
 
@@ -52,7 +62,7 @@ int main(int argc, char** argv) {
     (*node)->run([](const std::string& line) { say(stdout, line + "\n"); });
     return 0;
   } catch (const std::exception& error) {
-    say(stderr, std::string("kvd: ") + error.what() + "\n");
+    say(stderr, "kvd: " + reason_of(error) + "\n");
     return starling::exit_failed;
   }
 }

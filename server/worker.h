@@ -14,7 +14,8 @@
 namespace starling {
 
 // Starts a thread that blocks all signals; the core's thread handles them. `name` appears in
-// `top -H` and has at most 15 letters.
+// `top -H` and has at most 15 letters. Throws if the system refuses the thread, so call it only
+// while the node starts.
 [[nodiscard]] std::thread start_thread(const char* name, Task body);
 
 // The queue itself is unbounded. Each user of a worker bounds the number of its open tasks.
@@ -33,6 +34,7 @@ class Worker final : public Executor {
   void stop();
 
  private:
+  Worker() = default;  // after it the destructor runs, also if only some threads could start
   void loop();
 
   std::mutex mutex_;

@@ -278,7 +278,7 @@ foreach(shim fault_shim stall_shim)
   set_target_properties(${shim} PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
   target_link_libraries(${shim} PRIVATE ${CMAKE_DL_LIBS})
 endforeach()
-add_test(NAME e2e_faults COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run fault_scenarios)
+add_test(NAME e2e_faults COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run fault_scenarios thread_scenarios)
 add_test(NAME e2e_faults_tls COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run fault_scenarios)  # the same with TLS between nodes
 add_test(NAME e2e_cluster COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run
   start_scenarios semantics_scenarios session_scenarios kvctl_scenarios cluster_scenarios expiry_scenarios away_scenarios

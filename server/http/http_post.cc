@@ -15,6 +15,7 @@
 #include <asio/ip/tcp.hpp>
 #include <asio/write.hpp>
 
+#include "server/net/resolve.h"
 #include "wire/tls/channel.h"
 
 namespace starling::http {
@@ -95,12 +96,11 @@ struct HttpPost::Impl {
     } else {
       const auto found = std::make_shared<tcp::resolver::results_type>();
       auto failure = wait("has a name that cannot be resolved: ", [&](auto handler) {
-        resolver.async_resolve(url.address.host, std::to_string(url.address.port),
-                               tcp::resolver::numeric_service,
-                               [found, handler](std::error_code error, const auto& results) {
-                                 *found = results;
-                                 handler(error);
-                               });
+        net::resolve(resolver, url.address,
+                     [found, handler](std::error_code error, const auto& results) {
+                       *found = results;
+                       handler(error);
+                     });
       });
       if (failure) {
         return failure;

@@ -8,6 +8,7 @@
 #include <asio/steady_timer.hpp>
 
 #include "server/net/address.h"
+#include "server/net/resolve.h"
 
 namespace starling::net {
 namespace {
@@ -49,16 +50,15 @@ class Attempt : public ConnectionHandler, public std::enable_shared_from_this<At
       connect(tcp::resolver::results_type::create(tcp::endpoint(ip, address->port), "", ""));
       return;
     }
-    resolver_.async_resolve(
-        address->host, std::to_string(address->port), tcp::resolver::numeric_service,
-        [self = shared_from_this()](std::error_code failed,
-                                    const tcp::resolver::results_type& found) {
-          if (failed) {
-            self->end(std::unexpected("the name cannot be resolved: " + failed.message()));
-          } else {
-            self->connect(found);
-          }
-        });
+    resolve(resolver_, *address,
+            [self = shared_from_this()](std::error_code failed,
+                                        const tcp::resolver::results_type& found) {
+              if (failed) {
+                self->end(std::unexpected("the name cannot be resolved: " + failed.message()));
+              } else {
+                self->connect(found);
+              }
+            });
   }
 
  private:

@@ -24,7 +24,7 @@ class LongCommand {
   };
   using CommandFn = std::function<void(replica::Yielder&)>;
   using Clock = std::function<replica::Now()>;
-  // Creates the command. It begins to run with its first turn.
+  // Creates the command. It begins to run with its first turn. Null if the system refuses a thread.
   using Start = std::function<std::unique_ptr<LongCommand>(CommandFn, Clock, Pace)>;
 
   LongCommand() = default;

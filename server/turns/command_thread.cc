@@ -1,6 +1,7 @@
 #include "server/turns/command_thread.h"
 
 #include <algorithm>
+#include <system_error>
 #include <utility>
 
 namespace starling {
@@ -14,6 +15,14 @@ CommandThread::~CommandThread() {
     std::this_thread::yield();  // until run_off_thread has ended
   }
   thread_.join();
+}
+
+std::unique_ptr<resp::LongCommand> CommandThread::start(CommandFn work, Clock clock, Pace pace) {
+  try {
+    return std::make_unique<CommandThread>(std::move(work), std::move(clock), pace);
+  } catch (const std::system_error&) {
+    return nullptr;
+  }
 }
 
 bool CommandThread::take_turn() {

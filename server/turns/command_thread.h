@@ -22,9 +22,7 @@ class CommandThread final : public resp::LongCommand, private replica::Yielder {
   ~CommandThread() override;
 
   [[nodiscard]] static std::unique_ptr<resp::LongCommand> start(CommandFn work, Clock clock,
-                                                                Pace pace) {
-    return std::make_unique<CommandThread>(std::move(work), std::move(clock), pace);
-  }
+                                                                Pace pace);
 
   bool take_turn() override;
   [[nodiscard]] bool rests() const override { return resting_ || is_aside(); }

@@ -547,7 +547,8 @@ void Session::run_and_count(Call& call, Handler handler) {
     server_.monitors().tell(Monitors::line(call, now_.unix_ms, remote_));
   }
   script_output_.send_lines(false);
-  const std::uint64_t took_us = long_ ? long_->run->busy_us() : now_.monotonic_us - begun_us;
+  const std::uint64_t took_us =
+      long_ && long_->run ? long_->run->busy_us() : now_.monotonic_us - begun_us;
   CommandCounts& counts = server_.statistics().commands[&call.facts];
   ++counts.calls;
   counts.us += took_us;

@@ -134,6 +134,12 @@ void Session::start_long(const Command& command, Args args, std::span<const Queu
             demand_of(mine.command, mine.words), backend.now(), turns);
       },
       clock, server_.options().pace);
+  if (!long_->run) {
+    long_->outcome.refusal = wire::Error{
+        wire::ErrorCode::busy,
+        "this long command needs a thread, and the system refuses one; nothing was changed. "
+        "Raise the limit of tasks of kvd (TasksMax, --pids-limit, ulimit -u)"};
+  }
   backend.want_tick(0);
 }
 
@@ -153,7 +159,7 @@ void Session::client_gone() {
 bool Session::take_turn() {
   Backend& backend = server_.backend();
   server_.near_caches().tell_changes(0);
-  const bool ended = long_->run->take_turn();
+  const bool ended = !long_->run || long_->run->take_turn();
   server_.near_caches().tell_changes(id_);
   if (!ended && long_->run->rests()) {
     constexpr std::uint64_t soon_us = 1000;

@@ -29,7 +29,7 @@ struct Session::Long {
   std::string out;
   ReplyWriter reply = ReplyWriter(out);
   replica::Replica::Outcome outcome;
-  std::unique_ptr<LongCommand> run;
+  std::unique_ptr<LongCommand> run;  // null: the system has refused a thread
 };
 
 [[nodiscard]] bool is_flush(const CommandFacts& facts);

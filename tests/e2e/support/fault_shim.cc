@@ -1,10 +1,13 @@
-// Gives one process a wrong wall clock, or a disk that only pretends to sync.
+// Gives one process a wrong wall clock, a disk that only pretends to sync, or a limit of threads.
 // tests/e2e/support/shim.py loads it with LD_PRELOAD and switches the faults while the process
 // runs. The monotonic clock, by which programs wait, stays right.
+#include <atomic>
+#include <cerrno>
 #include <cstdint>
 #include <cstdlib>
 #include <ctime>
 #include <fcntl.h>
+#include <pthread.h>
 #include <sys/mman.h>
 #include <sys/syscall.h>
 #include <sys/time.h>
@@ -22,6 +25,7 @@ struct Faults {
   std::int64_t shown_ns;  // … the clock shows this time …
   std::int64_t speed;     // … and runs this many times as fast
   std::int64_t syncs_lie;
+  std::int64_t most_threads;  // that the process may start in its life; 0: no limit
 };
 
 const volatile Faults* faults() {
@@ -83,5 +87,17 @@ time_t time(time_t* now) noexcept {
 
 int fsync(int file) { return sync_or_lie("fsync", file); }
 int fdatasync(int file) { return sync_or_lie("fdatasync", file); }
+
+int pthread_create(pthread_t* thread, const pthread_attr_t* attributes, void* (*body)(void*),
+                   void* argument) noexcept {
+  static std::atomic<std::int64_t> started = 0;
+  const std::int64_t most = faults() == nullptr ? 0 : faults()->most_threads;
+  if (++started > most && most != 0) {
+    return EAGAIN;
+  }
+  const auto create =
+      reinterpret_cast<decltype(&pthread_create)>(::dlsym(RTLD_NEXT, "pthread_create"));
+  return create(thread, attributes, body, argument);
+}
 
 }  // extern "C"

@@ -1,4 +1,4 @@
-"""A wrong clock and a lying disk for one node, switched while it runs (fault_shim.cc)."""
+"""A wrong clock, a lying disk and a limit of threads for one node, switched while it runs (fault_shim.cc)."""
 
 import mmap
 import struct
@@ -17,6 +17,7 @@ class Shim:
         self.path.write_bytes(bytes(mmap.PAGESIZE))
         node.environment |= {"LD_PRELOAD": str(SHIM), "STARLING_FAULTS": str(self.path)}
         self.syncs_lie = False
+        self.most_threads = 0
         self.clock = (0, 0, 0)
 
     def set_clock(self, ahead_seconds=0, speed=1):
@@ -34,6 +35,11 @@ class Shim:
         self.syncs_lie = lies
         self._write()
 
+    def limit_threads(self, most):
+        """The process gets no thread once it has started so many. 0 removes the limit."""
+        self.most_threads = most
+        self._write()
+
     def _write(self):
         with open(self.path, "r+b") as file:
-            file.write(struct.pack("=4q", *self.clock, self.syncs_lie))
+            file.write(struct.pack("=5q", *self.clock, self.syncs_lie, self.most_threads))
