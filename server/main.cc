@@ -1,6 +1,7 @@
 // kvd runs one node of Starling.
 
 #include <cstdio>
+#include <cstdlib>
 #include <exception>
 #include <signal.h>
 #include <string>
@@ -34,6 +35,20 @@ std::string reason_of(const std::exception& error) {
              : error.what();
 }
 
+// Handles an exception of the start. A `catch` would unwind the stack, which RocksDB does not
+// survive while it opens.
+[[noreturn]] void end_failed_start() {
+  try {
+    if (const auto thrown = std::current_exception()) {
+      std::rethrow_exception(thrown);
+    }
+  } catch (const std::exception& error) {
+    say(stderr, "kvd: " + reason_of(error) + "\n");
+    ::_exit(starling::exit_failed);
+  }
+  std::abort();
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -43,22 +58,24 @@ int main(int argc, char** argv) {
   starling::hold_back_signal(SIGHUP, true);  // until the node can read its files again
   ::signal(SIGINT, end_at_once);
   ::signal(SIGTERM, end_at_once);
+  const auto usual_handler = std::set_terminate(end_failed_start);
+  const auto config = starling::parse_command_line(
+      std::vector<std::string>(argv + 1, argv + argc),
+      {starling::host_name(), starling::usable_memory_bytes()}, starling::problem_of_files);
+  if (!config) {
+    say(config.error().code == 0 ? stdout : stderr, config.error().text);
+    return config.error().code;
+  }
+  // Only this user can read the data, whatever the rights of the directories above it.
+  ::umask(0077);
+  starling::Log log;
+  auto node = starling::Node::open(*config, log);
+  if (!node) {
+    say(stderr, "kvd: " + node.error() + "\n");
+    return starling::exit_failed;
+  }
+  std::set_terminate(usual_handler);
   try {
-    const auto config = starling::parse_command_line(
-        std::vector<std::string>(argv + 1, argv + argc),
-        {starling::host_name(), starling::usable_memory_bytes()}, starling::problem_of_files);
-    if (!config) {
-      say(config.error().code == 0 ? stdout : stderr, config.error().text);
-      return config.error().code;
-    }
-    ::umask(
-        0077);  // only this user can read the data, whatever the rights of the directories above it
-    starling::Log log;
-    auto node = starling::Node::open(*config, log);
-    if (!node) {
-      say(stderr, "kvd: " + node.error() + "\n");
-      return starling::exit_failed;
-    }
     (*node)->run([](const std::string& line) { say(stdout, line + "\n"); });
     return 0;
   } catch (const std::exception& error) {
