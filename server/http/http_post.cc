@@ -95,7 +95,7 @@ struct HttpPost::Impl {
       endpoints = tcp::resolver::results_type::create(tcp::endpoint(ip, url.address.port), "", "");
     } else {
       const auto found = std::make_shared<tcp::resolver::results_type>();
-      auto failure = wait("has a name that cannot be resolved: ", [&](auto handler) {
+      auto failure = wait("has a name that cannot be resolved: ", [&](const auto& handler) {
         net::resolve(resolver, url.address,
                      [found, handler](std::error_code error, const auto& results) {
                        *found = results;
@@ -152,7 +152,7 @@ struct HttpPost::Impl {
     if (connection->channel) {
       connection->channel->output().clear();
     }
-    return wait(connection_ends, [&](auto handler) {
+    return wait(connection_ends, [&](const auto& handler) {
       asio::async_write(connection->socket, asio::buffer(*copy),
                         [copy, handler](std::error_code error, std::size_t) { handler(error); });
     });
@@ -160,7 +160,7 @@ struct HttpPost::Impl {
 
   Failure read() {
     const auto size = std::make_shared<std::size_t>(0);
-    if (auto failure = wait(connection_ends, [&](auto handler) {
+    if (auto failure = wait(connection_ends, [&](const auto& handler) {
           connection->socket.async_read_some(
               asio::buffer(connection->buffer),
               [size, handler](std::error_code error, std::size_t bytes) {
