@@ -18,7 +18,7 @@ std::thread start_thread(const char* name, Task body) {
   return thread;
 }
 
-Worker::Worker(const char* name, Rank rank, std::size_t threads) : Worker() {
+Worker::Worker(const char* name, Rank rank, std::size_t threads) {
   const auto work = [this, rank] {
     if (rank == Rank::stands_back) {
       // On Linux this sets the priority of the calling thread only. On a busy core the thread still

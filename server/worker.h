@@ -34,7 +34,6 @@ class Worker final : public Executor {
   void stop();
 
  private:
-  Worker() = default;  // after it the destructor runs, also if only some threads could start
   void loop();
 
   std::mutex mutex_;

@@ -97,8 +97,7 @@ rocksdb::Options StateDatabase::database_options() const {
   options.level_compaction_dynamic_level_bytes = true;
   options.prefix_extractor = object_prefix_transform();
   options.max_open_files = options_.open_files;
-  // With more, RocksDB aborts if the system refuses one of them. It opens only a few files at
-  // first.
+  // RocksDB aborts if only some of these threads can start. An open reads few files anyway.
   options.max_file_opening_threads = 1;
   options.target_file_size_base = options_.file_bytes;
   options.max_manifest_file_size = 4 << 20;

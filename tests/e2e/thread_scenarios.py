@@ -1,14 +1,13 @@
 """A node to which the system refuses threads, as at the limit of tasks of a container."""
 
 from harness import PATIENCE, check, check_equal, eventually
+from resp_client import OK, is_error
 from resp_scenarios import speaks
 from shim import Shim
 
-OK = (b"+", b"OK")
-
 
 def is_refusal(reply):
-    return isinstance(reply, tuple) and b"needs a thread" in reply[1]
+    return is_error(reply) and b"needs a thread" in reply[1]
 
 
 def scenario_long_commands(lab):
@@ -45,7 +44,7 @@ def scenario_cold_keys_and_passwords(lab):
 
 
 def scenario_name_of_a_peer(lab):
-    """a node that cannot look up the name of a peer goes on, and finds the peer later"""
+    """a node that cannot look up the name of a peer goes on, and looks it up later"""
     a = lab.prepare("a")
     shim = Shim(a)
     a.start()
