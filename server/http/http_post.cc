@@ -88,27 +88,19 @@ struct HttpPost::Impl {
   Failure connect() {
     connection = std::make_shared<Connection>(context);
     tcp::resolver resolver(context);
-    tcp::resolver::results_type endpoints;
-    std::error_code not_numeric;
-    const auto ip = asio::ip::make_address(url.address.host, not_numeric);
-    if (!not_numeric) {
-      endpoints = tcp::resolver::results_type::create(tcp::endpoint(ip, url.address.port), "", "");
-    } else {
-      const auto found = std::make_shared<tcp::resolver::results_type>();
-      auto failure = wait("has a name that cannot be resolved: ", [&](const auto& handler) {
-        net::resolve(resolver, url.address,
-                     [found, handler](std::error_code error, const auto& results) {
-                       *found = results;
-                       handler(error);
-                     });
-      });
-      if (failure) {
-        return failure;
-      }
-      endpoints = *found;
+    const auto found = std::make_shared<tcp::resolver::results_type>();
+    auto unknown = wait("has a name that cannot be resolved: ", [&](const auto& handler) {
+      net::resolve(resolver, url.address,
+                   [found, handler](std::error_code error, const auto& results) {
+                     *found = results;
+                     handler(error);
+                   });
+    });
+    if (unknown) {
+      return unknown;
     }
     if (auto failure = wait("cannot be reached: ", [&](auto handler) {
-          asio::async_connect(connection->socket, endpoints, std::move(handler));
+          asio::async_connect(connection->socket, *found, std::move(handler));
         })) {
       return failure;
     }

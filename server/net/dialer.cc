@@ -44,12 +44,6 @@ class Attempt : public ConnectionHandler, public std::enable_shared_from_this<At
         self->end(std::unexpected("no answer in time"));
       }
     });
-    std::error_code error;
-    const auto ip = asio::ip::make_address(address->host, error);
-    if (!error) {  // an IP address needs no resolver, which would start a thread
-      connect(tcp::resolver::results_type::create(tcp::endpoint(ip, address->port), "", ""));
-      return;
-    }
     resolve(resolver_, *address,
             [self = shared_from_this()](std::error_code failed,
                                         const tcp::resolver::results_type& found) {
