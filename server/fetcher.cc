@@ -45,9 +45,9 @@ void Fetcher::fetch(std::vector<std::string> prefixes, Task done) {
   fetch->readers = readers;
   for (std::size_t i = 0; i < readers; ++i) {
     threads_.run([this, fetch] {
-      const auto snapshot = store_.snapshot();
+      const auto rows = store_.latest_rows();
       for (std::size_t one = fetch->next++; one < fetch->prefixes.size(); one = fetch->next++) {
-        read(*snapshot, fetch->prefixes[one]);
+        read(*rows, fetch->prefixes[one]);
       }
       if (--fetch->readers == 0) {
         loop_.post(std::move(fetch->done));

@@ -7,7 +7,7 @@
 
 #include "server/loop.h"
 #include "server/worker.h"
-#include "storage/store.h"
+#include "storage/rocksdb/rocksdb_store.h"
 
 namespace starling {
 
@@ -17,7 +17,7 @@ namespace starling {
 // Runs on: core strand.
 class Fetcher {
  public:
-  Fetcher(const Store& store, Loop& loop) : store_(store), loop_(loop) {}
+  Fetcher(const RocksDbStore& store, Loop& loop) : store_(store), loop_(loop) {}
 
   // Reads the rows whose keys begin with one of the prefixes. Afterwards `done` runs on the strand,
   // even if a read failed: the command meets the same error when it runs again.
@@ -28,7 +28,7 @@ class Fetcher {
  private:
   static constexpr std::size_t most_threads = 4;  // parallel disk reads
 
-  const Store& store_;
+  const RocksDbStore& store_;
   Loop& loop_;
   Worker threads_{"fetch", Worker::Rank::equal, most_threads};
 };

@@ -314,6 +314,7 @@ StoreResult<std::optional<std::string>> RocksDbStore::get(std::string_view key) 
 std::unique_ptr<Snapshot> RocksDbStore::snapshot() const {
   return parts_->state->snapshot(StateDatabase::Reach::disk);
 }
+std::unique_ptr<Snapshot> RocksDbStore::latest_rows() const { return parts_->state->latest_rows(); }
 std::unique_ptr<Snapshot> RocksDbStore::cached_snapshot() const {
   return parts_->state->snapshot(StateDatabase::Reach::memory);
 }

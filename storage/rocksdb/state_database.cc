@@ -11,6 +11,7 @@
 #include <fmt/format.h>
 #include <rocksdb/cache.h>
 #include <rocksdb/filter_policy.h>
+#include <rocksdb/snapshot.h>
 #include <rocksdb/table.h>
 
 #include "crdt/varint.h"
@@ -236,13 +237,25 @@ StoreResult<void> StateDatabase::leave_sequence_zero() {
 }
 
 StoreResult<void> StateDatabase::read_position() {
-  auto row = get(position_key);
+  const auto position = stored_position(nullptr);
+  if (!position) {
+    return std::unexpected(position.error());
+  }
+  has_checkpoint_ = position->has_value();
+  position_ = position->value_or(0);
+  return {};
+}
+
+StoreResult<std::optional<std::uint64_t>> StateDatabase::stored_position(
+    const rocksdb::Snapshot* snapshot) const {
+  rocksdb::ReadOptions read = read_options();
+  read.snapshot = snapshot;
+  auto row = get(position_key, read);
   if (!row) {
     return std::unexpected(row.error());
   }
   if (!*row) {
-    position_ = 0;  // no checkpoint yet
-    return {};
+    return std::nullopt;
   }
   ByteReader in(**row);
   const std::uint8_t version = in.u8();
@@ -251,8 +264,7 @@ StoreResult<void> StateDatabase::read_position() {
     return std::unexpected(
         error_from(rocksdb::Status::Corruption("the row of W does not decode"), doing("opening")));
   }
-  position_ = position;
-  return {};
+  return position;
 }
 
 StoreResult<std::optional<std::string>> StateDatabase::get(std::string_view key) const {
@@ -292,10 +304,30 @@ StoreError StateDatabase::read_error(const rocksdb::Status& status, std::string_
 }
 
 std::unique_ptr<Snapshot> StateDatabase::snapshot(Reach reach) const {
-  const std::lock_guard lock(ingest_or_snapshot_);
-  return std::make_unique<StateSnapshot>(
-      *this, database_->GetSnapshot(), position_,
-      reach == Reach::memory ? rocksdb::kBlockCacheTier : rocksdb::kReadAllTier);
+  for (std::unique_lock lock(snapshot_mutex_);; ingestion_ended_.wait(lock)) {
+    const rocksdb::Snapshot* snapshot = database_->GetSnapshot();
+    if (const auto position = position_of(*snapshot)) {
+      return std::make_unique<StateSnapshot>(
+          *this, snapshot, *position,
+          reach == Reach::memory ? rocksdb::kBlockCacheTier : rocksdb::kReadAllTier);
+    }
+    database_->ReleaseSnapshot(snapshot);
+  }
+}
+
+std::unique_ptr<Snapshot> StateDatabase::latest_rows() const {
+  const std::lock_guard lock(snapshot_mutex_);
+  return std::make_unique<StateSnapshot>(*this, nullptr, position_, rocksdb::kReadAllTier);
+}
+
+// RocksDB raises its sequence number after the last sync of an ingestion, even if that has failed.
+// From then until `add_file` has the result, only the row of W tells whether a snapshot has the
+// file. Returns nothing if that row cannot be read.
+std::optional<std::uint64_t> StateDatabase::position_of(const rocksdb::Snapshot& snapshot) const {
+  if (!sequence_before_ingestion_ || sequence_before_ingestion_ == snapshot.GetSequenceNumber()) {
+    return position_;
+  }
+  return stored_position(&snapshot).value_or(std::nullopt);
 }
 
 StoreResult<std::unique_ptr<CheckpointWriter>> StateDatabase::begin_checkpoint(
@@ -332,20 +364,11 @@ StoreResult<void> StateDatabase::ingest(const std::string& file, std::uint64_t p
         refused(fmt::format("a checkpoint at {} must wait: the log is durable only up to {}",
                             position, log_.synced())));
   }
-  rocksdb::IngestExternalFileOptions how;
-  how.move_files = true;
-  how.failed_move_fall_back_to_copy = false;
-  how.snapshot_consistency = true;
-  how.allow_global_seqno = true;
-  how.write_global_seqno = false;
-  how.ingest_behind = false;
   if (trigger_ == 1 && !lacks_room()) {
     set_trigger(usual_trigger);  // or the new file would begin a compaction, whatever it has
   }
-  const std::lock_guard lock(ingest_or_snapshot_);
-  // Links the file into state/, syncs it and the directory, then commits it to the synced MANIFEST.
   errors_->ingestion_begins(file);
-  const auto status = database_->IngestExternalFile({file}, how);
+  const auto status = add_file(file, position);
   if (!status.ok()) {
     errors_->ingestion_failed();
     return std::unexpected(error_from(status, doing("ingesting a checkpoint into")));
@@ -353,13 +376,41 @@ StoreResult<void> StateDatabase::ingest(const std::string& file, std::uint64_t p
   if (errors_->ingestion_succeeded()) {
     (void)database_->EnableFileDeletions(/*force=*/true);
   }
-  hit(options_.failpoint, "checkpoint visible");
-  position_ = position;
   room_->checkpoint_arrived(*database_);
   choose_trigger(deletes);
   last_ingestion_ = std::chrono::steady_clock::now();
   hit(options_.failpoint, "checkpoint ingested");
   return {};
+}
+
+// Links the file into state/, syncs it and the directory, then commits it to the synced MANIFEST.
+rocksdb::Status StateDatabase::add_file(const std::string& file, std::uint64_t position) {
+  rocksdb::IngestExternalFileOptions how;
+  how.move_files = true;
+  how.failed_move_fall_back_to_copy = false;
+  how.snapshot_consistency = true;
+  how.allow_global_seqno = true;
+  how.write_global_seqno = false;
+  how.ingest_behind = false;
+  // A file without a sequence number would appear in snapshots that are taken during its ingestion.
+  // It gets one if it overlaps the state, as with the row of W, or if a snapshot exists.
+  std::optional<rocksdb::ManagedSnapshot> for_first_file;
+  if (!has_checkpoint_) {
+    for_first_file.emplace(database_.get());
+  }
+  std::unique_lock lock(snapshot_mutex_);
+  sequence_before_ingestion_ = database_->GetLatestSequenceNumber();
+  lock.unlock();
+  auto status = database_->IngestExternalFile({file}, how);
+  hit(options_.failpoint, status.ok() ? "checkpoint visible" : "checkpoint refused");
+  lock.lock();
+  if (status.ok()) {
+    position_ = position;
+    has_checkpoint_ = true;
+  }
+  sequence_before_ingestion_.reset();
+  ingestion_ended_.notify_all();
+  return status;
 }
 
 std::uint64_t StateDatabase::checkpoint_bytes(std::uint64_t log_bytes) const {
@@ -388,8 +439,8 @@ StoreResult<std::unique_ptr<StateDatabase>> StateDatabase::open_beside(
 }
 
 StoreResult<void> StateDatabase::exchange_with(const std::filesystem::path& folder) {
-  std::unique_lock lock(ingest_or_snapshot_);
-  if (readers_ > 0) {
+  std::unique_lock lock(snapshot_mutex_);
+  if (readers_ > 0 || writing_) {
     return std::unexpected(StoreError{StoreError::Code::would_block, "the state is being read"});
   }
   const std::filesystem::path own = where_;

@@ -3,6 +3,7 @@
 
 #include <atomic>
 #include <chrono>
+#include <condition_variable>
 #include <cstdint>
 #include <filesystem>
 #include <memory>
@@ -49,7 +50,9 @@ class StateDatabase {
   [[nodiscard]] StoreResult<std::optional<std::string>> get(std::string_view key) const;
   // `memory`: a row that is not in the cache is the error `would_block`.
   enum class Reach : std::uint8_t { disk, memory };
+  // Does not wait for the syncs of an ingestion.
   [[nodiscard]] std::unique_ptr<Snapshot> snapshot(Reach reach) const;
+  [[nodiscard]] std::unique_ptr<Snapshot> latest_rows() const;
   [[nodiscard]] StoreResult<std::unique_ptr<CheckpointWriter>> begin_checkpoint(
       std::uint64_t position);
   [[nodiscard]] bool stalled() const;
@@ -80,6 +83,10 @@ class StateDatabase {
   void close_database();
   [[nodiscard]] StoreResult<void> leave_sequence_zero();
   [[nodiscard]] StoreResult<void> read_position();
+  // The row of W. A state without a checkpoint has none.
+  [[nodiscard]] StoreResult<std::optional<std::uint64_t>> stored_position(
+      const rocksdb::Snapshot* snapshot) const;
+  [[nodiscard]] std::optional<std::uint64_t> position_of(const rocksdb::Snapshot& snapshot) const;
   // `deletes`: of the newest file.
   void choose_trigger(std::uint64_t deletes);
   void set_trigger(int files);
@@ -88,6 +95,7 @@ class StateDatabase {
   // Makes all rows of the file and the position visible and durable together, or none of them.
   [[nodiscard]] StoreResult<void> ingest(const std::string& file, std::uint64_t position,
                                          std::uint64_t deletes);
+  [[nodiscard]] rocksdb::Status add_file(const std::string& file, std::uint64_t position);
   [[nodiscard]] StoreResult<std::optional<std::string>> get(std::string_view key,
                                                             const rocksdb::ReadOptions& read) const;
   // `row` is the key that was read, or at which the scan began.
@@ -104,9 +112,11 @@ class StateDatabase {
   std::shared_ptr<CompactionRoom> room_;
   std::unique_ptr<rocksdb::Env> env_;
   std::unique_ptr<rocksdb::DB> database_;
-  // Held during an ingestion and while a snapshot is created, so that the position belongs to the
-  // snapshot.
-  mutable std::mutex ingest_or_snapshot_;
+  // Ties W to a new snapshot. An ingestion holds it only at its begin and at its end.
+  mutable std::mutex snapshot_mutex_;
+  mutable std::condition_variable ingestion_ended_;
+  std::optional<rocksdb::SequenceNumber> sequence_before_ingestion_;  // while one runs
+  bool has_checkpoint_ = false;
   mutable std::atomic<std::uint64_t> readers_ = 0;  // snapshots and iterators
   std::atomic<std::uint64_t> position_ = 0;
   int trigger_ = 0;  // so many new files begin a compaction

@@ -23,7 +23,11 @@ StateSnapshot::StateSnapshot(const StateDatabase& state, const rocksdb::Snapshot
   read_.read_tier = reach;
 }
 
-StateSnapshot::~StateSnapshot() { state_.database_->ReleaseSnapshot(read_.snapshot); }
+StateSnapshot::~StateSnapshot() {
+  if (read_.snapshot != nullptr) {
+    state_.database_->ReleaseSnapshot(read_.snapshot);
+  }
+}
 
 StoreResult<std::optional<std::string>> StateSnapshot::get(std::string_view key) const {
   return state_.get(key, read_);

@@ -36,6 +36,7 @@ class ReaderCount {
 
 class StateSnapshot final : public Snapshot {
  public:
+  // With a null `snapshot`, each read gets the latest rows.
   StateSnapshot(const StateDatabase& state, const rocksdb::Snapshot* snapshot,
                 std::uint64_t position, rocksdb::ReadTier reach);
   ~StateSnapshot() override;

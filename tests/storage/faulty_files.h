@@ -4,6 +4,7 @@
 #include <condition_variable>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -43,6 +44,11 @@ class FaultyFiles final : public rocksdb::FileSystemWrapper {
     hold_compactions_ = hold;
     released_.notify_all();
   }
+  // Calls `action` before each sync of a new file, on the thread that syncs.
+  void before_syncs(std::function<void()> action) {
+    const std::lock_guard lock(mutex_);
+    before_syncs_ = std::move(action);
+  }
   static constexpr std::string_view compacted = "/state/*.sst";  // as a path for `fail`
 
   rocksdb::IOStatus NewRandomAccessFile(const std::string& path,
@@ -68,6 +74,11 @@ class FaultyFiles final : public rocksdb::FileSystemWrapper {
  private:
   [[nodiscard]] rocksdb::IOStatus before(Call call, const std::string& path) {
     std::unique_lock lock(mutex_);
+    if (const auto action = before_syncs_; action && call == Call::sync) {
+      lock.unlock();
+      action();
+      lock.lock();
+    }
     const bool is_compacted =
         call == Call::write && path.ends_with(".sst") && path.find("/state/") != std::string::npos;
     released_.wait(lock, [&] { return !is_compacted || !hold_compactions_; });
@@ -132,6 +143,7 @@ class FaultyFiles final : public rocksdb::FileSystemWrapper {
 
   std::mutex mutex_;
   std::condition_variable released_;
+  std::function<void()> before_syncs_;
   Call call_ = Call::read;
   std::string path_;
   std::size_t times_ = 0;

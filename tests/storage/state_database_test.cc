@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <filesystem>
+#include <future>
 #include <memory>
 #include <optional>
 #include <random>
@@ -126,7 +127,8 @@ TEST_CASE(
   // This table overlaps all others, so that a compaction leaves only one.
   checkpoint(*store, 0, {{row_key(0), "first"}, {std::string(meta_prefix) + "z", "v"}});
   const auto is_compacted = [&] { return tables_of(dir / "data") == 1; };
-  for (int round = 0; !happens_within(std::chrono::seconds(1), is_compacted); ++round) {
+  for (int round = 0; round == 0 || !happens_within(std::chrono::seconds(1), is_compacted);
+       ++round) {
     REQUIRE(round < 20);
     checkpoint_round(*store, round);
   }
@@ -338,6 +340,53 @@ TEST_CASE("a failed sync of the MANIFEST costs one checkpoint, not the state") {
   CHECK(must(open(dir / "killed")->get(row_key(0))).has_value());
   checkpoint(*store, 0, {{row_key(0), "third"}});
   CHECK(must(store->get(row_key(0))) == "third");
+}
+
+TEST_CASE("a snapshot in the middle of an ingestion does not wait, and has the rows of its W") {
+  TempDir dir;
+  const FaultyDisk disk;
+  std::unique_ptr<RocksDbStore> store;
+  std::vector<std::future<std::unique_ptr<Snapshot>>> snapshots;
+  const auto ingester = std::this_thread::get_id();
+  const auto take_snapshot = [&] {
+    snapshots.push_back(std::async(std::launch::async, [&] { return store->snapshot(); }));
+    CHECK(snapshots.back().wait_for(std::chrono::seconds(10)) == std::future_status::ready);
+  };
+  RocksDbOptions options;
+  options.env = disk.env.get();
+  options.failpoint = [&](std::string_view point) {
+    if (point == "checkpoint visible" || point == "checkpoint refused") {
+      take_snapshot();
+    }
+  };
+  store = open(dir / "data", options);
+  constexpr std::uint64_t fails = 3;
+  disk.files->hold_compactions(true);  // they would sync the MANIFEST, too
+  for (std::uint64_t position = 1; position <= fails; ++position) {
+    CAPTURE(position);
+    must(store->append(position, "record"));
+    must(store->sync());
+    const std::uint64_t before = store->state_position();
+    const auto file = written(*store, position, {{row_key(0), std::to_string(position)}});
+    must(file->finish());
+    // The second sync commits the file. An earlier snapshot would give it a sequence number.
+    disk.files->before_syncs([&, position, syncs = std::make_shared<int>()] {
+      if (std::this_thread::get_id() == ingester && ++*syncs == 2) {
+        take_snapshot();
+        disk.files->fail(FaultyFiles::Call::sync, "MANIFEST", position == fails ? 1 : 0);
+      }
+    });
+    CHECK(file->ingest().has_value() == (position != fails));
+    disk.files->before_syncs({});
+    std::vector<std::uint64_t> positions;
+    for (auto& future : std::exchange(snapshots, {})) {
+      const auto snapshot = future.get();
+      CHECK(must(snapshot->get(row_key(0))).value_or("0") == std::to_string(snapshot->position()));
+      positions.push_back(snapshot->position());
+    }
+    CHECK(positions == std::vector{before, position == fails ? before : position});
+  }
+  disk.files->hold_compactions(false);
 }
 
 }  // namespace

@@ -1,6 +1,6 @@
-// Gives one process a wrong wall clock, a disk that only pretends to sync, or a limit of threads.
-// tests/e2e/support/shim.py loads it with LD_PRELOAD and switches the faults while the process
-// runs. The monotonic clock, by which programs wait, stays right.
+// Gives one process a wrong wall clock, a disk that syncs slowly or only pretends to, or a limit of
+// threads. tests/e2e/support/shim.py loads it with LD_PRELOAD and switches the faults while the
+// process runs. The monotonic clock, by which programs wait, stays right.
 #include <atomic>
 #include <cerrno>
 #include <cstdint>
@@ -26,6 +26,7 @@ struct Faults {
   std::int64_t speed;     // … and runs this many times as fast
   std::int64_t syncs_lie;
   std::int64_t most_threads;  // that the process may start in its life; 0: no limit
+  std::int64_t sync_delay_us;
 };
 
 const volatile Faults* faults() {
@@ -49,11 +50,14 @@ std::int64_t wall_ns() {
              : wrong->shown_ns + (true_ns - wrong->since_ns) * wrong->speed;
 }
 
-int sync_or_lie(const char* name, int file) {
+int faulty_sync(const char* name, int file) {
   using Sync = int (*)(int);
   const volatile Faults* wrong = faults();
   if (wrong != nullptr && wrong->syncs_lie != 0) {
     return 0;
+  }
+  if (wrong != nullptr && wrong->sync_delay_us != 0) {
+    ::usleep(static_cast<useconds_t>(wrong->sync_delay_us));
   }
   return reinterpret_cast<Sync>(::dlsym(RTLD_NEXT, name))(file);
 }
@@ -85,8 +89,8 @@ time_t time(time_t* now) noexcept {
   return seconds;
 }
 
-int fsync(int file) { return sync_or_lie("fsync", file); }
-int fdatasync(int file) { return sync_or_lie("fdatasync", file); }
+int fsync(int file) { return faulty_sync("fsync", file); }
+int fdatasync(int file) { return faulty_sync("fdatasync", file); }
 
 int pthread_create(pthread_t* thread, const pthread_attr_t* attributes, void* (*body)(void*),
                    void* argument) noexcept {

@@ -1,4 +1,4 @@
-"""A wrong clock, a lying disk and a limit of threads for one node, switched while it runs (fault_shim.cc)."""
+"""A wrong clock, a slow or lying disk and a limit of threads for one node, switched while it runs (fault_shim.cc)."""
 
 import mmap
 import struct
@@ -18,6 +18,7 @@ class Shim:
         node.environment |= {"LD_PRELOAD": str(SHIM), "STARLING_FAULTS": str(self.path)}
         self.syncs_lie = False
         self.most_threads = 0
+        self.sync_delay_us = 0
         self.clock = (0, 0, 0)
 
     def set_clock(self, ahead_seconds=0, speed=1):
@@ -35,6 +36,11 @@ class Shim:
         self.syncs_lie = lies
         self._write()
 
+    def delay_syncs(self, seconds):
+        """From now on each sync takes so much longer."""
+        self.sync_delay_us = int(seconds * 1e6)
+        self._write()
+
     def limit_threads(self, most):
         """The process gets no thread once it has started so many. 0 removes the limit."""
         self.most_threads = most
@@ -42,4 +48,4 @@ class Shim:
 
     def _write(self):
         with open(self.path, "r+b") as file:
-            file.write(struct.pack("=5q", *self.clock, self.syncs_lie, self.most_threads))
+            file.write(struct.pack("=6q", *self.clock, self.syncs_lie, self.most_threads, self.sync_delay_us))
