@@ -19,12 +19,17 @@ std::uint32_t check_of(std::uint64_t number) {
   return static_cast<std::uint32_t>(mixed(number + 0x9E3779B97F4A7C15ULL) >> 32);
 }
 
-// Walks over the symbols that contain a number. Symbol i contains it with probability 2 / (2 + i).
-// The walk jumps from one such symbol to the next (section 4.2 of the paper).
+// Walks over the symbols that contain a number. Symbol i contains it with probability about 2 / (2
+// + i). The walk jumps from one such symbol to the next (section 4.2 of the paper).
 class Places {
  public:
   explicit Places(std::uint64_t number) : state_(mixed(number)) {}
 
+  // The exact probability that `next` stops at this symbol.
+  [[nodiscard]] static double probability(std::size_t index) {
+    const double ratio = (static_cast<double>(index) + 0.5) / (static_cast<double>(index) + 1.5);
+    return 1 - ratio * ratio;
+  }
   [[nodiscard]] std::size_t index() const { return index_; }
   void next() {
     state_ *= 0xDA942042E4DD58B5ULL;
@@ -92,6 +97,22 @@ std::optional<CodedSymbols::Difference> CodedSymbols::against(const CodedSymbols
   // Symbol 0 contains every number. If it is empty, the whole difference is decoded.
   const bool all = left.empty() || (left[0].sum == 0 && left[0].check == 0 && left[0].count == 0);
   return all ? std::optional(std::move(difference)) : std::nullopt;
+}
+
+// Each differing number moves the count of a symbol by one with probability p. So the variance of
+// that count is p (1 - p) times the size of the difference (as in Alon, Matias, Szegedy, STOC
+// 1996).
+double CodedSymbols::estimate_difference(const CodedSymbols& other) const {
+  const auto surplus = [&](std::size_t i) {
+    return static_cast<double>(symbols_[i].count - other.symbols_[i].count);
+  };
+  double mean = 0;
+  for (std::size_t i = 1; i < size(); ++i) {
+    const double p = Places::probability(i);
+    const double deviation = surplus(i) - p * surplus(0);
+    mean += deviation * deviation / (p * (1 - p)) / static_cast<double>(size() - 1);
+  }
+  return mean;
 }
 
 // Counts are sent as the difference from their expected value, which takes two bytes instead of

@@ -34,6 +34,9 @@ class CodedSymbols {
   };
   // nullopt if the difference needs more symbols. Requires equal sizes.
   [[nodiscard]] std::optional<Difference> against(const CodedSymbols& other) const;
+  // The size of that difference, even if it needs more symbols. The standard error is 9 % with 256
+  // symbols. Requires equal sizes.
+  [[nodiscard]] double estimate_difference(const CodedSymbols& other) const;
 
   // Takes about 14 bytes per symbol.
   [[nodiscard]] std::string encode() const;

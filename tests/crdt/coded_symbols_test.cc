@@ -89,5 +89,19 @@ TEST_CASE("damaged symbols are refused or decode to something, and nothing worse
   }
 }
 
+TEST_CASE("symbols that are too few tell the size of the difference") {
+  for (const std::size_t different : {1'000u, 300'000u}) {
+    for (std::uint64_t seed = 1; seed <= 5; ++seed) {
+      CAPTURE(seed);
+      const Sets two = sets(20'000, different, 256, seed);
+      const auto about = [](std::size_t size) {
+        return doctest::Approx(static_cast<double>(size)).epsilon(0.3);
+      };
+      CHECK(two.here.estimate_difference(two.there) == about(different));
+      CHECK(two.here.estimate_difference(CodedSymbols(256)) == about(two.here.numbers()));
+    }
+  }
+}
+
 }  // namespace
 }  // namespace starling

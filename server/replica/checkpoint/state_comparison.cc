@@ -1,5 +1,6 @@
 #include "server/replica/checkpoint/state_comparison.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "crdt/mutants.h"
@@ -156,10 +157,21 @@ StoreResult<std::optional<std::vector<std::uint64_t>>> StateComparison::reconcil
   }
   auto difference = own->against(theirs);
   if (!difference) {
+    estimate_ = own->estimate_difference(theirs);
     return std::nullopt;
   }
   different_own_ = RowNumbers{salt, {difference->here.begin(), difference->here.end()}};
   return std::move(difference->there);
+}
+
+// Both nodes read their whole states for each request, so the second one should be the last.
+std::uint32_t more_symbols(std::size_t asked, double differences, std::uint64_t rows) {
+  constexpr double for_each_difference = 1.7;  // 1.4, and a margin for the error of the estimate
+  constexpr std::uint64_t most = 1u << 21;     // they travel in one frame
+  const double symbols = for_each_difference * std::max(differences, static_cast<double>(asked));
+  return symbols < static_cast<double>(std::min(rows / 2, most))
+             ? static_cast<std::uint32_t>(symbols) + 1
+             : 0;
 }
 
 StoreResult<void> StateComparison::take(std::string_view rows, bool last) {

@@ -67,6 +67,8 @@ class StateComparison {
   [[nodiscard]] StoreResult<std::unique_ptr<CheckpointWriter>> resolve(Store& store);
 
   // -- progress; call these functions between two steps --
+  // The number of rows that differ, after a `reconcile` that needs more symbols.
+  [[nodiscard]] double estimate() const { return estimate_; }
   [[nodiscard]] bool complete() const { return own_rows_ == nullptr; }
   // The first thousand registers and totals to which both sides contributed. Valid after `resolve`.
   [[nodiscard]] const std::vector<CellKey>& met() const { return met_; }
@@ -96,6 +98,7 @@ class StateComparison {
   std::optional<RowNumbers> different_own_;  // our rows that differ, if coded symbols were used
   std::string last_key_;
   std::vector<CellKey> met_;
+  double estimate_ = 0;
   std::uint64_t different_ = 0;
 };
 
@@ -108,5 +111,9 @@ class StateComparison {
                                                 std::size_t bytes, std::string& rows);
 // The key at which the next slice continues. It means nothing if the rows do not decode.
 [[nodiscard]] std::string_view last_key_of(std::string_view rows);
+
+// The number of symbols to request if `asked` were too few for about so many differences. 0
+// requests all `rows` of the peer instead.
+[[nodiscard]] std::uint32_t more_symbols(std::size_t asked, double differences, std::uint64_t rows);
 
 }  // namespace starling::replica

@@ -8,12 +8,6 @@
 #include "server/replica/checkpoint/state_copy.h"
 
 namespace starling::replica {
-namespace {
-
-// If the symbols were too few, the next request is for this many times more.
-constexpr std::uint32_t more_symbols = 8;
-
-}  // namespace
 
 StateJobDone StateJob::run(Store& store) const {
   StateJobDone done;
@@ -60,8 +54,6 @@ StoreResult<void> StateJob::copy(Store& store, StateJobDone& done) const {
   return done.copy->take(slice_->rows, slice_->complete);
 }
 
-// Requests more symbols only if they are at most half as many as the rows of the peer. Otherwise it
-// requests all rows.
 StoreResult<void> StateJob::reconcile(StateJobDone& done) const {
   const auto theirs = CodedSymbols::decode(slice_->symbols);
   if (!theirs || theirs->size() == 0) {
@@ -73,8 +65,7 @@ StoreResult<void> StateJob::reconcile(StateJobDone& done) const {
     return std::unexpected(wanted.error());
   }
   if (!*wanted) {
-    const std::size_t more = theirs->size() * more_symbols;
-    done.symbols = more <= theirs->numbers() / 2 ? static_cast<std::uint32_t>(more) : 0;
+    done.symbols = more_symbols(theirs->size(), done.comparison->estimate(), theirs->numbers());
     return {};
   }
   done.wanted = RowNumbers::encode(**wanted);

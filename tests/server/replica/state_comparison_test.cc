@@ -9,6 +9,7 @@
 
 #include "crdt/varint.h"
 #include "storage/memory_store.h"
+#include "wire/frame.h"
 
 namespace starling::replica {
 namespace {
@@ -128,6 +129,18 @@ TEST_CASE("rows that are cut, out of order or of no known kind end the compariso
     put_bytes(row, key);
     put_bytes(row, "value");
     CHECK_FALSE(two.comparison->take(row, true));
+  }
+}
+
+TEST_CASE("a request for more symbols follows the estimate, and its answer fits into a frame") {
+  constexpr std::uint64_t rows = 1'000'000'000;
+  CHECK(replica::more_symbols(256, 100'000, rows) == 170'001);
+  CHECK(replica::more_symbols(256, 0, rows) > 256);
+  CHECK(replica::more_symbols(256, 100'000, 200'000) == 0);
+  for (std::uint64_t differences = 1; differences < rows; differences *= 2) {
+    constexpr std::size_t symbol_bytes = 16;
+    CHECK(replica::more_symbols(256, static_cast<double>(differences), rows) * symbol_bytes <
+          wire::max_frame_body);
   }
 }
 
