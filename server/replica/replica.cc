@@ -52,8 +52,11 @@ Effects Replica::Impl::end_tick(Now now) {
   group_->deadline_clocks().follow(now);
   Effects effects;
   const bool released = group_->locks().take_released();
-  if (transfer_.take_finished() || released) {
+  if (transfer_.take_finished() || released || group_->has_more_to_admit()) {
     group_->admit_held(group_->stamp_ms(now));
+  }
+  if (group_->has_more_to_admit()) {
+    pending_.want_tick();
   }
   retry_waiting(now);
   checkpoints_.note_memory();

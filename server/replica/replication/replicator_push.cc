@@ -8,11 +8,31 @@
 namespace starling::replica {
 namespace {
 
-// Entries that are read from the log at once, and the most that one tick sends to a peer.
-constexpr std::size_t push_bytes = 1u << 20;
+// The most that one tick sends to a peer.
+constexpr std::size_t push_bytes = 256u << 10;
 constexpr std::size_t recent_own_capacity = 8u << 20;
-// Small runs of own entries share a message.
+// Small runs share a message.
 constexpr std::size_t joined_bytes = 64u << 10;
+
+// Appends the run that follows `run`. Returns false if both are too large for one message.
+bool join_run(Run& run, const Run& next) {
+  if (next.first != run.last + 1 || run.entries.size() + next.entries.size() > joined_bytes) {
+    return false;
+  }
+  run.entries += next.entries;
+  run.last = next.last;
+  return true;
+}
+
+std::vector<Run> join_runs(std::vector<Run> runs) {
+  std::vector<Run> messages;
+  for (Run& run : runs) {
+    if (messages.empty() || !join_run(messages.back(), run)) {
+      messages.push_back(std::move(run));
+    }
+  }
+  return messages;
+}
 
 // A late Ack must not keep credit from the next pushes.
 bool has_spare_credit(const Link& link) {
@@ -151,17 +171,14 @@ std::vector<Run> Replicator::runs_behind(const Link& link) const {
   const auto recent = std::ranges::upper_bound(recent_own_, link.cursor, {}, &Run::last);
   if (recent != recent_own_.end() && recent->first <= link.cursor + 1) {
     Run joined = *recent;
-    for (auto next = recent + 1;
-         next != recent_own_.end() && joined.entries.size() + next->entries.size() <= joined_bytes;
-         ++next) {
-      joined.entries += next->entries;
-      joined.last = next->last;
+    for (auto next = recent + 1; next != recent_own_.end() && join_run(joined, *next);) {
+      ++next;
     }
     return {std::move(joined)};
   }
-  auto found =
-      group_.log().read(group_.self(), link.cursor, group_.applied().at(group_.self()), push_bytes);
-  return found ? std::move(found->runs) : std::vector<Run>{};
+  auto found = group_.log().read(group_.self(), link.cursor, group_.applied().at(group_.self()),
+                                 joined_bytes);
+  return found ? join_runs(std::move(found->runs)) : std::vector<Run>{};
 }
 
 void Replicator::on(Link& link, const wire::Pull& message, Now now) {
@@ -196,10 +213,11 @@ void Replicator::on(Link& link, const wire::Pull& message, Now now) {
   if (link.told_clocks != group_.deadline_clocks().revision()) {
     say_heartbeat(link, ready_, now);
   }
-  for (Run& run : found->runs) {
+  std::vector<Run> runs = join_runs(std::move(found->runs));
+  for (Run& run : runs) {
     link.sent_bytes += run.entries.size();
     // Only the last run is marked as an answer, because the mark makes the peer pull more.
-    const bool is_last = &run == &found->runs.back();
+    const bool is_last = &run == &runs.back();
     say(link.connection,
         wire::Push{
             .run = std::move(run), .answers_pull = is_last, .has_format_2 = group_.has_format_2()});

@@ -125,8 +125,10 @@ class Group {
     feature_rules_.problem.clear();
   }
   [[nodiscard]] bool peers_paused() const { return peers_paused_; }
-  // Applies the held entries that are ready now. Returns their number.
+  // Applies the held entries that are ready now, and returns their number. Clients wait meanwhile,
+  // so it stops after a part of the buffer. The next tick must then call it again.
   std::uint64_t admit_held(std::uint64_t unix_ms);
+  [[nodiscard]] bool has_more_to_admit() const { return has_more_to_admit_; }
   // Drops the held entries of the origins of `node` up to `epoch`.
   void drop_held(std::uint64_t node, std::uint32_t epoch) { held_.drop(node, epoch); }
   // The dependencies of the next entry of each origin, if the entry has come and waits for them.
@@ -281,6 +283,7 @@ class Group {
   bool replay_left_undecided_ = false;  // until the next checkpoint
   HoldBuffer held_;
   std::map<Origin, VersionVector> awaited_;
+  bool has_more_to_admit_ = false;
   LogIndex log_;
   Record record_;  // of the current tick
   // Buffers for each entry. Between two entries `own_entry_` has no ops, op id, outcome or trace.

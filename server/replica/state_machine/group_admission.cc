@@ -19,7 +19,10 @@ Group::Admitted Group::admit(Run run, std::uint64_t unix_ms) {
 
 // Tries the first held run of every origin, until a round applies nothing.
 std::uint64_t Group::admit_held(std::uint64_t unix_ms) {
+  constexpr std::size_t held_steps = 128;  // for a full buffer; a few milliseconds each
   std::uint64_t entries = 0;
+  const std::size_t bytes_before = held_.bytes();
+  has_more_to_admit_ = false;
   for (bool moved = true; moved;) {
     moved = false;
     std::vector<Origin> origins;
@@ -34,6 +37,10 @@ std::uint64_t Group::admit_held(std::uint64_t unix_ms) {
           moved = true;
         } else if (admitted.admission != Admission::duplicate) {
           break;
+        }
+        if (held_.bytes() + limits_.hold_bytes / held_steps < bytes_before) {
+          has_more_to_admit_ = held_.bytes() > 0;
+          return entries;
         }
       }
     }

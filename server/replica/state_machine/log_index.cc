@@ -1,5 +1,7 @@
 #include "server/replica/state_machine/log_index.h"
 
+#include <algorithm>
+
 #include "crdt/mutants.h"
 #include "crdt/varint.h"
 
@@ -7,7 +9,11 @@ namespace starling::replica {
 
 void LogIndex::add(std::uint64_t position, const Record& record) {
   for (const Run& run : record.runs()) {
-    recent_[run.origin][run.last] = position;
+    std::deque<Place>& runs = recent_[run.origin];
+    while (!runs.empty() && runs.back().last >= run.last) {
+      runs.pop_back();  // the log is replayed after a state transfer
+    }
+    runs.push_back({run.last, position});
   }
   last_added_ = position;
 }
@@ -29,42 +35,44 @@ void LogIndex::saved(std::uint64_t position) {
   saved_position_ = position;
   for (auto it = recent_.begin(); it != recent_.end();) {
     auto& runs = it->second;
-    for (auto run = runs.begin(); run != runs.end() && run->second <= position;) {
-      run = runs.erase(run);
-    }
+    runs.erase(runs.begin(), std::ranges::upper_bound(runs, position, {}, &Place::position));
     it = runs.empty() ? recent_.erase(it) : std::next(it);
   }
 }
 
-StoreResult<std::optional<std::uint64_t>> LogIndex::position_of(const Origin& origin,
-                                                                std::uint64_t n) const {
+StoreResult<std::optional<std::uint64_t>> LogIndex::position_of(const Dot& dot,
+                                                                RowIterator& rows) const {
   // Rows have smaller dots than the positions in memory, so search them first.
-  const auto snapshot = store_.snapshot();
-  const auto rows = snapshot->scan(place_key(origin, n), places_end(origin));
-  if (auto status = rows->status(); !status) {
+  for (const std::string key = place_key(dot.origin, dot.n); rows.valid() && rows.key() < key;) {
+    rows.next();
+  }
+  if (auto status = rows.status(); !status) {
     return std::unexpected(status.error());
   }
-  if (rows->valid()) {
-    ByteReader in(rows->value());
+  if (rows.valid()) {
+    ByteReader in(rows.value());
     const std::uint64_t position = in.varint();
     if (in.complete()) {
       return position;
     }
   }
-  const auto runs = recent_.find(origin);
+  const auto runs = recent_.find(dot.origin);
   if (runs == recent_.end()) {
     return std::nullopt;
   }
-  const auto run = runs->second.lower_bound(n);
-  return run == runs->second.end() ? std::nullopt : std::optional(run->second);
+  const auto run = std::ranges::lower_bound(runs->second, dot.n, {}, &Place::last);
+  return run == runs->second.end() ? std::nullopt : std::optional(run->position);
 }
 
 StoreResult<LogIndex::Found> LogIndex::read(const Origin& origin, std::uint64_t after,
                                             std::uint64_t upto, std::size_t max_bytes) const {
   Found found;
   std::size_t bytes = 0;
-  while (after < upto && bytes < max_bytes) {
-    const auto position = position_of(origin, after + 1);
+  // A seek takes far longer than the read of a small record, so all records share one.
+  const auto snapshot = store_.snapshot();
+  const auto rows = snapshot->scan(place_key(origin, after + 1), places_end(origin));
+  while (after < upto && bytes < max_bytes && found.runs.size() < most_runs) {
+    const auto position = position_of({origin, after + 1}, *rows);
     if (!position) {
       return std::unexpected(position.error());
     }

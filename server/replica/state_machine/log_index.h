@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <optional>
 #include <vector>
@@ -28,6 +29,8 @@ class LogIndex {
   // The checkpoint failed: `take_unsaved` returns its positions again.
   void unsaved() { first_unsaved_ = saved_position_ + 1; }
 
+  // Of one `read`. Each run takes a few microseconds, however small it is.
+  static constexpr std::size_t most_runs = 16'384;
   struct Found {
     std::vector<Run> runs;     // consecutive; the first one contains dot after + 1
     bool below_floor = false;  // the log was truncated above these entries
@@ -39,11 +42,17 @@ class LogIndex {
                                         std::uint64_t upto, std::size_t max_bytes) const;
 
  private:
-  [[nodiscard]] StoreResult<std::optional<std::uint64_t>> position_of(const Origin& origin,
-                                                                      std::uint64_t n) const;
+  struct Place {
+    std::uint64_t last = 0;  // dot of the run
+    std::uint64_t position = 0;
+  };
+
+  // Moves `rows`, the places of this origin in the state, forward to the run with this dot.
+  [[nodiscard]] StoreResult<std::optional<std::uint64_t>> position_of(const Dot& dot,
+                                                                      RowIterator& rows) const;
 
   const Store& store_;
-  std::map<Origin, std::map<std::uint64_t, std::uint64_t>> recent_;  // last -> position
+  std::map<Origin, std::deque<Place>> recent_;  // ascending
   std::uint64_t saved_position_ = 0;
   std::uint64_t first_unsaved_ = 1;
   std::uint64_t last_added_ = 0;

@@ -376,5 +376,46 @@ TEST_CASE(
   CHECK(reasons() == std::pair(none, none));
 }
 
+TEST_CASE("single writes from the log share a message") {
+  TestCluster cluster;
+  meet(cluster, {"b"});
+  cluster.kill("b");
+  for (int i = 0; i < 100; ++i) {
+    cluster.ask("a", incr("n"));
+  }
+  SUBCASE("as a push") {}
+  SUBCASE("as the answer to a pull") { cluster.restart("a"); }
+  cluster.sent.clear();
+  cluster.start("b");
+  REQUIRE(cluster.converge());
+  CHECK(cluster.text("b", get("n")) == "100");
+  CHECK(cluster.messages<wire::Push>("a", "b").size() < 5);
+}
+
+TEST_CASE("the ticks after a missing entry empty the hold buffer, without another message") {
+  TestCluster cluster;
+  meet(cluster, {"b"});
+  std::optional<wire::PeerMessage> first;
+  cluster.network = [&](const std::string&, const std::string&, wire::PeerMessage& message) {
+    if (first || !std::holds_alternative<wire::Push>(message)) {
+      return !std::holds_alternative<wire::Pull>(message);
+    }
+    first = message;
+    return false;
+  };
+  for (int i = 0; i < 10; ++i) {
+    cluster.ask("a", set("k", std::string(50'000, 'x')));
+    cluster.run_ms(2);
+  }
+  const auto held_bytes = cluster.view("b").held_bytes;
+  REQUIRE(held_bytes > 400'000);
+  cluster.network = [](const auto&...) { return false; };
+  cluster.at("b").replica->step(
+      replica::PeerReceived{cluster.connections_of("b").front(), *first, 100}, cluster.now);
+  CHECK(cluster.view("b").held_bytes > held_bytes / 2);  // clients have their turn
+  cluster.settle();
+  CHECK(cluster.view("b").held_bytes == 0);
+}
+
 }  // namespace
 }  // namespace starling::test
