@@ -57,7 +57,7 @@ struct Options {
   // A command that looks at more cells runs cooperatively. Without `start_long` it runs like any
   // other.
   std::size_t long_cells = 4096;
-  std::size_t long_flush_cells = 100'000;  // a flush of fewer counters is one entry
+  std::size_t long_flush_cells = 100'000;  // a flush of fewer keys and counters is one step
   LongCommand::Pace pace = {};
   LongCommand::Start start_long = {};
   AccessTools* access_tools = nullptr;  // without them no user can have a password

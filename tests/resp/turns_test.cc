@@ -115,6 +115,17 @@ TEST_SUITE("resp: commands that take long") {
     CHECK(other.ask("ACL USERS").contains("anna"));
   }
 
+  TEST_CASE("a node answers while a flush searches many keys for counters") {
+    LargeSet large({}, /*flush_cells=*/100);
+    for (int i = 0; i < 3000; ++i) {
+      large.server.ask("SET k" + std::to_string(i) + " v");
+    }
+    large.begin("FLUSHALL");
+    CHECK(large.other.ask("PING") == "PONG");
+    CHECK(large.finish() == "OK");
+    CHECK(large.server.ask("DBSIZE") == "0");
+  }
+
   TEST_CASE("a flush whose resets exceed an entry is refused only where it must be atomic") {
     LargeSet large;
     for (int i = 0; i < 1'100; ++i) {

@@ -11,10 +11,6 @@ namespace {
 
 std::string prefix_of(const ObjectKey& object) { return encode_object_prefix(only_group, object); }
 
-std::string after_kind(const std::string& prefix, CellKind kind) {
-  return prefix + static_cast<char>(static_cast<std::uint8_t>(kind) + 1);
-}
-
 }  // namespace
 
 ObjectWalk::ObjectWalk(MemTable& memtable, std::uint64_t from_place)
@@ -90,20 +86,23 @@ void ObjectWalk::choose() {
   }
 }
 
+// Most objects have only a few rows, and a few steps are cheaper than a seek.
+void ObjectWalk::skip_rows(const std::string& prefix) {
+  constexpr int steps = 16;
+  for (int step = 0; rows_->valid() && rows_->key().starts_with(prefix); ++step) {
+    if (step < steps) {
+      rows_->next();
+    } else {
+      rows_->seek(prefix_end(prefix));
+    }
+  }
+}
+
 void ObjectWalk::next() {
   const bool dirty = next_dirty_ < dirty_.size() && dirty_[next_dirty_].object == *object_;
   const bool stored = stored_ && *stored_ == *object_;
   if (stored) {
-    // Most objects have only a few rows, and a few steps are cheaper than a seek.
-    constexpr int steps = 8;
-    int step = 0;
-    while (rows_->valid() && rows_->key().starts_with(stored_prefix_)) {
-      if (++step < steps) {
-        rows_->next();
-      } else {
-        rows_->seek(prefix_end(stored_prefix_));
-      }
-    }
+    skip_rows(stored_prefix_);
     read_stored();
   }
   next_dirty_ += dirty ? 1 : 0;
@@ -116,6 +115,16 @@ StoreResult<void> ObjectWalk::cells(const MemTable::Visit& visit) {
     return stored_cells(visit);
   }
   return memtable_.walk(*object_, CellName::first_at(CellKind{0}), CellKind{0xFF}, visit);
+}
+
+StoreResult<void> ObjectWalk::counters(const MemTable::Visit& visit) {
+  const std::size_t kind_at = stored_prefix_.size();
+  while (stored_ && object_ == &*stored_ && rows_->valid() &&
+         rows_->key().starts_with(stored_prefix_) && rows_->key().size() > kind_at &&
+         !is_totals(static_cast<CellKind>(rows_->key()[kind_at]))) {
+    skip_rows(std::string(rows_->key().substr(0, kind_at + 1)));
+  }
+  return cells(visit);
 }
 
 StoreResult<void> ObjectWalk::stored_cells(const MemTable::Visit& visit) {
@@ -133,7 +142,7 @@ StoreResult<void> ObjectWalk::stored_cells(const MemTable::Visit& visit) {
       break;
     }
     if (walk == MemTable::Walk::next_kind && is_element(key->cell.kind())) {
-      rows_->seek(after_kind(stored_prefix_, key->cell.kind()));
+      skip_rows(stored_prefix_ + static_cast<char>(key->cell.kind()));
     } else {
       rows_->next();
     }

@@ -27,6 +27,8 @@ class ObjectWalk {
   // Visits every cell that is not empty, in the order of names, until the visitor stops. May be
   // called once for each object.
   [[nodiscard]] StoreResult<void> cells(const MemTable::Visit& visit);
+  // Like `cells`, but may leave out the cells that are no counters.
+  [[nodiscard]] StoreResult<void> counters(const MemTable::Visit& visit);
   void next();
   // The error that ended the walk early, if there was one.
   [[nodiscard]] const StoreResult<void>& status() const { return status_; }
@@ -35,6 +37,7 @@ class ObjectWalk {
   void choose();
   void read_dirty();
   void read_stored();
+  void skip_rows(const std::string& prefix);
   [[nodiscard]] StoreResult<void> stored_cells(const MemTable::Visit& visit);
 
   MemTable& memtable_;

@@ -19,7 +19,7 @@ using InScope = std::function<bool(std::uint8_t db)>;
 // The visible counter cells of the object at which the walk stands.
 std::vector<CellName> counters_at(Transaction& transaction, ObjectWalk& walk) {
   std::vector<CellName> names;
-  if (const auto seen = walk.cells(collect_counters(names)); !seen) {
+  if (const auto seen = walk.counters(collect_counters(names)); !seen) {
     transaction.fail(seen.error());
   }
   return names;
@@ -64,7 +64,7 @@ void reset_counters(Transaction& transaction, const InScope& in_scope) {
     reset_all(transaction, object, counters);
   }
   ObjectWalk walk(transaction.memtable(), 0);
-  for (; walk.valid() && !transaction.error(); walk.next()) {
+  for (; walk.valid() && transaction.step(); walk.next()) {
     const ObjectKey& object = walk.object();
     if (in_scope(object.db) && !touched.contains(object) && !transaction.emptied(object.db)) {
       reset_all(transaction, object, counters_at(transaction, walk));

@@ -10,9 +10,9 @@ namespace starling::replica {
 // These remove everything that the transaction sees, with one kill of the whole scope and one reset
 // for each counter in it. Concurrent writes survive. Later commands of the same transaction find
 // nothing. The commands read every key to find the counters.
-// If the resets do not fit into one entry, the command has to run as a long command, and is refused
-// where it may not. A long command first deletes the keys with counters, in many entries. It
-// requires that nobody else writes meanwhile (KeyLocks::lock_all).
+// With many keys the command runs as a long command, where it may. It is refused if it may not, and
+// the resets do not fit into one entry. A long command first deletes the keys with counters, in
+// many entries. It requires that nobody else writes meanwhile (KeyLocks::lock_all).
 void kill_database(Transaction& transaction, std::uint8_t db);
 void kill_group(Transaction& transaction);
 void kill_all_databases_but(Transaction& transaction, std::uint8_t spared);
