@@ -30,6 +30,9 @@ void ConflictJournal::note(Conflict conflict) {
   const auto known = lines_.find(id);
   if (known == lines_.end()) {
     ++counts_[static_cast<std::size_t>(class_of(conflict))];
+    if (!changed_.contains(id) && !taken_.contains(id)) {
+      unstored_.insert(id);
+    }
   } else if (conflict == known->second || conflict.when() < known->second.when()) {
     return;
   } else {
@@ -38,6 +41,12 @@ void ConflictJournal::note(Conflict conflict) {
   insert(std::move(conflict));
   changed_.insert(id);
   shrink();
+}
+
+void ConflictJournal::note_stored(const Conflict& conflict) {
+  changed_.insert(conflict.id());
+  unstored_.erase(conflict.id());
+  note(conflict);
 }
 
 void ConflictJournal::insert(Conflict conflict) {
@@ -61,7 +70,12 @@ void ConflictJournal::shrink() {
     const Place oldest = *by_time_.begin();
     note_dropped(1, oldest);
     erase(lines_.find(oldest.second));
-    changed_.insert(oldest.second);
+    // A healed link may bring millions of conflicts. Nearly all are dropped before they get a row.
+    if (unstored_.erase(oldest.second) > 0) {
+      changed_.erase(oldest.second);
+    } else {
+      changed_.insert(oldest.second);
+    }
   }
 }
 
@@ -96,6 +110,7 @@ ConflictRows ConflictJournal::take_rows() {
     rows[dropped_conflicts_key()] = std::move(summary);
   }
   taken_ = std::exchange(changed_, {});
+  unstored_.clear();
   return rows;
 }
 

@@ -38,6 +38,8 @@ class ConflictJournal {
   explicit ConflictJournal(const Limits& limits) : limits_(limits) {}
 
   void note(Conflict conflict);
+  // Like `note`, for a line whose row a checkpoint job has written.
+  void note_stored(const Conflict& conflict);
   // Adds the number of lines that another journal has dropped.
   void note_dropped(std::uint64_t count, Hlc up_to);
 
@@ -82,8 +84,9 @@ class ConflictJournal {
   std::uint64_t dropped_ = 0;
   Place dropped_up_to_;
   std::array<std::uint64_t, conflict_classes> counts_{};
-  std::set<ConflictId> changed_;  // lines whose rows on disk are out of date
-  std::set<ConflictId> taken_;    // lines whose rows are being written
+  std::set<ConflictId> changed_;   // lines whose rows on disk are out of date
+  std::set<ConflictId> unstored_;  // those of them that have no row
+  std::set<ConflictId> taken_;     // lines whose rows are being written
 };
 
 // The key of the row with the number of dropped lines. It comes before the rows of the lines.

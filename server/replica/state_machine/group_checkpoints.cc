@@ -71,7 +71,7 @@ void Group::checkpoint_done(const CheckpointDone& done) {
   memtable_.checkpoint_done(!done.error);
   conflicts_.rows_written(!done.error);
   for (const Conflict& conflict : done.conflicts) {
-    conflicts_.note(conflict);
+    conflicts_.note_stored(conflict);
   }
   if (done.conflicts_dropped > 0 && !done.error) {
     conflicts_.note_dropped(done.conflicts_dropped, done.conflicts_dropped_up_to);

@@ -263,5 +263,16 @@ TEST_CASE(
   }
 }
 
+TEST_CASE("a line that is dropped before it has a row costs the checkpoint nothing") {
+  ConflictJournal journal({.lines = 2, .bytes = 1 << 20});
+  journal.note_stored(line(1));
+  for (std::uint64_t n = 2; n <= 100; ++n) {
+    journal.note(line(n));
+  }
+  const ConflictRows rows = journal.take_rows();
+  CHECK_FALSE(rows.at(replica::conflict_key(line(1).id())));
+  CHECK(rows.size() == 4);  // that delete, two lines, and the number of dropped lines
+}
+
 }  // namespace
 }  // namespace starling::test
