@@ -137,6 +137,7 @@ starling_test(test_replica LABEL unit OPTIMIZED
     server/replica/memtable_test.cc
     server/replica/transaction_order_test.cc
     server/replica/transaction_test.cc
+    server/replica/two_writers_test.cc
     server/replica/waiting_requests_test.cc
   DEPS starling_replica)
 

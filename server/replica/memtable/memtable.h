@@ -218,6 +218,7 @@ class MemTable {
   struct Glance {
     const Cells* cells = nullptr;
     bool complete = false;
+    bool is_packed_string = false;  // it has no `cells`, but memory has all of it
   };
   [[nodiscard]] Glance glance(const ObjectKey& object) const;
   // Returns the whole cell; null if it would have to be read from the disk.
@@ -237,8 +238,8 @@ class MemTable {
   // `saw_all`: the context covers every op that was applied here.
   void assign(const CellKey& key, Sibling sibling, const VersionVector& context, bool saw_all);
   void kill(const CellKey& key, const VersionVector& context, bool saw_all);
-  void add(const CellKey& key, const TotalPart& part, bool saw_all);
-  void reset(const CellKey& key, const ObservedTotal& observed, const Dot& reset_dot, bool saw_all);
+  void add(const CellKey& key, const TotalPart& part);
+  void reset(const CellKey& key, const ObservedTotal& observed, const Dot& reset_dot);
   // `everything`: like `saw_all`. The kill then need not visit the cells.
   void kill_scope(ScopeLevel level, const ObjectKey& scope, const VersionVector& context,
                   bool everything);
@@ -249,6 +250,9 @@ class MemTable {
   // Hands the changes since the last freeze to a checkpoint: all of the log up to `position`. No
   // cell moves. Requires !freezing().
   std::shared_ptr<const FrozenMemTable> freeze(std::uint64_t position);
+  // Notes the ops that the state and the frozen changes have. Call it at a start and with each
+  // freeze.
+  void note_older_ops(const VersionVector& ops) { older_ops_ = ops; }
   // The job has ended. Its cells are clean now, or still dirty if it failed.
   void checkpoint_done(bool ingested);
   // Visits about so many cells that the last checkpoint has written: drops empty and partial cells,
@@ -366,17 +370,21 @@ class MemTable {
   [[nodiscard]] bool allows_blind_write(const ObjectKey& object) const;
   [[nodiscard]] std::optional<PackedObject*> string_to_change(const ObjectKey& object);
   // These change a string that is packed, or can be packed, and return false for other objects.
-  // They require that the writer had seen every op that was applied here. `edit` gets the encoded
+  // `edit` gets the encoded
   // cell, appends the new encoding, and returns whether the new cell has a visible value.
   template <typename Edit>
   bool change_string(const CellKey& key, const Edit& edit);
   template <typename Change>
   bool edit_increments(std::string_view before, std::string& now, const Change& change);
-  bool assign_string(const CellKey& key, const Sibling& sibling);
-  bool kill_string(const CellKey& key);
+  bool assign_string(const CellKey& key, const Sibling& sibling, const VersionVector& context,
+                     bool saw_all);
+  bool kill_string(const CellKey& key, const VersionVector& context, bool saw_all);
   bool add_to_string(const CellKey& key, const TotalPart& part);
   bool reset_string(const CellKey& key, const ObservedTotal& observed, const Dot& reset_dot);
-  bool kill_whole_string(const ObjectKey& object);
+  bool kill_whole_string(const ObjectKey& object, const VersionVector& context, bool saw_all);
+  // The values of an encoded cell that the context does not cover.
+  [[nodiscard]] DottedCell survivors(CellKind kind, std::string_view cell,
+                                     const VersionVector& context) const;
   void write_string(const ObjectKey& object, PackedObject* old, const StringCells& cells,
                     bool is_visible);
   void write_blindly(const ObjectKey& object, const Sibling& text);
@@ -444,7 +452,13 @@ class MemTable {
   [[nodiscard]] bool is_new_element(const CellKey& key, const Dot& dot) const;
   // Removes an element that was added since the last checkpoint. Returns false for any other cell.
   bool pop_element(const CellKey& key, const VersionVector& context);
+  // Like `kill`, but never packs the object, so its entry stays valid.
+  void kill_cell(const CellKey& key, const VersionVector& context);
   void kill_key(const ObjectKey& object, const VersionVector& context, bool everything);
+  // While several nodes take writes, hardly any context covers all ops. But most cover the ops
+  // before the live generation, and all registers of the object that they change.
+  [[nodiscard]] bool covers_older_ops(const VersionVector& context) const;
+  [[nodiscard]] bool covers_registers(const VersionVector& context, const ObjectEntry& entry) const;
   void kill_in_memory(ObjectEntry& entry, const VersionVector& context);
   void drop_registers(ObjectEntry& entry);
   // True if a delete of the key or a flush has killed all registers of the object on disk, so that
@@ -544,6 +558,7 @@ class MemTable {
   PositionIndexes positions_{*this, garbage_, index_uses_};
   FieldDeadlines field_deadlines_{*this, garbage_, index_uses_, limits_.memory_bytes / 16};
   HyperLogLogEstimates estimates_{garbage_, index_uses_, limits_.memory_bytes / 256};
+  std::optional<VersionVector> older_ops_;  // than the live generation
   RangeTombstones tombstones_;
   DeadCells dead_cells_;
   KeyLists key_lists_;

@@ -141,7 +141,7 @@ void MemTable::follow_field_deadline(const CellKey& key, const CellDelta& deadli
 
 void MemTable::assign(const CellKey& key, Sibling sibling, const VersionVector& context,
                       bool saw_all) {
-  if (saw_all && assign_string(key, sibling)) {
+  if (assign_string(key, sibling, context, saw_all)) {
     return;
   }
   const bool is_new = is_sequence(key.cell.kind()) && is_new_element(key, sibling.dot);
@@ -160,20 +160,25 @@ void MemTable::assign(const CellKey& key, Sibling sibling, const VersionVector& 
 }
 
 void MemTable::kill(const CellKey& key, const VersionVector& context, bool saw_all) {
-  if (!pop_element(key, context) && (!saw_all || !kill_string(key))) {
+  if (!kill_string(key, context, saw_all)) {
+    kill_cell(key, context);
+  }
+}
+
+void MemTable::kill_cell(const CellKey& key, const VersionVector& context) {
+  if (!pop_element(key, context)) {
     change(key, [&](TableCell& cell) { cell.kill(context); });
   }
 }
 
-void MemTable::add(const CellKey& key, const TotalPart& part, bool saw_all) {
-  if (!saw_all || !add_to_string(key, part)) {
+void MemTable::add(const CellKey& key, const TotalPart& part) {
+  if (!add_to_string(key, part)) {
     change(key, [&](TableCell& cell) { cell.add(part); });
   }
 }
 
-void MemTable::reset(const CellKey& key, const ObservedTotal& observed, const Dot& reset_dot,
-                     bool saw_all) {
-  if (!saw_all || !reset_string(key, observed, reset_dot)) {
+void MemTable::reset(const CellKey& key, const ObservedTotal& observed, const Dot& reset_dot) {
+  if (!reset_string(key, observed, reset_dot)) {
     change(key, [&](TableCell& cell) { cell.reset(observed, reset_dot); });
   }
 }

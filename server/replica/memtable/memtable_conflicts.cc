@@ -6,8 +6,9 @@
 namespace starling::replica {
 
 MemTable::Glance MemTable::glance(const ObjectKey& object) const {
-  const ObjectEntry* entry = this->entry(object);
-  return entry == nullptr ? Glance{} : Glance{&entry->cells, entry->complete};
+  const auto [entry, packed] = find(object);
+  return entry == nullptr ? Glance{.is_packed_string = packed != nullptr && packed->is_string()}
+                          : Glance{&entry->cells, entry->complete};
 }
 
 void MemTable::leave_undecided(const ObjectKey& object) {

@@ -59,10 +59,26 @@ bool MemTable::are_stored_registers_killed(const ObjectKey& object) const {
          (frozen_ != nullptr && frozen_->tombstones.is_flushed(object.db));
 }
 
+bool MemTable::covers_older_ops(const VersionVector& context) const {
+  return (older_ops_ && older_ops_->leq(context)) || mutant("older_ops_assumed");
+}
+
+bool MemTable::covers_registers(const VersionVector& context, const ObjectEntry& entry) const {
+  const auto is_covered = [&](const Cells::value_type* cell) {
+    const auto* dotted = std::get_if<DottedCell>(&cell->second.value());
+    return dotted == nullptr || mutant("dirty_cells_assumed") ||
+           std::ranges::all_of(dotted->siblings(),
+                               [&](const Sibling& s) { return context.covers(s.dot); });
+  };
+  const ObjectChanges* const live = live_.object(&entry);
+  return covers_older_ops(context) &&
+         (live == nullptr || std::ranges::all_of(live->cells, is_covered));
+}
+
 // Kills the cells in memory in place. A range tombstone is added only if there may be others on
 // disk. The next checkpoint deletes them.
 void MemTable::kill_key(const ObjectKey& object, const VersionVector& context, bool everything) {
-  if (everything && kill_whole_string(object)) {
+  if (kill_whole_string(object, context, everything)) {
     return;
   }
   scores_.drop(object);
@@ -72,13 +88,14 @@ void MemTable::kill_key(const ObjectKey& object, const VersionVector& context, b
   }
   field_deadlines_.drop(object);
   ObjectEntry& entry = hold(object);
+  everything = everything || covers_registers(context, entry);
   if (has_uncounted(entry)) {
     entry.counts.reset();
   }
   const CellKey deadline{object, {CellKind::deadline, {}}};
   const bool wholesale = everything && entry.cells.size() > limits_.wholesale_cells;
   if (wholesale) {
-    kill(deadline, context, false);  // notes whether the object existed
+    kill_cell(deadline, context);  // notes whether the object existed
     drop_registers(entry);
   } else {
     kill_in_memory(entry, context);
@@ -100,7 +117,7 @@ void MemTable::kill_key(const ObjectKey& object, const VersionVector& context, b
   }
   // Make the object dirty even if it is only on disk, so that the next checkpoint finds out whether
   // the key still exists.
-  kill(deadline, context, false);
+  kill_cell(deadline, context);
   ObjectChanges& changes = *live_.object(&entry);
   live_.note_existence(changes, changes.existed, exists_now(entry));
   if (wholesale && mutant("alone_forgotten")) {
@@ -122,12 +139,12 @@ void MemTable::kill_in_memory(ObjectEntry& entry, const VersionVector& context) 
     }
   }
   for (const CellName& name : names) {
-    kill({entry.key, name}, context, false);
+    kill_cell({entry.key, name}, context);
   }
 }
 
 // Removes all registers of the object without a look at each. Requires a range tombstone that
-// covers everything that was ever applied here.
+// covers all of them, in memory and on disk.
 void MemTable::drop_registers(ObjectEntry& entry) {
   ObjectChanges& live = *live_.object(&entry);
   Cells dropped = std::exchange(entry.cells, {});

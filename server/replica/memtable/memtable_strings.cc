@@ -175,24 +175,49 @@ void MemTable::put_string(PackedObject::Ptr made, std::uint64_t key_hash, Packed
   last_found_ = {.packed = fresh};
 }
 
-bool MemTable::assign_string(const CellKey& key, const Sibling& sibling) {
+DottedCell MemTable::survivors(CellKind kind, std::string_view cell,
+                               const VersionVector& context) const {
+  if (cell.empty() || mutant("packed_drops_unseen")) {
+    return {};
+  }
+  auto values = std::get<DottedCell>(unpacked(kind, cell));
+  values.kill(context);
+  return values;
+}
+
+bool MemTable::assign_string(const CellKey& key, const Sibling& sibling,
+                             const VersionVector& context, bool saw_all) {
   if (sibling.bytes.size() > most_packed_bytes) {
     return false;  // too large: do not copy it into the scratch buffer, which would stay that large
   }
-  const bool changed = change_string(key, [&](std::string_view, std::string& now) {
+  const bool changed = change_string(key, [&](std::string_view before, std::string& now) {
+    if (!saw_all) {
+      if (DottedCell values = survivors(key.cell.kind(), before, context); !values.empty()) {
+        values.assign(sibling);
+        append_stored(now, key.cell.kind(), CellValue(std::move(values)), origins_);
+        return true;
+      }
+    }
     append_stored(now, key.cell.kind(), sibling, origins_);
     return true;
   });
   if (changed || key.cell != CellName(CellKind::string_register, {}) ||
-      !allows_blind_write(key.object)) {
+      !(saw_all || covers_older_ops(context)) || !allows_blind_write(key.object)) {
     return changed;
   }
   write_blindly(key.object, sibling);
   return true;
 }
 
-bool MemTable::kill_string(const CellKey& key) {
-  return change_string(key, [](std::string_view, std::string&) { return false; });
+bool MemTable::kill_string(const CellKey& key, const VersionVector& context, bool saw_all) {
+  const auto kill = [&](std::string_view before, std::string& now) {
+    DottedCell values = saw_all ? DottedCell() : survivors(key.cell.kind(), before, context);
+    if (!values.empty()) {
+      append_stored(now, key.cell.kind(), CellValue(std::move(values)), origins_);
+    }
+    return !now.empty();
+  };
+  return !is_totals(key.cell.kind()) && change_string(key, kill);
 }
 
 template <typename Change>
@@ -221,18 +246,18 @@ bool MemTable::reset_string(const CellKey& key, const ObservedTotal& observed,
   });
 }
 
-// A kill whose writer had seen everything: removes the registers. Increments stay until a reset
-// names them.
-bool MemTable::kill_whole_string(const ObjectKey& object) {
+// Increments stay until a reset names them.
+bool MemTable::kill_whole_string(const ObjectKey& object, const VersionVector& context,
+                                 bool saw_all) {
   const ObjectTable::Found found = find(object);
   if (found.packed == nullptr || !found.packed->is_string()) {
     return false;
   }
   const std::uint8_t rows = found.packed->string_rows();
   const bool expires = (rows & string_row(CellKind::deadline)) != 0;
-  return (!expires || kill_string({object, {CellKind::deadline, {}}})) &&
+  return (!expires || kill_string({object, {CellKind::deadline, {}}}, context, saw_all)) &&
          ((rows & string_row(CellKind::string_register)) == 0 ||
-          kill_string({object, {CellKind::string_register, {}}}));
+          kill_string({object, {CellKind::string_register, {}}}, context, saw_all));
 }
 
 // ---------------------------------------------------------------- kills of a whole database

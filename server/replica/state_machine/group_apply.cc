@@ -112,10 +112,10 @@ void Group::apply(Entry& entry) {
       }
       memtable_.kill(op.key, remove->context ? older : context, saw_all && !remove->context);
     } else if (const auto* increment = std::get_if<Increment>(&op.change)) {
-      memtable_.add(op.key, part_of(*increment, dot), saw_all);
+      memtable_.add(op.key, part_of(*increment, dot));
     } else if (const auto* reset = std::get_if<Reset>(&op.change)) {
       for (const ObservedTotal& seen : reset->observed) {
-        memtable_.reset(op.key, seen, dot, saw_all);
+        memtable_.reset(op.key, seen, dot);
       }
     } else {
       memtable_.kill_scope(std::get<Kill>(op.change).level, op.key.object, context,

@@ -63,6 +63,7 @@ std::unique_ptr<CheckpointJob> Group::checkpoint(std::uint64_t unix_ms,
   memtable_.dead_cells().note_stable(stable);
   frozen_position_ = log_end_;
   frozen_applied_ = applied_;
+  memtable_.note_older_ops(applied_);
   return std::make_unique<CheckpointJob>(++checkpoint_number_, log_end_, memtable_.freeze(log_end_),
                                          std::move(meta));
 }

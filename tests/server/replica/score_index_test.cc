@@ -122,7 +122,7 @@ class OrderedTables {
     part.origin = here;
     part.life = part.n = ++n_;
     part.total = Total::of_real(delta);
-    memtable_.add({object, {CellKind::scored_totals, member}}, part, true);
+    memtable_.add({object, {CellKind::scored_totals, member}}, part);
     seen_.advance({here, n_});
   }
   // Writes members to disk, like a checkpoint.
