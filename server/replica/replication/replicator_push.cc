@@ -8,8 +8,9 @@
 namespace starling::replica {
 namespace {
 
-// The most that one tick sends to a peer.
-constexpr std::size_t push_bytes = 256u << 10;
+// The most that one tick sends to a peer. With less than a tick may write, the peer would fall
+// behind.
+constexpr std::size_t push_bytes = 1u << 20;
 constexpr std::size_t recent_own_capacity = 8u << 20;
 // Small runs share a message.
 constexpr std::size_t joined_bytes = 64u << 10;
@@ -112,12 +113,14 @@ void Replicator::push(Link& link, std::uint64_t end, Now now) {
     return;  // the peer has to pull the earlier entries first
   }
   const std::uint64_t sent_before = link.sent_bytes;
+  bool has_read_log = false;
   while (link.cursor < end && link.below_floor != link.cursor &&
          has_room(link, link.next_bytes, now)) {
-    if (link.sent_bytes - sent_before >= push_bytes) {
+    if (link.sent_bytes - sent_before >= push_bytes || has_read_log) {
       has_more_to_push_ = true;
       return;  // clients have their turn first
     }
+    has_read_log = recent_own_.empty() || recent_own_.front().first > link.cursor + 1;
     std::vector<Run> runs = runs_behind(link);
     if (runs.empty()) {
       link.below_floor = link.cursor;
@@ -176,8 +179,11 @@ std::vector<Run> Replicator::runs_behind(const Link& link) const {
     }
     return {std::move(joined)};
   }
+  // Runs beyond the credit would be read again.
+  const std::uint64_t allowed = std::min(link.credit, window_);
+  const std::uint64_t room = allowed - std::min(allowed, link.under_way());
   auto found = group_.log().read(group_.self(), link.cursor, group_.applied().at(group_.self()),
-                                 joined_bytes);
+                                 std::clamp<std::size_t>(room, 1, push_bytes));
   return found ? join_runs(std::move(found->runs)) : std::vector<Run>{};
 }
 

@@ -11,7 +11,8 @@ namespace starling::replica {
 Group::Admitted Group::admit(Run run, std::uint64_t unix_ms) {
   memtable_.evict();
   Admitted admitted = admit_one(std::move(run), unix_ms);
-  if (admitted.admission == Admission::applied) {
+  // A run that has to queue pays for a step, so that the buffer empties faster than it fills.
+  if (admitted.admission == Admission::applied || has_more_to_admit_) {
     admitted.entries += admit_held(unix_ms);
   }
   return admitted;

@@ -79,6 +79,20 @@ TEST_CASE("without room an early entry is dropped, and loses nothing by coming a
   CHECK(b.admit(a.own()[2]).admission == Admission::applied);
 }
 
+TEST_CASE("the hold buffer empties while more entries arrive") {
+  TestGroup a(1);
+  TestGroup b(2);
+  for (int i = 0; i < 40; ++i) {
+    a.run(set("k", std::string(50'000, 'x')));
+  }
+  std::vector<Run> runs = a.own();
+  std::swap(runs[0], runs[10]);
+  for (const Run& run : runs) {
+    b.admit(run);
+  }
+  CHECK(b->applied() == a->applied());
+}
+
 TEST_CASE("damaged entries stall their origin, visibly, and nothing of them is applied") {
   TestGroup a(1);
   TestGroup b(2);
