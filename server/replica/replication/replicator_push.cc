@@ -26,9 +26,11 @@ bool join_run(Run& run, const Run& next) {
 }
 
 std::vector<Run> join_runs(std::vector<Run> runs) {
+  constexpr std::size_t small = 4096;  // a larger run is not worth the copy
   std::vector<Run> messages;
   for (Run& run : runs) {
-    if (messages.empty() || !join_run(messages.back(), run)) {
+    if (messages.empty() || messages.back().entries.size() > small ||
+        !join_run(messages.back(), run)) {
       messages.push_back(std::move(run));
     }
   }
