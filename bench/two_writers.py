@@ -37,7 +37,8 @@ WORKLOADS = {  # `#` is a random number
 def start_load(node: Node, workload: str, options: argparse.Namespace) -> subprocess.Popen[bytes]:
     port = node.doors["resp"].rsplit(":", 1)[1]
     flags = ["-p", port, "-n", str(options.commands), "-r", str(options.keys), "-P", "16", "-c", "8", "-q"]
-    return subprocess.Popen(["redis-benchmark", *flags, *WORKLOADS[workload].replace("#", "__rand_int__").split()], stdout=subprocess.DEVNULL)
+    command = WORKLOADS[workload].replace("#", "__rand_int__").split()
+    return subprocess.Popen(["redis-benchmark", *flags, *command], stdout=subprocess.DEVNULL)
 
 
 def await_load(node: Node, load: subprocess.Popen[bytes]) -> None:
@@ -83,8 +84,9 @@ def main() -> None:
     print("| | in turns, µs | at the same time, µs | ratio | in turns, MiB | at the same time, MiB |\n|---|---|---|---|---|---|")
     for workload in options.workloads:
         pairs = [(*measure(workload, True, options), *measure(workload, False, options)) for _ in range(options.pairs)]
-        turns_us, turns_mib, both_us, both_mib = map(statistics.median, zip(*pairs))
-        print(f"| `{workload}` | {turns_us:.1f} | {both_us:.1f} | {both_us / turns_us:.2f} | {turns_mib:.0f} | {both_mib:.0f} |", flush=True)
+        turns_us, turns_mib, both_us, both_mib = (float(statistics.median(column)) for column in zip(*pairs))
+        ratio = both_us / turns_us
+        print(f"| `{workload}` | {turns_us:.1f} | {both_us:.1f} | {ratio:.2f} | {turns_mib:.0f} | {both_mib:.0f} |", flush=True)
 
 
 if __name__ == "__main__":

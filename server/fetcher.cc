@@ -45,7 +45,7 @@ void Fetcher::fetch(std::vector<std::string> prefixes, Task done) {
   fetch->readers = readers;
   for (std::size_t i = 0; i < readers; ++i) {
     threads_.run([this, fetch] {
-      const auto rows = store_.latest_rows();
+      const auto rows = open_rows_();
       for (std::size_t one = fetch->next++; one < fetch->prefixes.size(); one = fetch->next++) {
         read(*rows, fetch->prefixes[one]);
       }

@@ -2,12 +2,15 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
+#include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "server/loop.h"
 #include "server/worker.h"
-#include "storage/rocksdb/rocksdb_store.h"
+#include "storage/store.h"
 
 namespace starling {
 
@@ -17,7 +20,8 @@ namespace starling {
 // Runs on: core strand.
 class Fetcher {
  public:
-  Fetcher(const RocksDbStore& store, Loop& loop) : store_(store), loop_(loop) {}
+  using OpenRows = std::function<std::unique_ptr<Snapshot>()>;  // runs on the threads
+  Fetcher(OpenRows open_rows, Loop& loop) : open_rows_(std::move(open_rows)), loop_(loop) {}
 
   // Reads the rows whose keys begin with one of the prefixes. Afterwards `done` runs on the strand,
   // even if a read failed: the command meets the same error when it runs again.
@@ -28,7 +32,7 @@ class Fetcher {
  private:
   static constexpr std::size_t most_threads = 4;  // parallel disk reads
 
-  const RocksDbStore& store_;
+  const OpenRows open_rows_;
   Loop& loop_;
   Worker threads_{"fetch", Worker::Rank::equal, most_threads};
 };

@@ -73,7 +73,7 @@ std::expected<void, std::string> Node::Impl::open() {
     log.warning("other users of this machine may read the data: close the directory (chmod 0700)",
                 {{"directory", config.data.string()}, {"error", error.message()}});
   }
-  fetcher.emplace(*store, loop);
+  fetcher.emplace([this] { return store->latest_rows(); }, loop);
   if (const auto& damage = store->accepted_damage()) {
     log.warning("opened with loss, as --accept-loss allows", {{"damage", *damage}});
   }
