@@ -11,17 +11,17 @@ std::string BackgroundErrors::last() const {
   return last_;
 }
 
-void BackgroundErrors::ingestion_begins(const std::string& file) {
+void BackgroundErrors::ingestion_begins(const std::vector<std::string>& files) {
   const std::lock_guard lock(mutex_);
-  ingesting_ = file;
+  ingesting_ = files;
   links_.clear();
 }
 
 void BackgroundErrors::ingestion_failed() {
   const std::lock_guard lock(mutex_);
-  for (const fs::path& link : links_) {
+  for (const auto& [file, link] : links_) {
     std::error_code ignored;  // the link is only a precaution
-    fs::create_hard_link(ingesting_, link, ignored);
+    fs::create_hard_link(file, link, ignored);
   }
 }
 
@@ -43,9 +43,10 @@ void BackgroundErrors::OnBackgroundError(rocksdb::BackgroundErrorReason reason,
   std::error_code ignored;
   fs::directory_iterator entries(database_, ignored);
   for (; !ignored && entries != fs::directory_iterator(); entries.increment(ignored)) {
-    std::error_code gone;
-    if (fs::equivalent(entries->path(), ingesting_, gone)) {
-      links_.push_back(entries->path());
+    for (const std::string& file : ingesting_) {
+      if (std::error_code gone; fs::equivalent(entries->path(), file, gone)) {
+        links_.emplace_back(file, entries->path());
+      }
     }
   }
 }

@@ -29,7 +29,7 @@ class BackgroundErrors final : public rocksdb::EventListener {
   // RocksDB deletes a file if its ingestion fails at the MANIFEST. After a crash, the MANIFEST may
   // name that file nevertheless, and a database that lacks a file does not open. So the file is put
   // back. RocksDB deletes it once it may delete files again.
-  void ingestion_begins(const std::string& file);
+  void ingestion_begins(const std::vector<std::string>& files);
   void ingestion_failed();
   // True if RocksDB has kept obsolete files because it could not write the MANIFEST. Now it can,
   // and the files may be deleted.
@@ -44,8 +44,9 @@ class BackgroundErrors final : public rocksdb::EventListener {
   std::atomic<bool> keeps_files_ = false;
   mutable std::mutex mutex_;  // for the members below
   std::string last_;
-  std::filesystem::path ingesting_;
-  std::vector<std::filesystem::path> links_;  // links to `ingesting_` in the database's directory
+  std::vector<std::string> ingesting_;
+  // Such a file, and its link in the directory of the database.
+  std::vector<std::pair<std::filesystem::path, std::filesystem::path>> links_;
 };
 
 }  // namespace starling

@@ -13,13 +13,14 @@ namespace starling {
 namespace {
 
 constexpr std::uint64_t mid_file_row = 64;  // the row at which a crash test may stop the process
+constexpr std::uint64_t table_files_per_file =
+    4;  // in size, so that usual checkpoints have one file
 
 }  // namespace
 
 CheckpointFile::CheckpointFile(StateDatabase& state, std::uint64_t position)
     : state_(state),
       position_(position),
-      file_((state.incoming_ / fmt::format("checkpoint-{:020}.sst", position)).string()),
       // Use the options of the database, or its bloom filters would not have these rows. Keep the
       // pages in the cache, because the next reads need them.
       writer_(rocksdb::EnvOptions(), state.database_->GetOptions(), nullptr,
@@ -27,13 +28,17 @@ CheckpointFile::CheckpointFile(StateDatabase& state, std::uint64_t position)
 
 CheckpointFile::~CheckpointFile() {
   std::error_code ignored;  // the file has moved, or the next open deletes it
-  std::filesystem::remove(file_, ignored);
+  for (const std::string& file : files_) {
+    std::filesystem::remove(file, ignored);
+  }
   state_.incoming_bytes_ = 0;
   state_.writing_ = false;
 }
 
 StoreResult<void> CheckpointFile::open() {
-  if (auto opened = checked(writer_.Open(file_)); !opened) {
+  files_.push_back(state_.incoming_ /
+                   fmt::format("checkpoint-{:020}-{}.sst", position_, files_.size()));
+  if (auto opened = checked(writer_.Open(files_.back())); !opened) {
     return opened;
   }
   hit(state_.options_.failpoint, "checkpoint begun");
@@ -74,19 +79,27 @@ StoreResult<void> CheckpointFile::accept(std::string_view key, std::size_t row_s
   if (bytes_since_space_check_ >= bytes_between_space_checks) {
     bytes_since_space_check_ = 0;
     state_.free_space_.ask_again();
-    state_.incoming_bytes_ = writer_.FileSize();
+    state_.incoming_bytes_ = bytes_before_ + writer_.FileSize();
     if (state_.free_space_.exhausted()) {
       stage_ = Stage::ended;
-      return std::unexpected(StoreError{
-          StoreError::Code::no_space,
-          fmt::format("checkpoint {} was given up: the disk is nearly full; free space", file_)});
+      return std::unexpected(
+          StoreError{StoreError::Code::no_space,
+                     fmt::format("checkpoint {} was given up: the disk is nearly full; free space",
+                                 files_.back())});
     }
   }
   last_key_ = key;
   if (++rows_ == mid_file_row) {
     hit(state_.options_.failpoint, "checkpoint in mid-file");
   }
-  return {};
+  const bool is_full = writer_.FileSize() >= table_files_per_file * state_.options_.file_bytes;
+  return is_full ? next_file() : StoreResult<void>();
+}
+
+StoreResult<void> CheckpointFile::next_file() {
+  bytes_before_ += writer_.FileSize();
+  const auto finished = checked(writer_.Finish());
+  return finished ? open() : finished;
 }
 
 StoreResult<void> CheckpointFile::put_position() {
@@ -118,13 +131,13 @@ StoreResult<void> CheckpointFile::ingest() {
   }
   stage_ = Stage::ended;
   hit(state_.options_.failpoint, "checkpoint file ready");
-  return state_.ingest(file_, position_, deletes_);
+  return state_.ingest(files_, position_, deletes_);
 }
 
 StoreResult<void> CheckpointFile::checked(const rocksdb::Status& status) {
   if (!status.ok()) {
     stage_ = Stage::ended;
-    return std::unexpected(error_from(status, fmt::format("writing checkpoint {}", file_)));
+    return std::unexpected(error_from(status, fmt::format("writing checkpoint {}", files_.back())));
   }
   return {};
 }

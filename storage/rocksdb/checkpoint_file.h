@@ -5,6 +5,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include <rocksdb/sst_file_writer.h>
 
@@ -12,8 +13,10 @@
 
 namespace starling {
 
-// Writes the rows and the position row into one file, then ingests the file into the database. If
+// Writes the rows and the position row into a file, then ingests the file into the database. If
 // `ingest` is not called, the destructor deletes the file.
+// A very large checkpoint has several files, which are ingested together. RocksDB keeps the filter
+// and index of a file in memory while it writes them, and a compaction rewrites whole files.
 //
 // Runs on: checkpoint thread.
 class CheckpointFile final : public CheckpointWriter {
@@ -33,13 +36,15 @@ class CheckpointFile final : public CheckpointWriter {
 
   [[nodiscard]] StoreResult<void> accept(std::string_view key, std::size_t row_size);
   [[nodiscard]] StoreResult<void> put_position();
+  [[nodiscard]] StoreResult<void> next_file();
   [[nodiscard]] StoreResult<void> checked(const rocksdb::Status& status);
 
   StateDatabase& state_;
   std::uint64_t position_;
-  std::string file_;
+  std::vector<std::string> files_;  // the last one is being written
   rocksdb::SstFileWriter writer_;
   std::string last_key_;
+  std::uint64_t bytes_before_ = 0;  // in the other files
   std::uint64_t rows_ = 0;
   std::uint64_t deletes_ = 0;  // among them
   std::size_t bytes_since_space_check_ = 0;

@@ -17,6 +17,7 @@ rocksdb::Options side_file_options() {
   rocksdb::Options options;
   options.compression = rocksdb::kLZ4Compression;
   rocksdb::BlockBasedTableOptions table;
+  table.block_size = 64 << 10;  // the index is in memory, with a key for each block
   table.no_block_cache = true;  // the file is read once, from start to end
   options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
   return options;
@@ -28,7 +29,7 @@ class SideRows final : public RowIterator {
   SideRows(rocksdb::SstFileReader* reader, std::string file) : file_(std::move(file)) {
     if (reader != nullptr) {
       rocksdb::ReadOptions read;
-      read.readahead_size = 1 << 20;
+      read.readahead_size = 128 << 10;  // a merge reads many files at a time
       it_.reset(reader->NewIterator(read));
       it_->SeekToFirst();
     }

@@ -71,6 +71,17 @@ StoreResult<bool> has_no_state(const std::filesystem::path& path) {
                   (path / "CURRENT").string(), tables, mend, restore_advice())));
 }
 
+// The files of one checkpoint do not overlap, so a read searches only one of them. Each checkpoint
+// has the row of W once.
+std::uint64_t level0_checkpoints(rocksdb::DB& database) {
+  rocksdb::ColumnFamilyMetaData state;
+  database.GetColumnFamilyMetaData(&state);
+  return static_cast<std::uint64_t>(
+      std::ranges::count_if(state.levels.front().files, [](const auto& file) {
+        return file.smallestkey <= position_key && position_key <= file.largestkey;
+      }));
+}
+
 }  // namespace
 
 StateDatabase::StateDatabase(const std::filesystem::path& path, std::filesystem::path incoming,
@@ -321,7 +332,7 @@ std::unique_ptr<Snapshot> StateDatabase::latest_rows() const {
 }
 
 // RocksDB raises its sequence number after the last sync of an ingestion, even if that has failed.
-// From then until `add_file` has the result, only the row of W tells whether a snapshot has the
+// From then until `add_files` has the result, only the row of W tells whether a snapshot has the
 // file. Returns nothing if that row cannot be read.
 std::optional<std::uint64_t> StateDatabase::position_of(const rocksdb::Snapshot& snapshot) const {
   if (!sequence_before_ingestion_ || sequence_before_ingestion_ == snapshot.GetSequenceNumber()) {
@@ -357,8 +368,8 @@ StoreResult<std::unique_ptr<CheckpointWriter>> StateDatabase::begin_checkpoint(
   return file;
 }
 
-StoreResult<void> StateDatabase::ingest(const std::string& file, std::uint64_t position,
-                                        std::uint64_t deletes) {
+StoreResult<void> StateDatabase::ingest(const std::vector<std::string>& files,
+                                        std::uint64_t position, std::uint64_t deletes) {
   if (position > log_.synced()) {
     return std::unexpected(
         refused(fmt::format("a checkpoint at {} must wait: the log is durable only up to {}",
@@ -367,8 +378,8 @@ StoreResult<void> StateDatabase::ingest(const std::string& file, std::uint64_t p
   if (trigger_ == 1 && !lacks_room()) {
     set_trigger(usual_trigger);  // or the new file would begin a compaction, whatever it has
   }
-  errors_->ingestion_begins(file);
-  const auto status = add_file(file, position);
+  errors_->ingestion_begins(files);
+  const auto status = add_files(files, position);
   if (!status.ok()) {
     errors_->ingestion_failed();
     return std::unexpected(error_from(status, doing("ingesting a checkpoint into")));
@@ -383,8 +394,10 @@ StoreResult<void> StateDatabase::ingest(const std::string& file, std::uint64_t p
   return {};
 }
 
-// Links the file into state/, syncs it and the directory, then commits it to the synced MANIFEST.
-rocksdb::Status StateDatabase::add_file(const std::string& file, std::uint64_t position) {
+// Links the files into state/, syncs them and the directory, then commits them in one record of the
+// MANIFEST.
+rocksdb::Status StateDatabase::add_files(const std::vector<std::string>& files,
+                                         std::uint64_t position) {
   rocksdb::IngestExternalFileOptions how;
   how.move_files = true;
   how.failed_move_fall_back_to_copy = false;
@@ -394,14 +407,14 @@ rocksdb::Status StateDatabase::add_file(const std::string& file, std::uint64_t p
   how.ingest_behind = false;
   // A file without a sequence number would appear in snapshots that are taken during its ingestion.
   // It gets one if it overlaps the state, as with the row of W, or if a snapshot exists.
-  std::optional<rocksdb::ManagedSnapshot> for_first_file;
-  if (!has_checkpoint_) {
-    for_first_file.emplace(database_.get());
+  std::optional<rocksdb::ManagedSnapshot> for_numbers;
+  if (!has_checkpoint_ || files.size() > 1) {
+    for_numbers.emplace(database_.get());
   }
   std::unique_lock lock(snapshot_mutex_);
   sequence_before_ingestion_ = database_->GetLatestSequenceNumber();
   lock.unlock();
-  auto status = database_->IngestExternalFile({file}, how);
+  auto status = database_->IngestExternalFile(files, how);
   hit(options_.failpoint, status.ok() ? "checkpoint visible" : "checkpoint refused");
   lock.lock();
   if (status.ok()) {
@@ -427,7 +440,8 @@ bool StateDatabase::stalled() const {
   database_->GetIntProperty(rocksdb::DB::Properties::kEstimatePendingCompactionBytes,
                             &pending_bytes);
   const std::uint64_t usual = max_level0_files + (allows_more_files_ ? more_level0_files : 0);
-  return std::stoull("0" + level0_files) > (lacks_room ? max_level0_files_on_full_disk : usual) ||
+  const std::uint64_t most = lacks_room ? max_level0_files_on_full_disk : usual;
+  return (std::stoull("0" + level0_files) > most && level0_checkpoints(*database_) > most) ||
          (!lacks_room && pending_bytes > options_.pending_compaction_limit_bytes);
 }
 

@@ -93,9 +93,10 @@ class StateDatabase {
   [[nodiscard]] bool can_compaction_wait();
   [[nodiscard]] bool has_many_tombstones(std::uint64_t last_deletes) const;
   // Makes all rows of the file and the position visible and durable together, or none of them.
-  [[nodiscard]] StoreResult<void> ingest(const std::string& file, std::uint64_t position,
-                                         std::uint64_t deletes);
-  [[nodiscard]] rocksdb::Status add_file(const std::string& file, std::uint64_t position);
+  [[nodiscard]] StoreResult<void> ingest(const std::vector<std::string>& files,
+                                         std::uint64_t position, std::uint64_t deletes);
+  [[nodiscard]] rocksdb::Status add_files(const std::vector<std::string>& files,
+                                          std::uint64_t position);
   [[nodiscard]] StoreResult<std::optional<std::string>> get(std::string_view key,
                                                             const rocksdb::ReadOptions& read) const;
   // `row` is the key that was read, or at which the scan began.

@@ -39,7 +39,7 @@ RocksDbOptions small_tables() {
 std::string row_key(int i) { return member_key("s", std::to_string(i)); }
 
 // Writes each row again in each round, so that compactions create several tables.
-void checkpoint_round(Store& store, int round) {
+Changes rows_of_round(int round) {
   Changes changes;
   std::mt19937 random(static_cast<unsigned>(round));
   for (int i = 0; i < state_rows; ++i) {
@@ -47,8 +47,10 @@ void checkpoint_round(Store& store, int round) {
     std::generate(value.begin() + 1, value.end(), [&] { return static_cast<char>(random()); });
     changes[row_key(i)] = std::move(value);
   }
-  checkpoint(store, 0, changes);
+  return changes;
 }
+
+void checkpoint_round(Store& store, int round) { checkpoint(store, 0, rows_of_round(round)); }
 
 std::size_t tables_of(const fs::path& data) { return files_in(data / "state", ".sst").size(); }
 
@@ -288,6 +290,11 @@ TEST_CASE("no checkpoint begins while too many files wait for a compaction") {
   TempDir dir;
   const FaultyDisk disk;
   RocksDbOptions options;
+  SUBCASE("one file each") {}
+  SUBCASE("the files of one checkpoint count once") {
+    options = small_tables();
+    options.block_cache_bytes = 100 << 10;  // a state within the cache may have more files
+  }
   options.env = disk.env.get();
   const auto store = open(dir / "data", options);
   disk.files->hold_compactions(true);
@@ -340,6 +347,48 @@ TEST_CASE("a failed sync of the MANIFEST costs one checkpoint, not the state") {
   CHECK(must(open(dir / "killed")->get(row_key(0))).has_value());
   checkpoint(*store, 0, {{row_key(0), "third"}});
   CHECK(must(store->get(row_key(0))) == "third");
+}
+
+TEST_CASE("the files of a large checkpoint become visible together or not at all") {
+  TempDir dir;
+  const FaultyDisk disk;
+  RocksDbOptions options = small_tables();
+  options.env = disk.env.get();
+  const auto store = open(dir / "data", options);
+  const auto count_rows = [](const Snapshot& snapshot) {
+    int count = 0;
+    for (const auto rows = snapshot.scan({}, meta_prefix); rows->valid(); rows->next()) {
+      ++count;
+    }
+    return count;
+  };
+  disk.files->hold_compactions(true);
+  checkpoint(*store, 0, {});  // only the last of the next files overlaps it
+  auto file = written(*store, 0, rows_of_round(0));
+  must(file->finish());
+  CHECK(files_in(dir / "data" / "incoming", ".sst").size() > 10);
+  SUBCASE("to a snapshot from the middle of the ingestion") {
+    std::unique_ptr<Snapshot> middle;
+    disk.files->before_syncs([&, syncs = std::make_shared<int>()] {
+      if (++*syncs == 2) {
+        middle = store->snapshot();
+      }
+    });
+    CHECK(file->ingest());
+    disk.files->before_syncs({});
+    CHECK(count_rows(*middle) == 0);
+    CHECK(count_rows(*store->snapshot()) == state_rows);
+  }
+  SUBCASE("after a failed sync of the MANIFEST and a crash") {
+    disk.files->fail(FaultyFiles::Call::sync, "MANIFEST", 1, 1);
+    CHECK_FALSE(file->ingest());
+    CHECK(count_rows(*store->snapshot()) == 0);
+    fs::copy(dir / "data", dir / "killed", fs::copy_options::recursive);
+    CHECK(count_rows(*open(dir / "killed")->snapshot()) == state_rows);
+  }
+  file.reset();
+  CHECK(files_in(dir / "data" / "incoming", ".sst").empty());
+  disk.files->hold_compactions(false);
 }
 
 TEST_CASE("a snapshot in the middle of an ingestion does not wait, and has the rows of its W") {
