@@ -164,7 +164,7 @@ bool CommandRunner::is_unlocked(const wire::Request& request) {
     if (command.code == wire::CommandCode::redis || command.code == wire::CommandCode::redis_read) {
       return group_.redis() == nullptr || group_.redis()->keys_are_unlocked(command);
     }
-    return locks.allows(command.key,
+    return locks.allows(command.db, command.key,
                         wire::is_write(command.code) ? KeyLocks::Use::write : KeyLocks::Use::read);
   });
 }

@@ -92,16 +92,50 @@ struct ManyCounters : LargeSet {
 };
 
 TEST_SUITE("resp: commands that take long") {
-  TEST_CASE_FIXTURE(ManyCounters, "a flush of many counters goes in parts, and holds all keys") {
+  TEST_CASE_FIXTURE(ManyCounters,
+                    "a flush of many counters goes in parts, and holds its database") {
     begin("FLUSHDB");
     turn();
-    CHECK(other.ask("GET elsewhere") == "waits");
+    CHECK(other.ask("INCR elsewhere") == "2");
+    other.ask("SELECT 0");
+    CHECK(other.ask("EXISTS large") == "waits");
     CHECK(finish() == "OK");
     turn();
-    CHECK(other.answer() == "'1'");
+    CHECK(other.answer() == "0");
     CHECK(server.ask("DBSIZE") == "0");
     CHECK(server.ask("KEYS *") == "[]");
     CHECK(server.ask("INCR c1") == "1");
+  }
+
+  TEST_CASE_FIXTURE(ManyCounters, "no command reaches into a database while it is flushed") {
+    begin("FLUSHDB");
+    turn();
+    SUBCASE("MOVE") { CHECK(other.ask("MOVE elsewhere 0") == "waits"); }
+    SUBCASE("COPY") { CHECK(other.ask("COPY elsewhere elsewhere DB 0") == "waits"); }
+    SUBCASE("a script") {
+      CHECK(other.ask("EVAL redis.call('select',0);redis.call('incr','elsewhere') 0") == "waits");
+    }
+    SUBCASE("a transaction") {
+      for (const char* line : {"MULTI", "SELECT 0", "INCR elsewhere"}) {
+        other.ask(line);
+      }
+      CHECK(other.ask("EXEC") == "waits");
+    }
+    CHECK(finish() == "OK");
+    for (int turns = 0; other.session().waits(); ++turns) {
+      REQUIRE(turns < 100);
+      turn();
+    }
+    INFO(other.answer());
+    CHECK(server.ask("GET elsewhere") == "'1'");
+  }
+
+  TEST_CASE_FIXTURE(ManyCounters, "a FLUSHALL in parts holds all databases") {
+    begin("FLUSHALL");
+    CHECK(other.ask("INCR elsewhere") == "waits");
+    CHECK(finish() == "OK");
+    turn();
+    CHECK(other.answer() == "1");
   }
 
   TEST_CASE_FIXTURE(ManyCounters, "a FLUSHALL in parts keeps a user who is made meanwhile") {

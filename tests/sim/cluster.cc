@@ -475,7 +475,7 @@ void Cluster::count_waiting(const Node& node, const wire::Request& request) {
           ? node.door->writes_locked_key(request)
           : locks.any() && std::ranges::any_of(request.commands, [&](const wire::Command& command) {
               return wire::is_write(command.code) &&
-                     !locks.allows(command.key, replica::KeyLocks::Use::write);
+                     !locks.allows(command.db, command.key, replica::KeyLocks::Use::write);
             });
   if (waits) {
     coverage_.hit("branch write waits for a long command's key");

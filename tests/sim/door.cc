@@ -434,10 +434,11 @@ bool Door::writes_locked_key(const wire::Request& request) const {
            const std::vector<std::string_view> words(command.args.begin(), command.args.end());
            const resp::Command* known = node_->server().registry().find(words.front());
            return known != nullptr && known->facts->has(resp::flag::write) &&
-                  std::ranges::any_of(
-                      resp::places_of_keys(*known->facts, words), [&](std::size_t place) {
-                        return !locks.allows(words[place], replica::KeyLocks::Use::write);
-                      });
+                  std::ranges::any_of(resp::places_of_keys(*known->facts, words),
+                                      [&](std::size_t place) {
+                                        return !locks.allows(command.db, words[place],
+                                                             replica::KeyLocks::Use::write);
+                                      });
          });
 }
 

@@ -12,7 +12,7 @@ namespace starling::replica {
 // nothing. The commands read every key to find the counters.
 // With many keys the command runs as a long command, where it may. It is refused if it may not, and
 // the resets do not fit into one entry. A long command first deletes the keys with counters, in
-// many entries. It requires that nobody else writes meanwhile (KeyLocks::lock_all).
+// many entries. It requires that nobody else writes to the scope meanwhile (KeyLocks).
 void kill_database(Transaction& transaction, std::uint8_t db);
 void kill_group(Transaction& transaction);
 void kill_all_databases_but(Transaction& transaction, std::uint8_t spared);

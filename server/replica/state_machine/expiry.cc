@@ -87,7 +87,7 @@ std::vector<Expiry::Turn> Expiry::take_turns(Group& group, Now now) {
   while (mine.size() < most && !turns_.empty() && turns_.begin()->first <= now.monotonic_us) {
     Turn turn = std::move(turns_.begin()->second);
     turns_.erase(turns_.begin());
-    if (group.locks().allows(turn.key.key, KeyLocks::Use::write)) {
+    if (group.locks().allows(turn.key.db, turn.key.key, KeyLocks::Use::write)) {
       mine.push_back(std::move(turn));
     } else {
       turns_.emplace(now.monotonic_us + locked_us, std::move(turn));
@@ -217,7 +217,7 @@ void Expiry::follow_up(Group& group, Findings findings, const Time& time) {
 // until the last entry, which also deletes the deadline.
 StoreResult<void> Expiry::expire_part(Group& group, const Time& time) {
   const auto& [key, from] = *large_;
-  if (!group.locks().allows(key.key, KeyLocks::Use::write)) {
+  if (!group.locks().allows(key.db, key.key, KeyLocks::Use::write)) {
     return {};
   }
   std::optional<CellName> next;

@@ -10,7 +10,7 @@ bool KeyLocks::allow(const Entry& entry) const {
   return !any() || mutant("locks_ignored") || std::ranges::none_of(entry.ops, [&](const Op& op) {
     const auto* kill = std::get_if<Kill>(&op.change);
     return (kill != nullptr && kill->level != ScopeLevel::key) ||
-           !allows(op.key.object.key, Use::write);
+           !allows(op.key.object.db, op.key.object.key, Use::write);
   });
 }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <algorithm>
+#include <bitset>
 #include <cstdint>
 #include <span>
 #include <string>
@@ -17,7 +18,7 @@ namespace starling::replica {
 // The keys that a long command reads must not change, and its unfinished writes must not be
 // visible. So other commands and entries of peers that touch these keys wait. The locks are local
 // to this node and promise nothing to other nodes.
-// A lock covers the name of a key in every database, so that COPY and MOVE need no special case.
+// The lock of a key covers its name in every database, so that it also holds for COPY and MOVE.
 // Runs on: core strand.
 class KeyLocks {
  public:
@@ -33,9 +34,10 @@ class KeyLocks {
     friend bool operator==(const Pattern&, const Pattern&) = default;
   };
 
-  [[nodiscard]] bool any() const { return !locks_.empty() || all_; }
-  [[nodiscard]] bool allows(std::string_view key, Use use) const {
-    if (all_) {
+  [[nodiscard]] bool any() const { return !locks_.empty() || has_flush(); }
+  [[nodiscard]] bool has_flush() const { return databases_.any(); }
+  [[nodiscard]] bool allows(std::uint8_t db, std::string_view key, Use use) const {
+    if (databases_[db]) {
       return false;
     }
     const auto lock = locks_.find(std::string(key));
@@ -45,9 +47,9 @@ class KeyLocks {
                    return pattern.matches(key);
                  });
   }
-  // True if all keys that match the pattern may be read.
+  // True if all keys that match the pattern may be read, in a database that is not locked.
   [[nodiscard]] bool allows(const Pattern& pattern) const {
-    return !all_ && std::ranges::none_of(locks_, [&](const auto& lock) {
+    return std::ranges::none_of(locks_, [&](const auto& lock) {
       return lock.second.written && pattern.matches(lock.first);
     });
   }
@@ -76,10 +78,11 @@ class KeyLocks {
     read_.erase(std::ranges::find(read_, pattern));
     released_ = true;
   }
-  // Locks every key for writing. Requires that no key is locked.
-  void lock_all() { all_ = true; }
-  void unlock_all() {
-    all_ = false;
+  // Locks every key of one database, or of all, for a flush. Requires that no key is locked.
+  void lock_database(std::uint8_t db) { databases_.set(db); }
+  void lock_all_databases() { databases_.set(); }
+  void unlock_databases() {
+    databases_.reset();
     released_ = true;
   }
   // True if a lock was released since the last call, so that waiting work can be tried again.
@@ -92,7 +95,7 @@ class KeyLocks {
   };
   std::unordered_map<std::string, Lock> locks_;
   std::vector<Pattern> read_;
-  bool all_ = false;
+  std::bitset<256> databases_;
   bool released_ = false;
 };
 

@@ -88,8 +88,8 @@ bool NativeCommands::keys_are_unlocked(const wire::Command& command) const {
   const std::vector<std::string_view> words(command.args.begin(), command.args.end());
   const Command* const found = find(server_.registry(), words);
   const bool is_refused = !problem_of(found, words, /*only_reads=*/false).empty();
-  return is_refused ||
-         resp::keys_are_unlocked(server_.backend().replica().locks(), *found->facts, words);
+  return is_refused || resp::keys_are_unlocked(server_.backend().replica().locks(), command.db,
+                                               *found->facts, words);
 }
 
 wire::Result NativeCommands::run(replica::Transaction& transaction, const wire::Command& command) {

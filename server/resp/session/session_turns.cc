@@ -27,13 +27,20 @@ bool needs_all_keys(const CommandFacts& facts) {
   return runs_scripts(facts) || facts.name == "exec";
 }
 
+bool names_database(const CommandFacts& facts) {
+  return facts.name == "select" || facts.name == "move" || facts.name == "copy";
+}
+
 }  // namespace
 
-bool keys_are_unlocked(const replica::KeyLocks& locks, const CommandFacts& facts,
+bool keys_are_unlocked(const replica::KeyLocks& locks, std::uint8_t db, const CommandFacts& facts,
                        std::span<const std::string_view> args) {
+  if (locks.has_flush() && names_database(facts)) {
+    return false;
+  }
   return std::ranges::all_of(
              places_of_keys(facts, args),
-             [&](std::size_t place) { return locks.allows(args[place], use_of(facts)); }) &&
+             [&](std::size_t place) { return locks.allows(db, args[place], use_of(facts)); }) &&
          std::ranges::all_of(patterns_to_lock(facts, args),
                              [&](const auto& pattern) { return locks.allows(pattern); });
 }
@@ -65,8 +72,10 @@ Session::Long::Long(Session& session, const Command& runs, Args said)
   if (needs_all_keys(*runs.facts)) {  // until it ends nobody writes
     keys.emplace_back();
     patterns.emplace_back();
+  } else if (runs.facts->name == "flushdb") {
+    locks.lock_database(session.db);
   } else if (is_flush(*runs.facts)) {
-    locks.lock_all();
+    locks.lock_all_databases();
   } else {
     for (const std::size_t place : places_of_keys(*runs.facts, words)) {
       keys.push_back(args[place]);
@@ -81,7 +90,7 @@ Session::Long::Long(Session& session, const Command& runs, Args said)
 Session::Long::~Long() {
   run.reset();  // ends the command before its keys are unlocked
   if (is_flush(*command.facts)) {
-    locks.unlock_all();
+    locks.unlock_databases();
   }
   locks.unlock(keys);
   for (const auto& pattern : patterns) {
@@ -101,6 +110,10 @@ void Session::start_long(const Command& command, Args args, std::span<const Queu
   if (server_.long_commands() >= server_.options().max_long_commands ||
       server_.backend().replica().wants_no_turns()) {
     awaits_ = Awaits::node;
+    return;
+  }
+  if (!is_script && takes_keys(*command.facts) && server_.backend().replica().locks().has_flush()) {
+    awaits_ = Awaits::keys;  // no database is killed while a key is locked
     return;
   }
   if (is_script ? locked : scripts.in_turns() || scripts.goes_first(asked_since_us_, now_us)) {
@@ -205,10 +218,10 @@ bool Session::may_touch_keys(const CommandFacts& facts, Args args) const {
       server_.scripts().in_turns()) {
     return false;  // one at a time
   }
-  if (!takes_keys(facts)) {
-    return !facts.has(flag::write);  // a flush
+  if (!takes_keys(facts) && facts.has(flag::write)) {
+    return false;  // a flush
   }
-  return keys_are_unlocked(locks, facts, args);
+  return keys_are_unlocked(locks, db, facts, args);
 }
 
 }  // namespace starling::resp

@@ -36,7 +36,8 @@ struct Session::Long {
 // True if the command stays one entry although it takes long, for example MSET.
 [[nodiscard]] bool is_one_entry(const CommandFacts& facts);
 // True if no long command holds a key of this command against it.
-[[nodiscard]] bool keys_are_unlocked(const replica::KeyLocks& locks, const CommandFacts& facts,
+[[nodiscard]] bool keys_are_unlocked(const replica::KeyLocks& locks, std::uint8_t db,
+                                     const CommandFacts& facts,
                                      std::span<const std::string_view> args);
 // True if the command writes a key that it also reads. If its writes were split, a crash between
 // two parts could lose data that it has read.

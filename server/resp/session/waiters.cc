@@ -141,7 +141,7 @@ std::optional<Waiters::Ticket> Waiters::next_in_line(const ObjectKey& name, Obje
 }
 
 bool Waiters::offer(const ObjectKey& name) {
-  if (!backend_.replica().locks().allows(name.key, replica::KeyLocks::Use::write)) {
+  if (!backend_.replica().locks().allows(name.db, name.key, replica::KeyLocks::Use::write)) {
     hold_up(name);  // the lock stops all clients in line
     return true;
   }
