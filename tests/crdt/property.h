@@ -4,7 +4,6 @@
 #pragma once
 
 #include <chrono>
-#include <cstdlib>
 #include <iostream>
 #include <sstream>
 #include <string>
@@ -14,15 +13,9 @@
 #include <rapidcheck.h>
 #include <rapidcheck/detail/TestListenerAdapter.h>
 
-namespace starling::test {
+#include "tests/support/cases.h"
 
-inline int cases(int normal) {
-  const char* deep = std::getenv("STARLING_DEEP");
-#ifdef STARLING_SANITIZED
-  normal /= 10;  // a case takes twenty times as long
-#endif
-  return deep != nullptr && std::string_view(deep) != "0" ? normal * 100 : normal;
-}
+namespace starling::test {
 
 template <typename Property>
 void check_property(const std::string& sentence, int normal_cases, Property&& property) {

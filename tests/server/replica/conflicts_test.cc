@@ -14,6 +14,7 @@
 #include "server/replica/objects/flush.h"
 #include "server/replica/objects/keyspace.h"
 #include "tests/server/replica/two_groups.h"
+#include "tests/support/cases.h"
 
 namespace starling::test {
 namespace {
@@ -542,7 +543,7 @@ class ConflictHistory : TwoGroups {
 
 TEST_CASE("random histories: whatever a reader has seen meet is in the journal at the end") {
   std::size_t total = 0;
-  for (std::uint32_t seed = 0; seed < 60; ++seed) {
+  for (std::uint32_t seed = 0; seed < cases(60u); ++seed) {
     CAPTURE(seed);
     ConflictHistory history(seed);
     history.run(300);

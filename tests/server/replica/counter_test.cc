@@ -12,6 +12,7 @@
 #include "crdt/run.h"
 #include "server/replica/objects/object.h"
 #include "tests/server/replica/test_group.h"
+#include "tests/support/cases.h"
 
 namespace starling::test {
 namespace {
@@ -165,7 +166,7 @@ class CounterHistory {
 
 TEST_CASE("a counter that is changed where it lies is what its cells would be, and so is the log") {
   int read_in_place = 0;
-  for (std::uint32_t seed = 1; seed <= 100; ++seed) {
+  for (std::uint32_t seed = 1; seed <= cases(100u); ++seed) {
     CAPTURE(seed);
     CounterHistory history(seed);
     history.go(300);

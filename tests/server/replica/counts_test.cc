@@ -9,6 +9,7 @@
 #include "crdt/aw_set.h"
 #include "tests/server/replica/test_group.h"
 #include "tests/server/replica/two_groups.h"
+#include "tests/support/cases.h"
 
 namespace starling::test {
 namespace {
@@ -463,8 +464,7 @@ class History final : public TwoGroups {
 };
 
 TEST_CASE("counts are exact after any history") {
-  const std::uint32_t first = 1;
-  for (std::uint32_t seed = first; seed < first + 150; ++seed) {
+  for (std::uint32_t seed = 1; seed <= cases(150u); ++seed) {
     CAPTURE(seed);
     History(seed).go(400);
   }

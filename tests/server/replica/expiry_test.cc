@@ -11,6 +11,7 @@
 #include "server/replica/objects/object.h"
 #include "tests/server/replica/test_cluster.h"
 #include "tests/server/replica/test_group.h"
+#include "tests/support/cases.h"
 
 namespace starling::test {
 namespace {
@@ -151,7 +152,7 @@ class DeadlineHistory {
 };
 
 TEST_CASE("every key whose time is over is named, after any history") {
-  for (std::uint32_t seed = 1; seed <= 100; ++seed) {
+  for (std::uint32_t seed = 1; seed <= cases(100u); ++seed) {
     CAPTURE(seed);
     DeadlineHistory(seed).go(300);
   }

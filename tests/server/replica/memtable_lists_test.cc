@@ -7,6 +7,7 @@
 
 #include "server/replica/objects/list.h"
 #include "tests/server/replica/test_group.h"
+#include "tests/support/cases.h"
 
 namespace starling::test {
 namespace {
@@ -151,7 +152,7 @@ class ListAndModel {
 };
 
 TEST_CASE("a list has the same ends whatever layers its elements lie in") {
-  for (std::uint32_t seed = 1; seed <= 60; ++seed) {
+  for (std::uint32_t seed = 1; seed <= cases(60u); ++seed) {
     CAPTURE(seed);
     ListAndModel both(seed);
     for (int step = 0; step < 600; ++step) {

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "tests/server/replica/test_group.h"
+#include "tests/support/cases.h"
 
 namespace starling::test {
 namespace {
@@ -277,7 +278,7 @@ TEST_CASE("a cell of a large object that was read once is not read again") {
 
 // A single group must always read the latest write, whatever happens in between.
 TEST_CASE("reads are what was written, through any freeze, failure, eviction and restart") {
-  for (std::uint32_t seed = 1; seed <= 60; ++seed) {
+  for (std::uint32_t seed = 1; seed <= cases(60u); ++seed) {
     CAPTURE(seed);
     std::mt19937 random(seed);
     const auto below = [&](int bound) {
@@ -332,7 +333,7 @@ TEST_CASE("reads are what was written, through any freeze, failure, eviction and
 
 // Strings and counters have several forms in memory, depending on the last write or checkpoint.
 TEST_CASE("reads of a string are what was written, whether it is packed or not") {
-  for (std::uint32_t seed = 1; seed <= 60; ++seed) {
+  for (std::uint32_t seed = 1; seed <= cases(60u); ++seed) {
     CAPTURE(seed);
     std::mt19937 random(seed);
     const auto below = [&](int bound) {

@@ -10,6 +10,7 @@
 #include "server/replica/objects/stream.h"
 #include "tests/server/replica/test_cluster.h"
 #include "tests/server/replica/test_group.h"
+#include "tests/support/cases.h"
 
 namespace starling::test {
 namespace {
@@ -220,7 +221,7 @@ class StreamAndModel {
 };
 
 TEST_CASE("a stream reads the same in both directions whatever layers its entries lie in") {
-  for (std::uint32_t seed = 1; seed <= 60; ++seed) {
+  for (std::uint32_t seed = 1; seed <= cases(60u); ++seed) {
     CAPTURE(seed);
     StreamAndModel both(seed);
     for (int step = 0; step < 500; ++step) {

@@ -13,6 +13,7 @@
 
 #include "crdt/entry.h"
 #include "tests/server/replica/test_group.h"
+#include "tests/support/cases.h"
 
 namespace starling::test {
 namespace {
@@ -192,7 +193,7 @@ TEST_CASE("a walk shows the overlay and what is below it in one order") {
 TEST_CASE("walks from any name find all cells while the transaction adds and removes them") {
   const ObjectKey key{0, "x"};
   constexpr CellKind kind = CellKind::stream_entry;
-  for (std::uint32_t seed = 1; seed <= 200; ++seed) {
+  for (std::uint32_t seed = 1; seed <= cases(200u); ++seed) {
     CAPTURE(seed);
     std::mt19937 random(seed);
     const auto any_name = [&] { return stream_subkey({random() % 12, 0}); };
