@@ -15,6 +15,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[1]
 sys.path.insert(0, str(ROOT / "tests" / "e2e" / "support"))
 
 from harness import Lab, Node  # noqa: E402
+from redis_tools import load_command  # noqa: E402
 
 VALUE = "x" * 100
 
@@ -28,9 +29,8 @@ def measure(node: Node, what: str, commands: int, pipeline: int, keys: int, *com
     """Random keys, over 50 connections."""
     before = cpu_us(node)
     begun = time.monotonic()
-    port = node.doors["resp"].rsplit(":", 1)[1]
-    words = ["-p", port, "-n", str(commands), "-r", str(keys), "-P", str(pipeline), "-c", "50", "--csv", *command]
-    lines = subprocess.run(["redis-benchmark", *words], check=True, capture_output=True, text=True).stdout.splitlines()
+    words = load_command(node, commands, " ".join(command), pipeline, keys, clients=50)
+    lines = subprocess.run(words, check=True, capture_output=True, text=True).stdout.splitlines()
     seconds = time.monotonic() - begun
     *_, p50, _p95, p99, _most = lines[-1].replace('"', "").split(",")
     cpu = (cpu_us(node) - before) / commands

@@ -16,7 +16,8 @@ from collections.abc import Callable, Iterator
 ROOT = pathlib.Path(__file__).resolve().parents[1]
 sys.path.insert(0, str(ROOT / "tests" / "e2e" / "support"))
 
-from harness import Lab, Node, eventually  # noqa: E402
+from harness import Lab, Node  # noqa: E402
+from redis_tools import ask, heal, load, load_command  # noqa: E402
 from resp_client import Connection  # noqa: E402
 from shim import Shim  # noqa: E402
 
@@ -24,24 +25,6 @@ Figures = tuple[float, float]  # seconds of the event, and of the longest wait
 MEMORY = ["--memory", "1GiB"]
 VALUE = "x" * 64
 UNTIL_CHECKPOINT = 6  # seconds after a load
-
-
-def port_of(node: Node) -> str:
-    return str(node.doors["resp"].rsplit(":", 1)[1])
-
-
-def ask(node: Node, command: str) -> str:
-    return subprocess.check_output(["redis-cli", "-p", port_of(node), *command.split()], text=True).strip()
-
-
-def load_command(node: Node, count: int, command: str, pipeline: int, keys: int) -> list[str]:
-    """`#` in the command is a random number below `keys`."""
-    flags = f"-p {port_of(node)} -n {count} -P {pipeline} -r {keys} -c 1 -q"
-    return ["redis-benchmark", *flags.split(), *command.replace("#", "__rand_int__").split()]
-
-
-def load(node: Node, count: int, command: str, pipeline: int = 256, keys: int = 10**9) -> None:
-    subprocess.run(load_command(node, count, command, pipeline, keys), check=True, stdout=subprocess.DEVNULL)
 
 
 @contextlib.contextmanager
@@ -67,13 +50,6 @@ def watch(node: Node, event: Callable[[], object]) -> Figures:
         result.result()
     connection.close()
     return time.monotonic() - begin, longest
-
-
-def heal(a: Node, b: Node) -> None:
-    """Until b has all writes of a."""
-    ask(a, "SET last 1")
-    b.ok("heal")
-    eventually(lambda: ask(b, "GET last"), "b has caught up", 600, 0.1)
 
 
 def push(lab: Lab, restarts: bool = False) -> Figures:

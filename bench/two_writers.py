@@ -17,6 +17,7 @@ sys.path.insert(0, str(ROOT / "tests" / "e2e" / "support"))
 
 from cold_keys import cpu_us  # noqa: E402
 from harness import Lab, Node  # noqa: E402
+from redis_tools import load_command  # noqa: E402
 from resp_client import Connection  # noqa: E402
 
 VALUE = "x" * 64
@@ -35,10 +36,8 @@ WORKLOADS = {  # `#` is a random number
 
 
 def start_load(node: Node, workload: str, options: argparse.Namespace) -> subprocess.Popen[bytes]:
-    port = node.doors["resp"].rsplit(":", 1)[1]
-    flags = ["-p", port, "-n", str(options.commands), "-r", str(options.keys), "-P", "16", "-c", "8", "-q"]
-    command = WORKLOADS[workload].replace("#", "__rand_int__").split()
-    return subprocess.Popen(["redis-benchmark", *flags, *command], stdout=subprocess.DEVNULL)
+    command = load_command(node, options.commands, WORKLOADS[workload], 16, options.keys, clients=8)
+    return subprocess.Popen(command, stdout=subprocess.DEVNULL)
 
 
 def await_load(node: Node, load: subprocess.Popen[bytes]) -> None:

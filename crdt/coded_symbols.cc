@@ -19,8 +19,8 @@ std::uint32_t check_of(std::uint64_t number) {
   return static_cast<std::uint32_t>(mixed(number + 0x9E3779B97F4A7C15ULL) >> 32);
 }
 
-// Walks over the symbols that contain a number. Symbol i contains it with probability about 2 / (2
-// + i). The walk jumps from one such symbol to the next (section 4.2 of the paper).
+// Walks over the symbols that contain a number. Symbol i contains it with probability about
+// 2 / (2 + i). The walk jumps from one such symbol to the next (section 4.2 of the paper).
 class Places {
  public:
   explicit Places(std::uint64_t number) : state_(mixed(number)) {}

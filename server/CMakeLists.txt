@@ -8,13 +8,12 @@ starling_library(starling_replica
     replica/checkpoint/checkpoint.cc
     replica/checkpoint/checkpoint_row.cc
     replica/checkpoint/checkpoint_sweep.cc
-    replica/checkpoint/copy_indexer.cc
-    replica/checkpoint/deadline_index_writer.cc
     replica/checkpoint/derived_rows.cc
     replica/checkpoint/key_page.cc
     replica/checkpoint/object_lines.cc
     replica/checkpoint/object_records.cc
     replica/checkpoint/object_rows.cc
+    replica/checkpoint/row_sorter.cc
     replica/checkpoint/snapshot_job.cc
     replica/checkpoint/state_check.cc
     replica/checkpoint/state_comparison.cc
@@ -22,6 +21,7 @@ starling_library(starling_replica
     replica/checkpoint/state_job.cc
     replica/checkpoint/stored_base.cc
     replica/checkpoint/tombstone_gc.cc
+    replica/checkpoint/transfer_indexer.cc
     replica/conflicts/conflict.cc
     replica/conflicts/conflict_finder.cc
     replica/conflicts/conflict_journal.cc

@@ -266,7 +266,7 @@ void Driver::start_snapshot_job(std::unique_ptr<replica::SnapshotJob> job) {
 }
 
 void Driver::start_state_job(std::unique_ptr<replica::StateJob> job) {
-  parts_.background.checkpoints.run([this, job = std::move(job)]() mutable {
+  parts_.background.transfer.run([this, job = std::move(job)]() mutable {
     auto done = job->run(parts_.store);
     job.reset();
     post_result(std::move(done));

@@ -40,6 +40,7 @@ struct Background {
   Executor& checkpoints;  // at most one checkpoint, and log truncations
   Executor& urgent;       // runs the checkpoint instead if writes have to wait for it
   Executor& readers;      // snapshot jobs; the core bounds their number
+  Executor& transfer;     // one step of a state transfer, which may read the whole state
 };
 
 // Ends the process and does not return. Called when a log write, a log sync or the write of a fact

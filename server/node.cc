@@ -149,7 +149,7 @@ void Node::Impl::build_doors(Sockets sockets, const FileBudget& files) {
       .replica = *core,
       .loop = loop,
       .doors = *this,
-      .background = {log_sync, checkpoints, urgent, readers},
+      .background = {log_sync, checkpoints, urgent, readers, transfer},
       .log = log,
       .counters = counters,
       .fatal = [this](std::string_view doing, const StoreError& error) { fatal(doing, error); },

@@ -154,6 +154,7 @@ class Node::Impl final : public net::Core, public Doors, public resp::Backend {
   Worker checkpoints{"checkpoint", Worker::Rank::stands_back};
   Worker urgent{"urgent"};                                 // for checkpoints that writes wait for
   Worker readers{"reader", Worker::Rank::stands_back, 2};  // a backup reads two parts at a time
+  Worker transfer{"transfer", Worker::Rank::stands_back};
   std::optional<Fetcher> fetcher;
   std::unique_ptr<traces::NodeTraces> tracing;  // null without --traces
   AccessTools access_tools{loop, rejections, config.acl_file};
@@ -181,7 +182,7 @@ class Node::Impl final : public net::Core, public Doors, public resp::Backend {
   asio::signal_set reloads{context};
 
   std::function<void(const std::string&)> on_ready;  // empty after the call
-  FreedMemory freed_memory{loop, {&checkpoints, &urgent, &readers}};
+  FreedMemory freed_memory{loop, {&checkpoints, &urgent, &readers, &transfer}};
   bool resp_goes_first = false;
   std::chrono::steady_clock::time_point stop_begun;
   bool stopping = false;

@@ -97,6 +97,7 @@ void Node::Impl::end_background() {
   }
   access_tools.stop();
   readers.stop();
+  transfer.stop();
   checkpoints.stop();
   urgent.stop();
   if (tracing) {

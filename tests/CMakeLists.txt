@@ -100,11 +100,12 @@ starling_test(test_replica LABEL unit OPTIMIZED
     server/replica/object_table_test.cc
     server/replica/packed_object_test.cc
     server/replica/rank_tree_test.cc
+    server/replica/row_sorter_test.cc
     server/replica/hold_buffer_test.cc
     server/replica/join_test.cc
     server/replica/flush_test.cc
     server/replica/keyspace_history_test.cc
-    server/replica/copy_indexer_test.cc
+    server/replica/transfer_indexer_test.cc
     server/replica/key_count_test.cc
     server/replica/keyspace_test.cc
     server/replica/linear_hash_map_test.cc

@@ -43,7 +43,7 @@ struct StateTransfer::Transfer {
   enum class Kind : std::uint8_t { join, first_copy, replacement };
   enum class Step : std::uint8_t {
     asking,      // requests the rows behind `after` from the peer
-    settling,    // rows have arrived; a join first waits for a checkpoint up to `position`
+    settling,    // rows have arrived; a join begins after a checkpoint up to `position`
     comparing,   // a job compares or copies the rows; the next ones are on their way
     closing,     // all rows are here; a join waits for one more checkpoint, to shorten the replay
     resolving,   // a job writes the file that joins both states
@@ -156,7 +156,7 @@ void StateTransfer::run(bool in_turns, Effects& effects, Now now) {
       ask_for_rows(now);
       break;
     case Step::settling:
-      if (copies() || settled(effects)) {
+      if (copies() || transfer.comparison != nullptr || settled(effects)) {
         start_job(effects);
       }
       break;
@@ -167,7 +167,8 @@ void StateTransfer::run(bool in_turns, Effects& effects, Now now) {
         pending_.want_tick();
       } else if (settled(effects)) {
         transfer.step = Step::resolving;
-        effects.state_job = std::make_unique<StateJob>(std::move(transfer.comparison));
+        effects.state_job =
+            std::make_unique<StateJob>(std::move(transfer.comparison), config_.sort_bytes());
       }
       break;
     case Step::installing:
@@ -205,8 +206,9 @@ void StateTransfer::start_job(Effects& effects) {
     return;
   }
   auto journal = transfer.copy ? ConflictRows() : all_conflict_rows(group_.conflicts());
-  effects.state_job = std::make_unique<StateJob>(std::move(transfer.copy), std::move(transfer.rows),
-                                                 transfer.place, std::move(journal));
+  effects.state_job =
+      std::make_unique<StateJob>(std::move(transfer.copy), std::move(transfer.rows), transfer.place,
+                                 std::move(journal), config_.sort_bytes());
 }
 
 void StateTransfer::begin(Now now) {
@@ -452,7 +454,7 @@ StoreResult<bool> StateTransfer::install(Now now) {
   replicator_.raise_floor(leapt);
   group_.pause_peers(false);
   finished_ = true;
-  checkpoints_.request_now();  // it shortens the replay, and derives the rows that are missing
+  checkpoints_.request_now();  // it shortens the replay of the next start
   failures_ = 0;
   ++completed_;
   pending_.report(

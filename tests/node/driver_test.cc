@@ -32,7 +32,7 @@ struct Bench final : Doors {
                                  .replica = *core,
                                  .loop = loop,
                                  .doors = *this,
-                                 .background = {log_sync, checkpoints, urgent, readers},
+                                 .background = {log_sync, checkpoints, urgent, readers, readers},
                                  .log = log.log,
                                  .counters = counters,
                                  .fatal =

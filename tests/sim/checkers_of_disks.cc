@@ -176,9 +176,13 @@ class Recount final : public Checker {
   Recount() : Checker("R4.1", "stored counts and deadlines are those that the stored cells give") {}
 
   void ingested(NodeHistory& node, std::uint64_t, const FaultyStore& store) override {
+    installed(node, store);
+  }
+  void installed(NodeHistory& node, const FaultyStore& store) override {
     const auto snapshot = store.snapshot();
     const auto version = snapshot->get(replica::derived_version_key());
     if (!version || *version != std::string(replica::derived_version)) {
+      complain("the state on the disk of " + node.name + " has no derived rows");
       return;
     }
     checked();

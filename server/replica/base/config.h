@@ -55,6 +55,11 @@ struct Config : RunningSettings {
   std::chrono::milliseconds heartbeat_interval{100};
   std::chrono::milliseconds peer_timeout{5'000};
 
+  // A checkpoint or state transfer sorts so many bytes of rows in memory, and more on the disk.
+  [[nodiscard]] std::size_t sort_bytes() const {
+    return std::min(checkpoint_bytes, memory_bytes / 8);
+  }
+
   // The following limits bound memory for each peer and for waiting clients (I8).
   // Bytes of entries in flight to one peer. A larger run is sent alone (R6.1).
   [[nodiscard]] std::uint64_t window() const {

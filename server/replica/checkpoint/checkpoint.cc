@@ -13,6 +13,7 @@
 #include "server/replica/checkpoint/checkpoint_cells.h"
 #include "server/replica/checkpoint/checkpoint_sweep.h"
 #include "server/replica/checkpoint/derived_rows.h"
+#include "server/replica/checkpoint/forward_reads.h"
 #include "server/replica/checkpoint/stored_base.h"
 #include "server/replica/checkpoint/tombstone_gc.h"
 #include "server/replica/conflicts/conflict_finder.h"
@@ -32,8 +33,10 @@ class CheckpointRun {
         meta_(meta),
         done_(done),
         base_(store, meta.row.origins, memtable.tombstones),
-        gc_(base_, meta.row.stable),
-        derived_(base_),
+        // The rows for the frozen objects alone never need the disk.
+        rows_(store, std::max(meta.sort_bytes, memtable.changes.bytes())),
+        gc_(base_, meta.row.stable, rows_),
+        derived_(base_, rows_),
         cells_(writer, base_.origins(), gc_, done),
         sweep_(base_, cells_, gc_, derived_, done),
         conflicts_(meta.conflict_limits) {
@@ -55,9 +58,7 @@ class CheckpointRun {
       return begun;
     }
     const KeyRanges ranges = derived_.anew() ? all_cells() : ranges_under(memtable_.tombstones);
-    if (ranges == all_cells()) {
-      derived_.count_keys_anew();
-    } else if (auto found = gc_.find(meta_.gc_from); !found) {
+    if (auto found = gc_.find(meta_.gc_from); !found) {
       return found;
     }
     for (const auto& [from, to] : ranges) {
@@ -336,44 +337,58 @@ class CheckpointRun {
 
   // -- objects that are read as a whole --
 
+  [[nodiscard]] bool needs_sweep(const ObjectKey& object) const {
+    return derived_.anew() || memtable_.tombstones.cover(object);
+  }
+
+  // The keys of all databases are mixed. So the flush of one passes over the rows of the others.
   StoreResult<void> sweep(const std::string& from, const std::string& to) {
     const auto rows = base_.snapshot().scan(from, to);
-    while (rows->valid() || frozen_before(to)) {
-      auto stored = rows->valid() ? object_at(rows->key()) : std::nullopt;
-      if (rows->valid() && !stored) {
+    while (rows->valid()) {
+      const auto object = object_at(rows->key());
+      if (!object) {
         ++done_.quarantined;  // its key does not decode
         rows->next();
         continue;
       }
-      const Frozen* frozen = frozen_before(to) ? &frozen_[next_] : nullptr;
-      std::string prefix = stored ? encode_object_prefix(only_group, *stored) : std::string();
-      std::string frozen_prefix = frozen != nullptr ? frozen->prefix() : std::string();
-      if (frozen != nullptr && (!stored || frozen_prefix <= prefix)) {
-        ++next_;
-        stored = frozen->key();
-        prefix = std::move(frozen_prefix);
-      } else {
-        frozen = nullptr;
+      const std::string prefix = encode_object_prefix(only_group, *object);
+      const std::string end = prefix_end(prefix);
+      if (!needs_sweep(*object)) {
+        step_to(*rows, end);
+        continue;
       }
-      Cells string;
-      SortedCells cells;
-      if (frozen != nullptr && frozen->string != nullptr) {
-        string = cells_of(*frozen->string);
-        cells = SortedCells(string);
-      } else if (frozen != nullptr) {
-        cells = SortedCells(*frozen->object);
+      auto swept = sweep_frozen_below(end, *rows);
+      if (swept && rows->valid() && rows->key() < end) {  // the object was not among them
+        swept = sweep_.sweep(*object, prefix, {}, *rows);
       }
-      if (auto swept = sweep_.sweep(*stored, prefix, cells, *rows); !swept) {
+      if (!swept) {
         return swept;
       }
-      if (frozen != nullptr && frozen->object != nullptr) {
-        if (auto noted = note_conflicts({prefix, &*stored, frozen->object, std::move(cells)});
-            !noted) {
-          return noted;
-        }
+    }
+    const auto status = rows->status();
+    return status ? sweep_frozen_below(to, *rows) : status;
+  }
+
+  StoreResult<void> sweep_frozen_below(const std::string& end, RowIterator& rows) {
+    while (frozen_before(end)) {
+      if (auto written = needs_sweep(frozen_[next_].key()) ? sweep_next(rows) : write_next();
+          !written) {
+        return written;
       }
     }
-    return rows->status();
+    return {};
+  }
+
+  StoreResult<void> sweep_next(RowIterator& rows) {
+    const Frozen& frozen = frozen_[next_++];
+    const ObjectKey key = frozen.key();
+    if (frozen.string != nullptr) {
+      const Cells cells = cells_of(*frozen.string);
+      return sweep_.sweep(key, frozen.prefix(), SortedCells(cells), rows);
+    }
+    const FrozenObject object{frozen.prefix(), &key, frozen.object, SortedCells(*frozen.object)};
+    const auto swept = sweep_.sweep(key, object.prefix, object.cells, rows);
+    return swept ? note_conflicts(object) : swept;
   }
 
   static std::optional<ObjectKey> object_at(std::string_view key) {
@@ -384,51 +399,28 @@ class CheckpointRun {
   // -- the replica's own rows --
 
   StoreResult<void> write_meta() {
-    DerivedRows::Rows rows;
-    rows[checkpoint_key()] = meta_.row.encode();
+    rows_.put(checkpoint_key(), meta_.row.encode());
     for (const LogPlace& place : meta_.places) {
       std::string position;
       put_varint(position, place.position);
-      rows[place_key(place.origin, place.last)] = std::move(position);
+      rows_.put(place_key(place.origin, place.last), position);
     }
     for (const auto& [id, outcome] : meta_.outcomes->by_id()) {
       if (mutant("retry_forgotten")) {
         break;
       }
-      rows[outcome_key(hour_of(outcome.hlc), id)] = encode_outcome(outcome);
+      rows_.put(outcome_key(hour_of(outcome.hlc), id), encode_outcome(outcome));
     }
-    rows.merge(gc_.rows());
-    add_conflicts(rows);
-    if (auto derived = derived_.add_to(rows); !derived) {
+    add_conflicts();
+    if (auto derived = derived_.finish(); !derived) {
       return derived;
     }
-    if (auto expired = expire(rows); !expired) {
-      return expired;
-    }
-    const auto write = [&](auto from, auto to) -> StoreResult<void> {
-      for (auto row = from; row != to; ++row) {
-        const auto& [key, value] = *row;
-        if (auto written = value ? writer_.put(key, *value) : writer_.erase(key); !written) {
-          return written;
-        }
-      }
-      return {};
-    };
-    const auto after_counts = rows.lower_bound(counts_key({}));
-    if (auto written = write(rows.begin(), after_counts); !written) {
-      return written;
-    }
-    if (auto written = derived_.write_counts(writer_); !written) {
-      return written;
-    }
-    if (auto written = write(after_counts, rows.end()); !written) {
-      return written;
-    }
-    return derived_.write_deadlines(writer_);
+    const auto expired = expire();
+    return expired ? rows_.write_to(writer_) : expired;
   }
 
-  void add_conflicts(DerivedRows::Rows& rows) {
-    rows.insert(meta_.conflicts.begin(), meta_.conflicts.end());
+  void add_conflicts() {
+    ConflictRows rows = meta_.conflicts;
     conflicts_.for_each([&](const Conflict& conflict) {
       rows.try_emplace(conflict_key(conflict.id()), encode_conflict(conflict));
       done_.conflicts.push_back(conflict);
@@ -437,11 +429,14 @@ class CheckpointRun {
     done_.conflicts_dropped = conflicts_.dropped();
     done_.conflicts_dropped_up_to = conflicts_.dropped_up_to();
     note_dropped_conflicts(rows);
+    for (const auto& [key, value] : rows) {
+      rows_.set(key, value);
+    }
   }
 
   // Writes how many lines this file has no room for into the same file: a crash before the next
   // checkpoint must not forget them (seed 1948).
-  void note_dropped_conflicts(DerivedRows::Rows& rows) const {
+  void note_dropped_conflicts(ConflictRows& rows) const {
     if (conflicts_.dropped() == 0) {
       return;
     }
@@ -456,12 +451,12 @@ class CheckpointRun {
   }
 
   // Deletes the rows about truncated log records, and the outcomes that are too old for a retry.
-  StoreResult<void> expire(DerivedRows::Rows& rows) const {
+  StoreResult<void> expire() {
     const auto places = base_.snapshot().scan(meta_key('p'), meta_key('p' + 1));
     while (places->valid()) {
       ByteReader in(places->value());
       if (in.varint() < meta_.log_first) {
-        rows.try_emplace(std::string(places->key()), std::nullopt);
+        rows_.erase(places->key());
         places->next();
       } else {  // ascending in n, so ascending in position: on to the next origin
         ByteReader key(places->key().substr(meta_key('p').size()));
@@ -476,10 +471,7 @@ class CheckpointRun {
     }
     const auto old = base_.snapshot().scan(outcome_key(0, {}),
                                            outcome_key(meta_.now_hour - outcome_hours_kept, {}));
-    for (; old->valid(); old->next()) {
-      rows.try_emplace(std::string(old->key()), std::nullopt);
-    }
-    return old->status();
+    return rows_.erase_all(*old);
   }
 
   CheckpointWriter& writer_;
@@ -487,6 +479,7 @@ class CheckpointRun {
   const CheckpointMeta& meta_;
   CheckpointDone& done_;
   StoredBase base_;
+  OwnRows rows_;
   TombstoneGc gc_;
   DerivedRows derived_;
   CheckpointCells cells_;

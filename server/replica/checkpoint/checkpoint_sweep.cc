@@ -29,19 +29,20 @@ KeyRanges ranges_under(const RangeTombstones& tombstones) {
 StoreResult<void> CheckpointSweep::sweep(const ObjectKey& object, const std::string& prefix,
                                          const SortedCells& frozen, RowIterator& rows) {
   Counts counts;
+  const bool counts_anew = derived_.counts_keys_anew(object.db);
   bool existed = false;
   bool exists = false;
   const auto sweep_cell = [&](const MergedCell& cell) -> StoreResult<MemTable::Walk> {
-    existed = existed || (cell.stored && is_visible(cell.name, *cell.stored));
+    existed = existed || (!counts_anew && cell.stored && is_visible(cell.name, *cell.stored));
     const auto value = base_.joined(object, cell);
     if (!value) {
       ++done_.quarantined;
       return MemTable::Walk::on;
     }
     const CellKind kind = cell.name->kind();
-    if (cell.stored
-            ? cell.change != nullptr || encode_stored(kind, *value, base_.origins()) != *cell.stored
-            : !is_empty(*value)) {
+    if (cell.stored ? cell.change != nullptr || is_empty(*value) ||
+                          encode_stored(kind, *value, base_.origins()) != *cell.stored
+                    : !is_empty(*value)) {
       if (auto written = cells_.write(cell.row, kind, *value); !written) {
         return std::unexpected(written.error());
       }
@@ -73,7 +74,7 @@ StoreResult<void> CheckpointSweep::sweep(const ObjectKey& object, const std::str
 // True if the stored cell made its key count as existing.
 bool CheckpointSweep::is_visible(const std::optional<CellName>& name,
                                  const std::string& stored) const {
-  if (derived_.counts_keys_anew() || !name || !is_value(name->kind())) {
+  if (!name || !is_value(name->kind())) {
     return false;
   }
   const auto value = decode_stored(name->kind(), stored, base_.origins());

@@ -4,6 +4,7 @@
 
 #include "crdt/deadline.h"
 #include "server/replica/base/row_keys.h"
+#include "server/replica/checkpoint/forward_reads.h"
 #include "server/replica/memtable/deadlines.h"
 
 namespace starling::replica {
@@ -13,10 +14,13 @@ StoreResult<void> DerivedRows::begin() {
   if (!version) {
     return std::unexpected(version.error());
   }
-  has_version_ = *version == derived_version;
-  if (has_version_) {
+  if (base_.tombstones().any_wide()) {
+    all_counts_ = base_.snapshot().scan(counts_key({}), counts_end());
+  }
+  if (*version == derived_version) {
     return {};
   }
+  rows_.put(derived_version_key(), derived_version);
   // The first checkpoint of a node has nothing to derive again, and need not sweep.
   const auto rows = base_.snapshot().scan({}, {});
   anew_ = base_.snapshot().position() > 0 || rows->valid();
@@ -32,13 +36,7 @@ StoreResult<void> DerivedRows::follow(const FrozenObject& frozen) {
 
 void DerivedRows::follow_deadline(std::string_view object_prefix, std::string_view field,
                                   std::int64_t before_ms, std::int64_t now_ms) {
-  deadlines_.move(object_prefix, field, anew_ ? never_expires : before_ms, now_ms);
-}
-
-StoreResult<void> DerivedRows::write_deadlines(CheckpointWriter& writer) {
-  const auto stale =
-      anew_ ? base_.snapshot().scan(deadline_rows_from(0), deadline_rows_end()) : nullptr;
-  return deadlines_.write(writer, stale.get());
+  rows_.move_deadline(object_prefix, field, anew_ ? never_expires : before_ms, now_ms);
 }
 
 // ---------------------------------------------------------------- keys
@@ -102,14 +100,13 @@ StoreResult<std::int64_t> DerivedRows::keys_at_w(std::uint8_t db) {
 // whether a cell had a value, the stored cell tells. An object without items had none of these
 // cells.
 StoreResult<void> DerivedRows::count_items(const FrozenObject& frozen) {
-  std::string row = counts_key(frozen.prefix);
   std::optional<Counts> counts = frozen.object->stored_counts;
   if (frozen.object->existed == Presence::absent) {
     counts.emplace();  // a load of new keys reads nothing
   }
   const auto read_counts = [&]() -> StoreResult<void> {
     if (!counts) {
-      const auto read = counts_at_w(row);
+      const auto read = counts_at_w(frozen.prefix);
       if (!read) {
         return std::unexpected(read.error());
       }
@@ -138,11 +135,17 @@ StoreResult<void> DerivedRows::count_items(const FrozenObject& frozen) {
     return read;
   }
   *counts += *change;
-  counts_.emplace_back(std::move(row), *counts);
+  rows_.set_counts(frozen.prefix, *counts);
   return {};
 }
 
-StoreResult<Counts> DerivedRows::counts_at_w(const std::string& row) const {
+StoreResult<Counts> DerivedRows::counts_at_w(const std::string& prefix) {
+  const std::string row = counts_key(prefix);
+  if (all_counts_ != nullptr) {
+    const auto stored = read_forward(*all_counts_, row);
+    return stored ? StoreResult<Counts>(decode_counts(*stored).value_or(Counts{}))
+                  : std::unexpected(stored.error());
+  }
   const auto stored = base_.snapshot().get(row);
   if (!stored) {
     return std::unexpected(stored.error());
@@ -151,62 +154,43 @@ StoreResult<Counts> DerivedRows::counts_at_w(const std::string& row) const {
 }
 
 StoreResult<void> DerivedRows::note_counts(const std::string& prefix, const Counts& counts) {
-  std::string row = counts_key(prefix);
-  const auto before = anew_ ? StoreResult<Counts>{} : counts_at_w(row);
+  const auto before = anew_ ? StoreResult<Counts>{} : counts_at_w(prefix);
   if (!before) {
     return std::unexpected(before.error());
   }
   if (*before != counts) {
-    counts_.emplace_back(std::move(row), counts);
+    rows_.set_counts(prefix, counts);
   }
   return {};
 }
 
 // ---------------------------------------------------------------- rows
 
-StoreResult<void> DerivedRows::drop_all(const std::string& from, const std::string& to,
-                                        Rows& rows) const {
-  const auto old = base_.snapshot().scan(from, to);
-  for (; old->valid(); old->next()) {
-    rows[std::string(old->key())] = std::nullopt;
-  }
-  return old->status();
+// The rows that are derived again win over these erases.
+StoreResult<void> DerivedRows::erase_old_rows() {
+  const Snapshot& old = base_.snapshot();
+  const auto erased = rows_.erase_all(*old.scan(counts_key({}), counts_end()));
+  return erased ? rows_.erase_all(*old.scan(deadline_rows_from(0), deadline_rows_end())) : erased;
 }
 
-StoreResult<void> DerivedRows::add_to(Rows& rows) {
-  if (!has_version_) {
-    rows[derived_version_key()] = derived_version;
-  }
-  if (keys_anew_) {
-    if (auto dropped = drop_all(key_counts_begin(), key_counts_end(), rows); !dropped) {
-      return dropped;
+StoreResult<void> DerivedRows::finish() {
+  if (anew_ || base_.tombstones().any_wide()) {
+    const auto old = base_.snapshot().scan(key_counts_begin(), key_counts_end());
+    for (; old->valid(); old->next()) {
+      key_change_.try_emplace(static_cast<std::uint8_t>(old->key().back()));
+    }
+    if (auto status = old->status(); !status) {
+      return status;
     }
   }
   for (const auto& [db, change] : key_change_) {
-    const auto before = keys_anew_ ? StoreResult<std::int64_t>(0) : keys_at_w(db);
+    const auto before = counts_keys_anew(db) ? StoreResult<std::int64_t>(0) : keys_at_w(db);
     if (!before) {
       return std::unexpected(before.error());
     }
-    const std::int64_t count = *before + change;
-    rows[key_count_key(db)] = count == 0 ? std::nullopt : std::optional(encode_key_count(count));
+    rows_.set_key_count(db, *before + change);
   }
-  return {};
-}
-
-// Writes the rows in ascending order, as the objects came. Deletes rows of another version that
-// belong to no object.
-StoreResult<void> DerivedRows::write_counts(CheckpointWriter& writer) const {
-  const auto stale = anew_ ? base_.snapshot().scan(counts_key({}), counts_end()) : nullptr;
-  for (const auto& [row, counts] : counts_) {
-    if (auto erased = erase_stale_before(row, stale.get(), writer); !erased) {
-      return erased;
-    }
-    const auto written = counts.zero() ? writer.erase(row) : writer.put(row, encode_counts(counts));
-    if (!written) {
-      return written;
-    }
-  }
-  return erase_stale_before(counts_end(), stale.get(), writer);
+  return anew_ ? erase_old_rows() : StoreResult<void>();
 }
 
 }  // namespace starling::replica

@@ -4,14 +4,11 @@
 #include <cstdint>
 #include <map>
 #include <memory>
-#include <optional>
 #include <string>
 #include <string_view>
-#include <utility>
-#include <vector>
 
 #include "crdt/cell.h"
-#include "server/replica/checkpoint/deadline_index_writer.h"
+#include "server/replica/checkpoint/own_rows.h"
 #include "server/replica/checkpoint/stored_base.h"
 #include "server/replica/memtable/counts.h"
 #include "server/replica/memtable/generation.h"
@@ -33,13 +30,14 @@ struct FrozenObject {
 // Runs on: checkpoint thread. Objects come in the order of their rows.
 class DerivedRows {
  public:
-  explicit DerivedRows(const StoredBase& base) : base_(base) {}
+  DerivedRows(const StoredBase& base, OwnRows& rows) : base_(base), rows_(rows) {}
   // Reads the version of the derived rows on disk.
   [[nodiscard]] StoreResult<void> begin();
   [[nodiscard]] bool anew() const { return anew_; }
-  // Every object will be swept, so keys are counted from zero.
-  void count_keys_anew() { keys_anew_ = true; }
-  [[nodiscard]] bool counts_keys_anew() const { return keys_anew_; }
+  // True if every object of the database is swept, so that its keys are counted from zero.
+  [[nodiscard]] bool counts_keys_anew(std::uint8_t db) const {
+    return anew_ || base_.tombstones().any_wide_over(db);
+  }
 
   // Updates the rows for an object of which only the frozen cells were read.
   [[nodiscard]] StoreResult<void> follow(const FrozenObject& frozen);
@@ -53,31 +51,23 @@ class DerivedRows {
   // Records the counts of an object that was read as a whole.
   [[nodiscard]] StoreResult<void> note_counts(const std::string& prefix, const Counts& counts);
 
-  // Adds the changed rows that belong to the replica's own rows, by key. nullopt deletes the row.
-  using Rows = std::map<std::string, std::optional<std::string>>;
-  [[nodiscard]] StoreResult<void> add_to(Rows& rows);
-  // Writes the rows with item counts, one for each changed object.
-  [[nodiscard]] StoreResult<void> write_counts(CheckpointWriter& writer) const;
-  // Writes the rows of the deadline index, which are the last ones of the state.
-  [[nodiscard]] StoreResult<void> write_deadlines(CheckpointWriter& writer);
+  // Call this after the last object.
+  [[nodiscard]] StoreResult<void> finish();
 
  private:
   [[nodiscard]] StoreResult<void> count_key(const FrozenObject& frozen);
   [[nodiscard]] StoreResult<std::int64_t> keys_at_w(std::uint8_t db);
   [[nodiscard]] StoreResult<void> count_items(const FrozenObject& frozen);
-  [[nodiscard]] StoreResult<Counts> counts_at_w(const std::string& row) const;
-  [[nodiscard]] StoreResult<void> drop_all(const std::string& from, const std::string& to,
-                                           Rows& rows) const;
+  [[nodiscard]] StoreResult<Counts> counts_at_w(const std::string& prefix);
+  [[nodiscard]] StoreResult<void> erase_old_rows();
 
   const StoredBase& base_;
-  bool has_version_ = false;  // the state has the row with the present version
+  OwnRows& rows_;
   bool anew_ = false;
-  bool keys_anew_ = false;
-  DeadlineIndexWriter deadlines_;
+  std::unique_ptr<RowIterator> all_counts_;  // in a flush, which passes all objects
   std::unique_ptr<RowIterator> looking_;
-  std::map<std::uint8_t, std::int64_t> keys_at_w_;      // as far as they were read
-  std::map<std::uint8_t, std::int64_t> key_change_;     // from W, or from nothing
-  std::vector<std::pair<std::string, Counts>> counts_;  // rows that change, ascending
+  std::map<std::uint8_t, std::int64_t> keys_at_w_;   // as far as they were read
+  std::map<std::uint8_t, std::int64_t> key_change_;  // from W, or from nothing
 };
 
 }  // namespace starling::replica

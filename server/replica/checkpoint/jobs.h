@@ -155,18 +155,19 @@ class StateJob {
   StateJob(std::shared_ptr<StateComparison> comparison, wire::StateRows slice, std::uint64_t salt)
       : comparison_(std::move(comparison)), slice_(std::move(slice)), salt_(salt) {}
   // Writes the file after the last slice.
-  explicit StateJob(std::shared_ptr<StateComparison> comparison)
-      : comparison_(std::move(comparison)) {}
+  StateJob(std::shared_ptr<StateComparison> comparison, std::size_t sort_bytes)
+      : comparison_(std::move(comparison)), sort_bytes_(sort_bytes) {}
   // Copies a slice. If `copy` is null, this is the first slice, and the job begins a copy at
   // `place`.
   StateJob(std::shared_ptr<StateCopy> copy, wire::StateRows slice,
-           std::shared_ptr<const CopyPlace> place, ConflictRows journal)
+           std::shared_ptr<const CopyPlace> place, ConflictRows journal, std::size_t sort_bytes)
       : copy_(std::move(copy)),
         place_(std::move(place)),
         journal_(std::move(journal)),
-        slice_(std::move(slice)) {}
+        slice_(std::move(slice)),
+        sort_bytes_(sort_bytes) {}
 
-  // Runs on: checkpoint thread.
+  // Runs on: transfer thread.
   [[nodiscard]] StateJobDone run(Store& store) const;
 
  private:
@@ -179,6 +180,7 @@ class StateJob {
   ConflictRows journal_;
   std::optional<wire::StateRows> slice_;  // nullopt: all slices were compared
   std::uint64_t salt_ = 0;
+  std::size_t sort_bytes_ = 0;
 };
 
 }  // namespace starling::replica

@@ -7,8 +7,9 @@
 #include "crdt/state_join.h"
 #include "crdt/varint.h"
 #include "server/replica/base/row_keys.h"
+#include "server/replica/checkpoint/forward_reads.h"
+#include "server/replica/checkpoint/transfer_indexer.h"
 #include "server/replica/conflicts/conflict_finder.h"
-#include "server/replica/memtable/counts.h"
 
 namespace starling::replica {
 namespace {
@@ -81,9 +82,8 @@ StoreResult<void> for_each_row(const Snapshot& snapshot, const std::string& afte
   return {};
 }
 
-// The checkpoint row of the joined state.
-CheckpointRow join_rows(const StateMeaning& ours, const StateMeaning& theirs,
-                        const OriginTable& origins) {
+// The checkpoint row of the joined state. `ours` has numbers for the origins of both states.
+CheckpointRow join_rows(const StateMeaning& ours, const StateMeaning& theirs) {
   CheckpointRow joined = ours.row;
   for (const auto& [origin, stream] : theirs.row.streams) {
     OriginStream& own = joined.streams[origin];
@@ -95,7 +95,7 @@ CheckpointRow join_rows(const StateMeaning& ours, const StateMeaning& theirs,
   seen.join(theirs.seen);
   joined.seals.assign(seen.seals().begin(), seen.seals().end());
   std::erase_if(joined.streams, [&](const auto& of) { return seen.sealed(of.first); });
-  joined.origins = origins.origins();
+  joined.origins = ours.origins.origins();
   joined.stable.join(theirs.row.stable);
   return joined;
 }
@@ -263,48 +263,29 @@ StoreResult<void> StateComparison::keep(std::string_view key, std::string_view o
 
 // ---------------------------------------------------------------- the file
 
-StoreResult<std::unique_ptr<CheckpointWriter>> StateComparison::resolve(Store& store) {
+StoreResult<std::unique_ptr<CheckpointWriter>> StateComparison::resolve(Store& store,
+                                                                        std::size_t sort_bytes) {
   const auto snapshot = store.snapshot();
   const auto row = snapshot->get(checkpoint_key());
   if (!row) {
     return std::unexpected(row.error());
   }
-  const auto now = *row ? StateMeaning::decode(**row) : std::optional(StateMeaning{});
+  auto now = *row ? StateMeaning::decode(**row) : std::optional(StateMeaning{});
   if (!now) {
     return std::unexpected(damaged("this node"));
   }
-  OriginTable origins = now->origins;
   for (const Origin& origin : theirs_.row.origins) {
-    origins.intern(origin);
+    now->origins.intern(origin);
   }
   auto writer = store.begin_checkpoint(snapshot->position());
   if (!writer) {
     return writer;
   }
-  met_.clear();
-  const auto kept = kept_->rows();
-  for (std::uint64_t i = 0; kept->valid() && kept->key() < meta_prefix; kept->next(), ++i) {
-    if (mutant("partial_install") && i % 3 == 2) {
-      continue;
-    }
-    if (auto written = write_cell(**writer, *now, origins, *snapshot, kept->key(), kept->value());
-        !written) {
-      return std::unexpected(written.error());
-    }
-  }
-  // Without this version, the next checkpoint derives all counts and deadlines again (R4.1).
-  auto written = (*writer)->put(checkpoint_key(), join_rows(*now, theirs_, origins).encode());
+  TransferIndexer indexer(store, sort_bytes, snapshot.get(), now->origins);
+  indexer.rows().put(checkpoint_key(), join_rows(*now, theirs_).encode());
+  auto written = write_joins(**writer, indexer, *snapshot, *now);
   if (written) {
-    written = (*writer)->erase(derived_version_key());
-  }
-  for (; written && kept->valid(); kept->next()) {
-    written = (*writer)->put(kept->key(), kept->value());
-  }
-  if (written) {
-    written = kept->status();
-  }
-  if (written) {
-    written = (*writer)->finish();
+    written = indexer.finish(**writer);
   }
   if (!written) {
     return std::unexpected(written.error());
@@ -312,28 +293,43 @@ StoreResult<std::unique_ptr<CheckpointWriter>> StateComparison::resolve(Store& s
   return writer;
 }
 
-StoreResult<void> StateComparison::write_cell(CheckpointWriter& writer, const StateMeaning& now,
-                                              const OriginTable& origins, const Snapshot& snapshot,
-                                              std::string_view key, std::string_view other) {
-  const auto stored = snapshot.get(key);
-  if (!stored) {
-    return std::unexpected(stored.error());
-  }
-  const auto kind = kind_of(key);
-  const auto ours = cell_of(*kind, stored->value_or(""), now.origins);
-  const auto theirs = cell_of(*kind, other, theirs_.origins);
-  if (!ours || !theirs) {
-    return std::unexpected(damaged("this node"));
-  }
-  const CellValue joined = join_states({*ours, now.seen}, {*theirs, theirs_.seen});
+StoreResult<void> StateComparison::write_joins(CheckpointWriter& writer, TransferIndexer& indexer,
+                                               const Snapshot& snapshot, const StateMeaning& now) {
   constexpr std::size_t most_met = 1000;
-  if (joined != *ours && joined != *theirs && met_.size() < most_met) {
-    if (auto cell = decode_cell_key(key); register_of(cell->cell)) {
-      met_.push_back(std::move(*cell));
+  met_.clear();
+  const auto own = snapshot.scan({}, meta_prefix);
+  const auto kept = kept_->rows();
+  for (std::uint64_t i = 0; kept->valid() && kept->key() < meta_prefix; kept->next(), ++i) {
+    if (mutant("partial_install") && i % 3 == 2) {
+      continue;
+    }
+    const std::string_view row = kept->key();
+    const auto stored = read_forward(*own, row);
+    if (!stored) {
+      return std::unexpected(stored.error());
+    }
+    const CellKey key = *decode_cell_key(row);  // `compare` has checked it
+    const CellKind kind = key.cell.kind();
+    const auto ours = cell_of(kind, *stored, now.origins);
+    const auto theirs = cell_of(kind, kept->value(), theirs_.origins);
+    if (!ours || !theirs) {
+      return std::unexpected(damaged("this node"));
+    }
+    const CellValue joined = join_states({*ours, now.seen}, {*theirs, theirs_.seen});
+    if (met_.size() < most_met && joined != *ours && joined != *theirs && register_of(key.cell)) {
+      met_.push_back(key);
+    }
+    indexer.see(row, key, *ours, joined);
+    if (auto written = is_empty(joined) ? writer.erase(row)
+                                        : writer.put(row, encode_stored(kind, joined, now.origins));
+        !written) {
+      return written;
     }
   }
-  return is_empty(joined) ? writer.erase(key)
-                          : writer.put(key, encode_stored(*kind, joined, origins));
+  for (; kept->valid(); kept->next()) {
+    indexer.rows().put(kept->key(), kept->value());  // answers for retries
+  }
+  return kept->status();
 }
 
 // ---------------------------------------------------------------- rows for a peer

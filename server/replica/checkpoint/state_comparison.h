@@ -18,6 +18,8 @@
 
 namespace starling::replica {
 
+class TransferIndexer;
+
 // A decoded checkpoint row: the V of a state, and the table of the origin numbers in its cells.
 struct StateMeaning {
   CheckpointRow row;
@@ -64,7 +66,8 @@ class StateComparison {
   [[nodiscard]] StoreResult<void> take(std::string_view rows, bool last);
   // Call this after the last row: writes the file that turns our present state, at its W, into the
   // join of both states. The file must be ingested while W is unchanged.
-  [[nodiscard]] StoreResult<std::unique_ptr<CheckpointWriter>> resolve(Store& store);
+  [[nodiscard]] StoreResult<std::unique_ptr<CheckpointWriter>> resolve(Store& store,
+                                                                       std::size_t sort_bytes);
 
   // -- progress; call these functions between two steps --
   // The number of rows that differ, after a `reconcile` that needs more symbols.
@@ -86,9 +89,8 @@ class StateComparison {
   [[nodiscard]] StoreResult<void> compare(std::string_view key, std::string_view own,
                                           std::string_view other);
   [[nodiscard]] StoreResult<void> keep(std::string_view key, std::string_view other);
-  [[nodiscard]] StoreResult<void> write_cell(CheckpointWriter& writer, const StateMeaning& now,
-                                             const OriginTable& origins, const Snapshot& snapshot,
-                                             std::string_view key, std::string_view other);
+  [[nodiscard]] StoreResult<void> write_joins(CheckpointWriter& writer, TransferIndexer& indexer,
+                                              const Snapshot& snapshot, const StateMeaning& now);
 
   std::unique_ptr<Snapshot> own_;
   std::unique_ptr<RowIterator> own_rows_;  // null: all rows were compared

@@ -19,7 +19,8 @@ std::unexpected<StoreError> undecodable() {
 
 StoreResult<std::unique_ptr<StateCopy>> StateCopy::begin(Store& store, std::string_view about,
                                                          const CopyPlace& place,
-                                                         ConflictRows journal) {
+                                                         const ConflictRows& journal,
+                                                         std::size_t sort_bytes) {
   auto theirs = StateMeaning::decode(about);
   if (!theirs) {
     return undecodable();
@@ -33,11 +34,14 @@ StoreResult<std::unique_ptr<StateCopy>> StateCopy::begin(Store& store, std::stri
   if (!file) {
     return std::unexpected(file.error());
   }
-  DerivedRows::Rows own_rows = std::move(journal);
   theirs->row.hlc = 0;  // a start would take over the clock of the peer, up to a minute ahead
-  own_rows[checkpoint_key()] = theirs->row.encode();
-  return std::unique_ptr<StateCopy>(
-      new StateCopy(std::move(*file), std::move(*theirs), std::move(own_rows)));
+  std::unique_ptr<StateCopy> copy(
+      new StateCopy(std::move(*file), std::move(*theirs), store, sort_bytes));
+  copy->indexer_.rows().put(checkpoint_key(), copy->theirs_.row.encode());
+  for (const auto& [key, value] : journal) {
+    copy->indexer_.rows().set(key, value);
+  }
+  return copy;
 }
 
 StoreResult<void> StateCopy::take(std::string_view rows, bool last) {
@@ -60,47 +64,27 @@ StoreResult<void> StateCopy::take(std::string_view rows, bool last) {
     return {};
   }
   complete_ = true;
-  const auto put = put_own_rows_below(std::nullopt);
-  return put ? file_->finish() : put;
+  return indexer_.finish(*file_);
 }
 
 StoreResult<void> StateCopy::take_row(std::string_view key, std::string_view value) {
-  if (key < meta_prefix) {
-    const bool ours = ByteReader(key).be<std::uint16_t>() == only_group;
-    auto cell = ours ? decode_cell_key(key) : std::nullopt;
-    if (!cell) {
-      return undecodable();
-    }
-    const auto decoded = decode_stored(cell->cell.kind(), value, theirs_.origins);
-    if (!decoded) {
-      return undecodable();
-    }
-    indexer_->see(key, std::move(*cell), *decoded);
-  } else if (key < outcomes_begin() || key >= outcomes_end()) {
-    return undecodable();
-  } else if (auto put = put_own_rows_below(key); !put) {
-    return put;
-  }
   ++rows_;
+  if (key.starts_with(outcomes_begin())) {
+    indexer_.rows().put(key, value);
+    return {};
+  }
+  const bool ours = ByteReader(key).be<std::uint16_t>() == only_group;
+  const auto cell = ours ? decode_cell_key(key) : std::nullopt;
+  if (!cell) {
+    return undecodable();
+  }
+  const CellKind kind = cell->cell.kind();
+  const auto decoded = decode_stored(kind, value, theirs_.origins);
+  if (!decoded) {
+    return undecodable();
+  }
+  indexer_.see(key, *cell, empty_cell(kind), *decoded);
   return file_->put(key, value);
-}
-
-// These rows lie behind all cells, on both sides of the answers for retries.
-StoreResult<void> StateCopy::put_own_rows_below(std::optional<std::string_view> end) {
-  if (indexer_) {
-    DerivedRows::Rows derived = indexer_->take_rows();
-    indexer_.reset();
-    derived.merge(own_rows_);
-    own_rows_ = std::move(derived);
-  }
-  auto row = own_rows_.begin();
-  for (; row != own_rows_.end() && (!end || row->first < *end); row = own_rows_.erase(row)) {
-    const auto& [key, value] = *row;
-    if (auto put = value ? file_->put(key, *value) : file_->erase(key); !put) {
-      return put;
-    }
-  }
-  return {};
 }
 
 }  // namespace starling::replica

@@ -3,13 +3,12 @@
 
 #include <cstdint>
 #include <memory>
-#include <optional>
 #include <string>
 #include <string_view>
 
 #include "crdt/version_vector.h"
-#include "server/replica/checkpoint/copy_indexer.h"
 #include "server/replica/checkpoint/state_comparison.h"
+#include "server/replica/checkpoint/transfer_indexer.h"
 #include "server/replica/conflicts/conflict_journal.h"
 #include "storage/store.h"
 
@@ -35,7 +34,8 @@ class StateCopy {
   [[nodiscard]] static StoreResult<std::unique_ptr<StateCopy>> begin(Store& store,
                                                                      std::string_view about,
                                                                      const CopyPlace& place,
-                                                                     ConflictRows journal);
+                                                                     const ConflictRows& journal,
+                                                                     std::size_t sort_bytes);
 
   // Takes the next rows of the peer, as in wire::StateRows. `last`: there are no more.
   [[nodiscard]] StoreResult<void> take(std::string_view rows, bool last);
@@ -47,17 +47,17 @@ class StateCopy {
   [[nodiscard]] std::unique_ptr<CheckpointWriter> take_file() { return std::move(file_); }
 
  private:
-  StateCopy(std::unique_ptr<CheckpointWriter> file, StateMeaning theirs, DerivedRows::Rows own_rows)
-      : file_(std::move(file)), theirs_(std::move(theirs)), own_rows_(std::move(own_rows)) {}
+  StateCopy(std::unique_ptr<CheckpointWriter> file, StateMeaning theirs, Store& store,
+            std::size_t sort_bytes)
+      : file_(std::move(file)),
+        theirs_(std::move(theirs)),
+        indexer_(store, sort_bytes, nullptr, theirs_.origins) {}
 
   [[nodiscard]] StoreResult<void> take_row(std::string_view key, std::string_view value);
-  // Without `end`: all that are left.
-  [[nodiscard]] StoreResult<void> put_own_rows_below(std::optional<std::string_view> end);
 
   std::unique_ptr<CheckpointWriter> file_;
   StateMeaning theirs_;
-  std::optional<CopyIndexer> indexer_{std::in_place};  // until the last cell
-  DerivedRows::Rows own_rows_;  // the rows that are not in the slices, until they are written
+  TransferIndexer indexer_;
   std::string last_key_;
   std::uint64_t rows_ = 0;
   bool complete_ = false;

@@ -1,4 +1,4 @@
-// The steps of a state transfer that run on the checkpoint thread (R5.5).
+// The steps of a state transfer that run on the transfer thread (R5.5).
 #include <cstddef>
 #include <cstdint>
 #include <utility>
@@ -19,7 +19,7 @@ StateJobDone StateJob::run(Store& store) const {
   }
   done.comparison = comparison_;
   if (!slice_) {
-    if (auto file = done.comparison->resolve(store)) {
+    if (auto file = done.comparison->resolve(store, sort_bytes_)) {
       done.file = std::move(*file);
     } else {
       done.error = file.error();
@@ -45,7 +45,7 @@ StateJobDone StateJob::run(Store& store) const {
 StoreResult<void> StateJob::copy(Store& store, StateJobDone& done) const {
   done.copy = copy_;
   if (done.copy == nullptr) {
-    auto begun = StateCopy::begin(store, slice_->about, *place_, journal_);
+    auto begun = StateCopy::begin(store, slice_->about, *place_, journal_, sort_bytes_);
     if (!begun) {
       return std::unexpected(begun.error());
     }

@@ -26,6 +26,7 @@ class StoredBase {
 
   [[nodiscard]] const Snapshot& snapshot() const { return *snapshot_; }
   [[nodiscard]] const OriginTable& origins() const { return origins_; }
+  [[nodiscard]] const RangeTombstones& tombstones() const { return tombstones_; }
 
   // A cell at W, before range tombstones are applied. Empty if there is no such cell, or if it does
   // not decode.

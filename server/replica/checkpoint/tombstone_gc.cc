@@ -23,7 +23,7 @@ StoreResult<void> TombstoneGc::find(const std::string& from) {
     }
     auto* totals = std::get_if<OriginTotals>(&*value);
     if (totals == nullptr || !totals->has_tombstones()) {
-      rows_[std::string(rows->key())] = std::nullopt;
+      rows_.erase(rows->key());
       continue;
     }
     const std::size_t before = totals->parts().size();
@@ -42,7 +42,7 @@ const TombstoneGc::Cell* TombstoneGc::next_below(std::string_view end) {
     return nullptr;
   }
   const Cell& cell = found_[next_++];
-  note(cell.key, false);
+  rows_.erase(tombstone_row(cell.key));
   return &cell;
 }
 
@@ -56,14 +56,14 @@ OriginTotals TombstoneGc::collect(std::string_view key, const OriginTotals& tota
   OriginTotals left = totals;
   left.collect(stable_);
   if (left.has_tombstones()) {
-    note(key, true);
+    note(key);
   }
   return left;
 }
 
-void TombstoneGc::note(std::string_view key, bool there) {
-  rows_[tombstone_row(key)] = there ? std::optional(std::string()) : std::nullopt;
-  any_left_ = any_left_ || there;
+void TombstoneGc::note(std::string_view key) {
+  rows_.put(tombstone_row(key), {});
+  any_left_ = true;
 }
 
 }  // namespace starling::replica

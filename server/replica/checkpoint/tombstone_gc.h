@@ -2,14 +2,13 @@
 #pragma once
 
 #include <cstddef>
-#include <map>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "crdt/cell.h"
 #include "crdt/version_vector.h"
+#include "server/replica/checkpoint/row_sorter.h"
 #include "server/replica/checkpoint/stored_base.h"
 
 namespace starling::replica {
@@ -19,9 +18,10 @@ namespace starling::replica {
 // Runs on: checkpoint thread.
 class TombstoneGc {
  public:
-  // `stable`: the ops that every member has on its disk. Tombstones of resets in it can go. Both
+  // `stable`: the ops that every member has on its disk. Tombstones of resets in it can go. All
   // arguments must outlive this object.
-  TombstoneGc(const StoredBase& base, const VersionVector& stable) : base_(base), stable_(stable) {}
+  TombstoneGc(const StoredBase& base, const VersionVector& stable, RowSorter& rows)
+      : base_(base), stable_(stable), rows_(rows) {}
 
   // Looks for tombstones from this cell key on, in a limited number of cells.
   [[nodiscard]] StoreResult<void> find(const std::string& from);
@@ -40,22 +40,19 @@ class TombstoneGc {
 
   // Returns the totals without the tombstones that can go.
   [[nodiscard]] OriginTotals collect(std::string_view key, const OriginTotals& totals);
-  // Records that a cell has tombstones and is not written by this checkpoint.
-  void note(std::string_view key) { note(key, true); }
+  // Records that a cell has tombstones.
+  void note(std::string_view key);
 
   [[nodiscard]] bool any_left() const { return any_left_; }
   // Where the next checkpoint continues.
   [[nodiscard]] const std::string& next_from() const { return next_from_; }
-  [[nodiscard]] std::map<std::string, std::optional<std::string>>& rows() { return rows_; }
 
  private:
-  void note(std::string_view key, bool there);
-
   const StoredBase& base_;
   const VersionVector& stable_;
+  RowSorter& rows_;
   std::vector<Cell> found_;  // by key
   std::size_t next_ = 0;
-  std::map<std::string, std::optional<std::string>> rows_;  // that change
   bool any_left_ = false;
   std::string next_from_;
 };

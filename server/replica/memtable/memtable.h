@@ -247,12 +247,12 @@ class MemTable {
   // -- checkpoints --
   [[nodiscard]] bool dirty() const { return !live_.empty() || !tombstones_.empty(); }
   [[nodiscard]] bool freezing() const { return frozen_ != nullptr; }
-  // Hands the changes since the last freeze to a checkpoint: all of the log up to `position`. No
-  // cell moves. Requires !freezing().
-  std::shared_ptr<const FrozenMemTable> freeze(std::uint64_t position);
-  // Notes the ops that the state and the frozen changes have. Call it at a start and with each
-  // freeze.
-  void note_older_ops(const VersionVector& ops) { older_ops_ = ops; }
+  // Hands the changes since the last freeze to a checkpoint: all of the log up to `position`, which
+  // gives the ops `applied`. No cell moves. Requires !freezing().
+  std::shared_ptr<const FrozenMemTable> freeze(std::uint64_t position,
+                                               const VersionVector& applied);
+  // Notes the ops that the state has, before the first change.
+  void note_stored_ops(const VersionVector& ops) { older_ops_ = ops; }
   // The job has ended. Its cells are clean now, or still dirty if it failed.
   void checkpoint_done(bool ingested);
   // Visits about so many cells that the last checkpoint has written: drops empty and partial cells,
@@ -370,8 +370,8 @@ class MemTable {
   [[nodiscard]] bool allows_blind_write(const ObjectKey& object) const;
   [[nodiscard]] std::optional<PackedObject*> string_to_change(const ObjectKey& object);
   // These change a string that is packed, or can be packed, and return false for other objects.
-  // `edit` gets the encoded
-  // cell, appends the new encoding, and returns whether the new cell has a visible value.
+  // `edit` gets the encoded cell, appends the new encoding, and returns whether the new cell has a
+  // visible value.
   template <typename Edit>
   bool change_string(const CellKey& key, const Edit& edit);
   template <typename Change>

@@ -7,7 +7,9 @@
 
 namespace starling::replica {
 
-std::shared_ptr<const FrozenMemTable> MemTable::freeze(std::uint64_t position) {
+std::shared_ptr<const FrozenMemTable> MemTable::freeze(std::uint64_t position,
+                                                       const VersionVector& applied) {
+  older_ops_ = applied;
   thaw(SIZE_MAX);
   freeze_key_counts();
   dead_cells_.checkpoint_begins();

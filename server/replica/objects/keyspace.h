@@ -39,7 +39,7 @@ struct KeyPage {
 // number needs no walk: it is the count at the last checkpoint plus all changes since (R4.1).
 [[nodiscard]] std::int64_t key_count(Transaction& transaction, std::uint8_t db);
 // The same, but if the count needs many reads, the command waits for a checkpoint, which counts on
-// another thread. That happens after a state transfer, a concurrent flush, or many writes to keys
+// another thread. That happens after a concurrent flush, or after many writes to keys
 // that are not in memory.
 [[nodiscard]] std::int64_t patient_key_count(Transaction& transaction, std::uint8_t db);
 // For figures that people look at. If the count needs many reads, returns MemTable::estimate_keys.

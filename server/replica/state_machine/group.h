@@ -44,6 +44,7 @@ class Group {
     CommandLimits commands{};
     ConflictJournal::Limits conflicts{};
     std::size_t hold_bytes = 8u << 20;
+    std::size_t sort_bytes = 32u << 20;
   };
 
   Group(const Store& store, const Limits& limits);

@@ -40,8 +40,7 @@ bool Group::full() const {
 }
 
 bool Group::dirty() const {
-  return memtable_.dirty() || log_end_ > store_.state_position() ||
-         (underived_ && !mutant("underived_kept"));
+  return memtable_.dirty() || log_end_ > store_.state_position() || underived_;
 }
 
 std::unique_ptr<CheckpointJob> Group::checkpoint(std::uint64_t unix_ms,
@@ -58,14 +57,14 @@ std::unique_ptr<CheckpointJob> Group::checkpoint(std::uint64_t unix_ms,
   meta->outcomes = frozen_outcomes_;
   meta->conflicts = conflicts_.take_rows();
   meta->conflict_limits = conflicts_.limits();
+  meta->sort_bytes = limits_.sort_bytes;
   meta->log_first = store_.bounds().first;
   meta->now_hour = hour_of(hlc_at(unix_ms));
   memtable_.dead_cells().note_stable(stable);
   frozen_position_ = log_end_;
   frozen_applied_ = applied_;
-  memtable_.note_older_ops(applied_);
-  return std::make_unique<CheckpointJob>(++checkpoint_number_, log_end_, memtable_.freeze(log_end_),
-                                         std::move(meta));
+  return std::make_unique<CheckpointJob>(++checkpoint_number_, log_end_,
+                                         memtable_.freeze(log_end_, applied_), std::move(meta));
 }
 
 void Group::checkpoint_done(const CheckpointDone& done) {

@@ -43,7 +43,7 @@ StoreResult<void> Group::recover(std::uint64_t unix_ms) {
   } else {
     memtable_.begin_empty();
   }
-  memtable_.note_older_ops(applied_);
+  memtable_.note_stored_ops(applied_);
   if (auto restored = restore_conflicts(); !restored) {
     return restored;
   }

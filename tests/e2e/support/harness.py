@@ -179,9 +179,9 @@ class Node:
             self.process = subprocess.Popen(self.command(*more), stdout=subprocess.PIPE, stderr=log, env=environment,
                                             cwd=self.working_directory)  # fmt: skip
 
-    def await_ready_line(self):
+    def await_ready_line(self, seconds=PATIENCE):
         """Waits for the line that kvd prints once it serves clients. A new node has caught up by then."""
-        line = self._read_line(PATIENCE)
+        line = self._read_line(seconds)
         found = dict(re.findall(r"(\w+)=(\S+)", line))
         if not line.startswith("ready ") or found.get("name") != self.name:
             raise Failed(f"{self.name} did not become ready; it said {line!r}\n{self.log_tail()}")

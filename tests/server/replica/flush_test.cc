@@ -10,6 +10,21 @@ void bump(Transaction& transaction, const std::string& key) {
   transaction.increment(object.cell(CellKind::string_totals), Total::of(1));
 }
 
+TEST_CASE("the checkpoint of a flush makes no point read for each key") {
+  TestGroup a(1);
+  for (const std::string& name : names(0, 500)) {
+    a.run(set_add(name, {"element"}));
+  }
+  a.checkpoint();
+  for (const std::uint8_t db : {std::uint8_t{1}, std::uint8_t{0}}) {
+    a.work([&](Transaction& transaction) { replica::kill_database(transaction, db); });
+    a.store().snapshot_reads = 0;
+    a.checkpoint();
+    CHECK(a.store().snapshot_reads < 10);
+    CHECK(counted(a) == (db == 0 ? 0 : 500));
+  }
+}
+
 TEST_CASE("a flush takes away what it sees, hot or cold, and nothing of other databases") {
   TestGroup a(1, small_objects(4));
   for (const bool cold : {false, true}) {

@@ -1,4 +1,4 @@
-// The number of keys where memory does not know it: after blind writes, and after a state transfer.
+// The number of keys where memory does not know it: after blind writes, and without derived rows.
 #include <string>
 
 #include <doctest/doctest.h>
@@ -119,7 +119,8 @@ TEST_CASE("a rough number of keys is exact before the first checkpoint") {
   });
 }
 
-// A group with many keys and without derived rows, as after a state transfer.
+// A group with many keys and without derived rows, as an older version leaves it after a state
+// transfer.
 struct Underived {
   static constexpr int keys = 12'000;
 

@@ -82,7 +82,7 @@ TEST_CASE("tables count what they take, before a checkpoint and after it") {
       seen.advance({here, n});
     }
     check_count(memtable, before);
-    (void)memtable.freeze(1);
+    (void)memtable.freeze(1, {});
     memtable.checkpoint_done(true);
     (void)memtable.thaw(SIZE_MAX);
     (void)memtable.garbage().take();

@@ -78,7 +78,7 @@ struct TwoStates {
   void check_joined() {
     REQUIRE(comparison->complete());
     CHECK(comparison->different() == 2);  // a2 must go, b2 must come
-    auto file = comparison->resolve(ours);
+    auto file = comparison->resolve(ours, /*sort_bytes=*/1000);
     REQUIRE(file);
     REQUIRE((*file)->ingest());
     CHECK(elements(ours) == 3);

@@ -72,6 +72,7 @@ class TestStore final : public Store {
   mutable std::uint64_t scans = 0;
   mutable std::uint64_t scanned_rows = 0;
   std::uint64_t failed_checkpoints = 0;
+  std::uint64_t side_files = 0;  // with the failures
 
   // The store as the next process finds it, after a power cut if requested.
   [[nodiscard]] std::unique_ptr<TestStore> restarted(bool after_power_cut = false) {
@@ -114,6 +115,10 @@ class TestStore final : public Store {
     return store_->begin_new_state(position);
   }
   StoreResult<std::unique_ptr<SideFile>> begin_side_file() override {
+    ++side_files;
+ if (full) {
+ return std::unexpected(StoreError{StoreError::Code::no_space, "the disk is full"});
+}
     return store_->begin_side_file();
   }
   std::uint64_t log_bytes(std::uint64_t behind) const override { return store_->log_bytes(behind); }

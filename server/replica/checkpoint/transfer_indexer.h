@@ -1,0 +1,70 @@
+// Updates the derived rows for the cells that a state transfer changes (R4.1).
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "crdt/cell.h"
+#include "crdt/cell_key.h"
+#include "server/replica/checkpoint/own_rows.h"
+
+namespace starling::replica {
+
+// A peer sends only cells. The indexer sees each one that changes, in the order of their keys, and
+// makes the rows for counts, deadlines and counter tombstones. So no checkpoint has to read the
+// whole state after a transfer.
+// Runs on: one thread at a time, off the strand.
+class TransferIndexer {
+ public:
+  // `base`: the state before the changes, whose cells `origins` decodes; null for a copy. Both must
+  // outlive the indexer.
+  TransferIndexer(Store& store, std::size_t sort_bytes, const Snapshot* base,
+                  const OriginTable& origins);
+
+  void see(std::string_view row, const CellKey& key, const CellValue& before, const CellValue& now);
+  // For the other rows that lie behind the cells.
+  [[nodiscard]] OwnRows& rows() { return rows_; }
+  // Writes all these rows and finishes the file. Fails if any read has failed.
+  [[nodiscard]] StoreResult<void> finish(CheckpointWriter& file);
+
+ private:
+  struct Object {
+    std::string prefix;
+    std::uint8_t db = 0;
+    std::size_t visible_before = 0;  // among the cells that change
+    std::size_t visible_now = 0;
+    std::optional<Counts> counts{};  // once an item has come or gone
+  };
+
+  void count(std::string_view row, const CellName& name, bool is_visible);
+  [[nodiscard]] bool has_register(const CellName& name);
+  [[nodiscard]] bool is_visible_in_base(const CellName& name);
+  [[nodiscard]] bool is_visible_row(CellKind kind, std::string_view stored) const;
+  [[nodiscard]] bool has_other_cells();
+  void forget_registers();
+  void end_object();
+  // Notes an error for `finish`, and returns an empty value instead.
+  template <typename T>
+  T value_of(StoreResult<T> result);
+
+  const Snapshot* base_;
+  const OriginTable& origins_;
+  std::unique_ptr<RowIterator> base_cells_;
+  std::unique_ptr<RowIterator> base_counts_;
+  OwnRows rows_;
+  std::map<std::uint8_t, std::int64_t> key_change_;  // by database
+  StoreResult<void> status_;
+
+  Object object_;
+  // A field with a register and increments counts once. All registers of an object come before its
+  // increments, so those that came or went wait here.
+  RowSorter registers_;
+  std::unique_ptr<RowIterator> next_register_;
+};
+
+}  // namespace starling::replica
