@@ -134,6 +134,7 @@ starling_test(test_replica LABEL unit OPTIMIZED
     server/replica/traced_writes_test.cc
     server/replica/tracked_keys_test.cc
     server/replica/stored_digest_test.cc
+    server/replica/stored_filter_test.cc
     ${tests_of_malloc}
     server/replica/memtable_test.cc
     server/replica/transaction_order_test.cc

@@ -1,5 +1,6 @@
 #include "server/replica/filter_walk.h"
 
+#include <algorithm>
 #include <memory>
 #include <utility>
 
@@ -8,9 +9,28 @@
 
 namespace starling::replica {
 
-void FilterWalk::run() {
-  if (has_job_ || has_failed_ || group_.memtable().knows_keys()) {
+// So a walk reads at most one key for every two that were written.
+void FilterWalk::renew_if_stale() {
+  StoredFilter& filter = group_.memtable().filter();
+  const std::uint64_t few = std::min(config_.stale_filter_keys, config_.memory_bytes / 64);
+  if (!filter.is_complete() || filter.additions() <= few) {
     return;
+  }
+  const auto keys = KeyTally::stored(*store_.snapshot()).value_or(std::nullopt);
+  if (keys && filter.has_room_for(*keys) && (few == 0 || filter.additions() > 2 * *keys + few)) {
+    filter.begin_renewal();
+    checkpoint_before_renewal_ = checkpoints_.ingested();
+  }
+}
+
+void FilterWalk::run() {
+  const StoredFilter& filter = group_.memtable().filter();
+  if (has_job_ || has_failed_ || filter.is_complete()) {
+    return;
+  }
+  if (filter.is_in_renewal() && checkpoints_.ingested() == checkpoint_before_renewal_ &&
+      !mutant("renewal_before_checkpoint")) {
+    return;  // the state lacks the frozen objects
   }
   if (page_.snapshot == nullptr) {
     page_.kind = SnapshotJobKind::keys;
@@ -41,7 +61,7 @@ void FilterWalk::take(SnapshotJobDone done) {
     return;  // the next `run` reads on
   }
   if (!has_failed_) {
-    group_.memtable().know_keys(std::move(*page_.filter));
+    group_.memtable().filter().complete(std::move(*page_.filter));
   }
   page_ = {};
 }

@@ -29,7 +29,7 @@ Replica::Impl::Impl(Store& store, Config config, RecoveredNode recovered)
       truncation_(store_, *group_, replicator_, config_, checkpoints_),
       snapshot_queue_(*group_, checkpoints_),
       pages_(store_, *group_, snapshot_queue_, pending_),
-      filter_walk_(store_, config_, *group_, snapshot_queue_),
+      filter_walk_(store_, config_, *group_, snapshot_queue_, checkpoints_),
       digests_(node_, config_, *group_, replicator_, snapshot_queue_, pending_),
       lender_(group_->self().start(), store_, config_, ends_, replicator_, snapshot_queue_,
               pending_),
@@ -80,6 +80,7 @@ Effects Replica::Impl::end_tick(Now now) {
   checkpoints_.run(transfer_.blocks_checkpoints(), effects, now);
   if (effects.checkpoint != nullptr) {
     truncation_.add_point();
+    filter_walk_.renew_if_stale();
   }
   if (!transfer_.installs_replacement()) {
     filter_walk_.run();

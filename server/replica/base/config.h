@@ -39,6 +39,8 @@ struct Config : RunningSettings {
   std::size_t thawed_per_tick = 256;     // cells that turn clean in one tick after a checkpoint
   std::size_t digest_rows = 100'000;     // rows that one job reads for the audit digest
   std::size_t filter_rows = 100'000;     // rows that one job reads to know the keys after a start
+  // So many deleted keys never renew the filter. With 0, for tests, any new key does.
+  std::uint64_t stale_filter_keys = 1u << 20;
   std::uint64_t max_value_bytes = 8u << 20;
   std::size_t hold_bytes = 8u << 20;    // size of the hold buffer (R2.1)
   std::uint64_t window_bytes = 0;       // entries in flight to one peer; 0: see `window`

@@ -65,8 +65,13 @@ void BloomFilter::give_up() {
 
 std::size_t BloomFilter::next_blocks() const {
   constexpr std::size_t least_blocks = 64;
-  const std::size_t blocks = parts_.empty() ? least_blocks : 4 * parts_.back().blocks.size();
-  return bytes_ + blocks * sizeof(Block) <= most_bytes_ ? blocks : 0;
+  const std::size_t last = parts_.empty() ? 0 : parts_.back().blocks.size();
+  const std::size_t usual = std::max(4 * last, least_blocks);
+  const std::size_t rest = (most_bytes_ - std::min(most_bytes_, bytes_)) / sizeof(Block);
+  if (rest < std::max(last, least_blocks)) {
+    return 0;
+  }
+  return rest < 2 * usual ? rest : usual;  // so the last part is the largest
 }
 
 void BloomFilter::prepare_next() {
@@ -76,19 +81,28 @@ void BloomFilter::prepare_next() {
   }
 }
 
-void BloomFilter::add(std::uint64_t key_hash) {
-  if (has(key_hash)) {
-    return;
-  }
-  if (parts_.empty() || parts_.back().room == 0) {
-    const std::size_t blocks = next_blocks();
-    if (blocks == 0) {
-      give_up();
-      return;
-    }
+bool BloomFilter::make_room() {
+  constexpr std::size_t hashes_per_block = 8 * sizeof(Block) / bits_each;
+  if (const std::size_t blocks = next_blocks(); blocks > 0) {
     next_.resize(blocks);
-    parts_.push_back({std::exchange(next_, {}), blocks * 8 * sizeof(Block) / bits_each});
+    parts_.push_back({std::exchange(next_, {}), blocks * hashes_per_block});
     bytes_ += blocks * sizeof(Block);
+    return true;
+  }
+  if (parts_.empty() || std::exchange(parts_.back().is_overfull, true)) {
+    return false;
+  }
+  parts_.back().room = 4 * parts_.back().blocks.size() * hashes_per_block;
+  return true;
+}
+
+bool BloomFilter::add(std::uint64_t key_hash) {
+  if (has(key_hash)) {
+    return has_all_;
+  }
+  if ((parts_.empty() || parts_.back().room == 0) && !make_room()) {
+    give_up();
+    return true;
   }
   last_miss_.reset();
   Part& part = parts_.back();
@@ -98,11 +112,12 @@ void BloomFilter::add(std::uint64_t key_hash) {
   Block& block = part.blocks[part.index_of(bits.block)];
   bits.for_each(
       [&](std::size_t word, std::uint64_t bit) { block[word] |= std::uint64_t{1} << bit; });
+  return true;
 }
 
 void BloomFilter::join(BloomFilter other) {
   last_miss_.reset();
-  if (other.has_all_ || bytes_ + other.bytes_ > most_bytes_) {
+  if (other.has_all_ || bytes_ + other.bytes_ > most_bytes_ + most_bytes_ / 2) {
     give_up();
   }
   if (has_all_) {

@@ -76,10 +76,9 @@ class MemTable {
 
   // Notes that the state database is empty.
   void begin_empty() { stored_.begin_empty(); }
-  // False after a start with data, until FilterWalk has read the keys of the state.
-  [[nodiscard]] bool knows_keys() const { return stored_.is_complete(); }
+  // For FilterWalk.
+  [[nodiscard]] StoredFilter& filter() { return stored_; }
   [[nodiscard]] StoredFilter new_filter() const { return StoredFilter(limits_.memory_bytes / 8); }
-  void know_keys(StoredFilter stored) { stored_.complete(std::move(stored)); }
 
   // -- reading --
   // Returns the whole cell; empty if there is none. The reference is valid until the next call.
@@ -431,7 +430,7 @@ class MemTable {
                          const Visit& visit);
 
   // -- changing --
-  void note_dirty(std::uint64_t key_hash, bool is_new);
+  void note_dirty(std::uint64_t key_hash, bool was_visible);
   ObjectChanges& enter_live(ObjectEntry& entry, Presence existed);
   // The dirty cell of this name. `is_new`: the caller knows that there was none.
   Cells::value_type& make_dirty(ObjectEntry& entry, const CellName& name, bool is_new = false);

@@ -8,16 +8,16 @@
 
 namespace starling::replica {
 
-// `is_new`: memory has nothing of the object. Any other object is in the filter already, but
-// perhaps not yet if a job reads the keys of an older state.
-void MemTable::note_dirty(std::uint64_t key_hash, bool is_new) {
-  if ((is_new || !stored_.is_complete()) && !mutant("dirty_not_noted")) {
+// A visible object is in the filter already, but perhaps not in the one that a walk is making.
+void MemTable::note_dirty(std::uint64_t key_hash, bool was_visible) {
+  if ((!was_visible || !stored_.is_complete()) && !mutant("dirty_not_noted")) {
     stored_.add(key_hash);
   }
 }
 
 ObjectChanges& MemTable::enter_live(ObjectEntry& entry, Presence existed) {
-  const bool has_elements = entry.counts && !entry.counts->zero();  // so the filter has it
+  const bool has_elements = entry.counts && !entry.counts->zero() && !has_uncounted(entry);
+  note_dirty(entry.key_hash, has_elements);
   if (!has_elements || !stored_.is_complete()) {
     stored_.add_beyond_text(entry.key_hash);  // any cell may follow
   }
@@ -27,7 +27,6 @@ ObjectChanges& MemTable::enter_live(ObjectEntry& entry, Presence existed) {
 Cells::value_type& MemTable::make_dirty(ObjectEntry& entry, const CellName& name, bool is_new) {
   ObjectChanges* object = live_.object(&entry);
   if (object == nullptr) {
-    note_dirty(entry.key_hash, entry.cells.empty());
     const bool is_counted = !has_uncounted(entry);
     object = &enter_live(entry, existed(entry));
     if (is_counted) {

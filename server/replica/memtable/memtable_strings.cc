@@ -89,15 +89,24 @@ bool MemTable::change_string(const CellKey& key, const Edit& edit) {
   return true;
 }
 
+namespace {
+
+// Totals alone do not tell, because memory may have a counter tombstone that the disk has dropped.
+bool shows_more_than_text(const PackedObject& string) {
+  return !string.cell(CellKind::deadline).empty() ||
+         (string.is_visible && string.cell(CellKind::string_register).empty());
+}
+
+}  // namespace
+
 void MemTable::write_string(const ObjectKey& object, PackedObject* old, const StringCells& cells,
                             bool is_visible) {
-  constexpr std::uint8_t text = string_row(CellKind::string_register);
-  const bool was_text = old == nullptr || (old->string_rows() & ~text) == 0;
-  if (was_text && !(cells[index_of(CellKind::deadline)].empty() &&
-                    cells[index_of(CellKind::string_totals)].empty())) {
+  const Where where = old != nullptr ? where_is(*old) : Where::clean;
+  const bool is_beyond_text = !cells[index_of(CellKind::deadline)].empty() ||
+                              !cells[index_of(CellKind::string_totals)].empty();
+  if (is_beyond_text && (old == nullptr || !stored_.is_complete() || !shows_more_than_text(*old))) {
     stored_.add_beyond_text(hash_of(object));
   }
-  const Where where = old != nullptr ? where_is(*old) : Where::clean;
   const bool ours = where == Where::live || (where == Where::frozen && mutant("frozen_rewritten"));
   if (ours && old->is_visible == is_visible && old->rewrite(cells)) {
     return;
@@ -152,7 +161,7 @@ void MemTable::write_blindly(const ObjectKey& object, const Sibling& text) {
 
 // Makes a new version of a string a part of the live generation. `old` is null if there is none.
 void MemTable::put_string(PackedObject::Ptr made, std::uint64_t key_hash, PackedObject* old) {
-  note_dirty(key_hash, old == nullptr);
+  note_dirty(key_hash, old != nullptr && old->is_visible);
   if (!key_lists_.empty()) {
     key_lists_.wrote(made->object(), key_hash);
   }

@@ -36,8 +36,8 @@ class LogIndex {
     bool below_floor = false;  // the log was truncated above these entries
   };
   // Reads the runs of `origin` that contain the dots (after, upto]. Returns as many whole runs as
-  // fit into `max_bytes`, and at least one. The first run may begin before `after`; the receiver
-  // drops duplicates.
+  // fit into `max_bytes`, up to `most_runs`, and at least one. The first run may begin before
+  // `after`; the receiver drops duplicates.
   [[nodiscard]] StoreResult<Found> read(const Origin& origin, std::uint64_t after,
                                         std::uint64_t upto, std::size_t max_bytes) const;
 

@@ -32,9 +32,26 @@ TEST_CASE("a filter has all of its keys and few others, and grows in small steps
   CHECK(others < keys / 100);
 }
 
-TEST_CASE("a filter that would exceed its bound has everything") {
+TEST_CASE("a filter at its bound still tells most keys apart with six bits for each") {
+  for (const std::size_t bound : {25'000, 40'000, 60'000, 85'000}) {
+    CAPTURE(bound);
+    const std::uint64_t keys = bound * 8 / 6;
+    BloomFilter filter(bound);
+    for (std::uint64_t i = 0; i < keys; ++i) {
+      filter.add(splitmix64(i));
+    }
+    std::uint64_t others = 0;
+    for (std::uint64_t i = 0; i < keys; ++i) {
+      REQUIRE(filter.has(splitmix64(i)));
+      others += filter.has(splitmix64(keys + i)) ? 1 : 0;
+    }
+    CHECK(others < keys / 3);
+  }
+}
+
+TEST_CASE("a filter with far too many keys has everything, and frees its memory") {
   BloomFilter filter(10'000);
-  for (std::uint64_t i = 0; i < 3000; ++i) {
+  for (std::uint64_t i = 0; i < 30'000; ++i) {
     filter.add(splitmix64(i));
     REQUIRE(filter.bytes() <= 10'000);
   }

@@ -116,9 +116,9 @@ class TestStore final : public Store {
   }
   StoreResult<std::unique_ptr<SideFile>> begin_side_file() override {
     ++side_files;
- if (full) {
- return std::unexpected(StoreError{StoreError::Code::no_space, "the disk is full"});
-}
+    if (full) {
+      return std::unexpected(StoreError{StoreError::Code::no_space, "the disk is full"});
+    }
     return store_->begin_side_file();
   }
   std::uint64_t log_bytes(std::uint64_t behind) const override { return store_->log_bytes(behind); }
