@@ -173,9 +173,14 @@ std::optional<ObjectKey> MemTable::dirty_key(const EntryHeader& object) const {
   }
   const ObjectChanges* const live = live_.object(&entry);
   // After a kill of the whole database, an object that did not exist may have visible rows on disk.
-  const bool came_and_went = live != nullptr && live->existed == Presence::absent &&
-                             live->exists == Presence::absent &&
-                             !tombstones_.any_wide_over(entry.key.db);
+  // So may one whose packed string the running checkpoint deletes.
+  const auto was_string = [&] {
+    return entry.cells.contains({CellKind::string_register, {}}) ||
+           entry.cells.contains({CellKind::string_totals, {}});
+  };
+  const bool came_and_went =
+      live != nullptr && live->existed == Presence::absent && live->exists == Presence::absent &&
+      !tombstones_.any_wide_over(entry.key.db) && !(freezing() && was_string());
   return live == nullptr || came_and_went ? std::nullopt : std::optional(entry.key);
 }
 

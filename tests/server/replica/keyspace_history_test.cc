@@ -8,6 +8,7 @@
 #include "server/replica/memtable/stored_filter.h"
 #include "tests/server/replica/keyspace_helpers.h"
 #include "tests/server/replica/two_groups.h"
+#include "tests/support/cases.h"
 
 namespace starling::test {
 namespace {
@@ -15,8 +16,10 @@ namespace {
 // Two groups with everything that can change a key. Then the test looks at every key.
 class KeyHistory final : public TwoGroups {
  public:
-  explicit KeyHistory(std::uint32_t seed)
-      : TwoGroups(seed, small_objects(4, 20'000), small_objects(4)), job_random_(seed) {}
+  explicit KeyHistory(std::uint32_t seed, bool renews_filter = false)
+      : TwoGroups(seed, small_objects(4, 20'000), small_objects(4)),
+        renews_filter_(renews_filter),
+        job_random_(seed) {}
 
   void go(int steps) {
     for (int i = 0; i < steps; ++i) {
@@ -72,19 +75,25 @@ class KeyHistory final : public TwoGroups {
     replica::SnapshotJob::Params params;
   };
 
-  // Begins the job after a restart, or ends it. Anything may have happened meanwhile. Jobs have a
-  // source of chance of their own, so that the histories of known seeds stay as they were.
+  // Begins the job after a restart or for a renewal, or ends it. Anything may have happened
+  // meanwhile. Jobs have a source of chance of their own, so that the histories of known seeds stay
+  // as they were.
   void step_job(std::size_t group) {
     if (job_random_() % 8 != 0) {
       return;
     }
     TestGroup& at = groups_[group];
+    if (renews_filter_ && !jobs_[group] && at->memtable().filter().is_complete()) {
+      end_checkpoint(at);
+      at.checkpoint();
+      at->memtable().filter().begin_renewal();
+    }
     if (const auto job = std::exchange(jobs_[group], std::nullopt)) {
       if (job->process == at->self()) {
         REQUIRE_FALSE(replica::SnapshotJob(job->params).run(at.store()).error);
-        at->memtable().know_keys(std::move(*job->params.filter));
+        at->memtable().filter().complete(std::move(*job->params.filter));
       }
-    } else if (!at->memtable().knows_keys()) {
+    } else if (!at->memtable().filter().is_complete()) {
       jobs_[group].emplace();
       jobs_[group]->process = at->self();
       replica::SnapshotJob::Params& params = jobs_[group]->params;
@@ -163,6 +172,14 @@ class KeyHistory final : public TwoGroups {
 
   void check_rows(TestGroup& at) override {
     REQUIRE(key_count_rows(at.store()) == stored_keys(at.store()));
+    const replica::StoredFilter& filter = at->memtable().filter();
+    for (const auto rows = at.store().snapshot()->scan({}, meta_prefix); rows->valid();
+         rows->next()) {
+      const CellKey key = decode_cell_key(rows->key()).value();
+      REQUIRE(filter.may_hold(hash_key(key.object)));
+      REQUIRE((key.cell.kind() == CellKind::string_register ||
+               filter.may_hold_beyond_text(hash_key(key.object))));
+    }
   }
 
   // The order of the two reads varies, because each may load cells that the other then finds.
@@ -205,14 +222,22 @@ class KeyHistory final : public TwoGroups {
     return keys;
   }
 
+  bool renews_filter_;
   std::mt19937 job_random_;
   std::optional<Job> jobs_[2];
 };
 
 TEST_CASE("keys are exact after any history") {
-  for (std::uint32_t seed = 1; seed <= 150; ++seed) {
+  for (std::uint32_t seed = 1; seed <= cases(150u); ++seed) {
     CAPTURE(seed);
     KeyHistory(seed).go(300);
+  }
+}
+
+TEST_CASE("the filter has every stored object after any history with renewals") {
+  for (std::uint32_t seed = 1; seed <= cases(150u); ++seed) {
+    CAPTURE(seed);
+    KeyHistory(seed, /*renews_filter=*/true).go(300);
   }
 }
 
@@ -223,6 +248,22 @@ TEST_CASE("keys are exact after the history of seed 1714") { KeyHistory(1714).go
 // A FLUSHDB of a peer killed a counter that was in a running checkpoint. The next write took the
 // key for existing, because the checkpoint had it, so DBSIZE was one too low.
 TEST_CASE("keys are exact after the history of seed 5656") { KeyHistory(5656).go(300); }
+
+TEST_CASE("a scan omits a string that a running checkpoint deletes, after a set came and went") {
+  TestGroup group(1);
+  SUBCASE("a text") { group.run(set("key", "v")); }
+  SUBCASE("a counter") { group.run(incr("key")); }
+  group.checkpoint();
+  group.run(del("key"));
+  group.freeze();
+  group.run(set_add("key", {"a"}));
+  group.run(del("key"));
+  CHECK(scanned(group).empty());
+  group.store().fail_checkpoints = true;
+  group.write();
+  group.told();
+  CHECK(scanned(group).empty());
+}
 
 }  // namespace
 }  // namespace starling::test
