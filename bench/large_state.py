@@ -64,6 +64,15 @@ def measure(title: str, node: Node, event: Callable[[], object], writes: bool = 
     print(f"| {title} | {time.monotonic() - begin:.0f} | {node.peak_memory_mib():.0f} | {longest} |", flush=True)
 
 
+def catch_up(title: str, a: Node, b: Node, keys: int, joins: bool) -> None:
+    b.ok("partition")
+    load(a, keys, STRING)
+    time.sleep(UNTIL_CHECKPOINT)
+    measure(title, b, lambda: heal(a, b))
+    if ("rows were different" in b.log()) != joins:
+        print("the node has caught up in the other way; ignore that row", file=sys.stderr)
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--keys", type=int, default=4_000_000)
@@ -77,10 +86,8 @@ def main() -> None:
         b = lab.prepare("b", *FLAGS, join=[a])
         b.launch()
         measure("a new member copies the state", b, lambda: b.await_ready_line(3600), writes=False)
-        b.ok("partition")
-        load(a, keys // 10, STRING)
-        time.sleep(UNTIL_CHECKPOINT)
-        measure("it joins a state with a tenth more keys", b, lambda: heal(a, b))
+        catch_up("it gets 400,000 keys from the log", a, b, 400_000, joins=False)
+        catch_up("it joins a state with a million more", a, b, 1_000_000, joins=True)
         a.kill()
         ask(b, "-n 1 SET key 1")
         measure("`FLUSHDB` of another database, with one key", b, lambda: ask(b, "-n 1 FLUSHDB"))

@@ -30,6 +30,6 @@ def load(node: Node, count: int, command: str, pipeline: int = 256, keys: int = 
 
 def heal(a: Node, b: Node) -> None:
     """Until b has all writes of a."""
-    ask(a, "SET last 1")
+    last = ask(a, "INCR last")
     b.ok("heal")
-    eventually(lambda: ask(b, "GET last"), "b has caught up", 600, 0.1)
+    eventually(lambda: ask(b, "GET last") == last, "b has caught up", 600, 0.1)

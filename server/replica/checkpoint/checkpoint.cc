@@ -220,6 +220,9 @@ class CheckpointRun {
   }
 
   StoreResult<void> write_frozen(const FrozenObject& frozen) {
+    if (frozen.object->undecided || frozen.object->existed == Presence::unknown) {
+      base_.prefetch(frozen.prefix);
+    }
     std::string key = frozen.prefix;
     for (const auto& [name, cell] : frozen.cells) {
       set_cell(key, frozen.prefix, name);
@@ -299,9 +302,6 @@ class CheckpointRun {
     if (!frozen.object->undecided) {
       return {};
     }
-    if (conflict_rows_ == nullptr) {
-      conflict_rows_ = base_.snapshot().scan(frozen.prefix, meta_prefix);
-    }
     const auto read = [&](const CellName& name) {
       return base_.read(*frozen.key, name, frozen.cells.find(name));
     };
@@ -312,9 +312,8 @@ class CheckpointRun {
     }
     VisibleType types;
     bool has_unchanged_text = false;
-    conflict_rows_->seek(frozen.prefix);
     const auto merged = merge_cells(
-        frozen.prefix, frozen.cells, *conflict_rows_,
+        frozen.prefix, frozen.cells, base_.rows_of(frozen.prefix, conflict_rows_),
         [&](const MergedCell& cell) -> StoreResult<MemTable::Walk> {
           const auto value = base_.joined(*frozen.key, cell);
           if (!value || is_empty(*value)) {

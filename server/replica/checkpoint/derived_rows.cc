@@ -57,14 +57,11 @@ StoreResult<void> DerivedRows::count_key(const FrozenObject& frozen) {
     }
   }
   if (existed == Presence::unknown || exists == Presence::unknown) {
-    if (looking_ == nullptr) {
-      looking_ = base_.snapshot().scan(frozen.prefix, meta_prefix);
-    }
-    const auto looked =
-        existence(frozen.prefix, frozen.cells, *looking_, base_.origins(),
-                  [&](const MergedCell& cell) -> StoreResult<std::optional<CellValue>> {
-                    return base_.joined(*frozen.key, cell);
-                  });
+    const auto looked = existence(
+        frozen.prefix, frozen.cells, base_.rows_of(frozen.prefix, looking_), base_.origins(),
+        [&](const MergedCell& cell) -> StoreResult<std::optional<CellValue>> {
+          return base_.joined(*frozen.key, cell);
+        });
     if (!looked && looked.error().code == StoreError::Code::corruption &&
         exists != Presence::unknown) {
       // Damaged rows count as a key, as in `has_stored_text`.

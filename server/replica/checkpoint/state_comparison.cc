@@ -7,7 +7,6 @@
 #include "crdt/state_join.h"
 #include "crdt/varint.h"
 #include "server/replica/base/row_keys.h"
-#include "server/replica/checkpoint/forward_reads.h"
 #include "server/replica/checkpoint/transfer_indexer.h"
 #include "server/replica/conflicts/conflict_finder.h"
 
@@ -283,7 +282,7 @@ StoreResult<std::unique_ptr<CheckpointWriter>> StateComparison::resolve(Store& s
   }
   TransferIndexer indexer(store, sort_bytes, snapshot.get(), now->origins);
   indexer.rows().put(checkpoint_key(), join_rows(*now, theirs_).encode());
-  auto written = write_joins(**writer, indexer, *snapshot, *now);
+  auto written = write_joins(**writer, indexer, *now);
   if (written) {
     written = indexer.finish(**writer);
   }
@@ -294,23 +293,18 @@ StoreResult<std::unique_ptr<CheckpointWriter>> StateComparison::resolve(Store& s
 }
 
 StoreResult<void> StateComparison::write_joins(CheckpointWriter& writer, TransferIndexer& indexer,
-                                               const Snapshot& snapshot, const StateMeaning& now) {
+                                               const StateMeaning& now) {
   constexpr std::size_t most_met = 1000;
   met_.clear();
-  const auto own = snapshot.scan({}, meta_prefix);
   const auto kept = kept_->rows();
   for (std::uint64_t i = 0; kept->valid() && kept->key() < meta_prefix; kept->next(), ++i) {
     if (mutant("partial_install") && i % 3 == 2) {
       continue;
     }
     const std::string_view row = kept->key();
-    const auto stored = read_forward(*own, row);
-    if (!stored) {
-      return std::unexpected(stored.error());
-    }
     const CellKey key = *decode_cell_key(row);  // `compare` has checked it
     const CellKind kind = key.cell.kind();
-    const auto ours = cell_of(kind, *stored, now.origins);
+    const auto ours = cell_of(kind, indexer.read(row, key), now.origins);
     const auto theirs = cell_of(kind, kept->value(), theirs_.origins);
     if (!ours || !theirs) {
       return std::unexpected(damaged("this node"));

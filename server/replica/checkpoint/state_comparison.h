@@ -90,7 +90,7 @@ class StateComparison {
                                           std::string_view other);
   [[nodiscard]] StoreResult<void> keep(std::string_view key, std::string_view other);
   [[nodiscard]] StoreResult<void> write_joins(CheckpointWriter& writer, TransferIndexer& indexer,
-                                              const Snapshot& snapshot, const StateMeaning& now);
+                                              const StateMeaning& now);
 
   std::unique_ptr<Snapshot> own_;
   std::unique_ptr<RowIterator> own_rows_;  // null: all rows were compared

@@ -14,8 +14,28 @@ StoredBase::StoredBase(const Store& store, const std::vector<Origin>& origins,
   }
 }
 
+RowIterator& StoredBase::rows_of(const std::string& prefix,
+                                 std::unique_ptr<RowIterator>& scan) const {
+  if (cache_.move_to(prefix)) {
+    return cache_;
+  }
+  if (scan == nullptr) {
+    scan = snapshot_->scan(prefix, meta_prefix);
+  }
+  scan->seek(prefix);
+  return *scan;
+}
+
+StoreResult<std::optional<std::string>> StoredBase::get(std::string_view key) const {
+  if (!cache_.move_to(key)) {
+    return snapshot_->get(key);
+  }
+  return cache_.valid() && cache_.key() == key ? std::optional<std::string>(cache_.value())
+                                               : std::nullopt;
+}
+
 StoreResult<CellValue> StoredBase::cell(const std::string& key, CellKind kind) const {
-  const auto stored = snapshot_->get(key);
+  const auto stored = get(key);
   if (!stored) {
     return std::unexpected(stored.error());
   }
@@ -58,7 +78,7 @@ StoreResult<std::optional<CellValue>> StoredBase::read(const ObjectKey& object,
   if (change != nullptr && change->is_whole()) {
     return change->value();
   }
-  const auto stored = snapshot_->get(encode_cell_key(only_group, {object, name}));
+  const auto stored = get(encode_cell_key(only_group, {object, name}));
   if (!stored) {
     return std::unexpected(stored.error());
   }

@@ -8,6 +8,7 @@
 
 #include "crdt/cell.h"
 #include "crdt/cell_key.h"
+#include "server/replica/checkpoint/object_cache.h"
 #include "server/replica/memtable/merged_cells.h"
 #include "server/replica/memtable/range_tombstones.h"
 #include "storage/store.h"
@@ -28,6 +29,13 @@ class StoredBase {
   [[nodiscard]] const OriginTable& origins() const { return origins_; }
   [[nodiscard]] const RangeTombstones& tombstones() const { return tombstones_; }
 
+  // Reads the rows of an object ahead, if they are few.
+  void prefetch(const std::string& prefix) { cache_.load(*snapshot_, prefix); }
+  // The rows from an object on, until the next read. Unless they were prefetched, they come from
+  // `scan`, which this function opens or moves forward.
+  [[nodiscard]] RowIterator& rows_of(const std::string& prefix,
+                                     std::unique_ptr<RowIterator>& scan) const;
+
   // A cell at W, before range tombstones are applied. Empty if there is no such cell, or if it does
   // not decode.
   [[nodiscard]] StoreResult<CellValue> cell(const std::string& key, CellKind kind) const;
@@ -45,7 +53,10 @@ class StoredBase {
                                                            const CellDelta* change) const;
 
  private:
+  [[nodiscard]] StoreResult<std::optional<std::string>> get(std::string_view key) const;
+
   std::unique_ptr<Snapshot> snapshot_;
+  mutable ObjectCache cache_;
   OriginTable origins_;
   const RangeTombstones& tombstones_;
 };

@@ -16,6 +16,7 @@ TransferIndexer::TransferIndexer(Store& store, std::size_t sort_bytes, const Sna
     rows_.put(derived_version_key(), derived_version);
   } else {
     base_cells_ = base->scan({}, meta_prefix);
+    other_cells_ = base->scan({}, meta_prefix);
     base_counts_ = base->scan(counts_key({}), counts_end());
   }
 }
@@ -29,12 +30,26 @@ T TransferIndexer::value_of(StoreResult<T> result) {
   return *std::move(result);
 }
 
+void TransferIndexer::move_to(std::string_view row, const ObjectKey& object) {
+  if (!object_.prefix.empty() && row.starts_with(object_.prefix)) {
+    return;
+  }
+  end_object();
+  object_ = {.prefix = encode_object_prefix(only_group, object), .db = object.db};
+  if (base_ != nullptr) {
+    step_to(*base_cells_, object_.prefix);
+    object_.has_rows = base_cells_->valid() && base_cells_->key().starts_with(object_.prefix);
+  }
+}
+
+std::string_view TransferIndexer::read(std::string_view row, const CellKey& key) {
+  move_to(row, key.object);
+  return value_of(read_forward(*base_cells_, row));
+}
+
 void TransferIndexer::see(std::string_view row, const CellKey& key, const CellValue& before,
                           const CellValue& now) {
-  if (object_.prefix.empty() || !row.starts_with(object_.prefix)) {
-    end_object();
-    object_ = {.prefix = encode_object_prefix(only_group, key.object), .db = key.object.db};
-  }
+  move_to(row, key.object);
   const CellKind kind = key.cell.kind();
   if (const auto* totals = std::get_if<OriginTotals>(&now);
       totals != nullptr && totals->has_tombstones()) {
@@ -57,7 +72,7 @@ void TransferIndexer::see(std::string_view row, const CellKey& key, const CellVa
 void TransferIndexer::count(std::string_view row, const CellName& name, bool is_visible) {
   if (!object_.counts) {
     const std::string_view stored =
-        base_ != nullptr ? value_of(read_forward(*base_counts_, counts_key(object_.prefix))) : "";
+        object_.has_rows ? value_of(read_forward(*base_counts_, counts_key(object_.prefix))) : "";
     object_.counts = decode_counts(stored).value_or(Counts{});
   }
   const CellKind kind = name.kind();
@@ -89,7 +104,7 @@ bool TransferIndexer::has_register(const CellName& name) {
 }
 
 bool TransferIndexer::is_visible_in_base(const CellName& name) {
-  if (base_ == nullptr) {
+  if (!object_.has_rows) {
     return false;
   }
   std::string row = object_.prefix;
@@ -105,10 +120,10 @@ bool TransferIndexer::is_visible_row(CellKind kind, std::string_view stored) con
 
 // True if the object has a visible cell that does not change.
 bool TransferIndexer::has_other_cells() {
-  if (base_ == nullptr || mutant("transfer_counts_changed_cells")) {
+  if (!object_.has_rows || mutant("transfer_counts_changed_cells")) {
     return false;
   }
-  RowIterator& rows = *base_cells_;
+  RowIterator& rows = *other_cells_;
   std::size_t visible = 0;
   for (step_to(rows, object_.prefix); rows.valid() && rows.key().starts_with(object_.prefix);
        rows.next()) {

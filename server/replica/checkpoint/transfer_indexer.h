@@ -26,6 +26,9 @@ class TransferIndexer {
   TransferIndexer(Store& store, std::size_t sort_bytes, const Snapshot* base,
                   const OriginTable& origins);
 
+  // The value of a row in the base, until the next call; empty if it has none. Call this before
+  // `see` for that row, unless the transfer is a copy.
+  [[nodiscard]] std::string_view read(std::string_view row, const CellKey& key);
   void see(std::string_view row, const CellKey& key, const CellValue& before, const CellValue& now);
   // For the other rows that lie behind the cells.
   [[nodiscard]] OwnRows& rows() { return rows_; }
@@ -36,11 +39,13 @@ class TransferIndexer {
   struct Object {
     std::string prefix;
     std::uint8_t db = 0;
+    bool has_rows = false;           // in the base
     std::size_t visible_before = 0;  // among the cells that change
     std::size_t visible_now = 0;
     std::optional<Counts> counts{};  // once an item has come or gone
   };
 
+  void move_to(std::string_view row, const ObjectKey& object);
   void count(std::string_view row, const CellName& name, bool is_visible);
   [[nodiscard]] bool has_register(const CellName& name);
   [[nodiscard]] bool is_visible_in_base(const CellName& name);
@@ -55,6 +60,7 @@ class TransferIndexer {
   const Snapshot* base_;
   const OriginTable& origins_;
   std::unique_ptr<RowIterator> base_cells_;
+  std::unique_ptr<RowIterator> other_cells_;  // a second scan, for `has_other_cells`
   std::unique_ptr<RowIterator> base_counts_;
   OwnRows rows_;
   std::map<std::uint8_t, std::int64_t> key_change_;  // by database

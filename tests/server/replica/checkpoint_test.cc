@@ -174,5 +174,21 @@ TEST_CASE("bytes that do not decode are kept, counted and read as an error (R3.8
   CHECK(b.digest().error);
 }
 
+TEST_CASE("a checkpoint makes no point reads for cold keys that a peer has written") {
+  TestGroup a(1);
+  TestGroup b(2);
+  for (TestGroup* group : {&a, &b}) {
+    for (int i = 0; i < 100; ++i) {
+      group->run(set(std::to_string(i), group == &a ? "a" : "b"));
+    }
+  }
+  a.checkpoint();
+  a.restart();
+  a.pull_from(b);
+  a.store().snapshot_reads = 0;
+  CHECK(a.checkpoint().conflicts.size() == 100);
+  CHECK(a.store().snapshot_reads < 10);
+}
+
 }  // namespace
 }  // namespace starling::test
