@@ -56,6 +56,7 @@ starling_library(starling_replica
     replica/memtable/position_indexes.cc
     replica/memtable/score_index.cc
     replica/memtable/score_indexes.cc
+    replica/memtable/stored_filter.cc
     replica/memtable/visibility.cc
     replica/objects/commands.cc
     replica/objects/consumer_group.cc

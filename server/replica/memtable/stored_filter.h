@@ -4,9 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
-#include <utility>
 
-#include "crdt/mutants.h"
 #include "server/replica/memtable/bloom_filter.h"
 
 namespace starling::replica {
@@ -27,14 +25,7 @@ class StoredFilter {
   void begin_empty() { complete_ = true; }
   // `stored`: the objects that the state has had at some time since the start, or since the
   // checkpoint of `begin_renewal`.
-  void complete(StoredFilter stored) {
-    if (const auto next = std::move(next_)) {
-      *this = std::move(*next);
-    }
-    objects_.join(std::move(stored.objects_));
-    beyond_text_.join(std::move(stored.beyond_text_));
-    complete_ = true;
-  }
+  void complete(StoredFilter stored);
   // False while the filter waits for `complete`.
   [[nodiscard]] bool is_complete() const { return complete_ && next_ == nullptr; }
 
@@ -54,7 +45,7 @@ class StoredFilter {
   }
   void add(std::uint64_t key_hash) {
     additions_ += objects_.add(key_hash) ? 1 : 0;
-    if (next_ != nullptr && !mutant("renewal_misses_writes")) {
+    if (next_ != nullptr) {
       next_->additions_ += next_->objects_.add(key_hash) ? 1 : 0;
     }
   }
