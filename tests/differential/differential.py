@@ -30,6 +30,7 @@ from resp_client import Closed, Connection, is_error, is_nil, kind_of  # noqa: E
 from servers import RunningServer, Kvd, Redis, harness  # noqa: E402
 from several_clients import SeveralClients  # noqa: E402
 from shrink import as_report, shrink  # noqa: E402
+from side_effects import compare_side_effects  # noqa: E402
 
 ALL_COMMANDS = 340_000
 LEAST_OF_COMMAND, LEAST_OF_OPTION = 150, 15  # in a whole run
@@ -140,6 +141,13 @@ class Run:
                 self.kinds["several clients at once"] += 1
                 print("\n" + "\n".join(clients.reports), flush=True)
 
+    def side_effects(self, commands):
+        ran, reports = compare_side_effects(self.addresses, self.options.seed, commands)
+        self.directed += ran
+        for report in reports:
+            self.kinds["side effects"] += 1
+            print(f"\n{report}", flush=True)
+
     def _saw_directed(self, *_):
         self.directed += 1
 
@@ -203,6 +211,7 @@ def compare(table, redis, options):
             run.directed_part()
             if {"list", "zset"} <= set(options.families) and not (options.fault or options.in_turns):
                 run.several_clients(max(2_000, options.commands // 20))
+                run.side_effects(options.commands // 60)
             run.random_part(options.commands)
         except (Closed, OSError) as end:
             print(f"a server went away: {end}\n{other.last_words()}")

@@ -111,9 +111,13 @@ void set_bit(Call& call) {
   }
   Bits bits(*object);
   const bool before = bits.at(*offset);
-  bits.grow_to_hold(*offset);
-  bits.set(*offset, call[3] == "1");
-  store_bits(*object, std::move(bits));
+  const bool on = call[3] == "1";
+  // As in Redis, a bit that has this value already is no write.
+  if (before != on || *offset >= bits.size()) {
+    bits.grow_to_hold(*offset);
+    bits.set(*offset, on);
+    store_bits(*object, std::move(bits));
+  }
   call.reply.integer(before ? 1 : 0);
 }
 
