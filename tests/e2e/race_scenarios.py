@@ -118,3 +118,46 @@ def scenario_everything_at_once(lab):
     last.join()
     eventually(b.is_ready, "b is ready again")
     return ", ".join(f"{name} {count}" for name, count in users.rounds.items())
+
+
+def scenario_transfers_beside_snapshots(lab):
+    """a member copies the state, falls behind the log and joins it, beside writes, cold reads, backups and verifications"""
+    flags = ("--checkpoint-age", "200", "--checkpoint-bytes", "256K", "--memory", "32MiB", "--log-budget", "1MiB")
+    a = lab.node("a", *flags)
+
+    def fill(node, prefix, keys):
+        pipe = client_of(node).pipeline(transaction=False)
+        for i in range(keys):
+            pipe.set(f"{prefix} text {i}", "x" * 1000, ex=3600).hset(f"{prefix} hash {i}", "f", i).hincrby("large", i, 1)
+        pipe.execute()
+
+    fill(a, "first", 10_000)
+    b = lab.node("b", *flags, join=[a])
+    users = Users()
+
+    def writes(i):
+        fill(b, i % 10, 100)
+        time.sleep(0.05)
+
+    def reads(i):
+        client_of(b).mget([f"first text {(i * 50 + j) % 10_000}" for j in range(50)])
+        time.sleep(0.01)
+
+    def snapshots(i):
+        b.ok("backup", f"{lab.path}/backups/")
+        done = b.kvctl("verify", "-o", "json")
+        check('"damaged":[],"diverged":[]' in done.stdout, f"verify says {done.stdout} {done.stderr}")
+
+    def joins(i):
+        before = b.log().count("rows were different")
+        with cut_off(b):
+            fill(a, f"apart {i}", 3000)
+            eventually(lambda: any(member.get("below_log") for member in a.status()["members"]), "the log of a has left b behind")
+        eventually(lambda: b.log().count("rows were different") > before, "b has joined the state of a")
+
+    for do in (writes, reads, snapshots, joins):
+        users.add(do)
+    users.join()
+    a.wait_converged(120)
+    a.ok("verify")
+    return ", ".join(f"{name} {count}" for name, count in users.rounds.items())
