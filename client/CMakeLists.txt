@@ -70,6 +70,7 @@ starling_library(starling_cli
     cli/json.cc
     cli/learning_commands.cc
     cli/line_editor.cc
+    cli/member_check.cc
     cli/node_commands.cc
     cli/output.cc
     cli/parse.cc

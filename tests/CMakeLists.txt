@@ -130,6 +130,7 @@ starling_test(test_replica LABEL unit OPTIMIZED
     server/replica/upgrade_test.cc
     server/replica/consumer_groups_test.cc
     server/replica/score_index_test.cc
+    server/replica/state_check_test.cc
     server/replica/state_comparison_test.cc
     server/replica/traced_writes_test.cc
     server/replica/tracked_keys_test.cc

@@ -11,6 +11,7 @@
 #include "crdt/entry.h"
 #include "crdt/varint.h"
 #include "server/replica/base/row_keys.h"
+#include "server/replica/checkpoint/state_check.h"
 
 namespace starling::replica {
 namespace {
@@ -102,6 +103,12 @@ void SnapshotPages::read(const ClientRequest& request, const wire::Command& comm
       job.bucket = bucket_named(command.args[1]);
       if (!job.bucket) {
         pending_.refuse(request, {wire::ErrorCode::bad_request, "there is no such bucket"});
+        return;
+      }
+      job.known = command.args.size() > 2 ? command.args[2] : std::string();
+      if (!StateCheck::are_key_hashes_of(*job.bucket, job.known)) {
+        pending_.refuse(request, {wire::ErrorCode::bad_request,
+                                  "the key hashes must be ascending and belong to the bucket"});
         return;
       }
     }

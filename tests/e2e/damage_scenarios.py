@@ -1,9 +1,12 @@
 """Damaged state files: how a node reports them, and how it repairs its state from a peer."""
 
+import concurrent.futures
 import json
 import random
+import subprocess
+import threading
 
-from harness import check, check_contains, check_equal, eventually
+from harness import check, check_contains, check_equal, eventually, need_program
 from power_cuts import Resp
 
 KEYS = 20_000
@@ -113,3 +116,50 @@ def scenario_verify_names_damage(lab):
     a.stop()
     a.launch()
     eventually(lambda: "an earlier start has found this" in a.log(), "the next start logs the damage, too")
+
+
+def change_stored_text(node, old, new):
+    """Changes a row of a stopped node as bad memory would: its checksums are right afterwards."""
+    need_program("ldb", "rocksdb-tools")
+    ldb = ["ldb", f"--db={node.data / 'state'}", "--hex", "--try_load_options=false"]
+    rows = subprocess.check_output([*ldb, "scan"], text=True).splitlines()
+    key, value = next(row for row in rows if old.hex().upper() in row).split(" : ")
+    subprocess.run([*ldb, "put", key, value.replace(old.hex().upper(), new.hex().upper())], check=True, stdout=subprocess.DEVNULL)
+
+
+def churn(node, stop):
+    """Sets and deletes keys of all buckets. Some exist only for a moment, so that a snapshot of one member has them."""
+    numbers = random.Random(2)
+    with Resp(node) as client:
+        while not stop.wait(0.005):
+            client.ask_all([(b"SET", b"key %d" % numbers.randrange(KEYS), b"newer") for _ in range(20)])
+            client.ask_all([(b"DEL", b"job %d" % numbers.randrange(20)) for _ in range(10)])
+            client.ask_all([(b"SADD", b"job %d" % numbers.randrange(20), b"runs") for _ in range(10)])
+
+
+def scenario_verify_beside_writes(lab):
+    """kvctl verify names the one key that has diverged while clients write, and costs each member a few checkpoints"""
+    a, b = lab.cluster("a", "b")
+    with Resp(a) as client:
+        client.ask_all([(b"SET", b"key %d" % i, b"value") for i in range(KEYS)])
+    a.ok("set", "quiet", "the right text")
+    a.wait_converged()
+    b.stop()
+    change_stored_text(b, b"the right text", b"the wrong text")
+    b.start()
+    eventually(lambda: all(member["state"] == "up" for member in a.status()["members"]), "b is back")
+    before = a.metrics()["starling_checkpoints_total"]
+    stop = threading.Event()
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        writers = [pool.submit(churn, node, stop) for node in (a, b)]
+        try:
+            done = a.kvctl("verify", "-o", "json")
+        finally:
+            stop.set()
+        for writer in writers:
+            writer.result()
+    check_equal(done.returncode, 6, f"exit code of verify, which said {done.stdout[:500]} {done.stderr}")
+    found = json.loads(done.stdout)
+    check_equal(found["diverged"], [{"db": 0, "key": "quiet", "between": ["a", "b"]}], "the keys that have diverged")
+    checkpoints = a.metrics()["starling_checkpoints_total"] - before
+    check(checkpoints <= 10, f"verify has caused {checkpoints:.0f} checkpoints")

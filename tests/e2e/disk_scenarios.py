@@ -93,11 +93,12 @@ def scenario_verify_and_a_member_that_lags(lab):
     b = lab.prepare("b", join=[a], data=data).start()
     eventually(b.is_ready, "b is ready")
     a.ok("set", "before", "v")
+    a.ok("redis", "ACL", "SETUSER", "monitor", "on", "nopass", "+crdt.status")
     a.ok("verify")
     (data / "filler").write_bytes(bytes(shutil.disk_usage(data).free - 12 * MIB))  # the reserve is 16 MiB
     eventually(lambda: b.http("/readyz")[0] == 503, "b has noticed it")
     a.ok("set", "after", "v")
-    found = a.kvctl("verify", "-o", "json")
+    found = a.kvctl("verify", "-o", "json", "--user", "monitor", env={"KVCTL_PASSWORD": "any"})
     check_equal(found.returncode, 6, f"exit code of verify, which said {found.stdout} {found.stderr}")
     check_equal([json.loads(found.stdout)[part] for part in ("lagging", "diverged", "damaged")], [["b"], [], []], "the findings")
     check_contains(b.kvctl("backup", str(lab.path / "b.backup")).stderr, "the backup lacks operations", "a backup at b")

@@ -111,8 +111,8 @@ class SnapshotJob {
     // scan: keys; export, backup, rows, verify: bytes; digest, keys: rows, 0 = all
     std::uint64_t limit = 0;
     std::string end;  // backup: read only the rows before this key; empty: all
-    std::string
-        known;  // backup: hashes of blocks that the client has, BackupBlocks::hash_size each
+    // backup: hashes of the blocks that the client has; verify: see StateCheck::Part::key_hashes
+    std::string known;
     // verify: check only this bucket, and report the digest of each object.
     std::optional<std::uint16_t> bucket;
     std::int64_t now_ms = 0;  // keys that have expired by this time are hidden

@@ -217,7 +217,8 @@ SnapshotJobDone SnapshotJob::run(const Store& store) const {
           params_.cursor.empty() ? 0 : ByteReader(params_.cursor).be<std::uint16_t>();
       const auto checked = check.run({.first = params_.bucket.value_or(from),
                                       .bytes = params_.limit,
-                                      .objects = params_.bucket.has_value()});
+                                      .objects = params_.bucket.has_value(),
+                                      .key_hashes = params_.known});
       if (!checked) {
         reader.fail(checked.error());
         break;

@@ -6,6 +6,7 @@
 #include "server/json_writer.h"
 #include "server/replica/base/bytes_json.h"
 #include "server/replica/base/row_keys.h"
+#include "server/replica/checkpoint/forward_reads.h"
 
 namespace starling::replica {
 namespace {
@@ -21,6 +22,18 @@ void write_key(JsonWriter& json, const ObjectKey& key) {
 
 }  // namespace
 
+bool StateCheck::are_key_hashes_of(std::uint16_t bucket, std::string_view bytes) {
+  std::uint64_t least = 0;
+  for (ByteReader in(bytes); !in.at_end();) {
+    const auto key_hash = in.be<std::uint64_t>();
+    if (!in.ok() || key_hash < least || key_hash >> bucket_bits != bucket) {
+      return false;
+    }
+    least = key_hash + 1;
+  }
+  return true;
+}
+
 StoreResult<void> StateCheck::run(const Part& part) {
   const auto version = snapshot_.get(derived_version_key());
   if (!version) {
@@ -28,6 +41,13 @@ StoreResult<void> StateCheck::run(const Part& part) {
   }
   counted_ = *version == derived_version;
   lists_objects_ = part.objects;
+  if (!part.key_hashes.empty()) {
+    for (ByteReader in(part.key_hashes); in.ok() && !in.at_end();) {
+      const auto key_hash = in.be<std::uint64_t>();
+      check_objects(key_hash, key_hash + 1);
+    }
+    return {};
+  }
   for (std::uint16_t bucket = part.first; bucket < bucket_count; ++bucket) {
     check_bucket(bucket);
     if (part.objects) {
@@ -51,8 +71,20 @@ StoreResult<void> StateCheck::run(const Part& part) {
 void StateCheck::check_bucket(std::uint16_t bucket) {
   digest_ = {};
   cells_ = 0;
-  const std::uint64_t end = (bucket + std::uint64_t{1}) << bucket_bits;
-  for (std::uint64_t place = std::uint64_t{bucket} << bucket_bits; place < end;) {
+  check_objects(std::uint64_t{bucket} << bucket_bits, (bucket + std::uint64_t{1}) << bucket_bits);
+  if (cells_ > 0) {
+    JsonWriter json;
+    json.begin_object();
+    json.key("bucket").value(unsigned{bucket});
+    json.key("digest").value(to_hex(digest_));
+    json.key("cells").value(cells_);
+    json.end_object();
+    lines_.push_back(json.take());
+  }
+}
+
+void StateCheck::check_objects(std::uint64_t place, std::uint64_t end) {
+  while (place < end) {
     const auto rows = rows_from(place, end);
     for (; rows->valid(); rows->next()) {
       check_row(rows->key(), rows->value());
@@ -69,15 +101,6 @@ void StateCheck::check_bucket(std::uint16_t bucket) {
     place = place_behind_damage(place, end);
   }
   end_object();
-  if (cells_ > 0) {
-    JsonWriter json;
-    json.begin_object();
-    json.key("bucket").value(unsigned{bucket});
-    json.key("digest").value(to_hex(digest_));
-    json.key("cells").value(cells_);
-    json.end_object();
-    lines_.push_back(json.take());
-  }
 }
 
 std::unique_ptr<RowIterator> StateCheck::rows_from(std::uint64_t place, std::uint64_t end) const {
@@ -155,6 +178,7 @@ void StateCheck::end_object() {
     JsonWriter json;
     json.begin_object();
     write_key(json, object_->key);
+    json.key("hash").value(hash_key(object_->key));
     json.key("digest").value(to_hex(object_->digest));
     json.end_object();
     lines_.push_back(json.take());
@@ -162,8 +186,23 @@ void StateCheck::end_object() {
   object_.reset();
 }
 
+// The rows of counts lie in the order of their objects, and one scan is cheaper than a read of
+// each.
+bool StateCheck::scan_confirms(const std::string& row, const Counts& counts) {
+  if (counts_rows_ == nullptr) {
+    counts_rows_ = snapshot_.scan(row, counts_end());
+  }
+  const auto stored = read_forward(*counts_rows_, row);
+  return stored && (stored->empty() ? Counts{} : decode_counts(*stored)) == counts;
+}
+
+// Only a point read names a problem, because the scan may have failed at the row of another object.
 void StateCheck::check_counts(const Object& object) {
-  const auto row = snapshot_.get(counts_key(object.prefix));
+  const std::string key = counts_key(object.prefix);
+  if (scan_confirms(key, object.counts)) {
+    return;
+  }
+  const auto row = snapshot_.get(key);
   if (!row) {
     tell(object.prefix, row.error().message);
     return;

@@ -31,7 +31,12 @@ class StateCheck {
     std::uint64_t bytes = 0;  // stop after the bucket that reaches this many bytes
     // Check only the bucket `first`, and report the digest of each of its objects.
     bool objects = false;
+    // With `objects`: only those with these key hashes, 8 bytes each. Empty: all of the bucket.
+    std::string_view key_hashes{};
   };
+  // True if the bytes are ascending key hashes of this bucket.
+  [[nodiscard]] static bool are_key_hashes_of(std::uint16_t bucket, std::string_view bytes);
+
   // `damage`: the notes of the store to which the snapshot belongs.
   StateCheck(const Snapshot& snapshot, const OriginTable& origins, DamageNotes& damage)
       : snapshot_(snapshot), origins_(origins), damage_(damage) {}
@@ -52,8 +57,11 @@ class StateCheck {
   };
 
   void check_bucket(std::uint16_t bucket);
+  // The objects with key hashes in [place, end).
+  void check_objects(std::uint64_t place, std::uint64_t end);
   void check_row(std::string_view key, std::string_view value);
   void check_counts(const Object& object);
+  [[nodiscard]] bool scan_confirms(const std::string& row, const Counts& counts);
   void end_object();
   [[nodiscard]] std::unique_ptr<RowIterator> rows_from(std::uint64_t place,
                                                        std::uint64_t end) const;
@@ -67,7 +75,8 @@ class StateCheck {
   bool counted_ = false;  // the stored counts are of our version, so they can be compared
   bool lists_objects_ = false;
   std::optional<Object> object_;  // the object whose rows are being read
-  Digest digest_;                 // of the bucket
+  std::unique_ptr<RowIterator> counts_rows_;
+  Digest digest_;  // of the bucket
   std::uint64_t cells_ = 0;
   std::uint64_t bytes_ = 0;
   std::vector<std::string> lines_;
