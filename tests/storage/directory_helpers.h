@@ -1,14 +1,12 @@
 // Functions for tests of the store on disk: open it, read and change its files.
 #pragma once
 
-#include <chrono>
 #include <filesystem>
 #include <fstream>
 #include <iterator>
 #include <memory>
 #include <string>
 #include <string_view>
-#include <thread>
 #include <vector>
 
 #include "storage/rocksdb/rocksdb_store.h"
@@ -56,17 +54,6 @@ inline std::vector<std::filesystem::path> files_in(const std::filesystem::path& 
     }
   }
   return files;
-}
-
-bool happens_within(std::chrono::seconds limit, const auto& condition) {
-  const auto deadline = std::chrono::steady_clock::now() + limit;
-  while (!condition()) {
-    if (std::chrono::steady_clock::now() > deadline) {
-      return false;
-    }
-    std::this_thread::sleep_for(std::chrono::milliseconds(1));
-  }
-  return true;
 }
 
 inline std::string record(std::uint64_t position) {

@@ -199,11 +199,7 @@ TEST_CASE("900 random checkpoints add up to what a map says") {
           member_key("set" + std::to_string(random() % 40), std::to_string(random() % 50));
       changes[key] = random() % 4 == 0 ? std::nullopt : std::optional(std::to_string(round) + "!");
     }
-    if (store->checkpoint_stalled()) {
-      ++stalls;
-      REQUIRE(
-          happens_within(std::chrono::seconds(60), [&] { return !store->checkpoint_stalled(); }));
-    }
+    stalls += store->checkpoint_stalled() ? 1 : 0;
     checkpoint(*store, 0, changes);
     for (const auto& [key, value] : changes) {
       if (value) {
@@ -250,9 +246,6 @@ TEST_CASE("cuts stay exact while other threads append, sync and ingest") {
   for (std::uint64_t round = 1; round <= rounds; ++round) {
     must(store->append(round, record(round)));
     must(store->sync());
-    if (store->checkpoint_stalled()) {
-      continue;
-    }
     Changes changes;
     for (int i = 0; i < 100; ++i) {
       changes[member_key("set", std::to_string(i))] = std::to_string(round);

@@ -1,11 +1,13 @@
 // Functions for tests of stores: they unwrap results and build keys of the state database.
 #pragma once
 
+#include <chrono>
 #include <map>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <thread>
 #include <type_traits>
 #include <utility>
 
@@ -35,6 +37,17 @@ std::string message_of(const StoreResult<T>& result) {
   return result.error().message;
 }
 
+bool happens_within(std::chrono::seconds limit, const auto& condition) {
+  const auto deadline = std::chrono::steady_clock::now() + limit;
+  while (!condition()) {
+    if (std::chrono::steady_clock::now() > deadline) {
+      return false;
+    }
+    std::this_thread::sleep_for(std::chrono::milliseconds(1));
+  }
+  return true;
+}
+
 inline std::string member_key(std::string_view set, std::string_view element) {
   return encode_cell_key(0, {{0, std::string(set)}, {CellKind::set_element, std::string(element)}});
 }
@@ -46,8 +59,10 @@ inline void append(Store& store, std::string_view record) {
 // An empty value deletes the row.
 using Changes = std::map<std::string, std::optional<std::string>, std::less<>>;
 
+// Waits for the compaction if it is behind, as a replica does.
 inline std::unique_ptr<CheckpointWriter> written(Store& store, std::uint64_t position,
                                                  const Changes& changes) {
+  REQUIRE(happens_within(std::chrono::seconds(60), [&] { return !store.checkpoint_stalled(); }));
   auto writer = must(store.begin_checkpoint(position));
   for (const auto& [key, value] : changes) {
     must(value ? writer->put(key, *value) : writer->erase(key));
