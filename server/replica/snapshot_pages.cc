@@ -105,8 +105,8 @@ void SnapshotPages::read(const ClientRequest& request, const wire::Command& comm
         pending_.refuse(request, {wire::ErrorCode::bad_request, "there is no such bucket"});
         return;
       }
-      job.known = command.args.size() > 2 ? command.args[2] : std::string();
-      if (!StateCheck::are_key_hashes_of(*job.bucket, job.known)) {
+      job.key_hashes = command.args.size() > 2 ? command.args[2] : std::string();
+      if (!StateCheck::are_key_hashes_of(*job.bucket, job.key_hashes)) {
         pending_.refuse(request, {wire::ErrorCode::bad_request,
                                   "the key hashes must be ascending and belong to the bucket"});
         return;

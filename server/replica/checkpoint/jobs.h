@@ -110,11 +110,11 @@ class SnapshotJob {
     std::string cursor;  // where the previous page ended; empty: the beginning
     // scan: keys; export, backup, rows, verify: bytes; digest, keys: rows, 0 = all
     std::uint64_t limit = 0;
-    std::string end;  // backup: read only the rows before this key; empty: all
-    // backup: hashes of the blocks that the client has; verify: see StateCheck::Part::key_hashes
-    std::string known;
+    std::string end;    // backup: read only the rows before this key; empty: all
+    std::string known;  // backup: hashes of the blocks that the client has
     // verify: check only this bucket, and report the digest of each object.
     std::optional<std::uint16_t> bucket;
+    std::string key_hashes;   // verify: see StateCheck::Part
     std::int64_t now_ms = 0;  // keys that have expired by this time are hidden
     SharedOffsets clocks;     // how far the clocks of other processes are ahead
     KeyTally keys;            // export, digest, keys: the keys of all pages before this one

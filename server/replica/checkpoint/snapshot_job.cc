@@ -218,7 +218,7 @@ SnapshotJobDone SnapshotJob::run(const Store& store) const {
       const auto checked = check.run({.first = params_.bucket.value_or(from),
                                       .bytes = params_.limit,
                                       .objects = params_.bucket.has_value(),
-                                      .key_hashes = params_.known});
+                                      .key_hashes = params_.key_hashes});
       if (!checked) {
         reader.fail(checked.error());
         break;

@@ -74,7 +74,7 @@ TEST_CASE("verify lists the keys of a bucket, or only those with the given hashe
   REQUIRE(all.size() == 3);
   CHECK(all[0].contains("\"hash\":" + std::to_string(*hashes.begin()) + ","));
 
-  params.known = key_hash_bytes({*hashes.begin(), *hashes.begin() + 1, *hashes.rbegin()});
+  params.key_hashes = key_hash_bytes({*hashes.begin(), *hashes.begin() + 1, *hashes.rbegin()});
   CHECK(verify_lines(group, params, "key") == std::vector{all[0], all[2]});
 }
 
