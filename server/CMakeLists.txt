@@ -120,6 +120,7 @@ starling_library(starling_replica
     replica/replica_requests.cc
     replica/replica_status.cc
     replica/salvage_session.cc
+    replica/seal_check.cc
     replica/snapshot_pages.cc
     replica/snapshot_queue.cc
     replica/state_damage.cc

@@ -34,8 +34,9 @@ Replica::Impl::Impl(Store& store, Config config, RecoveredNode recovered)
       lender_(group_->self().start(), store_, config_, ends_, replicator_, snapshot_queue_,
               pending_),
       damage_(store_, pending_, recovered.damaged),
-      transfer_(store_, config_, *group_, replicator_, ends_, readiness_, damage_, checkpoints_,
-                pending_),
+      seal_check_(*group_, replicator_, pending_),
+      transfer_(store_, config_, *group_, replicator_, ends_, seal_check_, readiness_, damage_,
+                checkpoints_, pending_),
       salvage_(node_, store_, *group_, ends_),
       runner_(*group_, readiness_, checkpoints_, pending_),
       waiting_(config_.most_waiting()) {
@@ -150,7 +151,7 @@ void Replica::Impl::release_state(Now now) {
 // Sends our state to peers that need it, and takes over the state of a peer if this node needs it.
 void Replica::Impl::transfer_state(Effects& effects, Now now) {
   lender_.run(now);
-  transfer_.check_ends();
+  seal_check_.run(now);
   damage_.update(effects);
   transfer_.run(runner_.in_turns(), effects, now);
 }

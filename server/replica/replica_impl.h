@@ -23,6 +23,7 @@
 #include "server/replica/replication/replicator.h"
 #include "server/replica/replication/sealed_origins.h"
 #include "server/replica/salvage_session.h"
+#include "server/replica/seal_check.h"
 #include "server/replica/snapshot_pages.h"
 #include "server/replica/snapshot_queue.h"
 #include "server/replica/state_damage.h"
@@ -164,6 +165,7 @@ class Replica::Impl {
   DigestRounds digests_;
   StateLender lender_;
   StateDamage damage_;
+  SealCheck seal_check_;
   StateTransfer transfer_;
   SalvageSession salvage_;
   CommandRunner runner_;

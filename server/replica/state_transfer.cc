@@ -72,7 +72,7 @@ struct StateTransfer::Transfer {
 };
 
 StateTransfer::StateTransfer(Store& store, const Config& config, Group& group,
-                             Replicator& replicator, SealedOrigins& ends,
+                             Replicator& replicator, SealedOrigins& ends, SealCheck& seal_check,
                              const Readiness& readiness, const StateDamage& damage,
                              CheckpointScheduler& checkpoints, PendingEffects& pending)
     : store_(store),
@@ -80,6 +80,7 @@ StateTransfer::StateTransfer(Store& store, const Config& config, Group& group,
       group_(group),
       replicator_(replicator),
       ends_(ends),
+      seal_check_(seal_check),
       readiness_(readiness),
       damage_(damage),
       checkpoints_(checkpoints),
@@ -134,6 +135,12 @@ std::optional<View::StateSync> StateTransfer::progress() const {
 
 void StateTransfer::run(bool in_turns, Effects& effects, Now now) {
   using Step = Transfer::Step;
+  if (!replicator_.refused_for_good().empty()) {
+    if (transfer_ != nullptr) {
+      end();  // the state stays as it is, for salvage
+    }
+    return;
+  }
   if (transfer_ != nullptr && transfer_->kind == Transfer::Kind::first_copy &&
       transfer_->step != Step::comparing && !has_nothing()) {
     // The write needs checkpoints, and the copy holds the only checkpoint writer.
@@ -318,8 +325,8 @@ void StateTransfer::take_rows(Now now) {
     return;
   }
   if (const auto ends = SealedOrigins::decode(rows.ends)) {
-    if (has_more_than(*ends)) {
-      refuse_this_node();
+    if (!seal_check_.accepts(*ends)) {
+      give_up("this node has more of a process that has ended than the others agreed on", now);
       return;
     }
     // This node gets no log entry about these ends, but must send them with its own state later.
@@ -468,42 +475,6 @@ StoreResult<bool> StateTransfer::install(Now now) {
     group_.memtable().garbage().add(std::move(transfer->file), many_files);
   }
   return true;
-}
-
-// ---------------------------------------------------------------- ended processes
-
-void StateTransfer::check_ends() {
-  if (group_.contradicted() && replicator_.refused_for_good().empty() && is_contradicted_by_all()) {
-    refuse_this_node();
-  }
-}
-
-// True if this node has entries of an ended origin beyond its sealed end. A join would lose them:
-// the peer seems to have seen these entries and removed their data.
-bool StateTransfer::has_more_than(const SealedOrigins& ends) const {
-  return std::ranges::any_of(group_.streams(), [&](const auto& of) {
-    const auto& [origin, stream] = of;
-    return stream.n > ends.of(origin).value_or(stream.n);
-  });
-}
-
-// True if all connected peers have the seal that contradicts our entries. A single node that has
-// sealed an origin while it was cut off must not make all others give up.
-bool StateTransfer::is_contradicted_by_all() const {
-  const VersionVector::Seal& seal = *group_.contradicted();
-  const auto links = replicator_.links();
-  return !links.empty() && std::ranges::all_of(links, [&](const Link* link) {
-    return link->applied.sealed_epoch(seal.node) >= seal.epoch;
-  });
-}
-
-// Members accept these entries only by salvage, under new origins (R8.2).
-void StateTransfer::refuse_this_node() {
-  if (transfer_ != nullptr) {
-    end();
-  }
-  replicator_.refuse_for_good("it has more of a process that has ended than they agreed on");
-  pending_.report(Severity::error, replicator_.refused_for_good());
 }
 
 }  // namespace starling::replica

@@ -19,6 +19,7 @@
 #include "server/replica/replica.h"
 #include "server/replica/replication/replicator.h"
 #include "server/replica/replication/sealed_origins.h"
+#include "server/replica/seal_check.h"
 #include "server/replica/state_damage.h"
 #include "server/replica/state_machine/group.h"
 #include "storage/store.h"
@@ -39,15 +40,13 @@ class StateTransfer {
  public:
   // `ends`: a transfer adds the sealed origins that the peer knows.
   StateTransfer(Store& store, const Config& config, Group& group, Replicator& replicator,
-                SealedOrigins& ends, const Readiness& readiness, const StateDamage& damage,
-                CheckpointScheduler& checkpoints, PendingEffects& pending);
+                SealedOrigins& ends, SealCheck& seal_check, const Readiness& readiness,
+                const StateDamage& damage, CheckpointScheduler& checkpoints,
+                PendingEffects& pending);
   StateTransfer(const StateTransfer&) = delete;
   StateTransfer& operator=(const StateTransfer&) = delete;
   ~StateTransfer();
 
-  // Refuses this node for good if it has more entries of an ended origin than the other members
-  // have sealed. No member would accept these entries. Call this in each tick, before `run`.
-  void check_ends();
   // Begins a transfer or does its next step. `in_turns`: long commands are running.
   void run(bool in_turns, Effects& effects, Now now);
   void job_done(StateJobDone done, Now now);
@@ -94,9 +93,6 @@ class StateTransfer {
   [[nodiscard]] bool settled(const Effects& effects);
   void give_up(const std::string& why, Now now);
   void end();
-  [[nodiscard]] bool has_more_than(const SealedOrigins& ends) const;
-  [[nodiscard]] bool is_contradicted_by_all() const;
-  void refuse_this_node();
   [[nodiscard]] std::vector<const Link*> replacements() const;
 
   Store& store_;
@@ -104,6 +100,7 @@ class StateTransfer {
   Group& group_;
   Replicator& replicator_;
   SealedOrigins& ends_;
+  SealCheck& seal_check_;
   const Readiness& readiness_;
   const StateDamage& damage_;
   CheckpointScheduler& checkpoints_;

@@ -62,7 +62,11 @@ Written* History::write(const Origin& origin, std::string_view bytes) {
   }
   if (const auto* seal = std::get_if<Seal>(&entry->ops.front().change)) {
     for (const End& end : seal->ends) {
-      ends_.try_emplace(end.origin, Ended{end.n, {origin, entry->first}});
+      const Ended ended{end.n, {origin, entry->first}};
+      Ended& known = ends_.try_emplace(end.origin, ended).first->second;
+      if (known.n < end.n) {
+        known = ended;  // the earlier seal is that of a copy that ran alone (scenario lone_seal)
+      }
     }
     seals_[seal->node].try_emplace(seal->epoch, Dot{origin, entry->first});
   }

@@ -214,6 +214,79 @@ void newcomer_between_copies(Stage& stage) {
   }
 }
 
+struct LoneSeal {
+  NodeIndex original;
+  NodeIndex copy;
+  NodeIndex member;
+};
+enum class SealComes : std::uint8_t { in_the_log, with_the_state };
+
+// A copy of n0 from before it had other members runs alone, and seals the origin under which n0
+// goes on writing. Then n2 joins n0, and the copy connects to n2. For some seconds the only peer of
+// n2 is the copy, whose seal contradicts n2.
+LoneSeal meet_lone_seal(Stage& stage, SealComes comes) {
+  const NodeIndex n0 = stage.node();
+  stage.set(n0, "before", "x");
+  stage.run(2 * second);
+  const NodeIndex copy =
+      stage.absent_node([](replica::Config& config) { config.join = {"n2:7002"}; });
+  stage.cluster().restore(copy, stage.cluster().disk(n0).backup());
+  stage.cluster().judge().copied(n0, copy);
+  stage.start(copy);
+  stage.set(n0, "of n0", "y");
+  const NodeIndex n2 = stage.absent_node();
+  stage.run(sealed_within_us);
+  if (comes == SealComes::with_the_state) {
+    stage.fill(copy, 10);
+    stage.checkpoint(copy);
+    stage.run(sealed_within_us);
+  }
+  stage.isolate(copy);
+  stage.start(n2);
+  stage.run(second);
+  stage.expect_value(n2, "of n0", "y");
+  stage.heal();
+  stage.isolate(n0);
+  const char* const complaint =
+      comes == SealComes::in_the_log ? "are not accepted" : "failed to take over";
+  const auto has_met_seal = [&] {
+    return stage.cluster().failed() || says(stage.view(n2).degraded_reasons, complaint);
+  };
+  for (int i = 0; i < 2000 && !has_met_seal(); ++i) {
+    stage.run(10 * ms);
+  }
+  stage.expect(has_met_seal(), "R8.1", "n2 does not tell that a seal contradicts it");
+  stage.run(2 * second);
+  stage.heal();
+  return {n0, copy, n2};
+}
+
+void expect_member(Stage& stage, const LoneSeal& nodes) {
+  stage.run(sealed_within_us);
+  stage.expect(stage.cluster().failed() || stage.view(nodes.member).ready, "R8.1",
+               "n2 has given up for a seal that only a copy of n0 has");
+  stage.set(nodes.original, "after", "z");
+  stage.run(sealed_within_us);
+  stage.expect_value(nodes.member, "after", "z");
+}
+
+void lone_seal(Stage& stage) { expect_member(stage, meet_lone_seal(stage, SealComes::in_the_log)); }
+
+void lone_seal_in_a_state(Stage& stage) {
+  expect_member(stage, meet_lone_seal(stage, SealComes::with_the_state));
+}
+
+// The operator stops the copy and restarts n0, which then seals its origin with the consent of n2.
+void right_seal_after_lone_seal(Stage& stage) {
+  const LoneSeal nodes = meet_lone_seal(stage, SealComes::in_the_log);
+  stage.kill(nodes.copy);
+  stage.kill(nodes.original);
+  stage.start(nodes.original);
+  stage.run(sealed_within_us);
+  expect_member(stage, nodes);
+  expect_sealed(stage, nodes.member, 1);
+}
+
 constexpr std::array of_origins = {
     Scenario{"many_restarts", "restarts do not make version vectors grow, whatever was lost",
              many_restarts},
@@ -234,6 +307,13 @@ constexpr std::array of_origins = {
     Scenario{"copy_goes_unseen",
              "a process that runs unseen on a copied directory is refused when it returns",
              copy_goes_unseen},
+    Scenario{"lone_seal", "a node does not give up for a seal that only a copy of a member has",
+             lone_seal},
+    Scenario{"lone_seal_in_a_state", "the same if the seal comes with the state of the copy",
+             lone_seal_in_a_state},
+    Scenario{"right_seal_after_lone_seal",
+             "a node that has met the seal of a copy accepts the seal on which the members agree",
+             right_seal_after_lone_seal},
 };
 
 }  // namespace

@@ -31,6 +31,9 @@
 
 namespace starling::replica {
 
+// A running process that has lost its connections dials again within this time.
+inline constexpr std::uint64_t redial_us = 10'000'000;
+
 // One connection to a peer. Nothing in it survives the connection: the next one begins with a new
 // Hello.
 struct Link {

@@ -7,12 +7,6 @@
 #include "server/replica/replication/replicator.h"
 
 namespace starling::replica {
-namespace {
-
-// A running process that has lost its connections dials again within this time.
-constexpr std::uint64_t grace_us = 10'000'000;
-
-}  // namespace
 
 // The latest epoch of an earlier process of this node that has entries and is not sealed yet. 0 if
 // there is none.
@@ -56,8 +50,8 @@ wire::Closed Replicator::closed(std::uint64_t node, std::uint32_t epoch, bool as
 // A refused node seals nothing, because its entries must remain for salvage.
 void Replicator::seal_ended(Now now) {
   // After a start from a restored directory, this node may not know the members that have more
-  // entries. They dial it within `grace_us`.
-  const bool just_begun = begun_us_ == UINT64_MAX || now.monotonic_us < begun_us_ + grace_us;
+  // entries. They dial it within `redial_us`.
+  const bool just_begun = begun_us_ == UINT64_MAX || now.monotonic_us < begun_us_ + redial_us;
   if (!ready_ || stopping_ || full_ || !fence_.empty() || !group_.has_room(0) || just_begun) {
     return;
   }
@@ -143,14 +137,14 @@ void Replicator::close(std::uint64_t node, std::uint32_t epoch, const VersionVec
 }
 
 // The asker claims that processes of a node have ended. Returns true, which delays the
-// confirmation, if the asker connected less than `grace_us` ago, or if another process with that
+// confirmation, if the asker connected less than `redial_us` ago, or if another process with that
 // node id is still connected (on a copy of the data directory).
 bool Replicator::may_live(const Link& asker, const wire::Closed& question, Now now) const {
   if (question.epoch == all_epochs && !members_.has_left(question.node) &&
       !is_long_away(question.node, now)) {
     return true;  // a member is forgotten only if all others miss it
   }
-  return now.monotonic_us < asker.opened_us + grace_us ||
+  return now.monotonic_us < asker.opened_us + redial_us ||
          std::ranges::any_of(
              links_,
              [&](const auto& one) {

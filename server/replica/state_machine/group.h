@@ -218,9 +218,9 @@ class Group {
   [[nodiscard]] std::uint64_t runs_dropped() const { return runs_dropped_; }
   [[nodiscard]] std::uint64_t entries_from_peers() const { return entries_from_peers_; }
   [[nodiscard]] const std::map<Origin, std::string>& stalled() const { return stalled_; }
-  // The latest seal that does not match the entries of this node.
-  [[nodiscard]] const std::optional<VersionVector::Seal>& contradicted() const {
-    return contradicted_;
+  // The latest seal since the last call that did not match the entries of this node.
+  [[nodiscard]] std::optional<VersionVector::Seal> take_contradicted() {
+    return std::exchange(contradicted_, std::nullopt);
   }
 
  private:

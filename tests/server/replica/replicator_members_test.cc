@@ -287,9 +287,8 @@ TEST_CASE("a disk from before a member was forgotten and sealed is refused if it
   REQUIRE(cluster.within_ms(20'000, [&] { return cluster.text("b", get("k")) == "too late"; }));
   alone = "";
   REQUIRE(cluster.within_ms(20'000, [&] { return !cluster.view("c").ready; }));
-  cluster.run_ms(5'000);
+  REQUIRE(cluster.within_ms(20'000, [&] { return !cluster.view("b").ready; }));
   CHECK(cluster.text("a", get("k")) == "shared");
-  REQUIRE_FALSE(cluster.view("b").ready);
   CHECK(cluster.view("b").not_ready_reasons.front().contains("kvctl salvage"));
 }
 
