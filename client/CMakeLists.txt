@@ -71,6 +71,7 @@ starling_library(starling_cli
     cli/learning_commands.cc
     cli/line_editor.cc
     cli/member_check.cc
+    cli/member_comparison.cc
     cli/node_commands.cc
     cli/output.cc
     cli/parse.cc

@@ -1,5 +1,5 @@
-// Reads the stored data of members and compares it, for `kvctl verify`. docs/client-protocol.md has
-// the lines that a node sends.
+// Reads the stored data of members, for `kvctl verify`. docs/client-protocol.md has the lines that
+// a node sends.
 #pragma once
 
 #include <chrono>
@@ -69,17 +69,7 @@ class MemberCheck {
   std::chrono::steady_clock::time_point next_bucket_;
 };
 
-struct MemberComparison {
-  std::string lagging;             // the member that lacks writes of the other; empty: none
-  std::set<std::string> diverged;  // for example {"db":0,"key":"k"}
-};
-
 // Calls `read_all` of all members at the same time, and shows the progress.
 [[nodiscard]] std::expected<void, CheckError> read_members(std::vector<MemberCheck>& members);
-
-// Finds the keys that differ although both members have applied the same writes to them. Clients
-// may write meanwhile. Requires `read_members`.
-[[nodiscard]] std::expected<MemberComparison, CheckError> compare_members(MemberCheck& one,
-                                                                          MemberCheck& other);
 
 }  // namespace starling::cli

@@ -10,7 +10,7 @@
 #include <nlohmann/json.hpp>
 
 #include "client/cli/input.h"
-#include "client/cli/member_check.h"
+#include "client/cli/member_comparison.h"
 #include "client/cli/node_answers.h"
 #include "client/cli/output.h"
 #include "client/cli/status_view.h"
