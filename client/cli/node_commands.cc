@@ -235,15 +235,16 @@ int run_wait(Session& session, const Invocation& call) {
         view->digest = last.digest;
         last = std::move(*view);
       }
+      const std::string why = last.reasons.empty() ? "" : ": " + escaped(last.reasons.front());
       const std::string who = last.stalled.empty() ? laggards(last) : escaped(last.stalled);
       return fail(globals, {.exit = exit_unhealthy,
                             .code = "not_converged",
                             .what = fmt::format("wait: not converged after {} ms: {}",
                                                 globals.timeout_or(10s).count(),
                                                 last.name.empty() ? "the node has not answered"
-                                                : !last.ready     ? last.name + " is not ready"
-                                                : !who.empty()    ? who
-                                                                  : "no member answered in time"),
+                                                : !last.ready  ? last.name + " is not ready" + why
+                                                : !who.empty() ? who
+                                                               : "no member answered in time"),
                             .where = fmt::format("{} ({})", session.where(), last.name),
                             .cause = "writes are still coming in, a link is cut, or a node is slow",
                             .advice = "see `kvctl status`; `kvctl heal` restores cut links"});
