@@ -30,6 +30,8 @@ starling_library(starling_rocksdb
     rocksdb/rocksdb_store.cc
     rocksdb/sorted_side_file.cc
     rocksdb/state_database.cc
+    rocksdb/state_folder.cc
+    rocksdb/state_reader.cc
     rocksdb/state_replacement.cc
     rocksdb/state_snapshot.cc
   DEPS starling_disk lib::rocksdb lib::fmt)

@@ -111,6 +111,8 @@ class SideFile {
   [[nodiscard]] virtual std::unique_ptr<RowIterator> rows() const = 0;
 };
 
+class StateFiles;  // state_files.h
+
 // Keys that begin with this prefix are the replica's own rows (checkpoint row, log index, …); cell
 // keys never do, because group 0xFFFF is reserved (crdt/cell_key.h).
 inline constexpr std::string_view meta_prefix{"\xFF\xFF", 2};
@@ -170,6 +172,12 @@ class Store {
       std::uint64_t position) = 0;
   // May be called on any thread. The file must not outlive the store.
   [[nodiscard]] virtual StoreResult<std::unique_ptr<SideFile>> begin_side_file() = 0;
+  // May be called on any thread, and waits for the disk. A store in memory has no files.
+  [[nodiscard]] virtual StoreResult<std::shared_ptr<const StateFiles>> link_state_files() const {
+    return std::unexpected(StoreError{StoreError::Code::refused, "this store has no files"});
+  }
+  // While the result lives, a few more checkpoints may arrive before a compaction begins.
+  [[nodiscard]] virtual std::shared_ptr<void> delay_compactions() const { return nullptr; }
   // True if too many files wait for compaction, so that no checkpoint should start (R5.2).
   [[nodiscard]] virtual bool checkpoint_stalled() const = 0;
 

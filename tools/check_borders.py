@@ -29,7 +29,7 @@ RESP_ROOMS = {
 }
 OUTSIDE_RESP = ["crdt/", "wire/rdb/", "wire/editor_text.h", "wire/glob.h", "wire/trace_context.h", "server/replica/",
                 "server/scripts/"]
-OUTSIDE_THE_CORE = ["crdt/", "storage/store.h", "wire/messages.h", "server/json_writer.h"]
+OUTSIDE_THE_CORE = ["crdt/", "storage/store.h", "storage/state_files.h", "wire/messages.h", "server/json_writer.h"]
 # Which of our files a folder may include. The first prefix that fits a file decides; "" is every folder of ours.
 BORDERS = [
     ("crdt/", ["crdt/"]),
@@ -57,7 +57,7 @@ BORDERS = [
     ("tests/", [""]),
 ]
 # storage/rocksdb/ is reached by its own files, by the composition root and shell, by benchmarks and by tests outside sim.
-ROCKSDB_STORE_USERS = ["storage/rocksdb/", "server/node", "server/driver", "server/main", "bench/", "tests/storage/",
+ROCKSDB_STORE_USERS = ["storage/rocksdb/", "server/node", "server/driver", "server/main", "server/backup_conversion", "bench/", "tests/storage/",
                        "tests/server/", "tests/e2e/"]
 # The functions of the commands are reached through the table.
 COMMANDS_USERS = ["server/resp/commands/", "server/resp/table/registry", "tests/"]

@@ -333,6 +333,14 @@ StoreResult<std::unique_ptr<SideFile>> RocksDbStore::begin_side_file() {
   return SortedSideFile::begin(parts_->directory.incoming(), parts_->free_space);
 }
 
+StoreResult<std::shared_ptr<const StateFiles>> RocksDbStore::link_state_files() const {
+  return parts_->state->link_files();
+}
+
+std::shared_ptr<void> RocksDbStore::delay_compactions() const {
+  return parts_->state->delay_compactions();
+}
+
 bool RocksDbStore::checkpoint_stalled() const { return parts_->state->stalled(); }
 
 unsigned RocksDbStore::format() const { return parts_->directory.format(); }

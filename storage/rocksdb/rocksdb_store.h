@@ -74,6 +74,8 @@ class RocksDbStore final : public Store {
   StoreResult<std::unique_ptr<CheckpointWriter>> begin_new_state(std::uint64_t position) override;
   StoreResult<std::unique_ptr<SideFile>> begin_side_file() override;
   std::uint64_t log_bytes(std::uint64_t behind) const override;
+  StoreResult<std::shared_ptr<const StateFiles>> link_state_files() const override;
+  std::shared_ptr<void> delay_compactions() const override;
   bool checkpoint_stalled() const override;
 
   unsigned format() const override;

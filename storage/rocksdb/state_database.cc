@@ -10,16 +10,13 @@
 
 #include <fmt/format.h>
 #include <rocksdb/cache.h>
-#include <rocksdb/filter_policy.h>
 #include <rocksdb/snapshot.h>
-#include <rocksdb/table.h>
 
-#include "crdt/varint.h"
 #include "storage/disk/small_file.h"
 #include "storage/rocksdb/checkpoint_file.h"
 #include "storage/rocksdb/errors.h"
-#include "storage/rocksdb/object_prefix.h"
 #include "storage/rocksdb/slice.h"
+#include "storage/rocksdb/state_folder.h"
 #include "storage/rocksdb/state_snapshot.h"
 
 namespace starling {
@@ -30,7 +27,6 @@ constexpr std::uint64_t max_level0_files = 12;
 constexpr int more_level0_files = 8;  // before a compaction and before a stall, if it can wait
 // While a compaction lacks room, deletes must still reach the state: they are what it waits for.
 constexpr std::uint64_t max_level0_files_on_full_disk = 200;
-constexpr double bloom_bits_per_key = 10;
 
 // RocksDB takes a folder without CURRENT for a new database, and deletes all other files at the
 // next open. That is right only for a folder without tables, which a crash in the first start may
@@ -86,7 +82,7 @@ std::uint64_t level0_checkpoints(rocksdb::DB& database) {
 
 StateDatabase::StateDatabase(const std::filesystem::path& path, std::filesystem::path incoming,
                              const FreeSpace& free_space, const SegmentLog& log, Options options)
-    : where_(path.string()),
+    : StateReader(path.string(), options.damage),
       incoming_(std::move(incoming)),
       free_space_(free_space),
       log_(log),
@@ -98,7 +94,7 @@ StateDatabase::StateDatabase(const std::filesystem::path& path, std::filesystem:
 StateDatabase::~StateDatabase() { close_database(); }
 
 rocksdb::Options StateDatabase::database_options() const {
-  rocksdb::Options options;
+  rocksdb::Options options = state_options(options_.block_cache);
   options.env = env_.get();
   options.listeners = {errors_, room_};
   options.write_buffer_size = 64 << 10;  // never filled: all rows come in files
@@ -107,33 +103,15 @@ rocksdb::Options StateDatabase::database_options() const {
   // Deleted rows disappear with the first compaction, because there is only one level until the
   // state is large.
   options.level_compaction_dynamic_level_bytes = true;
-  options.prefix_extractor = object_prefix_transform();
   options.max_open_files = options_.open_files;
-  // RocksDB aborts if only some of these threads can start. An open reads few files anyway.
-  options.max_file_opening_threads = 1;
   options.target_file_size_base = options_.file_bytes;
   options.max_manifest_file_size = 4 << 20;
   options.keep_log_file_num = 2;
   options.max_log_file_size = 1 << 20;
   options.info_log_level = rocksdb::WARN_LEVEL;
-  options.stats_dump_period_sec = 0;
-  options.stats_persist_period_sec = 0;
   // Old files are deleted in the background, not by the thread that closes the last iterator over
   // them.
   options.avoid_unnecessary_blocking_io = true;
-  rocksdb::BlockBasedTableOptions table;
-  table.block_cache = options_.block_cache;
-  table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(bloom_bits_per_key));
-  table.whole_key_filtering = true;  // in addition to the object prefix
-  // Indexes and filters count towards the block cache, so that those of a large state stay within
-  // --memory.
-  table.cache_index_and_filter_blocks = true;
-  // In pieces of 4 KiB, because a search must not read the MiB of a whole filter when the cache is
-  // smaller than all filters. Files of earlier versions have them in one piece.
-  table.index_type = rocksdb::BlockBasedTableOptions::kTwoLevelIndexSearch;
-  table.partition_filters = true;
-  table.pin_l0_filter_and_index_blocks_in_cache = true;
-  options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
   return options;
 }
 
@@ -211,8 +189,13 @@ bool StateDatabase::has_many_tombstones(std::uint64_t last_deletes) const {
 // RocksDB compacts from four new files on. While the disk lacks room, deletes must not wait for so
 // many, because writes wait for them.
 void StateDatabase::choose_trigger(std::uint64_t deletes) {
-  const int usual = usual_trigger + (can_compaction_wait() ? more_level0_files : 0);
+  const int usual = can_compaction_wait() ? usual_trigger + more_level0_files : least_trigger();
   set_trigger(lacks_room() || has_many_tombstones(deletes) ? 1 : usual);
+}
+
+// A delay stays well below the number of files at which checkpoints stall.
+int StateDatabase::least_trigger() const {
+  return delays_.use_count() > 1 ? 2 * usual_trigger : usual_trigger;
 }
 
 void StateDatabase::set_trigger(int files) {
@@ -257,61 +240,8 @@ StoreResult<void> StateDatabase::read_position() {
   return {};
 }
 
-StoreResult<std::optional<std::uint64_t>> StateDatabase::stored_position(
-    const rocksdb::Snapshot* snapshot) const {
-  rocksdb::ReadOptions read = read_options();
-  read.snapshot = snapshot;
-  auto row = get(position_key, read);
-  if (!row) {
-    return std::unexpected(row.error());
-  }
-  if (!*row) {
-    return std::nullopt;
-  }
-  ByteReader in(**row);
-  const std::uint8_t version = in.u8();
-  const auto position = in.be<std::uint64_t>();
-  if (version != position_row_version || !in.complete()) {
-    return std::unexpected(
-        error_from(rocksdb::Status::Corruption("the row of W does not decode"), doing("opening")));
-  }
-  return position;
-}
-
 StoreResult<std::optional<std::string>> StateDatabase::get(std::string_view key) const {
-  return get(key, read_options());
-}
-
-StoreResult<std::optional<std::string>> StateDatabase::get(std::string_view key,
-                                                           const rocksdb::ReadOptions& read) const {
-  std::string value;
-  const auto status = database_->Get(read, slice(key), &value);
-  if (status.IsNotFound()) {
-    return std::nullopt;
-  }
-  // If a file is not open yet, RocksDB 7.8 returns OK and an empty value [fixed in 9.1]. No row
-  // that is read by its key is empty, so an empty value means that the file was not read.
-  const bool unopened = status.ok() && value.empty() && read.read_tier == rocksdb::kBlockCacheTier;
-  if (unopened) {
-    return std::unexpected(StoreError{StoreError::Code::would_block, std::string(key)});
-  }
-  if (!status.ok()) {  // never returns "not found" here: a damaged file would look like a missing
-                       // row (bad-inputs.md 133)
-    return std::unexpected(read_error(status, "reading a row of", key));
-  }
-  return value;
-}
-
-StoreError StateDatabase::read_error(const rocksdb::Status& status, std::string_view what,
-                                     std::string_view row) const {
-  if (status.IsIncomplete()) {
-    return {StoreError::Code::would_block, std::string(row)};
-  }
-  StoreError error = error_from(status, doing(what));
-  if (tells_damage(status)) {
-    options_.damage->note(object_prefix_of(row) ? row : std::string_view(), error.message);
-  }
-  return error;
+  return read_row(key, read_options());
 }
 
 std::unique_ptr<Snapshot> StateDatabase::snapshot(Reach reach) const {
@@ -324,6 +254,11 @@ std::unique_ptr<Snapshot> StateDatabase::snapshot(Reach reach) const {
     }
     database_->ReleaseSnapshot(snapshot);
   }
+}
+
+StoreResult<std::unique_ptr<StateFiles>> StateDatabase::link_files() const {
+  const auto reader = latest_rows();  // the state is not replaced while it has a reader
+  return link_state_files(*database_, incoming_);
 }
 
 std::unique_ptr<Snapshot> StateDatabase::latest_rows() const {
@@ -375,8 +310,8 @@ StoreResult<void> StateDatabase::ingest(const std::vector<std::string>& files,
         refused(fmt::format("a checkpoint at {} must wait: the log is durable only up to {}",
                             position, log_.synced())));
   }
-  if (trigger_ == 1 && !lacks_room()) {
-    set_trigger(usual_trigger);  // or the new file would begin a compaction, whatever it has
+  if (trigger_ < least_trigger() && !lacks_room()) {
+    set_trigger(least_trigger());  // or the new file would begin a compaction, whatever it has
   }
   errors_->ingestion_begins(files);
   const auto status = add_files(files, position);
@@ -479,10 +414,6 @@ StoreResult<void> StateDatabase::exchange_with(const std::filesystem::path& fold
     return std::unexpected(corrupted(opened.error().message));
   }
   return exchanged;
-}
-
-std::string StateDatabase::doing(std::string_view what) const {
-  return fmt::format("{} the state in {}", what, where_);
 }
 
 }  // namespace starling

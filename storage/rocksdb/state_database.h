@@ -21,6 +21,8 @@
 #include "storage/rocksdb/background_errors.h"
 #include "storage/rocksdb/compaction_room.h"
 #include "storage/rocksdb/free_space.h"
+#include "storage/rocksdb/state_reader.h"
+#include "storage/state_files.h"
 #include "storage/store.h"
 
 namespace starling {
@@ -28,7 +30,7 @@ namespace starling {
 // Invariant: the content is the sum of all ingested checkpoints, and the row under `position_key`
 // names the last of them. RocksDB's memtable is not used, except for one write in a new database.
 // Runs on: `begin_checkpoint` and writers on the checkpoint thread, reads on any thread.
-class StateDatabase {
+class StateDatabase : public StateReader {
  public:
   struct Options {
     std::shared_ptr<rocksdb::Cache> block_cache;
@@ -53,9 +55,11 @@ class StateDatabase {
   // Does not wait for the syncs of an ingestion.
   [[nodiscard]] std::unique_ptr<Snapshot> snapshot(Reach reach) const;
   [[nodiscard]] std::unique_ptr<Snapshot> latest_rows() const;
+  [[nodiscard]] StoreResult<std::unique_ptr<StateFiles>> link_files() const;
   [[nodiscard]] StoreResult<std::unique_ptr<CheckpointWriter>> begin_checkpoint(
       std::uint64_t position);
   [[nodiscard]] bool stalled() const;
+  [[nodiscard]] std::shared_ptr<void> delay_compactions() const { return delays_; }
   // True if a compaction lacks disk space, or will soon. The state must not grow then.
   [[nodiscard]] bool lacks_room() const { return room_->is_lacking() || room_->is_tight(); }
   // The bytes that the next checkpoints will write, if so many in the log are behind W.
@@ -72,8 +76,6 @@ class StateDatabase {
 
  private:
   friend class CheckpointFile;
-  friend class StateRows;
-  friend class StateSnapshot;
 
   StateDatabase(const std::filesystem::path& path, std::filesystem::path incoming,
                 const FreeSpace& free_space, const SegmentLog& log, Options options);
@@ -83,13 +85,11 @@ class StateDatabase {
   void close_database();
   [[nodiscard]] StoreResult<void> leave_sequence_zero();
   [[nodiscard]] StoreResult<void> read_position();
-  // The row of W. A state without a checkpoint has none.
-  [[nodiscard]] StoreResult<std::optional<std::uint64_t>> stored_position(
-      const rocksdb::Snapshot* snapshot) const;
   [[nodiscard]] std::optional<std::uint64_t> position_of(const rocksdb::Snapshot& snapshot) const;
   // `deletes`: of the newest file.
   void choose_trigger(std::uint64_t deletes);
   void set_trigger(int files);
+  [[nodiscard]] int least_trigger() const;
   [[nodiscard]] bool can_compaction_wait();
   [[nodiscard]] bool has_many_tombstones(std::uint64_t last_deletes) const;
   // Makes all rows of the file and the position visible and durable together, or none of them.
@@ -97,14 +97,7 @@ class StateDatabase {
                                          std::uint64_t position, std::uint64_t deletes);
   [[nodiscard]] rocksdb::Status add_files(const std::vector<std::string>& files,
                                           std::uint64_t position);
-  [[nodiscard]] StoreResult<std::optional<std::string>> get(std::string_view key,
-                                                            const rocksdb::ReadOptions& read) const;
-  // `row` is the key that was read, or at which the scan began.
-  [[nodiscard]] StoreError read_error(const rocksdb::Status& status, std::string_view what,
-                                      std::string_view row) const;
-  [[nodiscard]] std::string doing(std::string_view what) const;
 
-  std::string where_;
   std::filesystem::path incoming_;
   const FreeSpace& free_space_;
   const SegmentLog& log_;  // its synced position bounds checkpoints: log before state (R5.2)
@@ -112,23 +105,18 @@ class StateDatabase {
   std::shared_ptr<BackgroundErrors> errors_;
   std::shared_ptr<CompactionRoom> room_;
   std::unique_ptr<rocksdb::Env> env_;
-  std::unique_ptr<rocksdb::DB> database_;
   // Ties W to a new snapshot. An ingestion holds it only at its begin and at its end.
   mutable std::mutex snapshot_mutex_;
   mutable std::condition_variable ingestion_ended_;
   std::optional<rocksdb::SequenceNumber> sequence_before_ingestion_;  // while one runs
   bool has_checkpoint_ = false;
-  mutable std::atomic<std::uint64_t> readers_ = 0;  // snapshots and iterators
   std::atomic<std::uint64_t> position_ = 0;
   int trigger_ = 0;  // so many new files begin a compaction
+  const std::shared_ptr<void> delays_ = std::make_shared<char>();  // each other owner is one
   std::chrono::steady_clock::time_point last_ingestion_;
   std::atomic<bool> allows_more_files_ = false;    // see `can_compaction_wait`
   std::atomic<bool> writing_ = false;              // only one checkpoint is written at a time
   std::atomic<std::uint64_t> incoming_bytes_ = 0;  // of that checkpoint that are written already
 };
-
-// The store's row that holds W: version byte, then W as u64 big endian.
-inline constexpr std::string_view position_key{"\xFF\xFF\x00W", 4};
-inline constexpr std::uint8_t position_row_version = 0;
 
 }  // namespace starling

@@ -2,7 +2,7 @@
 
 #include "storage/rocksdb/object_prefix.h"
 #include "storage/rocksdb/slice.h"
-#include "storage/rocksdb/state_database.h"
+#include "storage/rocksdb/state_reader.h"
 
 namespace starling {
 
@@ -16,7 +16,7 @@ rocksdb::ReadOptions read_options() {
 
 // ---------------------------------------------------------------- snapshot
 
-StateSnapshot::StateSnapshot(const StateDatabase& state, const rocksdb::Snapshot* snapshot,
+StateSnapshot::StateSnapshot(const StateReader& state, const rocksdb::Snapshot* snapshot,
                              std::uint64_t position, rocksdb::ReadTier reach)
     : state_(state), counted_(state.readers_), read_(read_options()), position_(position) {
   read_.snapshot = snapshot;
@@ -30,7 +30,7 @@ StateSnapshot::~StateSnapshot() {
 }
 
 StoreResult<std::optional<std::string>> StateSnapshot::get(std::string_view key) const {
-  return state_.get(key, read_);
+  return state_.read_row(key, read_);
 }
 
 std::unique_ptr<RowIterator> StateSnapshot::scan(std::string_view from, std::string_view to) const {
@@ -59,7 +59,7 @@ StoreResult<std::vector<std::string>> StateSnapshot::last_keys(std::string_view 
 
 // ---------------------------------------------------------------- rows
 
-StateRows::StateRows(const StateDatabase& state, rocksdb::ReadOptions read, std::string_view from,
+StateRows::StateRows(const StateReader& state, rocksdb::ReadOptions read, std::string_view from,
                      std::string_view to)
     : state_(state), counted_(state.readers_), from_(from), to_(to), upper_bound_(to_) {
   if (within_one_object(from, to)) {

@@ -17,7 +17,7 @@
 
 namespace starling {
 
-class StateDatabase;
+class StateReader;
 
 // The options with which every read begins.
 [[nodiscard]] rocksdb::ReadOptions read_options();
@@ -37,8 +37,8 @@ class ReaderCount {
 class StateSnapshot final : public Snapshot {
  public:
   // With a null `snapshot`, each read gets the latest rows.
-  StateSnapshot(const StateDatabase& state, const rocksdb::Snapshot* snapshot,
-                std::uint64_t position, rocksdb::ReadTier reach);
+  StateSnapshot(const StateReader& state, const rocksdb::Snapshot* snapshot, std::uint64_t position,
+                rocksdb::ReadTier reach);
   ~StateSnapshot() override;
 
   std::uint64_t position() const override { return position_; }
@@ -49,7 +49,7 @@ class StateSnapshot final : public Snapshot {
                                                   std::size_t count) const override;
 
  private:
-  const StateDatabase& state_;
+  const StateReader& state_;
   ReaderCount counted_;
   rocksdb::ReadOptions read_;  // with RocksDB's snapshot
   std::uint64_t position_;
@@ -59,7 +59,7 @@ class StateSnapshot final : public Snapshot {
 // give the same rows.
 class StateRows final : public RowIterator {
  public:
-  StateRows(const StateDatabase& state, rocksdb::ReadOptions read, std::string_view from,
+  StateRows(const StateReader& state, rocksdb::ReadOptions read, std::string_view from,
             std::string_view to);
 
   bool valid() const override { return it_->Valid(); }
@@ -72,7 +72,7 @@ class StateRows final : public RowIterator {
  private:
   void skip_own_rows();
 
-  const StateDatabase& state_;
+  const StateReader& state_;
   ReaderCount counted_;
   std::string from_;
   std::string to_;
