@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """How long does a backup take beside a copy of the same bytes, and what do other clients notice?
 
-usage: backup.py [KEYS] [VALUE_BYTES]    a node with so many strings (1,000,000 of 100 bytes)
+usage: backup.py [KEYS] [VALUE_BYTES]    a node with so many strings (1,000,000 of 100 bytes); medians of seven pairs
 """
 
 import os
@@ -11,14 +11,16 @@ import statistics
 import subprocess
 import sys
 import time
+from collections.abc import Callable
 
 ROOT = pathlib.Path(__file__).resolve().parents[1]
 sys.path.insert(0, str(ROOT / "tests" / "e2e" / "support"))
 
 from harness import BIN, Lab, Node  # noqa: E402
+from large_collections import stolen  # noqa: E402
 from resp_client import Connection  # noqa: E402
 
-RUNS = 3
+RUNS = 7
 
 
 def fill(node: Node, keys: int, value_bytes: int) -> None:
@@ -39,59 +41,78 @@ def fill(node: Node, keys: int, value_bytes: int) -> None:
 
 
 def seconds_of(*words: object) -> float:
+    os.sync()  # the disk has nothing left to do of the run before
     begun = time.monotonic()
     subprocess.run([str(word) for word in words], check=True, capture_output=True)
     return time.monotonic() - begun
 
 
-def copied(source: pathlib.Path, target: pathlib.Path) -> float:
-    """cp of all files of the state, and fsync."""
-    seconds = seconds_of("sh", "-c", f"cp -r '{source}' '{target}' && sync -f '{target}'")
-    shutil.rmtree(target)
-    return seconds
-
-
-def p99_us(node: Node, seconds: float) -> float:
-    """Of a client that reads a key and sleeps for a millisecond. A load generator would need a core of its own."""
+def latencies(node: Node, goes_on: Callable[[], bool]) -> list[float]:
+    """Of a client that reads or writes a key in turn, and sleeps for a millisecond. A load generator would need a core of its own."""
     connection = Connection(node.doors["resp"], 2)
     times: list[float] = []
-    end = time.monotonic() + seconds
-    while (begun := time.monotonic()) < end:
-        connection.ask(b"GET", b"user:%010d" % (len(times) % 100))
+    while goes_on():
+        key = b"other:%d" % (len(times) // 2 % 100)
+        begun = time.monotonic()
+        connection.ask(*([b"GET", key] if len(times) % 2 else [b"SET", key, b"x" * 100]))
         times.append(time.monotonic() - begun)
         time.sleep(0.001)
     connection.close()
+    return times
+
+
+def p99_us(times: list[float]) -> float:
     return statistics.quantiles(times, n=100)[-1] * 1e6
+
+
+def p99_pair(node: Node, command: list[str]) -> tuple[float, float]:
+    """Just before a run of the command, and during it. The run waits up to a minute for the hypervisor to leave us alone."""
+    os.sync()
+    for _ in range(20):
+        end, stolen_before = time.monotonic() + 3, stolen()
+        before = latencies(node, lambda: time.monotonic() < end)
+        if stolen() - stolen_before < 0.015:
+            break
+    with subprocess.Popen(command, stdout=subprocess.DEVNULL) as running:
+        during = latencies(node, lambda: running.poll() is None)
+    if running.returncode != 0:
+        sys.exit(f"{command} has failed")
+    return p99_us(before), p99_us(during)
+
+
+def measure(node: Node, folder: pathlib.Path, options: list[str]) -> None:
+    state, target = node.data / "state", folder / "backups"
+    backup = [str(BIN / "kvctl"), "-n", node.doors["client"], "backup", f"{target}/", *options]
+
+    def anew() -> None:
+        shutil.rmtree(target, ignore_errors=True)
+
+    times, latency = [], []
+    for _ in range(RUNS):
+        anew()
+        copy = seconds_of("sh", "-c", f"cp -r '{state}' '{target}' && sync -f '{target}'")
+        anew()
+        times.append((copy, seconds_of(*backup)))
+    for _ in range(RUNS):
+        anew()
+        latency.append(p99_pair(node, backup))
+    state_mb, backup_mb = (sum(file.stat().st_size for file in place.iterdir()) / 1e6 for place in (state, target))
+    print(f"{' '.join(['kvctl backup', *options])}: state of {state_mb:.0f} MB, backup of {backup_mb:.0f} MB")
+    for name, pairs in (("seconds of cp and fsync, and of the backup", times), ("p99 of another client in µs, before and during", latency)):
+        first, second = (statistics.median(values) for values in zip(*pairs))
+        ratios = sorted(other / one for one, other in pairs)
+        print(f"  {name}: {first:.1f} and {second:.1f}; ratio {statistics.median(ratios):.2f} ({ratios[0]:.2f} to {ratios[-1]:.2f})")
+    print(f"  incremental, hardly a key changed: {seconds_of(*backup):.1f} s")
+    print(f"  verify of one backup: {seconds_of(BIN / 'kvctl', 'backup', 'verify', min(target.glob('*.backup'))):.1f} s", flush=True)
 
 
 def main(keys: str = "1000000", value_bytes: str = "100") -> None:
     with Lab() as lab:
         node = lab.node("a", "--memory", "1GiB")
         fill(node, int(keys), int(value_bytes))
-        target = lab.path / "backups"
-
-        def backup(*more: str) -> float:
-            return seconds_of(BIN / "kvctl", "-n", node.doors["client"], "backup", target, "--full", "--keep", 1, *more)
-
-        backup()  # the first one waits for a checkpoint
-        state = node.data / "state"
-        size = sum(file.stat().st_size for file in state.iterdir())
-        stored = sum(file.stat().st_size for file in target.iterdir())
-        pairs = [(copied(state, lab.path / "copy"), backup()) for _ in range(RUNS)]
-        copy, whole = (statistics.median(times) for times in zip(*pairs))
-        print(f"{keys} keys, state of {size / 1e6:.0f} MB, backup of {stored / 1e6:.0f} MB")
-        print(f"cp and fsync {copy:.2f} s, backup {whole:.2f} s: {whole / copy:.2f} times")
-        print(f"incremental, nothing changed: {seconds_of(BIN / 'kvctl', '-n', node.doors['client'], 'backup', target):.2f} s")
-        for more in ("", "--rate 32"):
-            again = f"while :; do '{BIN}/kvctl' -n {node.doors['client']} backup '{target}' --full --keep 1 {more}; done"
-            quiet, busy = [], []
-            for _ in range(RUNS):
-                quiet.append(p99_us(node, 5))
-                running = subprocess.Popen(["sh", "-c", again], stdout=subprocess.DEVNULL, start_new_session=True)
-                busy.append(p99_us(node, 5))
-                os.killpg(running.pid, 15)  # the shell and its kvctl
-                running.wait()
-            print(f"p99 of others {statistics.median(quiet):.0f} µs, during a backup {more} {statistics.median(busy):.0f} µs")
+        node.ok("backup", lab.path / "first.backup", timeout=600)  # waits for a checkpoint, and gives compactions time
+        measure(node, lab.path, ["--files"])
+        measure(node, lab.path, [])
 
 
 if __name__ == "__main__":

@@ -4,6 +4,7 @@ starling_library(starling_replica
     replica/base/bytes_json.cc
     replica/base/deadline_clocks.cc
     replica/base/text_format.cc
+    replica/checkpoint/backup_context.cc
     replica/checkpoint/backup_page.cc
     replica/checkpoint/checkpoint.cc
     replica/checkpoint/checkpoint_row.cc
@@ -111,6 +112,7 @@ starling_library(starling_replica
     replica/command_runner.cc
     replica/digest_rounds.cc
     replica/explain.cc
+    replica/file_backups.cc
     replica/filter_walk.cc
     replica/log_truncation.cc
     replica/pending_effects.cc
@@ -357,6 +359,7 @@ endif()
 
 starling_executable(kvd
   SOURCES
+    backup_conversion.cc
     config_check.cc
     main.cc
   DEPS starling_node)

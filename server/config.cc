@@ -463,6 +463,9 @@ std::expected<Config, Farewell> parse_command_line(std::vector<std::string> args
   };
   const auto file = take("--config");
   const bool only_check = take("--check-config") == "true";
+  if (take("--convert-backup")) {  // main has taken it if it stands alone
+    return std::unexpected(mistake("--convert-backup goes with no value and no other flag"));
+  }
   if (file) {
     auto read = read_config_file(*file);
     if (!read) {

@@ -108,6 +108,8 @@ constexpr std::array table{
          Flag::Kind::command_line},
     Flag{"--check-config", "", "Check the flags and the files that they name, and end",
          Flag::Kind::command_line},
+    Flag{"--convert-backup", "", "Read a backup of files for kvctl restore, which starts this",
+         Flag::Kind::command_line},
 };
 
 }  // namespace

@@ -10,6 +10,7 @@
 #include <unistd.h>
 #include <vector>
 
+#include "server/backup_conversion.h"
 #include "server/config.h"
 #include "server/config_check.h"
 #include "server/host.h"
@@ -59,9 +60,14 @@ int main(int argc, char** argv) {
   ::signal(SIGINT, end_at_once);
   ::signal(SIGTERM, end_at_once);
   const auto usual_handler = std::set_terminate(end_failed_start);
+  const std::vector<std::string> args(argv + 1, argv + argc);
+  if (args == std::vector<std::string>{"--convert-backup"}) {
+    const auto converted = starling::convert_backup();
+    say(stderr, converted ? "" : "kvd: " + converted.error() + "\n");
+    return converted ? 0 : starling::exit_failed;
+  }
   const auto config = starling::parse_command_line(
-      std::vector<std::string>(argv + 1, argv + argc),
-      {starling::host_name(), starling::usable_memory_bytes()}, starling::problem_of_files);
+      args, {starling::host_name(), starling::usable_memory_bytes()}, starling::problem_of_files);
   if (!config) {
     say(config.error().code == 0 ? stdout : stderr, config.error().text);
     return config.error().code;

@@ -4,6 +4,7 @@ starling_library(starling_backup_files
     backup_file.cc
     directory.cc
     format.cc
+    new_backup.cc
     partial_file.cc
     pruning.cc
     reading.cc
@@ -14,8 +15,11 @@ starling_library(starling_backup_files
 target_sources(starling_cli PRIVATE
   backup_command.cc
   backup_commands.cc
+  child_process.cc
   cluster_data.cc
   concurrent_values.cc
+  conversion.cc
+  file_copy.cc
   node_questions.cc
   record_loader.cc
   restore_command.cc

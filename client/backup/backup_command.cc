@@ -14,7 +14,9 @@
 #include <nlohmann/json.hpp>
 
 #include "client/backup/commands.h"
+#include "client/backup/conversion.h"
 #include "client/backup/directory.h"
+#include "client/backup/file_copy.h"
 #include "client/backup/pruning.h"
 #include "client/backup/reading.h"
 #include "client/backup/snapshot_copy.h"
@@ -46,6 +48,7 @@ struct BackupOrder {
   std::string target;
   bool to_directory = false;
   bool is_full = false;
+  Content content = Content::records;
   std::uint64_t mib_per_second = 0;
   std::size_t keep = 0;  // 0: all
 };
@@ -70,6 +73,7 @@ std::expected<BackupOrder, cli::Failure> read_order(const cli::Invocation& call)
   return BackupOrder{.target = target,
                      .to_directory = to_directory,
                      .is_full = call.has("--full"),
+                     .content = call.has("--files") ? Content::files : Content::records,
                      .mib_per_second = static_cast<std::uint64_t>(*rate),
                      .keep = static_cast<std::size_t>(*keep)};
 }
@@ -142,7 +146,7 @@ class BackupRun {
   }
 
   std::optional<cli::Failure> create_writer() {
-    auto writer = BackupWriter::create(path_);
+    auto writer = BackupWriter::create(path_, order_.content);
     if (!writer) {
       return failure_of(writer.error(), "backup");
     }
@@ -185,13 +189,14 @@ class BackupRun {
     return std::nullopt;
   }
 
-  // The newest backup of this cluster, if the next one can build upon it. People move and replace
-  // files with names of their own, so no backup builds upon these.
+  // The newest backup of this cluster and content, if the next one can build upon it. People move
+  // and replace files with names of their own, so no backup builds upon these.
   std::optional<BackupFile> last_backup() const {
     constexpr std::size_t most_needed = 60;  // a longer chain has more files that may get lost
     std::vector<ListedBackup> backups = backups_in(order_.target);
     std::erase_if(backups, [&](const ListedBackup& backup) {
-      return !backup.is_dated || (backup.index && !backup.is_of(facts_.cluster));
+      return !backup.is_dated || (backup.index && (!backup.is_of(facts_.cluster) ||
+                                                   backup.index->content() != order_.content));
     });
     if (backups.empty()) {
       return std::nullopt;
@@ -207,8 +212,9 @@ class BackupRun {
 
   std::optional<cli::Failure> copy() {
     const auto earlier = order_.to_directory && !order_.is_full ? last_backup() : std::nullopt;
-    auto index = copy_snapshot(*node_, *writer_, earlier ? &*earlier : nullptr,
-                               {.node = facts_, .mib_per_second = order_.mib_per_second});
+    const auto copy = order_.content == Content::files ? copy_files : copy_snapshot;
+    auto index = copy(*node_, *writer_, earlier ? &*earlier : nullptr,
+                      {.node = facts_, .mib_per_second = order_.mib_per_second});
     if (!index) {
       return index.error();
     }
@@ -271,9 +277,13 @@ class BackupRun {
   }
 
   void report() const {
+    const bool has_files = index_.content() == Content::files;
     if (!session_.globals().json) {
       cli::print_line(cli::escaped(fmt::format(
-          "{}: {} keys, {}{}{}", path_, index_.keys(), cli::human_bytes(writer_->bytes()),
+          "{}: {}, {}{}{}", path_,
+          has_files ? fmt::format("the files of a state of {}", cli::human_bytes(index_.bytes()))
+                    : fmt::format("{} keys", index_.keys()),
+          cli::human_bytes(writer_->bytes()),
           index_.needs.empty() ? "" : fmt::format("; needs {} earlier files", index_.needs.size()),
           deleted_ == 0 ? "" : fmt::format("; {} old ones deleted", deleted_))));
       return;
@@ -284,7 +294,7 @@ class BackupRun {
     }
     print_json({{"file", path_},
                 {"time", index_.time_text()},
-                {"keys", index_.keys()},
+                {"keys", has_files ? Json() : Json(index_.keys())},
                 {"bytes", index_.bytes()},
                 {"file_bytes", writer_->bytes()},
                 {"needs", needs},
@@ -314,8 +324,11 @@ int make_backup(cli::Session& session, const cli::Invocation& call) {
 // Sound blocks that several backups share are read once.
 class Verification {
  public:
+  explicit Verification(std::string kvd) : kvd_(std::move(kvd)) {}
+
   FileResult<Index> check(const std::string& path) {
-    const auto backup = Backup::open(path);
+    auto stored = Backup::open(path);
+    const auto backup = stored ? with_records(std::move(*stored), kvd_) : std::move(stored);
     if (!backup) {
       return std::unexpected(backup.error());
     }
@@ -340,6 +353,7 @@ class Verification {
   }
 
  private:
+  std::string kvd_;
   std::set<std::pair<std::string, std::uint64_t>> sound_;  // id of the file, offset
 };
 
@@ -367,7 +381,8 @@ void print_damaged(const cli::Globals& globals, const std::string& path,
   }
 }
 
-int verify_backups(const cli::Globals& globals, const std::string& target) {
+int verify_backups(const cli::Globals& globals, const cli::Invocation& call) {
+  const std::string& target = call.args.back();
   std::vector<std::string> paths;
   for (const ListedBackup& backup : backups_in(target)) {
     paths.push_back(backup.path);
@@ -375,7 +390,7 @@ int verify_backups(const cli::Globals& globals, const std::string& target) {
   if (paths.empty()) {
     paths = {target};  // a file, or a directory of which Backup::open says that it has none
   }
-  Verification verification;
+  Verification verification(cli::find_kvd(call));
   std::optional<cli::Failure> first;
   for (const std::string& path : paths) {
     const auto index = verification.check(path);
@@ -409,8 +424,7 @@ int run_backup(cli::Session& session, const cli::Invocation& call) {
   if (call.args.front() == "verify" && !verifies) {
     return fail(session.globals(), backup_usage("verify wants the backup to check"));
   }
-  return verifies ? verify_backups(session.globals(), call.args.back())
-                  : make_backup(session, call);
+  return verifies ? verify_backups(session.globals(), call) : make_backup(session, call);
 }
 
 }  // namespace starling::backup

@@ -11,11 +11,15 @@ std::vector<CommandSpec> backup_commands() {
        .summary = "save everything as it is at one moment, or check a backup",
        .positionals = {{.name = "DIR|FILE|verify", .kind = ArgKind::file},
                        {.name = "DIR|FILE", .kind = ArgKind::file, .optional = true}},
-       .options = {{"--full", "", "store everything, although DIR has an earlier backup"},
+       .options = {{"--files", "", "copy the node's files: as fast as cp, but only on its machine"},
+                   {"--full", "", "store everything, although DIR has an earlier backup"},
                    {"--keep", "N",
                     "then delete this cluster's dated backups in DIR but the newest N and what "
                     "these need"},
-                   {"--rate", "MIB", "read at most so many MiB a second"}},
+                   {"--rate", "MIB", "read at most so many MiB a second"},
+                   {"--kvd", "PATH",
+                    "for verify: the program that reads a backup of --files; default: the kvd "
+                    "beside kvctl"}},
        .details =
            "Reads one snapshot of the node while everybody goes on writing: all databases with "
            "deadlines, consumer groups, scripts, functions and users. In a directory each backup "
@@ -25,6 +29,7 @@ std::vector<CommandSpec> backup_commands() {
            "restore would read, and names the place of "
            "damage. Exit code 0 if there is none.",
        .examples = "kvctl backup /var/backups/starling --keep 30\n"
+                   "kvctl backup /var/backups/starling --files --keep 7\n"
                    "kvctl backup before-upgrade.backup\n"
                    "kvctl backup verify /var/backups/starling",
        .run = backup::run_backup},
@@ -35,7 +40,9 @@ std::vector<CommandSpec> backup_commands() {
        .options = {{"--keys", "PATTERN", "only keys that match, as in 'user:*'"},
                    {"--dry-run", "", "write nothing, and name the keys that would come back"},
                    {"--default-user", "",
-                    "bring back the user default and its password although the cluster has keys"}},
+                    "bring back the user default and its password although the cluster has keys"},
+                   {"--kvd", "PATH",
+                    "the program that reads a backup of --files; default: the kvd beside kvctl"}},
        .details =
            "Never takes anything away. Elements of sets, fields of hashes, members of sorted sets "
            "and entries of streams that are missing come back; a string, counter or list comes "

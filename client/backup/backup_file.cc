@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cctype>
 #include <cerrno>
+#include <cstdlib>
 #include <cstring>
 #include <fcntl.h>
 #include <filesystem>
@@ -46,6 +47,8 @@ class OpenFile final : public ByteSource {
   int file_;
   std::uint64_t size_;
 };
+
+constexpr const char* temporary_advice = "set TMPDIR to a directory with room for twice the state";
 
 FileProblem system_problem(std::string_view doing, const std::string& path, int error = errno) {
   const bool full = error == ENOSPC || error == EDQUOT || error == EFBIG;
@@ -139,7 +142,8 @@ bool is_backup(const std::string& path) {
 
 // ---------------------------------------------------------------- writing
 
-FileResult<std::unique_ptr<BackupWriter>> BackupWriter::create(const std::string& wanted) {
+FileResult<std::unique_ptr<BackupWriter>> BackupWriter::create(const std::string& wanted,
+                                                               Content content) {
   const auto place = place_for_backup(wanted);
   if (!place) {
     return std::unexpected(place.error());
@@ -157,28 +161,50 @@ FileResult<std::unique_ptr<BackupWriter>> BackupWriter::create(const std::string
     return std::unexpected(system_problem("write", partial, file.error()));
   }
   std::unique_ptr<BackupWriter> writer(new BackupWriter(std::move(*file)));
-  if (auto begun = writer->write(file_magic); !begun) {
+  if (auto begun = writer->write(first_line(content)); !begun) {
     return std::unexpected(begun.error());
   }
   return writer;
 }
 
+FileResult<std::unique_ptr<BackupWriter>> BackupWriter::create_temporary() {
+  const char* const named = std::getenv("TMPDIR");
+  const std::filesystem::path folder = named != nullptr && *named != '\0' ? named : "/tmp";
+  const std::string path = folder / ("starling-records-" + random_id());
+  auto writer = create(path);
+  if (!writer) {
+    writer.error().advice = temporary_advice;
+    return writer;
+  }
+  (*writer)->is_temporary_ = true;
+  (void)::unlink(partial_name(path).c_str());
+  return writer;
+}
+
+FileProblem BackupWriter::problem_of_write() const {
+  FileProblem problem = system_problem("write", file_.path());
+  if (is_temporary_) {
+    problem.advice = temporary_advice;
+  }
+  return problem;
+}
+
 FileResult<void> BackupWriter::write(std::string_view bytes) {
-  constexpr std::uint64_t bytes_per_sync = 32u << 20;
+  constexpr std::uint64_t bytes_per_sync = 2u << 20;
   while (!bytes.empty()) {
     const ssize_t part = ::write(file_.descriptor(), bytes.data(), bytes.size());
     if (part < 0 && errno == EINTR) {
       continue;
     }
     if (part <= 0) {
-      return std::unexpected(system_problem("write", file_.path()));
+      return std::unexpected(problem_of_write());
     }
     bytes.remove_prefix(static_cast<std::size_t>(part));
     bytes_ += static_cast<std::uint64_t>(part);
   }
   // The disk begins to write now, so that it has little left to do at the end and does not stop the
   // log of a node on the same disk.
-  if (bytes_ - synced_ >= bytes_per_sync) {
+  if (!is_temporary_ && bytes_ - synced_ >= bytes_per_sync) {
     (void)::sync_file_range(file_.descriptor(), static_cast<off_t>(synced_),
                             static_cast<off_t>(bytes_ - synced_), SYNC_FILE_RANGE_WRITE);
     synced_ = bytes_;
@@ -194,20 +220,50 @@ FileResult<BackupWriter::Place> BackupWriter::add_block(std::string_view block) 
   return place;
 }
 
-FileResult<void> BackupWriter::finish(const Index& index) {
+FileResult<void> BackupWriter::write_end(const Index& index) {
   std::string end;
   put_be(end, bytes_);
   end.append(file_end);
-  if (auto written = write(encode_section(Section::index, encode_index(index)) + end); !written) {
+  return write(encode_section(Section::index, encode_index(index)) + end);
+}
+
+FileResult<void> BackupWriter::finish(const Index& index) {
+  if (auto written = write_end(index); !written) {
     return written;
   }
   if (!file_.finish()) {
-    return std::unexpected(system_problem("write", file_.path()));
+    return std::unexpected(problem_of_write());
   }
   return {};
 }
 
+FileResult<Backup> BackupWriter::read_back(const Index& index, std::string path) {
+  if (auto written = write_end(index); !written) {
+    return std::unexpected(written.error());
+  }
+  const int own = ::fcntl(file_.descriptor(), F_DUPFD_CLOEXEC, 0);
+  if (own < 0) {
+    return std::unexpected(system_problem("read", file_.path()));
+  }
+  auto file = BackupFile::open(std::move(path), std::make_unique<OpenFile>(own, bytes_));
+  return file ? FileResult<Backup>(Backup(std::move(*file))) : std::unexpected(file.error());
+}
+
 // ---------------------------------------------------------------- reading
+
+std::expected<std::unique_ptr<ByteSource>, int> open_regular_file(const std::string& path) {
+  const int file = ::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOFOLLOW);
+  if (file < 0) {
+    return std::unexpected(errno);
+  }
+  struct stat info{};
+  const bool is_regular = ::fstat(file, &info) == 0 && S_ISREG(info.st_mode);
+  auto bytes = std::make_unique<OpenFile>(file, static_cast<std::uint64_t>(info.st_size));
+  if (!is_regular) {
+    return std::unexpected(EINVAL);
+  }
+  return bytes;
+}
 
 FileResult<BackupFile> BackupFile::open(const std::string& path) {
   const int file = ::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK);
@@ -223,7 +279,8 @@ FileResult<BackupFile> BackupFile::open(const std::string& path) {
 
 FileResult<BackupFile> BackupFile::open(std::string name, std::unique_ptr<ByteSource> bytes) {
   const std::string magic = bytes->read(0, file_magic.size());
-  if (magic != file_magic) {
+  const Content content = magic == file_magic ? Content::records : Content::files;
+  if (magic != first_line(content)) {
     const bool is_later = is_of_later_version(magic);
     if (!is_later && begins_like_backup(magic)) {
       return std::unexpected(damage(name, fmt::format("the first line of {} is damaged", name)));
@@ -245,12 +302,12 @@ FileResult<BackupFile> BackupFile::open(std::string name, std::unique_ptr<ByteSo
         damage(name, fmt::format("{} is not whole: its end is missing at byte {}", name, size)));
   }
   const std::string last = bytes->read(index_at, size - trailer_size - index_at);
-  const auto content = decode_section(Section::index, last);
-  auto index = content ? decode_index(*content) : std::nullopt;
+  const auto section = decode_section(Section::index, last);
+  auto index = section ? decode_index(*section, content) : std::nullopt;
   if (!index) {
     return std::unexpected(
         damage(name, fmt::format("the index of {} at byte {} is damaged: {}", name, index_at,
-                                 content ? "it does not decode" : content.error())));
+                                 section ? "it does not decode" : section.error())));
   }
   return BackupFile(std::move(name), std::move(bytes), std::move(*index));
 }
@@ -258,7 +315,8 @@ FileResult<BackupFile> BackupFile::open(std::string name, std::unique_ptr<ByteSo
 FileResult<std::string> BackupFile::read(const IndexEntry& entry) const {
   const std::string bytes = bytes_->read(entry.offset, entry.size);
   const auto block = block_in(bytes, entry);
-  auto records = block ? records_of(*block) : std::unexpected(block.error());
+  const auto unpack = index_.content() == Content::records ? records_of : piece_of;
+  auto records = block ? unpack(*block) : std::unexpected(block.error());
   if (!records) {
     return std::unexpected(damaged_block(path_, entry, records.error()));
   }
@@ -293,9 +351,9 @@ FileResult<Backup> Backup::open(const std::string& path) {
   if (!file) {
     return std::unexpected(file.error());
   }
-  Backup backup;
-  backup.files_.push_back(std::move(*file));
-  for (const NeededFile& needed : backup.index().needs) {
+  Backup backup(std::move(*file));
+  const std::vector<NeededFile> needs = backup.index().needs;  // `files_` grows
+  for (const NeededFile& needed : needs) {
     const std::string needed_path = path_beside(name, needed.name);
     auto older = BackupFile::open(needed_path);
     const bool is_missing = !older && !std::filesystem::exists(needed_path, ignored);

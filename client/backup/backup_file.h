@@ -27,11 +27,16 @@ using FileResult = std::expected<T, FileProblem>;
 // True for a file that begins like a backup of any version, damaged or not.
 [[nodiscard]] bool is_backup(const std::string& path);
 
+class Backup;
+
 // Only `finish` makes a file with the wanted name (PartialFile). Replaces only an earlier backup or
 // an empty file, and follows links.
 class BackupWriter {
  public:
-  [[nodiscard]] static FileResult<std::unique_ptr<BackupWriter>> create(const std::string& path);
+  [[nodiscard]] static FileResult<std::unique_ptr<BackupWriter>> create(
+      const std::string& path, Content content = Content::records);
+  // A file of records in the temporary directory. It has no name, so no end of kvctl leaves it.
+  [[nodiscard]] static FileResult<std::unique_ptr<BackupWriter>> create_temporary();
 
   struct Place {
     std::uint64_t offset = 0;
@@ -39,13 +44,18 @@ class BackupWriter {
   };
   [[nodiscard]] FileResult<Place> add_block(std::string_view block);
   [[nodiscard]] FileResult<void> finish(const Index& index);
+  // Instead of `finish`, for a temporary file. `path` stands in messages.
+  [[nodiscard]] FileResult<Backup> read_back(const Index& index, std::string path);
   [[nodiscard]] std::uint64_t bytes() const { return bytes_; }
 
  private:
   explicit BackupWriter(PartialFile file) : file_(std::move(file)) {}
   [[nodiscard]] FileResult<void> write(std::string_view bytes);
+  [[nodiscard]] FileResult<void> write_end(const Index& index);
+  [[nodiscard]] FileProblem problem_of_write() const;
 
   PartialFile file_;
+  bool is_temporary_ = false;
   std::uint64_t bytes_ = 0;
   std::uint64_t synced_ = 0;
 };
@@ -62,6 +72,10 @@ class ByteSource {
   [[nodiscard]] virtual std::string read(std::uint64_t offset, std::uint64_t size) const = 0;
 };
 
+// Follows no link at the end of the path. The error is an `errno`.
+[[nodiscard]] std::expected<std::unique_ptr<ByteSource>, int> open_regular_file(
+    const std::string& path);
+
 // One file. Everything that is read from it is checked.
 class BackupFile {
  public:
@@ -72,7 +86,7 @@ class BackupFile {
   [[nodiscard]] const std::string& path() const { return path_; }
   [[nodiscard]] const Index& index() const { return index_; }
   [[nodiscard]] std::uint64_t size() const { return bytes_->size(); }
-  // The records of a block that lies in this file.
+  // The records of a block that lies in this file, or its piece of a file.
   [[nodiscard]] FileResult<std::string> read(const IndexEntry& entry) const;
   // Checks the checksum and the head of such a block, which is several times faster.
   [[nodiscard]] FileResult<void> check(const IndexEntry& entry) const;
@@ -89,6 +103,7 @@ class BackupFile {
 // A backup with all files that it needs.
 class Backup {
  public:
+  explicit Backup(BackupFile file) { files_.push_back(std::move(file)); }  // that needs no other
   // A directory stands for the newest backup in it.
   [[nodiscard]] static FileResult<Backup> open(const std::string& path);
 

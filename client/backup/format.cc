@@ -2,6 +2,7 @@
 
 #include <chrono>
 #include <numeric>
+#include <random>
 
 #include <fmt/chrono.h>
 #include <fmt/format.h>
@@ -43,7 +44,45 @@ BlockHead read_head(ByteReader& in) {
   return head;
 }
 
+// The name comes from a file that anybody may have written.
+std::string read_name(ByteReader& in) {
+  const std::string_view name = in.bytes();
+  if (!is_plain_name(name)) {
+    in.fail();
+  }
+  return std::string(name);
+}
+
+bool blocks_fill_files(const Index& index) {
+  auto block = index.blocks.begin();
+  for (const StateFile& file : index.files) {
+    std::uint64_t bytes = 0;
+    for (; bytes < file.size && block != index.blocks.end(); ++block) {
+      bytes += block->head.bytes;
+    }
+    if (bytes != file.size) {
+      return false;
+    }
+  }
+  return index.files.empty() || block == index.blocks.end();
+}
+
 }  // namespace
+
+std::string first_line(Content content) {
+  std::string line(file_magic);
+  line[line.size() - 2] = static_cast<char>(content);
+  return line;
+}
+
+bool is_plain_name(std::string_view name) {
+  return !name.empty() && !name.contains('/') && !name.starts_with('.');
+}
+
+std::string random_id() {
+  std::random_device device;
+  return fmt::format("{:08x}{:08x}", device(), device());
+}
 
 std::string encode_section(Section type, std::string_view content) {
   std::string out;
@@ -69,6 +108,16 @@ std::expected<std::string_view, std::string> decode_section(Section type, std::s
   return content;
 }
 
+BlockHead head_of_piece(std::string_view piece) {
+  return {.hash = hash_of(piece), .bytes = piece.size()};
+}
+
+std::string encode_block(const Block& block) {
+  std::string out;
+  put_head(out, block.head);
+  return std::move(out.append(block.compressed));
+}
+
 std::optional<Block> decode_block(std::string_view bytes) {
   ByteReader in(bytes);
   Block block;
@@ -92,6 +141,13 @@ std::expected<std::string, std::string> records_of(const Block& block) {
     return std::unexpected("its records have another hash than it says");
   }
   return records;
+}
+
+std::expected<std::string, std::string> piece_of(const Block& block) {
+  if (head_of_piece(block.compressed) != block.head) {
+    return std::unexpected("its bytes have another hash than it says");
+  }
+  return std::string(block.compressed);
 }
 
 bool Index::covers(const Index& other) const {
@@ -128,6 +184,14 @@ std::string encode_index(const Index& index) {
     put_bytes(facts, file.name);
     put_bytes(facts, file.id);
   }
+  if (index.content() == Content::files) {
+    put_varint(facts, index.files.size());
+    for (const StateFile& file : index.files) {
+      put_bytes(facts, file.name);
+      put_varint(facts, file.size);
+    }
+    put_bytes(facts, index.context);
+  }
   std::string out;
   put_bytes(out, facts);
   for (const IndexEntry& entry : index.blocks) {
@@ -139,8 +203,8 @@ std::string encode_index(const Index& index) {
   return out;
 }
 
-std::optional<Index> decode_index(std::string_view content) {
-  ByteReader in(content);
+std::optional<Index> decode_index(std::string_view section, Content content) {
+  ByteReader in(section);
   ByteReader facts(in.bytes());
   Index index;
   index.id = facts.bytes();
@@ -150,12 +214,14 @@ std::optional<Index> decode_index(std::string_view content) {
   index.cut = facts.bytes();
   for (std::uint64_t left = facts.count(); left > 0 && facts.ok(); --left) {
     NeededFile& file = index.needs.emplace_back();
-    file.name = facts.bytes();
+    file.name = read_name(facts);
     file.id = facts.bytes();
-    // The name comes from a file that anybody may have written.
-    if (file.name.empty() || file.name.contains('/') || file.name.starts_with('.')) {
-      facts.fail();
+  }
+  if (content == Content::files) {
+    for (std::uint64_t left = facts.count(); left > 0 && facts.ok(); --left) {
+      index.files.push_back({read_name(facts), facts.varint()});
     }
+    index.context = facts.bytes();
   }
   while (facts.ok() && in.ok() && !in.at_end()) {
     IndexEntry& entry = index.blocks.emplace_back();
@@ -167,7 +233,9 @@ std::optional<Index> decode_index(std::string_view content) {
       in.fail();
     }
   }
-  return facts.ok() && in.ok() ? std::optional(std::move(index)) : std::nullopt;
+  const bool is_sound =
+      facts.ok() && in.ok() && index.content() == content && blocks_fill_files(index);
+  return is_sound ? std::optional(std::move(index)) : std::nullopt;
 }
 
 }  // namespace starling::backup

@@ -11,7 +11,12 @@
 
 namespace starling::backup {
 
+// The content of the blocks: records of keys, or pieces of the files of a state. The number is the
+// version in the first line.
+enum class Content : char { records = '1', files = '2' };
+
 inline constexpr std::string_view file_magic = "starling backup 1\n";
+[[nodiscard]] std::string first_line(Content content);
 inline constexpr std::string_view file_end = "complete";  // the last bytes of a whole file
 inline constexpr std::size_t trailer_size = 16;
 // Each section has a type, a size and a checksum around its content.
@@ -26,7 +31,8 @@ inline constexpr std::uint64_t most_block_bytes = 128u << 20;
 [[nodiscard]] std::expected<std::string_view, std::string> decode_section(Section type,
                                                                           std::string_view bytes);
 
-// The records of some keys that follow each other. The node makes blocks and compresses them.
+// The records of some keys that follow each other. The node makes blocks and compresses them. A
+// piece of a file is a block without a place, keys and compression.
 struct BlockHead {
   std::string hash;         // of the records, 16 bytes: equal blocks have equal hashes
   std::uint64_t place = 0;  // key hash of the first key: blocks are in this order
@@ -39,9 +45,12 @@ struct Block {
   BlockHead head;
   std::string_view compressed;  // empty: an older file has the records
 };
+[[nodiscard]] BlockHead head_of_piece(std::string_view piece);
+[[nodiscard]] std::string encode_block(const Block& block);
 [[nodiscard]] std::optional<Block> decode_block(std::string_view bytes);
-// Checks size and hash of the records.
+// These check size and hash.
 [[nodiscard]] std::expected<std::string, std::string> records_of(const Block& block);
+[[nodiscard]] std::expected<std::string, std::string> piece_of(const Block& block);
 
 // The place of a block: a section of one of the files that the backup needs.
 struct IndexEntry {
@@ -57,18 +66,33 @@ struct NeededFile {
   std::string id;
   friend bool operator==(const NeededFile&, const NeededFile&) = default;
 };
+// The blocks have these files one after the other. No block has pieces of two.
+struct StateFile {
+  std::string name;
+  std::uint64_t size = 0;
+  friend bool operator==(const StateFile&, const StateFile&) = default;
+};
+// True for a name without a folder that is not hidden. Names from outside must pass this.
+[[nodiscard]] bool is_plain_name(std::string_view name);
+[[nodiscard]] std::string random_id();  // 16 hex digits
+
 // The last section of a file.
 struct Index {
-  std::string id;  // 16 hex digits, drawn at random
+  std::string id;  // see `random_id`
   std::string cluster;
   std::string node;
   std::int64_t time_ms = 0;  // of the cut, Unix ms
   std::string cut;           // the version vector of the cut
   std::vector<NeededFile> needs;
   std::vector<IndexEntry> blocks;
+  std::vector<StateFile> files{};  // empty in a backup of records
+  std::string context{};           // kvd needs it to read the files
 
+  [[nodiscard]] Content content() const {
+    return files.empty() ? Content::records : Content::files;
+  }
   [[nodiscard]] std::uint64_t keys() const;
-  [[nodiscard]] std::uint64_t bytes() const;  // of all records
+  [[nodiscard]] std::uint64_t bytes() const;  // of all records or files
   // True if the node had seen every write that the other backup has.
   [[nodiscard]] bool covers(const Index& other) const;
   [[nodiscard]] std::string time_text() const;  // "2030-01-31T12:00:00Z"
@@ -76,6 +100,6 @@ struct Index {
   friend bool operator==(const Index&, const Index&) = default;
 };
 [[nodiscard]] std::string encode_index(const Index& index);
-[[nodiscard]] std::optional<Index> decode_index(std::string_view content);
+[[nodiscard]] std::optional<Index> decode_index(std::string_view section, Content content);
 
 }  // namespace starling::backup

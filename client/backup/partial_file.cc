@@ -51,7 +51,7 @@ void remove_if_abandoned(const std::string& partial) {
 std::expected<PartialFile, int> PartialFile::create(std::string path, mode_t mode) {
   const std::string partial = partial_name(path);
   remove_if_abandoned(partial);
-  const int file = ::open(partial.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode);
+  const int file = ::open(partial.c_str(), O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, mode);
   if (file < 0) {
     return std::unexpected(errno);
   }

@@ -13,6 +13,7 @@
 #include "client/backup/cluster_data.h"
 #include "client/backup/commands.h"
 #include "client/backup/concurrent_values.h"
+#include "client/backup/conversion.h"
 #include "client/backup/reading.h"
 #include "client/backup/record_loader.h"
 #include "client/backup/snapshot_copy.h"
@@ -306,7 +307,7 @@ int run_restore(cli::Session& session, const cli::Invocation& call) {
             "restore: --default-user does not go with --keys and --db, which restore no users",
             "kvctl help restore"));
   }
-  const auto backup = Backup::open(call.args.front());
+  auto backup = Backup::open(call.args.front());
   if (!backup) {
     return fail(session.globals(), failure_of(backup.error(), "restore"));
   }
@@ -315,7 +316,9 @@ int run_restore(cli::Session& session, const cli::Invocation& call) {
                     fmt::format("takes the newest backup, {}, as of {}", backup->file().path(),
                                 backup->index().time_text()));
   }
-  return RestoreRun(session, call, *backup).run();
+  const auto records = with_records(std::move(*backup), cli::find_kvd(call));
+  return records ? RestoreRun(session, call, *records).run()
+                 : fail(session.globals(), failure_of(records.error(), "restore"));
 }
 
 }  // namespace starling::backup

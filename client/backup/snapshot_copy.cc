@@ -2,14 +2,13 @@
 
 #include <algorithm>
 #include <chrono>
-#include <filesystem>
 #include <future>
 #include <iterator>
-#include <random>
 #include <thread>
 
 #include <fmt/format.h>
 
+#include "client/backup/new_backup.h"
 #include "client/cli/terminal.h"
 #include "crdt/varint.h"
 
@@ -21,11 +20,6 @@ using Clock = std::chrono::steady_clock;
 
 constexpr std::int64_t page_bytes = 256 << 10;  // of records: a large answer would delay others
 
-std::string random_id() {
-  std::random_device device;
-  return fmt::format("{:08x}{:08x}", device(), device());
-}
-
 // The node reads two parts of the key space at the same time, because most of the work is to read
 // and compress. There are twice as many parts, so that neither thread waits for the next request.
 class SnapshotCopy {
@@ -36,10 +30,10 @@ class SnapshotCopy {
         node_(backup_questions(session)),
         writer_(writer),
         earlier_(earlier),
-        options_(options) {}
+        options_(options),
+        backup_(writer, earlier) {}
 
   std::expected<Index, cli::Failure> run() {
-    index_.id = random_id();
     index_.cluster = options_.node.cluster;
     index_.node = options_.node.name;
     KnownBlocks nothing(nullptr);
@@ -118,22 +112,6 @@ class SnapshotCopy {
         "backup", session_);
   }
 
-  // A node refuses the cursor of a snapshot that it does not have as a bad request.
-  static bool has_lost_snapshot(const Error& error) {
-    return error.code == ErrorCode::unreachable || error.code == ErrorCode::bad_request;
-  }
-
-  cli::Failure lost_snapshot(const Error& error) const {
-    cli::Failure failure = failure_of(error, "backup", session_);
-    const bool is_away = error.code == ErrorCode::unreachable;
-    failure.what = is_away ? "backup: the node went away during the backup: " + error.message
-                           : "backup: the node no longer has the snapshot of this backup";
-    failure.cause = is_away ? "it has stopped, or the network has failed"
-                            : "it has restarted, or kvctl has asked for no page for 30 s";
-    failure.advice = "run the backup again; the earlier backups are as they were";
-    return failure;
-  }
-
   // The first item of a page is about the snapshot.
   bool take_about(Part& part, const Page& page) {
     if (page.items.empty()) {
@@ -151,7 +129,7 @@ class SnapshotCopy {
   std::optional<cli::Failure> take_page(Part& part) {
     const auto page = decoded(node_.await(part.answer));
     if (!page && has_lost_snapshot(page.error())) {
-      return lost_snapshot(page.error());
+      return lost_snapshot(page.error(), session_);
     }
     if (!page || !take_about(part, *page)) {
       return not_readable(page);
@@ -182,30 +160,13 @@ class SnapshotCopy {
     keys_ += block.head.keys;
     bytes_ += block.head.bytes;
     part.place = block.head.place;
-    if (earlier != nullptr) {
-      part.blocks.push_back(*earlier);
-      part.blocks.back().file = number_of(earlier->file);
-      return {};
+    const auto entry =
+        earlier != nullptr ? backup_.reuse(*earlier) : backup_.store(block.head, bytes);
+    if (!entry) {
+      return std::unexpected(entry.error());
     }
-    const auto place = writer_.add_block(bytes);
-    if (!place) {
-      return std::unexpected(place.error());
-    }
-    part.blocks.push_back({block.head, 0, place->offset, place->size});
+    part.blocks.push_back(*entry);
     return {};
-  }
-
-  // The number in the new index of a file that the earlier backup names by its own number.
-  std::uint64_t number_of(std::uint64_t file_of_earlier) {
-    std::uint64_t& number = numbers_[file_of_earlier];
-    if (number == 0) {
-      index_.needs.push_back(
-          file_of_earlier == 0
-              ? NeededFile{std::filesystem::path(earlier_->path()).filename(), earlier_->index().id}
-              : earlier_->index().needs[static_cast<std::size_t>(file_of_earlier - 1)]);
-      number = index_.needs.size();
-    }
-    return number;
   }
 
   void keep_to_rate() const {
@@ -261,8 +222,8 @@ class SnapshotCopy {
   BackupWriter& writer_;
   const BackupFile* earlier_;
   CopyOptions options_;
-  Index index_;
-  std::unordered_map<std::uint64_t, std::uint64_t> numbers_;
+  NewBackup backup_;
+  Index& index_ = backup_.index();
   std::optional<std::uint64_t> keys_stored_;
   std::uint64_t keys_ = 0;
   std::uint64_t bytes_ = 0;
@@ -330,6 +291,22 @@ cli::Failure failure_of(const FileProblem& problem, std::string_view command) {
           .where = problem.where,
           .cause = problem.cause,
           .advice = problem.advice};
+}
+
+// A node refuses the cursor of a snapshot that it does not have as a bad request.
+bool has_lost_snapshot(const Error& error) {
+  return error.code == ErrorCode::unreachable || error.code == ErrorCode::bad_request;
+}
+
+cli::Failure lost_snapshot(const Error& error, const cli::Session& session) {
+  cli::Failure failure = failure_of(error, "backup", session);
+  const bool is_away = error.code == ErrorCode::unreachable;
+  failure.what = is_away ? "backup: the node went away during the backup: " + error.message
+                         : "backup: the node no longer has the snapshot of this backup";
+  failure.cause = is_away ? "it has stopped, or the network has failed"
+                          : "it has restarted, or kvctl has asked for no page for 30 s";
+  failure.advice = "run the backup again; the earlier backups are as they were";
+  return failure;
 }
 
 NodeQuestions backup_questions(cli::Session& session) {

@@ -39,7 +39,7 @@ class KnownBlocks {
 
 struct CopyOptions {
   NodeFacts node;
-  std::uint64_t mib_per_second = 0;  // of records; 0: as fast as it goes
+  std::uint64_t mib_per_second = 0;  // of records or files; 0: as fast as it goes
 };
 // Reads all pages of one snapshot, and writes their blocks and the index. `earlier` is null for a
 // full backup. The session has a single node, because no other node has the snapshot.
@@ -53,5 +53,8 @@ struct CopyOptions {
 [[nodiscard]] cli::Failure failure_of(const Error& error, std::string_view command,
                                       const cli::Session& session, bool is_greeted = false);
 [[nodiscard]] cli::Failure failure_of(const FileProblem& problem, std::string_view command);
+// True if the error of a later request means that the backup must begin again.
+[[nodiscard]] bool has_lost_snapshot(const Error& error);
+[[nodiscard]] cli::Failure lost_snapshot(const Error& error, const cli::Session& session);
 
 }  // namespace starling::backup

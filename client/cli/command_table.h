@@ -60,6 +60,9 @@ struct Invocation {
   }
 };
 
+// The program that --kvd names, or else the kvd beside this program.
+[[nodiscard]] std::string find_kvd(const Invocation& call);
+
 // The context of a command: the global options, and a client that is created at its first use.
 class Session {
  public:

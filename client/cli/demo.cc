@@ -500,15 +500,6 @@ class Tour {
   std::vector<std::unique_ptr<Client>> clients_;
 };
 
-std::string find_kvd(const Invocation& call) {
-  if (call.has("--kvd")) {
-    return call.option("--kvd");
-  }
-  std::error_code error;
-  const auto self = std::filesystem::read_symlink("/proc/self/exe", error);
-  return (self.parent_path() / "kvd").string();
-}
-
 }  // namespace
 
 int run_demo(Session& session, const Invocation& call) {

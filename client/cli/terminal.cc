@@ -242,8 +242,9 @@ void Progress::show(std::uint64_t done, std::uint64_t lines, std::string_view no
                       part * 100, left);
   }
   std::string text = bar;
-  text += unit_ == Unit::keys
-              ? fmt::format("{} keys  {}/s  {}", done, rate, note)
+  text += unit_ == Unit::keys ? fmt::format("{} keys  {}/s  {}", done, rate, note)
+          : lines == 0
+              ? fmt::format("{}  {}", human_bytes(done), note)
               : fmt::format("{}  {} lines  {}/s  {}", human_bytes(done), lines, rate, note);
   winsize size{};
   if (ioctl(STDERR_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_col > 1) {

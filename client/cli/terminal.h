@@ -57,7 +57,7 @@ class Progress {
   ~Progress() { clear(); }
   Progress(const Progress&) = delete;
   Progress& operator=(const Progress&) = delete;
-  // `done` is in bytes or keys, like the total. `lines` is the number of lines so far.
+  // `done` is in bytes or keys, like the total. `lines` is the number of lines so far, or 0.
   void show(std::uint64_t done, std::uint64_t lines, std::string_view note = {});
   void clear();
 

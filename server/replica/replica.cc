@@ -29,6 +29,7 @@ Replica::Impl::Impl(Store& store, Config config, RecoveredNode recovered)
       truncation_(store_, *group_, replicator_, config_, checkpoints_),
       snapshot_queue_(*group_, checkpoints_),
       pages_(store_, *group_, snapshot_queue_, pending_),
+      file_backups_(store_, *group_, snapshot_queue_, pending_),
       filter_walk_(store_, config_, *group_, snapshot_queue_, checkpoints_),
       digests_(node_, config_, *group_, replicator_, snapshot_queue_, pending_),
       lender_(group_->self().start(), store_, config_, ends_, replicator_, snapshot_queue_,
@@ -111,6 +112,7 @@ Effects Replica::Impl::end_tick(Now now) {
   thaw(now);
   group_->memtable().drop_stable_tombstones();
   group_->memtable().evict();
+  file_backups_.end_idle(now);
   effects.garbage = group_->memtable().garbage().take();
   pages_.unpin_idle(now);
   effects.wake_at_us = std::min(pending_.wake_at_us(), replicator_.next_due_us());

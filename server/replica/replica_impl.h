@@ -14,6 +14,7 @@
 #include "server/replica/command_runner.h"
 #include "server/replica/digest_rounds.h"
 #include "server/replica/explain.h"
+#include "server/replica/file_backups.h"
 #include "server/replica/filter_walk.h"
 #include "server/replica/log_truncation.h"
 #include "server/replica/pending_effects.h"
@@ -161,6 +162,7 @@ class Replica::Impl {
   LogTruncation truncation_;
   SnapshotQueue snapshot_queue_;
   SnapshotPages pages_;
+  FileBackups file_backups_;
   FilterWalk filter_walk_;
   DigestRounds digests_;
   StateLender lender_;

@@ -131,9 +131,12 @@ bool Replica::Impl::serve_special(const ClientRequest& request, Now now) {
     }
   }
   switch (command.code) {
+    case CommandCode::backup:
+      command.key == FileBackups::key ? file_backups_.serve(request, command, now)
+                                      : pages_.read(request, command, now);
+      break;
     case CommandCode::scan:
     case CommandCode::export_:
-    case CommandCode::backup:
     case CommandCode::verify:
       pages_.read(request, command, now);
       break;

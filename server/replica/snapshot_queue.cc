@@ -10,7 +10,7 @@ void SnapshotQueue::add(SnapshotJob::Params job, OnDone on_done) {
   // Data that is only in memory must be on disk first. A checkpoint that is being written now may
   // lack some of it, so the job waits for the next one.
   std::uint64_t after_checkpoint = 0;
-  if (!job.snapshot && group_.dirty()) {
+  if (!job.snapshot && !job.files && group_.dirty()) {
     after_checkpoint = group_.checkpoint_number() + 1;
     checkpoints_.request_now();
   }

@@ -471,8 +471,8 @@ StoreResult<bool> StateTransfer::install(Now now) {
           std::to_string(transfer->bytes) + " bytes came in " +
           std::to_string((now.monotonic_us - transfer->begun_us) / 1000) + " ms");
   if (transfer->kind == Transfer::Kind::replacement) {
-    constexpr std::size_t many_files = 1000;  // the old state has many files to delete
-    group_.memtable().garbage().add(std::move(transfer->file), many_files);
+    // The old state has many files to delete.
+    group_.memtable().garbage().add(std::move(transfer->file), LazyFree::many);
   }
   return true;
 }

@@ -13,6 +13,7 @@
 #include <zstd.h>
 
 #include "client/backup/directory.h"
+#include "client/backup/new_backup.h"
 #include "client/backup/pruning.h"
 #include "crdt/object_record.h"
 #include "crdt/varint.h"
@@ -88,6 +89,23 @@ Index write_backup(const std::string& path, const std::string& id, std::int64_t 
   return index;
 }
 
+std::vector<StateFile> sound_files() { return {{"1.sst", 5}, {"empty", 0}, {"CURRENT", 1}}; }
+
+// The blocks have 3, 2 and 1 bytes.
+Index write_files(const std::string& path, std::vector<StateFile> files) {
+  auto writer = BackupWriter::create(path, Content::files);
+  REQUIRE(writer);
+  NewBackup backup(**writer, nullptr);
+  backup.index().files = std::move(files);
+  backup.index().context = "context";
+  for (const std::string_view piece : {"abc", "de", "f"}) {
+    const BlockHead head = head_of_piece(piece);
+    backup.index().blocks.push_back(backup.store(head, encode_block({head, piece})).value());
+  }
+  REQUIRE((*writer)->finish(backup.index()));
+  return backup.index();
+}
+
 std::vector<std::string> paths_in(const Folder& folder) {
   std::vector<std::string> paths;
   for (const ListedBackup& backup : backups_in(folder.path())) {
@@ -129,10 +147,38 @@ TEST_CASE("a backup file has what was written, and only its owner can read it") 
   CHECK(record->items.at(0) == "value of two");
 }
 
+TEST_CASE("a backup of files has their pieces and names") {
+  const Folder folder;
+  const std::string path = folder.file("x.backup");
+  const Index index = write_files(path, sound_files());
+  const auto backup = Backup::open(path);
+  REQUIRE(backup);
+  CHECK(backup->index() == index);
+  CHECK(backup->read(index.blocks[1]).value_or("") == "de");
+}
+
+TEST_CASE("the blocks must fill the files exactly, and a name must stay in its folder") {
+  const Folder folder;
+  const std::string path = folder.file("x.backup");
+  for (const std::vector<StateFile>& files :
+       std::vector<std::vector<StateFile>>{{},
+                                           {{"a", 4}, {"b", 2}},
+                                           {{"a", 5}},
+                                           {{"a", 5}, {"b", 2}},
+                                           {{"a", 5}, {"b", UINT64_MAX}},
+                                           {{"../a", 5}, {"b", 1}},
+                                           {{"/a", 5}, {"b", 1}},
+                                           {{"", 5}, {"b", 1}}}) {
+    (void)write_files(path, files);
+    CHECK_FALSE(Backup::open(path));
+  }
+}
+
 TEST_CASE("every changed byte and every missing end is found") {
   const Folder folder;
   const std::string path = folder.file("x.backup");
-  (void)write_backup(path, "1");
+  SUBCASE("records") { (void)write_backup(path, "1"); }
+  SUBCASE("files") { (void)write_files(path, sound_files()); }
   const std::string whole = contents(path);
   CHECK(is_sound(path));
   for (std::size_t i = 0; i < whole.size(); ++i) {
@@ -199,7 +245,7 @@ TEST_CASE("only a whole first line names a later version") {
     write(folder.file("x.backup"), bytes);
     return BackupFile::open(folder.file("x.backup")).error().what;
   };
-  CHECK(problem_of("starling backup 2\n").contains("later version"));
+  CHECK(problem_of("starling backup 3\n").contains("later version"));
   CHECK(problem_of("starling backup 1").contains("damaged"));
   CHECK(problem_of("starling backup 1x").contains("damaged"));
 }

@@ -82,6 +82,15 @@ def restored(node, *args):
 
 def scenario_everything_returns(lab):
     """a restore into an empty cluster brings back every type, all databases, groups, deadlines, scripts, functions and users"""
+    check_everything_returns(lab)
+
+
+def scenario_everything_returns_of_files(lab):
+    """a backup of files brings back every type, all databases, groups, deadlines, scripts, functions and users"""
+    check_everything_returns(lab, "--files")
+
+
+def check_everything_returns(lab, *options):
     a, b = lab.cluster("a", "b")
     r = redis(a)
     at = int(time.time()) + 5000
@@ -103,7 +112,7 @@ def scenario_everything_returns(lab):
         b.ok("mv", "register", "from b")
     a.wait_converged()
     file = lab.path / "all.backup"
-    check_contains(a.ok("backup", file), str(file), "the answer of backup")
+    check_contains(a.ok("backup", file, *options), str(file), "the answer of backup")
     check_equal(os.stat(file).st_mode & 0o777, 0o600, "rights of the file")
     check_contains(run_kvctl("backup", "verify", file).stdout, "sound", "verify")
 
@@ -128,6 +137,15 @@ def scenario_everything_returns(lab):
 
 def scenario_merge(lab):
     """a restore into a living cluster returns what was deleted, keeps what was written, and --dry-run says it before"""
+    check_merge(lab)
+
+
+def scenario_merge_of_files(lab):
+    """a backup of files merges into a living cluster, with --dry-run and --keys"""
+    check_merge(lab, "--files")
+
+
+def check_merge(lab, *options):
     a = lab.node("a")
     r = redis(a)
     ask_all(
@@ -136,7 +154,7 @@ def scenario_merge(lab):
         ["HSET", "user:2", "name", "Bob"],
     )  # fmt: skip
     backups = lab.path / "backups"
-    a.ok("backup", backups)
+    a.ok("backup", backups, *options)
     check_in_time(r.ask(b"EXISTS", b"soon gone"), "a key has expired before the backup was done")
     ask_all(
         r, ["SREM", "set", "a"], ["SADD", "set", "c"], ["DEL", "deleted", "user:1", "user:2", "other type"], ["SET", "changed", "new"],
@@ -512,7 +530,7 @@ def scenario_old_node(lab):
     file = lab.path / "x.backup"
     a.ok("backup", file)
     with OldNode() as address:
-        for words in (["backup", lab.path / "y.backup"], ["restore", file]):
+        for words in (["backup", lab.path / "y.backup"], ["backup", lab.path / "y.backup", "--files"], ["restore", file]):
             done = run_kvctl("-n", address, *words)
             check_equal(done.returncode, 7, f"kvctl {words[0]} at an old node: {done.stderr}")
             check_contains(done.stderr, "upgrade the node", f"kvctl {words[0]} at an old node")
@@ -521,8 +539,17 @@ def scenario_old_node(lab):
 
 def scenario_format_1(lab):
     """a backup that the first version has written can be restored"""
+    check_golden(lab, "backup_1.backup")
+
+
+def scenario_format_2(lab):
+    """a backup of files that their first version has written can be restored"""
+    check_golden(lab, "backup_2.backup")
+
+
+def check_golden(lab, name):
     a = lab.node("a")
-    counts = restored(a, ROOT / "tests" / "golden" / "backup_1.backup")
+    counts = restored(a, ROOT / "tests" / "golden" / name)
     check_equal((counts["restored"], counts["scripts"], counts["expired"]), (11, 1, 0), f"keys in {counts}")
     exported = a.export()
     check_equal(

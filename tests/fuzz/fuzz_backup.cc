@@ -63,13 +63,15 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     return 0;
   }
   input.remove_prefix(1);
-  if (first == 'i') {
-    if (const auto index = backup::decode_index(input)) {
-      require(backup::decode_index(backup::encode_index(*index)) == index);
+  if (first == 'i' || first == 'f') {
+    const auto content = first == 'i' ? backup::Content::records : backup::Content::files;
+    if (const auto index = backup::decode_index(input, content)) {
+      require(backup::decode_index(backup::encode_index(*index), content) == index);
     }
   } else if (first == 'b') {
     if (const auto block = backup::decode_block(input); block && block->head.bytes < (1u << 20)) {
       (void)backup::records_of(*block);
+      (void)backup::piece_of(*block);
     }
   } else {
     read_records(input);

@@ -34,6 +34,7 @@ class DeadlineOffsets {
   // Converts a deadline that `process` wrote to the clock of this process.
   [[nodiscard]] std::int64_t local(const Origin& process, std::int64_t deadline_ms) const;
   [[nodiscard]] std::int64_t wall_ms() const { return other_ms_; }  // offset of the wall clock
+  [[nodiscard]] const std::map<Origin, std::int64_t>& by_process() const { return by_process_; }
   template <typename Use>
   void for_each(const Use& use) const {
     use(other_ms_);

@@ -11,10 +11,11 @@ namespace starling::replica {
 // Freeing a million nodes takes about 200 ms. The strand would serve nobody during that time.
 class LazyFree {
  public:
+  static constexpr std::size_t many = 1000;
+
   // `nodes`: the approximate number of allocations. Small structures are freed at once.
   template <typename T>
   void add(T&& dropped, std::size_t nodes) {
-    constexpr std::size_t many = 1000;
     if (nodes >= many) {
       dropped_.push_back(std::make_shared<std::decay_t<T>>(std::forward<T>(dropped)));
     }

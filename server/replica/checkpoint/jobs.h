@@ -68,7 +68,16 @@ class CheckpointJob {
 
 struct RowNumbers;  // state_comparison.h
 
-enum class SnapshotJobKind : std::uint8_t { scan, export_, backup, digest, rows, verify, keys };
+enum class SnapshotJobKind : std::uint8_t {
+  scan,
+  export_,
+  backup,
+  digest,
+  rows,
+  verify,
+  keys,
+  files
+};
 
 struct SnapshotJobDone {
   std::uint64_t id = 0;
@@ -89,6 +98,7 @@ struct SnapshotJobDone {
   std::string about;    // rows: the checkpoint row, on the first page
   std::string rows;     // rows: as in wire::StateRows
   std::string symbols;  // rows: the coded symbols, if they were requested instead
+  std::shared_ptr<const StateFiles> files;  // files: the new links
 };
 
 // Reads one page of a snapshot (R5.8). The kind decides what the page has:
@@ -99,6 +109,7 @@ struct SnapshotJobDone {
 // - rows: rows or coded symbols for a peer that takes over this state
 // - verify: the problems in some buckets (StateCheck)
 // - keys: nothing, but adds the keys to a filter
+// - files: links to the files of the state; or nothing, but checks one of these files
 class SnapshotJob {
  public:
   struct Params {
@@ -122,6 +133,7 @@ class SnapshotJob {
     std::size_t symbols = 0;               // rows: if not 0, return this many coded symbols instead
     // rows: return only these rows. Coded symbols cover all rows, and use only the salt.
     std::shared_ptr<const RowNumbers> only;
+    std::shared_ptr<const StateFiles> files;  // files: check the one that `cursor` names
   };
   explicit SnapshotJob(Params params) : params_(std::move(params)) {}
 

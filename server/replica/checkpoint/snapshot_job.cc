@@ -20,6 +20,7 @@
 #include "server/replica/checkpoint/state_comparison.h"
 #include "server/replica/memtable/counts.h"
 #include "server/replica/memtable/visibility.h"
+#include "storage/state_files.h"
 
 namespace starling::replica {
 namespace {
@@ -151,6 +152,20 @@ class ExportPage {
   std::size_t bytes_ = 0;
 };
 
+// V is read from the links, because another checkpoint may have come since the job began. That
+// also shows that the files open.
+StoreResult<void> link_files(const Store& store, SnapshotJobDone& done) {
+  auto files = store.link_state_files();
+  const auto rows = files ? (*files)->open() : std::unexpected(files.error());
+  if (!rows) {
+    return std::unexpected(rows.error());
+  }
+  if (SnapshotReader(**rows, done).prepare()) {
+    done.files = std::move(*files);
+  }
+  return {};
+}
+
 }  // namespace
 
 SnapshotJobDone SnapshotJob::run(const Store& store) const {
@@ -232,6 +247,14 @@ SnapshotJobDone SnapshotJob::run(const Store& store) const {
     case SnapshotJobKind::keys:
       done.next_cursor = read_keys(params_, reader, done);
       end_walk(reader, done);
+      break;
+    case SnapshotJobKind::files:
+      if (auto worked =
+              params_.files ? params_.files->check(params_.cursor) : link_files(store, done);
+          !worked) {
+        reader.fail(std::move(worked.error()));
+      }
+      done.snapshot.reset();
       break;
     case SnapshotJobKind::digest: {
       done.keys = params_.keys;

@@ -14,6 +14,7 @@
 #include "crdt/internal_db.h"
 #include "crdt/object_record.h"
 #include "crdt/sorted_set.h"
+#include "server/replica/checkpoint/backup_context.h"
 #include "server/replica/checkpoint/backup_page.h"
 #include "server/replica/objects/consumer_group.h"
 #include "server/replica/objects/hyperloglog.h"
@@ -377,6 +378,24 @@ TEST_CASE("entries that come back are not delivered again to a group that has re
   });
   CHECK(restore(group, saved.records) == 2);
   CHECK(read() == std::vector<std::uint64_t>{4});
+}
+
+TEST_CASE("the context of a backup of files keeps the clocks of other processes") {
+  using replica::BackupContext;
+  const Origin slow{7, 3, 1};
+  BackupContext context{.format = 2, .now_ms = 1234, .clocks = nullptr};
+  CHECK(BackupContext::decode(context.encode()).value().clocks == nullptr);
+  context.clocks = std::make_shared<const replica::DeadlineOffsets>(
+      5, std::map<Origin, std::int64_t>{{slow, -60'000}});
+  const std::string bytes = context.encode();
+  const BackupContext read = BackupContext::decode(bytes).value();
+  CHECK(read.format == 2);
+  CHECK(read.now_ms == 1234);
+  CHECK(read.clocks->ahead_ms(slow) == -60'000);
+  CHECK(read.clocks->ahead_ms({8, 3, 1}) == 5);
+  CHECK_FALSE(BackupContext::decode(bytes.substr(0, bytes.size() - 1)));
+  context.now_ms = INT64_MIN;
+  CHECK_FALSE(BackupContext::decode(context.encode()));
 }
 
 TEST_CASE("a record that does not fit its command is refused") {

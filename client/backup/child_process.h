@@ -1,0 +1,39 @@
+// A program that reads what this process sends, and answers on its standard output.
+#pragma once
+
+#include <cstddef>
+#include <expected>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <sys/types.h>
+
+namespace starling::backup {
+
+// The program must end when its input or output is closed. The destructor waits for that.
+class ChildProcess {
+ public:
+  // The error is an `errno`.
+  [[nodiscard]] static std::expected<std::unique_ptr<ChildProcess>, int> start(std::string program,
+                                                                               std::string flag);
+  ChildProcess(const ChildProcess&) = delete;
+  ChildProcess& operator=(const ChildProcess&) = delete;
+  ~ChildProcess() { (void)last_words(); }
+
+  // These fail if the program has ended.
+  [[nodiscard]] bool send(std::string_view bytes) const;
+  [[nodiscard]] std::optional<std::string> receive(std::size_t size) const;
+  // Ends the program. Returns the first line of its standard error, or else how it has ended.
+  [[nodiscard]] std::string last_words();
+
+ private:
+  ChildProcess() = default;
+
+  std::string program_;
+  pid_t process_ = 0;
+  int socket_ = -1;  // to standard input and from standard output
+  int errors_ = -1;  // from standard error
+};
+
+}  // namespace starling::backup
