@@ -372,12 +372,15 @@ void print_sound(const cli::Globals& globals, const std::string& path, const Ind
   }
 }
 
-void print_damaged(const cli::Globals& globals, const std::string& path,
+void print_problem(const cli::Globals& globals, const std::string& path,
                    const FileProblem& problem) {
   if (globals.json) {
-    print_json({{"file", path}, {"sound", false}, {"problem", problem.what}});
+    print_json({{"file", path},
+                {"sound", problem.may_be_sound ? Json() : Json(false)},
+                {"problem", problem.what}});
   } else {
-    cli::print_line(cli::escaped(fmt::format("{}: damaged: {}", path, problem.what)));
+    cli::print_line(cli::escaped(fmt::format(
+        "{}: {}: {}", path, problem.may_be_sound ? "not checked" : "damaged", problem.what)));
   }
 }
 
@@ -399,7 +402,7 @@ int verify_backups(const cli::Globals& globals, const cli::Invocation& call) {
       continue;
     }
     if (paths.size() > 1) {
-      print_damaged(globals, path, index.error());
+      print_problem(globals, path, index.error());
     }
     first = first.value_or(failure_of(index.error(), "backup"));
   }

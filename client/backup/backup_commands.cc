@@ -11,7 +11,8 @@ std::vector<CommandSpec> backup_commands() {
        .summary = "save everything as it is at one moment, or check a backup",
        .positionals = {{.name = "DIR|FILE|verify", .kind = ArgKind::file},
                        {.name = "DIR|FILE", .kind = ArgKind::file, .optional = true}},
-       .options = {{"--files", "", "copy the node's files: as fast as cp, but only on its machine"},
+       .options = {{"--files", "",
+                    "copy the node's files, about as fast as cp; only on its machine"},
                    {"--full", "", "store everything, although DIR has an earlier backup"},
                    {"--keep", "N",
                     "then delete this cluster's dated backups in DIR but the newest N and what "

@@ -174,6 +174,7 @@ FileResult<std::unique_ptr<BackupWriter>> BackupWriter::create_temporary() {
   auto writer = create(path);
   if (!writer) {
     writer.error().advice = temporary_advice;
+    writer.error().may_be_sound = true;
     return writer;
   }
   (*writer)->is_temporary_ = true;
@@ -185,6 +186,7 @@ FileProblem BackupWriter::problem_of_write() const {
   FileProblem problem = system_problem("write", file_.path());
   if (is_temporary_) {
     problem.advice = temporary_advice;
+    problem.may_be_sound = true;
   }
   return problem;
 }

@@ -100,7 +100,8 @@ class Conversion {
   FileProblem failure_of_kvd() {
     const std::string& path = backup_.file().path();
     return {.what = fmt::format("cannot read the files in {}: {}", path, kvd_.last_words()),
-            .where = path};
+            .where = path,
+            .may_be_sound = true};
   }
 
   const Backup& backup_;
@@ -119,7 +120,8 @@ FileResult<Backup> with_records(Backup backup, const std::string& kvd) {
         FileProblem{.what = fmt::format("cannot start {}: {}", kvd, std::strerror(process.error())),
                     .where = backup.file().path(),
                     .cause = "the backup was made with --files, and only kvd can read these",
-                    .advice = "install kvd beside kvctl, or name it with --kvd PATH"});
+                    .advice = "install kvd beside kvctl, or name it with --kvd PATH",
+                    .may_be_sound = true});
   }
   return Conversion(backup, **process).run();
 }

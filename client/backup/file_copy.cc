@@ -95,8 +95,10 @@ class FileCopy {
     }
     cli::Progress progress(total);
     for (const std::string& name : names) {
-      Outcome failure = copy(name, progress);
-      if (failure || (failure = ask_to_check(name))) {
+      if (Outcome failure = copy(name, progress)) {
+        return failure;
+      }
+      if (Outcome failure = ask_to_check(name)) {
         return failure;
       }
     }

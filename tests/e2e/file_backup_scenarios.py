@@ -70,6 +70,8 @@ def scenario_increments_of_files(lab):
     second = backup(a, directory, "--keep", "1")
     check_equal((second["needs"], second["deleted"]), ([os.path.basename(first["file"])], 2), "needed and deleted files")
     check(second["file_bytes"] * 20 < first["file_bytes"], f"the second backup is not small: {second}")
+    done = run_kvctl("backup", "verify", directory, "--kvd", lab.path / "none")
+    check_equal((done.returncode, done.stdout.count("not checked"), "damaged" in done.stdout), (1, 2, False), "verify without kvd")
     b = lab.node("b", "--cluster", "another")
     restored(b, directory)
     check_equal(b.export(), a.export(), "the data after a restore")
