@@ -14,6 +14,7 @@
 #include <fmt/format.h>
 
 #include "client/backup/directory.h"
+#include "client/random_id.h"
 #include "crdt/varint.h"
 
 namespace starling::backup {
@@ -170,7 +171,7 @@ FileResult<std::unique_ptr<BackupWriter>> BackupWriter::create(const std::string
 FileResult<std::unique_ptr<BackupWriter>> BackupWriter::create_temporary() {
   const char* const named = std::getenv("TMPDIR");
   const std::filesystem::path folder = named != nullptr && *named != '\0' ? named : "/tmp";
-  const std::string path = folder / ("starling-records-" + random_id());
+  const std::string path = folder / ("starling-records-" + random_hex_id());
   auto writer = create(path);
   if (!writer) {
     writer.error().advice = temporary_advice;

@@ -2,7 +2,6 @@
 
 #include <chrono>
 #include <numeric>
-#include <random>
 
 #include <fmt/chrono.h>
 #include <fmt/format.h>
@@ -77,11 +76,6 @@ std::string first_line(Content content) {
 
 bool is_plain_name(std::string_view name) {
   return !name.empty() && !name.contains('/') && !name.starts_with('.');
-}
-
-std::string random_id() {
-  std::random_device device;
-  return fmt::format("{:08x}{:08x}", device(), device());
 }
 
 std::string encode_section(Section type, std::string_view content) {

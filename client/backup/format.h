@@ -74,11 +74,10 @@ struct StateFile {
 };
 // True for a name without a folder that is not hidden. Names from outside must pass this.
 [[nodiscard]] bool is_plain_name(std::string_view name);
-[[nodiscard]] std::string random_id();  // 16 hex digits
 
 // The last section of a file.
 struct Index {
-  std::string id;  // see `random_id`
+  std::string id;  // 16 hex digits, drawn at random
   std::string cluster;
   std::string node;
   std::int64_t time_ms = 0;  // of the cut, Unix ms

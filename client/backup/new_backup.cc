@@ -2,11 +2,13 @@
 
 #include <filesystem>
 
+#include "client/random_id.h"
+
 namespace starling::backup {
 
 NewBackup::NewBackup(BackupWriter& writer, const BackupFile* earlier)
     : writer_(writer), earlier_(earlier) {
-  index_.id = random_id();
+  index_.id = random_hex_id();
 }
 
 FileResult<IndexEntry> NewBackup::store(const BlockHead& head, std::string_view block) {

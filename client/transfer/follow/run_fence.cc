@@ -1,10 +1,8 @@
 #include "client/transfer/follow/run_fence.h"
 
 #include <chrono>
-#include <random>
 
-#include <fmt/format.h>
-
+#include "client/random_id.h"
 #include "client/transfer/follow/follow_notes.h"
 #include "client/transfer/follow/redis_batches.h"
 
@@ -18,10 +16,7 @@ std::string fence_key(const std::string& run) { return std::string(fence_prefix)
 }  // namespace
 
 const std::string& id_of_this_run() {
-  static const std::string id = [] {
-    std::random_device device;
-    return fmt::format("{:08x}{:08x}", device(), device());
-  }();
+  static const std::string id = random_hex_id();
   return id;
 }
 
