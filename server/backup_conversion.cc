@@ -52,7 +52,7 @@ bool write_block(const std::string& block) {
 }
 
 std::string cannot_write(const fs::path& path) {
-  return fmt::format("cannot write {}: {}; set TMPDIR to a directory with room for the state",
+  return fmt::format("cannot write {}: {}; set TMPDIR to a directory with room for twice the state",
                      path.string(), std::generic_category().message(errno));
 }
 
