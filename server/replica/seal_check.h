@@ -1,4 +1,4 @@
-// Refuses this node if it has entries that the other members have sealed out (R8.1).
+// Refuses this node if it has entries beyond a seal of the other members (R8.1).
 #pragma once
 
 #include <cstdint>

@@ -112,7 +112,8 @@ class StateDatabase : public StateReader {
   bool has_checkpoint_ = false;
   std::atomic<std::uint64_t> position_ = 0;
   int trigger_ = 0;  // so many new files begin a compaction
-  const std::shared_ptr<void> delays_ = std::make_shared<char>();  // each other owner is one
+  // Compactions are delayed while this has another owner.
+  const std::shared_ptr<void> delays_ = std::make_shared<char>();
   std::chrono::steady_clock::time_point last_ingestion_;
   std::atomic<bool> allows_more_files_ = false;    // see `can_compaction_wait`
   std::atomic<bool> writing_ = false;              // only one checkpoint is written at a time
