@@ -360,6 +360,7 @@ endif()
 starling_executable(kvd
   SOURCES
     backup_conversion.cc
+    conversion_pipe.cc
     config_check.cc
     main.cc
   DEPS starling_node)

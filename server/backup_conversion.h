@@ -7,7 +7,14 @@
 
 namespace starling {
 
-// Reads standard input, and writes to standard output. The error is a sentence.
-[[nodiscard]] std::expected<void, std::string> convert_backup();
+struct ConversionError {
+  std::string message;
+  bool is_damage = false;  // the files open, and their rows are damaged
+
+  [[nodiscard]] int exit_code() const { return is_damage ? 3 : 1; }
+};
+
+// Reads standard input, and writes to standard output.
+[[nodiscard]] std::expected<void, ConversionError> convert_backup();
 
 }  // namespace starling

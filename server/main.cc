@@ -63,8 +63,8 @@ int main(int argc, char** argv) {
   const std::vector<std::string> args(argv + 1, argv + argc);
   if (args == std::vector<std::string>{"--convert-backup"}) {
     const auto converted = starling::convert_backup();
-    say(stderr, converted ? "" : "kvd: " + converted.error() + "\n");
-    return converted ? 0 : starling::exit_failed;
+    say(stderr, converted ? "" : "kvd: " + converted.error().message + "\n");
+    return converted ? 0 : converted.error().exit_code();
   }
   const auto config = starling::parse_command_line(
       args, {starling::host_name(), starling::usable_memory_bytes()}, starling::problem_of_files);

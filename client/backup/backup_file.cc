@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <cctype>
 #include <cerrno>
-#include <cstdlib>
 #include <cstring>
 #include <fcntl.h>
 #include <filesystem>
@@ -15,6 +14,7 @@
 
 #include "client/backup/directory.h"
 #include "client/random_id.h"
+#include "client/temporary_file.h"
 #include "crdt/varint.h"
 
 namespace starling::backup {
@@ -169,9 +169,7 @@ FileResult<std::unique_ptr<BackupWriter>> BackupWriter::create(const std::string
 }
 
 FileResult<std::unique_ptr<BackupWriter>> BackupWriter::create_temporary() {
-  const char* const named = std::getenv("TMPDIR");
-  const std::filesystem::path folder = named != nullptr && *named != '\0' ? named : "/tmp";
-  const std::string path = folder / ("starling-records-" + random_hex_id());
+  const std::string path = temporary_directory() + "/starling-records-" + random_hex_id();
   auto writer = create(path);
   if (!writer) {
     writer.error().advice = temporary_advice;

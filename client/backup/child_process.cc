@@ -79,6 +79,7 @@ std::string ChildProcess::last_words() {
     while (::waitpid(process_, &status, 0) < 0 && errno == EINTR) {
     }
     process_ = 0;
+    exit_code_ = WIFEXITED(status) ? WEXITSTATUS(status) : -1;
   }
   if (size > 0) {
     const std::string_view said(text.data(), static_cast<std::size_t>(size));

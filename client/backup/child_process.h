@@ -26,12 +26,15 @@ class ChildProcess {
   [[nodiscard]] std::optional<std::string> receive(std::size_t size) const;
   // Ends the program. Returns the first line of its standard error, or else how it has ended.
   [[nodiscard]] std::string last_words();
+  // After `last_words`; -1 if a signal has ended the program.
+  [[nodiscard]] int exit_code() const { return exit_code_; }
 
  private:
   ChildProcess() = default;
 
   std::string program_;
   pid_t process_ = 0;
+  int exit_code_ = -1;
   int socket_ = -1;  // to standard input and from standard output
   int errors_ = -1;  // from standard error
 };

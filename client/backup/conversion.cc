@@ -99,9 +99,16 @@ class Conversion {
 
   FileProblem failure_of_kvd() {
     const std::string& path = backup_.file().path();
-    return {.what = fmt::format("cannot read the files in {}: {}", path, kvd_.last_words()),
-            .where = path,
-            .may_be_sound = true};
+    FileProblem problem{
+        .what = fmt::format("cannot read the files in {}: {}", path, kvd_.last_words()),
+        .where = path};
+    constexpr int exit_damaged = 3;
+    problem.may_be_sound = kvd_.exit_code() != exit_damaged;
+    if (!problem.may_be_sound) {
+      problem.cause = "the state of the node was damaged when the backup was made";
+      problem.advice = "use an older backup, or one of another node";
+    }
+    return problem;
   }
 
   const Backup& backup_;

@@ -4,19 +4,18 @@
 #include <chrono>
 #include <future>
 #include <iterator>
-#include <thread>
 
 #include <fmt/format.h>
 
 #include "client/backup/new_backup.h"
 #include "client/cli/terminal.h"
+#include "client/transfer/pace.h"
 #include "crdt/varint.h"
 
 namespace starling::backup {
 namespace {
 
 using namespace std::chrono_literals;
-using Clock = std::chrono::steady_clock;
 
 constexpr std::int64_t page_bytes = 256 << 10;  // of records: a large answer would delay others
 
@@ -144,7 +143,8 @@ class SnapshotCopy {
       blocks.emplace_back(std::move(*block), entry);
     }
     if (!page->cursor.empty()) {
-      keep_to_rate();
+      constexpr auto longest_rest = 10s;  // the node drops a snapshot that nobody reads for 30 s
+      pace_.wait(bytes_ + page_bytes, longest_rest);
       part.answer = request(part, page->cursor, page_bytes);  // the node reads on meanwhile
     }
     for (std::size_t i = 0; i < blocks.size(); ++i) {
@@ -167,17 +167,6 @@ class SnapshotCopy {
     }
     part.blocks.push_back(*entry);
     return {};
-  }
-
-  void keep_to_rate() const {
-    if (options_.mib_per_second > 0) {
-      const double seconds = static_cast<double>(bytes_ + page_bytes) /
-                             static_cast<double>(options_.mib_per_second << 20);
-      constexpr auto longest_rest = 10s;  // the node drops a snapshot that nobody reads for 30 s
-      const auto due = begin_ + std::chrono::duration_cast<Clock::duration>(
-                                    std::chrono::duration<double>(seconds));
-      std::this_thread::sleep_until(std::min(due, Clock::now() + longest_rest));
-    }
   }
 
   // Keys come in the order of their hashes, so the last ones tell which part is done.
@@ -227,7 +216,7 @@ class SnapshotCopy {
   std::optional<std::uint64_t> keys_stored_;
   std::uint64_t keys_ = 0;
   std::uint64_t bytes_ = 0;
-  Clock::time_point begin_ = Clock::now();
+  cli::Pace pace_{options_.mib_per_second << 20};
   std::optional<cli::Progress> progress_;
 };
 

@@ -12,7 +12,7 @@
 #include <zlib.h>
 #include <zstd.h>
 
-#include "client/migration/temporary_file.h"
+#include "client/temporary_file.h"
 #include "wire/editor_text.h"
 
 namespace starling::migration {

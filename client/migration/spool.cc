@@ -5,7 +5,7 @@
 #include <cstring>
 #include <unistd.h>
 
-#include "client/migration/temporary_file.h"
+#include "client/temporary_file.h"
 
 namespace starling::migration {
 

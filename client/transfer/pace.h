@@ -1,6 +1,7 @@
 // Slows an import or a backup down (--rate).
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <thread>
@@ -9,15 +10,16 @@ namespace starling::cli {
 
 class Pace {
  public:
+  using Seconds = std::chrono::duration<double>;
+
   explicit Pace(std::uint64_t a_second) : a_second_(a_second) {}  // 0: as fast as possible
 
-  // Sleeps until so many keys or bytes are due since the beginning.
-  void wait(std::uint64_t done) const {
+  // Sleeps until so many keys or bytes are due since the beginning, but for at most `longest`.
+  void wait(std::uint64_t done, Seconds longest = Seconds::max()) const {
     if (a_second_ > 0) {
-      const std::chrono::duration<double> due(static_cast<double>(done) /
-                                              static_cast<double>(a_second_));
-      std::this_thread::sleep_until(
-          begin_ + std::chrono::duration_cast<std::chrono::steady_clock::duration>(due));
+      const Seconds due(static_cast<double>(done) / static_cast<double>(a_second_));
+      std::this_thread::sleep_for(
+          std::min<Seconds>(longest, due - (std::chrono::steady_clock::now() - begin_)));
     }
   }
 

@@ -99,9 +99,8 @@ FileBackups::Folders::iterator FileBackups::end(Folders::iterator folder) {
 }
 
 void FileBackups::end_idle(Now now) {
-  constexpr std::uint64_t idle_us = 30'000'000;
   for (auto folder = folders_.begin(); folder != folders_.end();) {
-    const bool is_idle = folder->second.used_us + idle_us < now.monotonic_us;
+    const bool is_idle = folder->second.used_us + longest_pause_us < now.monotonic_us;
     folder = is_idle ? end(folder) : std::next(folder);
   }
 }

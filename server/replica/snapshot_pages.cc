@@ -16,8 +16,6 @@
 namespace starling::replica {
 namespace {
 
-constexpr std::uint64_t idle_snapshot_us = 30'000'000;  // for an export that is not continued
-
 template <typename Number>
 std::optional<Number> number_in(const std::string& text) {
   Number number = 0;
@@ -184,7 +182,7 @@ void SnapshotPages::unpin_idle(Now now) {
   }
   next_sweep_us_ = now.monotonic_us + 1'000'000;
   std::erase_if(pinned_, [&](const auto& pin) {
-    return pin.second.used_us + idle_snapshot_us < now.monotonic_us;
+    return pin.second.used_us + longest_pause_us < now.monotonic_us;
   });
 }
 

@@ -1,11 +1,13 @@
 """kvctl backup --files: a copy of the node's files, which restore and verify read through kvd."""
 
+import contextlib
 import json
 import os
 import resource
 import shutil
 import signal
 import subprocess
+import sys
 import threading
 
 from backup_scenarios import ask_all, redis, restored, running_kvctl
@@ -134,6 +136,45 @@ def scenario_links_of_a_killed_backup(lab):
         check(kvctl.wait(60 + PATIENCE) != 0, "a backup succeeds whose files the node has not checked")
         check_contains(kvctl.stderr.read(), "run the backup again", "the message")
     check_equal(list(lab.path.glob("*lost.backup*")), [], "files that are left")
+
+
+def scenario_too_many_backups_of_files(lab):
+    """a node serves eight backups of files at a time, and tells the ninth to come later"""
+    a = lab.node("a")
+    ask_all(redis(a), *[["SET", f"k{i}", os.urandom(1 << 20)] for i in range(25)])
+    with contextlib.ExitStack() as running:
+        for i in range(8):
+            running.enter_context(running_kvctl([a.doors["client"]], "backup", lab.path / f"{i}.backup", "--files", "--rate", "1"))
+        eventually(lambda: len(links_of(a)) == 8, "eight backups have begun")
+        done = a.kvctl("backup", lab.path / "ninth.backup", "--files", "--timeout", "2s")
+        check(done.returncode != 0, "a ninth backup succeeds")
+        check_contains(done.stderr, "too many backups are running", "the message")
+        check_equal((len(links_of(a)), list(lab.path.glob("*ninth*"))), (8, []), "links and files")
+
+
+def scenario_conversion_finds_damage(lab):
+    """verify calls a backup damaged whose own checksums are right, and whose state has a changed byte"""
+    a, directory = lab.node("a"), lab.path / "backups"
+    fill(a, 20_000)
+    for _ in range(2):
+        backup(a, directory)
+    rotting_kvd = lab.path / "rotting-kvd"  # changes a byte in the middle of the largest file
+    rotting_kvd.write_text(f"""#!{sys.executable}
+import subprocess, sys
+def text():
+    return sys.stdin.buffer.read(int.from_bytes(sys.stdin.buffer.read(8), "big"))
+parts = [text()]
+while name := text():
+    parts += [name, bytearray(text())]
+table = max(parts, key=len)
+table[len(table) // 2] ^= 1
+given = b"".join(len(part).to_bytes(8, "big") + part for part in [*parts, b""])
+sys.exit(subprocess.run(["{BIN}/kvd", *sys.argv[1:]], input=given).returncode)
+""")
+    rotting_kvd.chmod(0o700)
+    done = run_kvctl("backup", "verify", directory, "--kvd", rotting_kvd, "-o", "json")
+    check_equal((done.returncode, [json.loads(line)["sound"] for line in done.stdout.splitlines()]), (1, [False, False]), "the verdicts")
+    check_contains(done.stderr, "use an older backup", "the message")
 
 
 def scenario_conversion_fails(lab):

@@ -6,14 +6,17 @@
 #include <string>
 #include <unistd.h>
 
-namespace starling::migration {
+namespace starling {
+
+[[nodiscard]] inline std::string temporary_directory() {
+  const char* const chosen = std::getenv("TMPDIR");
+  return chosen == nullptr || *chosen == '\0' ? "/tmp" : chosen;
+}
 
 // Returns its descriptor, or -1 with errno. Unlike std::tmpfile, it heeds TMPDIR: a dump may be
 // larger than /tmp.
 [[nodiscard]] inline int open_temporary_file() {
-  const char* const chosen = std::getenv("TMPDIR");
-  std::string path =
-      std::string(chosen == nullptr || *chosen == '\0' ? "/tmp" : chosen) + "/kvctl-XXXXXX";
+  std::string path = temporary_directory() + "/kvctl-XXXXXX";
   const int file = ::mkostemp(path.data(), O_CLOEXEC);
   if (file >= 0) {
     (void)::unlink(path.c_str());
@@ -21,4 +24,4 @@ namespace starling::migration {
   return file;
 }
 
-}  // namespace starling::migration
+}  // namespace starling

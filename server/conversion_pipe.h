@@ -1,0 +1,24 @@
+// The standard input and output of kvd --convert-backup (docs/backup.md, "Files in a backup").
+#pragma once
+
+#include <expected>
+#include <filesystem>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace starling::conversion_pipe {
+
+inline constexpr const char* input_ends =
+    "the input ends too early, or is not that of `kvctl restore`";
+
+// Reads the context, or the name of a file.
+[[nodiscard]] std::optional<std::string> read_text();
+// Writes all files of the input into the folder. The error is a sentence.
+[[nodiscard]] std::expected<void, std::string> receive_files(const std::filesystem::path& folder);
+// The sentence for the `errno` of a write to TMPDIR.
+[[nodiscard]] std::string cannot_write(const std::filesystem::path& path);
+// An empty block ends the output. Returns false if the reader has gone.
+[[nodiscard]] bool write_block(std::string_view block);
+
+}  // namespace starling::conversion_pipe
