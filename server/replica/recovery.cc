@@ -43,7 +43,7 @@ std::unique_ptr<Group> make_group(const Store& store, const Config& config) {
                                         .wholesale_cells = config.wholesale_cells},
                            .commands = {.max_value_bytes = config.max_value_bytes},
                            .conflicts = ConflictJournal::Limits::of_lines(config.conflict_lines),
-                           .hold_bytes = config.hold_bytes,
+                           .hold_bytes = config.hold_capacity(),
                            .sort_bytes = config.sort_bytes()});
 }
 

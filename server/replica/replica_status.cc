@@ -171,7 +171,7 @@ View Replica::Impl::view(Now now) const {
   view.write_stall_us = runner_.stall_us(now);
   view.peers_refused = replicator_.refused();
   view.duplicates_dropped = group_->duplicates();
-  view.runs_dropped = group_->runs_dropped();
+  view.runs_dropped = group_->held().runs_dropped();
   view.messages = replicator_.channels().counts();
   view.range_tombstones = group_->memtable().tombstones().size();
   view.quarantined = checkpoints_.quarantined();

@@ -39,6 +39,7 @@ starling_library(starling_simulator
     scenarios_of_keys.cc
     scenarios_of_conflicts.cc
     scenarios_of_expiry.cc
+    scenarios_of_catching_up.cc
     scenarios_of_clocks.cc
     scenarios_of_operators.cc
     scenarios_of_origins.cc

@@ -42,10 +42,10 @@ class BoundedMemory final : public Checker {
               const replica::Config& config) override {
     checked();
     hit("branch held entries fill most of their bound",
-        view.held_bytes * 4 > config.hold_bytes * 3 ? 1 : 0);
-    if (view.held_bytes > config.hold_bytes) {
+        view.held_bytes * 4 > config.hold_capacity() * 3 ? 1 : 0);
+    if (view.held_bytes > config.hold_capacity()) {
       complain(node.name + " holds back " + std::to_string(view.held_bytes) + " bytes, " +
-               std::to_string(config.hold_bytes) + " are its bound");
+               std::to_string(config.hold_capacity()) + " are its bound");
     }
   }
 };

@@ -5,6 +5,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -42,10 +43,10 @@ struct Config : RunningSettings {
   // So many deleted keys never renew the filter. With 0, for tests, any new key does.
   std::uint64_t stale_filter_keys = 1u << 20;
   std::uint64_t max_value_bytes = 8u << 20;
-  std::size_t hold_bytes = 8u << 20;    // size of the hold buffer (R2.1)
-  std::uint64_t window_bytes = 0;       // entries in flight to one peer; 0: see `window`
-  std::size_t waiting_bytes = 0;        // waiting requests; 0: see `most_waiting`
-  std::size_t conflict_lines = 10'000;  // lines in the conflict journal (--conflict-lines)
+  std::optional<std::size_t> hold_bytes;  // for tests; see `hold_capacity`
+  std::uint64_t window_bytes = 0;         // entries in flight to one peer; 0: see `window`
+  std::size_t waiting_bytes = 0;          // waiting requests; 0: see `most_waiting`
+  std::size_t conflict_lines = 10'000;    // lines in the conflict journal (--conflict-lines)
   bool allow_faults = false;
   // The source of the node id of a new directory, and of the nonce and the jitter of each start.
   std::uint64_t random_seed = 0;
@@ -67,6 +68,10 @@ struct Config : RunningSettings {
   [[nodiscard]] std::uint64_t window() const {
     return window_bytes > 0 ? window_bytes
                             : std::clamp(memory_bytes / 16, smallest_window, largest_window);
+  }
+  // Bytes of entries that wait for their dependencies (R2.1).
+  [[nodiscard]] std::size_t hold_capacity() const {
+    return hold_bytes.value_or(std::max(2 * largest_pull_answer, window()));
   }
   // Bytes that one answer to a pull may add to the window.
   [[nodiscard]] std::uint64_t pull_answer() const {

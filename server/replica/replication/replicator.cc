@@ -348,6 +348,15 @@ void Replicator::say_heartbeat(Link& link, bool ready, Now now) {
   say(link.connection, std::move(heartbeat));
 }
 
+// A peer whose entries wait in the hold buffer may push only what fits there (R6.1).
+std::uint64_t Replicator::credit_for(const Link& link) const {
+  if (full_) {
+    return 0;
+  }
+  const auto room = group_.held().room_for(link.origin, group_.applied().at(link.origin) + 1);
+  return mutant("credit_beyond_room") ? window_ : std::min(window_, room.value_or(window_));
+}
+
 void Replicator::send_due(Now now, bool ready) {
   const std::uint64_t interval_us = heartbeat_us();
   const std::uint64_t members_hash = members_.hash();
@@ -355,6 +364,9 @@ void Replicator::send_due(Now now, bool ready) {
     if (!link.greeted) {
       continue;
     }
+    // The peer may wait for credit, and then sends nothing that would bring an Ack.
+    const std::uint64_t credit = credit_for(link);
+    link.ack_due = link.ack_due || (credit > 2 * link.granted && !mutant("credit_not_renewed"));
     if (link.ack_due || (link.late_ack_us && *link.late_ack_us <= now.monotonic_us)) {
       link.ack_due = false;
       link.late_ack_us.reset();
@@ -363,8 +375,7 @@ void Replicator::send_due(Now now, bool ready) {
       ack.durable = mutant("ack_volatile") ? group_.applied() : group_.durable();
       ack.received_bytes = link.received_bytes;
       ack.message_bytes = link.message_bytes_acknowledged = link.message_bytes;
-      ack.credit_bytes =
-          full_ ? 0 : window_ - std::min<std::uint64_t>(group_.held().bytes(), window_ / 2);
+      ack.credit_bytes = link.granted = credit;
       say(connection, std::move(ack));
     } else if (link.late_ack_us) {
       due(*link.late_ack_us);
@@ -387,12 +398,7 @@ void Replicator::collect(PeerEffects& effects, bool ready, Now now) {
   ready_ = ready;
   begun_us_ = std::min(begun_us_, now.monotonic_us);
   next_due_us_ = now.monotonic_us + second_us;
-  const bool was_full = std::exchange(full_, group_.full() || group_.peers_paused());
-  if (was_full && !full_) {
-    for (auto& [connection, link] : links_) {
-      link.ack_due = true;  // grants credit again
-    }
-  }
+  full_ = group_.full() || group_.peers_paused();
   if (!stopping_) {
     if (now.monotonic_us >= look_around_us_) {
       look_around(now);

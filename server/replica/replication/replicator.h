@@ -82,6 +82,7 @@ struct Link {
 
   // Entries from the peer.
   std::uint64_t received_bytes = 0;
+  std::uint64_t granted = 0;  // the credit that the peer has last been given
   bool ack_due = false;
   std::optional<std::uint64_t> late_ack_us;  // when to acknowledge pushes whose Ack may wait
 
@@ -297,6 +298,7 @@ class Replicator {
     std::size_t turn = 0;            // the index of the next peer to ask
     ConnectionId asked = 0;          // the last one, until it has answered
     bool must_retry = false;         // the last pull has brought nothing
+    bool is_answered = false;        // its answer is complete
     std::set<ConnectionId> refused;  // peers whose logs begin too late
     // Peers that may be sending the entries, and since when: a pull has no answer yet, or the peer
     // pushes them.
@@ -374,6 +376,7 @@ class Replicator {
   void tell_interest();
   void send_messages(Now now);
   void send_due(Now now, bool ready);
+  [[nodiscard]] std::uint64_t credit_for(const Link& link) const;
   [[nodiscard]] bool is_linked(std::uint64_t node) const { return link_to(node) != nullptr; }
   [[nodiscard]] std::uint64_t heartbeat_us() const {
     return static_cast<std::uint64_t>(config_.heartbeat_interval.count()) * 1000;
@@ -383,6 +386,7 @@ class Replicator {
   [[nodiscard]] std::uint64_t pull_pause_us() const { return heartbeat_us() / 10; }
   void pull_missing(Now now);
   bool pull(const Origin& origin, std::vector<Link*>& links, Now now);
+  [[nodiscard]] bool can_use_more(const Origin& origin, const PullState& pull) const;
   void ask(const Origin& origin, PullState& pull, const std::vector<Link*>& links, Now now);
   void has_answered(Link& link, const Origin& origin, Now now);
   void note_state_sources(const std::vector<Link*>& links);

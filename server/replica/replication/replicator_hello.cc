@@ -156,6 +156,7 @@ void Replicator::on(Link& link, const wire::Hello& message, Now now) {
     catch_up_.greeted(link.node);
   }
   link.credit = window_;
+  link.granted = window_;
   link.cursor = link.confirmed = message.applied.at(group_.self());
   link.cursor_moved_us = now.monotonic_us;
   const bool is_second = std::ranges::any_of(links_, [&](const auto& entry) {

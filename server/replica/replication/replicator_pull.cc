@@ -47,6 +47,7 @@ void Replicator::on(Link& link, wire::Push& message, Now now) {
     PullState& pull = pulls_[origin];
     pull.asked_us = 0;
     pull.lacking_since_us = 0;
+    pull.is_answered = true;
     pull.n_then = group_.applied().at(origin);
     pull_missing_us_ = 0;
   } else if (const auto pull = pulls_.find(origin); message.answers_pull && pull != pulls_.end()) {
@@ -54,6 +55,7 @@ void Replicator::on(Link& link, wire::Push& message, Now now) {
     // origins while this answer was in flight. Restart the timeout of this pull, so that those
     // pulls are repeated first (seed 1121).
     pull->second.asked_us = now.monotonic_us;
+    pull->second.is_answered = true;
   }
 }
 
@@ -118,6 +120,7 @@ void Replicator::pull_missing(Now now) {
   // because it may have them. Two processes on copies of one data directory write such entries
   // (scenario copied_directory).
   std::optional<std::uint64_t> lacking_node;
+  std::set<Origin> in_buffer;  // the rest of an answer may be on its way, so its pull stays
   std::erase_if(sources, [&](const auto& source) {
     const Origin& origin = source.first;
     const bool later = lacking_node == origin.node;
@@ -128,9 +131,14 @@ void Replicator::pull_missing(Now now) {
     if (!group_.stalled().contains(origin) && (!waits || mutant("later_origin_last"))) {
       lacking_node = origin.node;
     }
+    if (lies_here) {
+      in_buffer.insert(origin);
+    }
     return later || lies_here;
   });
-  std::erase_if(pulls_, [&](const auto& pull) { return !sources.contains(pull.first); });
+  std::erase_if(pulls_, [&](const auto& pull) {
+    return !sources.contains(pull.first) && !in_buffer.contains(pull.first);
+  });
   // A peer may answer only the first of several pulls. So each round begins with another origin.
   // Otherwise the origin for which all others wait might never come (seed 3116).
   const auto first =
@@ -183,6 +191,11 @@ bool Replicator::pull(const Origin& origin, std::vector<Link*>& links, Now now) 
   const std::uint64_t n = group_.applied().at(origin);
   const bool fresh = !pulls_.contains(origin);
   PullState& pull = pulls_[origin];
+  // The writer pushes a run once, so it does not bring one again that this node has dropped.
+  const auto pushes = [&](const Link* link) {
+    return link->origin == origin && !group_.held().has_dropped(origin, n + 1);
+  };
+  const bool is_due = can_use_more(origin, pull);
   if (fresh || n != pull.n_then) {
     pull.refused.clear();
     // Entries of this origin are arriving. Restart the timeout, because another pull would bring
@@ -190,10 +203,14 @@ bool Replicator::pull(const Origin& origin, std::vector<Link*>& links, Now now) 
     (pull.asked_us != 0 ? pull.asked_us : pull.lacking_since_us) = now.monotonic_us;
     pull.must_retry = false;
     for (const Link* link : links) {
-      if (link->origin == origin) {  // the writer itself, whose push may be on the link
+      if (pushes(link)) {  // its push may be on the link
         pull.awaited_us[link->connection] = now.monotonic_us;
       }
     }
+  }
+  if (is_due) {
+    pull.asked_us = 0;
+    pull.lacking_since_us = 0;
   }
   pull.n_then = n;
   const auto has_refused = [&](const Link* link) {
@@ -206,9 +223,7 @@ bool Replicator::pull(const Origin& origin, std::vector<Link*>& links, Now now) 
   std::erase_if(links, has_refused);
   // A connected process pushes its own entries, so give the push time. Nobody pushes the entries of
   // other origins, so pull them sooner.
-  const bool pushed =
-      std::ranges::any_of(links, [&](const Link* l) { return l->origin == origin; });
-  const std::uint64_t wait_us = pushed ? patience_us : pull_pause_us();
+  const std::uint64_t wait_us = std::ranges::any_of(links, pushes) ? patience_us : pull_pause_us();
   if (pull.lacking_since_us != 0 && now.monotonic_us < pull.lacking_since_us + wait_us) {
     due(pull.lacking_since_us + wait_us);
     return false;
@@ -231,10 +246,22 @@ bool Replicator::pull(const Origin& origin, std::vector<Link*>& links, Now now) 
     silent->second.breaker.missed(now.monotonic_us);
   }
   pull.must_retry = pull.asked_us != 0;
+  pull.is_answered = false;
   pull.asked_us = now.monotonic_us;
   due(pull.asked_us + 2 * patience_us);
   ask(origin, pull, links, now);
   return true;
+}
+
+// True if the last answer is complete, and another one would be of use now: the node has applied
+// the part that it could hold, or has got the dependencies of the part that it dropped.
+bool Replicator::can_use_more(const Origin& origin, const PullState& pull) const {
+  if (!pull.is_answered || mutant("pull_awaits_timeout")) {
+    return false;
+  }
+  const auto awaited = group_.awaited().find(origin);
+  return awaited != group_.awaited().end() ? awaited->second.leq(group_.applied())
+                                           : group_.applied().at(origin) != pull.n_then;
 }
 
 // Asks a peer that answers in time, if there is one. The other peers cost no time then: one that is

@@ -215,7 +215,6 @@ class Group {
   [[nodiscard]] std::uint64_t log_position() const { return log_end_; }
   [[nodiscard]] std::uint64_t checkpoint_number() const { return checkpoint_number_; }
   [[nodiscard]] std::uint64_t duplicates() const { return duplicates_; }
-  [[nodiscard]] std::uint64_t runs_dropped() const { return runs_dropped_; }
   [[nodiscard]] std::uint64_t entries_from_peers() const { return entries_from_peers_; }
   [[nodiscard]] const std::map<Origin, std::string>& stalled() const { return stalled_; }
   // The latest seal since the last call that did not match the entries of this node.
@@ -314,7 +313,6 @@ class Group {
   std::vector<Ended> ended_;  // since the last `take_ended`
   std::vector<TracedEntry> traced_;
   std::uint64_t duplicates_ = 0;
-  std::uint64_t runs_dropped_ = 0;
   std::uint64_t entries_from_peers_ = 0;
 };
 

@@ -20,17 +20,14 @@ Group::Admitted Group::admit(Run run, std::uint64_t unix_ms) {
 
 // Tries the first held run of every origin, until a round applies nothing.
 std::uint64_t Group::admit_held(std::uint64_t unix_ms) {
-  constexpr std::size_t held_steps = 128;  // for a full buffer; a few milliseconds each
+  // A step takes a few milliseconds. The small buffers of tests also need many steps.
+  const std::size_t step_bytes = std::min<std::size_t>(64u << 10, limits_.hold_bytes / 128);
   std::uint64_t entries = 0;
   const std::size_t bytes_before = held_.bytes();
   has_more_to_admit_ = false;
   for (bool moved = true; moved;) {
     moved = false;
-    std::vector<Origin> origins;
-    for (const auto& [origin, runs] : held_.runs()) {
-      origins.push_back(origin);
-    }
-    for (const Origin& origin : origins) {
+    for (const Origin& origin : held_.origins()) {
       while (auto next = held_.take(origin, applied_.at(origin) + 1)) {
         const Admitted admitted = admit_one(std::move(*next), unix_ms);
         entries += admitted.entries;
@@ -39,7 +36,7 @@ std::uint64_t Group::admit_held(std::uint64_t unix_ms) {
         } else if (admitted.admission != Admission::duplicate) {
           break;
         }
-        if (held_.bytes() + limits_.hold_bytes / held_steps < bytes_before) {
+        if (held_.bytes() + step_bytes < bytes_before) {
           has_more_to_admit_ = held_.bytes() > 0;
           return entries;
         }
@@ -58,7 +55,6 @@ Group::Admitted Group::admit_one(Run run, std::uint64_t unix_ms) {
   }
   const auto hold = [&](Run rest) {
     const bool held = held_.hold(std::move(rest));
-    runs_dropped_ += held ? 0 : 1;
     admitted.admission = admitted.entries > 0 ? Admission::applied
                          : held               ? Admission::held
                                               : Admission::dropped;
@@ -101,6 +97,7 @@ Group::Admitted Group::admit_one(Run run, std::uint64_t unix_ms) {
       awaited_[origin] = std::move(parsed->entry.deps);
       return hold(std::move(run));
     }
+    awaited_.erase(origin);
     if (contradicts(parsed->entry)) {
       const Seal& seal = std::get<Seal>(parsed->entry.ops.front().change);
       contradicted_ = {seal.node, seal.epoch};
@@ -117,7 +114,6 @@ Group::Admitted Group::admit_one(Run run, std::uint64_t unix_ms) {
     const std::vector<ObjectKey> expired = tell(parsed->entry.ops);
     apply(parsed->entry);
     tell_expired(expired);
-    awaited_.erase(origin);
     ++admitted.entries;
     ++entries_from_peers_;
   }

@@ -1,5 +1,7 @@
 #include "server/replica/state_machine/hold_buffer.h"
 
+#include <algorithm>
+#include <ranges>
 #include <utility>
 
 #include "crdt/mutants.h"
@@ -12,50 +14,97 @@ std::size_t size_of(const Run& run) { return run.entries.size() + 256; }
 }  // namespace
 
 bool HoldBuffer::hold(Run run) {
-  auto& held = runs_[run.origin];
-  const auto there = held.find(run.first);
-  if (there != held.end() && there->second.last >= run.last) {
-    return true;
-  }
-  if (bytes_ + size_of(run) > capacity_ && !mutant("hold_unbounded")) {
-    if (held.empty()) {
-      runs_.erase(run.origin);
+  const Origin origin = run.origin;
+  const std::uint64_t first = run.first;
+  if (const auto queue = queues_.find(origin);
+      queue != queues_.end() && queue->second.runs.contains(first)) {
+    if (queue->second.runs.at(first).last >= run.last) {
+      return true;
     }
+    remove(queue, first);
+  }
+  if (size_of(run) + (mutant("hold_first_come") ? bytes_ : 0) > capacity_) {
+    note_drop(run);
     return false;
   }
-  if (there != held.end()) {
-    bytes_ -= size_of(there->second);
-    held.erase(there);
-  }
+  Queue& queue = queues_[origin];
+  queue.bytes += size_of(run);
   bytes_ += size_of(run);
-  const std::uint64_t first = run.first;
-  held.emplace(first, std::move(run));
-  return true;
-}
-
-void HoldBuffer::drop(std::uint64_t node, std::uint32_t epoch) {
-  std::erase_if(runs_, [&](const auto& held) {
-    const auto& [origin, runs] = held;
-    const bool dropped = origin.node == node && origin.epoch <= epoch;
-    for (const auto& [first, run] : runs) {
-      bytes_ -= dropped ? size_of(run) : 0;
-    }
-    return dropped;
-  });
+  queue.runs.emplace(first, std::move(run));
+  bool is_held = true;
+  while (bytes_ > capacity_ && !mutant("hold_unbounded")) {
+    const auto longest =
+        std::ranges::max_element(queues_, {}, [](const auto& one) { return one.second.bytes; });
+    const Run latest = remove(longest, longest->second.runs.rbegin()->first);
+    is_held = is_held && !(latest.origin == origin && latest.first == first);
+    note_drop(latest);
+  }
+  return is_held;
 }
 
 std::optional<Run> HoldBuffer::take(const Origin& origin, std::uint64_t next) {
-  const auto held = runs_.find(origin);
-  if (held == runs_.end() || held->second.begin()->first > next) {
+  if (!holds(origin, next)) {
     return std::nullopt;
   }
-  Run run = std::move(held->second.begin()->second);
-  held->second.erase(held->second.begin());
+  const auto queue = queues_.find(origin);
+  return remove(queue, queue->second.runs.begin()->first);
+}
+
+bool HoldBuffer::holds(const Origin& origin, std::uint64_t next) const {
+  const auto queue = queues_.find(origin);
+  return queue != queues_.end() && queue->second.runs.begin()->first <= next;
+}
+
+bool HoldBuffer::has_dropped(const Origin& origin, std::uint64_t next) const {
+  const auto last = last_dropped_.find(origin);
+  return last != last_dropped_.end() && last->second >= next;
+}
+
+// An origin may have as many bytes here as are free. So one origin takes at most half of the
+// buffer, two take two thirds, and an origin that comes later finds room. Pushes behind a dropped
+// run would only wait for the pull of that run.
+std::optional<std::size_t> HoldBuffer::room_for(const Origin& origin, std::uint64_t next) const {
+  if (has_dropped(origin, next)) {
+    return 0;
+  }
+  const auto queue = queues_.find(origin);
+  if (queue == queues_.end()) {
+    return std::nullopt;
+  }
+  const std::size_t taken = bytes_ + queue->second.bytes;
+  return (capacity_ - std::min(capacity_, taken)) / queues_.size();
+}
+
+void HoldBuffer::drop(std::uint64_t node, std::uint32_t epoch) {
+  const auto has_ended = [&](const auto& one) {
+    return one.first.node == node && one.first.epoch <= epoch;
+  };
+  for (const auto& queue : queues_ | std::views::filter(has_ended)) {
+    bytes_ -= queue.second.bytes;
+  }
+  std::erase_if(queues_, has_ended);
+  std::erase_if(last_dropped_, has_ended);
+}
+
+std::vector<Origin> HoldBuffer::origins() const {
+  const auto keys = std::views::keys(queues_);
+  return {keys.begin(), keys.end()};
+}
+
+Run HoldBuffer::remove(Queues::iterator queue, std::uint64_t first) {
+  Run run = std::move(queue->second.runs.extract(first).mapped());
+  queue->second.bytes -= size_of(run);
   bytes_ -= size_of(run);
-  if (held->second.empty()) {
-    runs_.erase(held);
+  if (queue->second.runs.empty()) {
+    queues_.erase(queue);
   }
   return run;
+}
+
+void HoldBuffer::note_drop(const Run& run) {
+  std::uint64_t& last = last_dropped_[run.origin];
+  last = std::max(last, run.last);
+  ++runs_dropped_;
 }
 
 }  // namespace starling::replica

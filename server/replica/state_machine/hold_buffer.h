@@ -2,38 +2,56 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <map>
 #include <optional>
+#include <vector>
 
 #include "crdt/run.h"
 
 namespace starling::replica {
 
-// The buffer is bounded. Entries that do not fit are dropped and pulled again later, so nothing is
-// lost.
+// Nodes that write at the same time depend on each other in turn, so a node that catches up needs
+// the next runs of all of them here. A full buffer therefore drops the latest runs of the origin
+// that has the most bytes. They are pulled again, so nothing is lost.
 // Runs on: core strand.
 class HoldBuffer {
  public:
   explicit HoldBuffer(std::size_t capacity) : capacity_(capacity) {}
 
-  // False if there was no room.
+  // False if this run was dropped.
   bool hold(Run run);
   // Removes and returns the first run of this origin, if it begins at or before `next`.
   [[nodiscard]] std::optional<Run> take(const Origin& origin, std::uint64_t next);
   // True if the buffer has a run of this origin that begins at or before `next`.
-  [[nodiscard]] bool holds(const Origin& origin, std::uint64_t next) const {
-    const auto runs = runs_.find(origin);
-    return runs != runs_.end() && runs->second.begin()->first <= next;
-  }
-  // Drops all runs whose origin belongs to this node and has at most this epoch.
+  [[nodiscard]] bool holds(const Origin& origin, std::uint64_t next) const;
+  // True if the buffer has dropped a run of this origin that ends at or behind `next`.
+  [[nodiscard]] bool has_dropped(const Origin& origin, std::uint64_t next) const;
+  // The bytes that the writer of this origin may push without a drop, if all writers that have
+  // runs here use theirs. Returns nothing if the origin does not wait.
+  [[nodiscard]] std::optional<std::size_t> room_for(const Origin& origin, std::uint64_t next) const;
+  // Forgets all origins that belong to this node and have at most this epoch.
   void drop(std::uint64_t node, std::uint32_t epoch);
+
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
-  [[nodiscard]] const std::map<Origin, std::map<std::uint64_t, Run>>& runs() const { return runs_; }
+  [[nodiscard]] std::vector<Origin> origins() const;
+  [[nodiscard]] std::uint64_t runs_dropped() const { return runs_dropped_; }
 
  private:
-  std::map<Origin, std::map<std::uint64_t, Run>> runs_;
+  struct Queue {
+    std::map<std::uint64_t, Run> runs;  // by first dot; never empty
+    std::size_t bytes = 0;
+  };
+  using Queues = std::map<Origin, Queue>;
+
+  Run remove(Queues::iterator queue, std::uint64_t first);
+  void note_drop(const Run& run);
+
+  Queues queues_;
+  std::map<Origin, std::uint64_t> last_dropped_;
   std::size_t capacity_;
   std::size_t bytes_ = 0;
+  std::uint64_t runs_dropped_ = 0;
 };
 
 }  // namespace starling::replica

@@ -73,7 +73,7 @@ TEST_CASE("without room an early entry is dropped, and loses nothing by coming a
   }
   CHECK(b.admit(a.own()[1]).admission == Admission::held);
   CHECK(b.admit(a.own()[2]).admission == Admission::dropped);
-  CHECK(b->runs_dropped() == 1);
+  CHECK(b->held().runs_dropped() == 1);
   CHECK(b->held().bytes() <= 1000);
   CHECK(b.admit(a.own()[0]).entries == 2);
   CHECK(b.admit(a.own()[2]).admission == Admission::applied);

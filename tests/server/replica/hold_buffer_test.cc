@@ -48,15 +48,43 @@ TEST_CASE("of two runs that begin alike the longer one is kept") {
   CHECK(held.bytes() == 0);
 }
 
-TEST_CASE("beyond its bound it takes nothing, and what leaves makes room") {
+TEST_CASE("a full buffer drops the latest run of the origin with the most bytes") {
+  HoldBuffer held(3000);  // for three of these runs
+  for (const std::uint64_t dot : {4u, 2u, 3u}) {
+    CHECK(held.hold(run(one, dot, dot, 700)));
+  }
+  CHECK_FALSE(held.hold(run(one, 5, 5, 700)));
+  CHECK(held.hold(run(two, 2, 2, 700)));
+  CHECK(held.bytes() <= 3000);
+  CHECK(held.runs_dropped() == 2);
+  CHECK(held.has_dropped(one, 5));
+  CHECK_FALSE(held.has_dropped(one, 6));
+  CHECK_FALSE(held.has_dropped(two, 1));
+  CHECK(held.take(one, 100)->first == 2);
+  CHECK(held.take(one, 100)->first == 3);
+  CHECK(held.origins() == std::vector{two});
+}
+
+TEST_CASE("a run that is larger than the buffer pushes nothing out") {
   HoldBuffer held(1000);
-  CHECK(held.hold(run(one, 2, 3, 400)));
-  CHECK_FALSE(held.hold(run(two, 2, 3, 400)));
-  CHECK(held.runs().size() == 1);
-  CHECK(held.bytes() <= 1000);
-  CHECK(held.take(one, 2));
-  CHECK(held.bytes() == 0);
-  CHECK(held.hold(run(two, 2, 3, 400)));
+  CHECK(held.hold(run(one, 9, 9)));
+  CHECK_FALSE(held.hold(run(one, 2, 3, 1000)));
+  CHECK(held.holds(one, 9));
+}
+
+TEST_CASE("origins that wait share the room, and have none behind a dropped run") {
+  HoldBuffer held(10'000);
+  CHECK(held.room_for(one, 1) == std::nullopt);
+  CHECK(held.hold(run(one, 2, 2, 744)));  // counts as 1,000
+  CHECK(held.room_for(one, 1) == 8000);
+  CHECK(held.hold(run(two, 2, 2, 2744)));
+  CHECK(held.room_for(one, 1) == 2500);
+  CHECK(held.room_for(two, 1) == 1500);
+  CHECK_FALSE(held.hold(run(one, 3, 4, 10'000)));
+  CHECK(held.room_for(one, 4) == 0);
+  held.drop(one.node, one.epoch);
+  CHECK(held.room_for(one, 1) == std::nullopt);
+  CHECK(held.bytes() == 3000);
 }
 
 }  // namespace
