@@ -36,7 +36,8 @@ const Workload& chosen_workload(const std::vector<Workload>& all, const std::str
 }
 
 struct OverloadRun {
-  double load = 0;  // as a part of the capacity; 0: idle
+  double load = 0;      // as a part of the capacity; 0: idle
+  double capacity = 0;  // just before this run, because the speed of a machine may change
   double sent_per_second = 0;
   RespLoadReport report;
 
@@ -63,10 +64,9 @@ class OverloadMeasurement {
   }
 
   Report run() {
-    const double idle_rate = std::min(1000.0, capacity() / 100);
-    runs_.push_back(measure(0, idle_rate));
+    runs_.push_back(measure(0));
     for (const double load : options_.loads) {
-      runs_.push_back(measure(load, load * capacity_));
+      runs_.push_back(measure(load));
     }
     return report();
   }
@@ -75,17 +75,21 @@ class OverloadMeasurement {
   // The throughput of clients that wait for their replies, sixteen commands at a time.
   double capacity() {
     const NextCommand next = workload_.commands(1);
-    capacity_ = run_resp_load(server_.port(),
-                              {.connections = options_.clients, .pipeline = 16, .seconds = 3}, next)
-                    .per_second();
-    say_progress(fmt::format("capacity: {:.0f} commands per second", capacity_));
-    return capacity_;
+    const double per_second =
+        run_resp_load(server_.port(),
+                      {.connections = options_.clients, .pipeline = 16, .seconds = 3}, next)
+            .per_second();
+    say_progress(fmt::format("capacity: {:.0f} commands per second", per_second));
+    return per_second;
   }
 
-  OverloadRun measure(double load, double rate) {
+  OverloadRun measure(double load) {
+    server_.settle();
+    const double most = capacity();
+    const double rate = load > 0 ? load * most : std::min(1000.0, most / 100);
     server_.settle();
     const NextCommand next = workload_.commands(runs_.size() + 2);
-    OverloadRun run{.load = load, .sent_per_second = rate, .report = {}};
+    OverloadRun run{.load = load, .capacity = most, .sent_per_second = rate, .report = {}};
     run.report = run_resp_load(server_.port(),
                                {.connections = options_.clients,
                                 .rate = rate,
@@ -101,36 +105,37 @@ class OverloadMeasurement {
   [[nodiscard]] Report report() const {
     Report report{.title = "overload"};
     const OverloadRun& idle = runs_.front();
-    const double best = std::ranges::max_element(runs_, {}, &OverloadRun::goodput)->goodput();
     Table table{.title = fmt::format("{} from {} clients that do not wait for replies",
                                      workload_.name, options_.clients),
-                .columns = {"load", "sent per second", "served per second", "of the best", "p50 µs",
-                            "p99 µs", "of the idle p99", "refused"},
+                .columns = {"load", "sent per second", "served per second", "of the capacity",
+                            "p50 µs", "p99 µs", "of the idle p99", "refused"},
                 .rows = {}};
     Json list = Json::array();
     for (const OverloadRun& run : runs_) {
       const Histogram& latency = run.report.latency_us;
-      const double of_best = run.goodput() / best;
+      const double of_capacity = run.goodput() / run.capacity;
       const double of_idle = p99_ratio(latency, idle.report.latency_us);
       table.rows.push_back(
           {run.load == 0 ? "idle" : fmt::format("{:g}", run.load),
            fmt::format("{:.0f}", run.sent_per_second), fmt::format("{:.0f}", run.goodput()),
-           fmt::format("{:.0f} %", 100 * of_best), std::to_string(latency.quantile(0.5)),
+           fmt::format("{:.0f} %", 100 * of_capacity), std::to_string(latency.quantile(0.5)),
            std::to_string(latency.quantile(0.99)), fmt::format("{:.1f}", of_idle),
            fmt::format("{:.1f} %", run.refused_percent())});
       list.push_back({{"load", run.load},
+                      {"capacity", run.capacity},
                       {"sent_per_second", run.sent_per_second},
                       {"served_per_second", run.goodput()},
-                      {"of_best", of_best},
+                      {"of_capacity", of_capacity},
                       {"of_idle_p99", of_idle},
                       {"refused_percent", run.refused_percent()},
                       {"first_error", run.report.first_error}});
       list.back().update(latency_json(latency));
     }
     table.note =
-        "Load 1 is the throughput of clients that wait. Latencies are those of served "
+        "Load 1 is the capacity: the throughput of clients that wait, just before the run. "
+        "Latencies are those of served "
         "commands, counted from when each was due.";
-    report.results = {{"command", workload_.name}, {"capacity", capacity_}, {"runs", list}};
+    report.results = {{"command", workload_.name}, {"runs", list}};
     report.tables.push_back(std::move(table));
     return report;
   }
@@ -139,7 +144,6 @@ class OverloadMeasurement {
   std::vector<Workload> all_;
   const Workload& workload_;
   Server server_;
-  double capacity_ = 0;
   std::vector<OverloadRun> runs_;
 };
 

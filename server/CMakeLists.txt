@@ -233,6 +233,7 @@ starling_library(starling_resp
     resp/session/rows_ahead.cc
     resp/session/session.cc
     resp/session/session_data.cc
+    resp/session/session_overload.cc
     resp/session/session_rights.cc
     resp/session/session_scripts.cc
     resp/session/session_token.cc

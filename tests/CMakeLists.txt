@@ -186,6 +186,7 @@ starling_test(test_resp LABEL unit
     resp/reply_writer_test.cc
     resp/load_shedder_test.cc
     resp/lookahead_test.cc
+    resp/overload_test.cc
     resp/request_parser_test.cc
     resp/elements_test.cc
     fuzz/resp_commands.cc

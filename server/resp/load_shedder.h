@@ -45,6 +45,7 @@ class LoadShedder {
     ++refused_;
     return true;
   }
+  void count_refused(std::uint64_t requests) { refused_ += requests; }
 
   // At the end of a tick, for each client that gets replies. `waited_us` is the time since its
   // first request of this tick may have arrived.

@@ -2,13 +2,13 @@
 
 namespace starling::resp {
 
-void ErrorCounts::note(std::string_view text) {
-  ++total_;
+void ErrorCounts::note(std::string_view text, std::uint64_t times) {
+  total_ += times;
   const std::string_view code = text.substr(0, text.find(' '));
   if (const auto found = by_code_.find(code); found != by_code_.end()) {
-    ++found->second;
+    found->second += times;
   } else if (by_code_.size() < max_codes) {
-    by_code_.emplace(code, 1);
+    by_code_.emplace(code, times);
   }
 }
 

@@ -17,7 +17,7 @@ namespace starling::resp {
 // server, so they are few; the table is bounded all the same.
 class ErrorCounts {
  public:
-  void note(std::string_view text);
+  void note(std::string_view text, std::uint64_t times = 1);
   [[nodiscard]] std::uint64_t total() const { return total_; }
   [[nodiscard]] const std::map<std::string, std::uint64_t, std::less<>>& by_code() const {
     return by_code_;

@@ -162,11 +162,10 @@ def scenario_bench_overloads_a_node(lab):
     check_equal(result["command"], "GET", "workload")
     check_equal([run["load"] for run in result["runs"]], [0, 0.5, 1.5], "loads")
     idle, half, more = result["runs"]
-    check(result["capacity"] > 0, f"capacity: {result['capacity']}")
-    check_equal([half["sent_per_second"], more["sent_per_second"]], [result["capacity"] * load for load in (0.5, 1.5)], "rates")
+    check_equal([half["sent_per_second"], more["sent_per_second"]], [half["capacity"] * 0.5, more["capacity"] * 1.5], "rates")
     check_equal((idle["of_idle_p99"], idle["refused_percent"], idle["first_error"]), (1, 0, ""), "the idle node")
-    check_equal(max(run["of_best"] for run in result["runs"]), 1, "the best run, as a part of itself")
     for run in result["runs"]:
+        check_equal(run["of_capacity"], run["served_per_second"] / run["capacity"], "the part of the capacity")
         check(run["served_per_second"] > 0, f"commands that were served: {run}")
         check(0 < run["p50_us"] <= run["p99_us"], f"percentiles: {run}")
     page = (lab.path / "report" / "overload.html").read_text()

@@ -132,9 +132,10 @@ void ReplyWriter::error(std::string_view text) {
     hear_error_(text);
   }
   out_.push_back('-');
-  for (const char c : text) {
-    out_.push_back(c == '\r' || c == '\n' ? ' ' : c);
-  }
+  out_.append(text);
+  std::replace_if(
+      out_.end() - std::ssize(text), out_.end(), [](char c) { return c == '\r' || c == '\n'; },
+      ' ');
   out_.append(crlf);
 }
 

@@ -190,6 +190,10 @@ void Session::serve() {
         break;
     }
     done += parser_.consumed();
+    if (std::exchange(was_too_late_, false)) {
+      done += refuse_following(std::string_view(in_).substr(done));
+      expected = 0;
+    }
   }
   drop_input(done);
   if (closing_) {
@@ -453,22 +457,6 @@ void Session::execute(Args args) {
   } else {
     run(*command, args);
   }
-}
-
-// Refuses a command on data while the node is overloaded. Scripts, transactions and commands that
-// wait on purpose are served: a part of a transaction would be wrong, and a client that was told to
-// wait cannot tell that wait from another one. A client that has turned replies off is served, too,
-// because it would not see the refusal.
-bool Session::is_too_late(const Command& command) {
-  LoadShedder& shedder = server_.load_shedder();
-  if (!shedder.is_on() || multi || !command.on_data || !takes_keys(*command.facts) ||
-      command.facts->has(flag::blocking) || runs_scripts(*command.facts) || drops_replies() ||
-      !shedder.refuses(now_.monotonic_us - std::min(now_.monotonic_us, ready_since_us_))) {
-    return false;
-  }
-  ++server_.statistics().commands[command.facts].rejected;
-  error("TRYAGAIN this node gets more requests than it can serve; retry later");
-  return true;
 }
 
 // A client for Redis Cluster looks for other nodes when a node answers MOVED. Some do so only then,

@@ -213,6 +213,11 @@ class Session {
   // Prefetches the keys of the next requests. Returns the number of these requests.
   [[nodiscard]] std::size_t prefetch(std::string_view bytes);
   void answered(std::size_t offset);
+  // -- overload (session_overload.cc) --
+  // Answers the error if the node is overloaded, and the command has waited for too long.
+  [[nodiscard]] bool is_too_late(const Command& command);
+  // Refuses the requests at the front of `bytes` in the same way. Returns their size.
+  [[nodiscard]] std::size_t refuse_following(std::string_view bytes);
   // -- traces (session_traces.cc) --
   void begin_trace(const Command& command);
   void end_trace();
@@ -228,7 +233,6 @@ class Session {
   void log_out();  // a new connection
   void take_rights();
   const Command* resolve(Args args);
-  [[nodiscard]] bool is_too_late(const Command& command);
   [[nodiscard]] bool tells_members(Args args);
   [[nodiscard]] bool may_write(const Command& command) const;
   void queue(const Command& command, Args args);
@@ -282,6 +286,7 @@ class Session {
   bool runs_when_read_ = false;  // requests wait until hold_back(false)
   unsigned fetches_ = 0;         // how often this request has waited for the disk
   bool takes_long_ = false;      // this request must run as a long command
+  bool was_too_late_ = false;    // the last request
   bool runs_script_ = false;
   bool may_take_turns_ = false;
   std::size_t fetched_until_ = 0;  // rows of requests before this place in `in_` were read ahead
