@@ -224,6 +224,8 @@ constexpr std::array all = {
            "promised_too_little", 0},
     Mutant{"first_seal_refuses", "a node gives up for a seal that its only peer of the moment has",
            "lone_seal", 0},
+    Mutant{"twin_seals", "one of two processes with the same identity agrees to a seal for both",
+           "seal_between_copies", 0},
     Mutant{"old_seal_refuses", "a node that has met a wrong seal gives up for the right one, too",
            "right_seal_after_lone_seal", 0},
     Mutant{"gc_eager", "the tombstone of a counter is deleted at once", "adds_to_what_was_deleted",

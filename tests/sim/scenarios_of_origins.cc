@@ -214,6 +214,46 @@ void newcomer_between_copies(Stage& stage) {
   }
 }
 
+// n2 has lost its disk, and continues on a copy of n0's directory. Only n0 has the last write of
+// the lost n2. The copy and n1 could agree on a seal without that write (seed 20261231001375).
+void seal_between_copies(Stage& stage) {
+  const NodeIndex n0 = stage.node();
+  const NodeIndex n1 = stage.node();
+  const NodeIndex n2 = stage.node();
+  stage.settle();
+  stage.set(n2, "early", "x");
+  stage.settle();
+  stage.run(2 * second);
+  auto copy = stage.cluster().disk(n0).backup();
+  const Origin lost = stage.view(n2).origin;
+  stage.cluster().network.drop([=](std::size_t, std::size_t to, const wire::PeerMessage& message) {
+    const auto* push = std::get_if<wire::Push>(&message);
+    return to != n0 && push != nullptr && push->run.origin == lost;
+  });
+  stage.set(n2, "late", "y");
+  stage.run(2 * second);
+  stage.kill(n2);
+  stage.cluster().restore(n2, std::move(copy));
+  stage.cluster().judge().copied(n0, n2);
+  stage.start(n2);
+  stage.run(10 * second);  // n0 dials the address of n2, and meets its copy
+  stage.isolate(n0);
+  stage.run(10 * second);
+  stage.expect(
+      stage.ask(n1, {forget, 0, "", {std::to_string(lost.node)}, 0}) == wire::Result(wire::Ok{}),
+      "R8.2", "n1 does not forget the lost node");
+  stage.run(sealed_within_us);
+  stage.cluster().network.drop({});
+  stage.heal();
+  stage.kill(n2);
+  stage.kill(n0);
+  stage.start(n0);
+  stage.run(sealed_within_us);
+  stage.expect_value(n1, "late", "y");
+  stage.expect(stage.cluster().failed() || stage.view(n1).applied.sealed(lost), "R8.1",
+               "the lost node is not sealed after the copy has ended");
+}
+
 struct LoneSeal {
   NodeIndex original;
   NodeIndex copy;
@@ -304,6 +344,8 @@ constexpr std::array of_origins = {
     Scenario{"newcomer_between_copies",
              "two processes on copies of one directory both find the node that joins one of them",
              newcomer_between_copies},
+    Scenario{"seal_between_copies", "nothing is sealed while two processes have one identity",
+             seal_between_copies},
     Scenario{"copy_goes_unseen",
              "a process that runs unseen on a copied directory is refused when it returns",
              copy_goes_unseen},

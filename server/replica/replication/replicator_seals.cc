@@ -55,10 +55,10 @@ void Replicator::seal_ended(Now now) {
   if (!ready_ || stopping_ || full_ || !fence_.empty() || !group_.has_room(0) || just_begun) {
     return;
   }
-  if (has_met_twin_ && links().empty()) {
-    return;  // no peer can tell which entries the other process has
+  if (has_met_twin_ && !mutant("twin_seals")) {
+    return;  // the other process may have more entries, and nobody asks it
   }
-  if (const std::uint32_t epoch = ended_epoch(); epoch > 0 && !has_met_twin_) {
+  if (const std::uint32_t epoch = ended_epoch(); epoch > 0) {
     seal(node_, epoch, now);
   }
   // Only ready members count, because a new member may wait for this very seal before it is ready
@@ -167,6 +167,8 @@ void Replicator::on(Link& link, const wire::Closed& message, Now now) {
     close(message.node, message.epoch, told);
   } else if (message.asks && may_live(link, message, now)) {
     return;
+  } else if (message.asks && has_met_twin_ && !mutant("twin_seals")) {
+    return;  // the asker would take this answer for that of both processes
   }
   if (message.asks) {
     say(link.connection, closed(message.node, message.epoch, false));
