@@ -140,6 +140,9 @@ void Replicator::close(std::uint64_t node, std::uint32_t epoch, const VersionVec
 // confirmation, if the asker connected less than `redial_us` ago, or if another process with that
 // node id is still connected (on a copy of the data directory).
 bool Replicator::may_live(const Link& asker, const wire::Closed& question, Now now) const {
+  if (has_met_twin_ && !mutant("twin_seals")) {
+    return true;  // the asker would take the answer for that of both processes
+  }
   if (question.epoch == all_epochs && !members_.has_left(question.node) &&
       !is_long_away(question.node, now)) {
     return true;  // a member is forgotten only if all others miss it
@@ -167,8 +170,6 @@ void Replicator::on(Link& link, const wire::Closed& message, Now now) {
     close(message.node, message.epoch, told);
   } else if (message.asks && may_live(link, message, now)) {
     return;
-  } else if (message.asks && has_met_twin_ && !mutant("twin_seals")) {
-    return;  // the asker would take this answer for that of both processes
   }
   if (message.asks) {
     say(link.connection, closed(message.node, message.epoch, false));
