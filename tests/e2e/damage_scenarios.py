@@ -28,9 +28,14 @@ def tables(node):
     return sorted((node.data / "state").glob("*.sst"))
 
 
-def flip_first_blocks(node):
+def compacted_tables(node):
+    """A block of these has neighbouring keys. One block of a small checkpoint may span nearly all keys."""
+    return [table for table in tables(node) if b"external_sst_file" not in table.read_bytes()]
+
+
+def flip_first_blocks(all_tables):
     """Flips a bit in the first block of every third table except the first. A scan enters a table there."""
-    for table in tables(node)[1::3]:
+    for table in all_tables[1::3]:
         damaged = bytearray(table.read_bytes())
         damaged[100] ^= 1
         table.write_bytes(damaged)
@@ -52,7 +57,7 @@ def scenario_damaged_tables_heal(lab):
     check(len(tables(a)) > 10, f"the state has only {len(tables(a))} tables")
     a.stop()
     b.stop()  # so that b does not heal a meanwhile
-    flip_first_blocks(a)
+    flip_first_blocks(tables(a))
     a.start()
     check_equal(a.kvctl("export").returncode == 0, False, "an export of damaged tables ends as if it were whole")
     eventually(lambda: not a.is_ready(), "a damaged node is not ready")
@@ -101,7 +106,7 @@ def scenario_verify_names_damage(lab):
     check_equal(a.metrics()["starling_data_damaged"], 0, "the metric of a sound node")
     a.restart()
     a.stop()
-    flip_first_blocks(a)
+    flip_first_blocks(compacted_tables(a))
     a.start()
     done = a.kvctl("verify", "-o", "json")
     check_equal(done.returncode, 6, f"exit code of verify, which said {done.stdout[:500]}")
