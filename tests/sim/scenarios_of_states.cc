@@ -125,7 +125,7 @@ void add_during_comparison(Stage& stage) {
   stage.cluster().network.drop(
       [&](std::size_t from, std::size_t to, const wire::PeerMessage& sent) {
         compares = compares || (to == n1 && std::holds_alternative<wire::StateRows>(sent));
-        return !compares && from + to == n1 + n2;
+        return from + to == n1 + n2;
       });
   stage.heal();
   while (!compares && !stage.cluster().failed()) {
@@ -133,8 +133,9 @@ void add_during_comparison(Stage& stage) {
   }
   stage.cluster().delay_checkpoints(n1, 20 * second);  // the checkpoint before the comparison
   stage.set(n1, "own", "x");
-  stage.run(30 * second);
+  stage.run(200 * ms);  // until that checkpoint has begun
   stage.cluster().network.drop({});
+  stage.run(30 * second);
   stage.settle();
   expect_taken_over(stage, n1);
   for (const NodeIndex node : {n0, n1, n2}) {
