@@ -37,7 +37,9 @@ def seconds_until_done(node: Node, writers: list[Node], patience: float) -> floa
     connection = Connection(node.doors["resp"], 2)
     marks = [f"done:{writer.name}".encode() for writer in writers]
     begun = time.monotonic()
-    while connection.ask(b"EXISTS", *marks) != len(marks) and time.monotonic() < begun + patience:
+    while connection.ask(b"EXISTS", *marks) != len(marks):
+        if time.monotonic() > begun + patience:
+            sys.exit(f"{node.name} has not caught up after {patience:g} s; --patience waits longer\n{node.log_tail()}")
         time.sleep(0.02)
     connection.close()
     return time.monotonic() - begun
