@@ -165,6 +165,7 @@ def scenario_bench_overloads_a_node(lab):
     check_equal([half["sent_per_second"], more["sent_per_second"]], [half["capacity"] * 0.5, more["capacity"] * 1.5], "rates")
     check_equal((idle["of_idle_p99"], idle["refused_percent"], idle["first_error"]), (1, 0, ""), "the idle node")
     for run in result["runs"]:
+        check(run["capacity"] > 0, f"capacity: {run['capacity']}")
         check_equal(run["of_capacity"], run["served_per_second"] / run["capacity"], "the part of the capacity")
         check(run["served_per_second"] > 0, f"commands that were served: {run}")
         check(0 < run["p50_us"] <= run["p99_us"], f"percentiles: {run}")

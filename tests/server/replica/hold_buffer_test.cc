@@ -63,9 +63,12 @@ TEST_CASE("a full buffer drops the latest run of the origin with the most bytes"
   CHECK(held.take(one, 100)->first == 2);
   CHECK(held.take(one, 100)->first == 3);
   CHECK(held.origins() == std::vector{two});
+  CHECK(held.take(two, 2));
+  CHECK(held.bytes() == 0);
+  CHECK(held.hold(run(one, 4, 5, 2700)));  // runs that have left make room
 }
 
-TEST_CASE("a run that is larger than the buffer pushes nothing out") {
+TEST_CASE("a run that is larger than the buffer pushes no later run out") {
   HoldBuffer held(1000);
   CHECK(held.hold(run(one, 9, 9)));
   CHECK_FALSE(held.hold(run(one, 2, 3, 1000)));
