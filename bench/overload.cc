@@ -133,8 +133,7 @@ class OverloadMeasurement {
     }
     table.note =
         "Load 1 is the capacity: the throughput of clients that wait, just before the run. "
-        "Latencies are those of served "
-        "commands, counted from when each was due.";
+        "Latencies are those of served commands, counted from when each was due.";
     report.results = {{"command", workload_.name}, {"runs", list}};
     report.tables.push_back(std::move(table));
     return report;

@@ -191,7 +191,7 @@ bool Replicator::pull(const Origin& origin, std::vector<Link*>& links, Now now) 
   const std::uint64_t n = group_.applied().at(origin);
   const bool fresh = !pulls_.contains(origin);
   PullState& pull = pulls_[origin];
-  // The writer pushes a run once, so it does not bring one again that this node has dropped.
+  // The writer repeats a push only after a second, so this node does not wait for a dropped run.
   const auto pushes = [&](const Link* link) {
     return link->origin == origin && !group_.held().has_dropped(origin, n + 1);
   };
