@@ -28,6 +28,8 @@ constexpr std::array all = {
     Mutant{"deps_ahead", "an entry depends on entries that its node has not applied yet", "", 50},
     Mutant{"remove_ignored", "a remove of a peer has no effect", "removed_stays_removed", 0},
     Mutant{"clock_unclamped", "a node follows any clock that is ahead", "clock_not_adopted", 0},
+    Mutant{"clock_stands", "a write does not advance the clock of its node", "", 50,
+           "R6.2 timestamps grow"},
     // sorted sets, deadlines, flushing
     Mutant{"raise_is_plain", "of concurrent ZADD GT the later score is read, not the greater one",
            "ZADD GT ‖ ZADD GT, LT ‖ LT", 0},
@@ -350,7 +352,9 @@ bool all_checkers_spoke(const std::set<std::string>& spoke) {
   bool all_spoke = true;
   for (const std::string& name : names_of_checkers()) {
     if (!spoke.contains(name)) {
-      std::printf("no mutant dies by the checker \"%s\"\n", name.c_str());
+      std::printf(
+          "FAILED: no mutant dies by the checker \"%s\"; add one that names it as its rule\n",
+          name.c_str());
       all_spoke = false;
     }
   }
@@ -382,10 +386,10 @@ bool hunt_mutants(std::string_view only, std::uint64_t jobs) {
     found_by.insert(fate.checker);
     seeds = std::max(seeds, fate.seed);
   }
-  const bool complete = !only.empty() || all_checkers_spoke(found_by);
   const bool passes = shipping_code_passes(seeds, jobs);
   std::printf("%zu of %zu mutants die; the shipping code %s the same %s seeds and all scenarios\n",
               killed, hunted.size(), passes ? "passes" : "FAILS", std::to_string(seeds).c_str());
+  const bool complete = !only.empty() || all_checkers_spoke(found_by);
   return passes && complete && killed == hunted.size() && killed > 0;
 }
 

@@ -157,7 +157,9 @@ std::expected<void, wire::Error> Group::write(Transaction& transaction,
   if (!transaction.fits_entry() || transaction.bytes() + outcome.size() > max_entry_payload) {
     return std::unexpected(client_error(entry_too_large(transaction.op_count())));
   }
-  clock_.reach(transaction.hlc());
+  if (!mutant("clock_stands")) {
+    clock_.reach(transaction.hlc());
+  }
   transaction.take_ops(own_entry_.ops);
   if (op_id) {
     own_entry_.op_id = op_id;
