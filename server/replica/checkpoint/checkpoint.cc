@@ -44,7 +44,7 @@ class CheckpointRun {
     for (const ObjectChanges& object : memtable.changes.objects()) {
       frozen_.push_back({object.key_hash(), &object, nullptr});
     }
-    for (const PackedObject& string : memtable.changes.strings()) {
+    for (const PackedObject& string : memtable.changes.packed()) {
       frozen_.push_back({hash_key(string.db(), string.key()), nullptr, &string});
     }
     boost::sort::pdqsort_branchless(

@@ -18,11 +18,11 @@ std::int64_t difference(const ObjectChanges& object) {
          (object.existed == Presence::present ? 1 : 0);
 }
 
-std::int64_t difference(const PackedObject& string) {
-  if (string.existed == Presence::unknown) {
+std::int64_t difference(const PackedObject& packed) {
+  if (packed.existed == Presence::unknown) {
     return 0;
   }
-  return (string.is_visible ? 1 : 0) - (string.existed == Presence::present ? 1 : 0);
+  return (packed.is_visible ? 1 : 0) - (packed.existed == Presence::present ? 1 : 0);
 }
 
 }  // namespace
@@ -34,11 +34,11 @@ Generation& Generation::operator=(Generation&& other) noexcept {
     clear();
     mark_ = other.mark_;
     objects_.splice(objects_.end(), other.objects_);
-    strings_.splice(strings_.end(), other.strings_);
+    packed_.splice(packed_.end(), other.packed_);
     keys_ = std::exchange(other.keys_, {});
     cells_ = std::exchange(other.cells_, 0);
     bytes_ = std::exchange(other.bytes_, 0);
-    string_bytes_ = std::exchange(other.string_bytes_, 0);
+    packed_bytes_ = std::exchange(other.packed_bytes_, 0);
   }
   return *this;
 }
@@ -47,9 +47,9 @@ Generation::~Generation() { clear(); }
 
 void Generation::clear() {
   objects_.clear_and_dispose(std::default_delete<ObjectChanges>());
-  strings_.clear_and_dispose([](PackedObject* string) {
-    if (string->replaced) {
-      PackedObject::Delete()(string);
+  packed_.clear_and_dispose([](PackedObject* packed) {
+    if (packed->replaced) {
+      PackedObject::Delete()(packed);
     }
   });
 }
@@ -124,34 +124,34 @@ void Generation::remove_all(ObjectChanges& object, LazyFree& garbage) {
   object.counted = 0;
 }
 
-void Generation::take_in(PackedObject& string) {
-  string.mark = mark_ & mark_bits;
-  strings_.push_back(string);
-  string_bytes_ += string.bytes();
-  KeyChange& keys = keys_[string.db()];
-  keys.sum += difference(string);
-  keys.blind += string.existed == Presence::unknown ? 1 : 0;
+void Generation::take_in(PackedObject& packed) {
+  packed.mark = mark_ & mark_bits;
+  packed_.push_back(packed);
+  packed_bytes_ += packed.bytes();
+  KeyChange& keys = keys_[packed.db()];
+  keys.sum += difference(packed);
+  keys.blind += packed.existed == Presence::unknown ? 1 : 0;
 }
 
-void Generation::let_go(PackedObject& string) {
-  string.unlink();
-  string_bytes_ -= string.bytes();
-  KeyChange& keys = keys_[string.db()];
-  keys.sum -= difference(string);
-  keys.blind -= string.existed == Presence::unknown ? 1 : 0;
+void Generation::let_go(PackedObject& packed) {
+  packed.unlink();
+  packed_bytes_ -= packed.bytes();
+  KeyChange& keys = keys_[packed.db()];
+  keys.sum -= difference(packed);
+  keys.blind -= packed.existed == Presence::unknown ? 1 : 0;
 }
 
-void Generation::note_existence(PackedObject& string, Presence existed) {
-  let_go(string);
-  string.existed = existed;
-  take_in(string);
+void Generation::note_existence(PackedObject& packed, Presence existed) {
+  let_go(packed);
+  packed.existed = existed;
+  take_in(packed);
 }
 
 std::vector<PackedObject*> Generation::blind_writes(std::uint8_t db) {
   std::vector<PackedObject*> found;
   const std::size_t count = keys_[db].blind;
   // The latest ones are at the end of the list.
-  for (auto string = strings_.rbegin(); found.size() < count; ++string) {
+  for (auto string = packed_.rbegin(); found.size() < count; ++string) {
     if (string->existed == Presence::unknown && string->db() == db) {
       found.push_back(&*string);
     }

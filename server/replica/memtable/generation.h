@@ -98,7 +98,7 @@ class ObjectChanges : public boost::intrusive::list_base_hook<> {
 class Generation {
  public:
   using Objects = boost::intrusive::list<ObjectChanges>;
-  using Strings = PackedList<PackedObject>;
+  using PackedObjects = PackedList<PackedObject>;
 
   // At most three generations exist at a time, so their marks differ. A mark has six bits
   // (`PackedObject::mark`) and is never 0.
@@ -150,23 +150,23 @@ class Generation {
   [[nodiscard]] bool has(const TableCell& cell) const { return cell.mark == mark_; }
 
   // -- packed strings --
-  void take_in(PackedObject& string);
-  void let_go(PackedObject& string);
-  void note_existence(PackedObject& string, Presence existed);
+  void take_in(PackedObject& packed);
+  void let_go(PackedObject& packed);
+  void note_existence(PackedObject& packed, Presence existed);
   // The strings of a database whose `existed` is unknown.
   [[nodiscard]] std::vector<PackedObject*> blind_writes(std::uint8_t db);
-  [[nodiscard]] Strings& strings() { return strings_; }
-  [[nodiscard]] const Strings& strings() const { return strings_; }
-  [[nodiscard]] std::size_t string_bytes() const { return string_bytes_; }
+  [[nodiscard]] PackedObjects& packed() { return packed_; }
+  [[nodiscard]] const PackedObjects& packed() const { return packed_; }
+  [[nodiscard]] std::size_t packed_bytes() const { return packed_bytes_; }
 
   [[nodiscard]] std::uint8_t mark() const { return mark_; }
   // The memory of strings and dirty cells, and of the lists of them.
-  [[nodiscard]] std::size_t bytes() const { return bytes_ + string_bytes_ + list_bytes(); }
+  [[nodiscard]] std::size_t bytes() const { return bytes_ + packed_bytes_ + list_bytes(); }
   [[nodiscard]] std::size_t list_bytes() const {
     constexpr std::size_t pointer = 12;  // with its share of free room
     return objects_.size() * object_bytes + cells_ * pointer;
   }
-  [[nodiscard]] bool empty() const { return objects_.empty() && strings_.empty(); }
+  [[nodiscard]] bool empty() const { return objects_.empty() && packed_.empty(); }
   [[nodiscard]] const Objects& objects() const { return objects_; }
   [[nodiscard]] Objects& objects() { return objects_; }
   [[nodiscard]] std::map<std::uint8_t, KeyChange>& keys() { return keys_; }
@@ -180,11 +180,11 @@ class Generation {
 
   std::uint8_t mark_;
   Objects objects_;
-  Strings strings_;
+  PackedObjects packed_;
   std::map<std::uint8_t, KeyChange> keys_;
   std::size_t cells_ = 0;  // number of dirty cells
   std::size_t bytes_ = 0;  // their memory
-  std::size_t string_bytes_ = 0;
+  std::size_t packed_bytes_ = 0;
 };
 
 // The dirty cells of one object in the order of their names, as a checkpoint reads them. Valid as

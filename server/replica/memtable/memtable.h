@@ -217,7 +217,7 @@ class MemTable {
   struct Glance {
     const Cells* cells = nullptr;
     bool complete = false;
-    bool is_packed_string = false;  // it has no `cells`, but memory has all of it
+    bool is_packed = false;  // it has no `cells`, but memory has all of it
   };
   [[nodiscard]] Glance glance(const ObjectKey& object) const;
   // Returns the whole cell; null if it would have to be read from the disk.
@@ -387,10 +387,10 @@ class MemTable {
   void write_string(const ObjectKey& object, PackedObject* old, const StringCells& cells,
                     bool is_visible);
   void write_blindly(const ObjectKey& object, const Sibling& text);
-  void put_string(PackedObject::Ptr made, std::uint64_t key_hash, PackedObject* old);
-  void kill_strings(const RangeTombstone& tombstone);
-  std::size_t thaw_strings(std::size_t most);
-  void unfreeze_strings(Generation& frozen);
+  void put_packed(PackedObject::Ptr made, std::uint64_t key_hash, PackedObject* old);
+  void kill_packed(const RangeTombstone& tombstone);
+  std::size_t thaw_packed(std::size_t most);
+  void unfreeze_packed(Generation& frozen);
 
   // -- reading --
   // A snapshot of the state database, or only of its cache if reads must not wait for the disk.
@@ -532,7 +532,7 @@ class MemTable {
   mutable std::pair<ObjectKey, std::uint64_t> last_hash_{{}, hash_key(ObjectKey())};
   // Entries without dirty cells, and packed objects that are clean.
   boost::intrusive::list<ObjectEntry, boost::intrusive::constant_time_size<false>> clean_;
-  Generation::Strings packed_;
+  Generation::PackedObjects packed_;
   std::size_t cell_bytes_ = 0;  // of all entries
   std::size_t packed_bytes_ = 0;
   std::uint32_t generations_ = 1;

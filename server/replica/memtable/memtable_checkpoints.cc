@@ -38,7 +38,7 @@ void MemTable::checkpoint_done(bool ingested) {
   for (ObjectChanges& object : dirty.objects()) {
     back_to_live(object, dirty.mark());
   }
-  unfreeze_strings(dirty);
+  unfreeze_packed(dirty);
   tombstones_.add(frozen->tombstones);
   unfreeze_key_counts(dirty);
   dirty.keys().clear();
@@ -82,7 +82,7 @@ void MemTable::back_to_live(const ObjectChanges& frozen, std::uint8_t mark) {
 }
 
 void MemTable::thaw(std::size_t cells) {
-  for (std::size_t done = thaw_strings(cells); done < cells && !written_.objects().empty();) {
+  for (std::size_t done = thaw_packed(cells); done < cells && !written_.objects().empty();) {
     written_.prefetch_first_objects();
     done += thaw_object(written_.objects().front(), cells - done);
   }

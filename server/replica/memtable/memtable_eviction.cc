@@ -8,7 +8,7 @@ namespace starling::replica {
 
 std::size_t MemTable::bytes() const {
   const auto beside_cells = [](const Generation& generation) {
-    return generation.string_bytes() + generation.list_bytes();
+    return generation.packed_bytes() + generation.list_bytes();
   };
   return cell_bytes_ + kept_bytes_ + beside_cells(live_) + beside_cells(written_) +
          (frozen_ ? beside_cells(frozen_->changes) : 0) + objects_.bytes() + packed_bytes_ +

@@ -20,7 +20,7 @@ void MemTable::kill_scope(ScopeLevel level, const ObjectKey& scope, const Versio
   // flush makes no clean object dirty.
   const RangeTombstone tombstone{level, scope, context, everything};
   thaw(SIZE_MAX);
-  kill_strings(tombstone);
+  kill_packed(tombstone);
   scores_.drop(tombstone);
   positions_.drop(tombstone);
   estimates_.drop(tombstone);

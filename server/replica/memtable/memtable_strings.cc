@@ -119,7 +119,7 @@ void MemTable::write_string(const ObjectKey& object, PackedObject* old, const St
   if (!mutant("string_forgets_rows")) {
     made->stored_rows = below.stored_rows & all_string_rows;
   }
-  put_string(std::move(made), hash_of(object), old);
+  put_packed(std::move(made), hash_of(object), old);
 }
 
 // While memory has room, the read is worth its cost: it keeps the number of keys known. A blind
@@ -156,11 +156,11 @@ void MemTable::write_blindly(const ObjectKey& object, const Sibling& text) {
   made->used = true;
   made->existed = mutant("blind_write_existed") ? Presence::present : Presence::unknown;
   made->stored_rows = string_row(kind);
-  put_string(std::move(made), hash_of(object), nullptr);
+  put_packed(std::move(made), hash_of(object), nullptr);
 }
 
 // Makes a new version of a string a part of the live generation. `old` is null if there is none.
-void MemTable::put_string(PackedObject::Ptr made, std::uint64_t key_hash, PackedObject* old) {
+void MemTable::put_packed(PackedObject::Ptr made, std::uint64_t key_hash, PackedObject* old) {
   note_dirty(key_hash, old != nullptr && old->is_visible);
   if (!key_lists_.empty()) {
     key_lists_.wrote(made->object(), key_hash);
@@ -274,7 +274,7 @@ bool MemTable::kill_whole_string(const ObjectKey& object, const VersionVector& c
 // Clean strings are dropped and read again under the range tombstone. Dirty strings are killed as
 // cells, or dropped at once if the kill covers everything; then the range tombstone deletes their
 // rows.
-void MemTable::kill_strings(const RangeTombstone& tombstone) {
+void MemTable::kill_packed(const RangeTombstone& tombstone) {
   const auto covered_of = [&](auto& strings) {
     std::vector<PackedObject*> covered;
     for (PackedObject& string : strings) {
@@ -291,7 +291,7 @@ void MemTable::kill_strings(const RangeTombstone& tombstone) {
   const auto no_increments = [](const PackedObject& string) {
     return (string.string_rows() & string_row(CellKind::string_totals)) == 0;
   };
-  for (PackedObject* dirty : covered_of(live_.strings())) {
+  for (PackedObject* dirty : covered_of(live_.packed())) {
     if (tombstone.everything && no_increments(*dirty)) {
       (void)objects_.take(*dirty).release();
       live_.let_go(*dirty);
@@ -303,7 +303,7 @@ void MemTable::kill_strings(const RangeTombstone& tombstone) {
   if (frozen_ == nullptr) {
     return;
   }
-  for (PackedObject* frozen : covered_of(frozen_->changes.strings())) {
+  for (PackedObject* frozen : covered_of(frozen_->changes.packed())) {
     if (frozen->replaced) {
       continue;
     }
@@ -318,10 +318,10 @@ void MemTable::kill_strings(const RangeTombstone& tombstone) {
 
 // ---------------------------------------------------------------- checkpoints
 
-std::size_t MemTable::thaw_strings(std::size_t most) {
+std::size_t MemTable::thaw_packed(std::size_t most) {
   std::size_t done = 0;
-  for (; done < most && !written_.strings().empty(); ++done) {
-    PackedObject& string = written_.strings().front();
+  for (; done < most && !written_.packed().empty(); ++done) {
+    PackedObject& string = written_.packed().front();
     if (string.replaced) {
       written_.let_go(string);
       PackedObject::Delete()(&string);
@@ -337,9 +337,9 @@ std::size_t MemTable::thaw_strings(std::size_t most) {
 }
 
 // The checkpoint has failed: frozen strings are dirty again, unless a newer version exists.
-void MemTable::unfreeze_strings(Generation& frozen) {
-  while (!frozen.strings().empty()) {
-    PackedObject& string = frozen.strings().front();
+void MemTable::unfreeze_packed(Generation& frozen) {
+  while (!frozen.packed().empty()) {
+    PackedObject& string = frozen.packed().front();
     frozen.let_go(string);
     if (!string.replaced) {
       live_.take_in(string);

@@ -147,7 +147,7 @@ void Group::look_for_conflicts(const CellKey& key) {
   const ConflictFinder finder(streams_, note);
   static const OriginTotals no_increments;
   const MemTable::Glance glance = memtable_.glance(key.object);
-  if (glance.is_packed_string) {
+  if (glance.is_packed) {
     if (!memtable_.plain_text(key.object) && !mutant("packed_conflict_silent")) {
       compare_what_is_read(key, false);
     }

@@ -31,7 +31,7 @@ TEST_CASE_FIXTURE(TwoWriters, "strings stay packed beside concurrent writes") {
   a.run(del("spared"));
   deliver();
   for (const char* key : {"text", "both", "spared", "n"}) {
-    CHECK(b->memtable().glance({0, key}).is_packed_string);
+    CHECK(b->memtable().glance({0, key}).is_packed);
   }
   a.pull_from(b);
   CHECK(b.text(get("both")) == a.text(get("both")));
@@ -82,7 +82,7 @@ TEST_CASE("a text replaces the one on disk without a read only if its writer had
   }
   a.run(set("k", "new"));
   two.deliver();
-  CHECK(b->memtable().glance({0, "k"}).is_packed_string == has_seen);
+  CHECK(b->memtable().glance({0, "k"}).is_packed == has_seen);
   CHECK(b.text(get("k")) == (has_seen ? "new" : "old"));  // the clock of b is ahead
 }
 
