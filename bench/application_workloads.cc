@@ -32,6 +32,7 @@ constexpr std::array recipes{
     Recipe{"INCR-EXPIRE", "INCR limit:%k;EXPIRE limit:%k 3600"},
     Recipe{"HSET-EXPIRE", "HSET session:%k cart %v;EXPIRE session:%k 3600"},
     Recipe{"HSET-small", profile},
+    Recipe{"HINCRBY-small", "HINCRBY page:%k views 1;HINCRBY page:%k bytes %g"},
     Recipe{"HGET-small", "HGET user:%k name", profile},
     Recipe{"HGETALL-small", "HGETALL user:%k", profile},
     Recipe{"ZADD-window", "ZADD window:%g %n %n;ZREMRANGEBYSCORE window:%g 0 %o;ZCARD window:%g"},

@@ -40,6 +40,7 @@ starling_library(starling_replica
     replica/memtable/memtable_backwards.cc
     replica/memtable/memtable_changes.cc
     replica/memtable/memtable_checkpoints.cc
+    replica/memtable/memtable_collections.cc
     replica/memtable/memtable_conflicts.cc
     replica/memtable/memtable_counts.cc
     replica/memtable/memtable_eviction.cc
@@ -48,6 +49,7 @@ starling_library(starling_replica
     replica/memtable/memtable_lists.cc
     replica/memtable/memtable_packed.cc
     replica/memtable/memtable_packed_reads.cc
+    replica/memtable/memtable_packed_writes.cc
     replica/memtable/memtable_strings.cc
     replica/memtable/memtable_walk.cc
     replica/memtable/object_table.cc

@@ -99,6 +99,7 @@ starling_test(test_replica LABEL unit OPTIMIZED
     server/replica/gate_test.cc
     server/replica/object_rows_test.cc
     server/replica/object_table_test.cc
+    server/replica/packed_collections_test.cc
     server/replica/packed_object_test.cc
     server/replica/rank_tree_test.cc
     server/replica/row_sorter_test.cc

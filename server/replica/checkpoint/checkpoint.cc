@@ -44,8 +44,8 @@ class CheckpointRun {
     for (const ObjectChanges& object : memtable.changes.objects()) {
       frozen_.push_back({object.key_hash(), &object, nullptr});
     }
-    for (const PackedObject& string : memtable.changes.packed()) {
-      frozen_.push_back({hash_key(string.db(), string.key()), nullptr, &string});
+    for (const PackedObject& packed : memtable.changes.packed()) {
+      frozen_.push_back({hash_key(packed.db(), packed.key()), nullptr, &packed});
     }
     boost::sort::pdqsort_branchless(
         frozen_.begin(), frozen_.end(), [](const Frozen& a, const Frozen& b) {
@@ -86,13 +86,13 @@ class CheckpointRun {
   }
 
  private:
-  // A frozen object: either its changed cells, or a packed string.
+  // A frozen object: either its changed cells, or its packed form.
   struct Frozen {
     std::uint64_t place;
     const ObjectChanges* object;
-    const PackedObject* string;
+    const PackedObject* packed;
 
-    [[nodiscard]] ObjectKey key() const { return string ? string->object() : object->key(); }
+    [[nodiscard]] ObjectKey key() const { return packed ? packed->object() : object->key(); }
     [[nodiscard]] std::string prefix() const { return encode_object_prefix(only_group, key()); }
   };
 
@@ -119,8 +119,8 @@ class CheckpointRun {
     if (next_ + 4 * step >= frozen_.size()) {
       return;
     }
-    if (const Frozen& far = frozen_[next_ + 4 * step]; far.string != nullptr) {
-      prefetch_bytes(far.string, usual_bytes);
+    if (const Frozen& far = frozen_[next_ + 4 * step]; far.packed != nullptr) {
+      prefetch_bytes(far.packed, usual_bytes);
     } else {
       prefetch_object(far.object);
     }
@@ -135,12 +135,12 @@ class CheckpointRun {
   StoreResult<void> write_next() {
     prefetch_ahead();
     const Frozen& frozen = frozen_[next_++];
-    if (gc_.has_found() && frozen.string != nullptr) {
+    if (gc_.has_found() && frozen.packed != nullptr) {
       if (auto written = collect_up_to(frozen.prefix()); !written) {
         return written;
       }
     }
-    return frozen.string != nullptr ? write_string(*frozen.string)
+    return frozen.packed != nullptr ? write_packed(*frozen.packed)
                                     : write_frozen({frozen.prefix(), &frozen.object->key(),
                                                     frozen.object, SortedCells(*frozen.object)});
   }
@@ -162,60 +162,67 @@ class CheckpointRun {
     return written;
   }
 
-  // A packed string has its cells in the encoding of the disk already.
-  StoreResult<void> write_string(const PackedObject& string) {
+  // A packed object has its cells in the encoding of the disk already.
+  StoreResult<void> write_packed(const PackedObject& packed) {
     key_.clear();
-    append_object_prefix(key_, only_group, string.db(), string.key());
+    append_object_prefix(key_, only_group, packed.db(), packed.key());
     const std::size_t prefix = key_.size();
-    for (const CellKind kind : string_kinds) {
-      const std::string_view cell = string.cell(kind);
-      if (cell.empty() && (string.stored_rows & string_row(kind)) == 0) {
-        continue;
+    StoreResult<void> written;
+    packed.for_each_dirty([&](const PackedObject::Row& row) {
+      if (written) {
+        written = write_row(packed, prefix, row);
       }
-      key_.resize(prefix);
-      append_cell_name(key_, {kind, {}});
-      if (kind == CellKind::deadline) {
-        const auto before = deadline_at_w(key_, kind, string.stored_deadline());
-        if (!before) {
-          return std::unexpected(before.error());
-        }
-        const auto now = plain_index_time(cell);
-        derived_.follow_deadline({key_.data(), prefix}, {}, *before,
-                                 now ? *now : index_time(decoded(kind, cell)));
-      }
-      const bool may_have_tombstones = kind == CellKind::string_totals && !cell.empty() &&
-                                       !plain_totals(cell, {}, base_.origins());
-      if (auto written = may_have_tombstones ? cells_.write(key_, kind, decoded(kind, cell))
-                                             : cells_.write(key_, cell);
-          !written) {
-        return written;
-      }
+    });
+    if (!written) {
+      return written;
     }
-    const auto existed = string.existed == Presence::unknown
-                             ? has_stored_text(base_.snapshot(), string.object())
-                             : string.existed == Presence::present;
+    if (packed.has_new_counts && (packed.is_visible || packed.stored_rows != 0)) {
+      rows_.set_counts({key_.data(), prefix}, packed.counts());
+    }
+    const auto existed = packed.existed == Presence::unknown
+                             ? has_stored_text(base_.snapshot(), packed.object())
+                             : packed.existed == Presence::present;
     if (!existed) {
       return std::unexpected(existed.error());
     }
-    derived_.follow_key(string.db(), *existed, string.is_visible);
+    derived_.follow_key(packed.db(), *existed, packed.is_visible);
     return {};
   }
 
-  // Decodes a cell of a frozen string. This process has encoded it.
+  // `key_` begins with the `prefix` bytes of the object.
+  StoreResult<void> write_row(const PackedObject& packed, std::size_t prefix,
+                              const PackedObject::Row& row) {
+    const auto& [kind, subkey, cell, change] = row;
+    key_.resize(prefix);
+    append_cell_name(key_, {kind, subkey});
+    if (kind == CellKind::deadline) {
+      const auto before = deadline_at_w(key_, kind, packed.stored_deadline());
+      if (!before) {
+        return std::unexpected(before.error());
+      }
+      const auto now = plain_index_time(cell);
+      derived_.follow_deadline({key_.data(), prefix}, {}, *before,
+                               now ? *now : index_time(decoded(kind, cell)));
+    }
+    const bool may_have_tombstones =
+        is_totals(kind) && !cell.empty() && !plain_totals(cell, {}, base_.origins());
+    return may_have_tombstones ? cells_.write(key_, kind, decoded(kind, cell))
+                               : cells_.write(key_, cell);
+  }
+
+  // Decodes a cell of a packed object. This process has encoded it.
   [[nodiscard]] CellValue decoded(CellKind kind, std::string_view cell) const {
     return cell.empty() ? empty_cell(kind)
                         : decode_stored(kind, cell, base_.origins()).value_or(empty_cell(kind));
   }
 
-  // Unpacks a frozen string. An empty cell stands for a row that must be deleted.
-  [[nodiscard]] Cells cells_of(const PackedObject& string) const {
+  // Unpacks the dirty rows. An empty cell stands for a row that must be deleted.
+  [[nodiscard]] Cells cells_of(const PackedObject& packed) const {
     Cells cells;
-    for (const CellKind kind : string_kinds) {
-      const std::string_view cell = string.cell(kind);
-      if (!cell.empty() || (string.stored_rows & string_row(kind)) != 0) {
-        (void)cells.emplace(cells.end(), {kind, {}}, CellDelta::whole(decoded(kind, cell)));
-      }
-    }
+    packed.for_each_dirty([&](const PackedObject::Row& row) {
+      (void)cells.emplace(cells.end(), {row.kind, row.subkey},
+                          CellDelta::whole(decoded(row.kind, row.cell)));
+    });
     return cells;
   }
 
@@ -381,8 +388,8 @@ class CheckpointRun {
   StoreResult<void> sweep_next(RowIterator& rows) {
     const Frozen& frozen = frozen_[next_++];
     const ObjectKey key = frozen.key();
-    if (frozen.string != nullptr) {
-      const Cells cells = cells_of(*frozen.string);
+    if (frozen.packed != nullptr) {
+      const Cells cells = cells_of(*frozen.packed);
       return sweep_.sweep(key, frozen.prefix(), SortedCells(cells), rows);
     }
     const FrozenObject object{frozen.prefix(), &key, frozen.object, SortedCells(*frozen.object)};
@@ -487,7 +494,7 @@ class CheckpointRun {
   std::unique_ptr<RowIterator> conflict_rows_;
   std::vector<Frozen> frozen_;
   std::size_t next_ = 0;
-  std::string key_;  // of the string being written
+  std::string key_;  // of the packed row being written
 };
 
 }  // namespace

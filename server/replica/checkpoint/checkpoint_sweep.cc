@@ -86,7 +86,8 @@ StoreResult<void> CheckpointSweep::count(const ObjectKey& object, const SortedCe
                                          Counts& counts) const {
   StoreResult<void> read;
   if (is_present(value)) {
-    count_present(name, counts, [&](const CellName& field) {
+    count_present(name.kind(), counts, [&] {
+      const CellName field = twin_of(name);
       const auto half = base_.read(object, field, frozen.find(field));
       if (!half) {
         read = std::unexpected(half.error());

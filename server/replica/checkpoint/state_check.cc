@@ -154,7 +154,8 @@ void StateCheck::check_row(std::string_view key, std::string_view value) {
   object_->digest += digest;
   cells_ += digest == Digest() ? 0 : 1;
   if (is_present(*decoded)) {
-    count_present(cell->cell, object_->counts, [&](const CellName& half) {
+    count_present(cell->cell.kind(), object_->counts, [&] {
+      const CellName half = twin_of(cell->cell);
       std::string other = object_->prefix;
       append_cell_name(other, half);
       const auto stored = snapshot_.get(other);

@@ -91,8 +91,8 @@ struct Item {
 // Counts one visible cell. Cells arrive in the order of names. `has_register` says whether the
 // register of a field or member, which came earlier, is visible.
 template <typename HasRegister>
-void count_present(const CellName& name, Counts& counts, const HasRegister& has_register) {
-  switch (name.kind()) {
+void count_present(CellKind kind, Counts& counts, const HasRegister& has_register) {
+  switch (kind) {
     case CellKind::set_element:
       ++counts.elements;
       break;
@@ -101,14 +101,14 @@ void count_present(const CellName& name, Counts& counts, const HasRegister& has_
       break;
     case CellKind::hash_totals:
       ++counts.field_totals;
-      counts.fields += has_register(twin_of(name)) ? 0 : 1;
+      counts.fields += has_register() ? 0 : 1;
       break;
     case CellKind::scored_member:
       ++counts.members;
       break;
     case CellKind::scored_totals:
       ++counts.member_totals;
-      counts.members += has_register(twin_of(name)) ? 0 : 1;
+      counts.members += has_register() ? 0 : 1;
       break;
     case CellKind::list_element:
       ++counts.list_elements;

@@ -74,6 +74,8 @@ class ObjectChanges : public boost::intrusive::list_base_hook<> {
   // A delete of the whole object has taken its registers out of the memtable. The checkpoint still
   // reads them.
   bool registers_dropped = false;
+  // The object was packed and dirty, and has rows on disk or in the checkpoint before.
+  bool follows_packed_rows = false;
   std::uint32_t first_index =
       0;                  // `TableCell::index` of the first cell; `Generation::take` raises it
   std::size_t bytes = 0;  // memory of the cells
@@ -91,9 +93,9 @@ class ObjectChanges : public boost::intrusive::list_base_hook<> {
   std::uint8_t mark_;
 };
 
-// All changes between two freezes. Each dirty cell and each dirty string bears the mark of its
-// generation. So when a checkpoint has written a generation, all of it is clean without a visit.
-// A string is one `PackedObject`. The object table owns the newest version. The generation owns a
+// All changes between two freezes. Each dirty cell and each dirty `PackedObject` bears the mark of
+// its generation. So when a checkpoint has written a generation, all of it is clean without a
+// visit. The object table owns the newest version of a packed object. The generation owns a
 // replaced version that its checkpoint still writes.
 class Generation {
  public:
@@ -149,7 +151,7 @@ class Generation {
   }
   [[nodiscard]] bool has(const TableCell& cell) const { return cell.mark == mark_; }
 
-  // -- packed strings --
+  // -- packed objects --
   void take_in(PackedObject& packed);
   void let_go(PackedObject& packed);
   void note_existence(PackedObject& packed, Presence existed);
@@ -160,7 +162,7 @@ class Generation {
   [[nodiscard]] std::size_t packed_bytes() const { return packed_bytes_; }
 
   [[nodiscard]] std::uint8_t mark() const { return mark_; }
-  // The memory of strings and dirty cells, and of the lists of them.
+  // The memory of packed objects and dirty cells, and of the lists of them.
   [[nodiscard]] std::size_t bytes() const { return bytes_ + packed_bytes_ + list_bytes(); }
   [[nodiscard]] std::size_t list_bytes() const {
     constexpr std::size_t pointer = 12;  // with its share of free room

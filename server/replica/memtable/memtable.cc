@@ -151,11 +151,10 @@ bool MemTable::came_and_went(const PackedObject& packed) const {
 void MemTable::drop_if_gone(EntryHeader& object) {
   if (object.packed) {
     auto& packed = static_cast<PackedObject&>(object);
-    if (packed.string_rows() == 0 && came_and_went(packed)) {
+    if (packed.rows().empty() && came_and_went(packed)) {
       last_found_ = {};
       (void)objects_.take(packed).release();
-      live_.let_go(packed);
-      PackedObject::Delete()(&packed);
+      retire(packed, Where::live);
     }
   }
 }
@@ -173,14 +172,10 @@ std::optional<ObjectKey> MemTable::dirty_key(const EntryHeader& object) const {
   }
   const ObjectChanges* const live = live_.object(&entry);
   // After a kill of the whole database, an object that did not exist may have visible rows on disk.
-  // So may one whose packed string the running checkpoint deletes.
-  const auto was_string = [&] {
-    return entry.cells.contains({CellKind::string_register, {}}) ||
-           entry.cells.contains({CellKind::string_totals, {}});
-  };
+  // So may one whose packed rows the running checkpoint deletes.
   const bool came_and_went =
       live != nullptr && live->existed == Presence::absent && live->exists == Presence::absent &&
-      !tombstones_.any_wide_over(entry.key.db) && !(freezing() && was_string());
+      !tombstones_.any_wide_over(entry.key.db) && !may_follow_frozen_rows(entry);
   return live == nullptr || came_and_went ? std::nullopt : std::optional(entry.key);
 }
 

@@ -66,6 +66,10 @@ class MemTable {
       constexpr std::size_t many_bytes = 1u << 20;
       return rows > whole_object_rows || (rows > few_rows && bytes > many_bytes);
     }
+    // A collection of at most so many cells is read and written in packed form.
+    [[nodiscard]] constexpr std::size_t plain_cells() const {
+      return std::min(most_plain_cells, whole_object_rows);
+    }
   };
   // Without `clocks`, all deadlines are on the clock of this process.
   MemTable(const Store& store, const OriginTable& origins, const Limits& limits,
@@ -306,9 +310,9 @@ class MemTable {
   // and deleted since the last checkpoint.
   [[nodiscard]] std::optional<ObjectKey> dirty_key(const EntryHeader& object) const;
   [[nodiscard]] bool came_and_went(const PackedObject& packed) const;
-  // Drops a string that was made and deleted since the last checkpoint. A walk over all keys does
-  // this, so that the next one need not pass over it. A delete does not: without the rest of the
-  // string in memory, the next command for this key would read the disk.
+  // Drops a packed object that was made and deleted since the last checkpoint. A walk over all keys
+  // does this, so that the next one need not pass over it. A delete does not: without the rest of
+  // the object in memory, the next command for this key would read the disk.
   void drop_if_gone(EntryHeader& object);
   // Returns the entry of an object. Unpacks a packed object, and makes an entry for a missing one.
   [[nodiscard]] ObjectEntry& hold(const ObjectKey& object);
@@ -325,27 +329,31 @@ class MemTable {
   // -- packed objects (memtable_packed.cc) --
   static constexpr std::size_t most_packed_bytes = 4096;
   static_assert(most_packed_bytes < PackedObject::most_row_bytes);
+  // Each read and write of a plain collection scans its rows, so larger ones are unpacked.
+  static constexpr std::size_t most_plain_cells = 24;
+  static constexpr std::size_t most_plain_bytes = 2048;
   enum class Where : std::uint8_t { clean, frozen, live };
-  [[nodiscard]] Where where_is(const PackedObject& packed) const;
   ObjectEntry& unpack(PackedObject& packed);
-  void unpack_dirty(PackedObject& packed, Where where, ObjectEntry& entry);
+  void unpack_dirty(const PackedObject& packed, Where where, ObjectEntry& entry);
+  // True if the running checkpoint may be writing an older, packed form of the object. The entry
+  // does not know these changes.
+  [[nodiscard]] bool may_follow_frozen_rows(const ObjectEntry& entry) const;
   // Packs a small object that is complete and clean. Returns false for any other object.
   bool pack(ObjectEntry& entry);
   void keep_clean(PackedObject& packed);
   PackedObject::Ptr forget(PackedObject& clean);
   void drop_clean(PackedObject& packed);
   [[nodiscard]] static bool is_string(const Cells& cells);
-  [[nodiscard]] static bool is_plain(const Cells& cells, std::size_t row_bytes);
-  // These four require PackedObject::is_read_in_place (memtable_packed_reads.cc).
+  // These three require PackedObject::is_read_in_place (memtable_packed_reads.cc).
   [[nodiscard]] Look look(PackedObject& packed) const;
-  [[nodiscard]] static Counts counts(const PackedObject& packed);
   [[nodiscard]] const CellValue& read(PackedObject& packed, const CellName& name);
-  void visit_packed(const PackedObject& packed, const CellName& first, CellKind last,
-                    const Visit& visit) const;
+  [[nodiscard]] StoreResult<void> visit_packed(const PackedObject& packed, const CellName& first,
+                                               CellKind last, const Visit& visit,
+                                               Yielder* turns) const;
   [[nodiscard]] CellValue unpacked(CellKind kind, std::string_view cell) const;
   // The deadline in an encoded cell, which may be empty.
   [[nodiscard]] std::optional<std::int64_t> packed_deadline(std::string_view cell) const;
-  // Decodes the counter cell of a string, or takes it from a cache. Valid until the next call.
+  // Decodes a counter cell, or takes it from a cache. Valid until the next call.
   [[nodiscard]] CellValue& increments(std::string_view stored);
   // These evict the oldest object. With `spare`, an object that was used gets another round
   // instead.
@@ -358,16 +366,39 @@ class MemTable {
   [[nodiscard]] std::size_t index_bytes() const {
     return scores_.bytes() + positions_.bytes() + field_deadlines_.bytes() + estimates_.bytes();
   }
-  // -- strings, written in one piece (memtable_strings.cc) --
-  struct Below {  // a string as it was before the live generation
+
+  // -- dirty packed objects (memtable_packed_writes.cc) --
+  [[nodiscard]] Where where_is(const PackedObject& packed) const;
+  struct Below {  // a packed object as it was before the live generation
     Presence existed = Presence::absent;
     std::uint8_t stored_rows = 0;          // the rows that it may have on disk
     std::optional<std::int64_t> deadline;  // see PackedObject::stored_deadline
   };
   [[nodiscard]] static Below below_live(const PackedObject* packed, Where where);
+  // Returns the packed object to change. Null if the key has nothing stored; nullopt if the object
+  // must be changed cell by cell. A loaded object is packed first if it has this form.
+  enum class Form : std::uint8_t { string, collection };
+  [[nodiscard]] std::optional<PackedObject*> packed_to_change(const ObjectKey& object, Form form);
+  struct RegisterChange {
+    const Sibling* value;  // null for a removal
+    const VersionVector& context;
+    bool saw_all;
+  };
+  // Appends the encoding of the cell `before` with the change; nothing if no value is left.
+  void append_changed(std::string& now, CellKind kind, std::string_view before,
+                      const RegisterChange& change) const;
+  // Makes a new version of an object a part of the live generation. `old` is null if there is none.
+  void put_packed(PackedObject::Ptr made, const Below& below, const ObjectKey& object,
+                  PackedObject* old);
+  // Frees a version that has left the object table, or leaves it to its checkpoint.
+  void retire(PackedObject& old, Where where);
+  void kill_packed(const RangeTombstone& tombstone);
+  std::size_t thaw_packed(std::size_t most);
+  void unfreeze_packed(Generation& frozen);
+
+  // -- packed strings (memtable_strings.cc) --
   // True if memory has nothing of the object, and the disk may have a text but nothing else.
   [[nodiscard]] bool allows_blind_write(const ObjectKey& object) const;
-  [[nodiscard]] std::optional<PackedObject*> string_to_change(const ObjectKey& object);
   // These change a string that is packed, or can be packed, and return false for other objects.
   // `edit` gets the encoded cell, appends the new encoding, and returns whether the new cell has a
   // visible value.
@@ -375,22 +406,29 @@ class MemTable {
   bool change_string(const CellKey& key, const Edit& edit);
   template <typename Change>
   bool edit_increments(std::string_view before, std::string& now, const Change& change);
-  bool assign_string(const CellKey& key, const Sibling& sibling, const VersionVector& context,
-                     bool saw_all);
-  bool kill_string(const CellKey& key, const VersionVector& context, bool saw_all);
+  // Appends the encoding of the counter cell `before` with the part. Returns whether it is visible.
+  bool append_added(std::string& now, std::string_view before, const TotalPart& part);
+  bool change_register(const CellKey& key, const RegisterChange& change);
+  bool assign_string(const CellKey& key, const RegisterChange& change);
+  bool kill_string(const CellKey& key, const RegisterChange& removal);
   bool add_to_string(const CellKey& key, const TotalPart& part);
   bool reset_string(const CellKey& key, const ObservedTotal& observed, const Dot& reset_dot);
-  bool kill_whole_string(const ObjectKey& object, const VersionVector& context, bool saw_all);
-  // The values of an encoded cell that the context does not cover.
-  [[nodiscard]] DottedCell survivors(CellKind kind, std::string_view cell,
-                                     const VersionVector& context) const;
+  bool kill_whole_string(const ObjectKey& object, const RegisterChange& removal);
   void write_string(const ObjectKey& object, PackedObject* old, const StringCells& cells,
                     bool is_visible);
   void write_blindly(const ObjectKey& object, const Sibling& text);
-  void put_packed(PackedObject::Ptr made, std::uint64_t key_hash, PackedObject* old);
-  void kill_packed(const RangeTombstone& tombstone);
-  std::size_t thaw_packed(std::size_t most);
-  void unfreeze_packed(Generation& frozen);
+
+  // -- plain collections (memtable_collections.cc) --
+  [[nodiscard]] bool is_plain(const Cells& cells) const;
+  // These return false for other objects, and for a change that leaves no plain collection.
+  // `edit` gets the encoded cell, and appends the new encoding.
+  template <typename Edit>
+  bool change_collection(const CellKey& key, const Edit& edit);
+  bool change_in_collection(const CellKey& key, const RegisterChange& change);
+  bool add_in_collection(const CellKey& key, const TotalPart& part);
+  bool kill_whole_collection(const ObjectKey& object, const RegisterChange& removal);
+  PackedObject& write_collection(const ObjectKey& object, PackedObject* old, std::string_view rows,
+                                 bool is_visible);
 
   // -- reading --
   // A snapshot of the state database, or only of its cache if reads must not wait for the disk.
@@ -565,7 +603,10 @@ class MemTable {
   ExpiryQueue expiry_queue_{store_, clocks_};
   bool waits_for_disk_ = true;
   CellValue scratch_;
-  std::string changed_cell_;  // scratch of change_string and pack
+  // Scratch of `pack`, and of changes to packed objects.
+  std::string changed_cell_;
+  std::string changed_row_;
+  std::string changed_rows_;
   struct Increments {
     std::string stored;
     CellValue value = OriginTotals();

@@ -140,7 +140,8 @@ void MemTable::follow_field_deadline(const CellKey& key, const CellDelta& deadli
 
 void MemTable::assign(const CellKey& key, Sibling sibling, const VersionVector& context,
                       bool saw_all) {
-  if (assign_string(key, sibling, context, saw_all)) {
+  const RegisterChange assignment{&sibling, context, saw_all};
+  if (assign_string(key, assignment) || change_in_collection(key, assignment)) {
     return;
   }
   const bool is_new = is_sequence(key.cell.kind()) && is_new_element(key, sibling.dot);
@@ -159,7 +160,8 @@ void MemTable::assign(const CellKey& key, Sibling sibling, const VersionVector& 
 }
 
 void MemTable::kill(const CellKey& key, const VersionVector& context, bool saw_all) {
-  if (!kill_string(key, context, saw_all)) {
+  const RegisterChange removal{nullptr, context, saw_all};
+  if (!kill_string(key, removal) && !change_in_collection(key, removal)) {
     kill_cell(key, context);
   }
 }
@@ -171,7 +173,7 @@ void MemTable::kill_cell(const CellKey& key, const VersionVector& context) {
 }
 
 void MemTable::add(const CellKey& key, const TotalPart& part) {
-  if (!add_to_string(key, part)) {
+  if (!add_to_string(key, part) && !add_in_collection(key, part)) {
     change(key, [&](TableCell& cell) { cell.add(part); });
   }
 }

@@ -7,7 +7,7 @@ namespace starling::replica {
 
 MemTable::Glance MemTable::glance(const ObjectKey& object) const {
   const auto [entry, packed] = find(object);
-  return entry == nullptr ? Glance{.is_packed = packed != nullptr && packed->is_string()}
+  return entry == nullptr ? Glance{.is_packed = packed != nullptr && packed->is_read_in_place()}
                           : Glance{&entry->cells, entry->complete};
 }
 

@@ -11,7 +11,7 @@ namespace starling::replica {
 StoreResult<Counts> MemTable::counts(const ObjectKey& object) {
   const auto [entry, packed] = find(object);
   if (packed != nullptr && packed->is_read_in_place()) {
-    return counts(*packed);
+    return packed->counts();
   }
   const auto loaded = entry != nullptr ? load(*entry) : load(object);
   if (!loaded) {
@@ -29,7 +29,8 @@ StoreResult<void> MemTable::count_anew(ObjectEntry& entry) {
       return std::unexpected(counted.error());
     }
   }
-  if (!entry.counts && !entry.complete && !has_range_tombstone(entry.key)) {
+  if (!entry.counts && !entry.complete && !has_range_tombstone(entry.key) &&
+      !may_follow_frozen_rows(entry)) {
     auto stored = stored_counts(entry);
     if (!stored) {
       return std::unexpected(stored.error());
@@ -315,9 +316,8 @@ StoreResult<Counts> MemTable::walk_counts(ObjectEntry& entry) {
   if (entry.complete) {
     for (const auto& [name, cell] : entry.cells) {
       if (is_present(cell.value())) {
-        count_present(name, counts, [&](const CellName& field) {
-          return presence_in(entry, field) == Presence::present;
-        });
+        count_present(name.kind(), counts,
+                      [&] { return presence_in(entry, twin_of(name)) == Presence::present; });
       }
     }
     return counts;
@@ -326,8 +326,8 @@ StoreResult<Counts> MemTable::walk_counts(ObjectEntry& entry) {
   const auto walked = walk(entry.key, CellName::first_at(CellKind::set_element), CellKind{0xFF},
                            [&](const CellName& name, const CellValue& value) {
                              if (is_present(value)) {
-                               count_present(name, counts, [&](const CellName& field) {
-                                 const auto read = this->read(entry, field);
+                               count_present(name.kind(), counts, [&] {
+                                 const auto read = this->read(entry, twin_of(name));
                                  if (!read) {
                                    fields_read = std::unexpected(read.error());
                                  }

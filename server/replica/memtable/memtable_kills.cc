@@ -78,7 +78,8 @@ bool MemTable::covers_registers(const VersionVector& context, const ObjectEntry&
 // Kills the cells in memory in place. A range tombstone is added only if there may be others on
 // disk. The next checkpoint deletes them.
 void MemTable::kill_key(const ObjectKey& object, const VersionVector& context, bool everything) {
-  if (kill_whole_string(object, context, everything)) {
+  const RegisterChange removal{nullptr, context, everything};
+  if (kill_whole_string(object, removal)) {
     return;
   }
   scores_.drop(object);
@@ -87,6 +88,9 @@ void MemTable::kill_key(const ObjectKey& object, const VersionVector& context, b
     estimates_.drop(object);
   }
   field_deadlines_.drop(object);
+  if (kill_whole_collection(object, removal)) {
+    return;
+  }
   ObjectEntry& entry = hold(object);
   everything = everything || covers_registers(context, entry);
   if (has_uncounted(entry)) {

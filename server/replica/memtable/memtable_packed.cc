@@ -45,44 +45,49 @@ ObjectEntry& MemTable::unpack(PackedObject& packed) {
   last_found_ = {.entry = &entry};
   clean_.push_back(entry);
   entry.loaded = entry.complete = entry.used = true;
+  if (where == Where::clean || packed.is_plain) {
+    packed.for_each([&](const PackedObject::Row& row) {
+      if (where == Where::clean || row.change == PackedObject::Change::none) {
+        (void)put_clean(entry, {row.kind, row.subkey}, unpacked(row.kind, row.cell));
+      }
+    });
+  }
   if (where != Where::clean) {
-    unpack_dirty(packed, where, entry);
-    return entry;
+    unpack_dirty(packed, where, entry);  // second, because a dirty cell notes its clean twin
   }
-  const PackedObject::Ptr rows = forget(packed);
-  if (rows->is_plain) {
-    entry.counts = counts(*rows);
+  if (packed.is_plain) {
+    entry.counts = packed.counts();
+    all_counted(entry);
   }
-  rows->for_each([&](const PackedObject::Row& row) {
-    (void)put_clean(entry, {row.kind, row.subkey}, unpacked(row.kind, row.cell));
-  });
+  retire(packed, where);
   return entry;
 }
 
-// The cells of the object become dirty. Cells that it had before become empty ones, which delete
-// their rows.
-void MemTable::unpack_dirty(PackedObject& packed, Where where, ObjectEntry& entry) {
+// The dirty rows become dirty cells of the live generation, also those that a checkpoint is
+// writing. So nothing has to be put back if that checkpoint fails.
+void MemTable::unpack_dirty(const PackedObject& packed, Where where, ObjectEntry& entry) {
   const Below below = below_live(&packed, where);
-  const bool is_visible = packed.is_visible;
   ObjectChanges& object = enter_live(entry, below.existed);
+  object.follows_packed_rows = below.stored_rows != 0;
   entry.unlink();
-  for (const CellKind kind : string_kinds) {
-    const std::string_view cell = packed.cell(kind);
-    if (!cell.empty() || (below.stored_rows & string_row(kind)) != 0) {
-      edit(entry, make_dirty(entry, {kind, {}}), [&](TableCell& now) {
-        static_cast<CellDelta&>(now) =
-            CellDelta::whole(cell.empty() ? empty_cell(kind) : unpacked(kind, cell));
-      });
-    }
-  }
-  object.stored_deadline.reset();  // the cells were not new, as `make_dirty` has assumed
-  if (where == Where::live) {
-    live_.let_go(packed);
-    PackedObject::Delete()(&packed);
-  } else {
-    packed.replaced = true;  // the checkpoint job reads it
-  }
-  live_.note_existence(object, object.existed, presence(is_visible));
+  packed.for_each_dirty([&](const PackedObject::Row& row) {
+    edit(entry, make_dirty(entry, {row.kind, row.subkey}), [&](TableCell& cell) {
+      static_cast<CellDelta&>(cell) =
+          CellDelta::whole(row.cell.empty() ? empty_cell(row.kind) : unpacked(row.kind, row.cell));
+      const bool is_new = where == Where::live && row.change == PackedObject::Change::added;
+      if (!is_new && !mutant("unpacked_as_new")) {
+        cell.was = Presence::unknown;
+        cell.is_new = false;
+      }
+    });
+  });
+  object.stored_deadline.reset();  // `make_dirty` has taken the cell for a new one
+  live_.note_existence(object, object.existed, presence(packed.is_visible));
+}
+
+bool MemTable::may_follow_frozen_rows(const ObjectEntry& entry) const {
+  const ObjectChanges* const live = live_.object(&entry);
+  return freezing() && live != nullptr && live->follows_packed_rows;
 }
 
 // A concurrent HEXPIRE may leave the deadline of a field between the cells of a string.
@@ -121,7 +126,7 @@ bool MemTable::pack(ObjectEntry& entry) {
       return false;
     }
   }
-  const bool plain = !string && is_plain(entry.cells, rows.size());
+  const bool plain = !string && is_plain(entry.cells) && rows.size() <= most_plain_bytes;
   auto packed = string  ? PackedObject::make(entry.key, StringCells{cells[0], cells[1], cells[2]})
                 : plain ? PackedObject::make(entry.key, rows)
                         : PackedObject::compress(entry.key, rows);

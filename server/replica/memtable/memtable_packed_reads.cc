@@ -1,56 +1,25 @@
 // Reads of packed objects. Strings and small collections stay packed when they are read, because
 // separate cells take five times the memory (decision 0046).
-#include <algorithm>
 #include <utility>
 
 #include "crdt/string.h"
 #include "server/replica/memtable/memtable.h"
 
 namespace starling::replica {
-namespace {
-
-// Each read scans the rows, so larger collections are unpacked.
-constexpr std::size_t most_plain_cells = 24;
-constexpr std::size_t most_plain_bytes = 2048;
-
-}  // namespace
-
-// True for a small set, hash or sorted set in which each element is one row.
-bool MemTable::is_plain(const Cells& cells, std::size_t row_bytes) {
-  return cells.size() <= most_plain_cells && row_bytes <= most_plain_bytes &&
-         std::ranges::all_of(cells, [](const Cells::value_type& cell) {
-           const CellKind kind = cell.first.kind();
-           return kind == CellKind::header || kind == CellKind::deadline ||
-                  (has_place(kind) && !is_totals(kind));
-         });
-}
-
-Counts MemTable::counts(const PackedObject& packed) {
-  Counts counts;
-  for (ByteReader in(packed.rows()); packed.is_plain && !in.at_end();) {
-    const CellKind kind = PackedObject::read_row(in).kind;
-    counts.elements += kind == CellKind::set_element ? 1 : 0;
-    counts.fields += kind == CellKind::hash_field ? 1 : 0;
-    counts.members += kind == CellKind::scored_member ? 1 : 0;
-  }
-  return counts;
-}
 
 MemTable::Look MemTable::look(PackedObject& packed) const {
   packed.used = true;
   Look look;
-  std::string_view deadline;
-  if (!packed.is_string()) {
-    look.types = types_with_items(counts(packed));
-    deadline = packed.cell({CellKind::deadline, {}});
-  } else {
+  if (packed.is_string()) {
     look.types = packed.is_visible ? bit_of(ObjectType::string) : std::uint16_t{0};
     look.has_increments = (packed.string_rows() & string_row(CellKind::string_totals)) != 0;
-    if ((packed.string_rows() & string_row(CellKind::deadline)) != 0) {
-      deadline = packed.cell(CellKind::deadline);
+    if ((packed.string_rows() & string_row(CellKind::deadline)) == 0) {
+      return look;
     }
+  } else {
+    look.types = types_with_items(packed.counts());
   }
-  if (!deadline.empty()) {
+  if (const std::string_view deadline = packed.deadline_cell(); !deadline.empty()) {
     look.has_deadline_cell = true;
     look.deadline = packed_deadline(deadline);
   }
@@ -64,7 +33,7 @@ const CellValue& MemTable::read(PackedObject& packed, const CellName& name) {
   if (cell.empty()) {
     return empty_cell(kind);
   }
-  if (kind == CellKind::string_totals) {
+  if (is_totals(kind)) {
     return increments(cell);
   }
   scratch_ = unpacked(kind, cell);
@@ -98,9 +67,9 @@ std::optional<MemTable::Count> MemTable::count(const ObjectKey& object,
               : std::nullopt;
 }
 
-// The visitor may read or write, which may unpack the object. So the cells are decoded first.
-void MemTable::visit_packed(const PackedObject& packed, const CellName& first, CellKind last,
-                            const Visit& visit) const {
+// The visitor may read or write, and a pause may evict the object. So the cells are decoded first.
+StoreResult<void> MemTable::visit_packed(const PackedObject& packed, const CellName& first,
+                                         CellKind last, const Visit& visit, Yielder* turns) const {
   SmallVector<std::pair<CellName, CellValue>, most_plain_cells> cells;
   const auto decode_row = [&](const PackedObject::Row& row) {
     if (row.kind >= first.kind() && row.kind <= last) {
@@ -114,10 +83,14 @@ void MemTable::visit_packed(const PackedObject& packed, const CellName& first, C
   for (const auto& [name, cell] : cells) {
     const Walk next = name.kind() == unwanted ? Walk::on : visit(name, cell);
     if (next == Walk::stop) {
-      return;
+      break;
     }
     unwanted = next == Walk::next_kind ? name.kind() : unwanted;
+    if (turns != nullptr && turns->should_yield() && !turns->yield()) {
+      return std::unexpected(stopped());
+    }
   }
+  return {};
 }
 
 }  // namespace starling::replica

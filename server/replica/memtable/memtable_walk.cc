@@ -74,8 +74,7 @@ StoreResult<void> MemTable::for_each(const ObjectKey& object, const CellName& fi
                                      const Visit& visit, Yielder* turns) {
   if (const PackedObject* packed = find(object).packed;
       packed != nullptr && packed->is_read_in_place()) {
-    visit_packed(*packed, first, last, visit);
-    return {};
+    return visit_packed(*packed, first, last, visit, turns);
   }
   CellName from = first;
   std::optional<CellName> seen;
@@ -123,8 +122,7 @@ StoreResult<void> MemTable::walk(const ObjectKey& object, const CellName& first,
                                  const Visit& visit) {
   if (const PackedObject* packed = find(object).packed;
       packed != nullptr && packed->is_read_in_place()) {
-    visit_packed(*packed, first, last, visit);
-    return {};
+    return visit_packed(*packed, first, last, visit, nullptr);
   }
   std::optional<CellName> seen;
   const auto walked = walk(object, first, last, visit, nullptr, seen);

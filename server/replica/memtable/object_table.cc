@@ -207,8 +207,9 @@ PackedObject& ObjectTable::replace(ObjectEntry& entry, PackedObject::Ptr packed)
   return *packed.release();
 }
 
-PackedObject& ObjectTable::replace(PackedObject& old, PackedObject::Ptr packed) {
-  replace(old, *packed, hash_key(old.db(), old.key()));
+PackedObject& ObjectTable::replace(PackedObject& old, PackedObject::Ptr packed,
+                                   std::uint64_t key_hash) {
+  replace(old, *packed, key_hash);
   return *packed.release();
 }
 

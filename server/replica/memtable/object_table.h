@@ -117,7 +117,7 @@ class ObjectTable {
   // `ObjectEntry` is deleted. A replaced `PackedObject` belongs to the caller, because a checkpoint
   // may still read it.
   PackedObject& replace(ObjectEntry& entry, PackedObject::Ptr packed);
-  PackedObject& replace(PackedObject& old, PackedObject::Ptr packed);
+  PackedObject& replace(PackedObject& old, PackedObject::Ptr packed, std::uint64_t key_hash);
   ObjectEntry& replace(PackedObject& packed);
   // Prefetches the memory that `find` will read.
   void prefetch(std::uint64_t key_hash) const;

@@ -45,6 +45,19 @@ std::uint8_t write(const StringCells& cells, char* to) {
   return there & all_string_rows;
 }
 
+std::string_view find_cell(std::string_view rows, CellKind kind, std::string_view subkey) {
+  for (ByteReader in(rows); !in.at_end();) {
+    const PackedObject::Row row = PackedObject::read_row(in);
+    if (row.kind > kind) {
+      break;
+    }
+    if (row.kind == kind && row.subkey == subkey) {
+      return row.cell;
+    }
+  }
+  return {};
+}
+
 // This process has compressed the rows, so a failure is a bug.
 std::string decompress(std::string_view block) {
   ByteReader in(block);
@@ -66,7 +79,8 @@ void PackedObject::Delete::operator()(PackedObject* packed) const {
 
 void PackedObject::put_row(std::string& rows, const Row& row) {
   put_u8(rows, static_cast<std::uint8_t>(row.kind));
-  put_bytes(rows, row.subkey);
+  put_varint(rows, 4 * row.subkey.size() + static_cast<std::size_t>(row.change));
+  rows.append(row.subkey);
   put_bytes(rows, row.cell);
 }
 
@@ -78,13 +92,28 @@ PackedObject::PackedObject(const ObjectKey& key, std::size_t rows_size, bool is_
   key.key.view().copy(reinterpret_cast<char*>(this + 1), key.key.size());
 }
 
-// A string may grow into the unused rest of its allocation.
-void* PackedObject::room(const ObjectKey& key, std::size_t rows_size) {
-  return ::operator new(allocated(sizeof(PackedObject) + key.key.size() + rows_size));
+// The rows may grow into the unused rest of the allocation.
+PackedObject::Ptr PackedObject::allocate(const ObjectKey& key, std::size_t rows_size,
+                                         bool is_string,
+                                         std::optional<std::int64_t> stored_deadline) {
+  const std::int64_t note = stored_deadline.value_or(never_expires);
+  const bool has_note = note != never_expires;
+  void* const room = ::operator new(
+      allocated(sizeof(PackedObject) + key.key.size() + (has_note ? sizeof note : 0) + rows_size));
+  Ptr made(new (room) PackedObject(key, rows_size, is_string));
+  made->has_deadline_note = has_note;
+  made->put_deadline_note(note);
+  return made;
 }
 
-PackedObject::Ptr PackedObject::make(const ObjectKey& key, std::string_view rows) {
-  Ptr made(new (room(key, rows.size())) PackedObject(key, rows.size(), false));
+bool PackedObject::has_room_for(std::size_t rows_size) const {
+  const std::size_t others = sizeof(PackedObject) + rows_at();
+  return allocated(others + rows_size) == allocated(others + rows_size_);
+}
+
+PackedObject::Ptr PackedObject::make(const ObjectKey& key, std::string_view rows,
+                                     std::optional<std::int64_t> stored_deadline) {
+  Ptr made = allocate(key, rows.size(), false, stored_deadline);
   rows.copy(made->rows_begin(), rows.size());
   return made;
 }
@@ -113,12 +142,7 @@ PackedObject::Ptr PackedObject::compress(const ObjectKey& key, std::string_view 
 
 PackedObject::Ptr PackedObject::make(const ObjectKey& key, const StringCells& cells,
                                      std::optional<std::int64_t> stored_deadline) {
-  const std::size_t size = size_of(cells);
-  const std::int64_t note = stored_deadline.value_or(never_expires);
-  const bool has_note = note != never_expires;
-  Ptr made(new (room(key, size + (has_note ? sizeof note : 0))) PackedObject(key, size, true));
-  made->has_deadline_note = has_note;
-  made->put_deadline_note(note);
+  Ptr made = allocate(key, size_of(cells), true, stored_deadline);
   made->string_rows_ = write(cells, made->rows_begin()) & all_string_rows;
   return made;
 }
@@ -171,25 +195,57 @@ std::string_view PackedObject::cell(CellKind kind) const {
 }
 
 std::string_view PackedObject::cell(const CellName& name) const {
+  return is_string() ? cell(name.kind()) : find_cell(rows(), name.kind(), name.subkey());
+}
+
+// Only headers lie before the deadline.
+std::string_view PackedObject::deadline_cell() const {
   if (is_string()) {
-    return cell(name.kind());
+    return cell(CellKind::deadline);
   }
   for (ByteReader in(rows()); !in.at_end();) {
-    const Row row = read_row(in);
-    if (row.kind > name.kind()) {
-      break;
-    }
-    if (row.kind == name.kind() && row.subkey == name.subkey()) {
-      return row.cell;
+    if (const Row row = read_row(in); row.kind != CellKind::header) {
+      return row.kind == CellKind::deadline ? row.cell : std::string_view();
     }
   }
   return {};
 }
 
+// The registers of fields lie before their increments.
+Counts PackedObject::counts() const {
+  Counts counts;
+  bool has_registers = false;
+  for (ByteReader in(rows()); is_plain && !in.at_end();) {
+    const Row row = read_row(in);
+    if (!row.cell.empty() && is_element(row.kind)) {
+      has_registers = has_registers || !is_totals(row.kind);
+      count_present(row.kind, counts, [&] {
+        return has_registers && !find_cell(rows(), twin_of(row.kind), row.subkey).empty();
+      });
+    }
+  }
+  return counts;
+}
+
+bool PackedObject::has_increments() const {
+  if (is_string()) {
+    return (string_rows_ & string_row(CellKind::string_totals)) != 0;
+  }
+  const Counts counted = counts();
+  return counted.field_totals + counted.member_totals > 0;
+}
+
+bool PackedObject::rewrite(std::string_view rows) {
+  if (!has_room_for(rows.size())) {
+    return false;
+  }
+  rows_size_ = rows.copy(rows_begin(), rows.size()) & most_row_bytes;
+  return true;
+}
+
 bool PackedObject::rewrite(const StringCells& cells) {
   const std::size_t size = size_of(cells);
-  const std::size_t others = sizeof(PackedObject) + rows_at();
-  if (allocated(others + size) != allocated(others + rows_size_)) {
+  if (!has_room_for(size)) {
     return false;
   }
   // `cells` may point into the old rows, so the new ones are written elsewhere first.
@@ -212,7 +268,9 @@ void PackedObject::for_each(const std::function<void(const Row&)>& visit) const 
   }
   const std::string copy = is_compressed ? decompress(rows()) : std::string();
   for (ByteReader in(is_compressed ? copy : rows()); !in.at_end();) {
-    visit(read_row(in));
+    if (const Row row = read_row(in); !row.cell.empty()) {
+      visit(row);
+    }
   }
 }
 

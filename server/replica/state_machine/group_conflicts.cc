@@ -149,7 +149,7 @@ void Group::look_for_conflicts(const CellKey& key) {
   const MemTable::Glance glance = memtable_.glance(key.object);
   if (glance.is_packed) {
     if (!memtable_.plain_text(key.object) && !mutant("packed_conflict_silent")) {
-      compare_what_is_read(key, false);
+      compare_what_is_read(key, std::popcount(memtable_.look(key.object)->types) > 1);
     }
     return;
   }

@@ -63,7 +63,7 @@ TEST_CASE("one eviction is enough for many objects of which each has one new fie
   constexpr int many = 300;
   TestGroup a(1, small_objects(4096, memory));
   List fields;
-  for (int i = 0; i < 20; ++i) {
+  for (int i = 0; i < 30; ++i) {  // too many for the packed form
     fields.insert(fields.end(), {"f" + std::to_string(i), "1"});
   }
   for (int i = 0; i < many; ++i) {
@@ -80,7 +80,7 @@ TEST_CASE("one eviction is enough for many objects of which each has one new fie
   REQUIRE(a->memtable().bytes() > 2 * memory);
   a->memtable().evict();
   CHECK(a->memtable().bytes() <= memory);
-  CHECK(a.number(hash_size("h7")) == 21);
+  CHECK(a.number(hash_size("h7")) == 31);
 }
 
 // A checkpoint still writes the change, and the disk has only the value from before it.

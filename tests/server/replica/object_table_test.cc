@@ -136,7 +136,8 @@ TEST_CASE("a packed object has its rows in their order") {
   std::string rows;
   PackedObject::put_row(rows, {CellKind::deadline, {}, "soon"});
   PackedObject::put_row(rows, {CellKind::hash_field, "name", std::string(300, 'x')});
-  PackedObject::put_row(rows, {CellKind::hash_field, std::string("\0", 1), {}});
+  PackedObject::put_row(rows, {CellKind::hash_field, std::string("\0", 1), "1"});
+  PackedObject::put_row(rows, {CellKind::hash_field, "removed", {}});
   const auto packed = PackedObject::make({7, "key"}, rows);
   CHECK(packed->object() == ObjectKey{7, "key"});
   CHECK(packed->is({7, "key"}));
@@ -146,7 +147,7 @@ TEST_CASE("a packed object has its rows in their order") {
     seen.push_back(std::string(row.subkey) + "=" + std::string(row.cell));
   });
   CHECK(seen ==
-        std::vector<std::string>{"=soon", "name=" + std::string(300, 'x'), std::string("\0=", 2)});
+        std::vector<std::string>{"=soon", "name=" + std::string(300, 'x'), std::string("\0=1", 3)});
 }
 
 TEST_CASE("a packed string has each of its cells, whichever there are") {

@@ -5,11 +5,11 @@
 namespace starling::replica {
 namespace {
 
-constexpr Origin a{1, 1, 1};
+constexpr Origin sole_writer{1, 1, 1};
 
 VersionVector up_to(std::uint64_t n) {
   VersionVector v;
-  v.advance({a, n});
+  v.advance({sole_writer, n});
   return v;
 }
 

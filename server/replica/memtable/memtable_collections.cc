@@ -1,0 +1,192 @@
+// Changes of plain collections: small sets, hashes and sorted sets without counter tombstones and
+// deadlines of fields. They stay packed, because separate cells take five times the memory
+// (decision 0046). Each changed row has a mark, so that a checkpoint writes no other. After
+// `HSET user visits 2` and `HDEL user city`:
+//
+//   header  hash    ...
+//   field   name    Ada
+//   field   visits  2     written
+//   field   city          written
+#include <algorithm>
+#include <string>
+#include <string_view>
+
+#include "crdt/mutants.h"
+#include "server/replica/memtable/memtable.h"
+
+namespace starling::replica {
+namespace {
+
+using Change = PackedObject::Change;
+
+// A header names the type of its object.
+bool is_plain_cell(const CellName& name) {
+  if (name.kind() != CellKind::header) {
+    return name.kind() == CellKind::deadline || has_place(name.kind());
+  }
+  const auto type = static_cast<ObjectType>(name.subkey().empty() ? 0 : name.subkey().front());
+  return type == ObjectType::set || type == ObjectType::hash || type == ObjectType::sorted_set;
+}
+
+// Copies the rows of a collection for its first change in a generation. While its checkpoint runs,
+// the changed rows stay marked, because that checkpoint may fail.
+void append_for_new_generation(std::string& rows, const PackedObject& collection, bool is_frozen) {
+  for (ByteReader in(collection.rows()); !in.at_end();) {
+    auto row = PackedObject::read_row(in);
+    const bool stays_marked =
+        is_frozen && row.change != Change::none && !mutant("frozen_marks_cleared");
+    row.change = stays_marked ? Change::written : Change::none;
+    if (stays_marked || !row.cell.empty()) {
+      PackedObject::put_row(rows, row);
+    }
+  }
+}
+
+// The place of a cell among the rows of a collection.
+struct RowPlace {
+  std::size_t begin = 0;
+  std::size_t size = 0;  // 0: the cell has no row
+  std::string_view cell;
+  bool may_be_stored = false;
+  std::size_t other_rows = 0;
+  bool has_other_elements = false;
+};
+
+// The offset of the first row whose name is greater.
+std::size_t upper_bound(std::string_view rows, const CellName& name) {
+  for (ByteReader in(rows); !in.at_end();) {
+    const std::size_t begin = rows.size() - in.remaining();
+    const auto row = PackedObject::read_row(in);
+    if (row.kind != name.kind() ? row.kind > name.kind() : CellName(row.kind, row.subkey) > name) {
+      return begin;
+    }
+  }
+  return rows.size();
+}
+
+RowPlace find_row(std::string_view rows, const CellName& name) {
+  RowPlace place;
+  for (ByteReader in(rows); !in.at_end();) {
+    const std::size_t begin = rows.size() - in.remaining();
+    const auto row = PackedObject::read_row(in);
+    if (row.kind == name.kind() && row.subkey == name.subkey()) {
+      place.begin = begin;
+      place.size = rows.size() - in.remaining() - begin;
+      place.cell = row.cell;
+      place.may_be_stored = row.change != Change::added;
+    } else {
+      ++place.other_rows;
+      place.has_other_elements |= is_element(row.kind) && !row.cell.empty();
+    }
+  }
+  if (place.size == 0) {
+    place.begin = upper_bound(rows, name);
+  }
+  return place;
+}
+
+}  // namespace
+
+// Each row of a plain collection is visible, so that it can be counted without being decoded.
+bool MemTable::is_plain(const Cells& cells) const {
+  return cells.size() <= limits_.plain_cells() &&
+         std::ranges::all_of(cells, [](const Cells::value_type& cell) {
+           const auto* totals = std::get_if<OriginTotals>(&cell.second.value());
+           return is_plain_cell(cell.first) && (totals == nullptr || !totals->has_tombstones());
+         });
+}
+
+template <typename Edit>
+bool MemTable::change_collection(const CellKey& key, const Edit& edit) {
+  const CellKind kind = key.cell.kind();
+  const auto found = key.cell.subkey().size() <= most_plain_bytes && is_plain_cell(key.cell)
+                         ? packed_to_change(key.object, Form::collection)
+                         : std::nullopt;
+  if (!found) {
+    return false;
+  }
+  PackedObject* const old = *found;
+  const Where where = old != nullptr ? where_is(*old) : Where::clean;
+  std::string& rows = changed_rows_;
+  rows.assign(where == Where::live ? old->rows() : std::string_view());
+  if (old != nullptr && where != Where::live) {
+    append_for_new_generation(rows, *old, where == Where::frozen);
+  }
+  const RowPlace place = find_row(rows, key.cell);
+  changed_cell_.clear();
+  edit(place.cell, changed_cell_);
+  if (changed_cell_ == place.cell) {
+    return true;
+  }
+  const bool is_gone = changed_cell_.empty();
+  const bool has_new_counts =
+      (is_element(kind) && is_gone != place.cell.empty()) ||
+      (where != Where::clean && old->has_new_counts && !mutant("new_counts_forgotten"));
+  std::string& row = changed_row_;
+  row.clear();
+  if (!is_gone || (place.may_be_stored && !mutant("removed_row_unmarked"))) {
+    PackedObject::put_row(row, {kind, key.cell.subkey(), changed_cell_,
+                                place.may_be_stored ? Change::written : Change::added});
+  }
+  if (place.other_rows >= limits_.plain_cells() ||
+      rows.size() - place.size + row.size() > most_plain_bytes) {
+    return false;
+  }
+  rows.replace(place.begin, place.size, row);
+  const bool is_visible = place.has_other_elements || (is_element(kind) && !is_gone);
+  write_collection(key.object, old, rows, is_visible).has_new_counts = has_new_counts;
+  if (kind == CellKind::deadline) {
+    follow_deadline(key.object, packed_deadline(changed_cell_));
+  } else if (object_type(kind) == ObjectType::sorted_set) {
+    scores_.note_change(key);
+  }
+  return true;
+}
+
+PackedObject& MemTable::write_collection(const ObjectKey& object, PackedObject* old,
+                                         std::string_view rows, bool is_visible) {
+  const Where where = old != nullptr ? where_is(*old) : Where::clean;
+  if (where == Where::live && old->is_visible == is_visible && old->rewrite(rows)) {
+    return *old;
+  }
+  if (old == nullptr || !old->is_visible || !stored_.is_complete()) {
+    stored_.add_beyond_text(hash_of(object));
+  }
+  const Below below = below_live(old, where);
+  PackedObject::Ptr made = PackedObject::make(object, rows, below.deadline);
+  PackedObject& collection = *made;
+  collection.is_plain = true;
+  collection.is_visible = is_visible;
+  put_packed(std::move(made), below, object, old);
+  return collection;
+}
+
+// A removal from any other object need not pack it first.
+bool MemTable::change_in_collection(const CellKey& key, const RegisterChange& change) {
+  const bool may_fit = change.value != nullptr ? change.value->bytes.size() <= most_plain_bytes
+                                               : find(key.object).packed != nullptr;
+  return may_fit && !is_totals(key.cell.kind()) &&
+         change_collection(key, [&](std::string_view before, std::string& now) {
+           append_changed(now, key.cell.kind(), before, change);
+         });
+}
+
+bool MemTable::add_in_collection(const CellKey& key, const TotalPart& part) {
+  return change_collection(
+      key, [&](std::string_view before, std::string& now) { append_added(now, before, part); });
+}
+
+// A removal makes no row longer, so the collection stays packed. Increments would get tombstones.
+bool MemTable::kill_whole_collection(const ObjectKey& object, const RegisterChange& removal) {
+  const PackedObject* const collection = find(object).packed;
+  if (collection == nullptr || !collection->is_plain || collection->has_increments()) {
+    return false;
+  }
+  SmallVector<CellName, most_plain_cells> names;
+  collection->for_each(
+      [&](const PackedObject::Row& row) { names.emplace_back(row.kind, row.subkey); });
+  return std::ranges::all_of(
+      names, [&](const CellName& name) { return change_in_collection({object, name}, removal); });
+}
+
+}  // namespace starling::replica

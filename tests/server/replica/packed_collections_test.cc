@@ -1,0 +1,168 @@
+// Small sets, hashes and sorted sets stay packed when they are written (decision 0046).
+#include <algorithm>
+#include <random>
+#include <set>
+#include <string>
+
+#include "server/replica/memtable/counts.h"
+#include "tests/server/replica/keyspace_helpers.h"
+#include "tests/server/replica/test_group.h"
+#include "tests/support/cases.h"
+
+namespace starling::test {
+namespace {
+
+bool is_packed(TestGroup& group, const std::string& key) {
+  return group->memtable().glance({0, key}).is_packed;
+}
+
+// The number in the derived row of a set.
+std::int64_t stored_size(TestGroup& group, const std::string& key) {
+  const auto row = *group.store().get(replica::counts_key(encode_object_prefix(0, {0, key})));
+  return row ? replica::decode_counts(*row)->elements : 0;
+}
+
+List sorted_members(TestGroup& group, const std::string& key) {
+  List members = group.list(set_members(key));
+  std::ranges::sort(members);
+  return members;
+}
+
+TEST_CASE("a checkpoint writes only the changed fields of a packed hash") {
+  TestGroup a(1);
+  a.run(hash_set("user", {"name", "Ada", "city", "Lisbon", "visits", "1"}));
+  CHECK(is_packed(a, "user"));
+  CHECK(a.checkpoint().cells == 4);  // with the header
+  a.run(hash_set("user", {"visits", "2"}));
+  a.run(hash_del("user", {"city"}));
+  CHECK(is_packed(a, "user"));
+  CHECK(a.number(hash_size("user")) == 2);
+  CHECK(a.checkpoint().cells == 2);
+  a.run(hash_set("user", {"visits", "3"}));
+  CHECK(a.checkpoint().cells == 1);
+  a.restart();
+  CHECK(a.number(hash_size("user")) == 2);
+  CHECK(a.text(hash_get("user", "name")) == "Ada");
+  CHECK(a.text(hash_get("user", "visits")) == "3");
+}
+
+TEST_CASE("a packed set that comes and goes between two checkpoints costs no row") {
+  TestGroup a(1);
+  a.run(set_add("jobs", names(0, 5)));
+  a.run(del("jobs"));
+  CHECK(is_packed(a, "jobs"));
+  CHECK(scanned(a).empty());
+  CHECK(a.checkpoint().cells == 0);
+}
+
+TEST_CASE("a collection is unpacked when it gets many cells, a long value or a counter tombstone") {
+  TestGroup a(1);
+  for (const char* key : {"many", "long", "counted"}) {
+    a.run(hash_set(key, {"f", "1"}));
+  }
+  for (const std::string& field : names(0, 23)) {
+    CHECK(is_packed(a, "many"));
+    a.run(hash_set("many", {field, "1"}));
+  }
+  a.run(hash_set("long", {"g", std::string(2048, 'x')}));
+  a.run(hash_incr("counted", "f"));
+  a.run(hash_incr("counted", "g"));
+  CHECK(is_packed(a, "counted"));
+  CHECK(a.number(hash_size("counted")) == 2);
+  a.run(hash_del("counted", {"g"}));
+  for (const char* key : {"many", "long", "counted"}) {
+    CHECK_FALSE(is_packed(a, key));
+  }
+  a.checkpoint();
+  a.restart();
+  CHECK(a.number(hash_size("many")) == 24);
+  CHECK(a.number(hash_size("long")) == 2);
+  CHECK(a.number(hash_size("counted")) == 1);
+  CHECK(a.text(hash_get("counted", "f")) == "2");
+}
+
+TEST_CASE("the next checkpoint writes the rows of a packed set that a failed one had") {
+  TestGroup a(1);
+  a.run(set_add("s", {"stays", "goes"}));
+  a.checkpoint();
+  a.run(set_remove("s", {"goes"}));
+  a.freeze();
+  List members{"stays"};
+  SUBCASE("no write follows") {}
+  SUBCASE("the set stays packed") { a.run(set_add("s", members)); }
+  SUBCASE("the set is unpacked") {
+    members = names(0, 40);
+    a.run(set_add("s", members));
+    members.emplace_back("stays");
+    std::ranges::sort(members);
+  }
+  a.store().fail_checkpoints = true;
+  a.write();
+  a.told();
+  a.store().fail_checkpoints = false;
+  a.checkpoint();
+  CHECK(stored_size(a, "s") == std::ssize(members));
+  a.restart();
+  CHECK(sorted_members(a, "s") == members);
+}
+
+TEST_CASE("rows that a checkpoint writes in packed form count once after the set has grown large") {
+  TestGroup a(1, small_objects(24, 1));  // evicts all that it can
+  TestGroup b(2);
+  a.run(set_add("s", names(0, 20)));
+  a.checkpoint();
+  a.run(set_add("s", names(20, 22)));
+  REQUIRE(is_packed(a, "s"));
+  a.freeze();
+  a.run(set_add("s", names(22, 30)));
+  a->memtable().evict();
+  // These two changes make `a` count the set anew, from the stored number.
+  b.pull_from(a);
+  b.run(set_add("s", {"other"}));
+  b.run(set_remove("s", {"e29"}));
+  a.pull_from(b);
+  CHECK(a.number(set_size("s")) == 30);
+  a.write();
+  a.told();
+  a.checkpoint();
+  CHECK(stored_size(a, "s") == 30);
+}
+
+TEST_CASE("a set that is packed and unpacked again and again equals its model, also on disk") {
+  const List elements = names(0, 9);
+  for (std::uint32_t seed = 1; seed <= cases(200u); ++seed) {
+    CAPTURE(seed);
+    std::mt19937 random(seed);
+    TestGroup a(1, small_objects(8, seed % 2 == 0 ? 1 : 1u << 30));
+    std::set<std::string> model;
+    for (int step = 0; step < 100; ++step) {
+      const std::string& element = elements[random() % elements.size()];
+      if (const auto choice = random() % 20; choice < 7) {
+        a.run(set_add("s", {element}));
+        model.insert(element);
+      } else if (choice < 11) {
+        a.run(set_remove("s", {element}));
+        model.erase(element);
+      } else if (choice == 11) {
+        a.run(del("s"));
+        model.clear();
+      } else {
+        a.step_checkpoint([&] { return random() % 4 == 0; });
+      }
+      REQUIRE(sorted_members(a, "s") == List(model.begin(), model.end()));
+      REQUIRE(counted(a) == (model.empty() ? 0 : 1));
+      REQUIRE(std::ssize(scanned(a)) == counted(a));
+    }
+    while (a.writing() || a.written()) {
+      a.step_checkpoint([] { return false; });
+    }
+    a.checkpoint();
+    REQUIRE(stored_size(a, "s") == std::ssize(model));
+    REQUIRE(key_count_rows(a.store()) == stored_keys(a.store()));
+    a.restart();
+    REQUIRE(sorted_members(a, "s") == List(model.begin(), model.end()));
+  }
+}
+
+}  // namespace
+}  // namespace starling::test
