@@ -35,6 +35,7 @@ constexpr std::array recipes{
     Recipe{"HINCRBY-small", "HINCRBY page:%k views 1;HINCRBY page:%k bytes %g"},
     Recipe{"HGET-small", "HGET user:%k name", profile},
     Recipe{"HGETALL-small", "HGETALL user:%k", profile},
+    Recipe{"LPUSH-small", "LPUSH feed:%k post:%n;LTRIM feed:%k 0 9"},
     Recipe{"ZADD-window", "ZADD window:%g %n %n;ZREMRANGEBYSCORE window:%g 0 %o;ZCARD window:%g"},
     Recipe{"ZRANGE-small", "ZREVRANGE board:%g 0 9",
            "ZADD board:%g %k player:%k;ZREMRANGEBYRANK board:%g 0 -51"},

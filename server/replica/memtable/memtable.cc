@@ -294,9 +294,12 @@ StoreResult<void> MemTable::look_at_single_cells(ObjectEntry& entry, std::uint64
 }
 
 // A complete object has only the kinds of cells that are in memory, so no other kind is read.
+// A hot collection is unpacked, because a command finds separate cells faster than it scans rows.
 StoreResult<MemTable::Look> MemTable::look(const ObjectKey& object) {
   const auto found = find(object);
-  if (found.packed != nullptr && found.packed->is_read_in_place()) {
+  if (found.packed != nullptr &&
+      (found.packed->is_string() ||
+       (found.packed->is_plain && !hot_keys_.becomes_hot(hash_of(object))))) {
     return look(*found.packed);
   }
   if (nowhere(found, object)) {

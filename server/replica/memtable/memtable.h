@@ -27,6 +27,7 @@
 #include "server/replica/memtable/expiry_queue.h"
 #include "server/replica/memtable/field_deadlines.h"
 #include "server/replica/memtable/generation.h"
+#include "server/replica/memtable/hot_keys.h"
 #include "server/replica/memtable/hyperloglog_estimates.h"
 #include "server/replica/memtable/key_lists.h"
 #include "server/replica/memtable/object_table.h"
@@ -109,7 +110,7 @@ class MemTable {
   [[nodiscard]] PositionIndexes& positions() { return positions_; }
   [[nodiscard]] HyperLogLogEstimates& estimates() { return estimates_; }
   // The element at an end of a list; nullopt if a short search in memory does not find it. The
-  // result is valid until the next change. Both of its members are empty if the list is empty.
+  // result is valid until the next call. Both of its members are empty if the list is empty.
   struct Element {
     std::string_view position;
     const DottedCell* cell = nullptr;
@@ -238,6 +239,9 @@ class MemTable {
   [[nodiscard]] std::vector<ObjectKey> undecided(std::optional<std::uint8_t> db) const;
 
   // -- changing --
+  // Announces changes of so many elements of a collection. Too many for the packed form are
+  // cheaper if the collection is unpacked first.
+  void expect_changes(const ObjectKey& object, std::size_t elements);
   // `saw_all`: the context covers every op that was applied here.
   void assign(const CellKey& key, Sibling sibling, const VersionVector& context, bool saw_all);
   void kill(const CellKey& key, const VersionVector& context, bool saw_all);
@@ -344,9 +348,10 @@ class MemTable {
   PackedObject::Ptr forget(PackedObject& clean);
   void drop_clean(PackedObject& packed);
   [[nodiscard]] static bool is_string(const Cells& cells);
-  // These three require PackedObject::is_read_in_place (memtable_packed_reads.cc).
+  // These four require PackedObject::is_read_in_place (memtable_packed_reads.cc).
   [[nodiscard]] Look look(PackedObject& packed) const;
   [[nodiscard]] const CellValue& read(PackedObject& packed, const CellName& name);
+  [[nodiscard]] Element at_end(const PackedObject& packed, ListEnd end);
   [[nodiscard]] StoreResult<void> visit_packed(const PackedObject& packed, const CellName& first,
                                                CellKind last, const Visit& visit,
                                                Yielder* turns) const;
@@ -470,6 +475,8 @@ class MemTable {
   // -- changing --
   void note_dirty(std::uint64_t key_hash, bool was_visible);
   ObjectChanges& enter_live(ObjectEntry& entry, Presence existed);
+  // The changes of the object in the live generation; made if it has none.
+  ObjectChanges& live_changes(ObjectEntry& entry);
   // The dirty cell of this name. `is_new`: the caller knows that there was none.
   Cells::value_type& make_dirty(ObjectEntry& entry, const CellName& name, bool is_new = false);
   template <typename Change>
@@ -599,6 +606,7 @@ class MemTable {
   RangeTombstones tombstones_;
   DeadCells dead_cells_;
   KeyLists key_lists_;
+  HotKeys hot_keys_;                                 // among the plain collections
   std::map<std::uint8_t, std::int64_t> keys_below_;  // before the live generation, if known
   ExpiryQueue expiry_queue_{store_, clocks_};
   bool waits_for_disk_ = true;

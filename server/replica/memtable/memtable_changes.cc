@@ -24,16 +24,28 @@ ObjectChanges& MemTable::enter_live(ObjectEntry& entry, Presence existed) {
   return live_.enter(entry, existed);
 }
 
-Cells::value_type& MemTable::make_dirty(ObjectEntry& entry, const CellName& name, bool is_new) {
-  ObjectChanges* object = live_.object(&entry);
-  if (object == nullptr) {
-    const bool is_counted = !has_uncounted(entry);
-    object = &enter_live(entry, existed(entry));
-    if (is_counted) {
-      object->stored_counts = entry.counts;
-    }
-    entry.unlink();
+ObjectChanges& MemTable::live_changes(ObjectEntry& entry) {
+  if (ObjectChanges* const object = live_.object(&entry)) {
+    return *object;
   }
+  const bool is_counted = !has_uncounted(entry);
+  ObjectChanges& object = enter_live(entry, existed(entry));
+  if (is_counted) {
+    object.stored_counts = entry.counts;
+  }
+  entry.unlink();
+  return object;
+}
+
+// An object with changes is not packed before its checkpoint.
+void MemTable::expect_changes(const ObjectKey& object, std::size_t elements) {
+  if (elements > limits_.plain_cells()) {
+    (void)live_changes(hold(object));
+  }
+}
+
+Cells::value_type& MemTable::make_dirty(ObjectEntry& entry, const CellName& name, bool is_new) {
+  ObjectChanges& object = live_changes(entry);
   auto cell = entry.cells.lower_bound(name);
   const bool known = entry.cells.is_at(cell, name);
   if (known && live_.has(cell->second)) {
@@ -58,12 +70,12 @@ Cells::value_type& MemTable::make_dirty(ObjectEntry& entry, const CellName& name
     written_.remove(*written_.object(&entry), *cell);
   }
   if (name.kind() == CellKind::deadline && name.subkey().empty() && cell->second.is_whole()) {
-    object->stored_deadline = index_time(cell->second.value());
+    object.stored_deadline = index_time(cell->second.value());
   }
   cell->second.was = was;
   cell->second.twin_was = twin_was;
   cell->second.is_new = !known && is_new;
-  live_.add(*object, *cell);
+  live_.add(object, *cell);
   return *cell;
 }
 

@@ -1,6 +1,6 @@
-// Changes of plain collections: small sets, hashes and sorted sets without counter tombstones and
-// deadlines of fields. They stay packed, because separate cells take five times the memory
-// (decision 0046). Each changed row has a mark, so that a checkpoint writes no other. After
+// Changes of plain collections: small sets, hashes, sorted sets and lists without counter
+// tombstones and deadlines of fields. They stay packed, because separate cells take five times the
+// memory (decision 0046). Each changed row has a mark, so that a checkpoint writes no other. After
 // `HSET user visits 2` and `HDEL user city`:
 //
 //   header  hash    ...
@@ -10,6 +10,7 @@
 #include <algorithm>
 #include <string>
 #include <string_view>
+#include <tuple>
 
 #include "crdt/mutants.h"
 #include "server/replica/memtable/memtable.h"
@@ -19,13 +20,12 @@ namespace {
 
 using Change = PackedObject::Change;
 
-// A header names the type of its object.
 bool is_plain_cell(const CellName& name) {
-  if (name.kind() != CellKind::header) {
-    return name.kind() == CellKind::deadline || has_place(name.kind());
-  }
-  const auto type = static_cast<ObjectType>(name.subkey().empty() ? 0 : name.subkey().front());
-  return type == ObjectType::set || type == ObjectType::hash || type == ObjectType::sorted_set;
+  const bool is_header = name.kind() == CellKind::header && !name.subkey().empty();
+  const auto type =
+      is_header ? static_cast<ObjectType>(name.subkey().front()) : object_type(name.kind());
+  return name.kind() == CellKind::deadline || type == ObjectType::set || type == ObjectType::hash ||
+         type == ObjectType::sorted_set || type == ObjectType::list;
 }
 
 // Copies the rows of a collection for its first change in a generation. While its checkpoint runs,
@@ -57,7 +57,10 @@ std::size_t upper_bound(std::string_view rows, const CellName& name) {
   for (ByteReader in(rows); !in.at_end();) {
     const std::size_t begin = rows.size() - in.remaining();
     const auto row = PackedObject::read_row(in);
-    if (row.kind != name.kind() ? row.kind > name.kind() : CellName(row.kind, row.subkey) > name) {
+    const std::uint32_t place =
+        row.kind == name.kind() && has_place(row.kind) ? hash_key(row.subkey) : 0;
+    if (std::tuple(row.kind, place, row.subkey) >
+        std::tuple(name.kind(), name.place(), name.subkey())) {
       return begin;
     }
   }
@@ -139,6 +142,8 @@ bool MemTable::change_collection(const CellKey& key, const Edit& edit) {
     follow_deadline(key.object, packed_deadline(changed_cell_));
   } else if (object_type(kind) == ObjectType::sorted_set) {
     scores_.note_change(key);
+  } else if (kind == CellKind::list_element) {
+    positions_.note_change(key, presence(!is_gone));
   }
   return true;
 }

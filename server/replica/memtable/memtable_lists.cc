@@ -19,7 +19,10 @@ const CellName& behind_elements() {
 }  // namespace
 
 std::optional<MemTable::Element> MemTable::at_end(const ObjectKey& object, ListEnd end) {
-  ObjectEntry* const entry = this->entry(object);
+  const auto [entry, packed] = find(object);
+  if (packed != nullptr && packed->is_plain) {
+    return at_end(*packed, end);
+  }
   if (entry == nullptr || !entry->complete) {
     return std::nullopt;
   }

@@ -17,7 +17,9 @@ MemTable::Look MemTable::look(PackedObject& packed) const {
       return look;
     }
   } else {
-    look.types = types_with_items(packed.counts());
+    const Counts counts = packed.counts();
+    look.types = types_with_items(counts);
+    look.list_elements = counts.list_elements;
   }
   if (const std::string_view deadline = packed.deadline_cell(); !deadline.empty()) {
     look.has_deadline_cell = true;
@@ -67,30 +69,46 @@ std::optional<MemTable::Count> MemTable::count(const ObjectKey& object,
               : std::nullopt;
 }
 
-// The visitor may read or write, and a pause may evict the object. So the cells are decoded first.
-StoreResult<void> MemTable::visit_packed(const PackedObject& packed, const CellName& first,
-                                         CellKind last, const Visit& visit, Yielder* turns) const {
-  SmallVector<std::pair<CellName, CellValue>, most_plain_cells> cells;
-  const auto decode_row = [&](const PackedObject::Row& row) {
-    if (row.kind >= first.kind() && row.kind <= last) {
-      if (CellName name(row.kind, row.subkey); name >= first) {
-        cells.emplace_back(std::move(name), unpacked(row.kind, row.cell));
-      }
-    }
-  };
-  packed.for_each(std::cref(decode_row));
-  CellKind unwanted{0};
-  for (const auto& [name, cell] : cells) {
-    const Walk next = name.kind() == unwanted ? Walk::on : visit(name, cell);
-    if (next == Walk::stop) {
-      break;
-    }
-    unwanted = next == Walk::next_kind ? name.kind() : unwanted;
-    if (turns != nullptr && turns->should_yield() && !turns->yield()) {
-      return std::unexpected(stopped());
+MemTable::Element MemTable::at_end(const PackedObject& packed, ListEnd end) {
+  PackedObject::Row found{};
+  for (ByteReader in(packed.rows());
+       !in.at_end() && (end == ListEnd::right || found.cell.empty());) {
+    if (const auto row = PackedObject::read_row(in);
+        row.kind == CellKind::list_element && !row.cell.empty()) {
+      found = row;
     }
   }
-  return {};
+  if (found.cell.empty()) {
+    return {};
+  }
+  scratch_ = unpacked(found.kind, found.cell);
+  return {found.subkey, &std::get<DottedCell>(scratch_)};
+}
+
+// The visitor may read or write, and a pause may evict the object. So the walk reads a copy.
+StoreResult<void> MemTable::visit_packed(const PackedObject& packed, const CellName& first,
+                                         CellKind last, const Visit& visit, Yielder* turns) const {
+  StoreResult<void> walked;
+  Walk next = Walk::on;
+  CellKind visited{0};
+  const auto visit_row = [&](const PackedObject::Row& row) {
+    if (next == Walk::stop || (next == Walk::next_kind && row.kind == visited) ||
+        row.kind < first.kind() || row.kind > last) {
+      return;
+    }
+    const CellName name(row.kind, row.subkey);
+    if (name < first) {
+      return;
+    }
+    visited = row.kind;
+    next = visit(name, unpacked(row.kind, row.cell));
+    if (next != Walk::stop && turns != nullptr && turns->should_yield() && !turns->yield()) {
+      walked = std::unexpected(stopped());
+      next = Walk::stop;
+    }
+  };
+  packed.copy_of_rows()->for_each(std::cref(visit_row));
+  return walked;
 }
 
 }  // namespace starling::replica

@@ -147,6 +147,10 @@ PackedObject::Ptr PackedObject::make(const ObjectKey& key, const StringCells& ce
   return made;
 }
 
+PackedObject::Ptr PackedObject::copy_of_rows() const {
+  return is_string() ? make({}, cells()) : make({}, rows());
+}
+
 void PackedObject::put_deadline_note(std::int64_t unix_ms) {
   if (has_deadline_note) {
     std::memcpy(rows_begin() - sizeof unix_ms, &unix_ms, sizeof unix_ms);

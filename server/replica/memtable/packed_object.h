@@ -103,6 +103,8 @@ class PackedObject : public PackedLinks, public EntryHeader {
   // For a collection that is not read in place. The names, dots and clocks of its rows are much
   // alike. The rows stay as they are if compression saves less than a quarter.
   static Ptr compress(const ObjectKey& key, std::string_view rows);
+  // For `for_each`; the copy has no key. Requires `is_read_in_place`.
+  [[nodiscard]] Ptr copy_of_rows() const;
   PackedObject(const PackedObject&) = delete;
   PackedObject& operator=(const PackedObject&) = delete;
   PackedObject(PackedObject&&) = delete;

@@ -29,8 +29,8 @@ std::optional<std::size_t> PositionIndexes::unread(const ObjectKey& object,
     // Removed elements count, too: a queue leaves them behind until the next checkpoint.
     constexpr std::size_t few = 16;
     const MemTable::Glance list = cells_.glance(object);
-    return list.complete && list.cells->size() <= few ? std::nullopt
-                                                      : std::optional(reach.left + reach.right);
+    const bool is_short = list.is_packed || (list.complete && list.cells->size() <= few);
+    return is_short ? std::nullopt : std::optional(reach.left + reach.right);
   }
   const PositionIndex& index = cached->index;
   return index.whole()

@@ -69,6 +69,10 @@ void Group::apply(Entry& entry) {
   const bool saw_all = !may_meet;
   const bool has_one_key = entry.ops.size() == 1 ||
                            entry.ops.front().key.object == entry.ops.back().key.object;  // probably
+  if (const CellKey& last = entry.ops.back().key;
+      entry.ops.size() > 1 && has_one_key && is_element(last.cell.kind())) {
+    memtable_.expect_changes(last.object, entry.ops.size());
+  }
   // The context grows with each op. Nobody reads the dependencies of a new own entry afterwards.
   VersionVector& context =
       entry.ops.size() == 1 || &entry == &own_entry_ ? entry.deps : (op_context_ = entry.deps);

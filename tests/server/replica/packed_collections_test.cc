@@ -1,10 +1,13 @@
-// Small sets, hashes and sorted sets stay packed when they are written (decision 0046).
+// Small collections stay packed when they are written (decision 0046).
 #include <algorithm>
+#include <array>
 #include <random>
 #include <set>
 #include <string>
 
 #include "server/replica/memtable/counts.h"
+#include "server/replica/memtable/hot_keys.h"
+#include "server/replica/objects/list.h"
 #include "tests/server/replica/keyspace_helpers.h"
 #include "tests/server/replica/test_group.h"
 #include "tests/support/cases.h"
@@ -79,6 +82,49 @@ TEST_CASE("a collection is unpacked when it gets many cells, a long value or a c
   CHECK(a.number(hash_size("long")) == 2);
   CHECK(a.number(hash_size("counted")) == 1);
   CHECK(a.text(hash_get("counted", "f")) == "2");
+}
+
+TEST_CASE("a collection is unpacked if it gets many of the commands, and not among equals") {
+  TestGroup a(1);
+  const List keys = names(0, 20'000);
+  for (const std::string& key : keys) {
+    a.run(set_add(key, {"x"}));
+  }
+  for (int round = 0; round < replica::HotKeys::commands_in_a_row; ++round) {
+    for (const std::string& key : keys) {
+      REQUIRE(a->memtable().look({0, key}));
+    }
+  }
+  CHECK(std::ranges::count_if(keys, [&](const auto& key) { return !is_packed(a, key); }) < 10);
+  a.run(set_add("hot", {"x"}));
+  for (int round = 0; round < replica::HotKeys::commands_in_a_row; ++round) {
+    REQUIRE(a.number(set_size("hot")) == 1);
+  }
+  CHECK_FALSE(is_packed(a, "hot"));
+}
+
+TEST_CASE("a short list is pushed, read and popped in packed form") {
+  TestGroup a(1);
+  const auto with_list = [&](const auto& use) {
+    a.work([&](Transaction& transaction) {
+      Object object(transaction, {0, "l"});
+      replica::List list(object);
+      use(list);
+    });
+  };
+  const std::array<std::string_view, 3> values{"a", "b", "c"};
+  with_list([&](auto& list) { list.push(ListEnd::right, values); });
+  a.checkpoint();
+  with_list([&](auto& list) { list.push(ListEnd::left, values); });
+  std::string seen;
+  const auto see = [&](std::string_view value) { seen += value; };
+  with_list([&](auto& list) { list.pop(ListEnd::right, see); });
+  with_list([&](auto& list) { list.pop(ListEnd::right, see); });
+  with_list([&](auto& list) { list.pop(ListEnd::left, see); });
+  with_list([&](auto& list) { see(list.value(list.position(1))); });
+  CHECK(seen == "cbca");
+  CHECK(is_packed(a, "l"));
+  CHECK(a.checkpoint().cells == 4);  // two new rows and two deletes
 }
 
 TEST_CASE("the next checkpoint writes the rows of a packed set that a failed one had") {
