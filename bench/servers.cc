@@ -561,6 +561,22 @@ void Server::settle(std::chrono::milliseconds patience, std::size_t peers) const
   }
 }
 
+void Server::settle_after_checkpoint() const {
+  if (options_.kind == ServerKind::kvd) {
+    RespConnection connection = RespConnection::open(port_);
+    connection.must({"BGSAVE"});
+    const auto end = SteadyClock::now() + usual_patience;
+    while (!connection.must({"INFO", "persistence"}).text.contains("changes_since_last_save:0\r")) {
+      if (SteadyClock::now() > end) {
+        throw Failure(options_.name + " has not finished its checkpoint: " + last_words(),
+                      "name a faster disk with --dir");
+      }
+      std::this_thread::sleep_for(50ms);
+    }
+  }
+  settle();
+}
+
 std::string Server::last_words() const { return last_lines_of(directory_ / "log"); }
 
 void clear_on_signals(Nursery& nursery) {

@@ -53,7 +53,7 @@ void check_answered(const Server& server, const RespLoadReport& load) {
 
 LoadCost cost_of(const Server& server, const RespLoad& load, const NextCommand& next) {
   const auto cpu_us_when_quiet = [&] {
-    server.settle();
+    server.settle_after_checkpoint();
     return server.cpu_us();
   };
   double before = 0;
