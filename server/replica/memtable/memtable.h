@@ -49,7 +49,8 @@ struct Existence;  // merged_cells.h
 // there, or from the disk. A write changes the cell in place and marks it dirty. If a checkpoint is
 // reading the cell, the write changes a copy. An object is loaded whole on first touch unless it is
 // large; then its cells are read one by one. Every change, local or remote or replayed, takes the
-// same joins (R2.3). Runs on: core strand.
+// same joins (R2.3). Strings and small collections have no such map: they are read and written as
+// one `PackedObject`. Runs on: core strand.
 class MemTable {
  public:
   struct Limits {
@@ -434,6 +435,8 @@ class MemTable {
   bool kill_whole_collection(const ObjectKey& object, const RegisterChange& removal);
   PackedObject& write_collection(const ObjectKey& object, PackedObject* old, std::string_view rows,
                                  bool is_visible);
+  // Updates the expiry queue or the index of the collection. `cell` is empty after a removal.
+  void follow_row(const CellKey& key, std::string_view cell);
 
   // -- reading --
   // A snapshot of the state database, or only of its cache if reads must not wait for the disk.

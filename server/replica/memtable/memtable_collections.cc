@@ -20,12 +20,16 @@ namespace {
 
 using Change = PackedObject::Change;
 
+// The name of a header is the type of its object.
 bool is_plain_cell(const CellName& name) {
+  if (name.kind() == CellKind::deadline) {
+    return name.subkey().empty();
+  }
   const bool is_header = name.kind() == CellKind::header && !name.subkey().empty();
   const auto type =
       is_header ? static_cast<ObjectType>(name.subkey().front()) : object_type(name.kind());
-  return name.kind() == CellKind::deadline || type == ObjectType::set || type == ObjectType::hash ||
-         type == ObjectType::sorted_set || type == ObjectType::list;
+  return type == ObjectType::set || type == ObjectType::hash || type == ObjectType::sorted_set ||
+         type == ObjectType::list;
 }
 
 // Copies the rows of a collection for its first change in a generation. While its checkpoint runs,
@@ -88,6 +92,16 @@ RowPlace find_row(std::string_view rows, const CellName& name) {
   return place;
 }
 
+// A removed cell keeps its row if the checkpoint has to delete one on disk.
+void encode_changed_row(std::string& row, const CellName& name, std::string_view cell,
+                        bool may_be_stored) {
+  row.clear();
+  if (!cell.empty() || (may_be_stored && !mutant("removed_row_unmarked"))) {
+    PackedObject::put_row(
+        row, {name.kind(), name.subkey(), cell, may_be_stored ? Change::written : Change::added});
+  }
+}
+
 }  // namespace
 
 // Each row of a plain collection is visible, so that it can be counted without being decoded.
@@ -121,31 +135,31 @@ bool MemTable::change_collection(const CellKey& key, const Edit& edit) {
   if (changed_cell_ == place.cell) {
     return true;
   }
-  const bool is_gone = changed_cell_.empty();
-  const bool has_new_counts =
-      (is_element(kind) && is_gone != place.cell.empty()) ||
-      (where != Where::clean && old->has_new_counts && !mutant("new_counts_forgotten"));
-  std::string& row = changed_row_;
-  row.clear();
-  if (!is_gone || (place.may_be_stored && !mutant("removed_row_unmarked"))) {
-    PackedObject::put_row(row, {kind, key.cell.subkey(), changed_cell_,
-                                place.may_be_stored ? Change::written : Change::added});
-  }
-  if (place.other_rows >= limits_.plain_cells() ||
-      rows.size() - place.size + row.size() > most_plain_bytes) {
+  encode_changed_row(changed_row_, key.cell, changed_cell_, place.may_be_stored);
+  const bool was_present = !place.cell.empty();
+  rows.replace(place.begin, place.size, changed_row_);
+  if (place.other_rows >= limits_.plain_cells() || rows.size() > most_plain_bytes) {
     return false;
   }
-  rows.replace(place.begin, place.size, row);
-  const bool is_visible = place.has_other_elements || (is_element(kind) && !is_gone);
+  const bool is_present = !changed_cell_.empty();
+  const bool is_visible = place.has_other_elements || (is_element(kind) && is_present);
+  const bool has_new_counts =
+      (is_element(kind) && is_present != was_present) ||
+      (where != Where::clean && old->has_new_counts && !mutant("new_counts_forgotten"));
   write_collection(key.object, old, rows, is_visible).has_new_counts = has_new_counts;
+  follow_row(key, changed_cell_);
+  return true;
+}
+
+void MemTable::follow_row(const CellKey& key, std::string_view cell) {
+  const CellKind kind = key.cell.kind();
   if (kind == CellKind::deadline) {
-    follow_deadline(key.object, packed_deadline(changed_cell_));
+    follow_deadline(key.object, packed_deadline(cell));
   } else if (object_type(kind) == ObjectType::sorted_set) {
     scores_.note_change(key);
   } else if (kind == CellKind::list_element) {
-    positions_.note_change(key, presence(!is_gone));
+    positions_.note_change(key, presence(!cell.empty()));
   }
-  return true;
 }
 
 PackedObject& MemTable::write_collection(const ObjectKey& object, PackedObject* old,

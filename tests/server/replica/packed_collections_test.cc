@@ -153,7 +153,7 @@ TEST_CASE("the next checkpoint writes the rows of a packed set that a failed one
 }
 
 TEST_CASE("rows that a checkpoint writes in packed form count once after the set has grown large") {
-  TestGroup a(1, small_objects(24, 1));  // evicts all that it can
+  TestGroup a(1, small_objects(24, 4500));  // room for the dirty cells only
   TestGroup b(2);
   a.run(set_add("s", names(0, 20)));
   a.checkpoint();
@@ -162,16 +162,17 @@ TEST_CASE("rows that a checkpoint writes in packed form count once after the set
   a.freeze();
   a.run(set_add("s", names(22, 30)));
   a->memtable().evict();
-  // These two changes make `a` count the set anew, from the stored number.
+  REQUIRE_FALSE(a->memtable().glance({0, "s"}).complete);
+  // These changes make `a` count the set anew, from the stored number.
   b.pull_from(a);
-  b.run(set_add("s", {"other"}));
+  b.run(set_add("s", {"x", "y"}));
   b.run(set_remove("s", {"e29"}));
   a.pull_from(b);
-  CHECK(a.number(set_size("s")) == 30);
+  CHECK(a.number(set_size("s")) == 31);
   a.write();
   a.told();
   a.checkpoint();
-  CHECK(stored_size(a, "s") == 30);
+  CHECK(stored_size(a, "s") == 31);
 }
 
 TEST_CASE("a set that is packed and unpacked again and again equals its model, also on disk") {
