@@ -52,7 +52,8 @@ def scenario_bench_compares_with_redis(lab):
         for server in ("kvd", "redis"):
             numbers(cell[server], "per_second", "cpu_us_per_op", "p50_us", "p99_us", "p999_us", "resident_bytes", "disk_bytes")
             check_equal((cell[server]["replies"], cell[server]["errors"]), (400, 0), f"replies in {cell['name']}")
-        check(cell["checkpoints"] >= 2, f"each of two runs pays for a checkpoint, but {cell['name']} has {cell['checkpoints']}")
+        if cell["workload"] in ("SET", "LPUSH"):  # a repeated SADD or ZADD writes nothing
+            check(cell["checkpoints"] >= 2, f"each of two runs pays for a checkpoint, but {cell['name']} has {cell['checkpoints']}")
         disk = cell["kvd"]["disk_bytes"]
         check(0 < disk < 4 << 20, f"{disk} bytes on disk after few writes; space that kvd reserves does not count")
         for ratio in ("throughput", "cpu"):
