@@ -13,7 +13,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   (void)resp::read_dump(bytes);
   put_be(bytes, roll_hash(0, bytes));
   if (const auto dumped = resp::read_dump(bytes)) {
-    resp::DumpWriter again(dumped->type);
+    resp::DumpWriter again(dumped->type, dumped->has_deadlines);
     for (const std::string_view part : dumped->parts) {
       again.add(part);
     }
