@@ -58,7 +58,8 @@ def scenario_damaged_tables_heal(lab):
     a.stop()
     b.stop()  # so that b does not heal a meanwhile
     flip_first_blocks(tables(a))
-    a.start()
+    a.launch()  # it may find the damage before it is ready
+    eventually(a.is_live, "the damaged node begins")
     check_equal(a.kvctl("export").returncode == 0, False, "an export of damaged tables ends as if it were whole")
     eventually(lambda: not a.is_ready(), "a damaged node is not ready")
     check_contains(reasons(a), "stored data is damaged", "why it is not ready")
