@@ -40,7 +40,6 @@ starling_library(starling_replica
     replica/memtable/memtable_backwards.cc
     replica/memtable/memtable_changes.cc
     replica/memtable/memtable_checkpoints.cc
-    replica/memtable/memtable_collections.cc
     replica/memtable/memtable_conflicts.cc
     replica/memtable/memtable_counts.cc
     replica/memtable/memtable_eviction.cc
@@ -50,11 +49,13 @@ starling_library(starling_replica
     replica/memtable/memtable_packed.cc
     replica/memtable/memtable_packed_reads.cc
     replica/memtable/memtable_packed_writes.cc
-    replica/memtable/memtable_strings.cc
     replica/memtable/memtable_walk.cc
     replica/memtable/object_table.cc
     replica/memtable/object_walk.cc
     replica/memtable/packed_object.cc
+    replica/memtable/packed_writer.cc
+    replica/memtable/packed_writer_collections.cc
+    replica/memtable/packed_writer_strings.cc
     replica/memtable/position_index.cc
     replica/memtable/position_indexes.cc
     replica/memtable/score_index.cc

@@ -93,6 +93,9 @@ class ObjectChanges : public boost::intrusive::list_base_hook<> {
   std::uint8_t mark_;
 };
 
+// The generation to which the last change of a packed object belongs.
+enum class Where : std::uint8_t { clean, frozen, live };
+
 // All changes between two freezes. Each dirty cell and each dirty `PackedObject` bears the mark of
 // its generation. So when a checkpoint has written a generation, all of it is clean without a
 // visit. The object table owns the newest version of a packed object. The generation owns a

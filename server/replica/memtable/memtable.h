@@ -31,6 +31,7 @@
 #include "server/replica/memtable/hyperloglog_estimates.h"
 #include "server/replica/memtable/key_lists.h"
 #include "server/replica/memtable/object_table.h"
+#include "server/replica/memtable/packed_writer.h"
 #include "server/replica/memtable/position_indexes.h"
 #include "server/replica/memtable/score_indexes.h"
 #include "server/replica/memtable/stored_filter.h"
@@ -295,6 +296,7 @@ class MemTable {
 
  private:
   friend class ObjectWalk;
+  friend class PackedWriter;
   // The entry of an object in memory; null if there is none.
   [[nodiscard]] ObjectTable::Found find(const ObjectKey& object) const {
     const auto& [entry, packed] = last_found_;
@@ -337,7 +339,6 @@ class MemTable {
   // Each read and write of a plain collection scans its rows, so larger ones are unpacked.
   static constexpr std::size_t most_plain_cells = 24;
   static constexpr std::size_t most_plain_bytes = 2048;
-  enum class Where : std::uint8_t { clean, frozen, live };
   ObjectEntry& unpack(PackedObject& packed);
   void unpack_dirty(const PackedObject& packed, Where where, ObjectEntry& entry);
   // True if the running checkpoint may be writing an older, packed form of the object. The entry
@@ -349,6 +350,7 @@ class MemTable {
   PackedObject::Ptr forget(PackedObject& clean);
   void drop_clean(PackedObject& packed);
   [[nodiscard]] static bool is_string(const Cells& cells);
+  [[nodiscard]] bool is_plain(const Cells& cells) const;
   // These four require PackedObject::is_read_in_place (memtable_packed_reads.cc).
   [[nodiscard]] Look look(PackedObject& packed) const;
   [[nodiscard]] const CellValue& read(PackedObject& packed, const CellName& name);
@@ -381,18 +383,8 @@ class MemTable {
     std::optional<std::int64_t> deadline;  // see PackedObject::stored_deadline
   };
   [[nodiscard]] static Below below_live(const PackedObject* packed, Where where);
-  // Returns the packed object to change. Null if the key has nothing stored; nullopt if the object
-  // must be changed cell by cell. A loaded object is packed first if it has this form.
-  enum class Form : std::uint8_t { string, collection };
-  [[nodiscard]] std::optional<PackedObject*> packed_to_change(const ObjectKey& object, Form form);
-  struct RegisterChange {
-    const Sibling* value;  // null for a removal
-    const VersionVector& context;
-    bool saw_all;
-  };
-  // Appends the encoding of the cell `before` with the change; nothing if no value is left.
-  void append_changed(std::string& now, CellKind kind, std::string_view before,
-                      const RegisterChange& change) const;
+  // True if memory has nothing of the object, and the disk may have a text but nothing else.
+  [[nodiscard]] bool allows_blind_write(const ObjectKey& object) const;
   // Makes a new version of an object a part of the live generation. `old` is null if there is none.
   void put_packed(PackedObject::Ptr made, const Below& below, const ObjectKey& object,
                   PackedObject* old);
@@ -401,42 +393,6 @@ class MemTable {
   void kill_packed(const RangeTombstone& tombstone);
   std::size_t thaw_packed(std::size_t most);
   void unfreeze_packed(Generation& frozen);
-
-  // -- packed strings (memtable_strings.cc) --
-  // True if memory has nothing of the object, and the disk may have a text but nothing else.
-  [[nodiscard]] bool allows_blind_write(const ObjectKey& object) const;
-  // These change a string that is packed, or can be packed, and return false for other objects.
-  // `edit` gets the encoded cell, appends the new encoding, and returns whether the new cell has a
-  // visible value.
-  template <typename Edit>
-  bool change_string(const CellKey& key, const Edit& edit);
-  template <typename Change>
-  bool edit_increments(std::string_view before, std::string& now, const Change& change);
-  // Appends the encoding of the counter cell `before` with the part. Returns whether it is visible.
-  bool append_added(std::string& now, std::string_view before, const TotalPart& part);
-  bool change_register(const CellKey& key, const RegisterChange& change);
-  bool assign_string(const CellKey& key, const RegisterChange& change);
-  bool kill_string(const CellKey& key, const RegisterChange& removal);
-  bool add_to_string(const CellKey& key, const TotalPart& part);
-  bool reset_string(const CellKey& key, const ObservedTotal& observed, const Dot& reset_dot);
-  bool kill_whole_string(const ObjectKey& object, const RegisterChange& removal);
-  void write_string(const ObjectKey& object, PackedObject* old, const StringCells& cells,
-                    bool is_visible);
-  void write_blindly(const ObjectKey& object, const Sibling& text);
-
-  // -- plain collections (memtable_collections.cc) --
-  [[nodiscard]] bool is_plain(const Cells& cells) const;
-  // These return false for other objects, and for a change that leaves no plain collection.
-  // `edit` gets the encoded cell, and appends the new encoding.
-  template <typename Edit>
-  bool change_collection(const CellKey& key, const Edit& edit);
-  bool change_in_collection(const CellKey& key, const RegisterChange& change);
-  bool add_in_collection(const CellKey& key, const TotalPart& part);
-  bool kill_whole_collection(const ObjectKey& object, const RegisterChange& removal);
-  PackedObject& write_collection(const ObjectKey& object, PackedObject* old, std::string_view rows,
-                                 bool is_visible);
-  // Updates the expiry queue or the index of the collection. `cell` is empty after a removal.
-  void follow_row(const CellKey& key, std::string_view cell);
 
   // -- reading --
   // A snapshot of the state database, or only of its cache if reads must not wait for the disk.
@@ -614,10 +570,7 @@ class MemTable {
   ExpiryQueue expiry_queue_{store_, clocks_};
   bool waits_for_disk_ = true;
   CellValue scratch_;
-  // Scratch of `pack`, and of changes to packed objects.
-  std::string changed_cell_;
-  std::string changed_row_;
-  std::string changed_rows_;
+  PackedWriter packed_writer_{*this};
   struct Increments {
     std::string stored;
     CellValue value = OriginTotals();

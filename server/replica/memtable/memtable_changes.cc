@@ -152,8 +152,7 @@ void MemTable::follow_field_deadline(const CellKey& key, const CellDelta& deadli
 
 void MemTable::assign(const CellKey& key, Sibling sibling, const VersionVector& context,
                       bool saw_all) {
-  const RegisterChange assignment{&sibling, context, saw_all};
-  if (assign_string(key, assignment) || change_in_collection(key, assignment)) {
+  if (packed_writer_.assign(key, {&sibling, context, saw_all})) {
     return;
   }
   const bool is_new = is_sequence(key.cell.kind()) && is_new_element(key, sibling.dot);
@@ -172,8 +171,7 @@ void MemTable::assign(const CellKey& key, Sibling sibling, const VersionVector& 
 }
 
 void MemTable::kill(const CellKey& key, const VersionVector& context, bool saw_all) {
-  const RegisterChange removal{nullptr, context, saw_all};
-  if (!kill_string(key, removal) && !change_in_collection(key, removal)) {
+  if (!packed_writer_.kill(key, {nullptr, context, saw_all})) {
     kill_cell(key, context);
   }
 }
@@ -185,13 +183,13 @@ void MemTable::kill_cell(const CellKey& key, const VersionVector& context) {
 }
 
 void MemTable::add(const CellKey& key, const TotalPart& part) {
-  if (!add_to_string(key, part) && !add_in_collection(key, part)) {
+  if (!packed_writer_.add(key, part)) {
     change(key, [&](TableCell& cell) { cell.add(part); });
   }
 }
 
 void MemTable::reset(const CellKey& key, const ObservedTotal& observed, const Dot& reset_dot) {
-  if (!reset_string(key, observed, reset_dot)) {
+  if (!packed_writer_.reset(key, observed, reset_dot)) {
     change(key, [&](TableCell& cell) { cell.reset(observed, reset_dot); });
   }
 }

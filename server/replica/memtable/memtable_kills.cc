@@ -79,7 +79,7 @@ bool MemTable::covers_registers(const VersionVector& context, const ObjectEntry&
 // disk. The next checkpoint deletes them.
 void MemTable::kill_key(const ObjectKey& object, const VersionVector& context, bool everything) {
   const RegisterChange removal{nullptr, context, everything};
-  if (kill_whole_string(object, removal)) {
+  if (packed_writer_.kill_string(object, removal)) {
     return;
   }
   scores_.drop(object);
@@ -88,7 +88,7 @@ void MemTable::kill_key(const ObjectKey& object, const VersionVector& context, b
     estimates_.drop(object);
   }
   field_deadlines_.drop(object);
-  if (kill_whole_collection(object, removal)) {
+  if (packed_writer_.kill_collection(object, removal)) {
     return;
   }
   ObjectEntry& entry = hold(object);

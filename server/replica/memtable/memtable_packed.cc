@@ -97,6 +97,15 @@ bool MemTable::is_string(const Cells& cells) {
   });
 }
 
+// Without tombstones each cell has a visible value, so rows can be counted without being decoded.
+bool MemTable::is_plain(const Cells& cells) const {
+  return cells.size() <= limits_.plain_cells() &&
+         std::ranges::all_of(cells, [](const Cells::value_type& cell) {
+           const auto* totals = std::get_if<OriginTotals>(&cell.second.value());
+           return is_plain_cell(cell.first) && (totals == nullptr || !totals->has_tombstones());
+         });
+}
+
 bool MemTable::pack(ObjectEntry& entry) {
   constexpr std::size_t most_cells = 128;
   if (!entry.complete || entry.has_changes() || entry.cells.empty() ||
@@ -107,7 +116,7 @@ bool MemTable::pack(ObjectEntry& entry) {
   std::array<std::string, string_kinds.size()> cells;
   std::string rows;
   rows.reserve(entry.bytes);
-  std::string& stored = changed_cell_;
+  std::string stored;
   for (const auto& [name, cell] : entry.cells) {
     const auto* dotted = std::get_if<DottedCell>(&cell.value());
     if (is_empty(cell.value()) ||

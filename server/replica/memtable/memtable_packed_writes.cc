@@ -1,5 +1,5 @@
-// The life of a dirty packed object, be it a string or a collection. A change builds new rows from
-// the old ones, a checkpoint writes these rows as they are, and then the object is clean without a
+// The life of a dirty packed object, be it a string or a collection. `PackedWriter` builds its new
+// rows, a checkpoint writes them as they are, and then the object is clean without a
 // copy.
 #include <optional>
 #include <string>
@@ -13,7 +13,7 @@
 
 namespace starling::replica {
 
-MemTable::Where MemTable::where_is(const PackedObject& packed) const {
+Where MemTable::where_is(const PackedObject& packed) const {
   if (packed.mark == live_.mark()) {
     return Where::live;
   }
@@ -39,52 +39,11 @@ MemTable::Below MemTable::below_live(const PackedObject* packed, Where where) {
 
 // ---------------------------------------------------------------- changes
 
-std::optional<PackedObject*> MemTable::packed_to_change(const ObjectKey& object, Form form) {
-  const auto [entry, packed] = find(object);
-  const auto if_in_form = [&](PackedObject* found) {
-    const bool fits = form == Form::string ? found->is_string() : found->is_plain;
-    return fits ? std::optional(found) : std::nullopt;
-  };
-  if (packed != nullptr) {
-    return if_in_form(packed);
-  }
-  if (entry == nullptr) {
-    return stored_.may_hold(hash_of(object)) ? std::nullopt : std::optional<PackedObject*>(nullptr);
-  }
-  if (!entry->complete || entry->has_changes()) {
-    return std::nullopt;
-  }
-  if (entry->cells.empty()) {
-    drop(*entry);
-    return nullptr;
-  }
-  const bool fits = form == Form::string ? is_string(entry->cells) : is_plain(entry->cells);
-  return fits && pack(*entry) ? if_in_form(find(object).packed) : std::nullopt;
-}
-
-void MemTable::append_changed(std::string& now, CellKind kind, std::string_view before,
-                              const RegisterChange& change) const {
-  if (!change.saw_all && !before.empty() && !mutant("packed_drops_unseen")) {
-    auto survivors = std::get<DottedCell>(unpacked(kind, before));
-    survivors.kill(change.context);
-    if (!survivors.empty()) {
-      if (change.value != nullptr) {
-        survivors.assign(*change.value);
-      }
-      append_stored(now, kind, CellValue(std::move(survivors)), origins_);
-      return;
-    }
-  }
-  if (change.value != nullptr) {
-    append_stored(now, kind, *change.value, origins_);
-  }
-}
-
 void MemTable::put_packed(PackedObject::Ptr made, const Below& below, const ObjectKey& object,
                           PackedObject* old) {
   made->used = true;
   made->existed = below.existed;
-  if (!mutant("string_forgets_rows")) {
+  if (!mutant("packed_forgets_rows")) {
     made->stored_rows = below.stored_rows & all_string_rows;
   }
   const std::uint64_t key_hash = hash_of(object);
@@ -112,6 +71,29 @@ void MemTable::retire(PackedObject& old, Where where) {
   } else {
     (void)forget(old);
   }
+}
+
+// While memory has room, the read is worth its cost: it keeps the number of keys known. A blind
+// write leaves its read to the checkpoint. So writers read again if checkpoints fall behind, which
+// slows them down before memory is full and all of them have to wait. A text that is too long for a
+// packed string saves nothing, because its checkpoint would read the old one.
+bool MemTable::prefers_blind_write(const ObjectKey& object, std::size_t text_bytes) const {
+  const std::size_t half = limits_.memory_bytes / 2;
+  return text_bytes <= most_packed_bytes && bytes() > half &&
+         (frozen_ == nullptr || frozen_->changes.bytes() + live_.bytes() < half) &&
+         !store_.known_damage().any() && allows_blind_write(object);
+}
+
+// A range tombstone would leave open whether the row on disk counts as a key.
+bool MemTable::allows_blind_write(const ObjectKey& object) const {
+  const auto [entry, packed] = find(object);
+  if (entry != nullptr || packed != nullptr) {
+    return false;
+  }
+  const std::uint64_t key_hash = hash_of(object);
+  return stored_.may_hold(key_hash) &&
+         (!stored_.may_hold_beyond_text(key_hash) || mutant("blind_over_anything")) &&
+         !has_range_tombstone(object);
 }
 
 // ---------------------------------------------------------------- kills of a whole database

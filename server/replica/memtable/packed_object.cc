@@ -72,6 +72,18 @@ std::string decompress(std::string_view block) {
 
 }  // namespace
 
+// The subkey of a header is one byte: the type of its object.
+bool is_plain_cell(const CellName& name) {
+  if (name.kind() == CellKind::deadline) {
+    return name.subkey().empty();
+  }
+  const bool is_header = name.kind() == CellKind::header && !name.subkey().empty();
+  const auto type =
+      is_header ? static_cast<ObjectType>(name.subkey().front()) : object_type(name.kind());
+  return type == ObjectType::set || type == ObjectType::hash || type == ObjectType::sorted_set ||
+         type == ObjectType::list;
+}
+
 void PackedObject::Delete::operator()(PackedObject* packed) const {
   packed->~PackedObject();
   ::operator delete(packed);
@@ -202,17 +214,8 @@ std::string_view PackedObject::cell(const CellName& name) const {
   return is_string() ? cell(name.kind()) : find_cell(rows(), name.kind(), name.subkey());
 }
 
-// Only headers lie before the deadline.
 std::string_view PackedObject::deadline_cell() const {
-  if (is_string()) {
-    return cell(CellKind::deadline);
-  }
-  for (ByteReader in(rows()); !in.at_end();) {
-    if (const Row row = read_row(in); row.kind != CellKind::header) {
-      return row.kind == CellKind::deadline ? row.cell : std::string_view();
-    }
-  }
-  return {};
+  return is_string() ? cell(CellKind::deadline) : find_cell(rows(), CellKind::deadline, {});
 }
 
 // The registers of fields lie before their increments.

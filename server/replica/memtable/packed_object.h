@@ -27,7 +27,7 @@ struct EntryHeader {
   // For `PackedObject`, which has no other bits left. They do not change while a checkpoint runs
   // that writes the object.
   bool has_deadline_note : 1 = false;  // see `stored_deadline`
-  // This collection is read and written without being unpacked (memtable_collections.cc).
+  // This collection is read and written without being unpacked (`PackedWriter`).
   bool is_plain : 1 = false;
   // An element of this plain collection has come or gone, so its stored counts are out of date.
   bool has_new_counts : 1 = false;
@@ -56,6 +56,9 @@ using StringCells = std::array<std::string_view, string_kinds.size()>;
 [[nodiscard]] constexpr std::size_t index_of(CellKind kind) {
   return kind == CellKind::deadline ? 0 : kind == CellKind::string_register ? 1 : 2;
 }
+
+// True if a plain collection may have a cell of this name.
+[[nodiscard]] bool is_plain_cell(const CellName& name);
 
 // The key of an object and its cells, encoded as on disk. That takes a fifth of the memory of
 // separate cells, so nearly all of a large database lies in memory like this (decision 0046). A

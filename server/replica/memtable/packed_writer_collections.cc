@@ -20,18 +20,6 @@ namespace {
 
 using Change = PackedObject::Change;
 
-// The name of a header is the type of its object.
-bool is_plain_cell(const CellName& name) {
-  if (name.kind() == CellKind::deadline) {
-    return name.subkey().empty();
-  }
-  const bool is_header = name.kind() == CellKind::header && !name.subkey().empty();
-  const auto type =
-      is_header ? static_cast<ObjectType>(name.subkey().front()) : object_type(name.kind());
-  return type == ObjectType::set || type == ObjectType::hash || type == ObjectType::sorted_set ||
-         type == ObjectType::list;
-}
-
 // Copies the rows of a collection for its first change in a generation. While its checkpoint runs,
 // the changed rows stay marked, because that checkpoint may fail.
 void append_for_new_generation(std::string& rows, const PackedObject& collection, bool is_frozen) {
@@ -104,108 +92,98 @@ void encode_changed_row(std::string& row, const CellName& name, std::string_view
 
 }  // namespace
 
-// Each row of a plain collection is visible, so that it can be counted without being decoded.
-bool MemTable::is_plain(const Cells& cells) const {
-  return cells.size() <= limits_.plain_cells() &&
-         std::ranges::all_of(cells, [](const Cells::value_type& cell) {
-           const auto* totals = std::get_if<OriginTotals>(&cell.second.value());
-           return is_plain_cell(cell.first) && (totals == nullptr || !totals->has_tombstones());
-         });
-}
-
-template <typename Edit>
-bool MemTable::change_collection(const CellKey& key, const Edit& edit) {
+template <typename Encode>
+bool PackedWriter::edit_collection(const CellKey& key, const Encode& encode) {
   const CellKind kind = key.cell.kind();
-  const auto found = key.cell.subkey().size() <= most_plain_bytes && is_plain_cell(key.cell)
-                         ? packed_to_change(key.object, Form::collection)
-                         : std::nullopt;
+  const auto found =
+      key.cell.subkey().size() <= MemTable::most_plain_bytes && is_plain_cell(key.cell)
+          ? object_to_change(key.object, Form::collection)
+          : std::nullopt;
   if (!found) {
     return false;
   }
   PackedObject* const old = *found;
-  const Where where = old != nullptr ? where_is(*old) : Where::clean;
-  std::string& rows = changed_rows_;
-  rows.assign(where == Where::live ? old->rows() : std::string_view());
+  const Where where = old != nullptr ? table_.where_is(*old) : Where::clean;
+  rows_.assign(where == Where::live ? old->rows() : std::string_view());
   if (old != nullptr && where != Where::live) {
-    append_for_new_generation(rows, *old, where == Where::frozen);
+    append_for_new_generation(rows_, *old, where == Where::frozen);
   }
-  const RowPlace place = find_row(rows, key.cell);
-  changed_cell_.clear();
-  edit(place.cell, changed_cell_);
-  if (changed_cell_ == place.cell) {
+  const RowPlace place = find_row(rows_, key.cell);
+  encode(place.cell);
+  if (cell_ == place.cell) {
     return true;
   }
-  encode_changed_row(changed_row_, key.cell, changed_cell_, place.may_be_stored);
+  encode_changed_row(row_, key.cell, cell_, place.may_be_stored);
   const bool was_present = !place.cell.empty();
-  rows.replace(place.begin, place.size, changed_row_);
-  if (place.other_rows >= limits_.plain_cells() || rows.size() > most_plain_bytes) {
+  rows_.replace(place.begin, place.size, row_);
+  if (place.other_rows >= table_.limits_.plain_cells() ||
+      rows_.size() > MemTable::most_plain_bytes) {
     return false;
   }
-  const bool is_present = !changed_cell_.empty();
+  const bool is_present = !cell_.empty();
   const bool is_visible = place.has_other_elements || (is_element(kind) && is_present);
   const bool has_new_counts =
       (is_element(kind) && is_present != was_present) ||
       (where != Where::clean && old->has_new_counts && !mutant("new_counts_forgotten"));
-  write_collection(key.object, old, rows, is_visible).has_new_counts = has_new_counts;
-  follow_row(key, changed_cell_);
+  write_collection(key.object, old, is_visible).has_new_counts = has_new_counts;
+  follow_cell(key);
   return true;
 }
 
-void MemTable::follow_row(const CellKey& key, std::string_view cell) {
+void PackedWriter::follow_cell(const CellKey& key) {
   const CellKind kind = key.cell.kind();
   if (kind == CellKind::deadline) {
-    follow_deadline(key.object, packed_deadline(cell));
+    table_.follow_deadline(key.object, table_.packed_deadline(cell_));
   } else if (object_type(kind) == ObjectType::sorted_set) {
-    scores_.note_change(key);
+    table_.scores_.note_change(key);
   } else if (kind == CellKind::list_element) {
-    positions_.note_change(key, presence(!cell.empty()));
+    table_.positions_.note_change(key, presence(!cell_.empty()));
   }
 }
 
-PackedObject& MemTable::write_collection(const ObjectKey& object, PackedObject* old,
-                                         std::string_view rows, bool is_visible) {
-  const Where where = old != nullptr ? where_is(*old) : Where::clean;
-  if (where == Where::live && old->is_visible == is_visible && old->rewrite(rows)) {
+PackedObject& PackedWriter::write_collection(const ObjectKey& object, PackedObject* old,
+                                             bool is_visible) {
+  const Where where = old != nullptr ? table_.where_is(*old) : Where::clean;
+  if (where == Where::live && old->is_visible == is_visible && old->rewrite(rows_)) {
     return *old;
   }
-  if (old == nullptr || !old->is_visible || !stored_.is_complete()) {
-    stored_.add_beyond_text(hash_of(object));
+  if (old == nullptr || !old->is_visible || !table_.stored_.is_complete()) {
+    table_.stored_.add_beyond_text(table_.hash_of(object));
   }
-  const Below below = below_live(old, where);
-  PackedObject::Ptr made = PackedObject::make(object, rows, below.deadline);
+  const MemTable::Below below = MemTable::below_live(old, where);
+  PackedObject::Ptr made = PackedObject::make(object, rows_, below.deadline);
   PackedObject& collection = *made;
   collection.is_plain = true;
   collection.is_visible = is_visible;
-  put_packed(std::move(made), below, object, old);
+  table_.put_packed(std::move(made), below, object, old);
   return collection;
 }
 
 // A removal from any other object need not pack it first.
-bool MemTable::change_in_collection(const CellKey& key, const RegisterChange& change) {
-  const bool may_fit = change.value != nullptr ? change.value->bytes.size() <= most_plain_bytes
-                                               : find(key.object).packed != nullptr;
-  return may_fit && !is_totals(key.cell.kind()) &&
-         change_collection(key, [&](std::string_view before, std::string& now) {
-           append_changed(now, key.cell.kind(), before, change);
+bool PackedWriter::change_collection(const CellKey& key, const RegisterChange& change) {
+  const bool may_fit = change.value != nullptr
+                           ? change.value->bytes.size() <= MemTable::most_plain_bytes
+                           : table_.find(key.object).packed != nullptr;
+  return may_fit && edit_collection(key, [&](std::string_view before) {
+           return encode_changed(key.cell.kind(), before, change);
          });
 }
 
-bool MemTable::add_in_collection(const CellKey& key, const TotalPart& part) {
-  return change_collection(
-      key, [&](std::string_view before, std::string& now) { append_added(now, before, part); });
+bool PackedWriter::add_to_collection(const CellKey& key, const TotalPart& part) {
+  return edit_collection(key, [&](std::string_view before) { return encode_added(before, part); });
 }
 
 // A removal makes no row longer, so the collection stays packed. Increments would get tombstones.
-bool MemTable::kill_whole_collection(const ObjectKey& object, const RegisterChange& removal) {
-  const PackedObject* const collection = find(object).packed;
+bool PackedWriter::kill_collection(const ObjectKey& object, const RegisterChange& removal) {
+  const PackedObject* const collection = table_.find(object).packed;
   if (collection == nullptr || !collection->is_plain || collection->has_increments()) {
     return false;
   }
-  SmallVector<CellName, most_plain_cells> names;
+  SmallVector<CellName, MemTable::most_plain_cells> names;
   collection->for_each(
       [&](const PackedObject::Row& row) { names.emplace_back(row.kind, row.subkey); });
   return std::ranges::all_of(
-      names, [&](const CellName& name) { return change_in_collection({object, name}, removal); });
+      names, [&](const CellName& name) { return change_collection({object, name}, removal); });
 }
 
 }  // namespace starling::replica
