@@ -55,8 +55,12 @@ void Cluster::converge() {
   for (RespConnection& connection : connections_) {
     wait_for_text(connection, {"GET", "kvbench:mark"}, mark, std::chrono::milliseconds(1));
   }
-  for (std::size_t i = 0; i < size(); ++i) {
-    nodes_[i]->settle(Server::usual_patience, size() - 1);
+  settle();
+}
+
+void Cluster::settle() const {
+  for (const auto& node : nodes_) {
+    node->settle(Server::usual_patience, size() - 1);
   }
 }
 
@@ -89,6 +93,10 @@ Cluster::Run Cluster::run(const RespLoad& load, const NextCommand& next) {
   const Usage before = usage();
   const RespLoadReport sent = run_resp_load(first().port(), load, next);
   converge();
+  for (const auto& node : nodes_) {
+    node->checkpoint();
+  }
+  settle();
   const Usage after = usage();
   Run run{.seconds = sent.seconds, .cpu_us = {}};
   for (std::size_t i = 0; i < size(); ++i) {

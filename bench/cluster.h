@@ -43,7 +43,7 @@ class Cluster {
   };
   [[nodiscard]] Usage usage() const;
 
-  // Sends a load to the first node, and waits until all nodes have it.
+  // Sends a load to the first node, and waits until all nodes have it in a checkpoint.
   struct Run {
     double seconds = 0;          // of the load
     std::vector<double> cpu_us;  // of each node, for each command
@@ -51,6 +51,8 @@ class Cluster {
   Run run(const RespLoad& load, const NextCommand& next);
 
  private:
+  void settle() const;
+
   std::vector<std::unique_ptr<Server>> nodes_;
   std::vector<RespConnection> connections_;
   std::uint64_t marks_ = 0;

@@ -561,7 +561,7 @@ void Server::settle(std::chrono::milliseconds patience, std::size_t peers) const
   }
 }
 
-void Server::settle_after_checkpoint() const {
+void Server::checkpoint() const {
   if (options_.kind == ServerKind::kvd) {
     RespConnection connection = RespConnection::open(port_);
     connection.must({"BGSAVE"});
@@ -574,7 +574,6 @@ void Server::settle_after_checkpoint() const {
       std::this_thread::sleep_for(50ms);
     }
   }
-  settle();
 }
 
 std::string Server::last_words() const { return last_lines_of(directory_ / "log"); }

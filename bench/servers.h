@@ -125,9 +125,9 @@ class Server {
   // Waits until the server has finished its background work, that is, uses at most 3 % of a core
   // for a tenth of a second, and 0.3 % for the heartbeats of each peer. Gives up after `patience`.
   void settle(std::chrono::milliseconds patience = usual_patience, std::size_t peers = 0) const;
-  // Like `settle`, after kvd has written all changes into a checkpoint. By itself it would begin
-  // that seconds later, when the measurement has ended.
-  void settle_after_checkpoint() const;
+  // Makes kvd write all changes into a checkpoint, and waits for its end. By itself kvd would begin
+  // it seconds later, when the measurement has ended. Does nothing for Redis.
+  void checkpoint() const;
   static constexpr std::chrono::seconds usual_patience{20};
 
  private:

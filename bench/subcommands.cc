@@ -53,7 +53,8 @@ void check_answered(const Server& server, const RespLoadReport& load) {
 
 LoadCost cost_of(const Server& server, const RespLoad& load, const NextCommand& next) {
   const auto cpu_us_when_quiet = [&] {
-    server.settle_after_checkpoint();
+    server.checkpoint();
+    server.settle();
     return server.cpu_us();
   };
   double before = 0;
