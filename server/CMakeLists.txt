@@ -103,6 +103,7 @@ starling_library(starling_replica
     replica/state_machine/group_apply.cc
     replica/state_machine/group_checkpoints.cc
     replica/state_machine/group_conflicts.cc
+    replica/state_machine/group_events.cc
     replica/state_machine/group_recovery.cc
     replica/state_machine/group_turns.cc
     replica/state_machine/hold_buffer.cc

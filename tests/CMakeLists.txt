@@ -97,6 +97,7 @@ starling_test(test_replica LABEL unit OPTIMIZED
     server/replica/expiry_test.cc
     server/replica/export_test.cc
     server/replica/gate_test.cc
+    server/replica/keyspace_events_test.cc
     server/replica/object_rows_test.cc
     server/replica/object_table_test.cc
     server/replica/packed_collections_test.cc

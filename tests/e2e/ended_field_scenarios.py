@@ -132,8 +132,8 @@ def scenario_events_of_hidden_keys(lab):
     await_field_deadlines(here)
     listener.ok("PSUBSCRIBE __keyspace@0__:k*")
     here.ok("SET k1 v PX 1", "SET from v", "HSETEX k2 PX 1 FIELDS 1 f 1", "HSETEX k3 PX 1 FIELDS 1 f 1", "HSET k3 last 1")
-    # `g` ends well before the other node looks at `f`, 300 ms later. If both nodes deleted `g`, each delete would be reported.
-    here.ok("HSETEX k4 PX 1 FIELDS 1 f 1", "HSETEX k4 PX 100 FIELDS 1 g 1", "HSETEX k5 PX 1 FIELDS 1 f 1")
+    # `g` ends just when the other node looks at `f`, so sometimes both nodes delete it.
+    here.ok("HSETEX k4 PX 1 FIELDS 1 f 1", "HSETEX k4 PX 300 FIELDS 1 g 1", "HSETEX k5 PX 1 FIELDS 1 f 1")
     time.sleep(0.05)
     here.ok("RENAME from k1", "DEL k2", "HDEL k3 last", "HDEL k5 f")
     eventually(lambda: here.ok("DBSIZE") == 1, "expiry has deleted the rest")

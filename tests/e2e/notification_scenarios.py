@@ -239,3 +239,43 @@ def scenario_no_false_events(lab):
     at_a.execute_command("ACL", "SETUSER", "app", "on")
     converge(a, b)
     check_equal((on_b.since(), on_b.redis.smembers("s")), ([("__keyevent@0__:srem", "s")], {b"y"}), "events and elements at b")
+
+
+def scenario_concurrent_deletes(lab):
+    """a key or an element that two nodes delete is reported once, and a key that was made anew gives no del"""
+    a, b = lab.cluster("a", "b", flags=("--notify-keyspace-events", "EA"))
+    at_a, on_b = client(a.doors["resp"]), Listener(b.doors["resp"])
+    at_a.mset({"gone": 1, "anew": 1})
+    at_a.rpush("jobs", "first", "second")
+    converge(a, b)
+    on_b.since()
+    with cut_off(a):
+        for node in (at_a, on_b.redis):
+            node.delete("gone", "anew")
+            node.lpop("jobs")
+        on_b.redis.set("anew", 2)
+    converge(a, b)
+    own = [("del", "gone"), ("del", "anew"), ("lpop", "jobs"), ("set", "anew")]
+    check_equal(on_b.since(), [(f"__keyevent@0__:{name}", key) for name, key in own], "events at b")
+
+
+def scenario_del_means_gone(lab):
+    """a DEL that leaves values of another node gives no del, and neither does a write that arrives after its deadline"""
+    a, b = lab.cluster("a", "b", flags=("--notify-keyspace-events", "EA"))
+    at_a, on_b = client(a.doors["resp"]), Listener(b.doors["resp"])
+    at_a.sadd("set", "x")
+    at_a.incr("counter")
+    at_a.mset({"short": 1, "gone": 1})
+    converge(a, b)
+    with cut_off(a):
+        at_a.delete("set", "counter")
+        at_a.pexpire("short", 1)
+        at_a.expire("gone", 100)
+        on_b.redis.sadd("set", "y")
+        on_b.redis.incr("counter")
+        on_b.redis.delete("gone")
+        on_b.since()
+    converge(a, b)
+    eventually(lambda: on_b.redis.dbsize() == 2, "expiry has deleted the short key")
+    events = [("srem", "set"), ("set", "counter"), ("expire", "short"), ("expired", "short")]
+    check_equal(on_b.since(), [(f"__keyevent@0__:{name}", key) for name, key in events], "events at b")

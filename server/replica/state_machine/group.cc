@@ -172,7 +172,7 @@ std::expected<void, wire::Error> Group::write(Transaction& transaction,
     append_own_entry();
     return {};
   }
-  const std::vector<ObjectKey> expired = tell(own_entry_.ops);
+  const std::vector<ObjectKey> expired = tell(own_entry_, /*is_own=*/true);
   append_own_entry();
   tell_expired(expired);
   return {};

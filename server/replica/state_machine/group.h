@@ -235,7 +235,7 @@ class Group {
   void drop_sealed();
   // Reports the changes of an entry to KeyspaceEvents, before it is applied. Returns the keys that
   // it expires, for `tell_expired` after that.
-  [[nodiscard]] std::vector<ObjectKey> tell(std::span<const Op> ops);
+  [[nodiscard]] std::vector<ObjectKey> tell(const Entry& entry, bool is_own);
   // A key that another node has renewed meanwhile lives on.
   void tell_expired(const std::vector<ObjectKey>& keys);
   // Writes the ops of the transaction as the next entry of this origin.

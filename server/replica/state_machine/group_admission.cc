@@ -111,7 +111,7 @@ Group::Admitted Group::admit_one(Run run, std::uint64_t unix_ms) {
     advance_stream(stream, *parsed, reader.bytes());
     origins_.intern(origin);
     clock_.observe(parsed->entry.hlc, unix_ms);
-    const std::vector<ObjectKey> expired = tell(parsed->entry.ops);
+    const std::vector<ObjectKey> expired = tell(parsed->entry, /*is_own=*/false);
     apply(parsed->entry);
     tell_expired(expired);
     ++admitted.entries;

@@ -23,39 +23,6 @@ bool needs_format_2(const Op& op, bool is_own) {
 
 }  // namespace
 
-std::vector<ObjectKey> Group::tell(std::span<const Op> ops) {
-  std::vector<ObjectKey> gone;
-  if (!changes_.watched() || recovering_) {
-    return gone;
-  }
-  const ObjectKey* expired = nullptr;
-  for (const Op& op : ops) {
-    const auto* kill = std::get_if<Kill>(&op.change);
-    if (kill != nullptr && kill->expired) {
-      expired = &op.key.object;
-      if (memtable_.exists(*expired).value_or(true)) {  // else another node was faster
-        gone.push_back(*expired);
-      }
-    } else if (expired == nullptr || *expired != op.key.object ||
-               !std::holds_alternative<Reset>(op.change)) {  // of a counter of the expired key
-      if (!gone.empty() && gone.back() == op.key.object) {   // a write to the expired key
-        changes_.expired(gone.back());
-        gone.pop_back();
-      }
-      changes_.wrote(op);
-    }
-  }
-  return gone;
-}
-
-void Group::tell_expired(const std::vector<ObjectKey>& keys) {
-  for (const ObjectKey& key : keys) {
-    if (!memtable_.exists(key).value_or(false)) {
-      changes_.expired(key);
-    }
-  }
-}
-
 void Group::apply(Entry& entry) {
   if (std::holds_alternative<Seal>(entry.ops.front().change)) {
     apply_seal(entry);  // a seal is the only op of its entry

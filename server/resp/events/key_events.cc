@@ -320,15 +320,33 @@ std::optional<KeyEvent> event_of(const replica::KeyspaceEvents::Changed& changed
   }
 }
 
-// True also for a hash whose fields have ended and are not deleted yet.
-bool exists(Backend& backend, const ObjectKey& key) {
-  bool is_there = true;
+bool adds_value(const replica::KeyspaceEvents::Changed& change) {
+  return change.what == replica::KeyspaceEvents::What::written && change.added &&
+         !is_deadline(change.kind);
+}
+
+// The type of the data under a key. It may have expired, because expiry reports that later. Such
+// data counts as a string.
+ObjectType stored_type(Backend& backend, const ObjectKey& key) {
+  ObjectType type = ObjectType::string;
   (void)backend.replica().run(
       [&](replica::Transaction& tx) {
-        is_there = Object(tx, key, Object::Fields::named_reads).exists();
+        const Object object(tx, key, Object::Fields::named_reads);
+        type = object.expired() ? ObjectType::string : object.type();
       },
       {}, backend.now());
-  return is_there;
+  return type;
+}
+
+// The event for a delete that leaves values of other nodes.
+KeyEvent partial_delete(const ObjectKey& key, ObjectType type) {
+  const CellKind kind = type == ObjectType::set          ? CellKind::set_element
+                        : type == ObjectType::hash       ? CellKind::hash_field
+                        : type == ObjectType::sorted_set ? CellKind::scored_member
+                        : type == ObjectType::list       ? CellKind::list_element
+                        : type == ObjectType::stream     ? CellKind::stream_entry
+                                                         : CellKind::string_register;
+  return *event_of({.key = key, .kind = kind, .added = false});
 }
 
 }  // namespace
@@ -448,37 +466,44 @@ void KeyEvents::tell_changes() {
                       "keyspace notifications were lost, because more than two million changes "
                       "came at once; their subscribers should compare the data");
   }
-  struct Last {
-    const Changes::Changed* change = nullptr;
-    const Changes::Changed* addition = nullptr;
+  struct OfKey {
+    const Changes::Changed* last = nullptr;
+    const Changes::Changed* last_addition = nullptr;
+    bool is_deleted = false;  // by the events so far
   };
-  std::unordered_map<ObjectKey, Last, replica::ObjectKeyHash> last_of_key;
+  std::unordered_map<ObjectKey, OfKey, replica::ObjectKeyHash> keys;
   for (const Changes::Changed& change : changes) {
-    Last& last = last_of_key[change.key];
-    last = {&change, change.added ? &change : last.addition};
+    OfKey& key = keys[change.key];
+    key.last = &change;
+    key.last_addition = adds_value(change) ? &change : key.last_addition;
   }
   std::vector<KeyEvent> events;
-  const ObjectKey* deleted = nullptr;  // by the changes just before
+  const ObjectKey* killed = nullptr;  // by the changes just before
   for (const Changes::Changed& change : changes) {
-    const bool is_write = change.what == Changes::What::written;
-    if (is_write && !change.added && deleted != nullptr && *deleted == change.key) {
-      continue;  // a delete resets each counter of the key
+    OfKey& key = keys[change.key];
+    const bool follows_kill = killed != nullptr && *killed == change.key;
+    if ((key.is_deleted && !adds_value(change)) || (follows_kill && !change.added)) {
+      continue;  // for example, a delete resets each counter of the key
     }
     if (const auto event = event_of(change)) {
       events.push_back(*event);
     }
-    // The writer removes the header with the last element that it knows. Elements of other nodes
-    // may be left, and then the key is still there.
-    const Last& last = last_of_key[change.key];
-    const bool is_made_anew = last.addition != nullptr && last.addition > &change;
+    // The writer removes the header with the last element that it knows, or kills the key. Values
+    // of other nodes may be left, and then the key is still there.
     const bool is_emptied = change.kind == CellKind::header && !change.added;
-    const bool is_delete =
-        is_write && (change.is_kill || (is_emptied && is_made_anew) ||
-                     ((is_emptied || last.change == &change) && !exists(backend_, change.key)));
-    if (is_delete) {
+    const bool is_made_anew = key.last_addition != nullptr && key.last_addition > &change;
+    key.is_deleted = is_emptied && is_made_anew;
+    if (!key.is_deleted && !change.added && (is_emptied || key.last == &change)) {
+      const ObjectType type = stored_type(backend_, change.key);
+      key.is_deleted = type == ObjectType::none;
+      if (change.is_kill && !key.is_deleted) {
+        events.push_back(partial_delete(change.key, type));
+      }
+    }
+    if (key.is_deleted) {
       events.push_back({change.key, "del", 'g'});
     }
-    deleted = is_delete ? &change.key : nullptr;
+    killed = change.is_kill ? &change.key : nullptr;
   }
   tell(events);
 }

@@ -1,0 +1,138 @@
+// Reports the changes of an entry to KeyspaceEvents (decision 0025).
+#include <algorithm>
+#include <span>
+#include <unordered_set>
+#include <vector>
+
+#include "server/replica/state_machine/group.h"
+
+namespace starling::replica {
+namespace {
+
+// Finds the ops of an entry that change nothing here: removals of values that a concurrent write
+// has removed or replaced, and deadlines of keys that are gone. An op whose cells cannot be read
+// counts as a change.
+class NoOpFilter {
+ public:
+  NoOpFilter(MemTable& memtable, const VersionVector& deps) : memtable_(memtable), deps_(deps) {}
+
+  // Call it for the ops in their order, before any is applied. `ops` begins with the one in
+  // question.
+  [[nodiscard]] bool is_no_op(std::span<const Op> ops) {
+    const Op& op = ops.front();
+    const ObjectKey& key = op.key.object;
+    const auto* const kill = std::get_if<Kill>(&op.change);
+    const bool adds =
+        std::holds_alternative<Assign>(op.change) || std::holds_alternative<Increment>(op.change);
+    if (adds && !is_deadline(op.key.cell.kind())) {
+      written_.insert(key);
+    }
+    if (written_.contains(key) || (kill != nullptr && kill->level != ScopeLevel::key)) {
+      return false;
+    }
+    if (!memtable_.exists(key).value_or(true)) {
+      return true;
+    }
+    return kill != nullptr ? !kills_register(key) && !resets_counter(key, ops.subspan(1))
+                           : !adds && !changes_cell(op);
+  }
+
+ private:
+  // `op` is a `Remove` or a `Reset`.
+  [[nodiscard]] bool changes_cell(const Op& op) {
+    const auto before = memtable_.read(op.key);
+    if (!before) {
+      return true;
+    }
+    CellDelta after = CellDelta::whole(**before);
+    if (const auto* const remove = std::get_if<Remove>(&op.change)) {
+      VersionVector context = deps_;
+      context.meet(remove->context ? *remove->context : deps_);
+      after.kill(context);
+    } else if (const auto* const reset = std::get_if<Reset>(&op.change)) {
+      for (const ObservedTotal& seen : reset->observed) {
+        after.reset(seen, {});
+      }
+    }
+    const CellKind kind = op.key.cell.kind();
+    return canonical_live(kind, after.value()) != canonical_live(kind, **before);
+  }
+
+  // Looks at a few cells only. A key with more is taken to lose one.
+  [[nodiscard]] bool kills_register(const ObjectKey& key) {
+    int cells_left = 1000;
+    bool kills = false;
+    const auto look = [&](const CellName& name, const CellValue& value) {
+      const auto* const dotted = std::get_if<DottedCell>(&value);
+      if (dotted == nullptr || !is_value(name.kind())) {
+        return MemTable::Walk::next_kind;
+      }
+      kills = --cells_left == 0 || std::ranges::any_of(dotted->siblings(), [&](const Sibling& one) {
+        return deps_.covers(one.dot);
+      });
+      return kills ? MemTable::Walk::stop : MemTable::Walk::on;
+    };
+    return !memtable_.for_each(key, CellName::first_at(CellKind{0}), CellKind{0xFF}, look) || kills;
+  }
+
+  // The resets of the counters of a key follow its kill.
+  [[nodiscard]] bool resets_counter(const ObjectKey& key, std::span<const Op> following) {
+    for (const Op& op : following) {
+      if (op.key.object != key || !std::holds_alternative<Reset>(op.change)) {
+        break;
+      }
+      if (changes_cell(op)) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  MemTable& memtable_;
+  const VersionVector& deps_;
+  std::unordered_set<ObjectKey, ObjectKeyHash> written_;  // by earlier ops of the entry
+};
+
+}  // namespace
+
+std::vector<ObjectKey> Group::tell(const Entry& entry, bool is_own) {
+  std::vector<ObjectKey> gone;
+  if (!changes_.watched() || recovering_ ||
+      std::holds_alternative<Seal>(entry.ops.front().change)) {
+    return gone;
+  }
+  const std::span<const Op> ops = entry.ops;
+  const bool is_concurrent = !is_own && !applied_.leq(entry.deps);
+  NoOpFilter filter(memtable_, entry.deps);
+  const ObjectKey* expired = nullptr;
+  for (std::size_t i = 0; i < ops.size(); ++i) {
+    const Op& op = ops[i];
+    const auto* kill = std::get_if<Kill>(&op.change);
+    if (kill != nullptr && kill->expired) {
+      expired = &op.key.object;
+      if (memtable_.exists(*expired).value_or(true)) {  // else another node was faster
+        gone.push_back(*expired);
+      }
+    } else if (expired == nullptr || *expired != op.key.object ||
+               !std::holds_alternative<Reset>(op.change)) {  // of a counter of the expired key
+      if (!gone.empty() && gone.back() == op.key.object) {   // a write to the expired key
+        changes_.expired(gone.back());
+        gone.pop_back();
+      }
+      if (!is_concurrent || !filter.is_no_op(ops.subspan(i))) {
+        changes_.wrote(op);
+      }
+    }
+  }
+  return gone;
+}
+
+void Group::tell_expired(const std::vector<ObjectKey>& keys) {
+  for (const ObjectKey& key : keys) {
+    if (!memtable_.exists(key).value_or(false)) {
+      changes_.expired(key);
+    }
+  }
+}
+
+}  // namespace starling::replica
