@@ -65,7 +65,7 @@ std::uint64_t CheckpointScheduler::due_at_us() const {
                                             ? config_.checkpoint_age
                                             : std::min(config_.checkpoint_age, age_on_full_disk);
   const std::uint64_t old_at = dirty_since_us_ + static_cast<std::uint64_t>(age.count()) * 1000;
-  const bool is_load = group_.dirty_bytes() >= enough_bytes(config_) / load_share;
+  const bool is_load = had_enough_ || group_.dirty_bytes() >= enough_bytes(config_) / load_share;
   return is_load ? std::min(old_at, written_us_ + end_of_load_us) : old_at;
 }
 
@@ -116,6 +116,7 @@ void CheckpointScheduler::run(bool postponed, Effects& effects, Now now) {
   }
   requested_ = false;
   has_waste_ = false;
+  had_enough_ = has_enough();
   dirty_since_us_ = 0;
   effects.checkpoint = group_.checkpoint(group_.stamp_ms(now), replicator_.stable());
   effects.checkpoint_is_urgent = std::exchange(was_full_, false);

@@ -15,11 +15,11 @@
 namespace starling::replica {
 
 // A checkpoint begins when enough memory is dirty (by default 64 MiB), when the first change since
-// the last one is old enough (60 seconds), when a load has ended (a sixteenth of those 64 MiB is
-// dirty, and nobody has written for 3 seconds), when a start would replay too much log (256 MiB),
-// or when another part requests one. At most one runs at a time. A failed checkpoint is tried again
-// after a pause, which grows. The log names the first failure, and the end of the failures. Runs
-// on: core strand.
+// the last one is old enough (60 seconds), when nobody has written for 3 seconds after a load (of a
+// sixteenth of those 64 MiB or more), when a start would replay too much log (256 MiB), or when
+// another part requests one. At most one runs at a time. A failed checkpoint is tried again after a
+// pause, which grows. The log names the first failure, and the end of the failures.
+// Runs on: core strand.
 class CheckpointScheduler {
  public:
   CheckpointScheduler(const Store& store, Group& group, const Replicator& replicator,
@@ -73,7 +73,8 @@ class CheckpointScheduler {
   std::uint64_t written_us_ = 0;      // when the log has grown to `log_position_`
   std::uint64_t log_position_ = 0;
   std::uint64_t look_for_waste_us_ = 0;
-  bool has_waste_ = false;  // result of the latest search for waste
+  bool has_waste_ = false;   // result of the latest search for waste
+  bool had_enough_ = false;  // the last checkpoint began for its size, so in the middle of a load
   std::uint64_t not_before_us_ = 0;
   std::uint64_t retry_us_;             // the pause after the next failure
   std::uint64_t report_after_us_ = 0;  // 0: the latest checkpoint has succeeded

@@ -38,6 +38,17 @@ TEST_CASE("a load that has ended gets its checkpoint after 3 seconds") {
   CHECK(node.checkpoint_within_ms(200));
 }
 
+TEST_CASE("a load gets its last checkpoint after 3 seconds, however little is left for it") {
+  WritingNode node;
+  node.write(1000);
+  while (node.cluster.view("a").state_position == 0) {
+    node.cluster.ask("a", incr("counter" + std::to_string(node.cluster.view("a").log_position)));
+  }
+  node.write(1000);
+  CHECK_FALSE(node.checkpoint_within_ms(2900));
+  CHECK(node.checkpoint_within_ms(200));
+}
+
 TEST_CASE("writes to one key get a checkpoint when their log is long") {
   WritingNode node;
   const auto checkpoint_after = [&](int writes) {
