@@ -3,6 +3,7 @@ starling_library(starling_replica
   SOURCES
     replica/base/bytes_json.cc
     replica/base/deadline_clocks.cc
+    replica/base/lz4_block.cc
     replica/base/text_format.cc
     replica/checkpoint/backup_context.cc
     replica/checkpoint/backup_page.cc
@@ -49,10 +50,12 @@ starling_library(starling_replica
     replica/memtable/memtable_packed.cc
     replica/memtable/memtable_packed_reads.cc
     replica/memtable/memtable_packed_writes.cc
+    replica/memtable/memtable_pages.cc
     replica/memtable/memtable_walk.cc
     replica/memtable/object_table.cc
     replica/memtable/object_walk.cc
     replica/memtable/packed_object.cc
+    replica/memtable/packed_page.cc
     replica/memtable/packed_writer.cc
     replica/memtable/packed_writer_collections.cc
     replica/memtable/packed_writer_strings.cc

@@ -110,6 +110,7 @@ Effects Replica::Impl::end_tick(Now now) {
   pending_.move_to(effects);
   traced_writes_.end_tick(effects, now);
   thaw(now);
+  pack_pages(now);
   group_->memtable().drop_stable_tombstones();
   group_->memtable().evict();
   file_backups_.end_idle(now);
@@ -136,6 +137,14 @@ void Replica::Impl::thaw(Now now) {
   if (is_due) {
     pending_.want_tick();
   } else {
+    pending_.wake_at(now.monotonic_us + thaw_again_us);
+  }
+}
+
+void Replica::Impl::pack_pages(Now now) {
+  constexpr std::size_t times_thawed = 4;  // some 0.2 ms
+  if (MemTable& memtable = group_->memtable(); memtable.has_pages_to_pack()) {
+    memtable.pack_pages(config_.thawed_per_tick * times_thawed);
     pending_.wake_at(now.monotonic_us + thaw_again_us);
   }
 }

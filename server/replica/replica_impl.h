@@ -146,6 +146,7 @@ class Replica::Impl {
   void release_state(Now now);
   void transfer_state(Effects& effects, Now now);
   void thaw(Now now);
+  void pack_pages(Now now);
   void collect_facts(Effects& effects);
   [[nodiscard]] std::string status(Now now, const DigestRound* round) const;
 

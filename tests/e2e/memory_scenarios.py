@@ -75,3 +75,17 @@ def scenario_gaps_between_pages(lab):
             client.ask(b"EVAL", b"for i = 1, 1e6 do end", b"0")
         check_equal(client.ask(b"DEL", *(b"key:%d" % i for i in range(600) if i % 4)), 450, "DEL")
     eventually(lambda: resident_mib(node) < full - 80, "most of the 107 MiB are back")
+
+
+def scenario_large_collections_shrink(lab):
+    """some seconds after its load a large set takes less than half of the memory, and still has every member"""
+    node = lab.node("a")
+    empty = resident_mib(node)
+    with speaks(node) as client:
+        for begin in range(0, 600_000, 10_000):
+            check_equal(client.ask(b"SADD", b"s", *(b"member:%d" % i for i in range(begin, begin + 10_000))), 10_000, "SADD")
+        full = resident_mib(node)
+        eventually(lambda: resident_mib(node) < empty + 36, "a member takes less than 63 bytes")
+        small = resident_mib(node)
+        check_equal(client.ask(b"SADD", b"s", *(b"member:%d" % i for i in range(0, 600_001, 20))), 1, "new members")
+    return f"{empty} MiB empty, {full} after the load, {small} afterwards"

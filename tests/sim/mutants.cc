@@ -103,6 +103,8 @@ constexpr std::array all = {
            "", 1600},
     Mutant{"frozen_forgotten", "reads skip the data that a checkpoint is writing", "", 50},
     Mutant{"pack_drops_siblings", "packing a small object drops concurrent values", "", 50},
+    Mutant{"page_drops_siblings", "packing a page of a large object drops concurrent values", "",
+           600},
     Mutant{"packed_forgets_rows", "a packed object leaves old rows on disk", "", 50},
     Mutant{"removed_row_unmarked", "a packed collection leaves a removed element on disk", "", 200},
     Mutant{"frozen_marks_cleared",

@@ -82,11 +82,16 @@ Cells& Cells::operator=(Cells&& other) noexcept {
 
 Cells::~Cells() { clear(); }
 
+void Cells::free_cells(std::span<const Slot> slots) {
+  for (const Slot& slot : slots) {
+    delete slot.cell.get();  // NOLINT(cppcoreguidelines-owning-memory): slots own them
+  }
+}
+
 void Cells::clear() {
-  for (std::size_t i = 0; i < page_count(); ++i) {
-    for (const Slot& slot : page(i)) {
-      delete slot.cell.get();  // NOLINT(cppcoreguidelines-owning-memory): slots own them
-    }
+  free_cells({only_.data(), only_.size()});
+  for (std::size_t i = 0; pages_ && i < page_count(); ++i) {
+    free_cells(pages_->pages[i].slots);
   }
   only_.clear();
   pages_.reset();
@@ -95,10 +100,25 @@ void Cells::clear() {
 
 const Cells::value_type& Cells::from_end(std::size_t behind) const {
   std::size_t i = page_count() - 1;
-  while (behind >= page(i).size()) {
-    behind -= page(i--).size();
+  for (; i > 0; --i) {
+    const auto& [slots, packed] = pages_->pages[i];
+    const std::size_t size = packed != nullptr ? packed->size() : slots.size();
+    if (behind < size) {
+      break;
+    }
+    behind -= size;
   }
   return *page(i)[page(i).size() - 1 - behind].cell;
+}
+
+[[gnu::always_inline]] inline bool Cells::lies_before(const Slot& slot, const CellName& name) {
+  const std::uint64_t order = name.order();
+  return slot.order != order ? slot.order < order : slot.cell->first.subkey() < name.subkey();
+}
+
+[[gnu::always_inline]] inline bool Cells::lies_before(const Page& page, const CellName& name) {
+  return page.slots.empty() ? page.packed == nullptr || page.packed->last_name() < name
+                            : lies_before(page.slots.back(), name);
 }
 
 // List elements all have the same `order`, so their names are compared. Most searches are for an
@@ -106,20 +126,18 @@ const Cells::value_type& Cells::from_end(std::size_t behind) const {
 Cells::At Cells::bound_in_list(const CellName& name, std::size_t near) const {
   const auto& pages = pages_->pages;
   const std::uint64_t order = name.order();
-  const auto before = [&](const Slot& slot) {
-    return slot.order != order ? slot.order < order : slot.cell->first.subkey() < name.subkey();
-  };
-  const auto ends_before = [&](const Page& page) { return page.empty() || before(page.back()); };
+  const auto before = [&](const Slot& slot) { return lies_before(slot, name); };
+  const auto ends_before = [&](const Page& page) { return lies_before(page, name); };
   if (near <= 1 && pages.size() > 1) {  // the first element may lie behind a header
-    const Page& front = pages.front();
+    const Slots& front = slots(0);
     const std::size_t header = front.front().order < order ? 1 : 0;
     const At first = header < front.size() ? At{0, header} : At{1, 0};
-    if (!before(pages[first.page][first.i])) {
+    if (!before(slots(first.page)[first.i])) {
       return first;
     }
   }
-  const Page& back = pages.back();
-  if (ends_before(back)) {
+  const Slots& back = slots(pages.size() - 1);
+  if (ends_before(pages.back())) {
     return last();
   }
   if (near + 1 == pages.size() && back.size() > 1 && before(back[back.size() - 2])) {
@@ -127,13 +145,13 @@ Cells::At Cells::bound_in_list(const CellName& name, std::size_t near) const {
   }
   std::size_t i = 0;
   if (ends_before(pages.front())) {
-    i = near < pages.size() && !ends_before(pages[near]) && before(pages[near].front()) ? near : 1;
+    i = near < pages.size() && !ends_before(pages[near]) && before(slots(near).front()) ? near : 1;
     if (ends_before(pages[i])) {
       i = static_cast<std::size_t>(std::partition_point(pages.begin(), pages.end(), ends_before) -
                                    pages.begin());
     }
   }
-  const Page& page = pages[i];
+  const Slots& page = slots(i);
   std::size_t slot = 0;
   if (i + 1 == pages.size() && page.size() > 1 && before(page[page.size() - 2])) {
     slot = page.size() - 1;
@@ -156,16 +174,14 @@ Cells::At Cells::bound(const CellName& name, std::size_t near) const {
     return bound_in_list(name, near);
   }
   const std::uint64_t order = name.order();
-  const auto before = [&](const Slot& slot) {
-    return slot.order != order ? slot.order < order : slot.cell->first.subkey() < name.subkey();
-  };
+  const auto before = [&](const Slot& slot) { return lies_before(slot, name); };
   std::size_t i = 0;
   std::uint64_t low = 0;
   std::uint64_t high = 0;
   if (pages_) {
     // Increments lie behind all fields, and nearly no field has any. So this search often ends
     // behind the last cell.
-    if (const Page& last = pages_->pages.back(); !last.empty() && last.back().order < order) {
+    if (const Slots& last = slots(page_count() - 1); !last.empty() && last.back().order < order) {
       return this->last();
     }
     const auto& firsts = pages_->firsts;
@@ -173,10 +189,10 @@ Cells::At Cells::bound(const CellName& name, std::size_t near) const {
     i -= i > 0 ? 1 : 0;
     low = firsts[i];
     high = i + 1 < firsts.size() ? firsts[i + 1] : 0;
-    if (high == order && i + 1 < firsts.size() && before(pages_->pages[i].back())) {
+    if (high == order && i + 1 < firsts.size() && lies_before(pages_->pages[i], name)) {
       const auto next = pages_->pages.begin() + static_cast<std::ptrdiff_t>(i) + 1;
       const auto found = std::partition_point(
-          next, pages_->pages.end(), [&](const Page& page) { return before(page.back()); });
+          next, pages_->pages.end(), [&](const Page& page) { return lies_before(page, name); });
       i = std::min(static_cast<std::size_t>(found - pages_->pages.begin()), firsts.size() - 1);
       low = firsts[i];
       high = i + 1 < firsts.size() ? firsts[i + 1] : 0;
@@ -198,7 +214,7 @@ Cells::At Cells::bound(const CellName& name, std::size_t near) const {
 // The lower bound if it is `near` or one of its neighbours. Popped elements stay until a checkpoint
 // has deleted their rows, so the end of a list may lie in any page.
 std::optional<Cells::At> Cells::bound_beside(const CellName& name, At near) const {
-  const Page& page = pages_->pages[near.page];
+  const Slots& page = slots(near.page);
   if (near.i < 2 || near.i + 1 >= page.size()) {
     return std::nullopt;
   }
@@ -219,7 +235,7 @@ Cells::At Cells::bound_again(const CellName& name) {
   const std::uint64_t order = name.order();
   Last& last = pages_->last;
   if (last.known && last.order == order && last.version == version_) {
-    const Page& page = pages_->pages[last.at.page];
+    const Slots& page = slots(last.at.page);
     if (last.at.i == page.size() || page[last.at.i].order != order ||
         page[last.at.i].cell->first == name) {
       return last.at;
@@ -229,11 +245,10 @@ Cells::At Cells::bound_again(const CellName& name) {
       is_sequence(name.kind()) && last.at.page > 0 && last.at.page + 1 < page_count();
   const auto beside = is_inside_list ? bound_beside(name, last.at) : std::nullopt;
   const At at = beside ? *beside : bound(name, last.at.page);
-  const Page& page = pages_->pages[at.page];
+  const Slots& page = slots(at.page);
   const bool first_of_page = at.i == 0;
-  const bool first = first_of_page
-                         ? at.page == 0 || pages_->pages[at.page - 1].back().order != order
-                         : page[at.i - 1].order != order;
+  const bool first = first_of_page ? at.page == 0 || slots(at.page - 1).back().order != order
+                                   : page[at.i - 1].order != order;
   last = {order, at, version_, first};
   return at;
 }
@@ -293,7 +308,7 @@ void Cells::Expected::step() {
     return;
   }
   const auto& firsts = cells_->pages_->firsts;
-  const Page& page = cells_->pages_->pages[page_];
+  const Slots& page = cells_->pages_->pages[page_].slots;  // empty if it is packed
   const std::uint64_t low = firsts[page_];
   const std::uint64_t high = page_ + 1 < firsts.size() ? firsts[page_ + 1] : 0;
   if (++steps_ == 1) {
@@ -314,20 +329,31 @@ void Cells::Expected::step() {
   }
 }
 
-void Cells::split(std::size_t i, std::size_t from) {
+void Cells::make_directory() {
   if (!pages_) {
     pages_ = std::make_unique<Pages>();
     pages_->firsts.push_back(only_.front().order);
-    pages_->pages.emplace_back(only_.begin(), only_.end());
+    pages_->pages.push_back({Slots(only_.begin(), only_.end())});
     only_ = {};
   }
-  Page& full = pages_->pages[i];
+}
+
+void Cells::split(std::size_t i, std::size_t from) {
+  make_directory();
+  Slots& full = slots(i);
   const auto first = full.begin() + static_cast<std::ptrdiff_t>(from);
-  Page upper(first, full.end());
+  Slots upper(first, full.end());
   full.erase(first, full.end());
+  // The small pages from the left end of a list are joined.
+  if (from == 1 && i + 1 < page_count() && pages_->pages[i + 1].packed == nullptr &&
+      upper.size() + slots(i + 1).size() <= page_slots) {
+    slots(i + 1).insert(slots(i + 1).begin(), upper.begin(), upper.end());
+    pages_->firsts[i + 1] = upper.front().order;
+    return;
+  }
   const auto next = static_cast<std::ptrdiff_t>(i) + 1;
   pages_->firsts.insert(pages_->firsts.begin() + next, upper.front().order);
-  pages_->pages.insert(pages_->pages.begin() + next, std::move(upper));
+  pages_->pages.insert(pages_->pages.begin() + next, Page{std::move(upper)});
 }
 
 Cells::At Cells::put(At at, std::unique_ptr<value_type> cell) {
@@ -346,12 +372,12 @@ Cells::At Cells::put(At at, std::unique_ptr<value_type> cell) {
       at = {at.page + 1, at.i - lower};
     }
   }
-  const Slot slot{UInt48(cell->first.order()), cell.release()};
+  const Slot slot = slot_of(std::move(cell));
   const auto i = static_cast<std::ptrdiff_t>(at.i);
   if (!pages_) {
     only_.insert(only_.begin() + i, slot);
   } else {
-    Page& page = pages_->pages[at.page];
+    Slots& page = slots(at.page);
     page.insert(page.begin() + i, slot);
     if (i == 0) {
       pages_->firsts[at.page] = slot.order;
@@ -373,7 +399,7 @@ void Cells::insert(node_type node) {
 
 Cells::node_type Cells::replace_by_copy(iterator cell) {
   const At at = cell.at_;
-  Slot& slot = pages_ ? pages_->pages[at.page][at.i] : only_[at.i];
+  Slot& slot = pages_ ? slots(at.page)[at.i] : only_[at.i];
   auto copy = std::make_unique<value_type>(*slot.cell);
   return node_type(std::unique_ptr<value_type>(std::exchange(slot.cell, copy.release()).get()));
 }
@@ -388,7 +414,7 @@ Cells::node_type Cells::extract(iterator& cell) {
     only_.erase(only_.begin() + i);
     return node;
   }
-  Page& page = pages_->pages[at.page];
+  Slots& page = slots(at.page);
   page.erase(page.begin() + i);
   if (page.empty() && pages_->pages.size() > 1) {
     const auto gone = static_cast<std::ptrdiff_t>(at.page);
@@ -404,6 +430,45 @@ Cells::node_type Cells::extract(iterator& cell) {
   }
   cell.to_slot();
   return node;
+}
+
+std::size_t Cells::pack_page(std::size_t i, const OriginTable& origins, bool has_checkpoint) {
+  // A larger page consists mostly of its values, so packing would save little. The bound also
+  // limits the time of a command that unpacks the page.
+  constexpr std::size_t most_bytes = 64U << 10U;
+  if (empty() || (pages_ && pages_->pages[i].packed != nullptr)) {
+    return 0;
+  }
+  const std::span<const Slot> slots = page(i);
+  for (const Slot& slot : slots) {
+    prefetch_object(slot.cell.get());
+  }
+  PackedPage::Builder builder(origins);
+  for (const Slot& slot : slots) {
+    const auto& [name, cell] = *slot.cell;
+    if (!cell.is_whole() || !may_leave_memory(cell, has_checkpoint) ||
+        builder.bytes() + name.heap_bytes() + heap_size(cell) > most_bytes) {
+      return slots.size();
+    }
+    builder.add(name, cell.value());
+  }
+  make_directory();
+  Page& page = pages_->pages[i];
+  page.packed = std::make_unique<PackedPage>(std::move(builder).finish());
+  free_cells(std::exchange(page.slots, {}));
+  pages_->packed_cells += page.packed->size();
+  ++version_;
+  return page.packed->size();
+}
+
+void Cells::unpack(Page& page) const {
+  const std::unique_ptr<PackedPage> packed = std::move(page.packed);
+  page.slots.reserve(packed->size());
+  packed->for_each([&](CellName&& name, CellValue&& value) {
+    page.slots.push_back(
+        slot_of(std::make_unique<value_type>(std::move(name), CellDelta::whole(std::move(value)))));
+  });
+  pages_->packed_cells -= packed->size();
 }
 
 }  // namespace starling::replica

@@ -18,6 +18,7 @@
 #include "server/replica/base/packed_pointer.h"
 #include "server/replica/base/prefetch.h"
 #include "server/replica/memtable/counts.h"
+#include "server/replica/memtable/packed_page.h"
 
 namespace starling::replica {
 
@@ -37,6 +38,11 @@ struct TableCell : CellDelta {
 };
 static_assert(sizeof(TableCell) == sizeof(CellDelta));
 
+// True if the disk has the value of the cell. It lacks that of a copy until the checkpoint ends.
+[[nodiscard]] inline bool may_leave_memory(const TableCell& cell, bool has_checkpoint) {
+  return cell.mark == 0 && !(cell.is_copy && has_checkpoint);
+}
+
 // A sorted map from names to cells, with the part of the interface of std::map that is needed.
 // Names are in hash order, so a number made of kind and hash tells nearly all of them apart.
 // The map has pages of such numbers with pointers to the cells, and a directory of the pages. A
@@ -44,6 +50,8 @@ static_assert(sizeof(TableCell) == sizeof(CellDelta));
 // twenty. List elements have no hash and are compared by name. A map with one cell needs no page.
 // A second search for the same name in a row is free. A cell never moves in memory, even when it
 // goes to another map. Insertion and extraction invalidate iterators and change `version`.
+// A page of clean cells can be packed into one piece of memory. Any access to it unpacks it again,
+// also that of a const function, so callers see no difference.
 // Runs on: core strand.
 class Cells {
  public:
@@ -98,8 +106,8 @@ class Cells {
   // True if no cell is of this kind or a greater one. For example, a hash without incremented
   // fields has no totals.
   [[nodiscard]] bool ends_before(CellKind kind) const {
-    return size_ == 0 || page(page_count() - 1).back().order < static_cast<std::uint64_t>(kind)
-                                                                   << 32;
+    const std::uint64_t first = static_cast<std::uint64_t>(kind) << 32;
+    return size_ == 0 || page(page_count() - 1).back().order < first;
   }
   [[nodiscard]] iterator find(const CellName& name);
   [[nodiscard]] const_iterator find(const CellName& name) const;
@@ -137,12 +145,28 @@ class Cells {
   // True if the map has outgrown one page.
   [[nodiscard]] bool has_pages() const { return pages_ != nullptr; }
 
+  // -- packed pages --
+  [[nodiscard, gnu::always_inline]] std::size_t page_count() const {
+    return pages_ ? pages_->pages.size() : 1;
+  }
+  [[nodiscard]] std::size_t unpacked_size() const {
+    return size_ - (pages_ ? pages_->packed_cells : 0);
+  }
+  // Packs page `i` if each of its cells `may_leave_memory`, and none is large. That invalidates
+  // iterators, and references to these cells. `origins` must live until the page is unpacked.
+  // Returns the effort in cells.
+  std::size_t pack_page(std::size_t i, const OriginTable& origins, bool has_checkpoint);
+
  private:
   struct Slot {
     UInt48 order;  // made of kind and hash
     PackedPointer<value_type> cell;
   };
-  using Page = std::vector<Slot>;
+  using Slots = std::vector<Slot>;
+  struct Page {
+    Slots slots;  // empty while the page is packed
+    std::unique_ptr<PackedPage> packed{};
+  };
   struct At {  // the position of a slot, or the end of the last page
     std::size_t page = 0;
     std::size_t i = 0;
@@ -150,13 +174,26 @@ class Cells {
   };
   static constexpr std::size_t page_slots = 128;
 
-  [[nodiscard, gnu::always_inline]] std::size_t page_count() const {
-    return pages_ ? pages_->pages.size() : 1;
+  // Requires a directory.
+  [[nodiscard, gnu::always_inline]] Slots& slots(std::size_t i) const {
+    Page& page = pages_->pages[i];
+    if (page.packed != nullptr) [[unlikely]] {
+      unpack(page);
+    }
+    return page.slots;
   }
   [[nodiscard, gnu::always_inline]] std::span<const Slot> page(std::size_t i) const {
-    return pages_ ? std::span<const Slot>(pages_->pages[i])
+    return pages_ ? std::span<const Slot>(slots(i))
                   : std::span<const Slot>(only_.data(), only_.size());
   }
+  [[gnu::noinline]] void unpack(Page& page) const;
+  [[nodiscard]] static Slot slot_of(std::unique_ptr<value_type> cell) {
+    const UInt48 order(cell->first.order());
+    return {order, cell.release()};
+  }
+  static void free_cells(std::span<const Slot> slots);
+  [[nodiscard]] static bool lies_before(const Slot& slot, const CellName& name);
+  [[nodiscard]] static bool lies_before(const Page& page, const CellName& name);
   // `near`: the page to try first.
   [[nodiscard]] At bound(const CellName& name, std::size_t near = 0) const;
   [[nodiscard]] At bound_in_list(const CellName& name, std::size_t near) const;
@@ -164,8 +201,7 @@ class Cells {
   [[nodiscard]] At found(const CellName& name) const { return found_at(bound(name), name); }
   [[nodiscard]] At found_at(At at, const CellName& name) const;
   [[nodiscard]] static bool is(const Slot& slot, const CellName& name);
-  // Like `bound`, but remembers the result, so that a second search for the same name is free. Not
-  // const, because const readers may run on another thread.
+  // Like `bound`, but remembers the result, so that a second search for the same name is free.
   [[nodiscard]] At bound_again(const CellName& name);
   [[nodiscard, gnu::always_inline]] At last() const {
     return {page_count() - 1, page(page_count() - 1).size()};
@@ -173,6 +209,7 @@ class Cells {
   // Inserts a cell and returns its position. A full page is split first, which may change the
   // position.
   At put(At at, std::unique_ptr<value_type> cell);
+  void make_directory();
   void split(std::size_t page, std::size_t from);
   void clear();
 
@@ -187,6 +224,7 @@ class Cells {
     boost::container::devector<std::uint64_t> firsts;  // the order of the first slot of each page
     boost::container::devector<Page> pages;
     Last last;
+    std::size_t packed_cells = 0;
   };
   SmallVector<Slot, 1> only_;  // the only page, if there is no directory
   std::unique_ptr<Pages> pages_;

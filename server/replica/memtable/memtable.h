@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <array>
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
@@ -268,6 +269,10 @@ class MemTable {
   // and packs small objects. The next freeze does the rest.
   void thaw(std::size_t cells);
   [[nodiscard]] bool thawing() const { return !written_.empty(); }
+  // Packs about so many cells of the large objects that `thaw` has chosen. Call it between
+  // commands.
+  void pack_pages(std::size_t cells);
+  [[nodiscard]] bool has_pages_to_pack() const { return !to_pack_.empty(); }
 
   // -- memory (memtable_eviction.cc) --
   [[nodiscard]] DeadCells& dead_cells() { return dead_cells_; }
@@ -472,6 +477,7 @@ class MemTable {
   void drop_old_entries(ObjectEntry& entry, const CellName& first_kept, std::size_t most);
   void back_to_live(const ObjectChanges& frozen, std::uint8_t mark);
   void drop_clean_cells(ObjectEntry& entry);
+  void plan_packing(ObjectEntry& entry);
   void free_kept();
 
   // -- counting --
@@ -545,6 +551,11 @@ class MemTable {
   // The changes that the last checkpoint has written. They are clean, and `thaw` visits them. Empty
   // while a checkpoint runs.
   Generation written_ = Generation(0);
+  struct PagesToPack {
+    ObjectKey object;
+    std::size_t next_page = 0;
+  };
+  std::deque<PagesToPack> to_pack_;  // if it is full, further objects stay unpacked
   // Cells that have left the table while a checkpoint reads them.
   struct Kept {
     std::vector<Cells::node_type> replaced;

@@ -64,6 +64,7 @@ Cells::value_type& MemTable::make_dirty(ObjectEntry& entry, const CellName& name
     const std::size_t size = cell_size(name, cell->second);
     entry.bytes += size;
     cell_bytes_ += size;
+    ++entry.added;
   } else if (is_frozen(cell->second)) {
     leave_to_checkpoint(entry, cell);
   } else if (written_.has(cell->second)) {

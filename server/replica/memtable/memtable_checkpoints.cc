@@ -159,6 +159,7 @@ std::size_t MemTable::thaw_object(ObjectChanges& object, std::size_t cells) {
   }
   written_.leave(object);
   if (entry.has_changes()) {
+    plan_packing(entry);
     return done + per_object;
   }
   clean_.push_back(entry);
@@ -166,6 +167,8 @@ std::size_t MemTable::thaw_object(ObjectChanges& object, std::size_t cells) {
     drop(entry);
   } else if (entry.cells.size() <= few * written && pack(entry)) {
     return done + few * written;
+  } else {
+    plan_packing(entry);
   }
   return done + per_object;
 }

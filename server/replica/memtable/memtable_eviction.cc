@@ -124,11 +124,10 @@ bool MemTable::evict_clean_cells(ObjectEntry& entry, std::size_t goal) {
   auto next = evicted_up_to_ ? entry.cells.lower_bound(*evicted_up_to_) : entry.cells.begin();
   evicted_up_to_.reset();
   for (int i = 0; i < most_visits && bytes() > goal && next != entry.cells.end(); ++i) {
-    const TableCell& cell = next->second;
-    if (cell.mark != 0 || (cell.is_copy && freezing())) {
-      ++next;
-    } else {
+    if (may_leave_memory(next->second, freezing())) {
       (void)extract(entry, next);
+    } else {
+      ++next;
     }
   }
   if (next == entry.cells.end()) {

@@ -69,7 +69,8 @@ struct ObjectEntry
   bool registers_complete = false;
   bool used = false;        // since the last round of eviction
   std::uint32_t shown = 0;  // the number of visible cells, without attributes such as a deadline
-  std::size_t bytes = 0;    // memory of the cells
+  std::size_t bytes = 0;    // memory of the cells; those of packed pages count as unpacked
+  std::size_t added = 0;    // cells that writes have made since pages were last packed
   std::optional<Counts> counts;      // of the whole object; nullopt until a command needs them
   std::unique_ptr<ListBounds> list;  // of one kind of elements; null until a command needs them
 

@@ -1,14 +1,12 @@
 #include "server/replica/memtable/packed_object.h"
 
-#include <cstdlib>
 #include <cstring>
 #include <new>
-
-#include <lz4.h>
 
 #include "crdt/deadline.h"
 #include "crdt/small_vector.h"
 #include "crdt/varint.h"
+#include "server/replica/base/lz4_block.h"
 
 namespace starling::replica {
 namespace {
@@ -56,18 +54,6 @@ std::string_view find_cell(std::string_view rows, CellKind kind, std::string_vie
     }
   }
   return {};
-}
-
-// This process has compressed the rows, so a failure is a bug.
-std::string decompress(std::string_view block) {
-  ByteReader in(block);
-  std::string rows(in.varint(), '\0');
-  const auto size = static_cast<int>(rows.size());
-  const std::string_view rest = in.rest();
-  if (LZ4_decompress_safe(rest.data(), rows.data(), static_cast<int>(rest.size()), size) != size) {
-    std::abort();
-  }
-  return rows;
 }
 
 }  // namespace
@@ -133,22 +119,11 @@ PackedObject::Ptr PackedObject::make(const ObjectKey& key, std::string_view rows
 PackedObject::Ptr PackedObject::compress(const ObjectKey& key, std::string_view rows) {
   // LZ4 first clears a table of 16 KiB, which does not pay for a few rows.
   constexpr std::size_t least_bytes = 512;
-  if (rows.size() < least_bytes) {
-    return make(key, rows);
-  }
-  std::string block;
-  put_varint(block, rows.size());
-  const std::size_t begin = block.size();
-  block.resize(rows.size() - rows.size() / 4);
-  const int size =
-      LZ4_compress_default(rows.data(), block.data() + begin, static_cast<int>(rows.size()),
-                           static_cast<int>(block.size() - begin));
-  if (size == 0) {
-    return make(key, rows);
-  }
-  block.resize(begin + static_cast<std::size_t>(size));
-  Ptr made = make(key, block);
-  made->is_compressed = true;
+  const auto block = rows.size() < least_bytes
+                         ? std::nullopt
+                         : compress_block(rows, rows.size() - rows.size() / 4);
+  Ptr made = make(key, block ? *block : rows);
+  made->is_compressed = block.has_value();
   return made;
 }
 
@@ -273,7 +248,7 @@ void PackedObject::for_each(const std::function<void(const Row&)>& visit) const 
     }
     return;
   }
-  const std::string copy = is_compressed ? decompress(rows()) : std::string();
+  const std::string copy = is_compressed ? decompress_block(rows()) : std::string();
   for (ByteReader in(is_compressed ? copy : rows()); !in.at_end();) {
     if (const Row row = read_row(in); !row.cell.empty()) {
       visit(row);

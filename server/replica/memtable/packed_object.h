@@ -31,8 +31,7 @@ struct EntryHeader {
   bool is_plain : 1 = false;
   // An element of this plain collection has come or gone, so its stored counts are out of date.
   bool has_new_counts : 1 = false;
-  // The rows are one block of LZ4, behind their size as a varint.
-  bool is_compressed : 1 = false;
+  bool is_compressed : 1 = false;  // the rows are a result of `compress_block`
 };
 
 // The cells that a string may have: at most one of each kind, in this order.

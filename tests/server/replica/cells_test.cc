@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 #include <random>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -78,6 +79,54 @@ TEST_CASE("cells come in the order of their names, however they came and went") 
   CHECK(names_of(cells) == expected);
   CHECK(cells.size() == model.size());
   CHECK(cells.back().first == expected.back());
+}
+
+// Sets and lists are searched in different ways.
+TEST_CASE("packed pages change no answer") {
+  for (const CellKind kind : {CellKind::set_element, CellKind::list_element}) {
+    std::mt19937 random(11);
+    const OriginTable origins;
+    Cells cells;
+    std::set<CellName> model;
+    const auto some = [&] { return CellName(kind, std::to_string(random() % 3000)); };
+    std::size_t most_packed = 0;
+    for (int step = 0; step < 10'000; ++step) {
+      const CellName name = some();
+      const auto place = cells.lower_bound(name);
+      const auto expected = model.lower_bound(name);
+      REQUIRE((place == cells.end()) == (expected == model.end()));
+      REQUIRE((expected == model.end() || place->first == *expected));
+      if (auto before = place; expected != model.begin()) {
+        REQUIRE((--before)->first == *std::prev(expected));
+      }
+      if (auto cell = place; model.contains(name) && step > 5000) {
+        (void)cells.extract(cell);
+        model.erase(name);
+      } else if (step < 5000 && model.insert(name).second) {
+        (void)cells.emplace(place, name, CellDelta::empty(kind));
+      }
+      for (int i = 0; i < 3; ++i) {
+        cells.pack_page(random() % cells.page_count(), origins, false);
+      }
+      most_packed = std::max(most_packed, cells.size() - cells.unpacked_size());
+    }
+    CHECK(most_packed > 2000);
+    CHECK(cells.from_end(model.size() - 1).first == *model.begin());
+    CHECK(names_of(cells) == std::vector(model.begin(), model.end()));
+    CHECK(cells.unpacked_size() == model.size());
+  }
+}
+
+TEST_CASE("a page stays unpacked while the disk lacks the value of one of its cells") {
+  const OriginTable origins;
+  Cells cells;
+  TableCell& cell =
+      cells.emplace(cells.end(), element("x"), CellDelta::empty(CellKind::set_element))->second;
+  SUBCASE("a dirty cell") { cell.mark = 1; }
+  SUBCASE("the copy of a cell that the checkpoint writes") { cell.is_copy = true; }
+  SUBCASE("a partial cell") { static_cast<CellDelta&>(cell) = CellDelta(CellKind::set_element); }
+  cells.pack_page(0, origins, /*has_checkpoint=*/true);
+  CHECK(cells.unpacked_size() == 1);
 }
 
 TEST_CASE("names at one place are told apart, also where a page ends between them") {
