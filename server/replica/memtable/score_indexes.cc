@@ -33,9 +33,21 @@ ScoreIndexes::ScoreIndexes(MemTable& cells, LazyFree& garbage, std::uint64_t& us
       cells_(cells),
       slot_count_(std::clamp<std::size_t>(memory_bytes / memory_per_slot, 1, most_slots)) {}
 
+// A set may have one of a few slots in a row. With a single one, a ninth of 1,000 sets would share
+// theirs with another set, and get no index. Returns the slot that it holds, or else the weakest.
 ScoreIndexes::Slot& ScoreIndexes::slot_of(const ObjectKey& object) {
+  constexpr std::size_t choices = 4;
   slots_.resize(slot_count_);
-  return slots_[ObjectKeyHash()(object) % slot_count_];
+  const std::size_t first = ObjectKeyHash()(object) % slot_count_;
+  Slot* weakest = &slots_[first];
+  for (std::size_t i = 0; i < choices; ++i) {
+    Slot& slot = slots_[(first + i) % slot_count_];
+    if (slot.holder == object) {
+      return slot;
+    }
+    weakest = slot.votes < weakest->votes ? &slot : weakest;
+  }
+  return *weakest;
 }
 
 bool ScoreIndexes::admit(const ObjectKey& object, std::int64_t members) {

@@ -289,5 +289,17 @@ TEST_CASE("a small set keeps its index only while it is read more than its rival
   CHECK(indexes.has(z.object) == (members == 100));
 }
 
+TEST_CASE("nearly all of a thousand small sets that are read in turn get an index") {
+  OrderedTables z({.memory_bytes = 1U << 30U});
+  int admitted = 0;
+  for (int round = 0; round < 5; ++round) {
+    admitted = 0;
+    for (const std::string& key : names(0, 1000)) {
+      admitted += z.memtable().scores().admit({0, key}, 10) ? 1 : 0;
+    }
+  }
+  CHECK(admitted >= 990);
+}
+
 }  // namespace
 }  // namespace starling::test
