@@ -207,7 +207,8 @@ def main():
             quiet = [i for i, (begun, ended) in enumerate(spans) if losses[i] < QUIET * (ended - begun)]
             if 0 < len(quiet) < len(spans):
                 waits = [1000 * wait for due, wait in all_waits if any(spans[i][0] <= due <= spans[i][1] for i in quiet)]
-                show("  little was stolen", [times[i] for i in quiet], waits, idle, sum(losses[i] for i in quiet))
+                if waits:  # a short command may end between two requests
+                    show("  little was stolen", [times[i] for i in quiet], waits, idle, sum(losses[i] for i in quiet))
     finally:
         process.terminate()
         process.wait(60)
