@@ -384,8 +384,20 @@ class Replicator {
   // The shortest time from the discovery of a missing entry to its pull, because a push may already
   // bring it.
   [[nodiscard]] std::uint64_t pull_pause_us() const { return heartbeat_us() / 10; }
+  [[nodiscard]] std::uint64_t pull_timeout_us() const { return 4 * heartbeat_us(); }
   void pull_missing(Now now);
+  using Sources = std::map<Origin, std::vector<Link*>>;  // the peers that have more of an origin
+  struct Offers {
+    Sources sources;           // without the origins whose entries a promise forbids
+    std::set<Origin> origins;  // with them
+  };
+  [[nodiscard]] Offers find_offers(Now now);
+  void pass_over_waiting(Sources& sources);
   bool pull(const Origin& origin, std::vector<Link*>& links, Now now);
+  [[nodiscard]] bool pushes_next(const Link& link, const Origin& origin) const;
+  PullState& note_progress(const Origin& origin, const std::vector<Link*>& links, Now now);
+  [[nodiscard]] std::uint64_t pull_due_us(const Origin& origin, const PullState& pull,
+                                          const std::vector<Link*>& links) const;
   [[nodiscard]] bool can_use_more(const Origin& origin, const PullState& pull) const;
   void ask(const Origin& origin, PullState& pull, const std::vector<Link*>& links, Now now);
   void has_answered(Link& link, const Origin& origin, Now now);

@@ -91,8 +91,29 @@ void Replicator::pull_missing(Now now) {
   }
   pull_missing_us_ = now.monotonic_us + pull_pause_us();
   state_sources_.clear();
-  std::map<Origin, std::vector<Link*>> sources;
-  std::set<Origin> offered;
+  auto [sources, offered] = find_offers(now);
+  if (const auto links = beyond_logs(offered); !links.empty()) {
+    note_state_sources(links);
+    return;
+  }
+  pass_over_waiting(sources);
+  // A peer may answer only the first of several pulls. So each round begins with another origin.
+  // Otherwise the origin for which all others wait might never come (seed 3116).
+  const auto first =
+      std::next(sources.begin(),
+                static_cast<std::ptrdiff_t>(sources.empty() ? 0 : pull_round_ % sources.size()));
+  bool asked = false;
+  for (auto source = first; source != sources.end(); ++source) {
+    asked = pull(source->first, source->second, now) || asked;
+  }
+  for (auto source = sources.begin(); source != first; ++source) {
+    asked = pull(source->first, source->second, now) || asked;
+  }
+  pull_round_ += asked ? 1 : 0;
+}
+
+Replicator::Offers Replicator::find_offers(Now now) {
+  Offers offers;
   for (auto& [connection, link] : links_) {
     link.may_offer = link.may_offer && !link.applied.leq(group_.applied());
     if (!link.greeted || !link.may_offer) {
@@ -102,23 +123,23 @@ void Replicator::pull_missing(Now now) {
       if (c.origin == group_.self() || group_.applied().covers({c.origin, c.n})) {
         continue;
       }
-      offered.insert(c.origin);
+      offers.origins.insert(c.origin);
       if (promises_.allows({c.origin, c.n})) {
-        sources[c.origin].push_back(&link);
+        offers.sources[c.origin].push_back(&link);
       } else if (!mutant("closed_for_good")) {
         ask_for_more(link, c.origin, now);
       }
     }
   }
-  if (const auto links = beyond_logs(offered); !links.empty()) {
-    note_state_sources(links);
-    return;
-  }
-  // Do not pull entries that would only end up in the hold buffer: later origins of a node whose
-  // earlier origin is incomplete, and runs that are already there.
-  // Exception: the earlier origin itself waits for dependencies. Then pull the later one as well,
-  // because it may have them. Two processes on copies of one data directory write such entries
-  // (scenario copied_directory).
+  return offers;
+}
+
+// Do not pull entries that would only end up in the hold buffer: later origins of a node whose
+// earlier origin is incomplete, and runs that are already there.
+// Exception: the earlier origin itself waits for dependencies. Then pull the later one as well,
+// because it may have them. Two processes on copies of one data directory write such entries
+// (scenario copied_directory).
+void Replicator::pass_over_waiting(Sources& sources) {
   std::optional<std::uint64_t> lacking_node;
   std::set<Origin> in_buffer;  // the rest of an answer may be on its way, so its pull stays
   std::erase_if(sources, [&](const auto& source) {
@@ -139,19 +160,6 @@ void Replicator::pull_missing(Now now) {
   std::erase_if(pulls_, [&](const auto& pull) {
     return !sources.contains(pull.first) && !in_buffer.contains(pull.first);
   });
-  // A peer may answer only the first of several pulls. So each round begins with another origin.
-  // Otherwise the origin for which all others wait might never come (seed 3116).
-  const auto first =
-      std::next(sources.begin(),
-                static_cast<std::ptrdiff_t>(sources.empty() ? 0 : pull_round_ % sources.size()));
-  bool asked = false;
-  for (auto source = first; source != sources.end(); ++source) {
-    asked = pull(source->first, source->second, now) || asked;
-  }
-  for (auto source = sources.begin(); source != first; ++source) {
-    asked = pull(source->first, source->second, now) || asked;
-  }
-  pull_round_ += asked ? 1 : 0;
 }
 
 std::vector<Link*> Replicator::beyond_logs(const std::set<Origin>& offered) {
@@ -187,32 +195,8 @@ std::vector<Link*> Replicator::beyond_logs(const std::set<Origin>& offered) {
 
 // Pulls from one of `links`, which all have more of this origin. Returns true if a pull was sent.
 bool Replicator::pull(const Origin& origin, std::vector<Link*>& links, Now now) {
-  const std::uint64_t patience_us = 2 * heartbeat_us();
   const std::uint64_t n = group_.applied().at(origin);
-  const bool fresh = !pulls_.contains(origin);
-  PullState& pull = pulls_[origin];
-  // The writer repeats a push only after a second, so this node does not wait for a dropped run.
-  const auto pushes = [&](const Link* link) {
-    return link->origin == origin && !group_.held().has_dropped(origin, n + 1);
-  };
-  const bool is_due = can_use_more(origin, pull);
-  if (fresh || n != pull.n_then) {
-    pull.refused.clear();
-    // Entries of this origin are arriving. Restart the timeout, because another pull would bring
-    // the same bytes twice.
-    (pull.asked_us != 0 ? pull.asked_us : pull.lacking_since_us) = now.monotonic_us;
-    pull.must_retry = false;
-    for (const Link* link : links) {
-      if (pushes(link)) {  // its push may be on the link
-        pull.awaited_us[link->connection] = now.monotonic_us;
-      }
-    }
-  }
-  if (is_due) {
-    pull.asked_us = 0;
-    pull.lacking_since_us = 0;
-  }
-  pull.n_then = n;
+  PullState& pull = note_progress(origin, links, now);
   const auto has_refused = [&](const Link* link) {
     return pull.refused.contains(link->connection) || link->floor.at(origin) > n;
   };
@@ -221,15 +205,8 @@ bool Replicator::pull(const Origin& origin, std::vector<Link*>& links, Now now) 
     return false;
   }
   std::erase_if(links, has_refused);
-  // A connected process pushes its own entries, so give the push time. Nobody pushes the entries of
-  // other origins, so pull them sooner.
-  const std::uint64_t wait_us = std::ranges::any_of(links, pushes) ? patience_us : pull_pause_us();
-  if (pull.lacking_since_us != 0 && now.monotonic_us < pull.lacking_since_us + wait_us) {
-    due(pull.lacking_since_us + wait_us);
-    return false;
-  }
-  if (pull.asked_us != 0 && now.monotonic_us < pull.asked_us + 2 * patience_us) {
-    due(pull.asked_us + 2 * patience_us);
+  if (const std::uint64_t due_us = pull_due_us(origin, pull, links); now.monotonic_us < due_us) {
+    due(due_us);
     return false;
   }
   // On a slow link, a second answer would only queue up behind the first (scenario
@@ -248,9 +225,54 @@ bool Replicator::pull(const Origin& origin, std::vector<Link*>& links, Now now) 
   pull.must_retry = pull.asked_us != 0;
   pull.is_answered = false;
   pull.asked_us = now.monotonic_us;
-  due(pull.asked_us + 2 * patience_us);
+  due(pull.asked_us + pull_timeout_us());
   ask(origin, pull, links, now);
   return true;
+}
+
+// True if the peer is the writer of the origin, and will bring its next entry. It repeats a push
+// only after a second, so this node does not wait for a dropped run.
+bool Replicator::pushes_next(const Link& link, const Origin& origin) const {
+  return link.origin == origin &&
+         !group_.held().has_dropped(origin, group_.applied().at(origin) + 1);
+}
+
+// Returns the state of the pull, updated for the entries that have arrived since the last look.
+Replicator::PullState& Replicator::note_progress(const Origin& origin,
+                                                 const std::vector<Link*>& links, Now now) {
+  const std::uint64_t n = group_.applied().at(origin);
+  const bool fresh = !pulls_.contains(origin);
+  PullState& pull = pulls_[origin];
+  const bool is_due = can_use_more(origin, pull);
+  if (fresh || n != pull.n_then) {
+    pull.refused.clear();
+    // Entries of this origin are arriving. Restart the timeout, because another pull would bring
+    // the same bytes twice.
+    (pull.asked_us != 0 ? pull.asked_us : pull.lacking_since_us) = now.monotonic_us;
+    pull.must_retry = false;
+    for (const Link* link : links) {
+      if (pushes_next(*link, origin)) {  // its push may be on the link
+        pull.awaited_us[link->connection] = now.monotonic_us;
+      }
+    }
+  }
+  if (is_due) {
+    pull.asked_us = 0;
+    pull.lacking_since_us = 0;
+  }
+  pull.n_then = n;
+  return pull;
+}
+
+// A connected process pushes its own entries, so the push gets time. Nobody pushes the entries of
+// other origins, so they are pulled sooner. A second pull waits for the timeout of the first.
+std::uint64_t Replicator::pull_due_us(const Origin& origin, const PullState& pull,
+                                      const std::vector<Link*>& links) const {
+  const bool is_pushed =
+      std::ranges::any_of(links, [&](const Link* link) { return pushes_next(*link, origin); });
+  const std::uint64_t wait_us = is_pushed ? 2 * heartbeat_us() : pull_pause_us();
+  return std::max(pull.lacking_since_us == 0 ? 0 : pull.lacking_since_us + wait_us,
+                  pull.asked_us == 0 ? 0 : pull.asked_us + pull_timeout_us());
 }
 
 // True if the last answer is complete, and another one would be of use now: the node has applied
@@ -269,10 +291,9 @@ bool Replicator::can_use_more(const Origin& origin, const PullState& pull) const
 void Replicator::ask(const Origin& origin, PullState& pull, const std::vector<Link*>& links,
                      Now now) {
   const std::uint64_t n = group_.applied().at(origin);
-  const std::uint64_t patience_us = 4 * heartbeat_us();
   const auto say_pull = [&](Link& link) {
     if (link.breaker.wants_probe(now.monotonic_us)) {
-      link.breaker.probe(now.monotonic_us, patience_us);
+      link.breaker.probe(now.monotonic_us, pull_timeout_us());
     }
     pull.awaited_us[link.connection] = now.monotonic_us;
     say(link.connection, wire::Pull{origin, n, link.applied.at(origin)});
