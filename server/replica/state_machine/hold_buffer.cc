@@ -16,16 +16,17 @@ std::size_t size_of(const Run& run) { return run.entries.size() + 256; }
 bool HoldBuffer::hold(Run run) {
   const Origin origin = run.origin;
   const std::uint64_t first = run.first;
-  if (const auto queue = queues_.find(origin);
-      queue != queues_.end() && queue->second.runs.contains(first)) {
-    if (queue->second.runs.at(first).last >= run.last) {
-      return true;
-    }
-    remove(queue, first);
+  const auto known = queues_.find(origin);
+  const bool replaces = known != queues_.end() && known->second.runs.contains(first);
+  if (replaces && known->second.runs.at(first).last >= run.last) {
+    return true;
   }
   if (size_of(run) + (mutant("hold_first_come") ? bytes_ : 0) > capacity_) {
     note_drop(run);
     return false;
+  }
+  if (replaces) {
+    remove(known, first);
   }
   Queue& queue = queues_[origin];
   queue.bytes += size_of(run);

@@ -75,6 +75,13 @@ TEST_CASE("a run that is larger than the buffer pushes no later run out") {
   CHECK(held.holds(one, 9));
 }
 
+TEST_CASE("a run that is larger than the buffer does not replace a shorter one") {
+  HoldBuffer held(1000);
+  CHECK(held.hold(run(one, 2, 2)));
+  CHECK_FALSE(held.hold(run(one, 2, 3, 1000)));
+  CHECK(held.holds(one, 2));
+}
+
 TEST_CASE("origins that wait share the room, and have none behind a dropped run") {
   HoldBuffer held(10'000);
   CHECK(held.room_for(one, 1) == std::nullopt);
