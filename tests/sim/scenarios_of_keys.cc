@@ -142,7 +142,41 @@ void group_behind_the_tail(Stage& stage) {
   }
 }
 
+// The page has both values of each field when the delete of the later one arrives.
+void loser_in_packed_page(Stage& stage) {
+  const NodeIndex loser = stage.node();
+  const NodeIndex winner = stage.node();
+  const NodeIndex deleter = stage.node();
+  const auto write_fields = [&](NodeIndex node, const std::string& value) {
+    std::string line = "HSET h";
+    for (int i = 0; i < 200; ++i) {
+      line += " f" + std::to_string(i) + " " + value;
+    }
+    (void)stage.redis(node, line);
+    stage.run(second);
+  };
+  stage.settle();
+  stage.isolate(loser);
+  write_fields(loser, "early");
+  write_fields(winner, "late");
+  stage.heal();
+  stage.isolate(deleter);
+  stage.run(15 * second);
+  stage.checkpoint(loser);
+  stage.run(second);
+  stage.expect_redis(loser, "HGET h f1", Wanted("late"));
+  (void)stage.redis(deleter, "HDEL h f1 f2 f3");
+  stage.heal();
+  stage.settle();
+  for (const char* const line : {"HGET h f1", "HGET h f2", "HGET h f3"}) {
+    stage.expect_redis(loser, line, Wanted("early"));
+  }
+}
+
 constexpr std::array rows_of_keys = {
+    Scenario{"loser_in_packed_page",
+             "a value that has lost in a large hash shows again when the winner is deleted",
+             loser_in_packed_page},
     Scenario{"string_beside_hyperloglog",
              "GET shows the HyperLogLog if it is newer than the string", string_beside_hyperloglog},
     Scenario{"pfadd_large",
