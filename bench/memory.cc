@@ -25,24 +25,31 @@ struct MemoryOptions {
   unsigned idle_seconds = 10;  // a kvd writes a checkpoint once a load has ended
 };
 
+enum class Read : std::uint8_t {
+  none,
+  by_rank,  // right after the load; a kvd then has an index by score
+  members,  // all of them, after a pause; a kvd then has no packed page left
+};
+
 // A data type to measure. The data is the preload of a workload.
 struct MemoryType {
   std::string name;
   std::string workload;
-  std::uint64_t payload_bytes;   // size of key or member, and value
-  std::string sample_key;        // a key for metadata_of
-  bool is_read_by_rank = false;  // a kvd then has an index by score
+  std::uint64_t payload_bytes;  // size of key or member, and value
+  std::string sample_key;       // a key for metadata_of
+  Read read = Read::none;
 };
 
 std::vector<MemoryType> memory_types(std::size_t value_bytes) {
   return {{"string", "SET", 16 + value_bytes, "key:000000000000"},
           {"counter", "INCR", 16 + 1, "key:000000000000"},
           {"set, one key", "SADD", 20, "collection:000000"},
+          {"set, every member read", "SADD", 20, "collection:000000", Read::members},
           {"set, many keys", "SADD-many", 20, "collection:000000"},
           {"hash, one key", "HSET", 18 + value_bytes, "collection:000000"},
           {"hash, many keys", "HSET-many", 18 + value_bytes, "collection:000000"},
           {"sorted set, one key", "ZADD", 20 + 8, "collection:000000"},
-          {"sorted set, read by rank", "ZADD", 20 + 8, "collection:000000", true},
+          {"sorted set, read by rank", "ZADD", 20 + 8, "collection:000000", Read::by_rank},
           {"sorted set, many keys", "ZADD-many", 20 + 8, "collection:000000"},
           {"list, one key", "LPUSH", value_bytes, "collection:000000"}};
 }
@@ -98,10 +105,14 @@ MemoryUse measure_memory(Server& server, const MemoryType& type, const Workload&
   const bool kvd = server.options().kind == ServerKind::kvd;
   const double before_tables = kvd ? server.metric("starling_table_bytes") : 0;
   fill(server, workload.preload_count, workload.preload());
-  if (type.is_read_by_rank) {
+  if (type.read == Read::by_rank) {
     RespConnection::open(server.port()).must({"ZRANGE", type.sample_key, "0", "0"});
   }
   std::this_thread::sleep_for(idle);
+  if (type.read == Read::members) {
+    RespConnection::open(server.port()).must({"SMEMBERS", type.sample_key});
+    std::this_thread::sleep_for(idle);
+  }
   server.settle();
   const auto count = static_cast<double>(workload.preload_count);
   const auto each = [&](double before, double after) {
