@@ -72,7 +72,7 @@ HOMES = [
     ("toml++", r"toml\+\+/", ["server/config_file"]),
     ("libedit", r"editline/", ["client/cli/line_editor"]),
     ("zlib and zstd", r"zlib\.h$|zstd\.h$", ["client/", "server/replica/checkpoint/", "tests/"]),
-    ("LZ4", r"lz4\.h$", ["server/replica/memtable/packed_object"]),
+    ("LZ4", r"lz4\.h$", ["server/replica/base/lz4_block"]),
     ("libmicrohttpd", r"microhttpd\.h$", ["server/http/", "server/net/"]),
     ("OpenSSL", r"openssl/", ["wire/tls/", "tests/tls/"]),
     ("GnuTLS", r"gnutls/", ["server/http/"]),
