@@ -344,7 +344,8 @@ void Cells::split(std::size_t i, std::size_t from) {
   const auto first = full.begin() + static_cast<std::ptrdiff_t>(from);
   Slots upper(first, full.end());
   full.erase(first, full.end());
-  // The small pages from the left end of a list are joined.
+  // Only the left end of a list is split behind its first slot (`put`). Those pages are small, so
+  // they are joined: a larger page is packed with less overhead.
   if (from == 1 && i + 1 < page_count() && pages_->pages[i + 1].packed == nullptr &&
       upper.size() + slots(i + 1).size() <= page_slots) {
     slots(i + 1).insert(slots(i + 1).begin(), upper.begin(), upper.end());

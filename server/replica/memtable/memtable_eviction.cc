@@ -147,7 +147,7 @@ void MemTable::drop_stable_tombstones() {
     }
     auto cell = entry->cells.find(key.cell);
     if (cell != entry->cells.end() && dead_cells_.is_stable_tombstone(cell->second) &&
-        !(cell->second.is_copy && freezing())) {
+        may_leave_memory(cell->second, freezing())) {
       (void)extract(*entry, cell);
     }
   }

@@ -107,6 +107,7 @@ bool MemTable::is_plain(const Cells& cells) const {
 }
 
 bool MemTable::pack(ObjectEntry& entry) {
+  // An object that is too large to be loaded as a whole is packed page by page instead.
   const std::size_t most_cells = std::min<std::size_t>(128, limits_.whole_object_rows);
   if (!entry.complete || entry.has_changes() || entry.cells.empty() ||
       entry.cells.size() > most_cells || entry.bytes > 4 * PackedObject::most_row_bytes) {

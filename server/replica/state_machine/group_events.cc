@@ -26,6 +26,7 @@ class NoOpFilter {
         std::holds_alternative<Assign>(op.change) || std::holds_alternative<Increment>(op.change);
     if (adds && !is_deadline(op.key.cell.kind())) {
       written_.insert(key);
+      return false;
     }
     if (written_.contains(key) || (kill != nullptr && kill->level != ScopeLevel::key)) {
       return false;
@@ -58,7 +59,7 @@ class NoOpFilter {
     return canonical_live(kind, after.value()) != canonical_live(kind, **before);
   }
 
-  // Looks at a few cells only. A key with more is taken to lose one.
+  // True if the kill of the key removes a value. Reads 1,000 cells at most, and then assumes so.
   [[nodiscard]] bool kills_register(const ObjectKey& key) {
     int cells_left = 1000;
     bool kills = false;

@@ -6,6 +6,7 @@
 #include <unordered_set>
 
 #include "crdt/stream_group.h"
+#include "server/replica/checkpoint/snapshot_reader.h"
 #include "server/replica/objects/object.h"
 #include "server/replica/state_machine/keyspace_events.h"
 #include "server/resp/settings.h"
@@ -325,8 +326,8 @@ bool adds_value(const replica::KeyspaceEvents::Changed& change) {
          !is_deadline(change.kind);
 }
 
-// The type of the data under a key. It may have expired, because expiry reports that later. Such
-// data counts as a string.
+// The type of a key; `none` if it has no data. An expired key that is not deleted yet counts as a
+// string: it must give no `del`, because `expired` follows.
 ObjectType stored_type(Backend& backend, const ObjectKey& key) {
   ObjectType type = ObjectType::string;
   (void)backend.replica().run(
@@ -340,12 +341,7 @@ ObjectType stored_type(Backend& backend, const ObjectKey& key) {
 
 // The event for a delete that leaves values of other nodes.
 KeyEvent partial_delete(const ObjectKey& key, ObjectType type) {
-  const CellKind kind = type == ObjectType::set          ? CellKind::set_element
-                        : type == ObjectType::hash       ? CellKind::hash_field
-                        : type == ObjectType::sorted_set ? CellKind::scored_member
-                        : type == ObjectType::list       ? CellKind::list_element
-                        : type == ObjectType::stream     ? CellKind::stream_entry
-                                                         : CellKind::string_register;
+  const CellKind kind = replica::kind_of_elements(type).value_or(CellKind::string_register);
   return *event_of({.key = key, .kind = kind, .added = false});
 }
 
