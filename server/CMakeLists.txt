@@ -36,6 +36,7 @@ starling_library(starling_replica
     replica/memtable/expiry_queue.cc
     replica/memtable/field_deadlines.cc
     replica/memtable/generation.cc
+    replica/memtable/key_counts.cc
     replica/memtable/key_lists.cc
     replica/memtable/memtable.cc
     replica/memtable/memtable_backwards.cc
@@ -44,7 +45,6 @@ starling_library(starling_replica
     replica/memtable/memtable_conflicts.cc
     replica/memtable/memtable_counts.cc
     replica/memtable/memtable_eviction.cc
-    replica/memtable/memtable_key_count.cc
     replica/memtable/memtable_kills.cc
     replica/memtable/memtable_lists.cc
     replica/memtable/memtable_packed.cc

@@ -136,6 +136,9 @@ void count_present(CellKind kind, Counts& counts, const HasRegister& has_registe
 [[nodiscard]] std::string key_counts_end();
 [[nodiscard]] std::string encode_key_count(std::int64_t count);
 [[nodiscard]] std::int64_t decode_key_count(const std::optional<std::string>& bytes);
+// The number of keys of a database at W; nullopt if no checkpoint has derived it.
+[[nodiscard]] StoreResult<std::optional<std::int64_t>> keys_on_disk(const Snapshot& snapshot,
+                                                                    std::uint8_t db);
 
 // True if the key has the row of a text, which a blind write is about to replace. A damaged row
 // counts as a key, so that it stops neither DBSIZE nor checkpoints.

@@ -267,6 +267,17 @@ using ReadBase = std::function<StoreResult<CellValue>(const CellName&)>;
 [[nodiscard]] inline bool is_visible(const CellName& name, const CellDelta& cell) {
   return is_value(name.kind()) && presence_of(cell) == Presence::present;
 }
+// `unknown` if only the disk can tell.
+[[nodiscard]] inline Presence exists_now(const ObjectEntry& entry) {
+  return entry.shown > 0  ? Presence::present
+         : entry.complete ? Presence::absent
+                          : Presence::unknown;
+}
+// True if `entry.counts` lacks the change of some dirty cell.
+[[nodiscard]] inline bool has_uncounted(const ObjectEntry& entry) {
+  const auto [one, other] = entry.changes;
+  return (one != nullptr && one->has_uncounted()) || (other != nullptr && other->has_uncounted());
+}
 
 // The changes that a checkpoint writes. The strand and the job both read them until the job ends.
 class FrozenMemTable {

@@ -6,7 +6,6 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
-#include <map>
 #include <memory>
 #include <optional>
 #include <span>
@@ -30,6 +29,7 @@
 #include "server/replica/memtable/generation.h"
 #include "server/replica/memtable/hot_keys.h"
 #include "server/replica/memtable/hyperloglog_estimates.h"
+#include "server/replica/memtable/key_counts.h"
 #include "server/replica/memtable/key_lists.h"
 #include "server/replica/memtable/object_table.h"
 #include "server/replica/memtable/packed_writer.h"
@@ -39,8 +39,6 @@
 #include "storage/store.h"
 
 namespace starling::replica {
-
-struct Existence;  // merged_cells.h
 
 // The error for a row whose key does not decode.
 [[nodiscard]] StoreError damaged_row();
@@ -136,20 +134,7 @@ class MemTable {
                                                                       std::size_t count,
                                                                       const Visit& visit);
 
-  // The number of keys of a database, including expired keys that are not deleted yet. The
-  // checkpoint has stored it for W, and each change since has updated it. A dirty object whose
-  // existence is unknown is looked up on disk, once.
-  [[nodiscard]] StoreResult<std::int64_t> key_count(std::uint8_t db);
-  // Reads at most a few hundred objects. Assumes that a dirty object whose existence is unknown has
-  // not changed the number. That is nearly always true: a write has replaced a key that is on disk.
-  // If the stored count is out of date, the estimate comes from a sample.
-  struct KeyEstimate {
-    std::int64_t keys = 0;
-    std::size_t reads = 0;  // about so many objects would `key_count` read
-  };
-  [[nodiscard]] StoreResult<KeyEstimate> estimate_keys(std::uint8_t db);
-  // The number of keys at W. Requires that the derived rows are up to date.
-  [[nodiscard]] StoreResult<std::int64_t> stored_key_count(std::uint8_t db) const;
+  [[nodiscard]] KeyCounts& key_counts() { return key_counts_; }
   // The types and the deadline of a key. Every command asks for them first.
   struct Look {
     std::uint16_t types = 0;      // the types that have a value, as bits of `bit_of`
@@ -182,6 +167,9 @@ class MemTable {
   [[nodiscard]] std::optional<Count> count(const ObjectKey& object, const Origin& origin) const;
   // True if the object has a value, not only attributes such as a deadline. Loads nothing.
   [[nodiscard]] StoreResult<bool> exists(const ObjectKey& object);
+  // Decodes the row of a cell. A row that does not decode is noted as damage.
+  [[nodiscard]] StoreResult<CellValue> decode(const ObjectKey& object, CellKind kind,
+                                              std::string_view stored) const;
 
   // With false, a read that would wait for the disk fails with `would_block`. It must be true while
   // changes are applied.
@@ -425,8 +413,6 @@ class MemTable {
   // Decodes the row of a cell and applies the range tombstones.
   [[nodiscard]] StoreResult<CellValue> base_of(const ObjectKey& object, CellKind kind,
                                                std::string_view stored) const;
-  [[nodiscard]] StoreResult<CellValue> decode(const ObjectKey& object, CellKind kind,
-                                              std::string_view stored) const;
   void apply_tombstones(const ObjectKey& object, CellValue& value) const;
   // A walk may pause. `seen` is the last cell before the pause; the next call continues behind it.
   enum class Walked : std::uint8_t { whole, a_part };
@@ -492,10 +478,6 @@ class MemTable {
   void count_change(ObjectEntry& entry, const Cells::value_type& cell, Presence before);
   static void count_known_change(ObjectEntry& entry, CellKind kind, Presence before, Presence now,
                                  Presence twin);
-  [[nodiscard]] static bool has_uncounted(const ObjectEntry& entry) {
-    const auto [one, other] = entry.changes;
-    return (one != nullptr && one->has_uncounted()) || (other != nullptr && other->has_uncounted());
-  }
   static void all_counted(ObjectEntry& entry);
   [[nodiscard]] StoreResult<CellValue> stored_cell(const Snapshot& rows, const ObjectKey& object,
                                                    const CellName& name) const;
@@ -510,27 +492,6 @@ class MemTable {
   [[nodiscard]] StoreResult<void> count_anew(ObjectEntry& entry);
   StoreResult<std::optional<Counts>> stored_counts(ObjectEntry& entry);
   StoreResult<Counts> walk_counts(ObjectEntry& entry);
-
-  // -- counting keys (memtable_key_count.cc) --
-  // Whether the object exists, and whether it existed before its first change in the live
-  // generation; `unknown` if only the disk can tell.
-  [[nodiscard]] static Presence exists_now(const ObjectEntry& entry);
-  [[nodiscard]] Presence existed(const ObjectEntry& entry) const;
-  // Updates the existence of the object after a change of this cell.
-  void note_existence(ObjectEntry& entry, const CellName& name);
-  void keys_were_killed(const RangeTombstone& tombstone);
-  void forget_existence(ObjectChanges& dirty);
-  void freeze_key_counts();
-  void unfreeze_key_counts(const Generation& frozen);
-  StoreResult<void> know_keys_below(std::uint8_t db);
-  StoreResult<std::optional<std::int64_t>> count_keys_below(std::uint8_t db, bool looks);
-  StoreResult<KeyEstimate> walk_keys(std::uint8_t db, std::size_t most);
-  StoreResult<void> settle_existence(std::uint8_t db);
-  StoreResult<void> settle_blind_writes(std::uint8_t db);
-  [[nodiscard]] static std::vector<ObjectChanges*> in_place_order(
-      std::vector<ObjectChanges*> objects);
-  [[nodiscard]] StoreResult<Existence> existence_below(const ObjectEntry& entry,
-                                                       RowIterator& rows) const;
 
   const Store& store_;
   const OriginTable& origins_;
@@ -576,8 +537,8 @@ class MemTable {
   RangeTombstones tombstones_;
   DeadCells dead_cells_;
   KeyLists key_lists_;
-  HotKeys hot_keys_;                                 // among the plain collections
-  std::map<std::uint8_t, std::int64_t> keys_below_;  // before the live generation, if known
+  HotKeys hot_keys_;  // among the plain collections
+  KeyCounts key_counts_{*this, store_, origins_, live_, frozen_, tombstones_};
   ExpiryQueue expiry_queue_{store_, clocks_};
   bool waits_for_disk_ = true;
   CellValue scratch_;

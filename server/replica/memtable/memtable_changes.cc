@@ -29,7 +29,7 @@ ObjectChanges& MemTable::live_changes(ObjectEntry& entry) {
     return *object;
   }
   const bool is_counted = !has_uncounted(entry);
-  ObjectChanges& object = enter_live(entry, existed(entry));
+  ObjectChanges& object = enter_live(entry, key_counts_.existed(entry));
   if (is_counted) {
     object.stored_counts = entry.counts;
   }
@@ -99,7 +99,7 @@ void MemTable::change(const CellKey& key, const Change& change, bool is_new) {
   const Presence before = presence_of(cell.second);
   edit(entry, cell, change);
   count_change(entry, cell, before);
-  note_existence(entry, key.cell);
+  key_counts_.note_change(entry, key.cell);
   if (key.cell.kind() == CellKind::deadline) {
     follow_deadline(key.object, deadline_of(std::get<DottedCell>(cell.second.value()), offsets()));
   } else if (key.cell.kind() == CellKind::field_deadline) {
@@ -225,7 +225,7 @@ bool MemTable::pop_element(const CellKey& key, const VersionVector& context) {
                        counted_twin(*entry, *found));
   }
   const auto gone = extract(*entry, found);
-  note_existence(*entry, key.cell);
+  key_counts_.note_change(*entry, key.cell);
   follow_indexes(*entry, key, Presence::absent);
   return true;
 }

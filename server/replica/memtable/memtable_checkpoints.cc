@@ -11,7 +11,7 @@ std::shared_ptr<const FrozenMemTable> MemTable::freeze(std::uint64_t position,
                                                        const VersionVector& applied) {
   older_ops_ = applied;
   thaw(SIZE_MAX);
-  freeze_key_counts();
+  key_counts_.freeze();
   dead_cells_.checkpoint_begins();
   written_ = Generation(generations_ - 1);  // its mark differs from the two that follow
   frozen_ =
@@ -40,7 +40,7 @@ void MemTable::checkpoint_done(bool ingested) {
   }
   unfreeze_packed(dirty);
   tombstones_.add(frozen->tombstones);
-  unfreeze_key_counts(dirty);
+  key_counts_.unfreeze(dirty);
   dirty.keys().clear();
   while (!dirty.objects().empty()) {
     dirty.leave(dirty.objects().front());

@@ -47,7 +47,7 @@ void MemTable::kill_scope(ScopeLevel level, const ObjectKey& scope, const Versio
     drop_clean_cells(*entry);
     kill_in_memory(*entry, context);
   }
-  keys_were_killed(tombstone);
+  key_counts_.note_flush(tombstone);
   tombstones_.add(tombstone);
 }
 

@@ -1,6 +1,7 @@
 // All cells of one object, in the order of their names.
 #include "server/replica/base/row_keys.h"
 #include "server/replica/memtable/memtable.h"
+#include "server/replica/memtable/visibility.h"
 
 namespace starling::replica {
 namespace {
@@ -211,6 +212,14 @@ StoreResult<MemTable::Walked> MemTable::walk(const ObjectKey& object, const Cell
     }
     version = cells.version();
   }
+}
+
+StoreResult<bool> MemTable::exists(const ObjectKey& object) {
+  ExistsFinder finder;
+  const auto walked =
+      walk(object, CellName::first_at(CellKind{0}), CellKind{0xFF},
+           [&](const CellName& name, const CellValue& value) { return finder.see(name, value); });
+  return walked ? StoreResult<bool>(finder.exists()) : std::unexpected(walked.error());
 }
 
 }  // namespace starling::replica

@@ -180,7 +180,7 @@ std::int64_t key_count(Transaction& transaction, std::uint8_t db) {
   }
   MemTable& memtable = transaction.memtable();
   const bool emptied = transaction.emptied(db);
-  const auto below = emptied ? StoreResult<std::int64_t>(0) : memtable.key_count(db);
+  const auto below = emptied ? StoreResult<std::int64_t>(0) : memtable.key_counts().exact(db);
   if (!below) {
     transaction.fail(below.error());
     return 0;
@@ -208,7 +208,7 @@ std::optional<std::int64_t> estimate_if_slow(Transaction& transaction, std::uint
   if (transaction.error() || !transaction.empty()) {
     return std::nullopt;
   }
-  const auto estimate = transaction.memtable().estimate_keys(db);
+  const auto estimate = transaction.memtable().key_counts().estimate(db);
   if (!estimate) {
     transaction.fail(estimate.error());
   }
@@ -231,7 +231,7 @@ std::int64_t patient_key_count(Transaction& transaction, std::uint8_t db) {
     return key_count(transaction, db);
   }
   // Many keys have changed again. The count of the checkpoint was true while this command ran.
-  const auto stored = transaction.memtable().stored_key_count(db);
+  const auto stored = transaction.memtable().key_counts().stored(db);
   if (!stored) {
     transaction.fail(stored.error());
   }

@@ -42,7 +42,7 @@ struct KeyPage {
 // another thread. That happens after a concurrent flush, or after many writes to keys
 // that are not in memory.
 [[nodiscard]] std::int64_t patient_key_count(Transaction& transaction, std::uint8_t db);
-// For figures that people look at. If the count needs many reads, returns MemTable::estimate_keys.
+// For figures that people look at. If the count needs many reads, returns KeyCounts::estimate.
 [[nodiscard]] std::int64_t rough_key_count(Transaction& transaction, std::uint8_t db);
 
 // A random visible key, each with the same probability (decision 0005); nullopt if there is none.

@@ -147,7 +147,7 @@ TEST_CASE_FIXTURE(Underived, "without a stored count a rough number of keys come
     CHECK(rough_key_count(transaction, 0) == doctest::Approx(keys).epsilon(0.2));
     CHECK(rough_key_count(transaction, 1) == 1);  // the sample may have missed its keys
   });
-  CHECK(group->memtable().estimate_keys(0)->reads > 5'000);  // nobody has walked
+  CHECK(group->memtable().key_counts().estimate(0)->reads > 5'000);  // nobody has walked
 }
 
 TEST_CASE_FIXTURE(Underived, "DBSIZE lets others run until a checkpoint has counted the keys") {

@@ -1,12 +1,5 @@
-// The number of keys of a database, without a walk (R4.1): a stored count at W, plus the change by
-// each generation of dirty objects.
-// Two facts are known of every dirty object: whether it existed before its generation, and whether
-// it exists with it. Most writes learn both at no cost. The rest is looked up when a
-// command needs the number, and only once.
-// A kill of a whole database changes older generations without a visit to each object. If it covers
-// everything that was ever applied here, no key is left below (its entry resets all totals by name,
-// R3.6). Otherwise a walk counts all keys, if a command needs the number before the next checkpoint
-// has swept them.
+#include "server/replica/memtable/key_counts.h"
+
 #include <algorithm>
 #include <utility>
 #include <vector>
@@ -20,35 +13,18 @@
 namespace starling::replica {
 namespace {
 
-// The number of keys at W; nullopt if no checkpoint has derived it. A new node has no derived rows
-// before its first checkpoint, and needs none.
-StoreResult<std::optional<std::int64_t>> keys_on_disk(const Snapshot& snapshot, std::uint8_t db) {
-  const auto version = snapshot.get(derived_version_key());
-  if (!version) {
-    return std::unexpected(version.error());
-  }
-  if (*version != derived_version) {
-    const auto cells = snapshot.scan({}, meta_prefix);
-    return cells->valid() || !cells->status() ? std::nullopt : std::optional<std::int64_t>(0);
-  }
-  const auto row = snapshot.get(key_count_key(db));
-  if (!row) {
-    return std::unexpected(row.error());
-  }
-  return decode_key_count(*row);
+// So that their rows are read forward.
+std::vector<ObjectChanges*> in_place_order(std::vector<ObjectChanges*> objects) {
+  std::ranges::sort(objects, {},
+                    [](const ObjectChanges* object) { return object->entry().key_hash; });
+  return objects;
 }
 
 }  // namespace
 
 // ---------------------------------------------------------------- around changes
 
-Presence MemTable::exists_now(const ObjectEntry& entry) {
-  return entry.shown > 0  ? Presence::present
-         : entry.complete ? Presence::absent
-                          : Presence::unknown;
-}
-
-void MemTable::note_existence(ObjectEntry& entry, const CellName& name) {
+void KeyCounts::note_change(ObjectEntry& entry, const CellName& name) {
   const Presence exists = exists_now(entry);
   ObjectChanges& object = *live_.object(&entry);
   // A change of an attribute does not tell whether an object on disk exists.
@@ -57,7 +33,7 @@ void MemTable::note_existence(ObjectEntry& entry, const CellName& name) {
   }
 }
 
-Presence MemTable::existed(const ObjectEntry& entry) const {
+Presence KeyCounts::existed(const ObjectEntry& entry) const {
   if (const Presence exists = exists_now(entry); exists != Presence::unknown) {
     return exists;
   }
@@ -71,11 +47,11 @@ Presence MemTable::existed(const ObjectEntry& entry) const {
   if (entry.counts && !entry.counts->zero() && !has_uncounted(entry)) {
     return Presence::present;
   }
-  const ObjectChanges* const older = frozen(&entry);
+  const ObjectChanges* const older = frozen_changes(entry);
   return older != nullptr ? older->exists : Presence::unknown;
 }
 
-void MemTable::keys_were_killed(const RangeTombstone& tombstone) {
+void KeyCounts::note_flush(const RangeTombstone& tombstone) {
   for (unsigned db = 0; db < 256; ++db) {
     const ObjectKey any{static_cast<std::uint8_t>(db), {}};
     if (!tombstone.covers(any)) {
@@ -97,7 +73,7 @@ void MemTable::keys_were_killed(const RangeTombstone& tombstone) {
 }
 
 // The object may or may not have existed before the live generation.
-void MemTable::forget_existence(ObjectChanges& dirty) {
+void KeyCounts::forget_existence(ObjectChanges& dirty) {
   const bool emptied = live_.keys()[dirty.key().db].emptied;
   live_.note_existence(dirty, emptied ? Presence::absent : Presence::unknown,
                        exists_now(dirty.entry()));
@@ -105,7 +81,7 @@ void MemTable::forget_existence(ObjectChanges& dirty) {
 
 // ---------------------------------------------------------------- checkpoints
 
-void MemTable::freeze_key_counts() {
+void KeyCounts::freeze() {
   for (auto below = keys_below_.begin(); below != keys_below_.end();) {
     const Generation::KeyChange& keys = live_.keys()[below->first];
     below->second += keys.sum;
@@ -119,7 +95,7 @@ void MemTable::freeze_key_counts() {
 
 // The checkpoint failed: the frozen generation and its range tombstones are part of the live
 // generation again.
-void MemTable::unfreeze_key_counts(const Generation& frozen) {
+void KeyCounts::unfreeze(const Generation& frozen) {
   keys_below_.clear();
   for (const auto& [db, keys] : frozen.keys()) {
     live_.keys()[db].emptied |= keys.emptied;
@@ -138,15 +114,7 @@ void MemTable::unfreeze_key_counts(const Generation& frozen) {
 
 // ---------------------------------------------------------------- asking
 
-StoreResult<bool> MemTable::exists(const ObjectKey& object) {
-  ExistsFinder finder;
-  const auto walked =
-      walk(object, CellName::first_at(CellKind{0}), CellKind{0xFF},
-           [&](const CellName& name, const CellValue& value) { return finder.see(name, value); });
-  return walked ? StoreResult<bool>(finder.exists()) : std::unexpected(walked.error());
-}
-
-StoreResult<std::int64_t> MemTable::key_count(std::uint8_t db) {
+StoreResult<std::int64_t> KeyCounts::exact(std::uint8_t db) {
   if (!keys_below_.contains(db)) {
     if (auto counted = know_keys_below(db); !counted) {
       return std::unexpected(counted.error());
@@ -158,11 +126,11 @@ StoreResult<std::int64_t> MemTable::key_count(std::uint8_t db) {
   return keys_below_.at(db) + live_.keys()[db].sum;
 }
 
-StoreResult<MemTable::KeyEstimate> MemTable::estimate_keys(std::uint8_t db) {
+StoreResult<KeyCounts::Estimate> KeyCounts::estimate(std::uint8_t db) {
   constexpr std::size_t sample = 256;
   const Generation::KeyChange& keys = live_.keys()[db];
   if (const auto below = keys_below_.find(db); below != keys_below_.end()) {
-    return KeyEstimate{below->second + keys.sum, keys.unknown()};
+    return Estimate{below->second + keys.sum, keys.unknown()};
   }
   const auto below = count_keys_below(db, false);
   if (!below) {
@@ -172,15 +140,15 @@ StoreResult<MemTable::KeyEstimate> MemTable::estimate_keys(std::uint8_t db) {
     return walk_keys(db, sample);
   }
   const std::size_t frozen = frozen_ != nullptr ? frozen_->changes.keys()[db].unknown() : 0;
-  return KeyEstimate{**below + keys.sum, keys.unknown() + frozen};
+  return Estimate{**below + keys.sum, keys.unknown() + frozen};
 }
 
-StoreResult<std::int64_t> MemTable::stored_key_count(std::uint8_t db) const {
+StoreResult<std::int64_t> KeyCounts::stored(std::uint8_t db) const {
   const auto row = store_.get(key_count_key(db));
   return row ? StoreResult<std::int64_t>(decode_key_count(*row)) : std::unexpected(row.error());
 }
 
-StoreResult<void> MemTable::know_keys_below(std::uint8_t db) {
+StoreResult<void> KeyCounts::know_keys_below(std::uint8_t db) {
   const auto below = count_keys_below(db, true);
   if (!below) {
     return std::unexpected(below.error());
@@ -203,7 +171,7 @@ StoreResult<void> MemTable::know_keys_below(std::uint8_t db) {
 // The keys before the live generation: the stored count, and the change by the frozen generation.
 // `looks`: finds out which frozen objects have come or gone. Otherwise they count as before.
 // nullopt: only a walk can tell.
-StoreResult<std::optional<std::int64_t>> MemTable::count_keys_below(std::uint8_t db, bool looks) {
+StoreResult<std::optional<std::int64_t>> KeyCounts::count_keys_below(std::uint8_t db, bool looks) {
   const auto snapshot = store_.snapshot();
   const auto stored = keys_on_disk(*snapshot, db);
   if (!stored) {
@@ -255,9 +223,9 @@ StoreResult<std::optional<std::int64_t>> MemTable::count_keys_below(std::uint8_t
 
 // Counts the keys among the first `most` objects. These come in the order of their hashes, so the
 // hash of the next one tells which share of all objects they are.
-StoreResult<MemTable::KeyEstimate> MemTable::walk_keys(std::uint8_t db, std::size_t most) {
-  KeyEstimate found;
-  ObjectWalk walk(*this, 0);
+StoreResult<KeyCounts::Estimate> KeyCounts::walk_keys(std::uint8_t db, std::size_t most) {
+  Estimate found;
+  ObjectWalk walk(table_, 0);
   for (; walk.valid() && found.reads < most; walk.next()) {
     ++found.reads;
     if (walk.object().db != db) {
@@ -279,12 +247,12 @@ StoreResult<MemTable::KeyEstimate> MemTable::walk_keys(std::uint8_t db, std::siz
   }
   const double times = static_cast<double>(std::uint64_t{1} << key_hash_bits) /
                        static_cast<double>(walk.place() + 1);
-  return KeyEstimate{static_cast<std::int64_t>(static_cast<double>(found.keys) * times),
-                     static_cast<std::size_t>(static_cast<double>(found.reads) * times)};
+  return Estimate{static_cast<std::int64_t>(static_cast<double>(found.keys) * times),
+                  static_cast<std::size_t>(static_cast<double>(found.reads) * times)};
 }
 
 // For each dirty key whose existence is unknown, reads whether it existed and exists.
-StoreResult<void> MemTable::settle_existence(std::uint8_t db) {
+StoreResult<void> KeyCounts::settle_existence(std::uint8_t db) {
   if (auto settled = settle_blind_writes(db); !settled) {
     return settled;
   }
@@ -302,7 +270,7 @@ StoreResult<void> MemTable::settle_existence(std::uint8_t db) {
     Presence existed = dirty->existed;
     Presence exists = dirty->exists;
     if (exists == Presence::unknown) {
-      const auto looked = this->exists(dirty->key());
+      const auto looked = table_.exists(dirty->key());
       if (!looked) {
         return std::unexpected(looked.error());
       }
@@ -329,7 +297,7 @@ StoreResult<void> MemTable::settle_existence(std::uint8_t db) {
 }
 
 // No checkpoint has written these keys since, so any snapshot has their old rows.
-StoreResult<void> MemTable::settle_blind_writes(std::uint8_t db) {
+StoreResult<void> KeyCounts::settle_blind_writes(std::uint8_t db) {
   const std::vector<PackedObject*> strings = live_.blind_writes(db);
   const auto snapshot = strings.empty() ? nullptr : store_.snapshot();
   for (PackedObject* string : strings) {
@@ -342,17 +310,10 @@ StoreResult<void> MemTable::settle_blind_writes(std::uint8_t db) {
   return {};
 }
 
-// So that their rows are read forward.
-std::vector<ObjectChanges*> MemTable::in_place_order(std::vector<ObjectChanges*> objects) {
-  std::ranges::sort(objects, {},
-                    [](const ObjectChanges* object) { return object->entry().key_hash; });
-  return objects;
-}
-
 // Whether the object exists on disk, and whether it existed before the live generation. Kills of a
 // whole database that came since are applied, too, because they leave no dirty cell.
-StoreResult<Existence> MemTable::existence_below(const ObjectEntry& entry,
-                                                 RowIterator& rows) const {
+StoreResult<Existence> KeyCounts::existence_below(const ObjectEntry& entry,
+                                                  RowIterator& rows) const {
   const ObjectKey& object = entry.key;
   const auto join = [&](const MergedCell& cell) -> StoreResult<std::optional<CellValue>> {
     const CellKind kind = cell.name->kind();
@@ -361,7 +322,7 @@ StoreResult<Existence> MemTable::existence_below(const ObjectEntry& entry,
       joined = *cell.change;
     }
     if (!joined.is_whole()) {
-      auto base = cell.stored ? decode(object, kind, *cell.stored) : empty_cell(kind);
+      auto base = cell.stored ? table_.decode(object, kind, *cell.stored) : empty_cell(kind);
       if (!base) {
         return std::unexpected(base.error());
       }
@@ -374,7 +335,7 @@ StoreResult<Existence> MemTable::existence_below(const ObjectEntry& entry,
     tombstones_.for_each_wide_over(object, kill);
     return joined.value();
   };
-  const ObjectChanges* frozen = this->frozen(&entry);
+  const ObjectChanges* frozen = frozen_changes(entry);
   return existence(encode_object_prefix(only_group, object),
                    frozen != nullptr ? SortedCells(*frozen) : SortedCells(), rows, origins_, join);
 }
