@@ -72,6 +72,23 @@ enum class ObjectType : std::uint8_t {
   return !is_totals(kind) && kind != CellKind::flag && kind != CellKind::set_element;
 }
 [[nodiscard]] ObjectType object_type(CellKind kind);  // none for headers and deadlines
+// The kind of the element cells of a collection. nullopt for types with only a few cells.
+[[nodiscard]] constexpr std::optional<CellKind> kind_of_elements(ObjectType type) {
+  switch (type) {
+    case ObjectType::set:
+      return CellKind::set_element;
+    case ObjectType::hash:
+      return CellKind::hash_field;
+    case ObjectType::sorted_set:
+      return CellKind::scored_member;
+    case ObjectType::list:
+      return CellKind::list_element;
+    case ObjectType::stream:
+      return CellKind::stream_entry;
+    default:
+      return std::nullopt;
+  }
+}
 [[nodiscard]] std::string_view type_name(ObjectType type);
 
 // A user key in its database.

@@ -198,24 +198,6 @@ class ElementReader {
   std::optional<RowsOfKind> totals_;
 };
 
-// The kind of the element cells of a collection. nullopt for types with only a few cells.
-[[nodiscard]] inline std::optional<CellKind> kind_of_elements(ObjectType type) {
-  switch (type) {
-    case ObjectType::set:
-      return CellKind::set_element;
-    case ObjectType::hash:
-      return CellKind::hash_field;
-    case ObjectType::sorted_set:
-      return CellKind::scored_member;
-    case ObjectType::list:
-      return CellKind::list_element;
-    case ObjectType::stream:
-      return CellKind::stream_entry;
-    default:
-      return std::nullopt;
-  }
-}
-
 // Checks after the last page of a walk over the whole state that the walk has found every key.
 inline void end_walk(SnapshotReader& reader, SnapshotJobDone& done) {
   if (done.error || !done.next_cursor.empty()) {

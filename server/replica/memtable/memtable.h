@@ -351,7 +351,9 @@ class MemTable {
   [[nodiscard]] StoreResult<void> visit_packed(const PackedObject& packed, const CellName& first,
                                                CellKind last, const Visit& visit,
                                                Yielder* turns) const;
-  [[nodiscard]] CellValue unpacked(CellKind kind, std::string_view cell) const;
+  [[nodiscard]] CellValue unpacked(CellKind kind, std::string_view cell) const {
+    return unpack_cell(kind, cell, origins_);
+  }
   // The deadline in an encoded cell, which may be empty.
   [[nodiscard]] std::optional<std::int64_t> packed_deadline(std::string_view cell) const;
   // Decodes a counter cell, or takes it from a cache. Valid until the next call.

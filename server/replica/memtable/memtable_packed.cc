@@ -1,6 +1,5 @@
 // Small clean objects in one piece of memory (packed_object.h): nearly all of a large database.
 #include <algorithm>
-#include <cstdlib>
 #include <string>
 #include <utility>
 
@@ -9,15 +8,6 @@
 #include "server/replica/memtable/memtable.h"
 
 namespace starling::replica {
-
-// This process has encoded the cell, so a failure is a bug.
-CellValue MemTable::unpacked(CellKind kind, std::string_view cell) const {
-  auto value = decode_stored(kind, cell, origins_);
-  if (!value) {
-    std::abort();
-  }
-  return std::move(*value);
-}
 
 std::optional<std::int64_t> MemTable::packed_deadline(std::string_view cell) const {
   const auto plain = plain_index_time(cell);

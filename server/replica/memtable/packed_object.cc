@@ -1,7 +1,9 @@
 #include "server/replica/memtable/packed_object.h"
 
+#include <cstdlib>
 #include <cstring>
 #include <new>
+#include <utility>
 
 #include "crdt/deadline.h"
 #include "crdt/small_vector.h"
@@ -59,6 +61,14 @@ std::string_view find_cell(std::string_view rows, CellKind kind, std::string_vie
 }  // namespace
 
 // The subkey of a header is one byte: the type of its object.
+CellValue unpack_cell(CellKind kind, std::string_view cell, const OriginTable& origins) {
+  auto value = decode_stored(kind, cell, origins);
+  if (!value) {
+    std::abort();
+  }
+  return std::move(*value);
+}
+
 bool is_plain_cell(const CellName& name) {
   if (name.kind() == CellKind::deadline) {
     return name.subkey().empty();

@@ -11,6 +11,7 @@
 #include <string_view>
 
 #include "crdt/allocated.h"
+#include "crdt/cell.h"
 #include "crdt/cell_key.h"
 #include "crdt/varint.h"
 #include "server/replica/base/packed_list.h"
@@ -55,6 +56,10 @@ using StringCells = std::array<std::string_view, string_kinds.size()>;
 [[nodiscard]] constexpr std::size_t index_of(CellKind kind) {
   return kind == CellKind::deadline ? 0 : kind == CellKind::string_register ? 1 : 2;
 }
+
+// Decodes a cell that this process has encoded, so a failure is a bug.
+[[nodiscard]] CellValue unpack_cell(CellKind kind, std::string_view cell,
+                                    const OriginTable& origins);
 
 // True if a plain collection may have a cell of this name.
 [[nodiscard]] bool is_plain_cell(const CellName& name);

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <cstdlib>
 #include <string_view>
 #include <utility>
 
@@ -11,6 +10,7 @@
 #include "crdt/mutants.h"
 #include "crdt/varint.h"
 #include "server/replica/base/lz4_block.h"
+#include "server/replica/memtable/packed_object.h"
 
 namespace starling::replica {
 namespace {
@@ -33,15 +33,6 @@ void put_step(ByteWriter& out, std::uint64_t from, std::uint64_t to) {
 
 std::uint64_t read_step(ByteReader& in, std::uint64_t from) {
   return from + static_cast<std::uint64_t>(in.signed_varint());
-}
-
-// This process has encoded the cell, so a failure is a bug.
-CellValue read_stored(ByteReader& in, CellKind kind, const OriginTable& origins) {
-  auto value = decode_stored(kind, in.bytes(), origins);
-  if (!value) {
-    std::abort();
-  }
-  return std::move(*value);
 }
 
 }  // namespace
@@ -96,7 +87,7 @@ void PackedPage::for_each(const std::function<void(CellName&&, CellValue&&)>& vi
     subkey.append(in.bytes());
     CellValue value;
     if (in.u8() == as_on_disk) {
-      value = read_stored(in, kind, origins_);
+      value = unpack_cell(kind, in.bytes(), origins_);
     } else {
       Sibling sibling{{dot.origin, read_step(in, dot.n)}, 0, {}};
       if (has_payload(kind)) {

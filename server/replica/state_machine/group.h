@@ -227,6 +227,8 @@ class Group {
 
   Admitted admit_one(Run run, std::uint64_t unix_ms);
   [[nodiscard]] bool contradicts(const Entry& entry) const;
+  // True if this node has applied writes that the writer of the entry had not seen.
+  [[nodiscard]] bool is_concurrent(const Entry& entry) const { return !applied_.leq(entry.deps); }
   // Moves the payloads out of `entry`, which is encoded already.
   void apply(Entry& entry);
   // A transaction on the current state. Its ops get the next dots of this origin.

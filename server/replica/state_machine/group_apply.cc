@@ -31,8 +31,7 @@ void Group::apply(Entry& entry) {
   if (memtable_.any_undecided()) {
     note_conflicts_before(entry);
   }
-  // A write can conflict only with writes that its writer had not seen.
-  const bool may_meet = entry.origin != self_ && !applied_.leq(entry.deps);
+  const bool may_meet = entry.origin != self_ && is_concurrent(entry);
   const bool saw_all = !may_meet;
   const bool has_one_key = entry.ops.size() == 1 ||
                            entry.ops.front().key.object == entry.ops.back().key.object;  // probably

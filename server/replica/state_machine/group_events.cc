@@ -103,7 +103,7 @@ std::vector<ObjectKey> Group::tell(const Entry& entry, bool is_own) {
     return gone;
   }
   const std::span<const Op> ops = entry.ops;
-  const bool is_concurrent = !is_own && !applied_.leq(entry.deps);
+  const bool may_be_no_op = !is_own && is_concurrent(entry);
   NoOpFilter filter(memtable_, entry.deps);
   const ObjectKey* expired = nullptr;
   for (std::size_t i = 0; i < ops.size(); ++i) {
@@ -120,7 +120,7 @@ std::vector<ObjectKey> Group::tell(const Entry& entry, bool is_own) {
         changes_.expired(gone.back());
         gone.pop_back();
       }
-      if (!is_concurrent || !filter.is_no_op(ops.subspan(i))) {
+      if (!may_be_no_op || !filter.is_no_op(ops.subspan(i))) {
         changes_.wrote(op);
       }
     }

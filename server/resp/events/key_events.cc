@@ -6,7 +6,6 @@
 #include <unordered_set>
 
 #include "crdt/stream_group.h"
-#include "server/replica/checkpoint/snapshot_reader.h"
 #include "server/replica/objects/object.h"
 #include "server/replica/state_machine/keyspace_events.h"
 #include "server/resp/settings.h"
@@ -341,7 +340,7 @@ ObjectType stored_type(Backend& backend, const ObjectKey& key) {
 
 // The event for a delete that leaves values of other nodes.
 KeyEvent partial_delete(const ObjectKey& key, ObjectType type) {
-  const CellKind kind = replica::kind_of_elements(type).value_or(CellKind::string_register);
+  const CellKind kind = kind_of_elements(type).value_or(CellKind::string_register);
   return *event_of({.key = key, .kind = kind, .added = false});
 }
 
