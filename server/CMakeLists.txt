@@ -113,6 +113,7 @@ starling_library(starling_replica
     replica/state_machine/key_locks.cc
     replica/state_machine/log_index.cc
     replica/state_machine/record.cc
+    replica/state_machine/retry_answers.cc
     replica/state_machine/tracked_keys.cc
     replica/state_machine/watched_keys.cc
     replica/checkpoint_scheduler.cc

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "server/replica/state_machine/retry_answers.h"
 #include "tests/sim/door_command.h"
 #include "tests/sim/final_checks.h"
 #include "tests/sim/stage.h"
@@ -139,6 +140,23 @@ void retry_after_expiry(Stage& stage) {
                "a key is not there before its time is over");
   stage.expect(again && again->repeated && again->results == wanted, "spec",
                "a retry reads a key that has expired");
+}
+
+// After many requests of a session the node knows that the disk has none of its later ones. That
+// holds only until the next checkpoint.
+void retry_of_busy_session(Stage& stage) {
+  const NodeIndex n0 = stage.node();
+  stage.settle();
+  wire::Request request;
+  request.commands = {{wire::CommandCode::incr, 0, "n", {}, 1}};
+  for (std::uint64_t sequence = 1; sequence <= 2 * replica::RetryAnswers::reads_before_scan;
+       ++sequence) {
+    request.op_id = OpId{1, sequence};
+    (void)ask(stage.cluster(), n0, request);
+  }
+  stage.checkpoint(n0);
+  const auto again = ask(stage.cluster(), n0, request);
+  stage.expect(again && again->repeated, "spec", "a retry has a second effect");
 }
 
 // No node can delete expired keys while its disk is nearly full, or before it has caught up. Both
@@ -449,6 +467,8 @@ constexpr std::array of_faults = {
              joiner_below_floor},
     Scenario{"retry_after_expiry", "a retried request does not read expired keys",
              retry_after_expiry},
+    Scenario{"retry_of_busy_session", "a retry finds its answer in the latest checkpoint",
+             retry_of_busy_session},
     Scenario{"blocked_expiry",
              "a node that cannot delete expired keys tries again later, not at once",
              blocked_expiry},

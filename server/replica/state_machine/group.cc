@@ -237,28 +237,13 @@ std::expected<Group::Executed, wire::Error> Group::repeat(const wire::Request& r
   return executed;
 }
 
-StoreResult<std::optional<OpOutcome>> Group::outcome_of(const OpId& id,
-                                                        std::uint64_t unix_ms) const {
-  for (const OpOutcomes* outcomes : {&std::as_const(outcomes_), frozen_outcomes_.get()}) {
-    if (const OpOutcome* known = outcomes != nullptr ? outcomes->find(id) : nullptr) {
-      return *known;
-    }
-  }
+StoreResult<std::optional<OpOutcome>> Group::outcome_of(const OpId& id, std::uint64_t unix_ms) {
   // A row is found by the hour of the timestamp of its entry. The clock that stamped the entry may
   // be ahead of ours.
   constexpr std::uint64_t hours_ahead = 24;
   const std::uint64_t now = hour_of(std::max(clock_.last(), hlc_at(unix_ms)));
   const std::uint64_t newest = std::clamp(hour_of(newest_), now, now + hours_ahead);
-  for (std::uint64_t hour = newest + 1; hour-- > now - std::min(now, outcome_hours_kept);) {
-    const auto row = store_.get(outcome_key(hour, id));
-    if (!row) {
-      return std::unexpected(row.error());
-    }
-    if (*row) {
-      return decode_outcome(**row);
-    }
-  }
-  return std::nullopt;
+  return answers_.find(id, {now - std::min(now, outcome_hours_kept), newest});
 }
 
 }  // namespace starling::replica

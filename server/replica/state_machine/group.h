@@ -27,6 +27,7 @@
 #include "server/replica/state_machine/keyspace_events.h"
 #include "server/replica/state_machine/log_index.h"
 #include "server/replica/state_machine/record.h"
+#include "server/replica/state_machine/retry_answers.h"
 #include "server/replica/state_machine/stream_arrivals.h"
 #include "server/replica/state_machine/tracked_keys.h"
 #include "server/replica/state_machine/watched_keys.h"
@@ -117,7 +118,7 @@ class Group {
   void set_feature_rules(FeatureRules rules);
   // The stored results of a request that was applied before; nullopt if there is none.
   [[nodiscard]] StoreResult<std::optional<OpOutcome>> outcome_of(const OpId& id,
-                                                                 std::uint64_t unix_ms) const;
+                                                                 std::uint64_t unix_ms);
   // True if an entry or the state on disk may have data of format 2.
   [[nodiscard]] bool has_format_2() const { return has_format_2_; }
   // The cluster has data of format 2, so all of its members know the format.
@@ -302,10 +303,9 @@ class Group {
   KeyspaceEvents changes_;
   KeyLocks locks_;
   ConflictJournal conflicts_;
-  OpOutcomes outcomes_;                                // since the last freeze
-  std::shared_ptr<const OpOutcomes> frozen_outcomes_;  // in the checkpoint being written
-  bool has_tombstones_ = false;                        // the disk has counter tombstones
-  VersionVector tombstone_resets_;                     // covers the resets of these tombstones
+  RetryAnswers answers_{store_};
+  bool has_tombstones_ = false;     // the disk has counter tombstones
+  VersionVector tombstone_resets_;  // covers the resets of these tombstones
   std::string gc_from_;
   VersionVector frozen_applied_;
   std::uint64_t checkpoint_number_ = 0;

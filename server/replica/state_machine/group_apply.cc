@@ -166,7 +166,7 @@ bool Group::changes_nothing(const Entry& entry, const Op& op) {
 void Group::remember(const Entry& entry) {
   newest_ = std::max(newest_, entry.hlc);
   if (entry.op_id) {
-    outcomes_.add(*entry.op_id, {entry.hlc, entry.outcome});
+    answers_.add(*entry.op_id, {entry.hlc, entry.outcome});
   }
 }
 

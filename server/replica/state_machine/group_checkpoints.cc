@@ -33,11 +33,9 @@ void Group::synced(std::uint64_t position) {
   }
 }
 
-std::size_t Group::dirty_bytes() const { return memtable_.dirty_bytes() + outcomes_.bytes(); }
+std::size_t Group::dirty_bytes() const { return memtable_.dirty_bytes() + answers_.live_bytes(); }
 
-bool Group::full() const {
-  return memtable_.full(outcomes_.bytes() + (frozen_outcomes_ ? frozen_outcomes_->bytes() : 0));
-}
+bool Group::full() const { return memtable_.full(answers_.bytes()); }
 
 bool Group::dirty() const {
   return memtable_.dirty() || log_end_ > store_.state_position() || underived_;
@@ -53,8 +51,7 @@ std::unique_ptr<CheckpointJob> Group::checkpoint(std::uint64_t unix_ms,
   meta->row.stable = stable;
   meta->gc_from = gc_from_;
   meta->places = log_.take_unsaved();
-  frozen_outcomes_ = std::make_shared<const OpOutcomes>(std::exchange(outcomes_, {}));
-  meta->outcomes = frozen_outcomes_;
+  meta->outcomes = answers_.freeze();
   meta->conflicts = conflicts_.take_rows();
   meta->conflict_limits = conflicts_.limits();
   meta->sort_bytes = limits_.sort_bytes;
@@ -78,7 +75,6 @@ void Group::checkpoint_done(const CheckpointDone& done) {
   }
   if (done.error) {
     log_.unsaved();
-    outcomes_.add(*frozen_outcomes_);
   } else {
     log_.saved(frozen_position_);
     has_tombstones_ = done.has_tombstones;
@@ -87,8 +83,7 @@ void Group::checkpoint_done(const CheckpointDone& done) {
     replay_left_undecided_ = false;
     underived_ = false;
   }
-  const std::size_t nodes = frozen_outcomes_->by_id().size();
-  memtable_.garbage().add(std::exchange(frozen_outcomes_, nullptr), nodes);
+  answers_.checkpoint_done(!done.error, memtable_.garbage());
   memtable_.evict();
 }
 

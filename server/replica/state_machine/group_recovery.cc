@@ -102,7 +102,7 @@ StoreResult<void> Group::reload(std::uint64_t unix_ms) {
   streams_.clear();
   applied_.clear();
   conflicts_ = ConflictJournal(limits_.conflicts);
-  outcomes_ = {};
+  answers_.clear();
   watched_keys_.wrote_everything();
   tracked_keys_.wrote_everything();
   blocked_keys_.wrote_everything();

@@ -118,6 +118,47 @@ TEST_CASE("the answer is kept while a checkpoint is written, after it, and acros
   retry();
 }
 
+// Sends so many requests that the group scans for the later ones of their session.
+void keep_busy(TestGroup& group, std::uint64_t first) {
+  for (std::uint64_t i = 0; i <= replica::RetryAnswers::reads_before_scan; ++i) {
+    REQUIRE_FALSE(group.execute({incr("n")}, OpId{op.session, first + i})->repeated);
+  }
+}
+
+TEST_CASE("new requests of a busy session read no rows, and its old ones find theirs") {
+  TestGroup a(1);
+  REQUIRE(a.execute({incr("n")}, op));
+  a.checkpoint();
+  keep_busy(a, 2);
+  const std::uint64_t reads = a.store().reads + a.store().scans;
+  keep_busy(a, 100);
+  CHECK(a.store().reads + a.store().scans == reads);
+  CHECK(a.execute({incr("n")}, op)->repeated);
+}
+
+TEST_CASE("a busy session finds the answer of a request that has overtaken its others") {
+  constexpr OpId early{op.session, 500};
+  TestGroup a(1);
+  REQUIRE(a.execute({incr("n")}, early));
+  SUBCASE("in a row of an earlier hour") {
+    a.checkpoint();
+    a.now_ms += 3'600'000;
+    keep_busy(a, 1);
+  }
+  SUBCASE("in a row that was written after the scan") {
+    keep_busy(a, 1);
+    a.checkpoint();
+  }
+  SUBCASE("in a checkpoint that ends after the scan") {
+    a.freeze();
+    keep_busy(a, 1);
+    a.write();
+    CHECK(a.execute({incr("n")}, early)->repeated);
+    a.told();
+  }
+  CHECK(a.execute({incr("n")}, early)->repeated);
+}
+
 TEST_CASE("a failed checkpoint forgets no answer") {
   TestGroup a(1);
   REQUIRE(a.execute({incr("n")}, op));
