@@ -145,18 +145,32 @@ std::string encode_cell_key(std::uint16_t group, const CellKey& key) {
   return out;
 }
 
-std::optional<CellKey> decode_cell_key(std::string_view stored) {
+std::optional<StoredObject> decode_object_prefix(std::string_view stored) {
   ByteReader in(stored);
   in.be<std::uint16_t>();  // group
   const std::uint64_t high = in.be<std::uint16_t>();
   const std::uint64_t key_hash = high << 32 | in.be<std::uint32_t>();
-  CellKey key;
-  key.object.db = in.u8();
-  key.object.key = in.bytes();
-  const std::uint8_t kind = in.u8();
-  if (!in.ok() || !is_known_kind(kind) || key_hash != hash_key(key.object)) {
+  const std::uint8_t db = in.u8();
+  const std::string_view key = in.bytes();
+  if (!in.ok() || key_hash != hash_key(db, key)) {
     return std::nullopt;
   }
+  return StoredObject{db, key, stored.substr(0, stored.size() - in.remaining())};
+}
+
+std::optional<CellKey> decode_cell_key(std::string_view stored) {
+  const auto object = decode_object_prefix(stored);
+  if (!object) {
+    return std::nullopt;
+  }
+  ByteReader in(stored.substr(object->prefix.size()));
+  const std::uint8_t kind = in.u8();
+  if (!in.ok() || !is_known_kind(kind)) {
+    return std::nullopt;
+  }
+  CellKey key;
+  key.object.db = object->db;
+  key.object.key = object->key;
   const auto cell_kind = static_cast<CellKind>(kind);
   const std::uint32_t cell_place = has_place(cell_kind) ? in.be<std::uint32_t>() : 0;
   if (!in.ok()) {

@@ -191,5 +191,13 @@ void append_cell_name(std::string& prefix, const CellName& name);
 [[nodiscard]] std::string encode_cell_key(std::uint16_t group, const CellKey& key);
 // nullopt if the bytes are not a stored key of a known kind.
 [[nodiscard]] std::optional<CellKey> decode_cell_key(std::string_view stored);
+// The object of a stored key, as views into that key.
+struct StoredObject {
+  std::uint8_t db = 0;
+  std::string_view key;
+  std::string_view prefix;  // as by `encode_object_prefix`
+};
+// Like `decode_cell_key`, but does not look at the name of the cell.
+[[nodiscard]] std::optional<StoredObject> decode_object_prefix(std::string_view stored);
 
 }  // namespace starling

@@ -16,6 +16,7 @@ starling_library(starling_replica
     replica/checkpoint/object_records.cc
     replica/checkpoint/object_rows.cc
     replica/checkpoint/row_sorter.cc
+    replica/checkpoint/scan_page.cc
     replica/checkpoint/snapshot_job.cc
     replica/checkpoint/state_check.cc
     replica/checkpoint/state_comparison.cc

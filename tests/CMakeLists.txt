@@ -118,6 +118,7 @@ starling_test(test_replica LABEL unit OPTIMIZED
     server/replica/truncation_points_test.cc
     server/replica/counter_tombstones_test.cc
     server/replica/salvage_test.cc
+    server/replica/scan_page_test.cc
     server/replica/seals_test.cc
     server/replica/members_test.cc
     server/replica/op_outcome_test.cc

@@ -5,7 +5,6 @@
 
 #include "crdt/hash.h"
 #include "crdt/internal_db.h"
-#include "crdt/mutants.h"
 #include "crdt/varint.h"
 #include "server/replica/base/row_keys.h"
 #include "server/replica/checkpoint/backup_page.h"
@@ -15,6 +14,7 @@
 #include "server/replica/checkpoint/key_page.h"
 #include "server/replica/checkpoint/key_tally.h"
 #include "server/replica/checkpoint/object_lines.h"
+#include "server/replica/checkpoint/scan_page.h"
 #include "server/replica/checkpoint/snapshot_reader.h"
 #include "server/replica/checkpoint/state_check.h"
 #include "server/replica/checkpoint/state_comparison.h"
@@ -24,29 +24,6 @@
 
 namespace starling::replica {
 namespace {
-
-// Calls `use` with each object from the cursor on and with its visible type, until `use` returns
-// false. Returns the cursor of the next object; empty: that was the last one.
-template <typename Use>
-std::string walk_objects(SnapshotReader& reader, const SnapshotJob::Params& params,
-                         const Use& use) {
-  reader.open(params.cursor);
-  std::optional<SnapshotRow> row = reader.next();
-  while (row) {
-    const ObjectKey object = row->key.object;
-    VisibleType shown(params.now_ms, params.clocks.get());
-    constexpr std::size_t few_rows = 16;  // to read on takes less time than a search
-    for (std::size_t rows = 0; row && row->key.object == object; row = reader.next(), ++rows) {
-      if (shown.see(row->key.cell, row->value) == MemTable::Walk::next_kind && rows >= few_rows) {
-        reader.skip_kind(row->key);
-      }
-    }
-    if (!use(object, shown)) {
-      return row ? encode_object_prefix(only_group, row->key.object) : std::string();
-    }
-  }
-  return {};
-}
 
 // Writes lines until a page is full. A collection that is larger than a line is read in parts and
 // may span several pages. The cursor of the next page is the stored key of the next element of such
@@ -180,16 +157,7 @@ SnapshotJobDone SnapshotJob::run(const Store& store) const {
   }
   switch (params_.kind) {
     case SnapshotJobKind::scan:
-      done.next_cursor =
-          walk_objects(reader, params_, [&](const ObjectKey& object, const VisibleType& shown) {
-            if (object.db == params_.db && shown.type() != ObjectType::none &&
-                !is_internal(object.db, object.key.view()) &&
-                object.key.view().starts_with(params_.prefix) &&
-                !(mutant("scan_forgets") && done.items.size() + 1 == params_.limit)) {
-              done.items.emplace_back(object.key);
-            }
-            return done.items.size() < params_.limit;
-          });
+      done.next_cursor = scan_page(params_, reader, done);
       break;
     case SnapshotJobKind::export_:
       done.next_cursor = ExportPage(params_, reader, done).write();
