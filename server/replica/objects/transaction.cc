@@ -487,7 +487,7 @@ void Transaction::remove_counted_items(const ObjectKey& object, std::vector<Cell
 
 void Transaction::kill(const ObjectKey& object, bool expired, const CellName& from) {
   part();
-  settle();
+  settle(object);
   // A kill does not remove counters, so each one is reset by name (R3.6).
   std::vector<CellName> totals;
   for_each(object, std::max(from, CellName::first_at(CellKind::string_totals)), CellKind{0xFF},
@@ -503,7 +503,7 @@ void Transaction::kill(const ObjectKey& object, bool expired, const CellName& fr
     reset({object, name});
   }
   --walks_;
-  settle();
+  settle(object);
   overlay_[object].change = {};  // the object has no items any more
 }
 
