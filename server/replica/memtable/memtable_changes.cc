@@ -171,6 +171,15 @@ void MemTable::assign(const CellKey& key, Sibling sibling, const VersionVector& 
   change(key, assign, is_new);
 }
 
+void MemTable::assign(std::span<Assignment> assignments, const VersionVector& context,
+                      bool saw_all) {
+  expect_changes(assignments.front().key->object, assignments.size());
+  const std::size_t packed = packed_writer_.assign(assignments, context, saw_all);
+  for (Assignment& one : assignments.subspan(packed)) {
+    assign(*one.key, std::move(one.value), context, saw_all);
+  }
+}
+
 void MemTable::kill(const CellKey& key, const VersionVector& context, bool saw_all) {
   if (!packed_writer_.kill(key, {nullptr, context, saw_all})) {
     kill_cell(key, context);

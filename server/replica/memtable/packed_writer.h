@@ -1,8 +1,10 @@
 // Changes strings and plain collections without unpacking them (decision 0046).
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -21,6 +23,12 @@ struct RegisterChange {
   bool saw_all;  // the context covers every op that was applied here
 };
 
+// One of several assignments to the cells of an object.
+struct Assignment {
+  const CellKey* key;
+  Sibling value;
+};
+
 // A part of the memtable. It builds the new rows of an object from the old ones, and gives the
 // memtable the result. Each public function returns false if the object cannot stay packed with the
 // change. The memtable then changes it cell by cell. Runs on: core strand.
@@ -31,6 +39,9 @@ class PackedWriter {
   [[nodiscard]] bool assign(const CellKey& key, const RegisterChange& assignment) {
     return assign_string(key, assignment) || change_collection(key, assignment);
   }
+  // Builds the collection once for all assignments. Returns how many of the first ones have fit.
+  [[nodiscard]] std::size_t assign(std::span<const Assignment> assignments,
+                                   const VersionVector& context, bool saw_all);
   [[nodiscard]] bool kill(const CellKey& key, const RegisterChange& removal) {
     return !is_totals(key.cell.kind()) &&
            (change_string(key, removal) || change_collection(key, removal));
@@ -39,7 +50,7 @@ class PackedWriter {
     return add_to_string(key, part) || add_to_collection(key, part);
   }
   [[nodiscard]] bool reset(const CellKey& key, const ObservedTotal& observed, const Dot& reset_dot);
-  // These remove all registers of the object.
+  // These remove all registers of the object. The caller drops its indexes.
   [[nodiscard]] bool kill_string(const ObjectKey& object, const RegisterChange& removal);
   [[nodiscard]] bool kill_collection(const ObjectKey& object, const RegisterChange& removal);
 
@@ -68,13 +79,31 @@ class PackedWriter {
   void write_blindly(const ObjectKey& object, const RegisterChange& assignment);
 
   // -- plain collections (packed_writer_collections.cc) --
+  // An edit copies the rows of a collection to `rows_`, changes some there, and writes them once.
+  struct Edit {
+    PackedObject* old = nullptr;
+    bool has_changed = false;
+    bool is_visible = false;
+    bool has_new_counts = false;
+  };
+  [[nodiscard]] std::optional<Edit> begin_edit(const ObjectKey& object);
+  // Returns false, and changes nothing, if the new row does not fit.
+  template <typename Encode>
+  bool edit_row(Edit& edit, const CellKey& key, const Encode& encode);
+  bool change_row(Edit& edit, const CellKey& key, const RegisterChange& change);
+  void finish_edit(const Edit& edit, const ObjectKey& object);
+  // An edit of one row.
   template <typename Encode>
   bool edit_collection(const CellKey& key, const Encode& encode);
   bool change_collection(const CellKey& key, const RegisterChange& change);
   bool add_to_collection(const CellKey& key, const TotalPart& part);
   PackedObject& write_collection(const ObjectKey& object, PackedObject* old, bool is_visible);
-  // Updates the expiry queue or the index of the collection.
+  // Updates the expiry queue or the index of a list, for the cell in `cell_`.
   void follow_cell(const CellKey& key);
+  // The index of a sorted set may read the cell, so call this after `finish_edit`.
+  void follow_score(const CellKey& key);
+  // False if no plain collection can have this cell or this value.
+  [[nodiscard]] static bool may_be_plain(const CellName& name, const Sibling* value = nullptr);
 
   MemTable& table_;
   // The changed cell, its row, and all rows of its collection. They keep their memory.

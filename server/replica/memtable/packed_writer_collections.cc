@@ -11,6 +11,7 @@
 #include <string>
 #include <string_view>
 #include <tuple>
+#include <utility>
 
 #include "crdt/mutants.h"
 #include "server/replica/memtable/memtable.h"
@@ -92,15 +93,15 @@ void encode_changed_row(std::string& row, const CellName& name, std::string_view
 
 }  // namespace
 
-template <typename Encode>
-bool PackedWriter::edit_collection(const CellKey& key, const Encode& encode) {
-  const CellKind kind = key.cell.kind();
-  const auto found =
-      key.cell.subkey().size() <= MemTable::most_plain_bytes && is_plain_cell(key.cell)
-          ? object_to_change(key.object, Form::collection)
-          : std::nullopt;
+bool PackedWriter::may_be_plain(const CellName& name, const Sibling* value) {
+  return name.subkey().size() <= MemTable::most_plain_bytes && is_plain_cell(name) &&
+         (value == nullptr || value->bytes.size() <= MemTable::most_plain_bytes);
+}
+
+std::optional<PackedWriter::Edit> PackedWriter::begin_edit(const ObjectKey& object) {
+  const auto found = object_to_change(object, Form::collection);
   if (!found) {
-    return false;
+    return std::nullopt;
   }
   PackedObject* const old = *found;
   const Where where = old != nullptr ? table_.where_is(*old) : Where::clean;
@@ -108,36 +109,66 @@ bool PackedWriter::edit_collection(const CellKey& key, const Encode& encode) {
   if (old != nullptr && where != Where::live) {
     append_for_new_generation(rows_, *old, where == Where::frozen);
   }
+  return Edit{.old = old,
+              .has_new_counts =
+                  where != Where::clean && old->has_new_counts && !mutant("new_counts_forgotten")};
+}
+
+template <typename Encode>
+bool PackedWriter::edit_row(Edit& edit, const CellKey& key, const Encode& encode) {
   const RowPlace place = find_row(rows_, key.cell);
   encode(place.cell);
   if (cell_ == place.cell) {
     return true;
   }
   encode_changed_row(row_, key.cell, cell_, place.may_be_stored);
-  const bool was_present = !place.cell.empty();
-  rows_.replace(place.begin, place.size, row_);
   if (place.other_rows >= table_.limits_.plain_cells() ||
-      rows_.size() > MemTable::most_plain_bytes) {
+      rows_.size() - place.size + row_.size() > MemTable::most_plain_bytes) {
     return false;
   }
-  const bool is_present = !cell_.empty();
-  const bool is_visible = place.has_other_elements || (is_element(kind) && is_present);
-  const bool has_new_counts =
-      (is_element(kind) && is_present != was_present) ||
-      (where != Where::clean && old->has_new_counts && !mutant("new_counts_forgotten"));
-  write_collection(key.object, old, is_visible).has_new_counts = has_new_counts;
+  const bool counts = is_element(key.cell.kind());
+  edit.has_changed = true;
+  edit.is_visible = place.has_other_elements || (counts && !cell_.empty());
+  edit.has_new_counts |= counts && cell_.empty() != place.cell.empty();
+  rows_.replace(place.begin, place.size, row_);
   follow_cell(key);
   return true;
 }
 
+bool PackedWriter::change_row(Edit& edit, const CellKey& key, const RegisterChange& change) {
+  return edit_row(edit, key, [&](std::string_view before) {
+    return encode_changed(key.cell.kind(), before, change);
+  });
+}
+
+void PackedWriter::finish_edit(const Edit& edit, const ObjectKey& object) {
+  if (edit.has_changed) {
+    write_collection(object, edit.old, edit.is_visible).has_new_counts = edit.has_new_counts;
+  }
+}
+
+template <typename Encode>
+bool PackedWriter::edit_collection(const CellKey& key, const Encode& encode) {
+  auto edit = begin_edit(key.object);
+  if (!edit || !edit_row(*edit, key, encode)) {
+    return false;
+  }
+  finish_edit(*edit, key.object);
+  follow_score(key);
+  return true;
+}
+
 void PackedWriter::follow_cell(const CellKey& key) {
-  const CellKind kind = key.cell.kind();
-  if (kind == CellKind::deadline) {
+  if (key.cell.kind() == CellKind::deadline) {
     table_.follow_deadline(key.object, table_.packed_deadline(cell_));
-  } else if (object_type(kind) == ObjectType::sorted_set) {
-    table_.scores_.note_change(key);
-  } else if (kind == CellKind::list_element) {
+  } else if (key.cell.kind() == CellKind::list_element) {
     table_.positions_.note_change(key, presence(!cell_.empty()));
+  }
+}
+
+void PackedWriter::follow_score(const CellKey& key) {
+  if (object_type(key.cell.kind()) == ObjectType::sorted_set) {
+    table_.scores_.note_change(key);
   }
 }
 
@@ -161,16 +192,35 @@ PackedObject& PackedWriter::write_collection(const ObjectKey& object, PackedObje
 
 // A removal from any other object need not pack it first.
 bool PackedWriter::change_collection(const CellKey& key, const RegisterChange& change) {
-  const bool may_fit = change.value != nullptr
-                           ? change.value->bytes.size() <= MemTable::most_plain_bytes
-                           : table_.find(key.object).packed != nullptr;
-  return may_fit && edit_collection(key, [&](std::string_view before) {
+  return may_be_plain(key.cell, change.value) &&
+         (change.value != nullptr || table_.find(key.object).packed != nullptr) &&
+         edit_collection(key, [&](std::string_view before) {
            return encode_changed(key.cell.kind(), before, change);
          });
 }
 
+std::size_t PackedWriter::assign(std::span<const Assignment> assignments,
+                                 const VersionVector& context, bool saw_all) {
+  const ObjectKey& object = assignments.front().key->object;
+  auto edit = begin_edit(object);
+  if (!edit) {
+    return 0;
+  }
+  const auto misfit = std::ranges::find_if_not(assignments, [&](const Assignment& one) {
+    return may_be_plain(one.key->cell, &one.value) &&
+           change_row(*edit, *one.key, {&one.value, context, saw_all});
+  });
+  finish_edit(*edit, object);
+  const std::span<const Assignment> done(assignments.begin(), misfit);
+  for (const Assignment& one : done) {
+    follow_score(*one.key);
+  }
+  return done.size();
+}
+
 bool PackedWriter::add_to_collection(const CellKey& key, const TotalPart& part) {
-  return edit_collection(key, [&](std::string_view before) { return encode_added(before, part); });
+  return may_be_plain(key.cell) &&
+         edit_collection(key, [&](std::string_view before) { return encode_added(before, part); });
 }
 
 // A removal makes no row longer, so the collection stays packed. Increments would get tombstones.
@@ -182,8 +232,14 @@ bool PackedWriter::kill_collection(const ObjectKey& object, const RegisterChange
   SmallVector<CellName, MemTable::most_plain_cells> names;
   collection->for_each(
       [&](const PackedObject::Row& row) { names.emplace_back(row.kind, row.subkey); });
-  return std::ranges::all_of(
-      names, [&](const CellName& name) { return change_collection({object, name}, removal); });
+  Edit edit = *begin_edit(object);
+  CellKey key{object, {}};
+  const bool is_done = std::ranges::all_of(names, [&](CellName& name) {
+    key.cell = std::move(name);
+    return change_row(edit, key, removal);
+  });
+  finish_edit(edit, object);
+  return is_done;
 }
 
 }  // namespace starling::replica

@@ -232,6 +232,11 @@ class Group {
   [[nodiscard]] bool is_concurrent(const Entry& entry) const { return !applied_.leq(entry.deps); }
   // Moves the payloads out of `entry`, which is encoded already.
   void apply(Entry& entry);
+  // Tells all who watch the key or wait for it, before the op is applied.
+  void announce(const Entry& entry, const Op& op);
+  // `saw_all`: the writer had seen every op that was applied here.
+  void apply_ops(Entry& entry, bool saw_all);
+  void apply_op(Entry& entry, std::size_t i, const VersionVector& context, bool saw_all);
   // A transaction on the current state. Its ops get the next dots of this origin.
   [[nodiscard]] Transaction begin_transaction(std::uint64_t unix_ms, std::int64_t expiry_ms);
   void apply_seal(const Entry& entry);

@@ -21,7 +21,118 @@ bool needs_format_2(const Op& op, bool is_own) {
           std::holds_alternative<Assign>(op.change));
 }
 
+// The memtable builds a small collection once for so many assignments. It unpacks one that gets all
+// of them, because they exceed its packed form.
+constexpr std::size_t most_assigned_together = 32;
+
+// The number of ops from the first one on that the memtable takes in one call: assignments to one
+// collection, such as those of `HSET user name Ada city London`, or else a single op.
+std::size_t count_together(std::span<const Op> ops) {
+  const CellKey& first = ops.front().key;
+  const auto assigns = [](const Op& op) { return std::holds_alternative<Assign>(op.change); };
+  const auto follows = [&](const Op& op) {
+    return assigns(op) && op.key.object == first.object && is_plain_cell(op.key.cell);
+  };
+  if (ops.size() == 1 || !assigns(ops.front()) || !is_plain_cell(first.cell)) {
+    return 1;
+  }
+  ops = ops.first(std::min(ops.size(), most_assigned_together));
+  return static_cast<std::size_t>(std::ranges::find_if_not(ops.subspan(1), follows) - ops.begin());
+}
+
+Dot dot_of(const Entry& entry, std::size_t i) {
+  return entry.dot(mutant("entry_single_dot") ? 0 : i);
+}
+
+// Moves the bytes out of an op that assigns.
+Sibling take_value(Entry& entry, std::size_t i) {
+  Op& op = entry.ops[i];
+  return {dot_of(entry, i), has_payload(op.key.cell.kind()) ? entry.hlc : 0,
+          std::move(std::get<Assign>(op.change).bytes)};
+}
+
 }  // namespace
+
+// These two are inline because calls would add 1 % to the instructions of a SET.
+[[gnu::always_inline]] inline void Group::announce(const Entry& entry, const Op& op) {
+  const auto* kill = std::get_if<Kill>(&op.change);
+  if (kill != nullptr && kill->level != ScopeLevel::key) {
+    watched_keys_.emptied(
+        op, [&](const ObjectKey& key) { return memtable_.exists(key).value_or(true); });
+    blocked_keys_.wrote_everything();  // readers of a consumer group learn that it is gone
+  } else if (!watched_keys_.is_watched(op.key.object) || !changes_nothing(entry, op)) {
+    watched_keys_.wrote(op);
+  }
+  if (tracked_keys_.any()) {
+    track(entry, op);
+  }
+  blocked_keys_.wrote(op, entry.origin.node);
+  if (entry.origin != self_) {
+    stream_arrivals_.wrote(op);
+  }
+  group_starts_.wrote(op);
+  if (!has_format_2_ && needs_format_2(op, entry.origin == self_ && !recovering_)) {
+    note_format_2();
+  }
+}
+
+[[gnu::always_inline]] inline void Group::apply_op(Entry& entry, std::size_t i,
+                                                   const VersionVector& context, bool saw_all) {
+  const Op& op = entry.ops[i];
+  if (std::holds_alternative<Assign>(op.change)) {
+    memtable_.assign(op.key, take_value(entry, i), context, saw_all);
+  } else if (const auto* remove = std::get_if<Remove>(&op.change)) {
+    VersionVector older;
+    if (remove->context) {
+      older = context;
+      older.meet(*remove->context);  // an older context only makes the removal smaller (R3.1)
+    }
+    if (!mutant("remove_ignored") || entry.origin == self_) {
+      memtable_.kill(op.key, remove->context ? older : context, saw_all && !remove->context);
+    }
+  } else if (const auto* increment = std::get_if<Increment>(&op.change)) {
+    memtable_.add(op.key, part_of(*increment, dot_of(entry, i)));
+  } else if (const auto* reset = std::get_if<Reset>(&op.change)) {
+    for (const ObservedTotal& seen : reset->observed) {
+      memtable_.reset(op.key, seen, dot_of(entry, i));
+    }
+  } else {
+    memtable_.kill_scope(std::get<Kill>(op.change).level, op.key.object, context,
+                         applied_.leq(context));
+  }
+}
+
+void Group::apply_ops(Entry& entry, bool saw_all) {
+  const std::span<const Op> ops = entry.ops;
+  const CellKey& last = ops.back().key;
+  const bool has_one_key = ops.front().key.object == last.object;  // probably
+  if (has_one_key && is_element(last.cell.kind())) {
+    memtable_.expect_changes(last.object, ops.size());
+  }
+  // The context grows with each op. Nobody reads the dependencies of a new own entry afterwards.
+  VersionVector& context = &entry == &own_entry_ ? entry.deps : (op_context_ = entry.deps);
+  for (std::size_t first = 0, end = 0; first < ops.size(); first = end) {
+    end = first + count_together(ops.subspan(first));
+    for (std::size_t i = first; i < end; ++i) {
+      if (!has_one_key) {
+        memtable_.prefetch_at(i, ops, [](const Op& one) { return hash_key(one.key.object); });
+      }
+      announce(entry, ops[i]);
+    }
+    if (end - first == 1) {
+      apply_op(entry, first, context, saw_all);
+    } else {
+      SmallVector<Assignment, most_assigned_together> assignments;
+      for (std::size_t i = first; i < end; ++i) {
+        assignments.push_back({&ops[i].key, take_value(entry, i)});
+      }
+      memtable_.assign({assignments.data(), assignments.size()}, context, saw_all);
+    }
+    if (end < ops.size() && !mutant("entry_single_dot")) {
+      context.advance(entry.dot(end - 1));  // the next op has seen these
+    }
+  }
+}
 
 void Group::apply(Entry& entry) {
   if (std::holds_alternative<Seal>(entry.ops.front().change)) {
@@ -32,68 +143,11 @@ void Group::apply(Entry& entry) {
     note_conflicts_before(entry);
   }
   const bool may_meet = entry.origin != self_ && is_concurrent(entry);
-  const bool saw_all = !may_meet;
-  const bool has_one_key = entry.ops.size() == 1 ||
-                           entry.ops.front().key.object == entry.ops.back().key.object;  // probably
-  if (const CellKey& last = entry.ops.back().key;
-      entry.ops.size() > 1 && has_one_key && is_element(last.cell.kind())) {
-    memtable_.expect_changes(last.object, entry.ops.size());
-  }
-  // The context grows with each op. Nobody reads the dependencies of a new own entry afterwards.
-  VersionVector& context =
-      entry.ops.size() == 1 || &entry == &own_entry_ ? entry.deps : (op_context_ = entry.deps);
-  for (std::size_t i = 0; i < entry.ops.size(); ++i) {
-    if (!has_one_key) {
-      memtable_.prefetch_at(i, std::span<const Op>(entry.ops),
-                            [](const Op& one) { return hash_key(one.key.object); });
-    }
-    Op& op = entry.ops[i];
-    const auto* kill = std::get_if<Kill>(&op.change);
-    if (kill != nullptr && kill->level != ScopeLevel::key) {
-      watched_keys_.emptied(
-          op, [&](const ObjectKey& key) { return memtable_.exists(key).value_or(true); });
-      blocked_keys_.wrote_everything();  // readers of a consumer group learn that it is gone
-    } else if (!watched_keys_.is_watched(op.key.object) || !changes_nothing(entry, op)) {
-      watched_keys_.wrote(op);
-    }
-    if (tracked_keys_.any()) {
-      track(entry, op);
-    }
-    blocked_keys_.wrote(op, entry.origin.node);
-    if (entry.origin != self_) {
-      stream_arrivals_.wrote(op);
-    }
-    group_starts_.wrote(op);
-    if (!has_format_2_ && needs_format_2(op, entry.origin == self_ && !recovering_)) {
-      note_format_2();
-    }
-    const Dot dot = mutant("entry_single_dot") ? entry.dot(0) : entry.dot(i);
-    if (auto* assign = std::get_if<Assign>(&op.change)) {
-      const Hlc hlc = has_payload(op.key.cell.kind()) ? entry.hlc : 0;
-      memtable_.assign(op.key, Sibling{dot, hlc, std::move(assign->bytes)}, context, saw_all);
-    } else if (const auto* remove = std::get_if<Remove>(&op.change)) {
-      VersionVector older;
-      if (remove->context) {
-        older = context;
-        older.meet(*remove->context);  // an older context only makes the removal smaller (R3.1)
-      }
-      if (mutant("remove_ignored") && entry.origin != self_) {
-        continue;
-      }
-      memtable_.kill(op.key, remove->context ? older : context, saw_all && !remove->context);
-    } else if (const auto* increment = std::get_if<Increment>(&op.change)) {
-      memtable_.add(op.key, part_of(*increment, dot));
-    } else if (const auto* reset = std::get_if<Reset>(&op.change)) {
-      for (const ObservedTotal& seen : reset->observed) {
-        memtable_.reset(op.key, seen, dot);
-      }
-    } else {
-      memtable_.kill_scope(std::get<Kill>(op.change).level, op.key.object, context,
-                           applied_.leq(context));
-    }
-    if (i + 1 < entry.ops.size() && !mutant("entry_single_dot")) {
-      context.advance(dot);  // the next op has seen this one
-    }
+  if (entry.ops.size() == 1) {
+    announce(entry, entry.ops.front());
+    apply_op(entry, 0, entry.deps, !may_meet);
+  } else {
+    apply_ops(entry, !may_meet);
   }
   if (may_meet) {
     note_conflicts_of(entry);

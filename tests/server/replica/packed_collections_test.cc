@@ -58,6 +58,38 @@ TEST_CASE("a packed set that comes and goes between two checkpoints costs no row
   CHECK(a.checkpoint().cells == 0);
 }
 
+TEST_CASE("a command may outgrow the packed form in its middle") {
+  const std::string long_text(1500, 'x');
+  TestGroup a(1);
+  TestGroup b(2);
+  a.run(hash_set("user", {"name", "Ada"}));
+  a.run(set_add("tags", names(0, 20)));
+  a.checkpoint();
+  a.run(hash_set("user", {"name", "Bo", "one", long_text, "two", long_text, "name", "Cy"}));
+  a.run(set_add("tags", names(18, 30)));
+  b.pull_from(a);
+  for (TestGroup* group : {&a, &b}) {
+    CHECK_FALSE(is_packed(*group, "user"));
+    group->checkpoint();
+    group->restart();
+    CHECK(group->list(hash_get_all("user")) ==
+          List{"name", "Cy", "one", long_text, "two", long_text});
+    CHECK(group->number(hash_size("user")) == 3);
+    CHECK(stored_size(*group, "tags") == 30);
+    CHECK(sorted_members(*group, "tags").size() == 30);
+  }
+}
+
+TEST_CASE("a removal covers all adds of its own entry, and none that it has not seen") {
+  TestGroup a(1);
+  TestGroup b(2);
+  b.run(set_add("tags", {"x", "of b"}));
+  a.run({set_add("tags", {"x", "y", "z"}), set_remove("tags", {"z", "x"})});
+  b.pull_from(a);
+  CHECK(is_packed(b, "tags"));
+  CHECK(sorted_members(b, "tags") == List{"of b", "x", "y"});
+}
+
 TEST_CASE("a collection is unpacked when it gets many cells, a long value or a counter tombstone") {
   TestGroup a(1);
   for (const char* key : {"many", "long", "counted"}) {
