@@ -27,6 +27,13 @@ constexpr std::size_t batch_bytes = 256u << 10;
 constexpr std::size_t longest_key = 64u << 10;
 constexpr std::size_t longest_value = 8u << 20;
 
+constexpr std::string_view empty_array = "*0\r\n";  // in the protocol of Redis
+
+bool is_empty_array(const Value& value) {
+  const auto* const text = std::get_if<std::string>(&value);
+  return text != nullptr && *text == empty_array;
+}
+
 CommandCode code_for(RedisType type) {
   switch (type) {
     case RedisType::string:
@@ -182,8 +189,8 @@ void KeyLoader::add_commands(RedisPart part, std::uint8_t db) {
   if (part.type == RedisType::string && part.items.size() == 1 && part.expires_at_ms &&
       !options_.ignore_ttl) {
     // One command, because a second one would have to read the changes of the batch.
-    std::vector<std::string> words{"SET", std::move(part.key), "", "PXAT",
-                                   std::to_string(*part.expires_at_ms)};
+    std::vector<std::string> words{"SET", "", "", "PXAT", std::to_string(*part.expires_at_ms)};
+    words[1] = std::move(part.key);  // an initializer list would copy them
     words[2] = std::move(part.items.front());
     batch_.commands.push_back(
         {.code = CommandCode::redis, .db = db, .key = {}, .args = std::move(words)});
@@ -228,7 +235,7 @@ void KeyLoader::add_commands(RedisPart part, std::uint8_t db) {
 
 void KeyLoader::note_replies(const std::vector<Command>& commands, const Reply& reply) {
   for (std::size_t i = 0; i < commands.size() && i < reply.values.size(); ++i) {
-    if (has_answer(commands[i], reply.values[i], "XCLAIM", "*0\r\n")) {
+    if (has_answer(commands[i], reply.values[i], "XCLAIM", empty_array)) {
       left_out_.note(migration::pending_without_entry, key_of(commands[i]));
     }
   }
@@ -253,11 +260,11 @@ void KeyLoader::send() {
     return;
   }
   pace_.wait(keys_);
-  for (const std::uint64_t name : batch.names) {
-    ++names_[name];
-  }
-  auto reply = client_.start(batch.commands);  // a copy, since the node may refuse the batch
-  under_way_.push_back({std::move(batch), std::move(reply)});
+  names_.insert(batch.names.begin(), batch.names.end());
+  PackedCommands copy(batch.commands, batch.bytes);
+  batch_.commands.reserve(batch.commands.size());
+  auto reply = client_.start(std::move(batch.commands));
+  under_way_.push_back({std::move(batch), std::move(copy), std::move(reply)});
 }
 
 void KeyLoader::settle() {
@@ -265,16 +272,14 @@ void KeyLoader::settle() {
   under_way_.pop_front();
   const auto reply = await_reply(std::move(oldest.reply), options_.is_stopped);
   for (const std::uint64_t name : oldest.batch.names) {
-    if (const auto found = names_.find(name); --found->second == 0) {
-      names_.erase(found);
-    }
+    names_.erase(name);
   }
   if (!reply && (options_.is_strict || !is_about_data(reply.error()))) {
-    fail(oldest.batch.commands, reply.error());
+    fail(oldest.commands.unpack(), reply.error());
   } else if (!reply) {
-    load_apart(std::move(oldest.batch.commands));
-  } else {
-    note_replies(oldest.batch.commands, *reply);
+    load_apart(oldest.commands.unpack());
+  } else if (std::ranges::any_of(reply->values, is_empty_array)) {
+    note_replies(oldest.commands.unpack(), *reply);
   }
   if (!failure_) {
     std::ranges::for_each(oldest.batch.then, [](const auto& then) { then(); });

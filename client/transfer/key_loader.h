@@ -10,16 +10,17 @@
 #include <optional>
 #include <span>
 #include <string>
-#include <unordered_map>
 #include <unordered_set>
 #include <vector>
 
+#include <boost/unordered/unordered_flat_set.hpp>
 #include <starling/client.h>
 
 #include "client/cli/command_table.h"
 #include "client/cli/output.h"
 #include "client/migration/redis_part.h"
 #include "client/transfer/pace.h"
+#include "client/transfer/packed_commands.h"
 
 namespace starling::cli {
 
@@ -83,7 +84,8 @@ class KeyLoader {
     std::vector<std::function<void()>> then;
   };
   struct UnderWay {
-    Batch batch;
+    Batch batch;  // without its commands
+    PackedCommands commands;
     std::future<Result<Reply>> reply;
   };
 
@@ -108,7 +110,7 @@ class KeyLoader {
   std::uint64_t refused_items_ = 0;  // of the key that is loaded apart
   Batch batch_;
   std::deque<UnderWay> under_way_;
-  std::unordered_map<std::uint64_t, std::size_t> names_;  // hash -> number of unanswered batches
+  boost::unordered_flat_set<std::uint64_t> names_;  // of all unanswered batches
   Pace pace_;
   std::optional<Failure> failure_;
 };

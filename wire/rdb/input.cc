@@ -57,7 +57,6 @@ std::uint8_t Input::byte() {
   return static_cast<std::uint8_t>(byte);
 }
 
-// Grows the string as bytes arrive, so that a false `size` cannot exhaust memory.
 bool Input::allows(std::uint64_t size, std::uint64_t longest) {
   if (good() && size > longest) {
     too_long_ = true;
@@ -66,7 +65,12 @@ bool Input::allows(std::uint64_t size, std::uint64_t longest) {
   return good();
 }
 
+// Grows the string as bytes arrive, so that a false `size` cannot exhaust memory.
 std::string Input::bytes(std::uint64_t size) {
+  if (size <= filled_ - at_ && good()) {
+    position_ += size;
+    return {buffer_.data() + std::exchange(at_, at_ + size), size};
+  }
   constexpr std::uint64_t step = 1u << 20;
   std::string bytes;
   while (bytes.size() < size && allows(size, longest_string)) {

@@ -147,9 +147,12 @@ std::string listpack_entry(Bytes& in) {
   return value;
 }
 
+// The number of entries comes first. It is valid only if it is small.
 template <typename Entry>
 Items entries(Bytes in, const Entry& entry) {
+  const std::size_t claimed = in.little<2>();
   std::vector<std::string> items;
+  items.reserve(std::min(claimed, in.left()));
   while (in.good() && in.left() > 1) {
     items.push_back(entry(in));
   }
@@ -162,14 +165,12 @@ Items read_ziplist(std::string_view bytes) {
   Bytes in(bytes);
   const std::uint64_t size = in.little<4>();
   (void)in.little<4>();  // the offset of the last entry
-  (void)in.little<2>();  // the number of entries, valid only if it is small
   return size == bytes.size() ? entries(in, ziplist_entry) : std::nullopt;
 }
 
 Items read_listpack(std::string_view bytes) {
   Bytes in(bytes);
   const std::uint64_t size = in.little<4>();
-  (void)in.little<2>();
   return size == bytes.size() ? entries(in, listpack_entry) : std::nullopt;
 }
 

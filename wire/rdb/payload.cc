@@ -59,7 +59,7 @@ bool has_right_checksum(std::string_view payload) {
 }
 
 // KeyDB writes a field of metadata behind the value, which is not read.
-bool read_payload(std::string_view payload, Part head, const TakePart& take,
+bool read_payload(std::string_view payload, const Part& head, const TakePart& take,
                   const ValueReader::LeaveOut& leave_out) {
   if (payload.size() <= footer_bytes) {
     return false;
@@ -69,7 +69,7 @@ bool read_payload(std::string_view payload, Part head, const TakePart& take,
   Input in(read);
   ValueReader reader(in, origin_of(footer_number(payload.substr(size, 2))), 0, take, leave_out);
   const std::uint8_t type = in.byte();
-  (void)reader.read(type, std::move(head), true);
+  (void)reader.read(type, head, true);
   return in.good();
 }
 

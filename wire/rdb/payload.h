@@ -19,7 +19,7 @@ namespace starling::rdb {
 
 // Passes the value on in parts, with the database, the key and the deadline of `head`. Returns
 // false if the bytes are damaged or have an unknown type.
-[[nodiscard]] bool read_payload(std::string_view payload, Part head, const TakePart& take,
+[[nodiscard]] bool read_payload(std::string_view payload, const Part& head, const TakePart& take,
                                 const ValueReader::LeaveOut& leave_out);
 
 enum class LibraryError : std::uint8_t { damaged, other_type, too_large };

@@ -35,8 +35,11 @@ std::string name_of_module(std::uint64_t id) {
 
 }  // namespace
 
-bool ValueReader::read(std::uint8_t type, Part head, bool wanted) {
-  part_ = std::move(head);
+bool ValueReader::read(std::uint8_t type, const Part& head, bool wanted) {
+  clear_part();
+  part_.db = head.db;
+  part_.key = head.key;
+  part_.expires_at_ms = head.expires_at_ms;
   part_.first = true;
   wanted_ = wanted;
   passed_ = false;
@@ -220,6 +223,10 @@ void ValueReader::pass_on() {
     part_.first = false;
     passed_ = true;
   }
+  clear_part();
+}
+
+void ValueReader::clear_part() {
   part_.items.clear();
   part_.field_deadlines.clear();
   part_.commands.clear();
@@ -333,6 +340,11 @@ void ValueReader::add_packed(const std::string& bytes, Unpack unpack) {
   auto unpacked = unpack(bytes);
   if (!unpacked) {
     in_.fail("a packed value is damaged (of the key \"" + part_.key + "\")");
+    return;
+  }
+  if (part_.items.empty() && bytes.size() < part_bytes && unpacked->size() < part_items) {
+    gathered_ = bytes.size();
+    part_.items = std::move(*unpacked);
     return;
   }
   for (std::size_t i = 0; i < unpacked->size(); ++i) {

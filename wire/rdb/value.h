@@ -35,7 +35,7 @@ class ValueReader {
         leave_out_(std::move(leave_out)) {}
 
   // `wanted`: false reads over the value. Returns true if a part was passed on.
-  bool read(std::uint8_t type, Part head, bool wanted);
+  bool read(std::uint8_t type, const Part& head, bool wanted);
   // Reads over the data of a module. Each value in it begins with its kind, so no module is needed.
   void skip_module_values();
   [[nodiscard]] bool enough() const { return enough_; }  // `take` has returned false
@@ -49,6 +49,7 @@ class ValueReader {
   void add(std::string item);
   void add_field(std::string field, std::string value, std::int64_t deadline);
   void pass_on();
+  void clear_part();
   void pass_on_if_large();
   void items(Type type, std::size_t each);
   void scored(bool as_text);
