@@ -330,6 +330,11 @@ add_test(NAME e2e_redis_in_turns
   COMMAND ${PROJECT_SOURCE_DIR}/tests/differential/differential.py --commands 20000 --in-turns --seed 2)
 add_test(NAME e2e_redis_scripts
   COMMAND ${PROJECT_SOURCE_DIR}/tests/differential/differential.py --families scripts --commands 10000 --seed 3)
-set_tests_properties(e2e_redis e2e_redis_in_turns e2e_redis_scripts PROPERTIES LABELS e2e TIMEOUT 1500
+add_test(NAME e2e_redis_roaming
+  COMMAND ${PROJECT_SOURCE_DIR}/tests/differential/differential.py --roaming --commands 10000 --seed 4)
+add_test(NAME e2e_redis_roaming_large
+  COMMAND ${PROJECT_SOURCE_DIR}/tests/differential/differential.py --roaming --large --commands 3000 --seed 5)
+set(differential_tests e2e_redis e2e_redis_in_turns e2e_redis_scripts e2e_redis_roaming e2e_redis_roaming_large)
+set_tests_properties(${differential_tests} PROPERTIES LABELS e2e TIMEOUT 1500
   ENVIRONMENT STARLING_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
-starling_test_target(e2e_redis e2e_redis_in_turns e2e_redis_scripts NEEDS command_table_json kvd)
+starling_test_target(${differential_tests} NEEDS command_table_json kvd kvctl)

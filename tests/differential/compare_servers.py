@@ -61,10 +61,8 @@ def _read(side, count):
 class Wire:
     """The two connections behind one connection number, and the state of their transaction."""
 
-    def __init__(self, addresses, protocol, disturb):
-        self.sides = [Connection(address, protocol) for address in addresses]
-        if disturb:
-            self.sides[1] = disturb(self.sides[1])
+    def __init__(self, sides):
+        self.sides = sides
         self.silence = Silence()
         self.sent_multi = False  # further commands will be queued
         self.queued = None  # the commands that the replies confirmed as queued
@@ -108,8 +106,10 @@ class Wire:
 
 
 class ServerComparison:
-    def __init__(self, table, addresses, disturb=None):
-        self.table, self.addresses, self.disturb = table, addresses, disturb
+    def __init__(self, table, addresses, connect=None):
+        """connect(protocol) opens a connection to the second side, if it is no plain one."""
+        self.table, self.addresses = table, addresses
+        self.connect = connect or (lambda protocol: Connection(addresses[1], protocol))
         self.judge = Judge(table)
         self.wires = {}
         self.protocol = 2
@@ -129,7 +129,7 @@ class ServerComparison:
 
     def _wire(self, number):
         if number not in self.wires:
-            self.wires[number] = Wire(self.addresses, self.protocol, self.disturb)
+            self.wires[number] = Wire([Connection(self.addresses[0], self.protocol), self.connect(self.protocol)])
         return self.wires[number]
 
     def play(self, steps, seen=lambda command, reply: None):

@@ -25,8 +25,10 @@ from command_facts import ALWAYS_AN_ERROR, FAMILIES, NEVER_COMPARED, CommandTabl
 from command_mix import CommandMix  # noqa: E402
 from scenarios import SCENARIOS  # noqa: E402
 from compare_servers import ServerComparison  # noqa: E402
+from large_mix import LargeMix  # noqa: E402
 from planted_faults import FAULTS, FaultyConnection  # noqa: E402
 from resp_client import Closed, Connection, is_error, is_nil, kind_of  # noqa: E402
+from roaming import RoamingCluster, depends_on_the_node  # noqa: E402
 from servers import RunningServer, Kvd, Redis, harness  # noqa: E402
 from several_clients import SeveralClients  # noqa: E402
 from shrink import as_report, shrink  # noqa: E402
@@ -98,10 +100,9 @@ class Coverage:
 class Run:
     """One series of episodes against one pair of servers."""
 
-    def __init__(self, table, addresses, options, fault=None):
+    def __init__(self, table, addresses, options, connect=None):
         self.table, self.options, self.addresses = table, options, addresses
-        disturb = (lambda connection: FaultyConnection(connection, fault)) if fault else None
-        self.comparison = ServerComparison(table, addresses, disturb)
+        self.comparison = ServerComparison(table, addresses, connect)
         self.coverage = Coverage(table, options.families, options.without)
         self.mix = None
         self.directed = 0  # commands of the scenarios and of several clients, which do not count as covered
@@ -112,10 +113,12 @@ class Run:
         return {"2": [2], "3": [3], "both": [2, 3]}[self.options.resp_version]
 
     def random_part(self, commands):
-        self.mix = mix = CommandMix(self.options.seed, self.options.families, self.options.without)
+        options = self.options
+        self.mix = mix = LargeMix(options.seed) if options.large else CommandMix(options.seed, options.families, options.without)
         turn = 0
         while self.coverage.total < commands and not self._had_enough():
-            self._episode(self.protocols()[turn % len(self.protocols())], mix.episode(), self.coverage.saw)
+            steps = [step for step in mix.episode() if not (options.roaming and depends_on_the_node(step.command))]
+            self._episode(self.protocols()[turn % len(self.protocols())], steps, self.coverage.saw)
             turn += 1
 
     def missing(self):
@@ -203,13 +206,15 @@ def compare(table, redis, options):
     start = time.monotonic()
     with contextlib.ExitStack() as stack:
         other = stack.enter_context(other_side(options))
-        run = Run(table, (redis.address, other.address), options, options.fault)
+        connect = other.connect if options.roaming else with_fault(other, options.fault)
+        run = Run(table, (redis.address, other.address), options, connect)
         wrong = table.wrong_key_specs([Connection(address, 2) for address in run.addresses])
         if wrong:
             sys.exit("COMMAND INFO is wrong:\n" + "\n".join(wrong))
         try:
-            run.directed_part()
-            if {"list", "zset"} <= set(options.families) and not (options.fault or options.in_turns):
+            if not options.roaming:
+                run.directed_part()
+            if {"list", "zset"} <= set(options.families) and not (options.fault or options.in_turns or options.roaming):
                 run.several_clients(max(2_000, options.commands // 20))
                 run.side_effects(options.commands // 60)
             run.random_part(options.commands)
@@ -218,9 +223,11 @@ def compare(table, redis, options):
             run.kinds["a server went away"] += 1
         run.comparison.close()
     # In a short run a command may be rare by chance, so coverage is not checked.
-    missing = run.missing() if options.commands >= ALL_COMMANDS else []
+    missing = run.missing() if options.commands >= ALL_COMMANDS and not (options.roaming or options.large) else []
     if options.counts:
         run.coverage.print()
+    if options.roaming:
+        print(", ".join(f"{count} times {name}" for name, count in other.done.most_common()))
     for line in missing:
         print(f"not covered: {line}")
     for kind, count in run.kinds.most_common():
@@ -231,7 +238,13 @@ def compare(table, redis, options):
     return 1 if run.kinds or missing else 0
 
 
+def with_fault(server, fault):
+    return (lambda protocol: FaultyConnection(Connection(server.address, protocol), fault)) if fault else None
+
+
 def other_side(options):
+    if options.roaming:
+        return RoamingCluster(options.seed)
     if options.door:
         return RunningServer(options.door)
     if options.against_redis or options.fault:
@@ -245,7 +258,7 @@ def self_test(table, redis, options):
     failures = 0
     with Redis() as other:
         for fault in [None, *FAULTS]:
-            run = Run(table, (redis.address, other.address), options, fault)
+            run = Run(table, (redis.address, other.address), options, with_fault(other, fault))
             run.random_part(30_000 if fault else 60_000)
             run.comparison.close()
             lengths = [len(found.script) for found in run.reports]
@@ -274,7 +287,9 @@ def parse_options():
     parser.add_argument("--stop-after", type=int, default=1000, metavar="M",
                         help="differences; 0: never (default: %(default)s)")
     parser.add_argument("--in-turns", action="store_true", help="what looks at more than two cells takes long in kvd")
+    parser.add_argument("--large", action="store_true", help="a few large collections instead of the families")
     other = parser.add_mutually_exclusive_group()
+    other.add_argument("--roaming", action="store_true", help="three nodes in turn, which restart and are cut off")
     other.add_argument("--against-redis", action="store_true", help="a second Redis instead of kvd")
     other.add_argument("--fault", choices=list(FAULTS), help="a second Redis with a planted mistake")
     parser.add_argument("--self-test", action="store_true", help="test the tester")
@@ -290,6 +305,8 @@ def parse_options():
     if options.quick:
         options.commands = 20_000
     options.families = options.families.split(",")
+    if options.roaming and "server" in options.families:
+        options.families.remove("server")  # settings, names and subscriptions stay at one node
     options.without = (set(options.without.lower().split(",")) - {""}) | NEVER_COMPARED
     unknown = set(options.families) - set(FAMILIES)
     if unknown:
