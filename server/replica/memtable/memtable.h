@@ -235,8 +235,8 @@ class MemTable {
   void expect_changes(const ObjectKey& object, std::size_t elements);
   // `saw_all`: the context covers every op that was applied here.
   void assign(const CellKey& key, Sibling sibling, const VersionVector& context, bool saw_all);
-  // Consecutive assignments of one entry to one object. `context` is that of the first: a value
-  // replaces an earlier one of its origin in any case. Moves the values out.
+  // Two or more consecutive assignments of an entry to one object. `context` is that of the first:
+  // a value replaces an earlier one of its origin in any case. Moves the values out.
   void assign(std::span<Assignment> assignments, const VersionVector& context, bool saw_all);
   void kill(const CellKey& key, const VersionVector& context, bool saw_all);
   void add(const CellKey& key, const TotalPart& part);

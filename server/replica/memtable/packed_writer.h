@@ -39,9 +39,15 @@ class PackedWriter {
   [[nodiscard]] bool assign(const CellKey& key, const RegisterChange& assignment) {
     return assign_string(key, assignment) || change_collection(key, assignment);
   }
-  // Builds the collection once for all assignments. Returns how many of the first ones have fit.
+  // Builds the object once for two or more assignments. Returns how many of the first ones have
+  // fit.
   [[nodiscard]] std::size_t assign(std::span<const Assignment> assignments,
-                                   const VersionVector& context, bool saw_all);
+                                   const VersionVector& context, bool saw_all) {
+    if (assign_with_deadline(assignments[0], assignments[1], context, saw_all)) {
+      return 2;
+    }
+    return assign_to_collection(assignments, context, saw_all);
+  }
   [[nodiscard]] bool kill(const CellKey& key, const RegisterChange& removal) {
     return !is_totals(key.cell.kind()) &&
            (change_string(key, removal) || change_collection(key, removal));
@@ -73,6 +79,8 @@ class PackedWriter {
   bool edit_string(const CellKey& key, const Encode& encode);
   bool change_string(const CellKey& key, const RegisterChange& change);
   bool assign_string(const CellKey& key, const RegisterChange& assignment);
+  bool assign_with_deadline(const Assignment& text, const Assignment& deadline,
+                            const VersionVector& context, bool saw_all);
   bool add_to_string(const CellKey& key, const TotalPart& part);
   void write_string(const ObjectKey& object, PackedObject* old, const StringCells& cells,
                     bool is_visible);
@@ -96,6 +104,8 @@ class PackedWriter {
   template <typename Encode>
   bool edit_collection(const CellKey& key, const Encode& encode);
   bool change_collection(const CellKey& key, const RegisterChange& change);
+  std::size_t assign_to_collection(std::span<const Assignment> assignments,
+                                   const VersionVector& context, bool saw_all);
   bool add_to_collection(const CellKey& key, const TotalPart& part);
   PackedObject& write_collection(const ObjectKey& object, PackedObject* old, bool is_visible);
   // Updates the expiry queue or the index of a list, for the cell in `cell_`.
@@ -108,6 +118,7 @@ class PackedWriter {
   MemTable& table_;
   // The changed cell, its row, and all rows of its collection. They keep their memory.
   std::string cell_;
+  std::string text_;  // the cell of a text, while `cell_` has its deadline
   std::string row_;
   std::string rows_;
 };

@@ -199,10 +199,10 @@ bool PackedWriter::change_collection(const CellKey& key, const RegisterChange& c
          });
 }
 
-std::size_t PackedWriter::assign(std::span<const Assignment> assignments,
-                                 const VersionVector& context, bool saw_all) {
-  const ObjectKey& object = assignments.front().key->object;
-  auto edit = begin_edit(object);
+std::size_t PackedWriter::assign_to_collection(std::span<const Assignment> assignments,
+                                               const VersionVector& context, bool saw_all) {
+  const auto& [object, first] = *assignments.front().key;
+  auto edit = may_be_plain(first) ? begin_edit(object) : std::nullopt;
   if (!edit) {
     return 0;
   }

@@ -9,6 +9,17 @@
 #include "server/replica/memtable/memtable.h"
 
 namespace starling::replica {
+namespace {
+
+bool is_cell(const CellKey& key, CellKind kind) {
+  return key.cell.kind() == kind && key.cell.subkey().empty();
+}
+
+std::size_t bytes_of_cells(const StringCells& cells) {
+  return cells[0].size() + cells[1].size() + cells[2].size();
+}
+
+}  // namespace
 
 template <typename Encode>
 bool PackedWriter::edit_string(const CellKey& key, const Encode& encode) {
@@ -27,7 +38,7 @@ bool PackedWriter::edit_string(const CellKey& key, const Encode& encode) {
                           !cells[index_of(CellKind::string_register)].empty() ||
                           (!added.empty() && is_present(table_.increments(added)));
   cell = cell_;
-  if (cells[0].size() + cells[1].size() + cells[2].size() > MemTable::most_packed_bytes) {
+  if (bytes_of_cells(cells) > MemTable::most_packed_bytes) {
     return false;
   }
   if (!before.empty() && before.size() == cell.size() && table_.where_is(*old) == Where::live &&
@@ -95,12 +106,38 @@ bool PackedWriter::assign_string(const CellKey& key, const RegisterChange& assig
   if (change_string(key, assignment)) {
     return true;
   }
-  if (key.cell.kind() != CellKind::string_register || !key.cell.subkey().empty() ||
+  if (!is_cell(key, CellKind::string_register) ||
       !(assignment.saw_all || table_.covers_older_ops(assignment.context)) ||
       !table_.allows_blind_write(key.object)) {
     return false;
   }
   write_blindly(key.object, assignment);
+  return true;
+}
+
+bool PackedWriter::assign_with_deadline(const Assignment& text, const Assignment& deadline,
+                                        const VersionVector& context, bool saw_all) {
+  const ObjectKey& object = text.key->object;
+  const bool may_fit = is_cell(*text.key, CellKind::string_register) &&
+                       is_cell(*deadline.key, CellKind::deadline) &&
+                       text.value.bytes.size() <= MemTable::most_packed_bytes;
+  const auto found = may_fit ? object_to_change(object, Form::string) : std::nullopt;
+  if (!found) {
+    return false;
+  }
+  StringCells cells = *found != nullptr ? (*found)->cells() : StringCells();
+  std::string_view& text_cell = cells[index_of(CellKind::string_register)];
+  std::string_view& deadline_cell = cells[index_of(CellKind::deadline)];
+  encode_changed(CellKind::string_register, text_cell, {&text.value, context, saw_all});
+  text_.swap(cell_);
+  encode_changed(CellKind::deadline, deadline_cell, {&deadline.value, context, saw_all});
+  text_cell = text_;
+  deadline_cell = cell_;
+  if (bytes_of_cells(cells) > MemTable::most_packed_bytes) {
+    return false;
+  }
+  write_string(object, *found, cells, true);
+  table_.follow_deadline(object, table_.packed_deadline(cell_));
   return true;
 }
 

@@ -26,14 +26,16 @@ bool needs_format_2(const Op& op, bool is_own) {
 constexpr std::size_t most_assigned_together = 32;
 
 // The number of ops from the first one on that the memtable takes in one call: assignments to one
-// collection, such as those of `HSET user name Ada city London`, or else a single op.
+// object, such as those of `HSET user name Ada city London` or `SET k v EX 60`, or else a single
+// op.
 std::size_t count_together(std::span<const Op> ops) {
   const CellKey& first = ops.front().key;
   const auto assigns = [](const Op& op) { return std::holds_alternative<Assign>(op.change); };
   const auto follows = [&](const Op& op) {
     return assigns(op) && op.key.object == first.object && is_plain_cell(op.key.cell);
   };
-  if (ops.size() == 1 || !assigns(ops.front()) || !is_plain_cell(first.cell)) {
+  if (!assigns(ops.front()) ||
+      (first.cell.kind() != CellKind::string_register && !is_plain_cell(first.cell))) {
     return 1;
   }
   ops = ops.first(std::min(ops.size(), most_assigned_together));

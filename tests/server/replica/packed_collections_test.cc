@@ -80,6 +80,25 @@ TEST_CASE("a command may outgrow the packed form in its middle") {
   }
 }
 
+TEST_CASE("a text and its deadline leave the concurrent ones of another node in place") {
+  TestGroup a(1);
+  TestGroup b(2);
+  const auto lasting = [](const std::string& text, std::int64_t ms) {
+    return std::vector{set("k", text), command(CommandCode::expire, "k", {}, ms)};
+  };
+  b.now_ms += 100;
+  b.run(lasting("later", 60'000));
+  a.run(lasting("earlier", 1'000));
+  b.pull_from(a);
+  CHECK(is_packed(b, "k"));
+  b.checkpoint();
+  b.restart();
+  b.now_ms += 2'000;
+  CHECK(b.text(get("k")) == "later");
+  b.now_ms += 60'000;
+  CHECK(b.number(exists("k")) == 0);
+}
+
 TEST_CASE("a removal covers all adds of its own entry, and none that it has not seen") {
   TestGroup a(1);
   TestGroup b(2);
