@@ -28,7 +28,7 @@ from compare_servers import ServerComparison  # noqa: E402
 from large_mix import LargeMix  # noqa: E402
 from planted_faults import FAULTS, FaultyConnection  # noqa: E402
 from resp_client import Closed, Connection, is_error, is_nil, kind_of  # noqa: E402
-from roaming import RoamingCluster, depends_on_the_node  # noqa: E402
+from roaming import RoamingCluster, differs_in_a_cluster  # noqa: E402
 from servers import RunningServer, Kvd, Redis, harness  # noqa: E402
 from several_clients import SeveralClients  # noqa: E402
 from shrink import as_report, shrink  # noqa: E402
@@ -117,7 +117,7 @@ class Run:
         self.mix = mix = LargeMix(options.seed) if options.large else CommandMix(options.seed, options.families, options.without)
         turn = 0
         while self.coverage.total < commands and not self._had_enough():
-            steps = [step for step in mix.episode() if not (options.roaming and depends_on_the_node(step.command))]
+            steps = [step for step in mix.episode() if not (options.roaming and differs_in_a_cluster(step.command))]
             self._episode(self.protocols()[turn % len(self.protocols())], steps, self.coverage.saw)
             turn += 1
 

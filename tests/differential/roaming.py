@@ -11,7 +11,8 @@ import shutil
 from resp_client import OK, Connection
 from servers import Server, harness
 
-SHARE_OF_MOVES = 0.25  # of the commands
+# Both are shares of the commands.
+SHARE_OF_MOVES = 0.25
 SHARE_OF_FAULTS = 0.003
 FLAGS = {
     "usual": [],
@@ -21,10 +22,11 @@ FLAGS = {
 _BLOCKING_POPS = set(b"BLPOP BRPOP BLMPOP BLMOVE BRPOPLPUSH BZPOPMIN BZPOPMAX BZMPOP".split())
 
 
-def depends_on_the_node(command):
-    """Nodes share a queue among their waiting clients (decision 0021), and put their tag into the IDs that they make."""
+def differs_in_a_cluster(command):
+    """Nodes share a queue among their waiting clients (decision 0021), and put their tag into the IDs that they make.
+    ENTRIESREAD can make the lag of a group negative, which a member of a cluster shows as 0."""
     name, *words = map(bytes.upper, command)
-    return (name in _BLOCKING_POPS or (name == b"XREADGROUP" and b"BLOCK" in words)
+    return (name in _BLOCKING_POPS or (name == b"XREADGROUP" and b"BLOCK" in words) or b"ENTRIESREAD" in words
             or (name == b"XADD" and any(word.endswith(b"*") for word in words)))
 
 
@@ -63,7 +65,10 @@ class RoamingCluster(Server):
 
     def may_move(self, connection):
         if self.random.random() < SHARE_OF_MOVES and self._is_free():
-            self._move(connection.at(self.node).ask(b"SESSION"), connection)
+            token = connection.at(self.node).ask(b"SESSION")
+            self.node = self.random.choice(self._reachable())
+            self._wait_for(token, connection, self.node)
+            self.done["move"] += 1
 
     def may_fail(self, connection, commands):
         """For the end of a batch. Redis has run it by then, so times to live pass alike on both sides during the fault."""
@@ -72,15 +77,24 @@ class RoamingCluster(Server):
             fault = self.random.choice([self._checkpoint, self._restart, self._kill, self._cut_or_heal, self._wipe])
             fault(self.random.choice(self.nodes))
             self.done[fault.__name__.strip("_")] += 1
-            self._move(token, connection)
+            self._recover(token, connection)
+
+    def _recover(self, token, connection):
+        """Waits for all links, so that no move in the next batch takes long."""
+        nodes = self._reachable()
+        harness.eventually(lambda: all(harness.count_up(node) == len(nodes) - 1 for node in nodes), "the nodes see each other")
+        for node in nodes:
+            self._wait_for(token, connection, node)
 
     def _is_free(self):
         return not any(one.is_bound() for one in self.connections)
 
-    def _move(self, token, connection):
-        self.node = self.random.choice([node for node in self.nodes if node is not self.away])
-        harness.eventually(lambda: connection.at(self.node).ask(b"SESSION", token) == OK, f"{self.node.name} has all writes")
-        self.done["move"] += 1
+    def _reachable(self):
+        return [node for node in self.nodes if node is not self.away]
+
+    @staticmethod
+    def _wait_for(token, connection, node):
+        harness.eventually(lambda: connection.at(node).ask(b"SESSION", token) == OK, f"{node.name} has all writes")
 
     def _checkpoint(self, node):
         node.digest()
