@@ -22,14 +22,7 @@ const OriginTotals no_increments;
 }  // namespace
 
 CellKind register_kind(ObjectType type) {
-  switch (type) {
-    case ObjectType::hash:
-      return CellKind::hash_field;
-    case ObjectType::sorted_set:
-      return CellKind::scored_member;
-    default:
-      return CellKind::set_element;
-  }
+  return kind_of_elements(type).value_or(CellKind::set_element);
 }
 
 std::optional<CellKind> totals_kind(ObjectType type) {
