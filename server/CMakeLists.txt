@@ -141,9 +141,10 @@ starling_library(starling_replica
     replica/waiting_requests.cc
   DEPS starling_crdt starling_storage starling_messages lib::lz4 lib::zstd)
 
-# Replies in Redis's protocol.
+# The parts of Redis's protocol that scripts use, too.
 starling_library(starling_replies
   SOURCES
+    resp/protocol/quoted_words.cc
     resp/protocol/reply_writer.cc
   DEPS starling_crdt)
 
@@ -238,7 +239,6 @@ starling_library(starling_resp
     resp/scripting/script_output.cc
     resp/scripting/scripts.cc
     resp/session/native_commands.cc
-    resp/session/refusals.cc
     resp/session/rows_ahead.cc
     resp/session/session.cc
     resp/session/session_data.cc
@@ -255,6 +255,7 @@ starling_library(starling_resp
     resp/table/command_notes.cc
     resp/table/command_table.cc
     resp/table/key_flags.cc
+    resp/table/refusals.cc
     resp/table/registry.cc
     resp/table/request_problems.cc
     resp/values/dump.cc
@@ -275,6 +276,7 @@ starling_library(starling_resp
     resp/cluster_nodes.cc
     resp/key_slot.cc
     resp/latency_histogram.cc
+    resp/latency_monitor.cc
     resp/load_shedder.cc
     resp/redis_parameters.cc
     resp/server.cc

@@ -64,6 +64,8 @@ constexpr std::array table{
          Flag::Kind::while_running},
     Flag{"--slowlog-max-len", "N", "Latest commands that SLOWLOG keeps; default: 128",
          Flag::Kind::while_running},
+    Flag{"--latency-monitor-threshold", "MS",
+         "LATENCY notes commands that take so long; default: 0, none", Flag::Kind::while_running},
     Flag{"--busy-reply-threshold", "MS",
          "While a script runs for longer, others get BUSY; default: 5000",
          Flag::Kind::while_running},

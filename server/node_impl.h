@@ -48,7 +48,7 @@ namespace starling {
 class Node::Impl final : public net::Core, public Doors, public resp::Backend {
  public:
   Impl(Config given, Log& the_log) : config(std::move(given)), log(the_log) {}
-  ~Impl() override { end_background(); }
+  ~Impl() override;
 
   std::expected<void, std::string> open();
   void run(const std::function<void(const std::string&)>& ready);
@@ -136,6 +136,11 @@ class Node::Impl final : public net::Core, public Doors, public resp::Backend {
   Rejections rejections{log};
   SnapshotBoard board;
   std::optional<TlsFiles> tls_files;  // empty: no door speaks TLS
+  net::AsioLoop loop{context, socket_set};
+  net::TlsLoop tls_loop{context, tls_limits(config)};
+  net::IoThreads io;
+  net::IoThreads no_io;  // connections to peers are few and stay on the strand
+  std::vector<std::unique_ptr<net::Connection>> shutdown_callers;  // closed after the store
   std::unique_ptr<http::AdminServer> http;
   std::unique_ptr<RocksDbStore> store;
   std::unique_ptr<replica::Replica> core;
@@ -148,8 +153,6 @@ class Node::Impl final : public net::Core, public Doors, public resp::Backend {
   const std::uint64_t system_memory_bytes = usable_memory_bytes();
   std::mt19937_64 randomness{random_number()};
 
-  net::AsioLoop loop{context, socket_set};
-  net::TlsLoop tls_loop{context, tls_limits(config)};
   Worker log_sync{"log-sync"};
   Worker checkpoints{"checkpoint", Worker::Rank::stands_back};
   Worker urgent{"urgent"};                                 // for checkpoints that writes wait for
@@ -158,8 +161,6 @@ class Node::Impl final : public net::Core, public Doors, public resp::Backend {
   std::optional<Fetcher> fetcher;
   std::unique_ptr<traces::NodeTraces> tracing;  // null without --traces
   AccessTools access_tools{loop, rejections, config.acl_file};
-  net::IoThreads io;
-  net::IoThreads no_io;  // connections to peers are few and stay on the strand
   std::optional<net::ClientDoor> client_door;
   std::optional<net::PeerDoor> peer_door;
   std::optional<net::RespDoor> resp_door;

@@ -84,6 +84,13 @@ void Node::Impl::look_whether_stopped() {
   });
 }
 
+Node::Impl::~Impl() {
+  end_background();
+  if (resp_door) {
+    shutdown_callers = resp_door->take_shutdown_callers();
+  }
+}
+
 // Syncs the log before it stops the other threads: a running checkpoint may take long, and the
 // process may be killed meanwhile.
 void Node::Impl::end_background() {

@@ -44,7 +44,7 @@ BORDERS = [
       for room, below in CORE_ROOMS.items()),
     ("server/scripts/libraries/", ["server/scripts/libraries/"]),
     ("server/replica/", [*OUTSIDE_THE_CORE, "server/replica/"]),
-    ("server/scripts/", ["server/scripts/", "server/resp/protocol/reply_writer.h"]),
+    ("server/scripts/", ["server/scripts/", "server/resp/protocol/reply_writer.h", "server/resp/protocol/quoted_words.h"]),
     *((f"server/resp/{room}/", OUTSIDE_RESP + [f"server/resp/{other}" for other in (f"{room}/", *others)])
       for room, others in RESP_ROOMS.items()),
     ("server/resp/", [*OUTSIDE_RESP, "server/resp/"]),

@@ -34,6 +34,8 @@ class RespConnection final : public ConnectionHandler {
   std::size_t held_noted = 0;
 
   void start() { connection_->start(*this); }
+  [[nodiscard]] bool awaits_shutdown() const { return session_.awaits_shutdown; }
+  [[nodiscard]] std::unique_ptr<Connection> take_connection() { return std::move(connection_); }
 
   void refuse(Rejection reason, std::string_view error) {
     door_.rejections_.note(Door::resp, reason, connection_->remote(), error);
@@ -167,7 +169,9 @@ class RespConnection final : public ConnectionHandler {
     if (lingers_) {
       --door_.lingering_;
     }
-    connection_->close();
+    if (!awaits_shutdown()) {
+      connection_->close();
+    }
     door_.remove(*this);
   }
 
@@ -258,10 +262,11 @@ class RespConnection final : public ConnectionHandler {
   void leave() {
     state_ = State::leaving;
     leaving_since_us_ = now();
-    // Unsubscribe now, so that the client no longer counts as a subscriber.
+    // The client no longer counts as a subscriber or as a tracked client, although it may linger.
     session_.close();
     door_.server_.pubsub().leave(session_);
-    if (other_side_ended_ && connection_->unsent() == 0) {
+    door_.server_.near_caches().stop(session_);
+    if (awaits_shutdown() || (other_side_ended_ && connection_->unsent() == 0)) {
       go();
       return;
     }
@@ -368,7 +373,19 @@ std::uint64_t RespDoor::waiting() const {
 }
 
 void RespDoor::bury() {
-  std::erase_if(graveyard_, [](const auto& connection) { return !connection->works(); });
+  std::erase_if(graveyard_, [](const auto& connection) {
+    return !connection->works() && !connection->awaits_shutdown();
+  });
+}
+
+std::vector<std::unique_ptr<Connection>> RespDoor::take_shutdown_callers() {
+  std::vector<std::unique_ptr<Connection>> callers;
+  for (const auto& connection : std::exchange(graveyard_, {})) {
+    if (connection->awaits_shutdown()) {
+      callers.push_back(connection->take_connection());
+    }
+  }
+  return callers;
 }
 
 void RespDoor::drain() {

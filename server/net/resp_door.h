@@ -43,6 +43,10 @@ class RespDoor {
   void change_limits(std::size_t clients, std::size_t unsent);
   // Accepts no more clients. Sends the replies of finished commands, then closes the connections.
   void drain();
+  // The connections that have sent SHUTDOWN are still open. Their clients take the end of the
+  // connection for the end of the node, and may start another one on its directory. Call this when
+  // the loop has stopped, and close them last.
+  [[nodiscard]] std::vector<std::unique_ptr<Connection>> take_shutdown_callers();
   // True if no client is connected and no command of a disconnected client still runs.
   [[nodiscard]] bool empty() const;
   // True if a long command is writing. If it were stopped now, only a part of its writes would

@@ -32,7 +32,8 @@ struct Call {
   // Always set for commands on data, else null.
   replica::Transaction* tx = nullptr;
   std::uint8_t db = 0;
-  bool may_wait = false;  // BLPOP may wait for an element, but not within MULTI
+  bool may_wait = false;     // BLPOP may wait for an element, but not within MULTI
+  bool counts_wait = false;  // set by a command whose wait is a part of its duration
 
   [[nodiscard]] std::size_t size() const { return args.size(); }
   [[nodiscard]] std::string_view operator[](std::size_t i) const { return args[i]; }

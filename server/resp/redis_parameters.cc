@@ -258,6 +258,17 @@ std::expected<std::string, std::string> between(const Domain& domain, std::int64
   return std::to_string(value);
 }
 
+// Six decimals, without the zeros at their end: "50.0 99.90" becomes "50 99.9".
+std::string as_redis_shows(const std::vector<Percentage>& all) {
+  std::string shown;
+  for (const Percentage& one : all) {
+    shown.append(shown.empty() ? "" : " ").append(std::to_string(one.value));
+    shown.erase(shown.find_last_not_of('0') + 1);
+    shown.erase(shown.find_last_not_of('.') + 1);
+  }
+  return shown;
+}
+
 }  // namespace
 
 std::optional<std::uint64_t> parse_memory(std::string_view text) {
@@ -349,8 +360,10 @@ std::expected<std::string, std::string> RedisParameters::check(std::string_view 
     }
     case Domain::Kind::percentages: {
       const auto parsed = parse_percentages(value);
-      return parsed ? std::expected<std::string, std::string>(value)
-                    : std::unexpected("the argument must be percentages between 0 and 100");
+      if (!parsed) {
+        return std::unexpected("the argument must be percentages between 0 and 100");
+      }
+      return as_redis_shows(*parsed);
     }
     case Domain::Kind::text:
       break;

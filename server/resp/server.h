@@ -15,6 +15,7 @@
 #include "server/resp/events/monitors.h"
 #include "server/resp/events/near_caches.h"
 #include "server/resp/events/pubsub.h"
+#include "server/resp/latency_monitor.h"
 #include "server/resp/load_shedder.h"
 #include "server/resp/long_command.h"
 #include "server/resp/protocol/request_parser.h"
@@ -136,6 +137,7 @@ class Server {
   [[nodiscard]] Users& users() { return users_; }
   [[nodiscard]] Statistics& statistics() { return statistics_; }
   [[nodiscard]] SlowLog& slow_log() { return slow_log_; }
+  [[nodiscard]] LatencyMonitor& latency_monitor() { return latency_monitor_; }
   [[nodiscard]] RedisParameters& redis_parameters() { return redis_parameters_; }
   // Counts all requests since the start. CONFIG RESETSTAT does not reset it.
   std::uint64_t commands_processed = 0;
@@ -161,6 +163,7 @@ class Server {
   Users users_;
   Statistics statistics_;
   SlowLog slow_log_;
+  LatencyMonitor latency_monitor_;
   RedisParameters redis_parameters_;
   std::map<std::uint64_t, Session*> sessions_;
   std::vector<Session*> outspoken_;

@@ -25,17 +25,50 @@ bool is_unknown(const std::vector<std::pair<std::string, std::string>>& all,
   return std::ranges::none_of(all, [&](const auto& one) { return one.first == name; });
 }
 
-// lua-time-limit is its old name.
-bool is_busy_threshold(std::string_view name) {
-  return name == "busy-reply-threshold" || name == "lua-time-limit";
-}
+// A number that Redis has, too, and that is a flag of kvd. The node keeps its value, so that CONFIG
+// REWRITE has it.
+struct NumberSetting {
+  std::string_view name;
+  std::string_view old_name;  // an alias; empty if there is none
+  std::int64_t least;
+  std::int64_t most;
+  std::string (*get)(Server&);
+  void (*set)(Server&, std::int64_t);
+};
 
-// The node keeps the values of these, so that CONFIG REWRITE has them.
-bool is_lasting(std::string_view name) {
-  constexpr std::array<std::string_view, 4> names{"notify-keyspace-events",
-                                                  "slowlog-log-slower-than", "slowlog-max-len",
-                                                  "tracking-table-max-keys"};
-  return std::ranges::find(names, name) != names.end();
+constexpr std::int64_t unbounded = std::numeric_limits<std::int64_t>::max();
+constexpr auto number_settings = std::to_array<NumberSetting>({
+    {"slowlog-log-slower-than", "", -1, unbounded,
+     [](Server& server) { return std::to_string(server.slow_log().threshold_us); },
+     [](Server& server, std::int64_t us) { server.slow_log().threshold_us = us; }},
+    {"slowlog-max-len", "", 0, SlowLog::most_entries,
+     [](Server& server) { return std::to_string(server.slow_log().most()); },
+     [](Server& server, std::int64_t count) {
+       server.slow_log().keep(static_cast<std::size_t>(count));
+     }},
+    {"latency-monitor-threshold", "", 0, unbounded,
+     [](Server& server) { return std::to_string(server.latency_monitor().threshold_ms); },
+     [](Server& server, std::int64_t ms) {
+       server.latency_monitor().threshold_ms = static_cast<std::uint64_t>(ms);
+     }},
+    {"busy-reply-threshold", "lua-time-limit", 0, unbounded,
+     [](Server& server) { return std::to_string(server.scripts().busy_after_ms); },
+     [](Server& server, std::int64_t ms) {
+       server.scripts().busy_after_ms = static_cast<std::uint64_t>(ms);
+     }},
+    {"tracking-table-max-keys", "", 0, unbounded,
+     [](Server& server) { return std::to_string(server.near_caches().most_keys()); },
+     [](Server& server, std::int64_t count) {
+       server.near_caches().limit_keys(static_cast<std::size_t>(count));
+     }},
+});
+
+// Requires that the name is not empty.
+const NumberSetting* find_number_setting(std::string_view name) {
+  const auto* const found = std::ranges::find_if(number_settings, [&](const NumberSetting& one) {
+    return one.name == name || one.old_name == name;
+  });
+  return found == number_settings.end() ? nullptr : found;
 }
 
 // The node itself checks and changes these.
@@ -44,26 +77,6 @@ bool belongs_to_node(std::string_view name) {
                                                   "log-budget",   "max-clients", "maxclients",
                                                   "output-limit", "overload"};
   return std::ranges::find(names, name) != names.end();
-}
-
-struct Bounds {
-  std::int64_t least, most;
-};
-
-std::optional<Bounds> changeable(std::string_view name) {
-  if (name == "slowlog-log-slower-than") {
-    return Bounds{-1, std::numeric_limits<std::int64_t>::max()};
-  }
-  if (is_busy_threshold(name)) {
-    return Bounds{0, std::numeric_limits<std::int64_t>::max()};
-  }
-  if (name == "slowlog-max-len") {
-    return Bounds{0, SlowLog::most_entries};
-  }
-  if (name == "tracking-table-max-keys") {
-    return Bounds{0, std::numeric_limits<std::int64_t>::max()};
-  }
-  return std::nullopt;
 }
 
 bool deletes_keys(std::string_view policy) {
@@ -102,7 +115,7 @@ std::expected<void, std::string> check_policy(std::string_view name, const std::
 
 std::expected<void, std::string> check(std::string_view name, std::string_view value,
                                        std::string_view now) {
-  if (const auto range = changeable(name)) {
+  if (const NumberSetting* const range = find_number_setting(name)) {
     const auto number = parse_integer(value);
     if (!number) {
       return std::unexpected(failed(name, "argument couldn't be parsed into an integer"));
@@ -147,11 +160,8 @@ std::vector<std::pair<std::string, std::string>> settings(Server& server) {
   const AccessTools* const tools = server.options().access_tools;
   add("aclfile", tools == nullptr ? "" : tools->users_file());
   add("appendonly", "yes");
-  add("busy-reply-threshold", std::to_string(server.scripts().busy_after_ms));
   add("cluster-enabled", server.options().as_cluster ? "yes" : "no");
   add("databases", std::to_string(server.options().databases));
-  add("latency-monitor-threshold", "0");
-  add("lua-time-limit", std::to_string(server.scripts().busy_after_ms));
   add("maxclients", std::to_string(server.options().max_clients));
   add("maxmemory", std::to_string(facts.memory_limit));
   add("maxmemory-policy", "noeviction");
@@ -160,10 +170,13 @@ std::vector<std::pair<std::string, std::string>> settings(Server& server) {
   add("port", std::to_string(facts.port));
   add("proto-max-bulk-len", std::to_string(server.parser_limits().bulk));
   add("save", "");
-  add("slowlog-log-slower-than", std::to_string(server.slow_log().threshold_us));
-  add("slowlog-max-len", std::to_string(server.slow_log().most()));
   add("timeout", "0");
-  add("tracking-table-max-keys", std::to_string(server.near_caches().most_keys()));
+  for (const NumberSetting& number : number_settings) {
+    all.emplace_back(number.name, number.get(server));
+    if (!number.old_name.empty()) {
+      all.emplace_back(number.old_name, number.get(server));
+    }
+  }
   server.redis_parameters().add_to(all);
   std::ranges::sort(all);
   return all;
@@ -173,6 +186,7 @@ void use_settings(Server& server, const LastingSettings& settings) {
   (void)server.key_events().ask_for(settings.key_events);
   server.slow_log().threshold_us = settings.slow_us;
   server.slow_log().keep(settings.slow_commands);
+  server.latency_monitor().threshold_ms = settings.delay_ms;
   server.scripts().busy_after_ms = settings.busy_after_ms;
   server.near_caches().limit_keys(settings.tracked_keys);
 }
@@ -197,9 +211,9 @@ std::expected<void, std::string> change_settings(Server& server, const NewSettin
         return good;
       }
     }
-    if (is_busy_threshold(name)) {
-      of_node.emplace_back("busy-reply-threshold", value);
-    } else if (is_of_node || is_lasting(name)) {
+    if (const NumberSetting* const number = find_number_setting(name)) {
+      of_node.emplace_back(number->name, value);
+    } else if (is_of_node || name == "notify-keyspace-events") {
       of_node.emplace_back(name, value);
     }
   }
@@ -209,14 +223,8 @@ std::expected<void, std::string> change_settings(Server& server, const NewSettin
     }
   }
   for (const auto& [name, asked, value] : wanted) {
-    if (name == "slowlog-log-slower-than") {
-      server.slow_log().threshold_us = *parse_integer(value);
-    } else if (is_busy_threshold(name)) {
-      server.scripts().busy_after_ms = static_cast<std::uint64_t>(*parse_integer(value));
-    } else if (name == "slowlog-max-len") {
-      server.slow_log().keep(static_cast<std::size_t>(*parse_integer(value)));
-    } else if (name == "tracking-table-max-keys") {
-      server.near_caches().limit_keys(static_cast<std::size_t>(*parse_integer(value)));
+    if (const NumberSetting* const number = find_number_setting(name)) {
+      number->set(server, *parse_integer(value));
     } else if (name == "acllog-max-len") {
       server.users().denials().keep(static_cast<std::size_t>(*parse_integer(value)));
       server.redis_parameters().set(name, value);

@@ -17,6 +17,7 @@ struct LastingSettings {
   std::string key_events;                  // notify-keyspace-events
   std::int64_t slow_us = 10'000;           // slowlog-log-slower-than; -1: log no command
   std::uint64_t slow_commands = 128;       // slowlog-max-len
+  std::uint64_t delay_ms = 0;              // latency-monitor-threshold; 0: off
   std::uint64_t busy_after_ms = 5000;      // busy-reply-threshold
   std::uint64_t tracked_keys = 1'000'000;  // tracking-table-max-keys; 0: no limit
 };

@@ -1,9 +1,11 @@
 #include "server/scripts/shebang.h"
 
 #include <algorithm>
+#include <deque>
 #include <optional>
 #include <vector>
 
+#include "server/resp/protocol/quoted_words.h"
 #include "server/scripts/registration.h"
 
 namespace starling::scripts {
@@ -21,12 +23,6 @@ std::vector<std::string_view> split(std::string_view text, std::string_view sepa
   }
 }
 
-std::vector<std::string_view> words_of(std::string_view line) {
-  auto words = split(line, " \t\r\v\f");
-  std::erase(words, std::string_view());
-  return words;
-}
-
 }  // namespace
 
 std::expected<ScriptHead, std::string> script_head(std::string_view script) {
@@ -39,16 +35,19 @@ std::expected<ScriptHead, std::string> script_head(std::string_view script) {
   if (head.size == std::string_view::npos) {
     return std::unexpected("Invalid script shebang");
   }
-  auto words = words_of(script.substr(0, head.size));
+  std::deque<std::string> words;
+  if (!resp::split_words(script.substr(0, head.size), words)) {
+    return std::unexpected("Invalid engine in script shebang");
+  }
   if (words.front() != "#!lua") {
-    return std::unexpected("Unexpected engine in script shebang: " + std::string(words.front()));
+    return std::unexpected("Unexpected engine in script shebang: " + words.front());
   }
   constexpr std::string_view flags = "flags=";
   for (std::size_t i = 1; i < words.size(); ++i) {
     if (!words[i].starts_with(flags)) {
-      return std::unexpected("Unknown lua shebang option: " + std::string(words[i]));
+      return std::unexpected("Unknown lua shebang option: " + words[i]);
     }
-    words[i].remove_prefix(flags.size());
+    words[i].erase(0, flags.size());
     if (words[i].empty()) {
       continue;
     }
@@ -68,15 +67,15 @@ std::expected<std::string, std::string> library_name(std::string_view code) {
     return std::unexpected("Missing library metadata");
   }
   const std::size_t end = code.find('\n');
-  if (end == std::string_view::npos) {
+  std::deque<std::string> words;
+  if (end == std::string_view::npos || !resp::split_words(code.substr(0, end), words)) {
     return std::unexpected("Invalid library metadata");
   }
-  const auto words = words_of(code.substr(0, end));
   std::optional<std::string> name;
   for (std::size_t i = 1; i < words.size(); ++i) {
     constexpr std::string_view option = "name=";
     if (!is_same_word(words[i].substr(0, option.size()), option)) {
-      return std::unexpected("Invalid metadata value given: " + std::string(words[i]));
+      return std::unexpected("Invalid metadata value given: " + words[i]);
     }
     if (name) {
       return std::unexpected("Invalid metadata value, name argument was given multiple times");
@@ -89,9 +88,9 @@ std::expected<std::string, std::string> library_name(std::string_view code) {
   if (!is_library_name(*name)) {
     return std::unexpected(not_a_library_name);
   }
-  const std::string_view engine = words.front().substr(2);
+  const std::string engine = words.front().substr(2);
   if (!is_same_word(engine, "lua")) {
-    return std::unexpected("Engine '" + std::string(engine) + "' not found");
+    return std::unexpected("Engine '" + engine + "' not found");
   }
   return *name;
 }

@@ -30,6 +30,8 @@ _NOT_COMPARED = {
 }
 # Those of them that the generators would draw.
 NEVER_COMPARED = {"swapdb", "object|refcount"}
+# Here they have the option WITHSCORE of Redis 7.2.
+_AS_IN_REDIS_7_0 = {name: {"arity": 3, "arguments": "key member"} for name in ("zrank", "zrevrank")}
 # Redis answers these with an error: its memory policy is not LFU, it has no users, no functions, no running scripts and no
 # cluster mode.
 ALWAYS_AN_ERROR = {"object|freq", "auth", "acl|load", "acl|save", "asking", "readonly", "readwrite", "script|kill", "function|kill"} | {
@@ -67,7 +69,7 @@ class CommandTable:
         self.commands = {}  # "get", "object", "object|encoding" -> facts
         for facts in json.loads(printed):
             for item in [facts, *facts["subcommands"]]:
-                self.commands[item["name"]] = item
+                self.commands[item["name"]] = item | _AS_IN_REDIS_7_0.get(item["name"], {})
         self.options = {name: self._options(facts) for name, facts in self.commands.items()}
 
     @staticmethod

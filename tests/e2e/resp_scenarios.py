@@ -287,3 +287,17 @@ def scenario_resp_addresses(lab):
         check_contains(said["addr"], "127.0.0.1:", "addr")
         check_equal(client.ask(b"CLIENT", b"KILL", b"LADDR", b"127.0.0.1:1"), 0, "nobody is there")
         check_equal(client.ask(b"CLIENT", b"KILL", b"LADDR", said["laddr"].encode()), 1, "all but the one that asks")
+
+
+def scenario_shutdown_ends_with_the_node(lab):
+    """the connection that has sent SHUTDOWN ends only when another kvd can open the directory"""
+    node = lab.node("a")
+    for value, flags in ((b"1", ["--io-threads", "1"]), (b"2", [])):
+        before = node.process
+        with node.connect("resp") as client:
+            client.sendall(b"INCR stops\r\nSHUTDOWN\r\nINCR stops\r\n")
+            check_equal(ends(client), b":" + value + b"\r\n", "the replies around SHUTDOWN")
+        node.launch(*flags)
+        node.await_ready_line()
+        check_equal(before.wait(), 0, "exit code after SHUTDOWN")
+        before.stdout.close()

@@ -88,8 +88,7 @@ constexpr Remark remarks[] = {
      "the clients of this node; `fd` is always -1, and sizes of buffers are those of this server"},
     {"differs", "client|pause",
      "the clients of this node; native ones get the error `not_ready`. Keys go on expiring, and "
-     "writes "
-     "of other nodes arrive. Of scripts, `WRITE` serves only the `_RO` forms"},
+     "writes of other nodes arrive"},
     {"differs", "client|reply", "`OFF` and `SKIP` are refused inside `MULTI`"},
     {"differs", "client|no-evict", "stored and shown, but without effect"},
     // the server
@@ -106,8 +105,8 @@ constexpr Remark remarks[] = {
     {"differs", "lastsave", "the time up to which all writes are in the log on disk"},
     {"differs", "wait", "counts the nodes that have applied all earlier writes of this node"},
     {"differs", "latency|latest latency|history latency|reset latency|doctor",
-     "no samples, as with `latency-monitor-threshold 0`; `/metrics` has the times"},
-    {"refused", "latency|graph", "`/metrics` has the times"},
+     "the events `command` and `fast-command`; `/metrics` has the times of syncs and checkpoints"},
+    {"refused", "latency|graph", "`LATENCY HISTORY` has the samples"},
     {"differs", "memory|stats memory|doctor",
      "facts about this server's memory, with other fields"},
     {"refused", "memory|purge memory|malloc-stats",
@@ -116,7 +115,7 @@ constexpr Remark remarks[] = {
      "a line has up to 4096 bytes, and a client that reads too slowly is disconnected"},
     {"differs", "debug",
      "`OBJECT` and `SLEEP`, for tests: only if `kvd` was started with `--allow-faults`"},
-    {"differs", "shutdown", "`NOW` and `FORCE` change nothing, because it never waits"},
+    {"differs", "shutdown", "`NOW` and `FORCE` change nothing, because it waits for no replica"},
     {"refused", "lolwut", "there is no art"},
     {"differs", "save", "returns when everything is on disk; there is no dump file"},
     {"differs", "bgsave bgrewriteaof",

@@ -1,4 +1,4 @@
-// Durations of commands: LATENCY HISTOGRAM and INFO latencystats.
+// Durations of commands: LATENCY and INFO latencystats.
 #include "server/resp/latency_histogram.h"
 #include "tests/resp/test_server.h"
 
@@ -56,7 +56,7 @@ TEST_CASE("LATENCY HISTOGRAM and INFO latencystats show how long commands took")
             .contains("latency_percentiles_usec_set:p50=20.000,p99=224.000,p99.9=224.000\r\n"));
   CHECK(redis.ask("INFO").find("# Latencystats") == std::string::npos);
 
-  CHECK(redis.ask({"CONFIG", "SET", "latency-tracking-info-percentiles", "0 66.6 70"}) == "OK");
+  CHECK(redis.ask({"CONFIG", "SET", "latency-tracking-info-percentiles", "0.0 66.60 70"}) == "OK");
   CHECK(redis.ask("INFO latencystats").contains("_set:p0=20.000,p66.6=20.000,p70=224.000\r\n"));
   for (const char* const wrong : {"101", "-1", "x", "nan", "50  90"}) {
     CHECK(redis.ask({"CONFIG", "SET", "latency-tracking-info-percentiles", wrong})
@@ -66,6 +66,57 @@ TEST_CASE("LATENCY HISTOGRAM and INFO latencystats show how long commands took")
   CHECK(redis.ask("INFO latencystats") == "'# Latencystats\r\n'");
   CHECK(redis.ask("CONFIG RESETSTAT") == "OK");
   CHECK(redis.ask("LATENCY HISTOGRAM set") == "[]");
+}
+
+TEST_CASE("the latency monitor keeps the longest delay of each of the latest 160 seconds") {
+  resp::LatencyMonitor monitor;
+  const resp::CommandFacts& keys = *resp::find_command("keys");
+  monitor.note(keys, 900'000, 0);
+  CHECK(monitor.events().empty());
+  monitor.threshold_ms = 10;
+  monitor.note(keys, 9'999, 0);
+  CHECK(monitor.events().empty());
+  monitor.note(keys, 500'000, 0);
+  for (std::uint64_t second = 1; second <= 160; ++second) {
+    for (const std::uint64_t us : {10'000U, 30'000U, 20'000U}) {
+      monitor.note(keys, us, second * 1000 + us / 1000);
+    }
+  }
+  const auto& [samples, longest_ms] = monitor.events().at("command");
+  CHECK(samples.size() == 160);
+  CHECK(samples.front().unix_s == 1);
+  CHECK(samples.back().ms == 30);
+  CHECK(longest_ms == 500);
+}
+
+TEST_CASE("LATENCY LATEST, HISTORY and DOCTOR show slow commands until LATENCY RESET") {
+  TestServer redis;
+  CHECK(redis.ask("LATENCY DOCTOR").starts_with("'The monitor is off."));
+  CHECK(redis.ask("CONFIG SET latency-monitor-threshold 2") == "OK");
+  const std::string second = std::to_string(redis.backend.now().unix_ms / 1000);
+  redis.backend.us_per_look = 3000;
+  redis.ask("PING");
+  redis.ask("CONFIG GET port");
+  redis.backend.us_per_look = 0;
+  CHECK(redis.ask("LATENCY LATEST") ==
+        "[['command', " + second + ", 3, 3], ['fast-command', " + second + ", 3, 3]]");
+  CHECK(redis.ask("LATENCY HISTORY command") == "[[" + second + ", 3]]");
+  CHECK(redis.ask("LATENCY DOCTOR").contains("latest delay 3 ms"));
+  CHECK(redis.ask("LATENCY RESET command fork") == "1");
+  CHECK(redis.ask("LATENCY HISTORY command") == "[]");
+  CHECK(redis.ask("LATENCY RESET") == "1");
+  CHECK(redis.ask("LATENCY LATEST") == "[]");
+}
+
+TEST_CASE("SLOWLOG has DEBUG SLEEP with the time that it slept") {
+  resp::Options options;
+  options.allow_debug = true;
+  TestServer redis({}, options);
+  redis.session.received(request({"DEBUG", "SLEEP", "0.2"}));
+  redis.backend.pass_ms(200);
+  redis.server.resume();
+  CHECK(std::exchange(redis.session.output(), {}) == "+OK\r\n");
+  CHECK(redis.ask("SLOWLOG GET").contains(", 200000, ['DEBUG', 'SLEEP', '0.2']"));
 }
 
 }  // namespace

@@ -396,15 +396,86 @@ TEST_CASE("MONITOR shows a script, and then its commands") {
   CHECK(lines.ends_with(" [0 lua] \"SET\" \"k\" \"1\"\r\n"));
 }
 
-TEST_CASE("SCRIPT LOAD waits while CLIENT PAUSE holds writes") {
+TEST_CASE("CLIENT PAUSE WRITE holds up only the scripts and functions that may write") {
   TestServer redis;
-  Guest other(redis);
+  const std::string reads = "#!lua flags=no-writes\nreturn 1";
+  const std::string writes = "#!lua\nreturn 1";
+  const auto sha = [&](const std::string& text) {
+    return redis.ask({"SCRIPT", "LOAD", text}).substr(1, 40);
+  };
+  redis.ask({"FUNCTION", "LOAD",
+             "#!lua name=l\nlocal function one() return 1 end redis.register_function('w', one) "
+             "redis.register_function{function_name='r', callback=one, flags={'no-writes'}}"});
   redis.ask("CLIENT PAUSE 1000 WRITE");
-  CHECK(other.says_at_once({"EXISTS k"}).has_heard() == "0");
-  other.session().received(request({"SCRIPT", "LOAD", "return 1"}));
-  CHECK(other.has_heard().empty());
-  redis.backend.idle_ms(1100);
-  CHECK(other.hears() == "'e0e1f9fabfc9d4800c877a703b823ac0578ff8db'");
+  const std::pair<Words, std::string_view> replies[] = {
+      {{"EVAL", reads, "0"}, "1"},         {{"EVAL", writes, "0"}, ""},
+      {{"EVALSHA", sha(reads), "0"}, "1"}, {{"EVALSHA", sha(writes), "0"}, ""},
+      {{"FCALL", "r", "0"}, "1"},          {{"FCALL", "w", "0"}, ""},
+      {{"EVAL_RO", "return 1", "0"}, "1"}, {{"EVAL", "return 1", "0"}, ""},
+  };
+  for (const auto& row : replies) {
+    CAPTURE(row.first[0] + " " + row.first[1]);
+    Guest other(redis);
+    other.session().received(request(row.first));
+    CHECK(other.has_heard() == row.second);
+  }
+}
+
+TEST_CASE("SCRIPT FLUSH frees the memory of Lua") {
+  TestServer redis;
+  eval(redis, "return #string.rep('x', 1000000)");
+  CHECK(redis.server.scripts().memory() > 0);
+  CHECK(redis.ask("SCRIPT FLUSH") == "OK");
+  CHECK(redis.server.scripts().memory() == 0);
+  CHECK(eval(redis, "return 1") == "1");
+}
+
+TEST_CASE("the first line of a script or a library may have quotes") {
+  TestServer redis;
+  const std::string rest = "\nredis.register_function('f', function() return 7 end)";
+  CHECK(redis.ask({"FUNCTION", "LOAD", "#!lua name=\"l" + rest}) ==
+        "-ERR Invalid library metadata");
+  CHECK(redis.ask({"FUNCTION", "LOAD", "#!lua name=\"l\"" + rest}) == "'l'");
+  CHECK(eval(redis, "#!lua flags='no-writes'\nreturn redis.call('SET', 'k', 1)")
+            .starts_with("-ERR Write commands are not allowed"));
+  CHECK(eval(redis, "#!lua flags='no-writes\nreturn 1") == "-ERR Invalid engine in script shebang");
+}
+
+TEST_CASE("a script gets a set in the order of its texts from SORT BY nosort") {
+  TestServer redis;
+  redis.ask("SADD s e d c b a aa");
+  CHECK(eval(redis, "return redis.call('SORT', 's', 'BY', 'nosort')") ==
+        "['a', 'aa', 'b', 'c', 'd', 'e']");
+}
+
+TEST_CASE("INFO counts each error once, for the command in a script or transaction that had it") {
+  TestServer redis;
+  redis.ask("SET k text");
+  const auto counts = [&](const std::string& command) {
+    const std::string all = redis.ask("INFO commandstats");
+    const std::size_t begin = all.find(",rejected_calls", all.find("cmdstat_" + command + ":"));
+    return all.substr(begin, all.find('\r', begin) - begin);
+  };
+  eval(redis, "redis.pcall('INCR', 'k') redis.pcall('INCR') redis.pcall('NOSUCH')");
+  CHECK(counts("incr") == ",rejected_calls=1,failed_calls=1");
+  CHECK(counts("eval") == ",rejected_calls=0,failed_calls=0");
+  eval(redis, "redis.call('LPOP', 'k')");
+  CHECK(counts("lpop") == ",rejected_calls=0,failed_calls=1");
+  CHECK(counts("eval") == ",rejected_calls=0,failed_calls=1");
+  for (const char* const line : {"MULTI", "LPOP k", "EXEC"}) {
+    redis.ask(line);
+  }
+  CHECK(counts("lpop") == ",rejected_calls=0,failed_calls=2");
+  CHECK(counts("exec") == ",rejected_calls=0,failed_calls=0");
+  CHECK(redis.ask("INFO errorstats") ==
+        "'# Errorstats\r\nerrorstat_ERR:count=3\r\nerrorstat_WRONGTYPE:count=2\r\n'");
+}
+
+TEST_CASE("INFO counts the commands of a script once, although the script begins again") {
+  TestServer redis({}, in_small_turns());
+  redis.backend.us_per_look = 1000;
+  CHECK(eval(redis, "redis.call('INCR', 'n') for i = 1, 20000 do end return 1") == "1");
+  CHECK(redis.ask("INFO commandstats").contains("cmdstat_incr:calls=1,"));
 }
 
 TEST_CASE("FLUSHALL leaves scripts and functions, however large they are") {

@@ -374,6 +374,23 @@ TEST_CASE("what this server is not is refused with a reason") {
   CHECK(redis.ask("DEBUG SLEEP 0").starts_with("-ERR DEBUG is for tests"));
 }
 
+TEST_CASE("MONITOR shows a blocking command once, when it begins to wait") {
+  TestServer redis;
+  resp::Session worker(redis.server, "worker", "server");
+  resp::Session producer(redis.server, "producer", "server");
+  CHECK(redis.ask("MONITOR") == "OK");
+  const auto hears = [&](resp::Session& session, std::string_view command) {
+    session.received(request(words(command)));
+    redis.backend.end_tick();
+    redis.server.resume();
+    return std::exchange(redis.session.output(), {});
+  };
+  CHECK(hears(worker, "BLPOP jobs 0").contains("BLPOP"));
+  CHECK_FALSE(hears(producer, "RPUSH jobs one").contains("BLPOP"));
+  CHECK(worker.output().contains("one"));
+  CHECK(hears(worker, "LLEN jobs").contains("LLEN"));
+}
+
 TEST_CASE("MONITOR shows what others run, but no password") {
   TestServer redis;
   resp::Session other(redis.server, "other", "server");
@@ -454,7 +471,7 @@ TEST_CASE("commands of Redis that are not here say what to do instead") {
   says("JSON.SET k $ 1", "keep the text in a string");
   says("ft.search i x", "no search index");
   says("VADD k VALUES 1 1 e", "no vector sets");
-  says("LATENCY GRAPH command", "LATENCY HISTOGRAM");
+  says("LATENCY GRAPH command", "LATENCY HISTORY");
   says("CLUSTER MEET h 1", "--join");
   says("MEMORY PURGE", "MEMORY STATS");
   says("CONFIG REWRITE", "without a config file");

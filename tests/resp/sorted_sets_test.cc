@@ -136,6 +136,9 @@ TEST_CASE("ranges by rank, by score and by name") {
   CHECK(redis.ask("ZREVRANK z c") == "2");
   CHECK(redis.ask("ZREVRANK z e") == "0");
   CHECK(redis.ask("ZRANK z none") == "nil");
+  CHECK(redis.ask("ZRANK z c withscore") == "[2, " + redis.ask("ZSCORE z c") + "]");
+  CHECK(redis.ask("ZREVRANK z none WITHSCORE") == "nil");
+  CHECK(redis.ask("ZRANK z c WITHSCORES") == "-ERR wrong number of arguments for 'zrank' command");
   redis.ask("ZADD names 0 a 0 b 0 ba 0 c");
   CHECK(redis.ask("ZRANGEBYLEX names - +") == "['a', 'b', 'ba', 'c']");
   CHECK(redis.ask("ZRANGEBYLEX names [b (c") == "['b', 'ba']");

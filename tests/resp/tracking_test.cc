@@ -83,6 +83,18 @@ TEST_CASE("OPTIN and OPTOUT choose the next command, or the next transaction") {
   CHECK(hears(redis, reader) == ">'invalidate', ['a']>");
 }
 
+TEST_CASE("a client that turns to BCAST hears once of a key that it had read before") {
+  TestServer redis;
+  Guest reader(redis);
+  Guest writer(redis);
+  writer.says("CLIENT TRACKING ON");  // so the table of keys stays
+  reader.says("HELLO 3").says("CLIENT TRACKING ON").says("GET k");
+  reader.says("CLIENT TRACKING OFF").says("CLIENT TRACKING ON BCAST");
+  (void)hears(redis, reader);
+  writer.says("SET k 1");
+  CHECK(hears(redis, reader) == ">'invalidate', ['k']>");
+}
+
 TEST_CASE("BCAST lists all changed keys with a prefix at the end of the tick") {
   TestServer redis;
   Guest reader(redis);

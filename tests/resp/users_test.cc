@@ -372,6 +372,33 @@ TEST_CASE("native requests need the right of the command of Redis that does the 
   CHECK(refusal(CommandCode::restore, "a") == "the user u has no right to run RESTORE");
 }
 
+TEST_CASE("a user who may read all keys may read by patterns and export, but not write") {
+  const resp::User user = resp::User::parse("u", "on %R~* ~mine +@all");
+  const auto allows = [&](wire::CommandCode code, const Words& args = {}) {
+    wire::Request request;
+    request.commands.push_back({code, 0, "", args, 0});
+    return !resp::native_refusal(user, request);
+  };
+  using wire::CommandCode;
+  CHECK(allows(CommandCode::export_));
+  CHECK_FALSE(allows(CommandCode::salvage));
+  CHECK(allows(CommandCode::redis, words("SORT list BY weight:* STORE mine")));
+  CHECK_FALSE(allows(CommandCode::redis, words("SORT list BY weight:* STORE other")));
+  CHECK(allows(CommandCode::redis, words("BITFIELD bits GET u4 0 OVERFLOW SAT GET u4 4")));
+  CHECK_FALSE(allows(CommandCode::redis, words("BITFIELD bits GET u4 0 SET u4 0 1")));
+  CHECK_FALSE(allows(CommandCode::redis, words("BITFIELD bits GET u4")));
+  CHECK_FALSE(
+      resp::User::parse("w", "on %W~* +@all").may_read_any_key(*resp::find_command("sort")));
+}
+
+TEST_CASE("a rule may name a command of Redis that is refused here") {
+  ServerWithUsers server;
+  CHECK(server.redis.ask("ACL SETUSER replica +PSYNC +replconf +ping -cluster|meet +json.get") ==
+        "OK");
+  CHECK(server.rules_of("replica") == "off resetchannels -@all +ping");
+  CHECK(server.redis.ask("ACL SETUSER replica +psynk").contains("Unknown command"));
+}
+
 TEST_CASE("ACL LOG has the refusals of the other doors") {
   ServerWithUsers server;
   const resp::User user = resp::User::parse("u", "on ~a* -@all +get +publish");

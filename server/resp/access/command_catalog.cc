@@ -93,11 +93,8 @@ const CommandCatalog::Category* CommandCatalog::category(std::string_view name) 
 
 KeyUse CommandCatalog::use_of_key(const CommandFacts& facts, std::span<const std::string_view> args,
                                   std::size_t place) const {
-  if (facts.name == "set") {  // the only command whose options decide
-    const auto options = args.subspan(std::min<std::size_t>(args.size(), 3));
-    return {.reads = std::ranges::any_of(
-                options, [](std::string_view word) { return is_word(word, "GET"); }),
-            .writes = true};
+  if (const auto flags = key_flags_by_options(facts, args)) {
+    return use_in(*flags);
   }
   const Uses& uses = uses_[number(facts)];
   return std::cmp_equal(place, facts.first_key) ? uses.first : uses.others;

@@ -18,7 +18,7 @@ using wire::CommandCode;
 
 struct NeededRight {
   std::string_view command;
-  bool needs_all_keys = false;
+  std::optional<KeyUse> use_of_all_keys = {};  // nullopt: it needs only the key that it names
 };
 
 NeededRight right_for(CommandCode code) {
@@ -74,7 +74,7 @@ NeededRight right_for(CommandCode code) {
       return {"scan"};
     case CommandCode::export_:
     case CommandCode::backup:
-      return {"dump", true};
+      return {"dump", KeyUse{.reads = true}};
     case CommandCode::restore:
       return {"restore"};
     case CommandCode::why:
@@ -82,7 +82,7 @@ NeededRight right_for(CommandCode code) {
     case CommandCode::explain:
       return {"crdt.explain"};
     case CommandCode::conflicts:
-      return {"crdt.conflicts", true};
+      return {"crdt.conflicts", KeyUse{.reads = true}};
     case CommandCode::status:
     case CommandCode::verify:
       return {status_command};
@@ -95,7 +95,7 @@ NeededRight right_for(CommandCode code) {
     case CommandCode::taken:
     case CommandCode::salvage:
     case CommandCode::adopt:
-      return {"replicaof", true};
+      return {"replicaof", KeyUse{.reads = true, .writes = true}};
     case CommandCode::redis:
     case CommandCode::redis_read:
       break;  // its words name the command
@@ -158,14 +158,13 @@ std::optional<NativeRefusal> native_refusal(const User& user, const wire::Reques
       facts = find_command(right.command);
       args = {right.command, command.key};
     }
-    const bool reads_unnamed_keys =
-        names_keys_by_patterns(*facts) && !patterns_of_keys(*facts, args).empty();
-    if (right.needs_all_keys || reads_unnamed_keys) {
-      if (!user.may_read_any_key(*facts)) {
-        return NativeRefusal{no_right(user, "run " + upper_case(facts->name) + " with all keys"),
-                             "command", std::string(facts->name)};
-      }
-    } else if (auto refused = refusal_of(user, *facts, args)) {
+    const auto use_of_all_keys =
+        patterns_of_keys(*facts, args).empty() ? right.use_of_all_keys : KeyUse{.reads = true};
+    if (use_of_all_keys && !user.may_use_any_key(*facts, *use_of_all_keys)) {
+      return NativeRefusal{no_right(user, "run " + upper_case(facts->name) + " with all keys"),
+                           "command", std::string(facts->name)};
+    }
+    if (auto refused = refusal_of(user, *facts, args); refused && !right.use_of_all_keys) {
       return refused;
     }
   }

@@ -6,6 +6,7 @@
 
 #include "server/resp/call.h"
 #include "server/resp/table/command_keys.h"
+#include "server/resp/table/refusals.h"
 
 namespace starling::resp {
 namespace {
@@ -158,6 +159,9 @@ Selector::Result Selector::change_commands(std::string_view rule) {
     set(catalog.reach(*facts), allowed);
     return {};
   }
+  if (is_refused_command(name)) {
+    return {};  // users that were made for Redis name them: +psync +replconf
+  }
   return allowed ? allow_first_argument(name) : unexpected(unknown_in_rule);
 }
 
@@ -210,10 +214,15 @@ bool Selector::allows_first_argument(std::size_t command, std::string_view argum
   return found != first_arguments_.end() && has_argument(found->second, argument);
 }
 
+bool Selector::allows_all_keys(KeyUse use) const {
+  return all_keys_ || std::ranges::any_of(keys_, [&](const Pattern& pattern) {
+           return pattern.allows(use) && pattern.text == "*";
+         });
+}
+
 bool Selector::allows_key(std::string_view key, KeyUse use) const {
   return all_keys_ || std::ranges::any_of(keys_, [&](const Pattern& pattern) {
-           return (pattern.reads || !use.reads) && (pattern.writes || !use.writes) &&
-                  pattern.glob.matches(key);
+           return pattern.allows(use) && pattern.glob.matches(key);
          });
 }
 

@@ -53,7 +53,7 @@ class Selector {
   [[nodiscard]] bool allows_everything() const {
     return all_commands_ && all_keys_ && all_channels_;
   }
-  [[nodiscard]] bool has_all_keys() const { return all_keys_; }
+  [[nodiscard]] bool allows_all_keys(KeyUse use) const;  // by ~*, %R~* or %W~*
   [[nodiscard]] bool allows_key(std::string_view key, KeyUse use) const;
   // `is_pattern`: a pattern must be among the rules, letter by letter.
   [[nodiscard]] bool allows_channel(std::string_view channel, bool is_pattern) const;
@@ -74,6 +74,9 @@ class Selector {
  private:
   struct Pattern {
     explicit Pattern(std::string_view rule) : text(rule), glob(rule) {}
+    [[nodiscard]] bool allows(KeyUse use) const {
+      return (reads || !use.reads) && (writes || !use.writes);
+    }
     std::string text;
     Glob glob;
     bool reads = true;

@@ -190,11 +190,11 @@ Verdict User::check(const CommandFacts& facts, std::span<const std::string_view>
   return told;
 }
 
-bool User::may_read_any_key(const CommandFacts& facts) const {
+bool User::may_use_any_key(const CommandFacts& facts, KeyUse use) const {
   const std::string_view name = facts.name;
   return std::ranges::any_of(selectors, [&](const Selector& selector) {
     AccessRequest request(facts, {&name, 1});
-    return selector.has_all_keys() && selector.check(request).denial == Denial::none;
+    return selector.allows_all_keys(use) && selector.check(request).denial == Denial::none;
   });
 }
 

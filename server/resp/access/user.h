@@ -45,8 +45,11 @@ struct User {
   [[nodiscard]] bool allows_everything() const;
   [[nodiscard]] Verdict check(const CommandFacts& facts,
                               std::span<const std::string_view> args) const;
-  // True if a selector that allows the command allows all keys.
-  [[nodiscard]] bool may_read_any_key(const CommandFacts& facts) const;
+  // True if a selector that allows the command allows this use of all keys.
+  [[nodiscard]] bool may_use_any_key(const CommandFacts& facts, KeyUse use) const;
+  [[nodiscard]] bool may_read_any_key(const CommandFacts& facts) const {
+    return may_use_any_key(facts, {.reads = true});
+  }
   [[nodiscard]] bool allows_channel(std::string_view channel, bool is_pattern) const;
 
   [[nodiscard]] std::vector<std::string_view> flags() const;  // "on", "nopass"

@@ -416,10 +416,8 @@ std::string_view flags_of_key(const Request& request, std::size_t place) {
   if (count_place > 0 && !parse_integer(request.args[count_place])) {
     return "";
   }
-  if (request.facts->name == "set") {
-    const bool reads = std::ranges::any_of(
-        request.args.subspan(3), [](std::string_view word) { return is_word(word, "GET"); });
-    return reads ? "RW access update" : "OW update";
+  if (const auto flags = key_flags_by_options(*request.facts, request.args)) {
+    return *flags;
   }
   const KeyFlags flags = key_flags(*request.facts);
   const bool is_first = std::cmp_equal(place, request.facts->first_key);

@@ -136,6 +136,7 @@ void debug_sleep(Call& call) {
   const std::uint64_t until_us =
       call.session.asked_since_us() + static_cast<std::uint64_t>(*seconds * 1e6);
   if (!call.may_wait || call.server.backend().now().monotonic_us >= until_us) {
+    call.counts_wait = call.may_wait;
     call.reply.ok();
     return;
   }

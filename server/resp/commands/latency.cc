@@ -1,4 +1,4 @@
-// LATENCY: how long the calls of each command took. Delays of the node itself are not sampled.
+// LATENCY: how long commands took. /metrics has the times of ticks, syncs and checkpoints.
 #include <array>
 #include <string>
 #include <vector>
@@ -10,15 +10,66 @@
 namespace starling::resp {
 namespace {
 
-// Redis answers the same if latency-monitor-threshold is 0, and here that option cannot be changed.
-// /metrics has the times of ticks, syncs and checkpoints.
-void no_samples(Call& call) { call.reply.array(0); }
-void latency_reset(Call& call) { call.reply.integer(0); }
-void latency_doctor(Call& call) {
-  call.reply.verbatim(
-      "Delays are not sampled here. The times of ticks, log syncs and checkpoints are in /metrics, "
-      "those of commands in LATENCY HISTOGRAM, slow commands in SLOWLOG.\n");
+// ---------------------------------------------------------------- delays
+
+void write_sample(ReplyWriter& reply, const LatencyMonitor::Sample& sample) {
+  reply.integer(static_cast<std::int64_t>(sample.unix_s));
+  reply.integer(static_cast<std::int64_t>(sample.ms));
 }
+
+void latency_latest(Call& call) {
+  const auto& events = call.server.latency_monitor().events();
+  call.reply.array(events.size());
+  for (const auto& [name, event] : events) {
+    call.reply.array(4);
+    call.reply.bulk(name);
+    write_sample(call.reply, event.samples.back());
+    call.reply.integer(static_cast<std::int64_t>(event.longest_ms));
+  }
+}
+
+void latency_history(Call& call) {
+  const auto& events = call.server.latency_monitor().events();
+  const auto found = events.find(call[2]);
+  if (found == events.end()) {
+    call.reply.array(0);
+    return;
+  }
+  call.reply.array(found->second.samples.size());
+  for (const LatencyMonitor::Sample& sample : found->second.samples) {
+    call.reply.array(2);
+    write_sample(call.reply, sample);
+  }
+}
+
+void latency_reset(Call& call) {
+  LatencyMonitor& monitor = call.server.latency_monitor();
+  std::size_t count = call.size() == 2 ? monitor.reset_all() : 0;
+  for (const std::string_view event : call.args.subspan(2)) {
+    count += monitor.reset(event);
+  }
+  call.reply.integer(static_cast<std::int64_t>(count));
+}
+
+void latency_doctor(Call& call) {
+  const LatencyMonitor& monitor = call.server.latency_monitor();
+  std::string report;
+  if (monitor.threshold_ms == 0) {
+    report = "The monitor is off. CONFIG SET latency-monitor-threshold 100 turns it on.\n";
+  } else if (monitor.events().empty()) {
+    report = "No command has taken " + std::to_string(monitor.threshold_ms) + " ms or more.\n";
+  }
+  for (const auto& [name, event] : monitor.events()) {
+    report += std::string(name) + ": seconds with a delay " + std::to_string(event.samples.size()) +
+              ", latest delay " + std::to_string(event.samples.back().ms) + " ms, longest " +
+              std::to_string(event.longest_ms) + " ms.\n";
+  }
+  call.reply.verbatim(report +
+                      "SLOWLOG names the slow commands. /metrics has the times of ticks, log "
+                      "syncs and checkpoints.\n");
+}
+
+// ---------------------------------------------------------------- histograms
 
 // The limits of Redis's buckets in microseconds: 1, 2, 4, 8, 16, 33, 66, 132 …
 constexpr std::int64_t bucket_limit(unsigned power) {
@@ -82,9 +133,9 @@ void latency_histogram(Call& call) {
 
 std::span<const Binding> latency_commands() {
   static constexpr std::array bindings{
-      Binding{"latency|latest", no_samples},   Binding{"latency|history", no_samples},
-      Binding{"latency|reset", latency_reset}, Binding{"latency|doctor", latency_doctor},
-      Binding{"latency|help", container_help}, Binding{"latency|histogram", latency_histogram},
+      Binding{"latency|latest", latency_latest}, Binding{"latency|history", latency_history},
+      Binding{"latency|reset", latency_reset},   Binding{"latency|doctor", latency_doctor},
+      Binding{"latency|help", container_help},   Binding{"latency|histogram", latency_histogram},
   };
   return bindings;
 }

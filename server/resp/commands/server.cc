@@ -183,6 +183,7 @@ void shutdown(Call& call) {
   } else if (abort) {
     call.reply.error("ERR No shutdown in progress.");
   } else {
+    call.session.awaits_shutdown = true;
     call.session.close();
     call.server.backend().shut_down();
   }

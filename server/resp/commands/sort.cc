@@ -15,6 +15,7 @@
 #include "server/replica/objects/list.h"
 #include "server/resp/commands/families.h"
 #include "server/resp/protocol/text.h"
+#include "server/resp/session/session.h"
 #include "server/resp/table/command_keys.h"
 #include "server/resp/values/elements.h"
 
@@ -193,8 +194,9 @@ void sort(Call& call) {
     call.wrong_type();
     return;
   }
-  // A stored result needs a defined order.
-  if (!options->in_order && options->target && object.type() == ObjectType::set) {
+  // Redis defines the order of a set if the result is stored, or if a script gets it.
+  if (!options->in_order && (options->target || call.session.runs_script()) &&
+      object.type() == ObjectType::set) {
     options->in_order = options->by_text = true;
     options->by.reset();
   }

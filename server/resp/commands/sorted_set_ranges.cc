@@ -8,6 +8,7 @@
 #include <utility>
 #include <variant>
 
+#include "server/replica/objects/counted_register.h"
 #include "server/resp/commands/families.h"
 #include "server/resp/values/scored.h"
 
@@ -331,7 +332,13 @@ void count_range(Call& call) {
   call.reply.integer(static_cast<std::int64_t>(count));
 }
 
+// WITHSCORE is from Redis 7.2. Any other word gets the error of 7.0.
 void rank(Call& call, Direction direction) {
+  const bool with_score = call.size() == 4 && is_word(call[3], "WITHSCORE");
+  if (call.size() > 3 && !with_score) {
+    call.wrong_arity();
+    return;
+  }
   const auto object = sorted_set_at(call, call[1]);
   if (!object) {
     return;
@@ -345,7 +352,15 @@ void rank(Call& call, Direction direction) {
       }
     });
   }
-  rank ? call.reply.integer(static_cast<std::int64_t>(*rank)) : call.reply.nil();
+  if (!with_score) {
+    rank ? call.reply.integer(static_cast<std::int64_t>(*rank)) : call.reply.nil();
+  } else if (rank) {
+    call.reply.array(2);
+    call.reply.integer(static_cast<std::int64_t>(*rank));
+    call.reply.number(replica::CountedRegister::member(*object, call[2]).score().value_or(0));
+  } else {
+    call.reply.nil_array();
+  }
 }
 
 void zrank(Call& call) { rank(call, Direction::up); }

@@ -139,7 +139,9 @@ void NearCaches::take_changes(std::uint64_t writer) {
     const std::string_view name = key.key.view();
     for (const std::uint64_t reader : readers) {
       const auto found = server_.sessions().find(reader);
-      if (found == server_.sessions().end() || found->second->tracking == nullptr) {
+      // A reader may have turned to BCAST since its read.
+      if (found == server_.sessions().end() || found->second->tracking == nullptr ||
+          found->second->tracking->bcast) {
         continue;
       }
       if (!found->second->tracking->noloop || reader != writer) {

@@ -43,6 +43,12 @@ class ReplyWriter {
     announced_ = 0;
   }
 
+  // The text of the reply that begins at this offset, if it is an error; otherwise empty.
+  [[nodiscard]] std::string_view error_at(std::size_t offset) const {
+    const std::string_view rest = std::string_view(out_).substr(std::min(offset, out_.size()));
+    return rest.starts_with('-') ? rest.substr(1, rest.find('\r') - 1) : std::string_view();
+  }
+
   // Sorts parts of the reply that have been written already, one after the other. The last one ends
   // the buffer.
   struct Part {  // without initial values, so that an array of them costs nothing

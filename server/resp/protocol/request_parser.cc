@@ -5,6 +5,7 @@
 #include <span>
 #include <utility>
 
+#include "server/resp/protocol/quoted_words.h"
 #include "server/resp/protocol/short_line.h"
 
 namespace starling::resp {
@@ -24,111 +25,7 @@ std::optional<std::int64_t> strict_integer(std::string_view text) {
   return plain ? std::optional(value) : std::nullopt;
 }
 
-bool is_space(char c) {
-  return c == ' ' || c == '\t' || c == '\n' || c == '\v' || c == '\f' || c == '\r';
-}
-
-std::optional<unsigned> hex_digit(char c) {
-  if (c >= '0' && c <= '9') {
-    return static_cast<unsigned>(c - '0');
-  }
-  const char lower = static_cast<char>(c | 0x20);
-  if (lower >= 'a' && lower <= 'f') {
-    return static_cast<unsigned>(lower - 'a') + 10;
-  }
-  return std::nullopt;
-}
-
-// Reads one word of an inline request.
-class WordReader {
- public:
-  explicit WordReader(std::string_view text) : text_(text) {}
-
-  // False if a quote is not closed, or does not end its word.
-  bool read(std::string& word) {
-    while (at_ < text_.size() && !is_space(text_[at_])) {
-      const char c = text_[at_++];
-      if (c == '"' || c == '\'') {
-        if (!(c == '"' ? read_double_quoted(word) : read_single_quoted(word))) {
-          return false;
-        }
-        return at_ == text_.size() || is_space(text_[at_]);
-      }
-      word.push_back(c);
-    }
-    return true;
-  }
-  [[nodiscard]] std::size_t length() const { return at_; }
-
- private:
-  bool read_double_quoted(std::string& word) {
-    while (at_ < text_.size()) {
-      const char c = text_[at_++];
-      if (c == '"') {
-        return true;
-      }
-      if (c == '\\' && at_ < text_.size()) {
-        read_escape(word);
-      } else {
-        word.push_back(c);
-      }
-    }
-    return false;
-  }
-
-  void read_escape(std::string& word) {
-    const char c = text_[at_++];
-    if (c == 'x' && at_ + 1 < text_.size()) {
-      const auto high = hex_digit(text_[at_]);
-      const auto low = hex_digit(text_[at_ + 1]);
-      if (high && low) {
-        word.push_back(static_cast<char>(*high * 16 + *low));
-        at_ += 2;
-        return;
-      }
-    }
-    constexpr std::string_view names = "nrtba";
-    constexpr std::string_view meanings = "\n\r\t\b\a";
-    const std::size_t known = names.find(c);
-    word.push_back(known == std::string_view::npos ? c : meanings[known]);
-  }
-
-  bool read_single_quoted(std::string& word) {
-    while (at_ < text_.size()) {
-      const char c = text_[at_++];
-      if (c == '\'') {
-        return true;
-      }
-      if (c == '\\' && at_ < text_.size() && text_[at_] == '\'') {
-        word.push_back(text_[at_++]);
-      } else {
-        word.push_back(c);
-      }
-    }
-    return false;
-  }
-
-  std::string_view text_;
-  std::size_t at_ = 0;
-};
-
 }  // namespace
-
-bool split_words(std::string_view line, std::deque<std::string>& words) {
-  for (;;) {
-    while (!line.empty() && is_space(line.front())) {
-      line.remove_prefix(1);
-    }
-    if (line.empty()) {
-      return true;
-    }
-    WordReader reader(line);
-    if (!reader.read(words.emplace_back())) {
-      return false;
-    }
-    line.remove_prefix(reader.length());
-  }
-}
 
 RequestParser::Status RequestParser::next(std::string_view bytes) {
   return state_ == State::start && read_whole(bytes) ? Status::request : read_in_steps(bytes);

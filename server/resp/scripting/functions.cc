@@ -200,6 +200,11 @@ void Functions::call(Call& call) {
   }
 }
 
+bool Functions::declares_no_writes(Call& call) {
+  const auto found = refresh(call) ? by_name_.find(lower(call[1])) : by_name_.end();
+  return found != by_name_.end() && (found->second->flags & scripts::script_flag::no_writes) != 0;
+}
+
 // ---------------------------------------------------------------- FUNCTION
 
 void Functions::load(Call& call) {
@@ -398,11 +403,10 @@ void Functions::restore(Call& call) {
   std::vector<Named> libraries;
   const Libraries none;
   for (const std::string& code : *codes) {
-    auto library = compile(code, flushes ? none : libraries_, true);
-    if (library && !flushes && !replaces && libraries_.contains(library->name)) {
-      forget(library->library);
-      library = std::unexpected("Library " + library->name + " already exists");
-    }
+    const auto name = scripts::library_name(code);
+    auto library = name && !flushes && !replaces && libraries_.contains(*name)
+                       ? std::unexpected("Library " + *name + " already exists")
+                       : compile(code, flushes ? none : libraries_, true);
     if (!library) {
       for (const Named& compiled : libraries) {
         forget(compiled.library);

@@ -37,6 +37,8 @@ class Functions {
   void dump(Call& call);
   void restore(Call& call);
 
+  // True if the function that FCALL names has the flag no-writes.
+  [[nodiscard]] bool declares_no_writes(Call& call);
   // The functions of all libraries. Loads libraries that have changed on any node.
   [[nodiscard]] std::size_t count(Call& call);
   // Bytes that Lua uses for libraries on this node.

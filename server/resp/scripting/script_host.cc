@@ -10,12 +10,6 @@ namespace {
 constexpr std::uint64_t most_at_once_us = 5000;  // then a script runs again cooperatively
 constexpr std::uint64_t longest_run_us = 60'000'000;
 
-// True for commands that a read-only script may not run.
-bool writes_or_publishes(const CommandFacts& facts) {
-  return facts.has(flag::write) || facts.name == "publish" || facts.name == "spublish" ||
-         facts.name == "pfcount";
-}
-
 }  // namespace
 
 ScriptHost::ScriptHost(Call& call, std::optional<ScriptInTurns>& in_turns, std::string& reply,
@@ -38,6 +32,8 @@ const std::string* ScriptHost::call(scripts::Words words) {
   const Command* const command = find(words);
   if (const std::string_view problem = refusal(command, words); !problem.empty()) {
     writer_.error(problem);
+    call_.session.script_output().count_rejection(command != nullptr ? command->facts : nullptr,
+                                                  problem);
     return &reply_;
   }
   if (in_turns_ && command->facts->has(flag::write)) {

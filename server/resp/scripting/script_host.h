@@ -11,6 +11,13 @@
 
 namespace starling::resp {
 
+// True for the commands that neither a read-only script nor a client during CLIENT PAUSE WRITE may
+// run. In Redis, PFCOUNT writes its result into the key.
+[[nodiscard]] inline bool writes_or_publishes(const CommandFacts& facts) {
+  return facts.has(flag::write) || facts.name == "publish" || facts.name == "spublish" ||
+         facts.name == "pfcount";
+}
+
 // A script that runs cooperatively, because it takes long. Other clients read while it pauses.
 struct ScriptInTurns {
   replica::Yielder& turns;

@@ -1,5 +1,6 @@
 #include "server/resp/scripting/script_output.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "server/resp/server.h"
@@ -44,6 +45,51 @@ void ScriptOutput::log(bool warns, std::string_view line) {
   } else {
     ++unlogged_;
   }
+}
+
+ScriptOutput::Counts& ScriptOutput::counts_of(const CommandFacts* facts) {
+  const auto found = std::ranges::find(counts_, facts, &Counts::facts);
+  return found != counts_.end() ? *found : counts_.emplace_back(Counts{facts});
+}
+
+void ScriptOutput::count_error(std::string_view error) {
+  constexpr std::size_t enough = 64;
+  errors_.note(error);
+  last_error_ = error.substr(0, enough);
+}
+
+void ScriptOutput::count_call(const CommandFacts& facts, std::string_view error) {
+  Counts& counts = counts_of(&facts);
+  ++counts.calls;
+  if (!error.empty()) {
+    ++counts.failed;
+    count_error(error);
+  }
+}
+
+void ScriptOutput::count_rejection(const CommandFacts* facts, std::string_view error) {
+  ++counts_of(facts).rejected;
+  count_error(error);
+}
+
+void ScriptOutput::take_counts(bool runs_again) {
+  Statistics& statistics = server_.statistics();
+  if (!runs_again) {
+    for (const Counts& mine : counts_) {
+      if (mine.facts != nullptr) {
+        CommandCounts& all = statistics.commands[mine.facts];
+        all.calls += mine.calls;
+        all.rejected += mine.rejected;
+        all.failed += mine.failed;
+      }
+    }
+    for (const auto& [code, times] : errors_.by_code()) {
+      statistics.errors.note(code, times);
+    }
+  }
+  counts_.clear();
+  errors_ = {};
+  last_error_.clear();
 }
 
 void ScriptOutput::take_lines(bool runs_again) {

@@ -1,4 +1,5 @@
-// The output of scripts besides their writes: messages, and lines for MONITOR and the log.
+// The output of scripts besides their writes: messages, lines for MONITOR and the log, and counts
+// for INFO.
 #pragma once
 
 #include <cstddef>
@@ -9,6 +10,7 @@
 
 #include "server/resp/backend.h"
 #include "server/resp/events/pubsub.h"
+#include "server/resp/statistics.h"
 
 namespace starling::resp {
 
@@ -47,11 +49,20 @@ class ScriptOutput {
   [[nodiscard]] std::size_t message_bytes() const { return message_bytes_; }
   void monitor(std::string line);
   void log(bool warns, std::string_view line);
+  // A command of the script has run. `error` is its reply, or empty.
+  void count_call(const CommandFacts& facts, std::string_view error);
+  // A command could not run. `facts` is null if it is unknown.
+  void count_rejection(const CommandFacts* facts, std::string_view error);
+  // True if this error of the script only passes on the latest error of one of its commands.
+  [[nodiscard]] bool has_counted(std::string_view error) const {
+    return !last_error_.empty() && error.starts_with(last_error_);
+  }
 
-  // A script has ended. If it runs again, its lines are discarded.
+  // A script has ended. If it runs again, its lines and counts are discarded.
   void send_lines(bool runs_again) {
-    if (!monitored_.empty() || !logged_.empty()) {
+    if (!counts_.empty() || !logged_.empty()) {
       take_lines(runs_again);
+      take_counts(runs_again);
     }
   }
   // Messages are published only if the writes of the request are kept.
@@ -67,7 +78,17 @@ class ScriptOutput {
     std::string text;
   };
 
+  struct Counts {
+    const CommandFacts* facts;
+    std::uint64_t calls = 0;
+    std::uint64_t rejected = 0;
+    std::uint64_t failed = 0;
+  };
+
+  Counts& counts_of(const CommandFacts* facts);
+  void count_error(std::string_view error);
   void take_lines(bool runs_again);
+  void take_counts(bool runs_again);
   void take_messages(bool kept);
 
   Server& server_;
@@ -76,7 +97,10 @@ class ScriptOutput {
   std::vector<std::string> monitored_;
   std::size_t monitored_bytes_ = 0;
   std::vector<LogLine> logged_;
-  std::size_t unlogged_ = 0;  // lines beyond the rate of the log
+  std::size_t unlogged_ = 0;    // lines beyond the rate of the log
+  std::vector<Counts> counts_;  // one for each command that the scripts have used
+  ErrorCounts errors_;
+  std::string last_error_;  // its beginning
 };
 
 }  // namespace starling::resp

@@ -45,6 +45,13 @@ void Scripts::forget_all() {
   interpreter_.reset();
 }
 
+// Another thread frees the memory of Lua, which may be a million blocks.
+void Scripts::free_interpreter(replica::Transaction& transaction) {
+  constexpr std::size_t blocks = 1U << 20U;
+  transaction.discard(std::shared_ptr(std::move(interpreter_)), blocks);
+  forget_all();
+}
+
 Scripts::BySha::value_type* Scripts::compile(Call& call, std::string_view text) {
   if (const auto found = by_text_.find(text); found != by_text_.end()) {
     return found->second;
@@ -114,9 +121,7 @@ void Scripts::run(Call& call, BySha::value_type& script) {
       {script.second.function, script.first, rest.first(count), rest.subspan(count)}, host,
       call.reply);
   if (interpreter_->memory() > much_memory) {
-    constexpr std::size_t blocks = 1U << 20U;
-    call.tx->discard(std::shared_ptr(std::move(interpreter_)), blocks);
-    forget_all();
+    free_interpreter(*call.tx);
   }
 }
 
@@ -155,6 +160,14 @@ void Scripts::eval_sha(Call& call) {
   run(call, *script);
 }
 
+bool Scripts::declares_no_writes(const Call& call) {
+  const auto text = call.facts.name.starts_with("evalsha")
+                        ? InternalTexts(*call.tx, InternalTexts::scripts).get(lower(call[1]))
+                        : std::optional<std::string>(call[1]);
+  const auto head = scripts::script_head(text.value_or(""));
+  return head && (head->flags & scripts::script_flag::no_writes) != 0;
+}
+
 void Scripts::load(Call& call) {
   if (!call.elements_fit(2)) {
     return;
@@ -183,9 +196,7 @@ void Scripts::flush(Call& call) {
     return;
   }
   InternalTexts(*call.tx, InternalTexts::scripts).clear();
-  for (auto& [sha, script] : scripts_) {
-    script.known_at.reset();  // a later command of this transaction has to store its text again
-  }
+  free_interpreter(*call.tx);
   call.reply.ok();
 }
 

@@ -26,6 +26,11 @@ namespace starling::resp {
   return facts.name.starts_with("eval") || facts.name.starts_with("fcall");
 }
 
+// True unless the name of the command rules out writes and messages.
+[[nodiscard]] inline bool may_write(const CommandFacts& facts) {
+  return writes_or_publishes(facts) || (runs_scripts(facts) && !facts.has(flag::readonly));
+}
+
 // A script runs on the strand like any command, and its writes become one entry. After 5 ms it is
 // stopped, and its writes are discarded. Then it runs again cooperatively: until it ends, other
 // clients may read, but no client and no entry of a peer may write (decision 0045).
@@ -44,6 +49,10 @@ class Scripts {
   void exists(Call& call);
   void flush(Call& call);
   void kill(Call& call);
+
+  // True if the script that EVAL or EVALSHA names has the flag no-writes. Compiles nothing, so a
+  // cooperative script may be running.
+  [[nodiscard]] static bool declares_no_writes(const Call& call);
 
   // Bytes that Lua uses for scripts on this node.
   [[nodiscard]] std::size_t memory() const { return interpreter_ ? interpreter_->memory() : 0; }
@@ -100,6 +109,7 @@ class Scripts {
   [[nodiscard]] bool is_known(Call& call, BySha::value_type& script);
   void run(Call& call, BySha::value_type& script);
   void forget_all();
+  void free_interpreter(replica::Transaction& transaction);
   [[nodiscard]] bool runs_function() const;
 
   Server& server_;

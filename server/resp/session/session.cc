@@ -8,9 +8,9 @@
 #include "server/resp/key_slot.h"
 #include "server/resp/protocol/lookahead.h"
 #include "server/resp/protocol/words.h"
-#include "server/resp/session/refusals.h"
 #include "server/resp/session/session_turns.h"
 #include "server/resp/table/command_keys.h"
+#include "server/resp/table/refusals.h"
 #include "server/resp/table/request_problems.h"
 
 namespace starling::resp {
@@ -66,7 +66,9 @@ void Session::hear_errors_of(ReplyWriter& reply) {
       return;
     }
     ++errors_;
-    server_.statistics().errors.note(text);
+    if (!script_output_.has_counted(text)) {
+      server_.statistics().errors.note(text);
+    }
   });
 }
 
@@ -326,6 +328,7 @@ void Session::answered(std::size_t offset) {
   asked_since_us_ = 0;
   fetches_ = 0;
   takes_long_ = false;
+  has_told_monitors_ = false;
   interruption_.reset();
   if (server_.options().traces != nullptr) {
     end_trace();
@@ -437,9 +440,7 @@ void Session::execute(Args args) {
           "context");
     return;
   }
-  if (server_.pause().holds(may_write(*command), now_.monotonic_us)) {
-    server_.backend().wake_by(server_.pause().until_us);
-    awaits_ = may_write(*command) ? Awaits::pause : Awaits::node;
+  if (now_.monotonic_us < server_.pause().until_us && waits_for_pause(*command, args)) {
     return;
   }
   if (server_.scripts().is_busy(now_.monotonic_us) && !command->facts->has(flag::allow_busy)) {
@@ -474,15 +475,25 @@ bool Session::tells_members(Args args) {
   return true;
 }
 
+bool Session::waits_for_pause(const Command& command, Args args) {
+  const bool writes = counts_as_write(command, args);
+  if (!server_.pause().holds(writes, now_.monotonic_us)) {
+    return false;
+  }
+  server_.backend().wake_by(server_.pause().until_us);
+  awaits_ = writes ? Awaits::pause : Awaits::node;
+  return true;
+}
+
 // True if CLIENT PAUSE … WRITE delays the command.
-bool Session::may_write(const Command& command) const {
+bool Session::counts_as_write(const Command& command, Args args) {
   const CommandFacts& facts = *command.facts;
   if (facts.name == "exec" && multi) {
-    return std::ranges::any_of(multi->commands,
-                               [&](const Queued& queued) { return may_write(*queued.command); });
+    return std::ranges::any_of(multi->commands, [&](const Queued& queued) {
+      return counts_as_write(*queued.command, views(queued.args));
+    });
   }
-  return facts.has(flag::write) || facts.name == "publish" || facts.name == "spublish" ||
-         changes_scripts(facts) || (runs_scripts(facts) && !facts.has(flag::readonly));
+  return may_write(facts) && !(runs_scripts(facts) && declares_no_writes(facts, args));
 }
 
 void Session::queue(const Command& command, Args args) {
@@ -520,28 +531,38 @@ void Session::run(const Command& command, Args args) {
   }
 }
 
+void Session::tell_monitors(const Call& call) {
+  if (server_.monitors().any() && !has_told_monitors_) {
+    server_.monitors().tell(Monitors::line(call, now_.unix_ms, remote_));
+  }
+}
+
 void Session::run_and_count(Call& call, Handler handler) {
   const std::uint64_t begun_us = now_.monotonic_us;
-  const std::uint64_t errors_before = errors_;
+  const std::size_t reply_begin = call.reply.size();
   const KeyspaceLooks looks_before = server_.statistics().looks;
   handler(call);
   if (awaits_ != Awaits::nothing || (call.tx != nullptr && call.tx->must_retry())) {
     server_.statistics().looks = looks_before;  // the command will run again, and count then
     script_output_.send_lines(true);
+    if (awaits_ == Awaits::element) {
+      tell_monitors(call);  // when it begins to wait, as in Redis
+      has_told_monitors_ = true;
+    }
     return;
   }
   now_ = server_.backend().now();
-  if (server_.monitors().any()) {
-    server_.monitors().tell(Monitors::line(call, now_.unix_ms, remote_));
-  }
+  tell_monitors(call);
   script_output_.send_lines(false);
   const std::uint64_t took_us =
-      long_ && long_->run ? long_->run->busy_us() : now_.monotonic_us - begun_us;
+      long_ && long_->run ? long_->run->busy_us()
+                          : now_.monotonic_us - (call.counts_wait ? asked_since_us_ : begun_us);
   CommandCounts& counts = server_.statistics().commands[&call.facts];
   ++counts.calls;
   counts.us += took_us;
   counts.latency.note(took_us);
-  counts.failed += errors_ > errors_before ? 1 : 0;
+  counts.failed += call.reply.error_at(reply_begin).empty() ? 0 : 1;
+  server_.latency_monitor().note(call.facts, took_us, now_.unix_ms);
   if (!call.facts.has(flag::skip_slowlog)) {
     server_.slow_log().note(call.facts, call.args, took_us, now_.unix_ms / 1000, {remote_, name});
   }

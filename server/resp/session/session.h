@@ -160,7 +160,8 @@ class Session {
   std::uint64_t since_us = 0;        // monotonic
   std::uint64_t last_active_us = 0;  // of the last request
   bool no_evict = false;
-  bool monitors = false;  // set by Monitors
+  bool monitors = false;         // set by Monitors
+  bool awaits_shutdown = false;  // it has sent SHUTDOWN
   // After READONLY: Server::member_changes() when the client learned the nodes of the cluster.
   std::optional<std::uint64_t> knows_members;
   enum class Replies : std::uint8_t { on, off, skip_next, skip } replies = Replies::on;
@@ -234,7 +235,10 @@ class Session {
   void take_rights();
   const Command* resolve(Args args);
   [[nodiscard]] bool tells_members(Args args);
-  [[nodiscard]] bool may_write(const Command& command) const;
+  [[nodiscard]] bool waits_for_pause(const Command& command, Args args);
+  [[nodiscard]] bool counts_as_write(const Command& command, Args args);
+  // True if the script or function that this command runs has the flag no-writes.
+  [[nodiscard]] bool declares_no_writes(const CommandFacts& facts, Args args);
   void queue(const Command& command, Args args);
   void run(const Command& command, Args args);
   [[nodiscard]] static replica::Replica::ExecOptions demand_of(const Command& command, Args args);
@@ -255,6 +259,7 @@ class Session {
   void refuse(const wire::Error& error);
   [[nodiscard]] std::string too_much() const;
   void hear_errors_of(ReplyWriter& reply);
+  void tell_monitors(const Call& call);
   void run_and_count(Call& call, Handler handler);
   void tell_events(bool kept);
   void error(std::string_view text);
@@ -283,10 +288,11 @@ class Session {
   std::optional<Waiters::End> interruption_;
   bool hung_up_ = false;  // the client has closed its sending side
   bool held_back_ = false;
-  bool runs_when_read_ = false;  // requests wait until hold_back(false)
-  unsigned fetches_ = 0;         // how often this request has waited for the disk
-  bool takes_long_ = false;      // this request must run as a long command
-  bool was_too_late_ = false;    // the last request
+  bool runs_when_read_ = false;     // requests wait until hold_back(false)
+  unsigned fetches_ = 0;            // how often this request has waited for the disk
+  bool takes_long_ = false;         // this request must run as a long command
+  bool has_told_monitors_ = false;  // of this request, which waits for an element
+  bool was_too_late_ = false;       // the last request
   bool runs_script_ = false;
   bool may_take_turns_ = false;
   std::size_t fetched_until_ = 0;  // rows of requests before this place in `in_` were read ahead

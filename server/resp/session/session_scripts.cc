@@ -16,6 +16,7 @@ bool Session::run_in_script(const Call& script, const Command& command, Args arg
   }
   if (problem) {
     reply.error(*problem);
+    script_output_.count_rejection(command.facts, *problem);
     return true;
   }
   if (!server_.scripts().in_turns() && !may_touch_keys(*command.facts, args)) {
@@ -39,7 +40,7 @@ bool Session::run_in_script(const Call& script, const Command& command, Args arg
   if (server_.monitors().any()) {
     script_output_.monitor(Monitors::line(call, server_.backend().now().unix_ms, "lua"));
   }
-  ++server_.statistics().commands[command.facts].calls;
+  script_output_.count_call(*command.facts, reply.error_at(0));
   if (reply.overflowed() && !transaction.error()) {
     transaction.fail({StoreError::Code::stopped, too_much()});
   }
@@ -49,6 +50,17 @@ bool Session::run_in_script(const Call& script, const Command& command, Args arg
                       "the script would write or publish more than 64 MiB at once; split it"});
   }
   return !transaction.error() && !transaction.must_retry();
+}
+
+bool Session::declares_no_writes(const CommandFacts& facts, Args args) {
+  bool declares = false;
+  const auto look = [&](replica::Transaction& transaction) {
+    Call call{server_, *this, facts, args, reply_, &transaction, db};
+    declares = facts.name.starts_with("fcall") ? server_.functions().declares_no_writes(call)
+                                               : Scripts::declares_no_writes(call);
+  };
+  (void)server_.backend().replica().run(look, {}, now_);
+  return declares;
 }
 
 // Its transaction stays open between two turns, and everything that it has read stays as it is.

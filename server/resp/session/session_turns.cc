@@ -157,13 +157,13 @@ void Session::start_long(const Command& command, Args args, std::span<const Queu
 }
 
 // A script writes when it has ended, all or nothing: it can be stopped at any time.
-bool Session::writes() const {
-  return long_ && may_write(long_->command) && !needs_all_keys(*long_->command.facts);
-}
+bool Session::writes() const { return long_ && long_->command.facts->has(flag::write); }
 
 void Session::client_gone() {
   close();
-  if (long_ && !may_write(long_->command)) {
+  const auto queued_may_write = [](const Queued& one) { return may_write(*one.command->facts); };
+  if (long_ && !may_write(*long_->command.facts) &&
+      std::ranges::none_of(long_->queued, queued_may_write)) {
     long_.reset();
   }
 }

@@ -111,6 +111,7 @@ enum class ReplyShape : std::uint8_t {
 [[nodiscard]] std::string_view reply_shape_name(ReplyShape shape);
 
 // Name, arity, flags, key positions, since and group are those of Redis 7.0.15, byte for byte.
+// ZRANK and ZREVRANK have the arity of 7.2.
 struct CommandFacts {
   std::string_view name;  // in lower case; a subcommand has its full name, as in "config|get"
   int arity;              // with the name; -n: n or more

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <array>
 
+#include "server/resp/call.h"
+
 namespace starling::resp {
 namespace {
 
@@ -61,7 +63,35 @@ bool holds(std::string_view commands, std::string_view name) {
   return false;
 }
 
+// A malformed request counts as a write.
+bool only_gets_fields(std::span<const std::string_view> args) {
+  for (std::size_t i = 2; i < args.size();) {
+    const bool gets = is_word(args[i], "GET");
+    if (!gets && !is_word(args[i], "OVERFLOW")) {
+      return false;
+    }
+    i += gets ? 3 : 2;
+    if (i > args.size()) {
+      return false;
+    }
+  }
+  return true;
+}
+
 }  // namespace
+
+std::optional<std::string_view> key_flags_by_options(const CommandFacts& facts,
+                                                     std::span<const std::string_view> args) {
+  if (facts.name == "set") {
+    const auto options = args.subspan(std::min<std::size_t>(args.size(), 3));
+    const auto is_get = [](std::string_view word) { return is_word(word, "GET"); };
+    return std::ranges::any_of(options, is_get) ? "RW access update" : "OW update";
+  }
+  if (facts.name == "bitfield") {
+    return only_gets_fields(args) ? "RO access" : "RW access update";
+  }
+  return std::nullopt;
+}
 
 KeyFlags key_flags(const CommandFacts& facts) {
   const auto* found = std::ranges::find_if(

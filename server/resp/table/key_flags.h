@@ -2,6 +2,8 @@
 // (overwrites) or RM (removes), then for example "access" or "insert".
 #pragma once
 
+#include <optional>
+#include <span>
 #include <string_view>
 
 #include "server/resp/table/command_table.h"
@@ -16,5 +18,9 @@ struct KeyFlags {
 };
 // The command must take keys.
 [[nodiscard]] KeyFlags key_flags(const CommandFacts& facts);
+// The flags of the key of SET and BITFIELD, which depend on their options. Nullopt for any other
+// command.
+[[nodiscard]] std::optional<std::string_view> key_flags_by_options(
+    const CommandFacts& facts, std::span<const std::string_view> args);
 
 }  // namespace starling::resp

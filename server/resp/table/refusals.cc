@@ -1,4 +1,4 @@
-#include "server/resp/session/refusals.h"
+#include "server/resp/table/refusals.h"
 
 #include <algorithm>
 #include <array>
@@ -22,9 +22,7 @@ constexpr auto refusals = std::to_array<Refusal>({
     {" lolwut ", "there is no art here"},
     {" memory|purge memory|malloc-stats ",
      "the allocator returns memory by itself; MEMORY STATS and INFO memory show what is used"},
-    {" latency|graph ",
-     "no delays are sampled: LATENCY HISTOGRAM has the times of each command, SLOWLOG the slow "
-     "ones, and /metrics the times of the node"},
+    {" latency|graph ", "LATENCY HISTORY has the same samples as numbers"},
     {" module|loadex ", "there are no modules: every node must know every type of value"},
     {" cluster|addslots cluster|addslotsrange cluster|delslots cluster|delslotsrange "
      "cluster|flushslots cluster|setslot cluster|replicate cluster|failover cluster|bumpepoch "
@@ -83,6 +81,10 @@ std::optional<std::string> refusal_of(std::span<const std::string_view> args) {
     }
   }
   return std::nullopt;
+}
+
+bool is_refused_command(std::string_view name) {
+  return !name.contains(' ') && refusal_of({&name, 1}).has_value();
 }
 
 }  // namespace starling::resp

@@ -12,4 +12,7 @@ namespace starling::resp {
 // does not have it either.
 [[nodiscard]] std::optional<std::string> refusal_of(std::span<const std::string_view> args);
 
+// True for the name of such a command as the rules of users spell it: "psync", "cluster|meet".
+[[nodiscard]] bool is_refused_command(std::string_view name);
+
 }  // namespace starling::resp
