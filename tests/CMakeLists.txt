@@ -320,6 +320,12 @@ starling_test_target(e2e_cluster e2e_doors e2e_operation e2e_disk e2e_dataset e2
 starling_test_target(e2e_faults e2e_faults_tls NEEDS kvd kvctl fault_shim)
 starling_test_target(e2e_bench NEEDS kvbench kvd kvctl)
 
+# The test suite of Redis, without its slow units.
+add_test(NAME e2e_redis_suite COMMAND ${PROJECT_SOURCE_DIR}/tests/redis_suite/run.py --quick)
+set_tests_properties(e2e_redis_suite PROPERTIES LABELS e2e TIMEOUT 1500
+  ENVIRONMENT STARLING_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+starling_test_target(e2e_redis_suite NEEDS kvd)
+
 # Sends the same commands to Redis and to kvd (docs/redis-compatibility.md). The self-test needs no kvd.
 add_test(NAME differential_self_test COMMAND ${PROJECT_SOURCE_DIR}/tests/differential/differential.py --self-test --seed 1)
 set_tests_properties(differential_self_test PROPERTIES LABELS e2e TIMEOUT 600
