@@ -12,6 +12,7 @@ starling_test(test_client LABEL unit
     golden_dumps_test.cc
     import_journal_test.cc
     key_holders_test.cc
+    packed_commands_test.cc
     plain_changes_test.cc
     rdb_reader_test.cc
     redis_changes_test.cc

@@ -159,6 +159,32 @@ TEST_CASE("a busy session finds the answer of a request that has overtaken its o
   CHECK(a.execute({incr("n")}, early)->repeated);
 }
 
+TEST_CASE("the scan for a busy session holds neither for other hours nor after a state transfer") {
+  constexpr OpId early{op.session, 500};
+  TestGroup a(1);
+  const std::uint64_t hour = a.now_ms / 3'600'000;
+  replica::RetryAnswers answers(a.store());
+  const auto scan = [&](std::uint64_t in_hour) {
+    for (std::uint64_t i = 0; i <= replica::RetryAnswers::reads_before_scan; ++i) {
+      REQUIRE_FALSE(answers.find({op.session, i}, {in_hour, in_hour}).value());
+    }
+  };
+  const auto store_answer = [&] {
+    REQUIRE(a.execute({incr("n")}, early));
+    a.checkpoint();
+  };
+  SUBCASE("the clock comes to the hour of the row") {
+    store_answer();
+    scan(hour - 1);
+  }
+  SUBCASE("the row comes with a state") {
+    scan(hour);
+    store_answer();
+    answers.clear();
+  }
+  CHECK(answers.find(early, {hour, hour}).value());
+}
+
 TEST_CASE("a failed checkpoint forgets no answer") {
   TestGroup a(1);
   REQUIRE(a.execute({incr("n")}, op));
