@@ -335,3 +335,21 @@ def scenario_moving_slots_of_redis(lab):
 def scenario_moving_slots_of_valkey(lab):
     """a cluster of Valkey 9.1 with two databases arrives whole and goes back while slots move in the same ways"""
     moving_slots(lab, VALKEY)
+
+
+def scenario_commands_and_users_of_current_servers(lab):
+    """each command of Redis 8.8 and Valkey 9.1 works or says what to use instead, and rules of their users may name it"""
+    here = Door(lab.node("a").doors["resp"])
+    known = set(here.ok("COMMAND LIST"))
+    for name in (REDIS, VALKEY):
+        with server(name) as redis:
+            there = Door(redis.address)
+            commands = there.ok("COMMAND LIST")
+            for command in set(commands) - known:
+                check_contains(here.run(command.split(b"|"))[0][1], b"is not supported: ", command.decode())
+            rules = [b"-" + command for command in commands] + [b"-@" + category for category in there.ok("ACL CAT")]
+            here.ok(["ACL", "SETUSER", "nobody", *rules])
+            there.ok("ACL SETUSER app on >secret ~app:* +@read +psync")
+            (app,) = (line.split() for line in there.ok("ACL LIST") if line.startswith(b"user app "))
+            here.ok(["ACL", "SETUSER", "app", "reset", *app[2:]])
+            Door(lab.nodes[0].doors["resp"]).ok("AUTH app secret", "GET app:1")

@@ -87,7 +87,7 @@ std::expected<void, std::string_view> Selector::apply(std::string_view rule) {
     return add_channels(rule.substr(1));
   } else if (rule.starts_with('+') || rule.starts_with('-')) {
     return change_commands(rule);
-  } else {
+  } else if (!is("ALLDBS")) {  // Valkey 9.1 lists it for each user; here all users have it
     return unexpected(syntax_error_of_rule);
   }
   return {};
@@ -150,7 +150,7 @@ Selector::Result Selector::change_commands(std::string_view rule) {
   if (name.starts_with('@')) {
     const auto* const category = catalog.category(name.substr(1));
     if (category == nullptr) {
-      return unexpected(unknown_in_rule);
+      return is_refused_category(name.substr(1)) ? Result() : unexpected(unknown_in_rule);
     }
     set(category->reach, allowed);
     return {};

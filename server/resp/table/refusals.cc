@@ -27,14 +27,29 @@ constexpr auto refusals = std::to_array<Refusal>({
     {" cluster|addslots cluster|addslotsrange cluster|delslots cluster|delslotsrange "
      "cluster|flushslots cluster|setslot cluster|replicate cluster|failover cluster|bumpepoch "
      "cluster|set-config-epoch cluster|saveconfig cluster|count-failure-reports cluster|links "
-     "cluster|slot-stats ",
+     "cluster|slot-stats cluster|migration cluster|syncslots cluster|flushslot "
+     "cluster|migrateslots "
+     "cluster|getslotmigrations cluster|cancelslotmigrations trimslots ",
      "every node has all slots and takes writes, so there is nothing to assign or to fail over"},
     {" cluster|replicas cluster|slaves ",
      "every node takes writes, so none is a replica of another; CLUSTER NODES lists them"},
     {" cluster|myshardid ", "all nodes are one shard, which CLUSTER SHARDS describes"},
     {" cluster|meet ", "start kvd with --join to make a node a member"},
     {" cluster|forget cluster|reset ", "use kvctl forget for a member that will not return"},
-    {" delex ", "compare and delete in a script; SET k v IFEQ does not exist either"},
+    {" clusterscan ", "every node has all keys, so SCAN at any node finds them"},
+    {" client|capa client|import-source ",
+     "no node redirects a client to another, and kvctl import needs no special mode"},
+    {" commandlog ", "SLOWLOG has the slow commands"},
+    {" hotkeys ", "accesses are not counted by key; MONITOR shows the commands"},
+    {" script|show ", "keep the text of a script in the application"},
+    {" increx ", "send INCRBY and EXPIRE in one MULTI, or check the limits in a script"},
+    {" xnack ", "XCLAIM with IDLE makes a pending entry ready for another consumer"},
+    {" xcfgset xidmprecord ",
+     "streams keep no IDs of producers; note the IDs in a set, in the script that adds the entry"},
+    {" arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen armget "
+     "armset arnext arop arring arscan arseek arset ",
+     "there are no arrays; use a hash with the index as its field, or a list"},
+    {" delex delifeq ", "compare and delete in a script; SET k v IFEQ does not exist either"},
     {" digest ", "read the value, or compute its digest in a script by redis.sha1hex"},
     {" msetex ", "send MSET and EXPIRE in one MULTI"},
     {" xackdel xdelex ", "send XACK and XDEL in one MULTI"},
@@ -84,7 +99,15 @@ std::optional<std::string> refusal_of(std::span<const std::string_view> args) {
 }
 
 bool is_refused_command(std::string_view name) {
-  return !name.contains(' ') && refusal_of({&name, 1}).has_value();
+  const std::size_t bar = std::min(name.find('|'), name.size());
+  const std::array words{name.substr(0, bar), name.substr(std::min(bar + 1, name.size()))};
+  return !name.contains(' ') && refusal_of(words).has_value();
+}
+
+bool is_refused_category(std::string_view name) {
+  constexpr auto categories = std::to_array<std::string_view>(
+      {"array", "bloom", "cms", "cuckoo", "json", "search", "tdigest", "timeseries", "topk"});
+  return std::ranges::count(categories, lower(name)) > 0;
 }
 
 }  // namespace starling::resp

@@ -14,5 +14,7 @@ namespace starling::resp {
 
 // True for the name of such a command as the rules of users spell it: "psync", "cluster|meet".
 [[nodiscard]] bool is_refused_command(std::string_view name);
+// True for a category of Redis 8 that has only such commands: "json".
+[[nodiscard]] bool is_refused_category(std::string_view name);
 
 }  // namespace starling::resp
