@@ -274,6 +274,7 @@ starling_library(starling_resp
     resp/values/stream_replies.cc
     resp/call.cc
     resp/cluster_nodes.cc
+    resp/key_sampler.cc
     resp/key_slot.cc
     resp/latency_histogram.cc
     resp/latency_monitor.cc

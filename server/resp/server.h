@@ -15,6 +15,7 @@
 #include "server/resp/events/monitors.h"
 #include "server/resp/events/near_caches.h"
 #include "server/resp/events/pubsub.h"
+#include "server/resp/key_sampler.h"
 #include "server/resp/latency_monitor.h"
 #include "server/resp/load_shedder.h"
 #include "server/resp/long_command.h"
@@ -136,6 +137,7 @@ class Server {
   [[nodiscard]] ScriptLog& script_log() { return script_log_; }
   [[nodiscard]] Users& users() { return users_; }
   [[nodiscard]] Statistics& statistics() { return statistics_; }
+  [[nodiscard]] KeySampler& key_sampler() { return key_sampler_; }
   [[nodiscard]] SlowLog& slow_log() { return slow_log_; }
   [[nodiscard]] LatencyMonitor& latency_monitor() { return latency_monitor_; }
   [[nodiscard]] RedisParameters& redis_parameters() { return redis_parameters_; }
@@ -162,6 +164,7 @@ class Server {
   ScriptLog script_log_;
   Users users_;
   Statistics statistics_;
+  KeySampler key_sampler_;
   SlowLog slow_log_;
   LatencyMonitor latency_monitor_;
   RedisParameters redis_parameters_;

@@ -106,6 +106,21 @@ TEST_CASE("INFO looks at a few keys only where that takes long") {
   CHECK(info(redis, "keyspace").at("db0") == "keys=200,expires=0,avg_ttl=0");
 }
 
+TEST_CASE("INFO takes a new sample of a large database once a second") {
+  TestServer redis;
+  const auto to_all_keys = [&](const std::string& command, const std::string& more) {
+    for (int i = 0; i < 1000; ++i) {
+      redis.ask(command + " k" + std::to_string(i) + more);
+    }
+  };
+  to_all_keys("SET", " v PX 8000");
+  CHECK(info(redis, "keyspace").at("db0") == "keys=1000,expires=1000,avg_ttl=8000");
+  to_all_keys("PERSIST", "");
+  CHECK(info(redis, "keyspace").at("db0") == "keys=1000,expires=1000,avg_ttl=8000");
+  redis.backend.pass_ms(1000);
+  CHECK(info(redis, "keyspace").at("db0") == "keys=1000,expires=0,avg_ttl=0");
+}
+
 TEST_CASE("INFO never says that no key expires where one does") {
   TestServer redis;
   for (int i = 0; i < 3000; ++i) {

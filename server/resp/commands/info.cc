@@ -4,25 +4,15 @@
 #include <array>
 #include <cstdio>
 #include <initializer_list>
-#include <set>
 #include <string>
 #include <vector>
 
-#include "server/replica/objects/keyspace.h"
-#include "server/replica/objects/object.h"
 #include "server/resp/commands/families.h"
 #include "server/resp/session/session.h"
 #include "server/resp/values/internal_texts.h"
 
 namespace starling::resp {
 namespace {
-
-// Figures of one database.
-struct KeyFigures {
-  std::int64_t keys = 0;
-  std::int64_t expires = 0;
-  std::int64_t average_ttl_ms = 0;  // of keys with a deadline
-};
 
 struct Report {
   Server& server;
@@ -401,63 +391,6 @@ void keyspace_section(Report& out) {
   }
 }
 
-// Estimates how many keys have a deadline by looking at a sample. A scan returns keys in the order
-// of their hashes, so any page is a random sample. The figures are exact if the sample has all
-// keys. The pages grow from a few keys on, because looking at a key reads its value, and large
-// values may have to come from disk: `late` ends the search.
-template <typename Late>
-KeyFigures key_figures(replica::Transaction& transaction, std::uint8_t db, const Late& late) {
-  constexpr std::int64_t sample = 256;
-  KeyFigures figures{.keys = replica::rough_key_count(transaction, db)};
-  std::int64_t seen = 0;
-  std::int64_t expiring = 0;
-  double ttl_ms = 0;
-  std::uint64_t cursor = 0;
-  std::int64_t looks = 4;
-  int pages = figures.keys > 0 ? 12 : 0;  // some pages only have keys of other databases
-  for (; pages > 0 && seen < sample; --pages, looks *= 2) {
-    const auto page = replica::scan(transaction, db, cursor,
-                                    static_cast<std::size_t>(std::min(looks, sample - seen)));
-    for (const replica::ListedKey& key : page.keys) {
-      ++seen;
-      if (key.deadline) {
-        ++expiring;
-        ttl_ms += static_cast<double>(*key.deadline - transaction.now_ms());
-      }
-    }
-    cursor = page.next;
-    if (cursor == 0 || late()) {
-      break;
-    }
-  }
-  const bool all = cursor == 0;
-  if (expiring == 0 && !all) {  // few keys have a deadline, or none has
-    std::set<ObjectKey> looked_at;
-    for (const ObjectKey& key :
-         transaction.memtable().some_with_deadline(db).value_or(std::vector<ObjectKey>())) {
-      if (!looked_at.insert(key).second) {
-        continue;
-      }
-      if (const auto deadline = replica::Object(transaction, key, Call::Fields::named).deadline()) {
-        ++figures.expires;
-        ttl_ms += static_cast<double>(*deadline - transaction.now_ms());
-      }
-      if (figures.expires > 0 && late()) {
-        break;
-      }
-    }
-    figures.average_ttl_ms =
-        figures.expires == 0
-            ? 0
-            : static_cast<std::int64_t>(ttl_ms / static_cast<double>(figures.expires));
-    return figures;
-  }
-  figures.expires = all || seen == 0 ? expiring : expiring * figures.keys / seen;
-  figures.average_ttl_ms =
-      expiring == 0 ? 0 : static_cast<std::int64_t>(ttl_ms / static_cast<double>(expiring));
-  return figures;
-}
-
 struct Section {
   std::string_view name;
   bool by_default;
@@ -499,7 +432,8 @@ void info(Call& call) {
   const auto late = [&] { return backend.now().monotonic_us >= now.monotonic_us + patience_us; };
   const auto count = [&](replica::Transaction& transaction) {
     for (std::size_t db = 0; db < call.server.options().databases; ++db) {
-      report.keys.push_back(key_figures(transaction, static_cast<std::uint8_t>(db), late));
+      report.keys.push_back(call.server.key_sampler().figures(
+          transaction, static_cast<std::uint8_t>(db), now.monotonic_us, late));
     }
   };
   const auto count_texts = [&](replica::Transaction& transaction) {
