@@ -1,6 +1,7 @@
 // Users, their rights and their logins. Every text is that of Redis 7.0.15, but for stored
 // passwords.
 #include <cstdlib>
+#include <functional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -397,6 +398,53 @@ TEST_CASE("a rule may name a command of Redis that is refused here") {
         "OK");
   CHECK(server.rules_of("replica") == "off resetchannels -@all +ping");
   CHECK(server.redis.ask("ACL SETUSER replica +psynk").contains("Unknown command"));
+}
+
+// Calls `visit` with the beginning, followed by each sequence of up to `most` of the words.
+void with_each_tail(const std::string& beginning, const Words& tail_words, int most,
+                    const std::function<void(const std::string&)>& visit) {
+  std::vector<std::string> lines{beginning};
+  for (int length = 1; length <= most; ++length) {
+    for (const std::string& line : std::exchange(lines, {})) {
+      for (const std::string& word : tail_words) {
+        visit(lines.emplace_back(line + " " + word));
+      }
+    }
+  }
+}
+
+TEST_CASE("no order of options, and no key that is spelled like an option, gets past the rights") {
+  // The user may use every key that does not begin with _.
+  const std::pair<std::string, std::string> commands[] = {
+      {"SORT list", "STORE BY GET LIMIT ALPHA 1 _new"},
+      {"GEORADIUS places 0 0 1 km", "STORE STOREDIST COUNT ANY 1 _new"},
+      {"GEORADIUSBYMEMBER places here 1 km", "STORE STOREDIST COUNT ANY 1 _new"},
+      {"XREAD", "COUNT STREAMS 0 _stream"},
+      {"XREADGROUP GROUP g STREAMS", "NOACK STREAMS > _stream"},
+      {"XREADGROUP NOACK GROUP g", "NOACK STREAMS > _stream"},
+      {"XREADGROUP COUNT 1 GROUP g", "c STREAMS > _stream"},
+      {"ZUNION", "1 2 02 places WEIGHTS _places"},
+      {"ZUNIONSTORE", "1 2 places _places _new"},
+      {"LMPOP", "1 2 LEFT COUNT none _list"},
+  };
+  ServerWithUsers server;
+  TestServer& redis = server.redis;
+  for (const char* const line :
+       {"RPUSH list 1", "GEOADD places 0 0 here", "RPUSH _list hidden", "ZADD _places 1 hidden",
+        "XADD _stream 1-1 hidden 1", "XGROUP CREATE _stream g 0",
+        "ACL SETUSER u on nopass ~[^_]* +@all", "AUTH u any"}) {
+    REQUIRE_FALSE(redis.ask(line).starts_with("-"));
+  }
+  for (const auto& [beginning, tail_words] : commands) {
+    int refusals = 0;
+    with_each_tail(beginning, words(tail_words), 4, [&](const std::string& line) {
+      const std::string reply = redis.ask(line);
+      refusals += reply.starts_with("-NOPERM") ? 1 : 0;
+      REQUIRE_MESSAGE(!reply.contains("hidden"), line);
+      REQUIRE_MESSAGE(redis.ask("KEYS _new") == "[]", line);
+    });
+    CHECK_MESSAGE(refusals > 0, beginning);
+  }
 }
 
 TEST_CASE("ACL LOG has the refusals of the other doors") {

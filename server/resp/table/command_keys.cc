@@ -23,25 +23,24 @@ std::int64_t leading_number(std::string_view text) {
   return read.ec == std::errc{} ? number : 0;
 }
 
-}  // namespace
+// These functions read the options as their commands do, because rights and locks hold only for
+// the keys that they find. The argument of an option is no option, even if it is spelled like one.
 
-namespace {
-
-// GEORADIUS … STORE key, STOREDIST key: the first of each option counts.
-void add_stored_keys(const CommandFacts& facts, std::span<const std::string_view> args,
-                     std::vector<std::size_t>& places) {
-  for (const std::string_view word : {"STORE", "STOREDIST"}) {
-    const auto options = args.subspan(static_cast<std::size_t>(-facts.arity));
-    const auto found =
-        std::ranges::find_if(options, [&](std::string_view arg) { return is_word(arg, word); });
-    const auto place = args.size() - static_cast<std::size_t>(options.end() - found) + 1;
-    if (found != options.end() && place < args.size()) {
-      places.push_back(place);
+// GEORADIUS … STORE key, STOREDIST key: the last of both counts.
+void add_stored_key(const CommandFacts& facts, std::span<const std::string_view> args,
+                    std::vector<std::size_t>& places) {
+  std::size_t target = 0;
+  for (auto i = static_cast<std::size_t>(-facts.arity); i + 1 < args.size(); ++i) {
+    if (is_word(args[i], "STORE") || is_word(args[i], "STOREDIST")) {
+      target = ++i;
     }
+  }
+  if (target > 0) {
+    places.push_back(target);
   }
 }
 
-// SORT … STORE destination: the last STORE counts. The argument of another option is no option.
+// SORT … STORE destination: the last STORE counts.
 void add_sorted_target(std::span<const std::string_view> args, std::vector<std::size_t>& places) {
   std::size_t target = 0;
   for (std::size_t i = 2; i < args.size(); ++i) {
@@ -50,7 +49,7 @@ void add_sorted_target(std::span<const std::string_view> args, std::vector<std::
     } else if (is_word(args[i], "GET") || is_word(args[i], "BY")) {
       ++i;
     } else if (is_word(args[i], "STORE") && i + 1 < args.size()) {
-      target = i + 1;
+      target = ++i;
     }
   }
   if (target > 0) {
@@ -59,10 +58,10 @@ void add_sorted_target(std::span<const std::string_view> args, std::vector<std::
 }
 
 // XREAD … STREAMS key key ID ID. nullopt if the word is missing.
-std::optional<std::vector<std::size_t>> keys_of_streams(std::size_t from,
-                                                        std::span<const std::string_view> args) {
+std::optional<std::vector<std::size_t>> keys_of_streams(std::span<const std::string_view> args) {
+  std::size_t from = 1;
   while (from < args.size() && !is_word(args[from], "STREAMS")) {
-    ++from;
+    from += is_word(args[from], "GROUP") ? 3 : 1;  // the other arguments are numbers
   }
   if (from + 2 >= args.size()) {
     return std::nullopt;
@@ -122,8 +121,8 @@ std::size_t key_count_place(const CommandFacts& facts) {
 
 std::optional<std::vector<std::size_t>> keys_of(const CommandFacts& facts,
                                                 std::span<const std::string_view> args) {
-  if (const std::size_t from = streams_word_from(facts); from > 0) {
-    return keys_of_streams(from, args);
+  if (streams_word_from(facts) > 0) {
+    return keys_of_streams(args);
   }
   std::vector<std::size_t> places;
   const auto words = static_cast<std::ptrdiff_t>(args.size());
@@ -137,7 +136,7 @@ std::optional<std::vector<std::size_t>> keys_of(const CommandFacts& facts,
     }
   }
   if (names_stored_keys(facts)) {
-    add_stored_keys(facts, args, places);
+    add_stored_key(facts, args, places);
   } else if (names_keys_by_patterns(facts) && facts.has(flag::write)) {
     add_sorted_target(args, places);
   }
