@@ -25,19 +25,21 @@ int locate_error(lua_State* lua) {
   if (found && std::string_view(place.what) == "C") {
     found = lua_getstack(lua, 2, &place) != 0 && lua_getinfo(lua, "nSl", &place) != 0;
   }
-  if (!lua_istable(lua, 1)) {
+  // The result is a new table, because a script may throw a read-only one, such as _G.
+  if (lua_istable(lua, 1)) {
+    lua_pushliteral(lua, "err");
+    lua_rawget(lua, 1);
+    if (lua_isstring(lua, -1) == 0) {  // error({}), at which Redis 7.0 crashes
+      lua_pushliteral(lua, "ERR unknown error");
+    }
+    lua_newtable(lua);
+    lua_insert(lua, -2);
+    lua_setfield(lua, -2, "err");
+  } else {
     const char* const text = lua_tostring(lua, 1);
     push_error(lua, std::string("ERR ") + (text == nullptr ? luaL_typename(lua, 1) : text));
-    lua_replace(lua, 1);
   }
-  lua_settop(lua, 1);
-  lua_pushliteral(lua, "err");
-  lua_rawget(lua, 1);
-  if (lua_isstring(lua, -1) == 0) {  // error({}), at which Redis 7.0 crashes
-    lua_pushliteral(lua, "err");
-    lua_pushliteral(lua, "ERR unknown error");
-    lua_rawset(lua, 1);
-  }
+  lua_replace(lua, 1);
   lua_settop(lua, 1);
   if (found) {
     lua_pushstring(lua, place.source);

@@ -1,6 +1,7 @@
 #include "server/scripts/sandbox.h"
 
 #include <cstddef>
+#include <cstdint>
 #include <cstring>
 #include <initializer_list>
 #include <string>
@@ -266,6 +267,27 @@ int remove(lua_State* lua) {
   return 1;
 }
 
+// ---------------------------------------------------------------- unpack
+
+// In Lua's own, the size of the range overflows, and the compiler has removed the check for that
+// (CVE-2025-46817).
+int unpack(lua_State* lua) {
+  luaL_checktype(lua, 1, LUA_TTABLE);
+  const std::int64_t first = luaL_optint(lua, 2, 1);
+  const std::int64_t last = luaL_optint(lua, 3, static_cast<lua_Integer>(lua_objlen(lua, 1)));
+  const std::int64_t count = last - first + 1;
+  if (count <= 0) {
+    return 0;
+  }
+  if (count > LUAI_MAXCSTACK || lua_checkstack(lua, static_cast<int>(count)) == 0) {
+    return luaL_error(lua, "too many results to unpack");
+  }
+  for (std::int64_t i = first; i <= last; ++i) {
+    lua_rawgeti(lua, 1, static_cast<int>(i));
+  }
+  return static_cast<int>(count);
+}
+
 // ---------------------------------------------------------------- code from text
 
 bool is_bytecode(std::string_view code) { return code.starts_with(LUA_SIGNATURE[0]); }
@@ -291,6 +313,8 @@ int loadstring(lua_State* lua) {
   return load_text(lua, {code, size}, luaL_optstring(lua, 2, code));
 }
 
+// Reads all of the code first. If the reader ran inside Lua's parser, it could make the garbage
+// collector free the name of the chunk (CVE-2025-49844).
 int load(lua_State* lua) {
   luaL_checktype(lua, 1, LUA_TFUNCTION);
   const char* const chunk = luaL_optstring(lua, 2, "=(load)");
@@ -424,6 +448,7 @@ void open_sandbox(lua_State* lua, Sandbox kind) {
   for (const auto& [name, function] :
        std::initializer_list<luaL_Reg>{{"pcall", pcall},
                                        {"xpcall", xpcall},
+                                       {"unpack", unpack},
                                        {"loadstring", loadstring},
                                        {"load", load},
                                        {"collectgarbage", collect_garbage}}) {

@@ -421,6 +421,36 @@ TEST_CASE("CLIENT PAUSE WRITE holds up only the scripts and functions that may w
   }
 }
 
+TEST_CASE("unpack refuses a range whose size overflows") {
+  TestServer redis;
+  for (const char* const range : {"-2, 2^31 - 1", "0, 2^31 - 1", "-2^31, -1", "1, 8001"}) {
+    CHECK(eval(redis, std::string("return unpack({1}, ") + range + ")")
+              .contains("too many results to unpack"));
+  }
+  CHECK(eval(redis, "return select('#', unpack({}, 2^31 - 3, 2^31 - 1))") == "3");
+  CHECK(eval(redis, "return {unpack({1, 2, 3}, 2)}") == "[2, 3]");
+  CHECK(eval(redis, "return select('#', unpack({1, 2, 3}, 3, 2))") == "0");
+}
+
+TEST_CASE("a script that throws a read-only table leaves nothing in it") {
+  TestServer redis;
+  CHECK(eval(redis, "error(_G)").starts_with("-ERR unknown error"));
+  CHECK(eval(redis, "return err").contains("nonexistent global variable 'err'"));
+}
+
+TEST_CASE("the rights for a command that lacks arguments depend only on those that it has") {
+  const resp::User user = resp::User::parse("u", "on ~a &a +@all");
+  const std::string_view words[] = {"", "a", "a", "a"};
+  for (const resp::CommandFacts& facts : resp::command_table()) {
+    CAPTURE(facts.name);
+    const std::string_view with_others[] = {facts.name, "other"};
+    CHECK(user.check(facts, std::span(with_others, 1)).denial == resp::Denial::none);
+    for (std::size_t size = 2; size <= std::size(words); ++size) {
+      CHECK(user.check(facts, std::span(words, size)).denial == resp::Denial::none);
+    }
+  }
+}
+
 TEST_CASE("SCRIPT FLUSH frees the memory of Lua") {
   TestServer redis;
   eval(redis, "return #string.rep('x', 1000000)");

@@ -253,7 +253,9 @@ Verdict Selector::check(AccessRequest& request) const {
     }
   }
   if (!all_channels_ && names_channels(facts)) {
-    const std::size_t end = facts.name.ends_with("publish") ? 2 : request.args.size();
+    // A script may ask about a request that lacks its arguments (redis.acl_check_cmd).
+    const std::size_t end =
+        std::min(facts.name.ends_with("publish") ? 2 : SIZE_MAX, request.args.size());
     for (std::size_t i = 1; i < end; ++i) {
       if (!allows_channel(request.args[i], facts.name == "psubscribe")) {
         return {Denial::channel, i};
