@@ -532,27 +532,30 @@ void Session::run(const Command& command, Args args) {
 }
 
 void Session::tell_monitors(const Call& call) {
-  if (server_.monitors().any() && !has_told_monitors_) {
+  if (!has_told_monitors_) {
     server_.monitors().tell(Monitors::line(call, now_.unix_ms, remote_));
   }
 }
 
 void Session::run_and_count(Call& call, Handler handler) {
   const std::uint64_t begun_us = now_.monotonic_us;
+  const std::uint64_t errors_before = errors_;
   const std::size_t reply_begin = call.reply.size();
   const KeyspaceLooks looks_before = server_.statistics().looks;
   handler(call);
   if (awaits_ != Awaits::nothing || (call.tx != nullptr && call.tx->must_retry())) {
     server_.statistics().looks = looks_before;  // the command will run again, and count then
     script_output_.send_lines(true);
-    if (awaits_ == Awaits::element) {
+    if (awaits_ == Awaits::element && server_.monitors().any()) {
       tell_monitors(call);  // when it begins to wait, as in Redis
       has_told_monitors_ = true;
     }
     return;
   }
   now_ = server_.backend().now();
-  tell_monitors(call);
+  if (server_.monitors().any()) {
+    tell_monitors(call);
+  }
   script_output_.send_lines(false);
   const std::uint64_t took_us =
       long_ && long_->run ? long_->run->busy_us()
@@ -561,7 +564,9 @@ void Session::run_and_count(Call& call, Handler handler) {
   ++counts.calls;
   counts.us += took_us;
   counts.latency.note(took_us);
-  counts.failed += call.reply.error_at(reply_begin).empty() ? 0 : 1;
+  if (errors_ > errors_before && !call.reply.error_at(reply_begin).empty()) {
+    ++counts.failed;  // EXEC does not fail with one of its commands
+  }
   server_.latency_monitor().note(call.facts, took_us, now_.unix_ms);
   if (!call.facts.has(flag::skip_slowlog)) {
     server_.slow_log().note(call.facts, call.args, took_us, now_.unix_ms / 1000, {remote_, name});
