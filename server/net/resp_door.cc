@@ -35,6 +35,9 @@ class RespConnection final : public ConnectionHandler {
 
   void start() { connection_->start(*this); }
   [[nodiscard]] bool awaits_shutdown() const { return session_.awaits_shutdown; }
+  [[nodiscard]] bool sends_last_replies() const {
+    return awaits_shutdown() && connection_->unsent() > 0;
+  }
   [[nodiscard]] std::unique_ptr<Connection> take_connection() { return std::move(connection_); }
 
   void refuse(Rejection reason, std::string_view error) {
@@ -357,7 +360,7 @@ void RespDoor::sweep() {
 
 bool RespDoor::empty() const {
   return connections_.empty() && std::ranges::none_of(graveyard_, [](const auto& connection) {
-           return connection->works();
+           return connection->works() || connection->sends_last_replies();
          });
 }
 

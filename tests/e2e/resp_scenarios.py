@@ -292,11 +292,15 @@ def scenario_resp_addresses(lab):
 def scenario_shutdown_ends_with_the_node(lab):
     """the connection that has sent SHUTDOWN ends only when another kvd can open the directory"""
     node = lab.node("a")
-    for value, flags in ((b"1", ["--io-threads", "1"]), (b"2", [])):
+    value = b"v" * (7 * MIB)
+    with speaks(node) as client:
+        client.ask(b"SET", b"large", value)
+    for stops, flags in ((1, ["--io-threads", "1"]), (2, [])):
         before = node.process
         with node.connect("resp") as client:
-            client.sendall(b"INCR stops\r\nSHUTDOWN\r\nINCR stops\r\n")
-            check_equal(ends(client), b":" + value + b"\r\n", "the replies around SHUTDOWN")
+            client.sendall(b"GET large\r\nINCR stops\r\nSHUTDOWN\r\nINCR stops\r\n")
+            time.sleep(0.2)  # the replies do not fit into the sockets
+            check_in_time(ends(client) == b"$%d\r\n%b\r\n:%d\r\n" % (len(value), value, stops), "the replies before SHUTDOWN")
         node.launch(*flags)
         node.await_ready_line()
         check_equal(before.wait(), 0, "exit code after SHUTDOWN")

@@ -136,7 +136,7 @@ def main():
         harness.need_program("tclsh", "tcl")
         archive = download()
     except harness.Skip as reason:
-        print(f"SKIP  {reason}")
+        print(f"SKIP    0.0 s  the test suite of Redis: {reason}")  # as tests/e2e/run prints it
         return 1 if os.environ.get("CI") and not isinstance(reason, harness.SkipAnywhere) else 0
 
     skipped = read_skipped()
