@@ -26,7 +26,7 @@ import harness  # noqa: E402
 ARCHIVE = "redis_7.0.15.orig.tar.gz"
 SHA256 = "4b1dc4ee6d622a09fff9c6777191209750fb5e5a725ef78ea012d6eef4c22982"
 
-# The units about commands. The others test the files, the replication, the cluster bus and the allocator of Redis.
+# The units about commands. The others test the files, replication, cluster, memory, buffers, ports and shutdown of Redis.
 QUICK_UNITS = """acl acl-v2 auth bitfield expire functions info info-command introspection introspection-2 keyspace latency-monitor
     multi pause pubsub pubsubshard quit scripting slowlog tracking type/incr type/list type/stream-cgroups""".split()
 SLOW_UNITS = """bitops dump geo hyperloglog other protocol scan sort type/hash type/list-2 type/list-3 type/set type/stream
