@@ -243,6 +243,7 @@ starling_library(starling_resp
     resp/session/session.cc
     resp/session/session_data.cc
     resp/session/session_overload.cc
+    resp/session/session_pause.cc
     resp/session/session_rights.cc
     resp/session/session_scripts.cc
     resp/session/session_token.cc

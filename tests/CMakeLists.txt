@@ -182,6 +182,7 @@ starling_test(test_resp LABEL unit
     resp/one_entry_test.cc
     resp/random_commands_test.cc
     resp/scripts_test.cc
+    resp/long_scripts_test.cc
     resp/sets_test.cc
     resp/sort_test.cc
     resp/sorted_sets_test.cc

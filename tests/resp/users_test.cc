@@ -447,6 +447,20 @@ TEST_CASE("no order of options, and no key that is spelled like an option, gets 
   }
 }
 
+// redis.acl_check_cmd asks for them without a check of the arity.
+TEST_CASE("the rights for a command that lacks arguments depend only on those that it has") {
+  const resp::User user = resp::User::parse("u", "on ~a &a +@all");
+  const std::string_view words[] = {"", "a", "a", "a"};
+  for (const resp::CommandFacts& facts : resp::command_table()) {
+    CAPTURE(facts.name);
+    const std::string_view with_others[] = {facts.name, "other"};
+    CHECK(user.check(facts, std::span(with_others, 1)).denial == resp::Denial::none);
+    for (std::size_t size = 2; size <= std::size(words); ++size) {
+      CHECK(user.check(facts, std::span(words, size)).denial == resp::Denial::none);
+    }
+  }
+}
+
 TEST_CASE("ACL LOG has the refusals of the other doors") {
   ServerWithUsers server;
   const resp::User user = resp::User::parse("u", "on ~a* -@all +get +publish");

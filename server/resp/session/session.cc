@@ -475,27 +475,6 @@ bool Session::tells_members(Args args) {
   return true;
 }
 
-bool Session::waits_for_pause(const Command& command, Args args) {
-  const bool writes = counts_as_write(command, args);
-  if (!server_.pause().holds(writes, now_.monotonic_us)) {
-    return false;
-  }
-  server_.backend().wake_by(server_.pause().until_us);
-  awaits_ = writes ? Awaits::pause : Awaits::node;
-  return true;
-}
-
-// True if CLIENT PAUSE … WRITE delays the command.
-bool Session::counts_as_write(const Command& command, Args args) {
-  const CommandFacts& facts = *command.facts;
-  if (facts.name == "exec" && multi) {
-    return std::ranges::any_of(multi->commands, [&](const Queued& queued) {
-      return counts_as_write(*queued.command, views(queued.args));
-    });
-  }
-  return may_write(facts) && !(runs_scripts(facts) && declares_no_writes(facts, args));
-}
-
 void Session::queue(const Command& command, Args args) {
   if (command.facts->has(flag::no_multi)) {
     error("ERR Command not allowed inside a transaction");

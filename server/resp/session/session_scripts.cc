@@ -52,17 +52,6 @@ bool Session::run_in_script(const Call& script, const Command& command, Args arg
   return !transaction.error() && !transaction.must_retry();
 }
 
-bool Session::declares_no_writes(const CommandFacts& facts, Args args) {
-  bool declares = false;
-  const auto look = [&](replica::Transaction& transaction) {
-    Call call{server_, *this, facts, args, reply_, &transaction, db};
-    declares = facts.name.starts_with("fcall") ? server_.functions().declares_no_writes(call)
-                                               : Scripts::declares_no_writes(call);
-  };
-  (void)server_.backend().replica().run(look, {}, now_);
-  return declares;
-}
-
 // Its transaction stays open between two turns, and everything that it has read stays as it is.
 void Session::run_script_in_turns(Call& call, replica::Yielder& turns) {
   Long& mine = *long_;

@@ -28,8 +28,7 @@ constexpr auto refusals = std::to_array<Refusal>({
      "cluster|flushslots cluster|setslot cluster|replicate cluster|failover cluster|bumpepoch "
      "cluster|set-config-epoch cluster|saveconfig cluster|count-failure-reports cluster|links "
      "cluster|slot-stats cluster|migration cluster|syncslots cluster|flushslot "
-     "cluster|migrateslots "
-     "cluster|getslotmigrations cluster|cancelslotmigrations trimslots ",
+     "cluster|migrateslots cluster|getslotmigrations cluster|cancelslotmigrations trimslots ",
      "every node has all slots and takes writes, so there is nothing to assign or to fail over"},
     {" cluster|replicas cluster|slaves ",
      "every node takes writes, so none is a replica of another; CLUSTER NODES lists them"},
