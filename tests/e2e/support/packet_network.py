@@ -141,7 +141,10 @@ class PacketNetwork:
         for file in (*self.tuns, self.wake, self.waker):
             os.close(file)
         for number in range(len(self.tuns)):
-            subprocess.run(["ip", "netns", "delete", f"{self.tag}{number}"], check=False)  # its devices go with it
+            # Sockets that could not say goodbye keep a namespace and its devices for minutes. The next network of this seed
+            # needs the same names and addresses.
+            subprocess.run(["ip", "link", "delete", f"{self.tag}{number}"], check=False, capture_output=True)
+            subprocess.run(["ip", "netns", "delete", f"{self.tag}{number}"], check=False)
 
 
 class NodeInNamespace(Node):
