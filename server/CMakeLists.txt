@@ -259,6 +259,7 @@ starling_library(starling_resp
     resp/table/refusals.cc
     resp/table/registry.cc
     resp/table/request_problems.cc
+    resp/table/sort_options.cc
     resp/values/dump.cc
     resp/values/element_scan.cc
     resp/values/elements.cc

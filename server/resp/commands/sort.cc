@@ -17,6 +17,7 @@
 #include "server/resp/protocol/text.h"
 #include "server/resp/session/session.h"
 #include "server/resp/table/command_keys.h"
+#include "server/resp/table/sort_options.h"
 #include "server/resp/values/elements.h"
 
 namespace starling::resp {
@@ -27,7 +28,7 @@ using replica::List;
 using replica::Object;
 using replica::ScoreOrder;
 
-struct SortOptions {
+struct SortRequest {
   bool descending = false;
   bool by_text = false;
   bool in_order = true;  // BY with a pattern without a star: keep the order
@@ -38,36 +39,35 @@ struct SortOptions {
   std::optional<std::string_view> target = {};
 };
 
-std::optional<SortOptions> sort_options(const Call& call) {
-  SortOptions options;
-  for (std::size_t i = 2; i < call.size(); ++i) {
-    const std::size_t left = call.size() - i - 1;
-    if (is_word(call[i], "ASC") || is_word(call[i], "DESC")) {
-      options.descending = is_word(call[i], "DESC");
-    } else if (is_word(call[i], "ALPHA")) {
-      options.by_text = true;
-    } else if (is_word(call[i], "LIMIT") && left >= 2) {
-      const auto first = call.integer(i + 1);
-      const auto count = first ? call.integer(i + 2) : std::nullopt;
+std::optional<SortRequest> sort_request(const Call& call) {
+  using enum SortOption::Name;
+  SortRequest request;
+  for (const auto& [name, argument] : sort_options(call.args)) {
+    if (name == asc || name == desc) {
+      request.descending = name == desc;
+    } else if (name == alpha) {
+      request.by_text = true;
+    } else if (name == limit) {
+      const auto first = call.integer(argument);
+      const auto count = first ? call.integer(argument + 1) : std::nullopt;
       if (!count) {
         return std::nullopt;
       }
-      options.first = std::max<std::int64_t>(*first, 0);
-      options.count = *count;
-      i += 2;
-    } else if (is_word(call[i], "STORE") && left >= 1 && call.facts.has(flag::write)) {
-      options.target = call[++i];
-    } else if (is_word(call[i], "BY") && left >= 1) {
-      options.by = call[++i];
-      options.in_order = options.in_order && options.by->find('*') != std::string_view::npos;
-    } else if (is_word(call[i], "GET") && left >= 1) {
-      options.get.push_back(call[++i]);
+      request.first = std::max<std::int64_t>(*first, 0);
+      request.count = *count;
+    } else if (name == store && call.facts.has(flag::write)) {
+      request.target = call[argument];
+    } else if (name == by) {
+      request.by = call[argument];
+      request.in_order = request.in_order && request.by->contains('*');
+    } else if (name == get) {
+      request.get.push_back(call[argument]);
     } else {
       call.syntax_error();
       return std::nullopt;
     }
   }
-  return options;
+  return request;
 }
 
 // The value that a pattern leads to for this element; "#" is the element itself. nullopt if there
@@ -95,8 +95,8 @@ std::optional<std::string> look_up(const Call& call, std::string_view pattern,
   return object.exists() && reads_as_string(object) ? std::optional(text_of(object)) : std::nullopt;
 }
 
-// The elements in the order of the list or of the scores, if the options keep it.
-std::vector<std::string> elements_of(const Object& object, const SortOptions& options) {
+// The elements in the order of the list or of the scores, if the request keeps it.
+std::vector<std::string> elements_of(const Object& object, const SortRequest& request) {
   std::vector<std::string> elements;
   if (object.type() == ObjectType::list) {
     Object mine = object;
@@ -105,7 +105,7 @@ std::vector<std::string> elements_of(const Object& object, const SortOptions& op
       elements.emplace_back(value);
       return true;
     });
-  } else if (object.type() == ObjectType::sorted_set && !options.in_order) {
+  } else if (object.type() == ObjectType::sorted_set && !request.in_order) {
     object.transaction().by_score(object.key(), [&](const ScoreOrder& index) {
       if (object.transaction().step(index.size())) {
         index.for_each(
@@ -138,13 +138,13 @@ struct Weighed {
 
 // nullopt if a weight is no number.
 std::optional<std::vector<Weighed>> weigh(const Call& call, std::vector<std::string> elements,
-                                          const SortOptions& options) {
+                                          const SortRequest& request) {
   std::vector<Weighed> all;
   all.reserve(elements.size());
   for (std::string& element : elements) {
     Weighed one{std::move(element)};
-    auto by = options.by ? look_up(call, *options.by, one.element) : std::optional(one.element);
-    if (options.by_text) {
+    auto by = request.by ? look_up(call, *request.by, one.element) : std::optional(one.element);
+    if (request.by_text) {
       one.text = std::move(by);
     } else if (by) {
       const auto weight = weight_of(*by);
@@ -158,16 +158,16 @@ std::optional<std::vector<Weighed>> weigh(const Call& call, std::vector<std::str
   return all;
 }
 
-void put_in_order(const Call& call, std::vector<Weighed>& all, const SortOptions& options) {
+void put_in_order(const Call& call, std::vector<Weighed>& all, const SortRequest& request) {
   const auto before = [&](const Weighed& a, const Weighed& b) {
-    if (options.by_text) {
+    if (request.by_text) {
       return a.text < b.text;
     }
     return a.weight != b.weight ? a.weight < b.weight : a.element < b.element;
   };
   call.tx->run_off_thread([&] {
     std::ranges::stable_sort(all, [&](const Weighed& a, const Weighed& b) {
-      return options.descending ? before(b, a) : before(a, b);
+      return request.descending ? before(b, a) : before(a, b);
     });
   });
 }
@@ -184,8 +184,8 @@ void store_list(const Call& call, std::string_view key, const std::vector<std::s
 }
 
 void sort(Call& call) {
-  auto options = sort_options(call);
-  if (!options) {
+  auto request = sort_request(call);
+  if (!request) {
     return;
   }
   const Object object = call.object(call[1]);
@@ -195,45 +195,45 @@ void sort(Call& call) {
     return;
   }
   // Redis defines the order of a set if the result is stored, or if a script gets it.
-  if (!options->in_order && (options->target || call.session.runs_script()) &&
+  if (!request->in_order && (request->target || call.session.runs_script()) &&
       object.type() == ObjectType::set) {
-    options->in_order = options->by_text = true;
-    options->by.reset();
+    request->in_order = request->by_text = true;
+    request->by.reset();
   }
-  auto elements = elements_of(object, *options);
-  if (options->in_order) {
-    auto all = weigh(call, std::move(elements), *options);
+  auto elements = elements_of(object, *request);
+  if (request->in_order) {
+    auto all = weigh(call, std::move(elements), *request);
     if (!all) {
       call.reply.error("ERR One or more scores can't be converted into double");
       return;
     }
-    put_in_order(call, *all, *options);
+    put_in_order(call, *all, *request);
     elements.clear();
     for (Weighed& one : *all) {
       elements.push_back(std::move(one.element));
     }
-  } else if (options->descending && object.type() != ObjectType::set) {
+  } else if (request->descending && object.type() != ObjectType::set) {
     std::ranges::reverse(elements);
   }
-  const auto first = std::min(elements.size(), static_cast<std::size_t>(options->first));
+  const auto first = std::min(elements.size(), static_cast<std::size_t>(request->first));
   const std::size_t left = elements.size() - first;
   const std::size_t count =
-      options->count < 0 ? left : std::min(left, static_cast<std::size_t>(options->count));
-  if (options->get.empty()) {
-    options->get.emplace_back("#");
+      request->count < 0 ? left : std::min(left, static_cast<std::size_t>(request->count));
+  if (request->get.empty()) {
+    request->get.emplace_back("#");
   }
   std::vector<std::optional<std::string>> reply_values;
   for (std::size_t i = first; i < first + count; ++i) {
-    for (const std::string_view pattern : options->get) {
+    for (const std::string_view pattern : request->get) {
       reply_values.push_back(look_up(call, pattern, elements[i]));
     }
   }
-  if (options->target) {
+  if (request->target) {
     std::vector<std::string> values;
     for (auto& value : reply_values) {
       values.push_back(std::move(value).value_or(""));
     }
-    store_list(call, *options->target, values);
+    store_list(call, *request->target, values);
     return;
   }
   call.reply.array(reply_values.size());

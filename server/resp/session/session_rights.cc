@@ -6,6 +6,7 @@
 #include "server/resp/session/client_line.h"
 #include "server/resp/session/session.h"
 #include "server/resp/table/command_keys.h"
+#include "server/resp/table/sort_options.h"
 
 namespace starling::resp {
 namespace {
@@ -23,17 +24,11 @@ std::string_view refused_option(const User& user, const CommandFacts& facts,
   if (!names_keys_by_patterns(facts) || user.may_read_any_key(facts)) {
     return {};
   }
-  for (std::size_t i = 2; i + 1 < args.size(); ++i) {
-    if (is_word(args[i], "LIMIT")) {
-      i += 2;
-    } else if (is_word(args[i], "STORE")) {
-      ++i;
-    } else if (is_word(args[i], "BY")) {
-      ++i;
-      if (key_pattern(args[i])) {
-        return "ERR BY option of SORT denied due to insufficient ACL permissions.";
-      }
-    } else if (is_word(args[i], "GET")) {
+  for (const SortOption& option : sort_options(args)) {
+    if (option.name == SortOption::Name::by && key_pattern(args[option.argument])) {
+      return "ERR BY option of SORT denied due to insufficient ACL permissions.";
+    }
+    if (option.name == SortOption::Name::get) {
       return "ERR GET option of SORT denied due to insufficient ACL permissions.";
     }
   }

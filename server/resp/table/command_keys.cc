@@ -6,6 +6,7 @@
 #include <numeric>
 
 #include "server/resp/call.h"
+#include "server/resp/table/sort_options.h"
 
 namespace starling::resp {
 
@@ -43,13 +44,9 @@ void add_stored_key(const CommandFacts& facts, std::span<const std::string_view>
 // SORT … STORE destination: the last STORE counts.
 void add_sorted_target(std::span<const std::string_view> args, std::vector<std::size_t>& places) {
   std::size_t target = 0;
-  for (std::size_t i = 2; i < args.size(); ++i) {
-    if (is_word(args[i], "LIMIT")) {
-      i += 2;
-    } else if (is_word(args[i], "GET") || is_word(args[i], "BY")) {
-      ++i;
-    } else if (is_word(args[i], "STORE") && i + 1 < args.size()) {
-      target = ++i;
+  for (const SortOption& option : sort_options(args)) {
+    if (option.name == SortOption::Name::store) {
+      target = option.argument;
     }
   }
   if (target > 0) {
@@ -92,13 +89,9 @@ std::vector<KeyPattern> patterns_of_keys(const CommandFacts& facts,
   if (!names_keys_by_patterns(facts)) {
     return patterns;
   }
-  for (std::size_t i = 2; i + 1 < args.size(); ++i) {
-    if (is_word(args[i], "LIMIT")) {
-      i += 2;
-    } else if (is_word(args[i], "STORE")) {
-      ++i;
-    } else if (is_word(args[i], "GET") || is_word(args[i], "BY")) {
-      if (const auto pattern = key_pattern(args[++i])) {
+  for (const SortOption& option : sort_options(args)) {
+    if (option.name == SortOption::Name::by || option.name == SortOption::Name::get) {
+      if (const auto pattern = key_pattern(args[option.argument])) {
         patterns.push_back(*pattern);
       }
     }
