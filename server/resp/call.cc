@@ -9,6 +9,7 @@
 #include "crdt/string.h"
 #include "server/resp/server.h"
 #include "server/resp/session/session.h"
+#include "wire/glob.h"
 
 namespace starling::resp {
 namespace {
@@ -94,6 +95,14 @@ bool Call::elements_fit(std::size_t first, std::size_t step) const {
     }
   }
   return true;
+}
+
+bool Call::pattern_fits(std::string_view pattern) const {
+  if (pattern.size() > max_pattern_bytes) {
+    reply.error("ERR the pattern has " + std::to_string(pattern.size()) + " bytes; the limit is " +
+                std::to_string(max_pattern_bytes));
+  }
+  return pattern.size() <= max_pattern_bytes;
 }
 
 std::string upper_case(std::string_view text) {

@@ -66,11 +66,12 @@ struct Call {
   // Reads an integer argument. If it is none, answers the error and returns nullopt.
   [[nodiscard]] std::optional<std::int64_t> integer(std::size_t i) const;
 
-  // False if a value or an element is longer than this node allows. The error, which names the
-  // limit, is answered then, and the command must not write anything.
+  // False if a value, an element or a pattern is longer than this node allows. The error, which
+  // names the limit, is answered then, and the command must not write anything.
   [[nodiscard]] bool value_fits(std::size_t bytes) const;
   [[nodiscard]] bool element_fits(std::string_view element) const;
   [[nodiscard]] bool elements_fit(std::size_t first, std::size_t step = 1) const;
+  [[nodiscard]] bool pattern_fits(std::string_view pattern) const;
 };
 
 using Handler = void (*)(Call&);

@@ -321,9 +321,7 @@ std::optional<Filter> filter(const Call& call) {
     };
   }
   if (is_word(call[3], "PATTERN")) {
-    if (call[4].size() > max_pattern_bytes) {
-      call.reply.error("ERR the pattern is longer than " + std::to_string(max_pattern_bytes) +
-                       " bytes");
+    if (!call.pattern_fits(call[4])) {
       return std::nullopt;
     }
     return [glob = Glob(lower(call[4]))](const CommandFacts& facts) {

@@ -22,9 +22,7 @@ namespace {
 void config_get(Call& call) {
   std::vector<Glob> wanted;
   for (const std::string_view pattern : call.args.subspan(2)) {
-    if (pattern.size() > max_pattern_bytes) {
-      call.reply.error("ERR a pattern is longer than " + std::to_string(max_pattern_bytes) +
-                       " bytes");
+    if (!call.pattern_fits(pattern)) {
       return;
     }
     wanted.emplace_back(lower(pattern));

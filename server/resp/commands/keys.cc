@@ -177,7 +177,7 @@ void scan(Call& call) {
       }
       count = *number;
     } else if (is_word(call[i], "MATCH") && i + 1 < call.size()) {
-      if (!pattern_fits(call, call[i + 1])) {
+      if (!call.pattern_fits(call[i + 1])) {
         return;
       }
       pattern.emplace(call[i + 1]);
@@ -204,7 +204,7 @@ void scan(Call& call) {
 }
 
 void keys(Call& call) {
-  if (!pattern_fits(call, call[1])) {
+  if (!call.pattern_fits(call[1])) {
     return;
   }
   const Glob pattern(call[1]);

@@ -263,9 +263,7 @@ void Functions::list(Call& call) {
         call.reply.error("ERR library name argument was not given");
         return;
       }
-      if (call[i].size() > max_pattern_bytes) {
-        call.reply.error("ERR a pattern is longer than " + std::to_string(max_pattern_bytes) +
-                         " bytes");
+      if (!call.pattern_fits(call[i])) {
         return;
       }
       wanted.emplace(lower(call[i]));

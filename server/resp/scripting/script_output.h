@@ -59,7 +59,7 @@ class ScriptOutput {
   }
 
   // A script has ended. If it runs again, its lines and counts are discarded.
-  void send_lines(bool runs_again) {
+  void end_script(bool runs_again) {
     if (!counts_.empty() || !logged_.empty()) {
       take_lines(runs_again);
       take_counts(runs_again);

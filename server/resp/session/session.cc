@@ -524,7 +524,7 @@ void Session::run_and_count(Call& call, Handler handler) {
   handler(call);
   if (awaits_ != Awaits::nothing || (call.tx != nullptr && call.tx->must_retry())) {
     server_.statistics().looks = looks_before;  // the command will run again, and count then
-    script_output_.send_lines(true);
+    script_output_.end_script(true);
     if (awaits_ == Awaits::element && server_.monitors().any()) {
       tell_monitors(call);  // when it begins to wait, as in Redis
       has_told_monitors_ = true;
@@ -535,7 +535,7 @@ void Session::run_and_count(Call& call, Handler handler) {
   if (server_.monitors().any()) {
     tell_monitors(call);
   }
-  script_output_.send_lines(false);
+  script_output_.end_script(false);
   const std::uint64_t took_us =
       long_ && long_->run ? long_->run->busy_us()
                           : now_.monotonic_us - (call.counts_wait ? asked_since_us_ : begun_us);

@@ -24,15 +24,6 @@ std::optional<std::uint64_t> scan_cursor(const Call& call, std::size_t argument)
   return cursor;
 }
 
-bool pattern_fits(const Call& call, std::string_view pattern) {
-  if (pattern.size() <= max_pattern_bytes) {
-    return true;
-  }
-  call.reply.error("ERR the pattern has " + std::to_string(pattern.size()) +
-                   " bytes; the limit is " + std::to_string(max_pattern_bytes));
-  return false;
-}
-
 namespace {
 
 using replica::MemTable;
@@ -80,7 +71,7 @@ std::optional<ScanOptions> scan_options(const Call& call, std::size_t first) {
       }
       options.count = static_cast<std::uint64_t>(*count);
     } else if (is_word(call[i], "MATCH") && i + 1 < call.size()) {
-      if (!pattern_fits(call, call[i + 1])) {
+      if (!call.pattern_fits(call[i + 1])) {
         return std::nullopt;
       }
       options.match.emplace(call[i + 1]);

@@ -14,8 +14,6 @@ namespace starling::resp {
 
 // Reads a cursor. If it is invalid, answers the error and returns nullopt.
 [[nodiscard]] std::optional<std::uint64_t> scan_cursor(const Call& call, std::size_t argument);
-// False if the pattern is too long. The error is answered then.
-[[nodiscard]] bool pattern_fits(const Call& call, std::string_view pattern);
 
 // Runs SSCAN, HSCAN or ZSCAN. `reply` writes the parts of one element.
 void scan_elements(Call& call, ObjectType type, std::size_t parts,
