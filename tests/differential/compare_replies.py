@@ -99,6 +99,22 @@ def same_but_times(one, other):
         (is_idle(i) and type(b) is int and abs(a - b) < near_ms) or same_but_times(a, b) for i, (a, b) in enumerate(zip(one_parts, other_parts, strict=True)))
 
 
+def with_lag_of_redis(one, other):
+    """`other`, with the figures of `one` wherever a group has read further. Redis 7.0 never counts entries that were trimmed
+    before the group came to them."""
+    one_parts, other_parts = parts(one), parts(other)
+    if one_parts is None or other_parts is None or len(one_parts) != len(other_parts):
+        return other
+
+    def part(name, a, b):
+        if type(a) is int and type(b) is int:
+            return a if (name == b"lag" and 0 <= b < a) or (name == b"entries-read" and b > a) else b
+        return with_lag_of_redis(a, b)
+
+    changed = list(map(part, [None, *one_parts], one_parts, other_parts))
+    return changed if type(other) is list else (other[0], changed)
+
+
 def _without_id(hello):
     """A reply to HELLO with the client id replaced by its type."""
     return [(name, type(value) if name == b"id" else value) for name, value in pairs(parts(hello) or [])]
@@ -165,8 +181,10 @@ class Judge:
             return pools is not None and is_fair(command, one, pools[0]) and is_fair(command, other, pools[1])
         if shape == "set":
             return parts(one) is not None and multiset(parts(one)) == multiset(parts(other))
+        if name == "xinfo|groups":
+            return one == with_lag_of_redis(one, other)
         if name in HOLDS_TIMES:
-            return same_but_times(one, other)
+            return same_but_times(one, with_lag_of_redis(one, other))
         if shape == "map" and name != "hello":
             return parts(one) is not None and multiset(pairs(parts(one))) == multiset(pairs(parts(other)))
         if shape in FLOAT_SHAPES or name in HOLDS_FLOATS:

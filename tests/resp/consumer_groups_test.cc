@@ -91,6 +91,27 @@ TEST_CASE("the lag of a group is known unless a removal has left a gap") {
   CHECK(lags() == "1 nil 1 ");
 }
 
+TEST_CASE("the lag of a group leaves out entries that were trimmed before it has read them") {
+  TestServer redis;
+  fill(redis, 10);
+  const auto progress = [&] {
+    const std::string text = redis.ask("XINFO GROUPS s");
+    return text.substr(text.find("'entries-read'"));
+  };
+  redis.ask("XREADGROUP GROUP g c COUNT 2 STREAMS s >");
+  redis.ask("XTRIM s MAXLEN 9");
+  CHECK(progress() == "'entries-read', 2, 'lag', 8]]");
+  redis.ask("XTRIM s MAXLEN 3");
+  CHECK(progress() == "'entries-read', 2, 'lag', 3]]");
+  redis.ask("XREADGROUP GROUP g c COUNT 2 STREAMS s >");
+  CHECK(progress() == "'entries-read', 9, 'lag', 1]]");
+  redis.ask("XREADGROUP GROUP g c STREAMS s >");
+  CHECK(progress() == "'entries-read', 10, 'lag', 0]]");
+  redis.ask("XADD s 11-0 f v");
+  redis.ask("XTRIM s MAXLEN 0");
+  CHECK(progress() == "'entries-read', 10, 'lag', 0]]");
+}
+
 TEST_CASE(
     "XINFO STREAM FULL shows pending entries of a group that is too long for a short command") {
   for (std::size_t cells = 1; cells < 200; cells += 7) {

@@ -23,6 +23,11 @@ struct Progress {
   [[nodiscard]] bool has_gaps_from(const StreamId& id) const {
     return size > 0 && state.deleted != StreamId{} && id <= state.deleted;
   }
+  // The entries that are gone. A group counts those that were trimmed before it came to them as
+  // read.
+  [[nodiscard]] std::int64_t removed() const {
+    return static_cast<std::int64_t>(state.added) - static_cast<std::int64_t>(size);
+  }
   // How many entries were added up to this ID.
   [[nodiscard]] std::int64_t added_upto(const StreamId& id) const {
     const auto added = static_cast<std::int64_t>(state.added);
@@ -34,7 +39,7 @@ struct Progress {
         (state.deleted != StreamId{} && state.deleted >= first)) {
       return StreamGroup::unknown;
     }
-    return added - static_cast<std::int64_t>(size) + (id == first ? 1 : 0);
+    return removed() + (id == first ? 1 : 0);
   }
 
   StreamState state;
@@ -158,8 +163,9 @@ std::optional<std::int64_t> ConsumerGroup::lag() const {
   const StreamId last = group_.last();
   const bool is_counted =
       group_.entries_read != StreamGroup::unknown && !progress.has_gaps_from(last);
-  const std::int64_t read =
-      is_counted && added > 0 ? group_.entries_read : progress.added_upto(last);
+  const std::int64_t read = is_counted && added > 0
+                                ? std::max(group_.entries_read, progress.removed())
+                                : progress.added_upto(last);
   if (read == StreamGroup::unknown) {
     return std::nullopt;
   }
@@ -312,7 +318,8 @@ ConsumerGroup::Delivery ConsumerGroup::read(const Read& read, const Stream::Visi
       last = id;
       const bool is_counted =
           group_.entries_read != StreamGroup::unknown && !progress.has_gaps_from(id);
-      group_.entries_read = is_counted ? group_.entries_read + 1 : progress.added_upto(id);
+      group_.entries_read = is_counted ? std::max(group_.entries_read, progress.removed()) + 1
+                                       : progress.added_upto(id);
     }
   }
   // The count misses late entries and concurrent reads. It is exact again once nothing is left.
