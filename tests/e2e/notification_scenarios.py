@@ -150,6 +150,35 @@ def scenario_changes_from_elsewhere(lab):
         check_equal(ends, sorted(event("expired", key) for key in short), f"each expired key once, at {node}")
 
 
+def scenario_fields_that_end(lab):
+    """each node reports `hexpired` once for a field that ends, and `hdel` for one that is deleted before its deadline"""
+    a, b = lab.cluster("a", "b")
+    listeners = [Listener(node.doors["resp"]) for node in (a, b)]
+    writer = client(a.doors["resp"])
+    for key in ("deleted", "partly", "wholly"):
+        writer.hset(key, mapping={"text": "x"})
+        writer.hincrby(key, "counter", 1)
+    writer.execute_command("HEXPIRE", "deleted", 100, "FIELDS", 1, "text")
+    converge(a, b)
+    for listener in listeners:
+        listener.redis.config_set("notify-keyspace-events", "Ehg")
+    writer.hdel("deleted", "text")
+    writer.execute_command("HPEXPIRE", "partly", 200, "FIELDS", 1, "counter")
+    writer.execute_command("HPEXPIRE", "wholly", 200, "FIELDS", 2, "text", "counter")
+    heard = [[], []]
+
+    def all_have_ended():
+        for found, listener in zip(heard, listeners, strict=True):
+            found += [(name.rpartition(":")[2], key) for name, key in listener.since() if not name.endswith(":hexpire")]
+        return all(len(found) >= 4 for found in heard)
+
+    eventually(all_have_ended, "both nodes report the ends")
+    converge(a, b)
+    all_have_ended()
+    expected = [("hdel", "deleted"), ("hexpired", "partly"), ("hexpired", "wholly"), ("del", "wholly")]
+    check_equal([sorted(found, key=lambda event: event[1]) for found in heard], [expected] * 2, "the events")
+
+
 def scenario_renewed_key(lab):
     """a key that has ended on one side of a cut, and was renewed on the other one, is not reported there as expired"""
     a, b = lab.cluster("a", "b", flags=("--expiry-wait", "0"))

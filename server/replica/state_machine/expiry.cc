@@ -192,7 +192,7 @@ void Expiry::follow_up(Group& group, Findings findings, const Time& time) {
     group.keyspace_events().expired(key);
   }
   for (const ObjectKey& key : findings.changed) {
-    group.keyspace_events().wrote({{key, {CellKind::hash_field, {}}}, Remove{}});
+    group.keyspace_events().field_expired(key);
   }
   for (const auto& [key, at] : findings.later) {
     memtable.expiry_queue().set_earlier(key, at);

@@ -94,6 +94,26 @@ class NoOpFilter {
   std::unordered_set<ObjectKey, ObjectKeyHash> written_;  // by earlier ops of the entry
 };
 
+bool removes_field_deadline(const Op& op) {
+  return op.key.cell.kind() == CellKind::field_deadline &&
+         std::holds_alternative<Remove>(op.change);
+}
+
+// True if the op removes a hash field whose deadline had passed at the time of its entry. Expiry
+// writes the same ops as HDEL, so the time decides.
+bool removes_ended_field(MemTable& memtable, const Op& op, Hlc written) {
+  const CellKind kind = op.key.cell.kind();
+  if (!(kind == CellKind::hash_field && std::holds_alternative<Remove>(op.change)) &&
+      !(kind == CellKind::hash_totals && std::holds_alternative<Reset>(op.change))) {
+    return false;
+  }
+  const auto cell = memtable.read(op.key.object, {CellKind::field_deadline, op.key.cell.subkey()});
+  const auto at =
+      cell ? deadline_of(std::get<DottedCell>(**cell), memtable.offsets()) : std::nullopt;
+  return at && to_wall(*at, memtable.offsets()) <=
+                   static_cast<std::int64_t>(hlc_unix_ms(written)) + DeadlineClocks::agree_ms;
+}
+
 }  // namespace
 
 std::vector<ObjectKey> Group::tell(const Entry& entry, bool is_own) {
@@ -104,6 +124,7 @@ std::vector<ObjectKey> Group::tell(const Entry& entry, bool is_own) {
   }
   const std::span<const Op> ops = entry.ops;
   const bool may_be_no_op = !is_own && is_concurrent(entry);
+  const bool may_end_fields = std::ranges::any_of(ops, removes_field_deadline);
   NoOpFilter filter(memtable_, entry.deps);
   const ObjectKey* expired = nullptr;
   for (std::size_t i = 0; i < ops.size(); ++i) {
@@ -120,7 +141,12 @@ std::vector<ObjectKey> Group::tell(const Entry& entry, bool is_own) {
         changes_.expired(gone.back());
         gone.pop_back();
       }
-      if (!may_be_no_op || !filter.is_no_op(ops.subspan(i))) {
+      if (may_be_no_op && filter.is_no_op(ops.subspan(i))) {
+        continue;
+      }
+      if (may_end_fields && removes_ended_field(memtable_, op, entry.hlc)) {
+        changes_.field_expired(op.key.object);
+      } else {
         changes_.wrote(op);
       }
     }

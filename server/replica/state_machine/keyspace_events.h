@@ -17,7 +17,7 @@ namespace starling::replica {
 // Runs on: core strand.
 class KeyspaceEvents {
  public:
-  enum class What : std::uint8_t { written, expired };
+  enum class What : std::uint8_t { written, expired, field_expired };
   struct Changed {
     ObjectKey key;
     What what = What::written;
@@ -36,6 +36,12 @@ class KeyspaceEvents {
 
   void wrote(const Op& op);
   void expired(const ObjectKey& key) { add({key, What::expired}); }
+  void field_expired(const ObjectKey& key) {
+    if (changed_.empty() || changed_.back().what != What::field_expired ||
+        changed_.back().key != key) {
+      add({key, What::field_expired, CellKind::hash_field, /*added=*/false});
+    }
+  }
   // The events since the last call, in order. Equal events in a row are reported once.
   [[nodiscard]] std::vector<Changed> take() { return std::exchange(changed_, {}); }
 

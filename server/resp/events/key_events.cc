@@ -290,6 +290,9 @@ std::optional<KeyEvent> event_of(const replica::KeyspaceEvents::Changed& changed
   if (changed.what == replica::KeyspaceEvents::What::expired) {
     return KeyEvent{changed.key, "expired", 'x'};
   }
+  if (changed.what == replica::KeyspaceEvents::What::field_expired) {
+    return KeyEvent{changed.key, "hexpired", 'h'};
+  }
   switch (changed.kind) {
     case CellKind::deadline:
       return event("expire", "persist", 'g');
