@@ -59,7 +59,7 @@ void MemTable::prefetch(std::span<const PrefetchHint> asked) const {
       continue;
     }
     if (!again) {
-      prefetch_object(static_cast<const ObjectEntry*>(kept));  // or as many bytes of a packed one
+      prefetch_bytes(kept, sizeof(ObjectEntry));  // or as many bytes of a packed one
     }
     if (!again || one.element != 0) {
       found.push_back({kept, one.element});
