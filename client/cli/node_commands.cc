@@ -158,6 +158,53 @@ std::vector<std::string> members_in_state(Session& session, std::string_view sta
   return names;
 }
 
+// `last` is the latest status that the node has sent.
+Failure not_converged(Session& session, StatusView last) {
+  // A member that does not answer delays the digests. The status without them still tells which
+  // members lag.
+  const auto plain = ask(session, {.code = CommandCode::status}, {.deadline = 500ms});
+  if (auto view = plain ? parse_status(*plain) : std::unexpected(std::string()); view) {
+    view->digest = last.digest;
+    last = std::move(*view);
+  }
+  const std::string why = last.reasons.empty() ? "" : ": " + escaped(last.reasons.front());
+  const std::string who = last.stalled.empty() ? laggards(last) : escaped(last.stalled);
+  return {.exit = exit_unhealthy,
+          .code = "not_converged",
+          .what = fmt::format("wait: not converged after {} ms: {}",
+                              session.globals().timeout_or(10s).count(),
+                              last.name.empty() ? "the node has not answered"
+                              : !last.ready     ? last.name + " is not ready" + why
+                              : !who.empty()    ? who
+                                                : "no member answered in time"),
+          .where = fmt::format("{} ({})", session.where(), last.name),
+          .cause = "writes are still coming in, a link is cut, or a node is slow",
+          .advice = "see `kvctl status`; `kvctl heal` restores cut links"};
+}
+
+int report_convergence(const Globals& globals, const Invocation& call, const StatusView& last,
+                       std::chrono::milliseconds took) {
+  const auto equal = names(last, [](const MemberView& m) { return m.reachable(); });
+  const auto away = names(last, [](const MemberView& m) { return m.is_away(); });
+  const int exit = !away.empty() && call.has("--all") ? exit_member_away : exit_ok;
+  if (globals.json) {
+    print_line(Json{
+        {"converged", true},
+        {"after_ms", took.count()},
+        {"digest", last.digest},
+        {"members", equal},
+        {"unreachable",
+         away}}.dump());
+    return exit;
+  }
+  const auto listed = [](const std::vector<std::string>& list) {
+    return escaped(fmt::format("{}", fmt::join(list, ", ")));
+  };
+  print_line(fmt::format("converged after {} ms: {}{}", took.count(), listed(equal),
+                         away.empty() ? "" : "; not reachable: " + listed(away)));
+  return exit;
+}
+
 }  // namespace
 
 int run_status(Session& session, const Invocation& call) {
@@ -228,50 +275,13 @@ int run_wait(Session& session, const Invocation& call) {
       }
     }
     if (Clock::now() + pause >= end) {
-      // A member that does not answer delays the digests. The status without them still tells which
-      // members lag.
-      const auto plain = ask(session, {.code = CommandCode::status}, {.deadline = 500ms});
-      if (auto view = plain ? parse_status(*plain) : std::unexpected(std::string()); view) {
-        view->digest = last.digest;
-        last = std::move(*view);
-      }
-      const std::string why = last.reasons.empty() ? "" : ": " + escaped(last.reasons.front());
-      const std::string who = last.stalled.empty() ? laggards(last) : escaped(last.stalled);
-      return fail(globals, {.exit = exit_unhealthy,
-                            .code = "not_converged",
-                            .what = fmt::format("wait: not converged after {} ms: {}",
-                                                globals.timeout_or(10s).count(),
-                                                last.name.empty() ? "the node has not answered"
-                                                : !last.ready  ? last.name + " is not ready" + why
-                                                : !who.empty() ? who
-                                                               : "no member answered in time"),
-                            .where = fmt::format("{} ({})", session.where(), last.name),
-                            .cause = "writes are still coming in, a link is cut, or a node is slow",
-                            .advice = "see `kvctl status`; `kvctl heal` restores cut links"});
+      return fail(globals, not_converged(session, std::move(last)));
     }
     std::this_thread::sleep_for(pause);
     pause = std::min<std::chrono::milliseconds>(pause * 2, 200ms);
   }
   const auto took = std::chrono::duration_cast<std::chrono::milliseconds>(Clock::now() - begin);
-  const auto equal = names(last, [](const MemberView& m) { return m.reachable(); });
-  const auto away = names(last, [](const MemberView& m) { return m.is_away(); });
-  const int exit = !away.empty() && call.has("--all") ? exit_member_away : exit_ok;
-  if (globals.json) {
-    print_line(Json{
-        {"converged", true},
-        {"after_ms", took.count()},
-        {"digest", last.digest},
-        {"members", equal},
-        {"unreachable",
-         away}}.dump());
-    return exit;
-  }
-  const auto listed = [](const std::vector<std::string>& list) {
-    return escaped(fmt::format("{}", fmt::join(list, ", ")));
-  };
-  print_line(fmt::format("converged after {} ms: {}{}", took.count(), listed(equal),
-                         away.empty() ? "" : "; not reachable: " + listed(away)));
-  return exit;
+  return report_convergence(globals, call, last, took);
 }
 
 int run_forget(Session& session, const Invocation& call) {

@@ -254,6 +254,110 @@ bool must_be_given_once(const CommandSpec* command, const std::string& name) {
   return own == nullptr ? name == "--db" : !own->value.empty();
 }
 
+// The functions named `take_` fill a part of `call`, and return the problem if there is one.
+
+// Removes the name of the command from `args`.
+std::optional<std::string> take_command(std::vector<std::string>& args, Invocation& call) {
+  const auto word = find_command_word(args);
+  if (!word) {
+    return std::nullopt;
+  }
+  const std::string name = args[*word];
+  call.command = find_command(name);
+  if (call.command == nullptr && *word > 0 && is_unknown_option(args[*word - 1])) {
+    return unknown_option(args[*word - 1], nullptr);
+  }
+  if (call.command == nullptr) {
+    const std::string near = nearest(name, command_names());
+    return "there is no command '" + name + "'; " +
+           (near.empty() ? "" : "did you mean " + near + "? ") + "`kvctl redis " + name +
+           " ...` sends a command of Redis";
+  }
+  args.erase(args.begin() + static_cast<std::ptrdiff_t>(*word));
+  if (call.command->takes_all && *word < args.size() && args[*word] != "--help" &&
+      args[*word] != "-h") {
+    args.insert(args.begin() + static_cast<std::ptrdiff_t>(*word), "--");
+  }
+  return std::nullopt;
+}
+
+// CLI11 parses only the options. All other arguments get the marker, so that it never looks for
+// options in them.
+std::vector<std::string> with_markers(std::vector<std::string> args) {
+  std::vector<std::string> marked;
+  bool only_arguments = false;
+  for (std::string& arg : args) {
+    if (!only_arguments && arg == "--") {
+      only_arguments = true;
+    } else if (only_arguments || is_negative_number(arg) || (!arg.empty() && arg[0] == marker)) {
+      marked.push_back(marker + arg);
+    } else {
+      marked.push_back(std::move(arg));
+    }
+  }
+  return marked;
+}
+
+std::optional<std::string> take_arguments(std::vector<std::string> marked, Invocation& call) {
+  for (std::string& arg : marked) {
+    if (!arg.empty() && arg[0] == marker) {
+      call.args.push_back(arg.substr(1));
+    } else if (arg.size() > 1 && arg[0] == '-') {
+      return unknown_option(arg, call.command);
+    } else {
+      call.args.push_back(std::move(arg));
+    }
+  }
+  return std::nullopt;
+}
+
+// Also takes the arguments between the options.
+std::optional<std::string> take_options(std::vector<std::string> args, Invocation& call) {
+  const CommandSpec* command = call.command;
+  CLI::App app;
+  app.set_help_flag();
+  app.allow_extras();
+  std::map<std::string, std::string> values;
+  std::vector<std::pair<std::string, CLI::Option*>> known;
+  const auto add = [&](const OptionSpec& option) {
+    const std::string name = long_name(option);
+    CLI::Option* added = option.value.empty()
+                             ? app.add_flag(std::string(option.name))
+                             : app.add_option(std::string(option.name), values[name]);
+    added->take_last();
+    known.emplace_back(name, added);
+  };
+  for (const OptionSpec& option : global_options()) {
+    add(option);
+  }
+  if (command != nullptr) {
+    for (const OptionSpec& option : command->options) {
+      add(option);
+    }
+  }
+
+  const std::vector<std::string> marked = with_markers(std::move(args));
+  try {
+    app.parse(std::vector<std::string>(marked.rbegin(), marked.rend()));
+  } catch (const CLI::ParseError& error) {
+    return error.what();
+  }
+  for (const auto& [name, option] : known) {
+    if (option->count() > 1 && must_be_given_once(command, name)) {
+      return std::string(command->name) + ": " + name +
+             " is given more than once; run the command once for each value";
+    }
+    if (option->count() > 0) {
+      std::string value = values[name];
+      if (!value.empty() && value[0] == marker) {
+        value.erase(0, 1);
+      }
+      call.options[name] = std::move(value);
+    }
+  }
+  return take_arguments(app.remaining(), call);
+}
+
 }  // namespace
 
 std::optional<bool> asks_for_json(const std::vector<std::string>& args) {
@@ -299,88 +403,13 @@ std::expected<Parsed, std::string> parse(std::vector<std::string> args,
   if (args == std::vector<std::string>{"--version"}) {
     args = {"version"};  // users try `kvctl --version` first
   }
-  if (const auto word = find_command_word(args)) {
-    const std::string name = args[*word];
-    parsed.call.command = find_command(name);
-    if (parsed.call.command == nullptr && *word > 0 && is_unknown_option(args[*word - 1])) {
-      return std::unexpected(unknown_option(args[*word - 1], nullptr));
-    }
-    if (parsed.call.command == nullptr) {
-      const std::string near = nearest(name, command_names());
-      return std::unexpected("there is no command '" + name + "'; " +
-                             (near.empty() ? "" : "did you mean " + near + "? ") + "`kvctl redis " +
-                             name + " ...` sends a command of Redis");
-    }
-    args.erase(args.begin() + static_cast<std::ptrdiff_t>(*word));
-    if (parsed.call.command->takes_all && *word < args.size() && args[*word] != "--help" &&
-        args[*word] != "-h") {
-      args.insert(args.begin() + static_cast<std::ptrdiff_t>(*word), "--");
-    }
+  if (auto wrong = take_command(args, parsed.call)) {
+    return std::unexpected(*wrong);
+  }
+  if (auto wrong = take_options(std::move(args), parsed.call)) {
+    return std::unexpected(*wrong);
   }
   const CommandSpec* command = parsed.call.command;
-
-  CLI::App app;
-  app.set_help_flag();
-  app.allow_extras();
-  std::map<std::string, std::string> values;
-  std::vector<std::pair<std::string, CLI::Option*>> known;
-  const auto add = [&](const OptionSpec& option) {
-    const std::string name = long_name(option);
-    CLI::Option* added = option.value.empty()
-                             ? app.add_flag(std::string(option.name))
-                             : app.add_option(std::string(option.name), values[name]);
-    added->take_last();
-    known.emplace_back(name, added);
-  };
-  for (const OptionSpec& option : global_options()) {
-    add(option);
-  }
-  if (command != nullptr) {
-    for (const OptionSpec& option : command->options) {
-      add(option);
-    }
-  }
-
-  // CLI11 parses only the options. All other arguments get the marker, so that it never looks for
-  // options in them.
-  std::vector<std::string> marked;
-  bool only_arguments = false;
-  for (std::string& arg : args) {
-    if (!only_arguments && arg == "--") {
-      only_arguments = true;
-    } else if (only_arguments || is_negative_number(arg) || (!arg.empty() && arg[0] == marker)) {
-      marked.push_back(marker + arg);
-    } else {
-      marked.push_back(std::move(arg));
-    }
-  }
-  try {
-    app.parse(std::vector<std::string>(marked.rbegin(), marked.rend()));
-  } catch (const CLI::ParseError& error) {
-    return std::unexpected(error.what());
-  }
-  for (const auto& [name, option] : known) {
-    if (option->count() > 1 && must_be_given_once(command, name)) {
-      return std::unexpected(std::string(command->name) + ": " + name +
-                             " is given more than once; run the command once for each value");
-    }
-    if (option->count() > 0) {
-      std::string value = values[name];
-      if (!value.empty() && value[0] == marker) {
-        value.erase(0, 1);
-      }
-      parsed.call.options[name] = std::move(value);
-    }
-  }
-  for (std::string& arg : app.remaining()) {
-    if (!arg.empty() && arg[0] == marker) {
-      parsed.call.args.push_back(arg.substr(1));
-    } else if (arg.size() > 1 && arg[0] == '-') {
-      return std::unexpected(unknown_option(arg, command));
-    } else {
-      parsed.call.args.push_back(std::move(arg));
-    }
-  }
   parsed.help = parsed.call.has("--help");
   if (parsed.help || command == nullptr) {
     return parsed;

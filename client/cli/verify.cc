@@ -47,6 +47,69 @@ std::vector<MemberCheck> members_of(Session& session, const StatusView& view, st
   return members;
 }
 
+struct Findings {
+  Json damaged = Json::array();
+  Json diverged = Json::array();
+  std::set<std::string> lagging;  // members that could not be compared
+
+  [[nodiscard]] bool is_intact() const { return damaged.empty() && diverged.empty(); }
+  [[nodiscard]] bool is_sound() const { return is_intact() && lagging.empty(); }
+};
+
+void print_as_json(const std::vector<MemberCheck>& members, const Findings& findings) {
+  Json read = Json::array();
+  for (const MemberCheck& member : members) {
+    read.push_back({{"name", member.name()}, {"cells", member.cells()}});
+  }
+  const Json all{{"sound", findings.is_sound()},
+                 {"read", read},
+                 {"damaged", findings.damaged},
+                 {"diverged", findings.diverged},
+                 {"lagging", findings.lagging}};
+  print_line(all.dump());
+}
+
+void print_as_text(const std::vector<MemberCheck>& members, const Findings& findings) {
+  for (const Json& line : findings.damaged) {
+    print_line(escaped(fmt::format("{}: {}{}", field_text(line, "member"),
+                                   line.contains("key") ? field_text(line, "key") + ": " : "",
+                                   field_text(line, "problem"))));
+  }
+  for (const Json& line : findings.diverged) {
+    print_line(
+        escaped(fmt::format("{} and {}: {} is different", line["between"][0].get<std::string>(),
+                            line["between"][1].get<std::string>(), field_text(line, "key"))));
+  }
+  for (const MemberCheck& member : members) {
+    print_line(escaped(fmt::format("{}: {} cells read", member.name(), member.cells())));
+  }
+  if (findings.is_sound()) {
+    print_line(members.size() > 1 ? "no damage, and all are equal" : "no damage");
+  }
+}
+
+// Requires that the findings are not sound.
+Failure failure_of(const Findings& findings, Session& session) {
+  if (findings.is_intact()) {
+    return {.exit = exit_unhealthy,
+            .code = "behind",
+            .what = "verify: no damage, but " + *findings.lagging.begin() +
+                    " lacks writes of another member and cannot be compared",
+            .where = session.where(),
+            .cause = "it is catching up, its disk is full, or it runs an older version",
+            .advice =
+                "`kvctl health` at that node says why; verify again after `kvctl wait converged`"};
+  }
+  return {.exit = exit_unhealthy,
+          .code = "damaged",
+          .what = "verify: stored data is damaged or has diverged",
+          .where = session.where(),
+          .cause = "a disk or memory that does not keep what it is given",
+          .advice =
+              "a node that has found damage takes the state of another member by "
+              "itself; `kvctl -n NODE repair` makes any other do so"};
+}
+
 }  // namespace
 
 int run_verify(Session& session, const Invocation& call) {
@@ -72,80 +135,33 @@ int run_verify(Session& session, const Invocation& call) {
   if (const auto read = read_members(members); !read) {
     return fail(globals, read.error().member->session(), "verify", read.error().error);
   }
-  Json diverged = Json::array();
-  std::set<std::string> lagging;
+  Findings findings;
   for (MemberCheck& other : members | std::views::drop(1)) {
     const auto found = compare_members(members.front(), other);
     if (!found) {
       return fail(globals, found.error().member->session(), "verify", found.error().error);
     }
     if (!found->lagging.empty()) {
-      lagging.insert(found->lagging);
+      findings.lagging.insert(found->lagging);
     }
     for (const std::string& key : found->diverged) {
       Json line = Json::parse(key);
       line["between"] = {members.front().name(), other.name()};
-      diverged.push_back(std::move(line));
+      findings.diverged.push_back(std::move(line));
     }
   }
-  Json read = Json::array();
-  Json damaged = Json::array();
   for (const MemberCheck& member : members) {
-    read.push_back({{"name", member.name()}, {"cells", member.cells()}});
     for (Json problem : member.problems()) {
       problem["member"] = member.name();
-      damaged.push_back(std::move(problem));
+      findings.damaged.push_back(std::move(problem));
     }
   }
-  const bool intact = damaged.empty() && diverged.empty();
-  const bool sound = intact && lagging.empty();
   if (globals.json) {
-    print_line(Json{
-        {"sound", sound},
-        {"read", read},
-        {"damaged", damaged},
-        {"diverged", diverged},
-        {"lagging",
-         lagging}}.dump());
-    return sound ? exit_ok : exit_unhealthy;
+    print_as_json(members, findings);
+    return findings.is_sound() ? exit_ok : exit_unhealthy;
   }
-  for (const Json& line : damaged) {
-    print_line(escaped(fmt::format("{}: {}{}", field_text(line, "member"),
-                                   line.contains("key") ? field_text(line, "key") + ": " : "",
-                                   field_text(line, "problem"))));
-  }
-  for (const Json& line : diverged) {
-    print_line(
-        escaped(fmt::format("{} and {}: {} is different", line["between"][0].get<std::string>(),
-                            line["between"][1].get<std::string>(), field_text(line, "key"))));
-  }
-  for (const MemberCheck& member : members) {
-    print_line(escaped(fmt::format("{}: {} cells read", member.name(), member.cells())));
-  }
-  if (sound) {
-    print_line(members.size() > 1 ? "no damage, and all are equal" : "no damage");
-    return exit_ok;
-  }
-  if (intact) {
-    return fail(
-        globals,
-        {.exit = exit_unhealthy,
-         .code = "behind",
-         .what = "verify: no damage, but " + *lagging.begin() +
-                 " lacks writes of another member and cannot be compared",
-         .where = session.where(),
-         .cause = "it is catching up, its disk is full, or it runs an older version",
-         .advice =
-             "`kvctl health` at that node says why; verify again after `kvctl wait converged`"});
-  }
-  return fail(globals,
-              {.exit = exit_unhealthy,
-               .code = "damaged",
-               .what = "verify: stored data is damaged or has diverged",
-               .where = session.where(),
-               .cause = "a disk or memory that does not keep what it is given",
-               .advice = "a node that has found damage takes the state of another member by "
-                         "itself; `kvctl -n NODE repair` makes any other do so"});
+  print_as_text(members, findings);
+  return findings.is_sound() ? exit_ok : fail(globals, failure_of(findings, session));
 }
 
 int run_repair(Session& session, const Invocation& /*call*/) {

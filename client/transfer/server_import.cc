@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdlib>
+#include <functional>
 #include <optional>
 #include <thread>
 #include <utility>
@@ -100,6 +101,146 @@ std::optional<Failure> unfit_source(Session& session, RedisConnection& redis,
   return std::nullopt;
 }
 
+// The keys of the database that the URL names go into the database of the same number.
+std::optional<Failure> select_database_of_url(const Invocation& call,
+                                              const migration::RedisServer& server,
+                                              ImportOptions& options) {
+  if (!server.url.db || call.option("--db").contains(':')) {
+    return std::nullopt;
+  }
+  const std::uint32_t db = *server.url.db;
+  if (!Selection().target(db)) {
+    return import_usage(fmt::format(
+        "import: Redis clients have no database {} here; choose another one: --db {}:0", db, db));
+  }
+  options.selection = Selection(call.option("--keys"), {{db, static_cast<std::uint8_t>(db)}});
+  return std::nullopt;
+}
+
+Failure source_failure(const Invocation& call, const migration::RedisServer& server,
+                       const std::string& error) {
+  std::string advice = "run the same command again: the keys that are loaded already do no harm";
+  advice += call.has("--follow") ? "" : "; with --journal it goes on where it stood";
+  return redis_failure("import", server, error, std::move(advice));
+}
+
+// Copies the keys of a server, or of its cluster, once.
+class ServerImport {
+ public:
+  ServerImport(Session& session, const Invocation& call, ImportOptions& options,
+               const migration::RedisServer& server, RedisConnection& redis,
+               std::optional<migration::RedisCluster>& cluster)
+      : session_(session),
+        call_(call),
+        options_(options),
+        server_(server),
+        redis_(redis),
+        cluster_(cluster) {}
+
+  std::expected<Summary, Failure> run() {
+    const auto expected_keys = keys_there();
+    if (!expected_keys) {
+      return std::unexpected(source_failure(call_, server_, expected_keys.error()));
+    }
+    const auto streams = streams_of(redis_, cluster_);
+    if (!streams) {
+      return std::unexpected(source_failure(call_, server_, streams.error()));
+    }
+    if (const auto failure = prepare_to_replace(session_, options_, *streams)) {
+      return std::unexpected(*failure);
+    }
+    const auto map = cluster_ ? cluster_->map() : migration::ClusterMap();
+    ImportJournal journal(call_.option("--journal"), journal_setting(session_, call_, options_) +
+                                                         (map ? map->fingerprint : ""));
+    if (!journal.good()) {
+      return std::unexpected(journal_failure(call_));
+    }
+    return copy(journal, *expected_keys);
+  }
+
+ private:
+  [[nodiscard]] std::function<bool(std::uint32_t)> wants_db() const {
+    return [this](std::uint32_t db) { return options_.selection.wants(db); };
+  }
+  std::expected<std::uint64_t, std::string> keys_there() {
+    return migration::count_keys(server_, cluster_, wants_db(), redis_patience);
+  }
+
+  std::expected<Summary, Failure> copy(ImportJournal& journal, std::uint64_t expected_keys) {
+    FunctionLibraries libraries(session_, options_.selection, options_.loader.is_dry);
+    libraries.copy(redis_);
+    KeyLoader loader(session_, options_.loader);
+    Intake intake(options_.selection, loader);
+    const bool takes_all = options_.selection.pattern().empty();
+    Progress progress(takes_all ? expected_keys : 0, Progress::Unit::keys);
+    migration::LiveSource source(server_, cluster_, reading(journal, loader, intake, progress));
+    const auto read = source.read();
+    const auto failure = loader.finish();
+    progress.clear();
+    if (failure || !read) {
+      return std::unexpected(failure ? *failure : source_failure(call_, server_, read.error()));
+    }
+    journal.end();
+    LeftOut left_out = source.left_out();
+    left_out.add(libraries.left_out());
+    left_out.add(intake.left_out());
+    left_out.add(loader.left_out());
+    if (goes_on_ && journal.refused_earlier() > 0) {
+      left_out.note(refused_earlier, "", journal.refused_earlier());
+    }
+    migration::note_lost_master(redis_, left_out);
+    const auto there = keys_there();
+    const bool compares = there && takes_all && !goes_on_;
+    return Summary{.done = options_.loader.is_dry ? "would import" : "imported",
+                   .keys = source.keys() - loader.refused_keys() - intake.left_out().count(),
+                   .keys_there = compares ? std::optional(*there) : std::nullopt,
+                   .left_out = std::move(left_out)};
+  }
+
+  migration::LiveSource::Options reading(ImportJournal& journal, KeyLoader& loader, Intake& intake,
+                                         Progress& progress) {
+    const auto take = [&](RedisPart part) {
+      progress.show(loader.keys(), loader.keys());
+      return intake.take(std::move(part));
+    };
+    const auto page_done = [&](const ScanPosition& at) {
+      loader.when_loaded([&journal, &loader, at] {
+        journal.note_refused(loader.refused_keys());
+        journal.note(at);
+      });
+    };
+    const auto begin = [&](const std::string& run_id) {
+      ScanPosition from = journal.begin(run_id);
+      if ((from.db > 0 || from.cursor != "0") && !std::exchange(goes_on_, true)) {
+        tell_of_journal();
+      }
+      return from;
+    };
+    const auto tell = [&](const std::string& news) {
+      progress.clear();
+      tell_of_import(news);
+    };
+    return {.source = {.wants_db = wants_db(),
+                       .pattern = options_.selection.pattern(),
+                       .now_ms = unix_ms,
+                       .take = take,
+                       .page_done = page_done,
+                       .key_done = {}},
+            .retry_for = options_.loader.retry_for,
+            .timeout = redis_patience,
+            .begin = begin,
+            .tell = tell};
+  }
+
+  Session& session_;
+  const Invocation& call_;
+  ImportOptions& options_;
+  const migration::RedisServer& server_;
+  RedisConnection& redis_;
+  std::optional<migration::RedisCluster>& cluster_;
+  bool goes_on_ = false;  // where an earlier run has stopped
+};
+
 }  // namespace
 
 int import_from_redis(Session& session, const Invocation& call) {
@@ -109,30 +250,19 @@ int import_from_redis(Session& session, const Invocation& call) {
   if (!options || !server) {
     return fail(globals, options ? server.error() : options.error());
   }
-  if (server->url.db && !call.option("--db").contains(':')) {
-    const std::uint32_t db = *server->url.db;
-    if (!Selection().target(db)) {
-      return fail(globals, import_usage(fmt::format("import: Redis clients have no database {} "
-                                                    "here; choose another one: --db {}:0",
-                                                    db, db)));
-    }
-    options->selection = Selection(call.option("--keys"), {{db, static_cast<std::uint8_t>(db)}});
+  if (const auto failure = select_database_of_url(call, *server, *options)) {
+    return fail(globals, *failure);
   }
-  const auto unreachable = [&](const std::string& error) {
-    std::string advice = "run the same command again: the keys that are loaded already do no harm";
-    advice += call.has("--follow") ? "" : "; with --journal it goes on where it stood";
-    return fail(globals, redis_failure("import", *server, error, std::move(advice)));
-  };
   auto redis = open_patiently(*server, call.has("--retry-for") ? options->loader.retry_for : 0ms);
   if (!redis) {
-    return unreachable(redis.error());
+    return fail(globals, source_failure(call, *server, redis.error()));
   }
   if (const auto failure = unfit_source(session, *redis, server->url.address())) {
     return fail(globals, *failure);
   }
   auto cluster = migration::RedisCluster::find(*redis, *server, redis_patience);
   if (!cluster) {
-    return unreachable(cluster.error());
+    return fail(globals, source_failure(call, *server, cluster.error()));
   }
   if (call.has("--follow")) {
     if (call.has("--ignore-ttl") || call.has("--dry-run") || call.has("--journal")) {
@@ -141,93 +271,8 @@ int import_from_redis(Session& session, const Invocation& call) {
     }
     return follow_redis(session, call, *options, *server, *cluster);
   }
-  const Selection& selection = options->selection;
-  const auto wants_db = [&](std::uint32_t db) { return selection.wants(db); };
-  const auto keys_there = [&] {
-    return migration::count_keys(*server, *cluster, wants_db, redis_patience);
-  };
-  const auto expected_keys = keys_there();
-  if (!expected_keys) {
-    return unreachable(expected_keys.error());
-  }
-  const auto streams = streams_of(*redis, *cluster);
-  if (!streams) {
-    return unreachable(streams.error());
-  }
-  if (const auto failure = prepare_to_replace(session, *options, *streams)) {
-    return fail(globals, *failure);
-  }
-  const auto map = *cluster ? (*cluster)->map() : migration::ClusterMap();
-  ImportJournal journal(call.option("--journal"),
-                        journal_setting(session, call, *options) + (map ? map->fingerprint : ""));
-  if (!journal.good()) {
-    return fail(globals, journal_failure(call));
-  }
-  FunctionLibraries libraries(session, selection, options->loader.is_dry);
-  libraries.copy(*redis);
-  KeyLoader loader(session, options->loader);
-  Intake intake(selection, loader);
-  const bool takes_all = selection.pattern().empty();
-  Progress progress(takes_all ? *expected_keys : 0, Progress::Unit::keys);
-  bool goes_on = false;
-  migration::LiveSource source(
-      *server, *cluster,
-      {.source = {.wants_db = wants_db,
-                  .pattern = selection.pattern(),
-                  .now_ms = unix_ms,
-                  .take =
-                      [&](RedisPart part) {
-                        progress.show(loader.keys(), loader.keys());
-                        return intake.take(std::move(part));
-                      },
-                  .page_done =
-                      [&](const ScanPosition& at) {
-                        loader.when_loaded([&journal, &loader, at] {
-                          journal.note_refused(loader.refused_keys());
-                          journal.note(at);
-                        });
-                      },
-                  .key_done = {}},
-       .retry_for = options->loader.retry_for,
-       .timeout = redis_patience,
-       .begin =
-           [&](const std::string& run_id) {
-             ScanPosition from = journal.begin(run_id);
-             if ((from.db > 0 || from.cursor != "0") && !std::exchange(goes_on, true)) {
-               tell_of_journal();
-             }
-             return from;
-           },
-       .tell =
-           [&](const std::string& what) {
-             progress.clear();
-             tell_of_import(what);
-           }});
-  const auto read = source.read();
-  const auto failure = loader.finish();
-  progress.clear();
-  if (failure) {
-    return fail(globals, *failure);
-  }
-  if (!read) {
-    return unreachable(read.error());
-  }
-  journal.end();
-  LeftOut left_out = source.left_out();
-  left_out.add(libraries.left_out());
-  left_out.add(intake.left_out());
-  left_out.add(loader.left_out());
-  if (goes_on && journal.refused_earlier() > 0) {
-    left_out.note(refused_earlier, "", journal.refused_earlier());
-  }
-  migration::note_lost_master(*redis, left_out);
-  const auto there = keys_there();
-  const bool compares = there && takes_all && !goes_on;
-  return report(globals, *options,
-                {.done = options->loader.is_dry ? "would import" : "imported",
-                 .keys = source.keys() - loader.refused_keys() - intake.left_out().count(),
-                 .keys_there = compares ? std::optional(*there) : std::nullopt,
-                 .left_out = std::move(left_out)});
+  const auto summary = ServerImport(session, call, *options, *server, *redis, *cluster).run();
+  return summary ? report(globals, *options, *summary) : fail(globals, summary.error());
 }
 
 }  // namespace starling::cli
