@@ -115,6 +115,9 @@ class Engine : public std::enable_shared_from_this<Engine> {
   // The life of the connection.
   asio::awaitable<void> run();
   asio::awaitable<std::optional<Error>> connect();
+  void begin_attempt(const std::string& address);
+  asio::awaitable<std::optional<Error>> dial(std::string address);
+  asio::awaitable<std::optional<Error>> read_greeting(std::string address);
   asio::awaitable<std::optional<Error>> secure(std::string host);
   asio::awaitable<Error> receive();
   asio::awaitable<std::optional<Error>> read_some();

@@ -54,6 +54,10 @@ std::optional<Error> refusal_in(const wire::ClientMessage& message) {
   return error == nullptr ? std::nullopt : std::optional(from_wire(*error));
 }
 
+Error cannot_connect(const std::string& address, const std::string& why) {
+  return {ErrorCode::unreachable, "cannot connect to " + address + ": " + why};
+}
+
 }  // namespace
 
 asio::awaitable<void> Engine::run() {
@@ -101,9 +105,25 @@ asio::awaitable<void> Engine::pause(Clock::duration time) {
 
 asio::awaitable<std::optional<Error>> Engine::connect() {
   const std::string address = this->address();
-  const auto unreachable = [&address](const std::string& why) {
-    return Error{ErrorCode::unreachable, "cannot connect to " + address + ": " + why};
-  };
+  begin_attempt(address);
+  if (auto failed = co_await dial(address)) {
+    co_return failed;
+  }
+  asio::error_code ignored;
+  socket_.set_option(asio::ip::tcp::no_delay(true), ignored);
+  accepted_ = true;
+  if (options_.tls) {
+    const HostAndPort target = split_address(address);
+    if (auto failed = co_await secure(target.host)) {
+      co_return failed;
+    }
+  }
+  greet();
+  co_return co_await read_greeting(address);
+}
+
+// Forgets the last connection, and sets the deadline of the next one.
+void Engine::begin_attempt(const std::string& address) {
   if (tried_ == 0) {
     round_began_ = Clock::now();
     endpoints_.begin_round();
@@ -123,15 +143,19 @@ asio::awaitable<std::optional<Error>> Engine::connect() {
   guard_.expires_after(options_.connect_timeout);
   guard_.async_wait(
       [self = shared_from_this(), connection = connection_,
-       late = unreachable("no answer within " + std::to_string(options_.connect_timeout.count()) +
-                          " ms")](const asio::error_code& cancelled) {
+       late = cannot_connect(address, "no answer within " +
+                                          std::to_string(options_.connect_timeout.count()) +
+                                          " ms")](const asio::error_code& cancelled) {
         if (!cancelled && self->attempting_ && self->connection_ == connection) {
           self->drop_connection(self->accepted_ ? Error{late.code, self->no_greeting()} : late);
           self->resolver_.cancel();
         }
       });
+}
 
+asio::awaitable<std::optional<Error>> Engine::dial(std::string address) {
   const HostAndPort target = split_address(address);
+  asio::error_code error;
   const auto ip = asio::ip::make_address(target.host, error);
   if (!error) {
     unsigned port = 0;
@@ -141,7 +165,7 @@ asio::awaitable<std::optional<Error>> Engine::connect() {
                  : 65'536;
     }
     if (port == 0 || port > 65'535) {
-      co_return unreachable("the port must be a number from 1 to 65535");
+      co_return cannot_connect(address, "the port must be a number from 1 to 65535");
     }
     co_await socket_.async_connect({ip, static_cast<std::uint16_t>(port)},
                                    asio::redirect_error(asio::use_awaitable, error));
@@ -161,16 +185,12 @@ asio::awaitable<std::optional<Error>> Engine::connect() {
     co_return *drop_reason_;
   }
   if (error) {
-    co_return unreachable(error.message());
+    co_return cannot_connect(address, error.message());
   }
-  socket_.set_option(asio::ip::tcp::no_delay(true), error);
-  accepted_ = true;
-  if (options_.tls) {
-    if (auto failed = co_await secure(target.host)) {
-      co_return failed;
-    }
-  }
-  greet();
+  co_return std::nullopt;
+}
+
+asio::awaitable<std::optional<Error>> Engine::read_greeting(std::string address) {
   for (;;) {
     const auto body = reader_.next();
     if (!body) {
