@@ -428,18 +428,9 @@ void guard(lua_State* lua, int shields, lua_CFunction guard,
   }
 }
 
-}  // namespace
+// The steps of open_sandbox. `shields` and `globals` are places on the stack.
 
-void open_sandbox(lua_State* lua, Sandbox kind) {
-  open(lua, luaopen_base, "");
-  open(lua, luaopen_table, LUA_TABLIBNAME);
-  open(lua, luaopen_string, LUA_STRLIBNAME);
-  open(lua, luaopen_math, LUA_MATHLIBNAME);
-  lua_newtable(lua);
-  const int shields = lua_gettop(lua);
-  lua_pushvalue(lua, LUA_GLOBALSINDEX);
-  const int globals = lua_gettop(lua);
-
+void replace_base_functions(lua_State* lua, int shields, int globals) {
   for (const char* name :
        {"dofile", "loadfile", "print", "getfenv", "setfenv", "newproxy", "module", "require"}) {
     lua_pushnil(lua);
@@ -464,7 +455,9 @@ void open_sandbox(lua_State* lua, Sandbox kind) {
   lua_pushvalue(lua, shields);
   lua_pushcclosure(lua, get_metatable, 1);
   lua_setfield(lua, globals, "getmetatable");
+}
 
+void guard_standard_libraries(lua_State* lua, int shields, int globals) {
   lua_getfield(lua, globals, "table");
   lua_pushcfunction(lua, insert);
   lua_setfield(lua, -2, "insert");
@@ -490,9 +483,9 @@ void open_sandbox(lua_State* lua, Sandbox kind) {
   open_patterns(lua);
   look_before(lua, {"format", "lower", "reverse", "upper"});
   lua_pop(lua, 1);
-  kind == Sandbox::scripts ? open_redis_for_scripts(lua) : open_redis_for_functions(lua);
-  lua_setfield(lua, globals, "redis");
+}
 
+void open_libraries_of_redis(lua_State* lua, int globals) {
   for (const auto& [name, push_library] :
        std::initializer_list<luaL_Reg>{{"cjson", open_cjson},
                                        {"cmsgpack", open_cmsgpack},
@@ -507,7 +500,9 @@ void open_sandbox(lua_State* lua, Sandbox kind) {
   lua_getfield(lua, globals, "cmsgpack");
   look_before(lua, {"pack", "unpack"});
   lua_pop(lua, 2);
+}
 
+void shield_libraries(lua_State* lua, int shields, int globals) {
   for (const char* name :
        {"table", "string", "math", "coroutine", "redis", "cjson", "cmsgpack", "struct", "bit"}) {
     lua_getfield(lua, globals, name);
@@ -525,7 +520,10 @@ void open_sandbox(lua_State* lua, Sandbox kind) {
   shield(lua, shields);
   lua_setfield(lua, -2, "__metatable");
   lua_pop(lua, 2);
+}
 
+// Pushes the metatable of the shield.
+void shield_globals(lua_State* lua, int shields, int globals) {
   refuse_unknown_names(lua, globals);
   lua_pushvalue(lua, globals);
   shield(lua, shields);
@@ -534,7 +532,10 @@ void open_sandbox(lua_State* lua, Sandbox kind) {
   lua_getmetatable(lua, -1);
   lua_insert(lua, -2);
   lua_replace(lua, LUA_GLOBALSINDEX);
+}
 
+// While a library is loaded, it sees only `redis` and `server`.
+void push_globals_for_loading(lua_State* lua, int shields) {
   lua_newtable(lua);
   refuse_unknown_names(lua, lua_gettop(lua));
   open_redis_for_loading(lua);
@@ -543,6 +544,28 @@ void open_sandbox(lua_State* lua, Sandbox kind) {
   lua_pushvalue(lua, -1);
   lua_setfield(lua, -3, "server");
   lua_setfield(lua, -2, "redis");
+}
+
+}  // namespace
+
+void open_sandbox(lua_State* lua, Sandbox kind) {
+  open(lua, luaopen_base, "");
+  open(lua, luaopen_table, LUA_TABLIBNAME);
+  open(lua, luaopen_string, LUA_STRLIBNAME);
+  open(lua, luaopen_math, LUA_MATHLIBNAME);
+  lua_newtable(lua);
+  const int shields = lua_gettop(lua);
+  lua_pushvalue(lua, LUA_GLOBALSINDEX);
+  const int globals = lua_gettop(lua);
+
+  replace_base_functions(lua, shields, globals);
+  guard_standard_libraries(lua, shields, globals);
+  kind == Sandbox::scripts ? open_redis_for_scripts(lua) : open_redis_for_functions(lua);
+  lua_setfield(lua, globals, "redis");
+  open_libraries_of_redis(lua, globals);
+  shield_libraries(lua, shields, globals);
+  shield_globals(lua, shields, globals);
+  push_globals_for_loading(lua, shields);
   lua_remove(lua, shields);
 }
 
