@@ -96,6 +96,62 @@ std::optional<std::vector<GroupRead>> group_reads(Call& call, const StreamReadOp
   return reads;
 }
 
+// A client that waits shares the entries with the clients of other nodes, slot by slot.
+ConsumerGroup::Delivery read_share(ConsumerGroup& group, ConsumerGroup::Read read,
+                                   Waiters::Turn& turn, const Stream::Visit& visit) {
+  std::optional<unsigned> slot_of_others;
+  read.may_stop = true;  // a command that may wait is never a long command
+  read.may_deliver = [&](const StreamId& id, const DottedCell& entry) {
+    const Sibling& written = entry.siblings().front();
+    const auto patience = turn.patience({group.name() + stream_subkey(id), written.dot.origin.node,
+                                         written.hlc, std::to_string(stream_slot(id))});
+    const bool is_ours = patience == 0u;
+    if (patience && !is_ours) {
+      slot_of_others = stream_slot(id);
+    }
+    return is_ours;
+  };
+  const ConsumerGroup::Delivery ours = group.read(read, visit);
+  if (ours.entries > 0 || !slot_of_others) {
+    return ours;
+  }
+  // This node has delivered all of its entries. It takes over one slot, since a node that was
+  // only late for a moment is about to deliver the rest itself: the last slot, which that node
+  // reaches last.
+  read.may_deliver = [&](const StreamId& id, const DottedCell&) {
+    return stream_slot(id) == *slot_of_others;
+  };
+  const ConsumerGroup::Delivery theirs = group.read(read, visit);
+  return {theirs.entries, ours.has_stopped || theirs.has_stopped};
+}
+
+// The entries that the group has not delivered yet.
+ConsumerGroup::Delivery read_new(Waiters& waiters, const ObjectKey& key, ConsumerGroup& group,
+                                 const ConsumerGroup::Read& read, bool waits, EntryList& entries) {
+  const auto add = [&](const StreamId& id, const DottedCell& cell) {
+    return entries.add(id, cell);
+  };
+  Waiters::Turn turn(waiters, key);
+  const auto delivery = waits ? read_share(group, read, turn, add) : group.read(read, add);
+  if (delivery.entries == 0) {
+    turn.pass();
+  } else if (waits) {
+    waiters.took(key);
+  }
+  return delivery;
+}
+
+// The one stream that is offered to a waiting client. Answers the error if its group is gone.
+std::optional<std::vector<GroupRead>> offered_read(Call& call, const ObjectKey& key,
+                                                   const std::string& group) {
+  Object object = call.object(key.key);
+  if (!ConsumerGroup(object, group).exists()) {
+    answer_gone(call, object);
+    return std::nullopt;
+  }
+  return std::vector<GroupRead>{{key.key, std::nullopt}};
+}
+
 void xreadgroup(Call& call) {
   const auto options = stream_read_options(call);
   if (!options || !call.elements_fit(options->consumer, call.size())) {
@@ -104,29 +160,19 @@ void xreadgroup(Call& call) {
   const std::string group_name(call[options->group]);
   const bool waits = options->timeout_ms && call.may_wait;
   Waiters& waiters = call.server.waiters();
-  const ObjectKey* const offered = waiters.offered();
-  const ObjectKey wanted = offered == nullptr ? ObjectKey{} : *offered;
-  if (offered != nullptr) {
-    Object object = call.object(wanted.key);
-    if (!ConsumerGroup(object, group_name).exists()) {
-      answer_gone(call, object);
-      return;
-    }
-  }
-  std::vector<GroupRead> reads;
-  if (offered != nullptr) {
-    reads.push_back({wanted.key, std::nullopt});
-  } else if (auto checked = group_reads(call, *options)) {
-    reads = std::move(*checked);
-  } else {
+  const bool has_waited = waiters.offered() != nullptr;
+  const ObjectKey offered = has_waited ? *waiters.offered() : ObjectKey{};
+  const auto reads =
+      has_waited ? offered_read(call, offered, group_name) : group_reads(call, *options);
+  if (!reads) {
     return;
   }
   constexpr std::uint64_t most_after_waiting = 1000;
   const std::uint64_t count =
-      options->count == 0 && offered != nullptr ? most_after_waiting : options->count;
+      options->count == 0 && has_waited ? most_after_waiting : options->count;
   StreamReadReply found(call);
   bool is_unfinished = false;
-  for (const GroupRead& read : reads) {
+  for (const GroupRead& read : *reads) {
     Object object = call.object(read.key);
     ConsumerGroup group(object, group_name);
     EntryList entries(call, count);
@@ -135,45 +181,12 @@ void xreadgroup(Call& call) {
       found.add(read.key, entries);
       continue;
     }
-    Waiters::Turn turn(waiters, object.key());
-    ConsumerGroup::Read next{call[options->consumer], count, options->keeps, {}};
-    std::optional<unsigned> slot_of_others;
-    if (waits) {
-      next.may_stop = true;  // a command that may wait is never a long command
-      next.may_deliver = [&](const StreamId& id, const DottedCell& entry) {
-        const Sibling& written = entry.siblings().front();
-        const auto patience =
-            turn.patience({group_name + stream_subkey(id), written.dot.origin.node, written.hlc,
-                           std::to_string(stream_slot(id))});
-        const bool is_ours = patience == 0u;
-        if (patience && !is_ours) {
-          slot_of_others = stream_slot(id);
-        }
-        return is_ours;
-      };
-    }
-    const auto add = [&](const StreamId& id, const DottedCell& cell) {
-      return entries.add(id, cell);
-    };
-    ConsumerGroup::Delivery delivery = group.read(next, add);
+    const auto delivery =
+        read_new(waiters, object.key(), group, {call[options->consumer], count, options->keeps, {}},
+                 waits, entries);
     is_unfinished = is_unfinished || delivery.has_stopped;
-    if (delivery.entries == 0 && slot_of_others) {
-      // This node has delivered all of its entries. It takes over one slot, since a node that was
-      // only late for a moment is about to deliver the rest itself: the last slot, which that node
-      // reaches last.
-      next.may_deliver = [&](const StreamId& id, const DottedCell&) {
-        return stream_slot(id) == *slot_of_others;
-      };
-      delivery = group.read(next, add);
-      is_unfinished = is_unfinished || delivery.has_stopped;
-    }
     if (delivery.entries > 0) {
-      if (waits) {
-        waiters.took(object.key());
-      }
       found.add(read.key, entries);
-    } else {
-      turn.pass();
     }
   }
   if (!found.empty()) {
