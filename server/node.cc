@@ -84,11 +84,14 @@ std::expected<void, std::string> Node::Impl::open() {
   }
   core = std::move(*recovered);
   node_id = core->view(loop.now()).node;
-  build_doors(std::move(*sockets), files);
+  build_doors(files);
+  build_driver();
+  build_acceptors(std::move(*sockets));
+  use_certificates();
   return {};
 }
 
-void Node::Impl::build_doors(Sockets sockets, const FileBudget& files) {
+void Node::Impl::build_doors(const FileBudget& files) {
   net::ClientDoor::Limits clients;
   clients.clients = files.clients;
   clients.lingering = files.lingering;
@@ -109,10 +112,14 @@ void Node::Impl::build_doors(Sockets sockets, const FileBudget& files) {
   peers.connections = files.peers;
   peers.hello_us = clients.hello_us;
   peer_door.emplace(*this, peers, counters, rejections);
+  build_resp_door(clients);
+}
 
+// Redis clients have the same limits as native ones.
+void Node::Impl::build_resp_door(const net::ClientDoor::Limits& clients) {
   resp::Options options;
   options.max_value_bytes = config.max_value_bytes;
-  options.max_clients = files.clients;
+  options.max_clients = clients.clients;
   options.long_cells = config.long_cells;
   options.allow_debug = config.allow_faults;
   options.as_cluster = config.redis_cluster;
@@ -130,8 +137,8 @@ void Node::Impl::build_doors(Sockets sockets, const FileBudget& files) {
     client_door->record_in(tracing->tracer());
   }
   net::RespDoor::Limits resp_clients;
-  resp_clients.clients = files.clients;
-  resp_clients.lingering = files.lingering;
+  resp_clients.clients = clients.clients;
+  resp_clients.lingering = clients.lingering;
   resp_clients.unsent = clients.unsent;
   resp_clients.held = clients.held;
   resp_clients.login_us = clients.hello_us;
@@ -143,7 +150,9 @@ void Node::Impl::build_doors(Sockets sockets, const FileBudget& files) {
     first_users.emplace(resp_door->server(), log, default_password, !config.acl_file.empty());
   }
   core->serve_redis(native_commands.emplace(resp_door->server()));
+}
 
+void Node::Impl::build_driver() {
   driver.emplace(Driver::Parts{
       .store = *store,
       .replica = *core,
@@ -155,7 +164,9 @@ void Node::Impl::build_doors(Sockets sockets, const FileBudget& files) {
       .fatal = [this](std::string_view doing, const StoreError& error) { fatal(doing, error); },
       .sync = config.sync});
   loop.on_wake([this] { driver->wake(); });
+}
 
+void Node::Impl::build_acceptors(Sockets sockets) {
   for (std::uint64_t i = 0; i < config.io_threads; ++i) {
     io.push_back(std::make_unique<net::IoThread>(context, i, tls_limits(config)));
   }
@@ -178,7 +189,6 @@ void Node::Impl::build_doors(Sockets sockets, const FileBudget& files) {
                             peer_door->accept(std::move(connection));
                           });
   }
-  use_certificates();
 }
 
 void Node::Impl::fatal(std::string_view doing, const StoreError& error) {

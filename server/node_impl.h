@@ -106,7 +106,10 @@ class Node::Impl final : public net::Core, public Doors, public resp::Backend {
   static constexpr std::uint64_t never = std::numeric_limits<std::uint64_t>::max();
 
   [[noreturn]] void fatal(std::string_view doing, const StoreError& error);
-  void build_doors(Sockets sockets, const FileBudget& files);
+  void build_doors(const FileBudget& files);
+  void build_resp_door(const net::ClientDoor::Limits& clients);
+  void build_driver();
+  void build_acceptors(Sockets sockets);
   void announce_if_ready();
   void serve_clients();
   void guard_pages();
