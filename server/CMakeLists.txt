@@ -11,6 +11,7 @@ starling_library(starling_replica
     replica/checkpoint/checkpoint_row.cc
     replica/checkpoint/checkpoint_sweep.cc
     replica/checkpoint/derived_rows.cc
+    replica/checkpoint/export_page.cc
     replica/checkpoint/key_page.cc
     replica/checkpoint/object_lines.cc
     replica/checkpoint/object_records.cc
@@ -121,6 +122,7 @@ starling_library(starling_replica
     replica/command_runner.cc
     replica/digest_rounds.cc
     replica/explain.cc
+    replica/explain_cells.cc
     replica/file_backups.cc
     replica/filter_walk.cc
     replica/log_truncation.cc
@@ -128,6 +130,7 @@ starling_library(starling_replica
     replica/readiness.cc
     replica/recovery.cc
     replica/replica.cc
+    replica/replica_node_commands.cc
     replica/replica_requests.cc
     replica/replica_status.cc
     replica/salvage_session.cc

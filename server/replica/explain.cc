@@ -8,7 +8,6 @@
 #include "crdt/stream.h"
 #include "crdt/stream_group.h"
 #include "crdt/string.h"
-#include "crdt/varint.h"
 #include "server/replica/base/bytes_json.h"
 #include "server/replica/base/text_format.h"
 #include "server/replica/objects/object.h"
@@ -19,64 +18,10 @@ namespace {
 constexpr std::size_t max_cells_shown = 1000;
 constexpr std::size_t max_losers_shown = 10;
 
-std::string_view kind_name(CellKind kind) {
-  switch (kind) {
-    case CellKind::header:
-      return "header";
-    case CellKind::string_register:
-      return "register";
-    case CellKind::string_totals:
-      return "increments";
-    case CellKind::hyperloglog_root:
-      return "registers";
-    case CellKind::hyperloglog_chunk:
-      return "chunk of registers";
-    case CellKind::mv_register:
-      return "mv register";
-    case CellKind::flag:
-      return "flag";
-    case CellKind::set_element:
-      return "element";
-    case CellKind::hash_field:
-      return "field";
-    case CellKind::hash_totals:
-      return "field increments";
-    case CellKind::scored_member:
-      return "member";
-    case CellKind::scored_totals:
-      return "score increments";
-    case CellKind::list_element:
-      return "list element";
-    case CellKind::stream_state:
-      return "last ID";
-    case CellKind::stream_entry:
-      return "stream entry";
-    case CellKind::deadline:
-      return "deadline";
-    case CellKind::field_deadline:
-      return "field deadline";
-  }
-  return "cell";
-}
-
 std::string number(const Total& total) {
   const std::int64_t units = saturate(total.units);
   return total.has_real() ? format_real(DoubleDouble{static_cast<double>(units), 0} + total.real)
                           : std::to_string(units);
-}
-
-// The bytes of a cell that are metadata: everything except key, values and totals.
-std::size_t metadata_bytes(const CellName& name, const CellValue& value) {
-  if (const auto* totals = std::get_if<OriginTotals>(&value)) {
-    return totals->parts().size() * 12;
-  }
-  std::size_t bytes = 1;
-  for (const Sibling& sibling : std::get<DottedCell>(value).siblings()) {
-    std::string n;
-    put_varint(n, sibling.dot.n);
-    bytes += 1 + n.size() + (has_payload(name.kind()) ? sizeof(Hlc) : 0);
-  }
-  return bytes;
 }
 
 // True if the write with this dot is still in the cell. A part of a counter is named by the dot of
@@ -420,87 +365,6 @@ void Explainer::sentences_of(const ObjectKey& key, const std::vector<Cell>& cell
         break;
     }
   }
-}
-
-StoreResult<std::string> Explainer::explain(const ObjectKey& key) {
-  const auto present = types(key);
-  if (!present) {
-    return std::unexpected(present.error());
-  }
-  const auto found = find(key);
-  if (!found) {
-    return std::unexpected(found.error());
-  }
-  std::size_t metadata = 0;
-  JsonWriter json;
-  json.begin_object();
-  json.key("key");
-  write_bytes(json, key.key);
-  json.key("type").value(type_name(present->empty() ? ObjectType::none : present->front().type));
-  json.key("cells").begin_array();
-  const auto write_dot = [&](const Dot& dot) {
-    json.key("node").value(node_name(dot.origin.node));
-    json.key("epoch").value(std::uint64_t{dot.origin.epoch});
-    json.key("n").value(dot.n);
-  };
-  const auto write_seen = [&](const Dot& dot) {
-    json.key("seen_by").begin_array();
-    for (const std::string& name : seen_by(dot)) {
-      json.value(name);
-    }
-    json.end_array();
-  };
-  for (const Cell& cell : found->cells) {
-    metadata += metadata_bytes(cell.name, cell.value);
-    json.begin_object();
-    json.key("kind").value(kind_name(cell.name.kind()));
-    if (cell.name.kind() == CellKind::header) {
-      json.key("subkey").value(type_name(cell.name.subkey().empty()
-                                             ? ObjectType::none
-                                             : static_cast<ObjectType>(cell.name.subkey()[0])));
-    } else if (!cell.name.subkey().empty()) {
-      json.key("subkey");
-      cell.name.kind() == CellKind::stream_entry
-          ? (void)json.value(stream_id_text(stream_id(cell.name.subkey())))
-          : write_bytes(json, cell.name.subkey());
-    }
-    json.key("metadata_bytes").value(std::uint64_t{metadata_bytes(cell.name, cell.value)});
-    if (const auto* totals = std::get_if<OriginTotals>(&cell.value)) {
-      json.key("parts").begin_array();
-      for (const TotalPart& part : totals->parts()) {
-        json.begin_object();
-        write_dot({part.origin, part.n});
-        json.key("total").value(saturate(part.total.units));
-        json.key("base").value(saturate(part.base.units));
-        json.key("live").value(part.live());
-        write_seen({part.origin, part.n});
-        json.end_object();
-      }
-      json.end_array();
-    } else {
-      const auto& dotted = std::get<DottedCell>(cell.value);
-      json.key("siblings").begin_array();
-      for (const Sibling& sibling : dotted.siblings()) {
-        json.begin_object();
-        write_dot(sibling.dot);
-        if (has_payload(cell.name.kind())) {
-          json.key("time").value(utc(hlc_unix_ms(sibling.hlc)));
-          json.key("value");
-          write_bytes(json, clipped(sibling.bytes));
-        }
-        json.key("winner").value(&sibling == dotted.winner());
-        write_seen(sibling.dot);
-        json.end_object();
-      }
-      json.end_array();
-    }
-    json.end_object();
-  }
-  json.end_array();
-  json.key("truncated").value(found->truncated);
-  json.key("metadata_bytes").value(std::uint64_t{metadata});
-  json.end_object();
-  return json.take();
 }
 
 }  // namespace starling::replica

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "crdt/cell_key.h"
+#include "server/json_writer.h"
 #include "server/replica/conflicts/conflict_report.h"
 #include "server/replica/objects/object.h"
 #include "server/replica/replication/members.h"
@@ -60,6 +61,12 @@ class Explainer {
                        std::vector<std::string>& out) const;
   void deadline_sentences(const std::string& what, const DottedCell& cell,
                           std::vector<std::string>& out) const;
+  // -- parts of `explain` (explain_cells.cc) --
+  void write_cell(JsonWriter& json, const Cell& cell) const;
+  void write_parts(JsonWriter& json, const OriginTotals& totals) const;
+  void write_siblings(JsonWriter& json, CellKind kind, const DottedCell& dotted) const;
+  void write_dot(JsonWriter& json, const Dot& dot) const;
+  void write_seen_by(JsonWriter& json, const Dot& dot) const;
 
   Group& group_;
   const Replicator& replicator_;

@@ -88,93 +88,128 @@ StoreResult<void> check_internal_keys(const Store& store, Group& group) {
   return {};
 }
 
+// Each is nullopt if it was never stored (facts.h).
+struct StoredFacts {
+  std::optional<std::string> cluster, node, origin, members, features, joined, promises, ends,
+      fence, clocks, damage;
+};
+
+StoreResult<StoredFacts> read_facts(const Store& store) {
+  StoredFacts facts;
+  for (const auto& [name, value] : {std::pair(fact_cluster, &facts.cluster),
+                                    {fact_node, &facts.node},
+                                    {fact_origin, &facts.origin},
+                                    {fact_members, &facts.members},
+                                    {fact_features, &facts.features},
+                                    {fact_joined, &facts.joined},
+                                    {fact_promises, &facts.promises},
+                                    {fact_ends, &facts.ends},
+                                    {fact_fence, &facts.fence},
+                                    {fact_clocks, &facts.clocks},
+                                    {fact_damage, &facts.damage}}) {
+    auto stored = store.get_fact(name);
+    if (!stored) {
+      return std::unexpected(stored.error());
+    }
+    *value = std::move(*stored);
+  }
+  return facts;
+}
+
+StoreError of_other_cluster(const std::string& stored, const Config& config) {
+  return {StoreError::Code::refused, "this directory belongs to cluster \"" + stored +
+                                         "\", not \"" + config.cluster +
+                                         "\"; check --cluster and --data. If its first start had "
+                                         "a wrong --cluster, and it has never joined, empty it"};
+}
+
+// The first start chooses the id.
+StoreResult<std::uint64_t> node_id(Store& store, const Config& config, const StoredFacts& facts) {
+  if (facts.node) {
+    return ByteReader(*facts.node).be<std::uint64_t>();
+  }
+  const std::uint64_t node = splitmix64(config.random_seed) | 1;
+  std::string bytes;
+  put_be(bytes, node);
+  if (auto put = store.put_fact(fact_node, bytes); !put) {
+    return std::unexpected(put.error());
+  }
+  return node;
+}
+
+// The first node of a cluster has joined at once. Another one has not joined any more if a power
+// cut has removed entries that it needed to serve.
+StoreResult<bool> has_joined(Store& store, const Config& config, const StoredFacts& facts,
+                             const VersionVector& applied) {
+  if (facts.joined) {
+    ByteReader in(*facts.joined);
+    return read_version_vector(in).leq(applied) || mutant("joined_volatile");
+  }
+  if (facts.cluster || !config.join.empty()) {
+    return false;
+  }
+  std::string bytes;
+  put_version_vector(bytes, VersionVector());
+  if (auto put = store.put_fact(fact_joined, bytes); !put) {
+    return std::unexpected(put.error());
+  }
+  return true;
+}
+
+Replicator::Known known_in(const StoredFacts& facts) {
+  std::optional<Origin> previous;
+  if (facts.origin) {
+    ByteReader in(*facts.origin);
+    previous = read_origin(in);
+  }
+  return {previous, Members::decode(facts.members.value_or("")).value_or(Members()),
+          decode_features(facts.features.value_or("")),
+          SealPromises::decode(facts.promises.value_or("")).value_or(SealPromises()),
+          facts.fence.value_or("")};
+}
+
 }  // namespace
 
 StoreResult<RecoveredNode> recover_node(Store& store, const Config& config, Now now) {
-  const auto fact = [&](std::string_view name) { return store.get_fact(name); };
-  const auto cluster = fact(fact_cluster);
-  if (!cluster) {
-    return std::unexpected(cluster.error());
+  const auto facts = read_facts(store);
+  if (!facts) {
+    return std::unexpected(facts.error());
   }
-  if (*cluster && **cluster != config.cluster) {
-    return std::unexpected(StoreError{StoreError::Code::refused,
-                                      "this directory belongs to cluster \"" + **cluster +
-                                          "\", not \"" + config.cluster +
-                                          "\"; check --cluster and --data. If its first start had "
-                                          "a wrong --cluster, and it has never joined, empty it"});
+  if (facts->cluster && *facts->cluster != config.cluster) {
+    return std::unexpected(of_other_cluster(*facts->cluster, config));
   }
-  const bool fresh = !*cluster;
-  const auto node = fact(fact_node);
-  const auto origin = fact(fact_origin);
-  const auto members = fact(fact_members);
-  const auto features = fact(fact_features);
-  const auto joined = fact(fact_joined);
-  const auto promises = fact(fact_promises);
-  const auto ends = fact(fact_ends);
-  const auto fence = fact(fact_fence);
-  const auto clocks = fact(fact_clocks);
-  const auto damage = fact(fact_damage);
-  for (const auto* result :
-       {&node, &origin, &members, &features, &joined, &promises, &ends, &fence, &clocks, &damage}) {
-    if (!*result) {
-      return std::unexpected(result->error());
-    }
+  const bool damaged = facts->damage && !facts->damage->empty();
+  if (damaged) {
+    store.known_damage().note({}, *facts->damage);
   }
-  RecoveredNode found;
-  if (*damage && !(*damage)->empty()) {
-    store.known_damage().note({}, **damage);
-    found.damaged = true;
+  const auto node = node_id(store, config, *facts);
+  if (!node) {
+    return std::unexpected(node.error());
   }
-  if (*node) {
-    ByteReader in(**node);
-    found.node = in.be<std::uint64_t>();
-  } else {
-    found.node = splitmix64(config.random_seed) | 1;
-    std::string bytes;
-    put_be(bytes, found.node);
-    if (auto put = store.put_fact(fact_node, bytes); !put) {
-      return std::unexpected(put.error());
-    }
-  }
-  std::optional<Origin> previous;
-  if (*origin) {
-    ByteReader in(**origin);
-    previous = read_origin(in);
-  }
-  found.group = make_group(store, config);
+  RecoveredNode found{
+      .node = *node,
+      .group = make_group(store, config),
+      .known = known_in(*facts),
+      .ends = SealedOrigins::decode(facts->ends.value_or("")).value_or(SealedOrigins()),
+      .damaged = damaged};
   Group& group = *found.group;
-  group.deadline_clocks().recover(clocks->value_or(""), now);
+  group.deadline_clocks().recover(facts->clocks.value_or(""), now);
   if (auto recovered = group.recover(now.unix_ms); !recovered) {
     return std::unexpected(recovered.error());
   }
   if (auto checked = check_internal_keys(store, group); !checked) {
     return std::unexpected(checked.error());
   }
-  if (auto begun = begin_origin(store, config, previous, found.node, group, now); !begun) {
+  if (auto begun = begin_origin(store, config, found.known.previous, *node, group, now); !begun) {
     return std::unexpected(begun.error());
   }
-  found.known = {previous, Members::decode(members->value_or("")).value_or(Members()),
-                 decode_features(features->value_or("")),
-                 SealPromises::decode(promises->value_or("")).value_or(SealPromises()),
-                 fence->value_or("")};
-  found.ends = SealedOrigins::decode(ends->value_or("")).value_or(SealedOrigins());
-
-  std::optional<VersionVector> goal;
-  if (*joined) {
-    ByteReader in(**joined);
-    goal = read_version_vector(in);
-  } else if (fresh && config.join.empty()) {
-    goal.emplace();  // the first of its cluster
-    std::string bytes;
-    put_version_vector(bytes, *goal);
-    if (auto put = store.put_fact(fact_joined, bytes); !put) {
-      return std::unexpected(put.error());
-    }
+  const auto joined = has_joined(store, config, *facts, group.applied());
+  if (!joined) {
+    return std::unexpected(joined.error());
   }
-  // False if a power cut has removed entries that the node needed to serve.
-  found.joined =
-      (goal && (goal->leq(group.applied()) || mutant("joined_volatile"))) || mutant("join_unready");
-  if (fresh) {
+  found.joined = *joined || mutant("join_unready");
+  // The name of the cluster comes last: a start that ends before it counts as the first one again.
+  if (!facts->cluster) {
     if (auto put = store.put_fact(fact_cluster, config.cluster); !put) {
       return std::unexpected(put.error());
     }

@@ -135,11 +135,12 @@ class Replica::Impl {
 
   // -- requests of the native protocol --
   void serve(ClientRequest request, Now now);
-  bool serve_special(const ClientRequest& request, Now now);
   void wait(ClientRequest request, std::uint64_t until_us);
   void retry_waiting(Now now);
-  [[nodiscard]] std::vector<std::uint64_t> nodes_named(const std::vector<std::string>& names,
-                                                       std::optional<wire::Error>& problem) const;
+  bool serve_special(const ClientRequest& request, Now now);
+  [[nodiscard]] wire::Result answer_at_once(const wire::Command& command, Now now);
+  [[nodiscard]] wire::Result repair();
+  [[nodiscard]] wire::Result cut_or_heal(const wire::Command& command);
 
   // -- the end of a tick --
   void expire(Now now);
@@ -148,6 +149,13 @@ class Replica::Impl {
   void thaw(Now now);
   void pack_pages(Now now);
   void collect_facts(Effects& effects);
+
+  // -- status; each `note_` adds reasons to the view --
+  [[nodiscard]] View figures(Now now) const;
+  void note_membership(View& view) const;
+  void note_state_transfer(View& view) const;
+  void note_storage(View& view) const;
+  void note_peers(View& view) const;
   [[nodiscard]] std::string status(Now now, const DigestRound* round) const;
 
   Store& store_;

@@ -69,6 +69,94 @@ std::vector<std::string> wrong_clocks(const std::vector<PeerView>& peers) {
   return found;
 }
 
+// The answer of a node in a round of digests; null if there is none.
+const wire::DigestReply* digest_in(const DigestRound* round, std::uint64_t node) {
+  if (round == nullptr) {
+    return nullptr;
+  }
+  const auto found = round->answers.find(node);
+  return found == round->answers.end() ? nullptr : &found->second;
+}
+
+std::string version_text(const VersionVector& v) {
+  std::string bytes;
+  put_version_vector(bytes, v);
+  return to_hex({0, roll_hash(0, bytes)}).substr(16);
+}
+
+void write_readiness(JsonWriter& json, const View& view, const DigestRound* round) {
+  json.key("ready").value(view.ready);
+  json.key("ready_for_writes").value(view.ready && view.not_ready_reasons.empty());  // as /readyz
+  json.key("reasons").begin_array();
+  for (const auto* reasons : {&view.not_ready_reasons, &view.degraded_reasons}) {
+    for (const std::string& reason : *reasons) {
+      json.value(reason);
+    }
+  }
+  if (round != nullptr && !round->failure.empty()) {
+    json.value(round->failure);
+  }
+  json.end_array();
+}
+
+void write_progress(JsonWriter& json, const View& view) {
+  json.key("position").value(view.log_position);
+  json.key("checkpoint").value(view.state_position);
+  json.key("memory_bytes").value(view.table_bytes);
+  json.key("log_bytes").value(view.log_bytes);
+  json.key("log_budget_bytes").value(view.log_budget_bytes);
+  if (view.state_sync) {
+    json.key("state_sync").begin_object();
+    json.key("from").value(view.state_sync->name);
+    json.key("permille").value(view.state_sync->permille);
+    json.key("bytes").value(view.state_sync->bytes);
+    json.key("different_rows").value(view.state_sync->different);
+    json.end_object();
+  }
+  json.key("version").value(version_text(view.applied));
+  std::uint64_t ops = 0;
+  for (const auto& c : view.applied.components()) {
+    ops += c.n;
+  }
+  json.key("ops").value(ops);
+}
+
+void write_peer(JsonWriter& json, const PeerView& peer, const wire::Member* member) {
+  json.key("name").value(peer.name);
+  json.key("node").value(std::to_string(peer.node));
+  json.key("peer").value(peer.address);
+  json.key("client").value(member != nullptr ? member->client_address : "");
+  json.key("state").value(peer.cut ? "cut" : peer.connected ? "up" : "down");
+  json.key("breaker").value(name(peer.breaker));
+  json.key("behind_ops").value(peer.behind_ops);
+  json.key("ahead_ops").value(peer.ahead_ops);
+  json.key("log_bytes").value(peer.log_bytes);
+  json.key("below_log").value(peer.below_log);
+  json.key("residue_bytes").value(peer.tombstone_bytes);
+  if (peer.heard) {
+    json.key("last_heard_ms").value(peer.heard->ms_ago);
+    json.key("clock_skew_ms").value(peer.heard->clock_skew_ms);
+    json.key("bytes_sent").value(peer.bytes_sent);
+    json.key("bytes_received").value(peer.bytes_received);
+  }
+}
+
+// Returns true if both nodes have answered, and have the same data.
+bool write_comparison(JsonWriter& json, const wire::DigestReply* own,
+                      const wire::DigestReply* theirs) {
+  const bool equal_v = own != nullptr && theirs != nullptr && theirs->applied == own->applied;
+  const bool agrees = equal_v && theirs->digest == own->digest;
+  if (theirs != nullptr) {
+    json.key("digest").value(to_hex(theirs->digest));
+  }
+  json.key("version_equal").value(equal_v);
+  json.key("converged").value(agrees);
+  if (equal_v && !agrees) {
+    json.key("alarm").value("equal versions, different content: stored data is damaged");
+  }
+  return agrees;
+}
+
 }  // namespace
 
 std::vector<std::string> Replica::Impl::client_addresses() const {
@@ -83,65 +171,13 @@ std::vector<std::string> Replica::Impl::client_addresses() const {
 }
 
 View Replica::Impl::view(Now now) const {
-  View view;
-  const std::string& refused = replicator_.refused_for_good();
-  view.has_damaged_data = store_.known_damage().any();
+  View view = figures(now);
   view.ready = readiness_.joined() && !readiness_.stopping() && !checkpoints_.started_full() &&
-               refused.empty() && !view.has_damaged_data && checkpoints_.failure().empty();
-  if (!refused.empty()) {
-    view.not_ready_reasons.push_back(refused);
-  }
-  if (readiness_.stopping()) {
-    view.not_ready_reasons.emplace_back("shutting down");
-  }
-  if (!readiness_.joined()) {
-    view.not_ready_reasons.push_back(
-        replicator_.join_goal() ? "catching up with the member it joined"
-        : config_.join.empty()  ? "its first start had --join, and it has not joined yet: start it "
-                                  "with --join, or empty the directory to begin a new cluster"
-                                : not_joined(replicator_));
-  }
-  view.state_sync = transfer_.progress();
-  if (view.state_sync) {
-    const std::string& name = view.state_sync->name;
-    const std::string percent = std::to_string(view.state_sync->permille / 10);
-    if (transfer_.replaces()) {
-      view.not_ready_reasons.push_back("the damaged state is replaced by that of " + name + ", " +
-                                       percent + " % copied");
-    } else {
-      (readiness_.joined() ? view.degraded_reasons : view.not_ready_reasons)
-          .push_back("no log reaches back to what this node lacks: it takes over the state of " +
-                     name + ", " + percent + (transfer_.copies() ? " % copied" : " % compared"));
-    }
-  }
-  const std::string& failure = transfer_.failure();
-  if (!view.has_damaged_data && !failure.empty() &&
-      (view.state_sync || !replicator_.state_sources().empty())) {
-    (readiness_.joined() ? view.degraded_reasons : view.not_ready_reasons)
-        .push_back("the last attempt failed to take over the state of " + failure);
-  }
-  if (view.has_damaged_data) {
-    const std::string next = view.state_sync ? ""
-                             : failure.empty()
-                                 ? "; the state of another member replaces it once one is connected"
-                                 : "; it could not be replaced yet by the state of " + failure;
-    view.not_ready_reasons.push_back(damage_.text() + next);
-  }
-  if (!checkpoints_.failure().empty()) {
-    view.not_ready_reasons.push_back("the last checkpoint failed: " + checkpoints_.failure());
-  }
-  view.state_syncs = transfer_.completed();
-  view.state_bytes_sent = lender_.bytes_sent();
-  const std::string writes_wait =
-      "writes wait for a checkpoint: memory is full of what is not on disk yet (--memory)";
-  if (checkpoints_.started_full()) {
-    view.not_ready_reasons.push_back(writes_wait);
-  } else if (group_->full()) {
-    view.degraded_reasons.push_back(writes_wait);
-  }
-  if (!store_.has_room_to_grow(0)) {
-    view.not_ready_reasons.emplace_back("the disk is nearly full: writes are refused");
-  }
+               replicator_.refused_for_good().empty() && !view.has_damaged_data &&
+               checkpoints_.failure().empty();
+  note_membership(view);
+  note_state_transfer(view);
+  note_storage(view);
   for (const std::string& conflict : replicator_.conflicts(now)) {
     view.degraded_reasons.push_back(conflict);
   }
@@ -152,6 +188,12 @@ View Replica::Impl::view(Now now) const {
     view.degraded_reasons.push_back(std::to_string(checkpoints_.quarantined()) +
                                     " stored cells did not decode and were left alone");
   }
+  note_peers(view);
+  return view;
+}
+
+View Replica::Impl::figures(Now now) const {
+  View view;
   view.node = node_;
   view.origin = group_->self();
   view.applied = group_->applied();
@@ -183,19 +225,91 @@ View Replica::Impl::view(Now now) const {
   }
   view.log_bytes = store_.log_bytes(0);
   view.log_budget_bytes = config_.log_budget_bytes;
+  view.has_damaged_data = store_.known_damage().any();
+  view.state_sync = transfer_.progress();
+  view.state_syncs = transfer_.completed();
+  view.state_bytes_sent = lender_.bytes_sent();
   view.peers = replicator_.views(now);
   for (PeerView& peer : view.peers) {
     const VersionVector& durable = replicator_.durable_at(peer.node);
     peer.log_bytes = truncation_.bytes_kept_for(durable);
     peer.below_log = !replicator_.floor().leq(durable);
+    if (!peer.cut && !peer.connected) {
+      peer.tombstone_bytes = digests_.tombstone_bytes();
+    }
+  }
+  return view;
+}
+
+void Replica::Impl::note_membership(View& view) const {
+  const std::string& refused = replicator_.refused_for_good();
+  if (!refused.empty()) {
+    view.not_ready_reasons.push_back(refused);
+  }
+  if (readiness_.stopping()) {
+    view.not_ready_reasons.emplace_back("shutting down");
+  }
+  if (!readiness_.joined()) {
+    view.not_ready_reasons.push_back(
+        replicator_.join_goal() ? "catching up with the member it joined"
+        : config_.join.empty()  ? "its first start had --join, and it has not joined yet: start it "
+                                  "with --join, or empty the directory to begin a new cluster"
+                                : not_joined(replicator_));
+  }
+}
+
+void Replica::Impl::note_state_transfer(View& view) const {
+  if (view.state_sync) {
+    const std::string& name = view.state_sync->name;
+    const std::string percent = std::to_string(view.state_sync->permille / 10);
+    if (transfer_.replaces()) {
+      view.not_ready_reasons.push_back("the damaged state is replaced by that of " + name + ", " +
+                                       percent + " % copied");
+    } else {
+      (readiness_.joined() ? view.degraded_reasons : view.not_ready_reasons)
+          .push_back("no log reaches back to what this node lacks: it takes over the state of " +
+                     name + ", " + percent + (transfer_.copies() ? " % copied" : " % compared"));
+    }
+  }
+  const std::string& failure = transfer_.failure();
+  if (!view.has_damaged_data && !failure.empty() &&
+      (view.state_sync || !replicator_.state_sources().empty())) {
+    (readiness_.joined() ? view.degraded_reasons : view.not_ready_reasons)
+        .push_back("the last attempt failed to take over the state of " + failure);
+  }
+  if (view.has_damaged_data) {
+    const std::string next = view.state_sync ? ""
+                             : failure.empty()
+                                 ? "; the state of another member replaces it once one is connected"
+                                 : "; it could not be replaced yet by the state of " + failure;
+    view.not_ready_reasons.push_back(damage_.text() + next);
+  }
+}
+
+void Replica::Impl::note_storage(View& view) const {
+  if (!checkpoints_.failure().empty()) {
+    view.not_ready_reasons.push_back("the last checkpoint failed: " + checkpoints_.failure());
+  }
+  const std::string writes_wait =
+      "writes wait for a checkpoint: memory is full of what is not on disk yet (--memory)";
+  if (checkpoints_.started_full()) {
+    view.not_ready_reasons.push_back(writes_wait);
+  } else if (group_->full()) {
+    view.degraded_reasons.push_back(writes_wait);
+  }
+  if (!store_.has_room_to_grow(0)) {
+    view.not_ready_reasons.emplace_back("the disk is nearly full: writes are refused");
+  }
+}
+
+void Replica::Impl::note_peers(View& view) const {
+  // Do not advise the operator of a refused node to forget the other members.
+  const bool is_refused = !replicator_.refused_for_good().empty();
+  for (const PeerView& peer : view.peers) {
     if (peer.cut) {
       view.degraded_reasons.push_back("the link to " + peer.name + " is cut on purpose");
-    } else if (!peer.connected) {
-      peer.tombstone_bytes = digests_.tombstone_bytes();
-      // Do not advise the operator of a refused node to forget the other members.
-      if (refused.empty()) {
-        view.degraded_reasons.push_back(cost_of(peer));
-      }
+    } else if (!peer.connected && !is_refused) {
+      view.degraded_reasons.push_back(cost_of(peer));
     }
   }
   // A node whose first start had no --join serves at once, also if a later start has it.
@@ -206,21 +320,11 @@ View Replica::Impl::view(Now now) const {
   for (std::string& clock : wrong_clocks(view.peers)) {
     view.degraded_reasons.push_back(std::move(clock));
   }
-  return view;
 }
 
 std::string Replica::Impl::status(Now now, const DigestRound* round) const {
   const View view = this->view(now);
-  const auto version_text = [](const VersionVector& v) {
-    std::string bytes;
-    put_version_vector(bytes, v);
-    return to_hex({0, roll_hash(0, bytes)}).substr(16);
-  };
-  const wire::DigestReply* own = nullptr;
-  if (round != nullptr) {
-    const auto found = round->answers.find(node_);
-    own = found == round->answers.end() ? nullptr : &found->second;
-  }
+  const wire::DigestReply* const own = digest_in(round, node_);
   // Of two processes with one identity only one answers for the member. The other may have more.
   const std::vector<std::string> stalls = replicator_.stalls();
   bool converged = own != nullptr && stalls.empty();
@@ -232,82 +336,24 @@ std::string Replica::Impl::status(Now now, const DigestRound* round) const {
   json.key("client").value(config_.client_address);
   json.key("peer").value(config_.peer_address);
   json.key("redis").value(config_.resp_address);
-  json.key("ready").value(view.ready);
-  json.key("ready_for_writes").value(view.ready && view.not_ready_reasons.empty());  // as /readyz
-  json.key("reasons").begin_array();
-  for (const auto* reasons : {&view.not_ready_reasons, &view.degraded_reasons}) {
-    for (const std::string& reason : *reasons) {
-      json.value(reason);
-    }
-  }
-  if (round != nullptr && !round->failure.empty()) {
-    json.value(round->failure);
-  }
-  json.end_array();
+  write_readiness(json, view, round);
   if (!stalls.empty()) {
     json.key("stalled").value(stalls.front());
   }
   if (config_.certificate_ends_ms > 0) {
     json.key("certificate_expires").value(utc(config_.certificate_ends_ms));
   }
-  json.key("position").value(view.log_position);
-  json.key("checkpoint").value(view.state_position);
-  json.key("memory_bytes").value(view.table_bytes);
-  json.key("log_bytes").value(view.log_bytes);
-  json.key("log_budget_bytes").value(view.log_budget_bytes);
-  if (view.state_sync) {
-    json.key("state_sync").begin_object();
-    json.key("from").value(view.state_sync->name);
-    json.key("permille").value(view.state_sync->permille);
-    json.key("bytes").value(view.state_sync->bytes);
-    json.key("different_rows").value(view.state_sync->different);
-    json.end_object();
-  }
-  json.key("version").value(version_text(view.applied));
-  std::uint64_t ops = 0;
-  for (const auto& c : view.applied.components()) {
-    ops += c.n;
-  }
-  json.key("ops").value(ops);
+  write_progress(json, view);
   if (own != nullptr) {
     json.key("digest").value(to_hex(own->digest));
     json.key("cells").value(own->cells);
   }
   json.key("members").begin_array();
   for (const PeerView& peer : view.peers) {
-    const wire::Member* member = replicator_.members().find(peer.node);
     json.begin_object();
-    json.key("name").value(peer.name);
-    json.key("node").value(std::to_string(peer.node));
-    json.key("peer").value(peer.address);
-    json.key("client").value(member != nullptr ? member->client_address : "");
-    json.key("state").value(peer.cut ? "cut" : peer.connected ? "up" : "down");
-    json.key("breaker").value(name(peer.breaker));
-    json.key("behind_ops").value(peer.behind_ops);
-    json.key("ahead_ops").value(peer.ahead_ops);
-    json.key("log_bytes").value(peer.log_bytes);
-    json.key("below_log").value(peer.below_log);
-    json.key("residue_bytes").value(peer.tombstone_bytes);
-    if (peer.heard) {
-      json.key("last_heard_ms").value(peer.heard->ms_ago);
-      json.key("clock_skew_ms").value(peer.heard->clock_skew_ms);
-      json.key("bytes_sent").value(peer.bytes_sent);
-      json.key("bytes_received").value(peer.bytes_received);
-    }
+    write_peer(json, peer, replicator_.members().find(peer.node));
     if (round != nullptr && round->asked.contains(peer.node)) {
-      const auto theirs = round->answers.find(peer.node);
-      const bool answered = theirs != round->answers.end();
-      const bool equal_v = answered && own != nullptr && theirs->second.applied == own->applied;
-      const bool agrees = equal_v && theirs->second.digest == own->digest;
-      if (answered) {
-        json.key("digest").value(to_hex(theirs->second.digest));
-      }
-      json.key("version_equal").value(equal_v);
-      json.key("converged").value(agrees);
-      if (equal_v && !agrees) {
-        json.key("alarm").value("equal versions, different content: stored data is damaged");
-      }
-      converged = converged && agrees;
+      converged = write_comparison(json, own, digest_in(round, peer.node)) && converged;
     } else if (peer.connected && !peer.cut) {
       converged = false;  // it has connected since the question was asked
     }

@@ -55,13 +55,80 @@ bool choose_part(std::string_view range, SnapshotJob::Params& job) {
   return true;
 }
 
-SnapshotJobKind kind_of(wire::CommandCode code) {
-  return code == wire::CommandCode::export_  ? SnapshotJobKind::export_
-         : code == wire::CommandCode::backup ? SnapshotJobKind::backup
-                                             : SnapshotJobKind::verify;
+// An argument of the command; empty if it has none there.
+std::string argument(const wire::Command& command, std::size_t i) {
+  return i < command.args.size() ? command.args[i] : std::string();
+}
+
+// Arguments: the cursor, a bucket, and key hashes in it. Returns the problem; empty if there is
+// none.
+std::string_view choose_bucket(const wire::Command& command, SnapshotJob::Params& job) {
+  job.bucket = bucket_named(command.args[1]);
+  if (!job.bucket) {
+    return "there is no such bucket";
+  }
+  job.key_hashes = argument(command, 2);
+  return StateCheck::are_key_hashes_of(*job.bucket, job.key_hashes)
+             ? ""
+             : "the key hashes must be ascending and belong to the bucket";
+}
+
+// Reads the options that each page of a walk repeats. Returns the problem; empty if there is none.
+std::string_view read_options(const wire::Command& command, SnapshotJob::Params& job) {
+  constexpr std::uint64_t most_bytes = 16u << 20;
+  const auto wanted = static_cast<std::uint64_t>(std::max<std::int64_t>(command.number, 1));
+  job.db = command.db;
+  job.prefix = command.key;
+  if (command.code == wire::CommandCode::scan) {
+    job.kind = SnapshotJobKind::scan;
+    job.limit = std::min<std::uint64_t>(wanted, 100'000);
+  } else if (command.code == wire::CommandCode::backup) {
+    job.kind = SnapshotJobKind::backup;
+    job.limit = command.number == 0 ? 0 : std::min(wanted, most_bytes);
+    job.known = argument(command, 1);
+  } else if (command.code == wire::CommandCode::export_) {
+    job.kind = SnapshotJobKind::export_;
+    job.limit = std::min(wanted, most_bytes);
+    count_from(argument(command, 1), job);
+  } else {
+    job.kind = SnapshotJobKind::verify;
+    job.limit = std::min<std::uint64_t>(wanted, 1u << 30);
+    return command.args.size() > 1 ? choose_bucket(command, job) : "";
+  }
+  return {};
 }
 
 }  // namespace
+
+// Continues behind the cursor of the command. Returns the problem; empty if there is none.
+std::string_view SnapshotPages::go_on(const wire::Command& command, SnapshotJob::Params& job,
+                                      Page& page, Now now) {
+  const std::string& cursor = command.args.front();
+  if (job.kind == SnapshotJobKind::scan) {
+    job.cursor = cursor;
+    job.snapshot = std::shared_ptr<const Snapshot>(store_.snapshot());
+    return {};
+  }
+  ByteReader in(cursor);
+  const auto pin = pinned_.find(in.be<std::uint64_t>());
+  if (!in.ok() || pin == pinned_.end()) {
+    return "this was not continued for too long, or the node has replaced its state; start it "
+           "again";
+  }
+  pin->second.used_us = now.monotonic_us;
+  job.snapshot = pin->second.snapshot;
+  job.keys = pin->second.keys;
+  page.damaged_reads = pin->second.damaged_reads;
+  job.cursor = in.rest();
+  if (job.kind == SnapshotJobKind::backup) {
+    job.now_ms = pin->second.cut_ms;
+    job.end = pin->second.end;
+    if (command.args.size() > 2 && !choose_part(command.args[2], job)) {
+      return "there is no such part";
+    }
+  }
+  return {};
+}
 
 void SnapshotPages::read(const ClientRequest& request, const wire::Command& command, Now now) {
   if (jobs_.full()) {
@@ -71,68 +138,17 @@ void SnapshotPages::read(const ClientRequest& request, const wire::Command& comm
   Page page;
   page.client = request.id;
   page.request = request.request.id;
+  page.damaged_reads = store_.known_damage().all().reads;
   SnapshotJob::Params job;
-  job.db = command.db;
-  job.prefix = command.key;
   job.now_ms = group_.deadline_clocks().now_ms(now);
   job.clocks = group_.deadline_clocks().shared_offsets();
-  std::string cursor = command.args.empty() ? std::string() : command.args[0];
-  const std::uint64_t wanted = command.number > 0 ? static_cast<std::uint64_t>(command.number) : 1;
-  if (command.code == wire::CommandCode::scan) {
-    job.kind = SnapshotJobKind::scan;
-    job.limit = std::min<std::uint64_t>(wanted, 100'000);
-    job.cursor = std::move(cursor);
-    if (!job.cursor.empty()) {
-      job.snapshot = std::shared_ptr<const Snapshot>(store_.snapshot());
-    }
-  } else {
-    const bool verifies = command.code == wire::CommandCode::verify;
-    job.kind = kind_of(command.code);
-    job.limit = std::min<std::uint64_t>(wanted, verifies ? 1u << 30 : 16u << 20);
-    page.damaged_reads = store_.known_damage().all().reads;
-    if (job.kind == SnapshotJobKind::backup) {
-      job.limit = std::min<std::uint64_t>(job.limit, static_cast<std::uint64_t>(command.number));
-      job.known = command.args.size() > 1 ? command.args[1] : std::string();
-    }
-    if (job.kind == SnapshotJobKind::export_ && command.args.size() > 1) {
-      count_from(command.args[1], job);
-    }
-    if (verifies && command.args.size() > 1) {
-      job.bucket = bucket_named(command.args[1]);
-      if (!job.bucket) {
-        pending_.refuse(request, {wire::ErrorCode::bad_request, "there is no such bucket"});
-        return;
-      }
-      job.key_hashes = command.args.size() > 2 ? command.args[2] : std::string();
-      if (!StateCheck::are_key_hashes_of(*job.bucket, job.key_hashes)) {
-        pending_.refuse(request, {wire::ErrorCode::bad_request,
-                                  "the key hashes must be ascending and belong to the bucket"});
-        return;
-      }
-    }
-    if (!cursor.empty()) {
-      ByteReader in(cursor);
-      const auto pin = pinned_.find(in.be<std::uint64_t>());
-      if (!in.ok() || pin == pinned_.end()) {
-        pending_.refuse(request, {wire::ErrorCode::bad_request,
-                                  "this was not continued for too long, or the node has replaced "
-                                  "its state; start it again"});
-        return;
-      }
-      pin->second.used_us = now.monotonic_us;
-      job.snapshot = pin->second.snapshot;
-      job.keys = pin->second.keys;
-      page.damaged_reads = pin->second.damaged_reads;
-      job.cursor = in.rest();
-      if (job.kind == SnapshotJobKind::backup) {
-        job.now_ms = pin->second.cut_ms;
-        job.end = pin->second.end;
-        if (command.args.size() > 2 && !choose_part(command.args[2], job)) {
-          pending_.refuse(request, {wire::ErrorCode::bad_request, "there is no such part"});
-          return;
-        }
-      }
-    }
+  std::string_view problem = read_options(command, job);
+  if (problem.empty() && !argument(command, 0).empty()) {
+    problem = go_on(command, job, page, now);
+  }
+  if (!problem.empty()) {
+    pending_.refuse(request, {wire::ErrorCode::bad_request, std::string(problem)});
+    return;
   }
   page.cut_ms = job.now_ms;
   page.end = job.end;

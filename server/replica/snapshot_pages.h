@@ -6,6 +6,8 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <string>
+#include <string_view>
 
 #include "server/replica/base/clock.h"
 #include "server/replica/effects.h"
@@ -51,6 +53,8 @@ class SnapshotPages {
     std::int64_t cut_ms = 0;
     std::string end;
   };
+  [[nodiscard]] std::string_view go_on(const wire::Command& command, SnapshotJob::Params& job,
+                                       Page& page, Now now);
   void answer(const Page& page, SnapshotJobDone done, Now now);
 
   const Store& store_;

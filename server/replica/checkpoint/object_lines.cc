@@ -74,16 +74,11 @@ void write_hash_fields(JsonWriter& json,
   plain ? json.end_object() : json.end_array();
 }
 
-// Writes a list of pairs. Scores are strings, because JSON has no infinity.
-void write_scored_members(JsonWriter& json,
-                          std::span<const std::pair<std::string, double>> members) {
+// Writes [member, score]. Scores are strings, because JSON has no infinity.
+void write_scored_member(JsonWriter& json, const std::pair<std::string, double>& member) {
   json.begin_array();
-  for (const auto& [name, score] : members) {
-    json.begin_array();
-    write_bytes(json, name);
-    json.value(format_score(score));
-    json.end_array();
-  }
+  write_bytes(json, member.first);
+  json.value(format_score(member.second));
   json.end_array();
 }
 
@@ -103,6 +98,27 @@ void write_entry(JsonWriter& json, const StreamId& id, std::string_view fields) 
 
 std::string ObjectLines::text_of(const Counted& value) {
   return StringView(value.base, value.increments).text().value_or("");
+}
+
+// The elements of a set, sorted; or those of a list, whose rows are in the order of positions.
+std::vector<std::string_view> ObjectLines::elements_of(ObjectType type, const Rows& rows) {
+  std::vector<std::string_view> elements;
+  for (const Row& row : rows) {
+    elements.push_back(type == ObjectType::list ? list_value(std::get<DottedCell>(row.value))
+                                                : row.name.subkey());
+  }
+  if (type == ObjectType::set) {
+    std::ranges::sort(elements);
+  }
+  return elements;
+}
+
+std::vector<std::pair<std::string, double>> ObjectLines::members_of(const Rows& rows) {
+  std::vector<std::pair<std::string, double>> members;
+  for (const auto& [name, cells] : counted(rows)) {
+    members.emplace_back(name, ScoreView(cells.base, cells.increments).score().value_or(0));
+  }
+  return members;
 }
 
 // Where an ID has several entries, the others get the next free IDs, as in a copy.
@@ -169,94 +185,49 @@ void ObjectLines::write(const ObjectKey& object, ObjectType type, std::int64_t n
   }
   const Rows& rows = found->second;
   const auto left = ttl_ms(now_ms);
+  const auto add_text = [&](std::string_view text) {
+    lines.push_back(object_line(object, ObjectType::string, left,
+                                [&](JsonWriter& json) { write_bytes(json, text); }));
+  };
+  const auto add_array = [&](const auto& items, const auto& write_item) {
+    lines.push_back(object_line(object, type, left, [&](JsonWriter& json) {
+      json.begin_array();
+      for (const auto& item : items) {
+        write_item(json, item);
+      }
+      json.end_array();
+    }));
+  };
+  const auto add_arrays = [&](const auto& items, const auto& size, const auto& write_item) {
+    for (const auto part : cut_into_lines(items, size)) {
+      add_array(part, write_item);
+    }
+  };
   switch (type) {
     case ObjectType::string:
-      lines.push_back(object_line(object, type, left, [&](JsonWriter& json) {
-        write_bytes(json, text_of(counted(rows).begin()->second));
-      }));
-      break;
+      return add_text(text_of(counted(rows).begin()->second));
     case ObjectType::hyperloglog:  // exported as the string that it is in Redis
-      lines.push_back(object_line(object, ObjectType::string, left,
-                                  [&](JsonWriter& json) { write_bytes(json, registers(rows)); }));
-      break;
+      return add_text(registers(rows));
     case ObjectType::flag:
-      lines.push_back(object_line(object, type, left, [](JsonWriter& json) { json.value(true); }));
-      break;
+      return lines.push_back(
+          object_line(object, type, left, [](JsonWriter& json) { json.value(true); }));
     case ObjectType::mv_register:
-      lines.push_back(object_line(object, type, left, [&](JsonWriter& json) {
-        json.begin_array();
-        for (const std::string& value : mv_values(std::get<DottedCell>(rows.front().value))) {
-          write_bytes(json, value);
-        }
-        json.end_array();
-      }));
-      break;
-    case ObjectType::set: {
-      std::vector<std::string> elements;
-      for (const Row& row : rows) {
-        elements.emplace_back(row.name.subkey());
-      }
-      std::ranges::sort(elements);
-      for (const auto part :
-           cut_into_lines(elements, [](const std::string& element) { return element.size(); })) {
-        lines.push_back(object_line(object, type, left, [&](JsonWriter& json) {
-          json.begin_array();
-          for (const std::string& element : part) {
-            write_bytes(json, element);
-          }
-          json.end_array();
-        }));
-      }
-      break;
-    }
+      return add_array(mv_values(std::get<DottedCell>(rows.front().value)), write_bytes);
+    case ObjectType::set:
+    case ObjectType::list:
+      return add_arrays(elements_of(type, rows), std::ranges::size, write_bytes);
     case ObjectType::hash:
-      write_hash(object, rows, now_ms, left, lines);
-      break;
-    case ObjectType::sorted_set: {
-      std::vector<std::pair<std::string, double>> members;
-      for (const auto& [name, cells] : counted(rows)) {
-        members.emplace_back(name, ScoreView(cells.base, cells.increments).score().value_or(0));
-      }
-      const auto size = [](const auto& member) { return member.first.size() + 24; };
-      for (const auto part : cut_into_lines(members, size)) {
-        lines.push_back(object_line(object, type, left,
-                                    [&](JsonWriter& json) { write_scored_members(json, part); }));
-      }
-      break;
-    }
-    case ObjectType::list: {  // the rows are in the order of positions
-      std::vector<std::string_view> elements;
-      for (const Row& row : rows) {
-        elements.push_back(list_value(std::get<DottedCell>(row.value)));
-      }
-      for (const auto part :
-           cut_into_lines(elements, [](std::string_view element) { return element.size(); })) {
-        lines.push_back(object_line(object, type, left, [&](JsonWriter& json) {
-          json.begin_array();
-          for (const std::string_view element : part) {
-            write_bytes(json, element);
-          }
-          json.end_array();
-        }));
-      }
-      break;
-    }
-    case ObjectType::stream: {
-      const std::vector<Entry> entries = entries_of(rows);
-      for (const auto part :
-           cut_into_lines(entries, [](const Entry& entry) { return entry.fields.size(); })) {
-        lines.push_back(object_line(object, type, left, [&](JsonWriter& json) {
-          json.begin_array();
-          for (const Entry& entry : part) {
-            write_entry(json, entry.id, entry.fields);
-          }
-          json.end_array();
-        }));
-      }
-      break;
-    }
+      return write_hash(object, rows, now_ms, left, lines);
+    case ObjectType::sorted_set:
+      return add_arrays(
+          members_of(rows), [](const auto& member) { return member.first.size() + 24; },
+          write_scored_member);
+    case ObjectType::stream:
+      return add_arrays(
+          entries_of(rows), [](const Entry& entry) { return entry.fields.size(); },
+          [](JsonWriter& json, const Entry& entry) { write_entry(json, entry.id, entry.fields); });
     case ObjectType::none:
-      break;
+      return;
   }
 }
 

@@ -40,6 +40,8 @@ class ObjectLines : public ObjectRows {
     StreamId id;
     std::string_view fields;  // encoded
   };
+  static std::vector<std::string_view> elements_of(ObjectType type, const Rows& rows);
+  static std::vector<std::pair<std::string, double>> members_of(const Rows& rows);
   static std::vector<Entry> entries_of(const Rows& rows);
   static std::string text_of(const Counted& value);
 

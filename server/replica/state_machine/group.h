@@ -226,6 +226,10 @@ class Group {
  private:
   class RunInTurns;
 
+  // Reads V and the origins from the checkpoint row of the state.
+  [[nodiscard]] StoreResult<void> restore_checkpoint(std::uint64_t unix_ms);
+  // Applies one record of the log.
+  [[nodiscard]] StoreResult<void> replay(std::uint64_t position, std::uint64_t unix_ms);
   Admitted admit_one(Run run, std::uint64_t unix_ms);
   [[nodiscard]] bool contradicts(const Entry& entry) const;
   // True if this node has applied writes that the writer of the entry had not seen.

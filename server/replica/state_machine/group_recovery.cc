@@ -11,37 +11,8 @@ namespace starling::replica {
 
 StoreResult<void> Group::recover(std::uint64_t unix_ms) {
   has_format_2_ = has_format_2_ || store_.format() >= format_2;
-  const auto stored = store_.get(checkpoint_key());
-  if (!stored) {
-    return std::unexpected(stored.error());
-  }
-  if (*stored) {
-    auto row = CheckpointRow::decode(**stored);
-    if (!row) {
-      return std::unexpected(StoreError{StoreError::Code::corruption,
-                                        "the checkpoint row of the state database is damaged; "
-                                        "start with an empty directory and --join"});
-    }
-    for (const Origin& origin : row->origins) {
-      origins_.intern(origin);
-    }
-    applied_ = row->applied();
-    durable_.join(applied_);
-    streams_ = std::move(row->streams);
-    std::erase_if(streams_, [](const auto& s) { return s.second.n == 0; });  // without entries
-    for (const auto& [origin, stream] : streams_) {
-      newest_ = std::max(newest_, stream.hlc);
-    }
-    clock_.restore(row->hlc, unix_ms);
-    has_tombstones_ =
-        store_.snapshot()->scan(tombstone_rows_begin(), tombstone_rows_end())->valid();
-    const auto derived = store_.get(derived_version_key());
-    if (!derived) {
-      return std::unexpected(derived.error());
-    }
-    underived_ = *derived != derived_version;
-  } else {
-    memtable_.begin_empty();
+  if (auto restored = restore_checkpoint(unix_ms); !restored) {
+    return restored;
   }
   memtable_.note_stored_ops(applied_);
   if (auto restored = restore_conflicts(); !restored) {
@@ -53,36 +24,9 @@ StoreResult<void> Group::recover(std::uint64_t unix_ms) {
   const LogBounds bounds = store_.bounds();
   for (std::uint64_t position = log_end_ + 1;
        position + (mutant("last_record_skipped") ? 1 : 0) <= bounds.last; ++position) {
-    const auto bytes = store_.read_record(position);
-    if (!bytes) {
-      return std::unexpected(bytes.error());
+    if (auto replayed = replay(position, unix_ms); !replayed) {
+      return replayed;
     }
-    auto record = *bytes ? Record::decode(**bytes) : std::nullopt;
-    if (!record) {
-      return std::unexpected(StoreError{StoreError::Code::corruption,
-                                        "log record " + std::to_string(position) +
-                                            " is missing or damaged; start with an empty "
-                                            "directory and --join"});
-    }
-    for (const Run& run : record->runs()) {
-      const Admitted admitted = admit_one(run, unix_ms);
-      // Duplicates are allowed: a state that was copied from another node may have entries that
-      // come later in the log.
-      if (admitted.admission != Admission::applied && admitted.admission != Admission::duplicate) {
-        return std::unexpected(StoreError{
-            StoreError::Code::corruption,
-            "log record " + std::to_string(position) + " does not follow from what is before it" +
-                (admitted.problem.empty() ? "" : ": " + admitted.problem) +
-                "; start with an empty directory and --join"});
-      }
-      if (mutant("partial_replay")) {
-        break;
-      }
-    }
-    record_ = Record{};  // the record is on disk already
-    log_.add(position, *record);
-    log_end_ = position;
-    memtable_.evict();
   }
   recovering_ = false;
   replay_left_undecided_ = memtable_.any_undecided();
@@ -90,6 +34,75 @@ StoreResult<void> Group::recover(std::uint64_t unix_ms) {
   entries_from_peers_ = 0;
   unsynced_.clear();
   unsynced_.emplace_back(log_end_, applied_);
+  return {};
+}
+
+StoreResult<void> Group::restore_checkpoint(std::uint64_t unix_ms) {
+  const auto stored = store_.get(checkpoint_key());
+  if (!stored) {
+    return std::unexpected(stored.error());
+  }
+  if (!*stored) {
+    memtable_.begin_empty();
+    return {};
+  }
+  auto row = CheckpointRow::decode(**stored);
+  if (!row) {
+    return std::unexpected(StoreError{StoreError::Code::corruption,
+                                      "the checkpoint row of the state database is damaged; "
+                                      "start with an empty directory and --join"});
+  }
+  for (const Origin& origin : row->origins) {
+    origins_.intern(origin);
+  }
+  applied_ = row->applied();
+  durable_.join(applied_);
+  streams_ = std::move(row->streams);
+  std::erase_if(streams_, [](const auto& s) { return s.second.n == 0; });  // without entries
+  for (const auto& [origin, stream] : streams_) {
+    newest_ = std::max(newest_, stream.hlc);
+  }
+  clock_.restore(row->hlc, unix_ms);
+  has_tombstones_ = store_.snapshot()->scan(tombstone_rows_begin(), tombstone_rows_end())->valid();
+  const auto derived = store_.get(derived_version_key());
+  if (!derived) {
+    return std::unexpected(derived.error());
+  }
+  underived_ = *derived != derived_version;
+  return {};
+}
+
+StoreResult<void> Group::replay(std::uint64_t position, std::uint64_t unix_ms) {
+  const auto bytes = store_.read_record(position);
+  if (!bytes) {
+    return std::unexpected(bytes.error());
+  }
+  auto record = *bytes ? Record::decode(**bytes) : std::nullopt;
+  if (!record) {
+    return std::unexpected(
+        StoreError{StoreError::Code::corruption, "log record " + std::to_string(position) +
+                                                     " is missing or damaged; start with an empty "
+                                                     "directory and --join"});
+  }
+  for (const Run& run : record->runs()) {
+    const Admitted admitted = admit_one(run, unix_ms);
+    // Duplicates are allowed: a state that was copied from another node may have entries that
+    // come later in the log.
+    if (admitted.admission != Admission::applied && admitted.admission != Admission::duplicate) {
+      return std::unexpected(StoreError{
+          StoreError::Code::corruption,
+          "log record " + std::to_string(position) + " does not follow from what is before it" +
+              (admitted.problem.empty() ? "" : ": " + admitted.problem) +
+              "; start with an empty directory and --join"});
+    }
+    if (mutant("partial_replay")) {
+      break;
+    }
+  }
+  record_ = Record{};  // the record is on disk already
+  log_.add(position, *record);
+  log_end_ = position;
+  memtable_.evict();
   return {};
 }
 

@@ -1,0 +1,157 @@
+// Answers the commands of the native protocol that are no reads or writes of keys, such as `scan`,
+// `status` and `forget`.
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "server/replica/replica_impl.h"
+
+namespace starling::replica {
+namespace {
+
+using wire::CommandCode;
+
+bool is_special(const wire::Command& command) { return command.code >= CommandCode::scan; }
+
+// True for the commands that an operator needs while the node serves no clients. The data of a node
+// that is refused for good can still be saved.
+bool works_unready(CommandCode code, bool is_refused_for_good) {
+  using enum CommandCode;
+  return code == status || code == partition || code == heal || code == forget ||
+         (is_refused_for_good && (code == export_ || code == backup || code == salvage));
+}
+
+wire::Result explain_key(Explainer explainer, const wire::Command& command) {
+  const ObjectKey key{command.db, command.key};
+  auto text = command.code == CommandCode::why ? explainer.why(key) : explainer.explain(key);
+  if (!text) {
+    return wire::Error{wire::ErrorCode::storage, text.error().message};
+  }
+  return std::move(*text);
+}
+
+ConflictQuery conflict_query(const wire::Command& command) {
+  ConflictQuery query;
+  if (!command.args.empty()) {
+    query.key = ObjectKey{command.db, command.args.front()};
+  }
+  if (command.number > 0) {
+    query.limit = static_cast<std::size_t>(command.number);
+  }
+  return query;
+}
+
+wire::Result forget_members(Replicator& replicator, const wire::Command& command) {
+  std::string problem = replicator.forget(command.args, command.number == 1);
+  if (!problem.empty()) {
+    return wire::Error{wire::ErrorCode::bad_request, std::move(problem)};
+  }
+  return wire::Ok{};
+}
+
+wire::Result salvage_page(SalvageSession& salvage, const wire::Command& command) {
+  auto page = salvage.read(command.args);
+  if (!page) {
+    return wire::Error{wire::ErrorCode::refused, page.error().message};
+  }
+  return std::move(*page);
+}
+
+}  // namespace
+
+// Such a command must be alone in its request. Returns false if the request has none.
+bool Replica::Impl::serve_special(const ClientRequest& request, Now now) {
+  const auto& commands = request.request.commands;
+  if (std::ranges::none_of(commands, is_special)) {
+    return false;
+  }
+  const wire::Command& command = commands.front();
+  const CommandCode code = command.code;
+  const bool is_refused = !replicator_.refused_for_good().empty();
+  if (commands.size() > 1) {
+    pending_.refuse(request,
+                    {wire::ErrorCode::bad_request,
+                     "a scan, an export or a command about the node must be alone in its request"});
+  } else if (auto problem =
+                 works_unready(code, is_refused) ? std::nullopt : readiness_.cannot_serve()) {
+    pending_.refuse(request, std::move(*problem));
+  } else if (code == CommandCode::backup && command.key == FileBackups::key) {
+    file_backups_.serve(request, command, now);
+  } else if (code == CommandCode::backup || code == CommandCode::scan ||
+             code == CommandCode::export_ || code == CommandCode::verify) {
+    pages_.read(request, command, now);
+  } else if (code == CommandCode::status && command.number == 1 && readiness_.joined()) {
+    digests_.begin(request, now);
+  } else {
+    pending_.reply(request, answer_at_once(command, now));
+  }
+  return true;
+}
+
+wire::Result Replica::Impl::answer_at_once(const wire::Command& command, Now now) {
+  switch (command.code) {
+    case CommandCode::status:
+      return status(now, nullptr);
+    case CommandCode::why:
+    case CommandCode::explain:
+      return explain_key(explainer(), command);
+    case CommandCode::conflicts:
+      return journal_json(group_->conflicts(), conflict_query(command), explainer().names());
+    case CommandCode::repair:
+      return repair();
+    case CommandCode::forget:
+      return forget_members(replicator_, command);
+    case CommandCode::salvage:
+      return salvage_page(salvage_, command);
+    case CommandCode::taken:
+      pending_.sync_first();  // the client may then delete another copy
+      return MemberCoverage{group_->applied(), ends_}.encode();
+    case CommandCode::adopt:
+      if (auto problem = adopt_salvaged(command.args, *group_, replicator_, readiness_, now)) {
+        return std::move(*problem);
+      }
+      pending_.sync_first();  // as above
+      return wire::Ok{};
+    case CommandCode::partition:
+    case CommandCode::heal:
+      return cut_or_heal(command);
+    default:
+      return wire::Error{wire::ErrorCode::unsupported, "this node does not know that command"};
+  }
+}
+
+wire::Result Replica::Impl::repair() {
+  if (!transfer_.has_replacement()) {
+    return wire::Error{wire::ErrorCode::refused,
+                       "no other member is connected and ready, whose state could take the "
+                       "place of that of this node"};
+  }
+  store_.known_damage().note({}, "`kvctl repair` was asked for");
+  return wire::Ok{};
+}
+
+wire::Result Replica::Impl::cut_or_heal(const wire::Command& command) {
+  if (!config_.allow_faults) {
+    return wire::Error{wire::ErrorCode::refused,
+                       "faults on purpose need a node started with --allow-faults"};
+  }
+  std::vector<std::uint64_t> nodes;
+  for (const std::string& name : command.args) {
+    const std::size_t before = nodes.size();
+    // A node that has lost its disk has the name of the member that it was before.
+    for (const wire::Member& member : replicator_.members().all()) {
+      if (member.name == name && member.node != node_) {
+        nodes.push_back(member.node);
+      }
+    }
+    if (nodes.size() == before) {
+      return wire::Error{wire::ErrorCode::bad_request,
+                         "no other member is called \"" + name + "\"; `kvctl status` lists them"};
+    }
+  }
+  command.code == CommandCode::partition ? replicator_.cut(nodes) : replicator_.heal(nodes);
+  return wire::Ok{};
+}
+
+}  // namespace starling::replica
