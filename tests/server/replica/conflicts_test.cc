@@ -549,7 +549,7 @@ TEST_CASE("random histories: whatever a reader has seen meet is in the journal a
     history.run(300);
     total += history.total();
   }
-  CHECK(total > 500);
+  CHECK(total > cases(500u));
 }
 
 }  // namespace

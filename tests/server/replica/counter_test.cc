@@ -172,7 +172,7 @@ TEST_CASE("a counter that is changed where it lies is what its cells would be, a
     history.go(300);
     read_in_place += history.read_in_place();
   }
-  CHECK(read_in_place > 3'000);
+  CHECK(read_in_place > cases(3'000));
 }
 
 TEST_CASE("an increment of a sum beyond 64 bits answers what is read then") {
