@@ -247,7 +247,7 @@ def one_cut(disk, node, peer, round_, dice, kept, within):
     node.start()
     if peer:
         eventually(lambda: harness.count_up(node) == 1, "the node has its peer again")
-        node.wait_converged()
+        node.wait_converged(4 * harness.PATIENCE)  # both nodes read all their data for the digests, with a low priority
     counts = [survived(node, writer) for writer in writers]
     for writer, count in zip(writers, counts, strict=True):
         promised = writer.answered_before(cut - within)
