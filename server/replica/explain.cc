@@ -58,6 +58,14 @@ std::string Explainer::seen_phrase(const Dot& dot) const {
 
 StoreResult<Explainer::Found> Explainer::find(const ObjectKey& key) {
   Found found;
+  {
+    Transaction reading(group_.memtable(), group_.self(), 1, 0);
+    const Object object(reading, key);
+    if (reading.error()) {
+      return std::unexpected(*reading.error());
+    }
+    found.types = object.types();
+  }
   const auto walked =
       group_.memtable().for_each(key, CellName::first_at(CellKind{0}), CellKind{0xFF},
                                  [&](const CellName& name, const CellValue& value) {
@@ -74,35 +82,22 @@ StoreResult<Explainer::Found> Explainer::find(const ObjectKey& key) {
   return found;
 }
 
-StoreResult<std::vector<Creation>> Explainer::types(const ObjectKey& key) {
-  Transaction reading(group_.memtable(), group_.self(), 1, 0);
-  const Object object(reading, key);
-  if (reading.error()) {
-    return std::unexpected(*reading.error());
-  }
-  return object.types();
-}
-
 StoreResult<std::string> Explainer::why(const ObjectKey& key) {
-  const auto present = types(key);
-  if (!present) {
-    return std::unexpected(present.error());
-  }
   const auto found = find(key);
   if (!found) {
     return std::unexpected(found.error());
   }
   std::vector<std::string> sentences;
-  const ObjectType visible = present->empty() ? ObjectType::none : present->front().type;
+  const ObjectType visible = found->visible_type();
   if (visible == ObjectType::none) {
     sentences.push_back(shown(key.key) +
                         " does not exist here: no write that this node has seen "
                         "is left standing.");
   }
-  if (present->size() > 1) {
+  if (found->types.size() > 1) {
     std::string others;
-    for (std::size_t i = 1; i < present->size(); ++i) {
-      others += (i > 1 ? ", " : "") + std::string(type_name((*present)[i].type));
+    for (std::size_t i = 1; i < found->types.size(); ++i) {
+      others += (i > 1 ? ", " : "") + std::string(type_name(found->types[i].type));
     }
     sentences.push_back("The key was created under several types at the same time; the " +
                         std::string(type_name(visible)) +

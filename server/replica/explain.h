@@ -37,11 +37,15 @@ class Explainer {
     CellValue value;
   };
   struct Found {
+    std::vector<Creation> types;  // the visible one first
     std::vector<Cell> cells;
     bool truncated = false;  // the key has more cells
+
+    [[nodiscard]] ObjectType visible_type() const {
+      return types.empty() ? ObjectType::none : types.front().type;
+    }
   };
   [[nodiscard]] StoreResult<Found> find(const ObjectKey& key);
-  [[nodiscard]] StoreResult<std::vector<Creation>> types(const ObjectKey& key);
   [[nodiscard]] std::string node_name(std::uint64_t node) const;
   [[nodiscard]] std::vector<std::string> seen_by(const Dot& dot) const;
   [[nodiscard]] std::string seen_phrase(const Dot& dot) const;

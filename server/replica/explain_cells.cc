@@ -136,10 +136,6 @@ void Explainer::write_cell(JsonWriter& json, const Cell& cell) const {
 }
 
 StoreResult<std::string> Explainer::explain(const ObjectKey& key) {
-  const auto present = types(key);
-  if (!present) {
-    return std::unexpected(present.error());
-  }
   const auto found = find(key);
   if (!found) {
     return std::unexpected(found.error());
@@ -149,7 +145,7 @@ StoreResult<std::string> Explainer::explain(const ObjectKey& key) {
   json.begin_object();
   json.key("key");
   write_bytes(json, key.key);
-  json.key("type").value(type_name(present->empty() ? ObjectType::none : present->front().type));
+  json.key("type").value(type_name(found->visible_type()));
   json.key("cells").begin_array();
   for (const Cell& cell : found->cells) {
     metadata += metadata_bytes(cell.name, cell.value);

@@ -137,8 +137,8 @@ StoreResult<std::uint64_t> node_id(Store& store, const Config& config, const Sto
   return node;
 }
 
-// The first node of a cluster has joined at once. Another one has not joined any more if a power
-// cut has removed entries that it needed to serve.
+// True if the node has all entries that it needed when it joined; a power cut may have taken some.
+// The first node of a cluster needs none, and its first start stores that.
 StoreResult<bool> has_joined(Store& store, const Config& config, const StoredFacts& facts,
                              const VersionVector& applied) {
   if (facts.joined) {

@@ -16,7 +16,7 @@ bool is_special(const wire::Command& command) { return command.code >= CommandCo
 
 // True for the commands that an operator needs while the node serves no clients. The data of a node
 // that is refused for good can still be saved.
-bool works_unready(CommandCode code, bool is_refused_for_good) {
+bool works_while_not_ready(CommandCode code, bool is_refused_for_good) {
   using enum CommandCode;
   return code == status || code == partition || code == heal || code == forget ||
          (is_refused_for_good && (code == export_ || code == backup || code == salvage));
@@ -60,7 +60,8 @@ wire::Result salvage_page(SalvageSession& salvage, const wire::Command& command)
 
 }  // namespace
 
-// Such a command must be alone in its request. Returns false if the request has none.
+// Returns false if the request has only reads and writes of keys. Any other command must be alone
+// in its request.
 bool Replica::Impl::serve_special(const ClientRequest& request, Now now) {
   const auto& commands = request.request.commands;
   if (std::ranges::none_of(commands, is_special)) {
@@ -73,8 +74,8 @@ bool Replica::Impl::serve_special(const ClientRequest& request, Now now) {
     pending_.refuse(request,
                     {wire::ErrorCode::bad_request,
                      "a scan, an export or a command about the node must be alone in its request"});
-  } else if (auto problem =
-                 works_unready(code, is_refused) ? std::nullopt : readiness_.cannot_serve()) {
+  } else if (auto problem = works_while_not_ready(code, is_refused) ? std::nullopt
+                                                                    : readiness_.cannot_serve()) {
     pending_.refuse(request, std::move(*problem));
   } else if (code == CommandCode::backup && command.key == FileBackups::key) {
     file_backups_.serve(request, command, now);

@@ -23,8 +23,7 @@ struct Progress {
   [[nodiscard]] bool has_gaps_from(const StreamId& id) const {
     return size > 0 && state.deleted != StreamId{} && id <= state.deleted;
   }
-  // The entries that are gone. A group counts those that were trimmed before it came to them as
-  // read.
+  // The number of entries that were trimmed or deleted. A group counts a trimmed entry as read.
   [[nodiscard]] std::int64_t removed() const {
     return static_cast<std::int64_t>(state.added) - static_cast<std::int64_t>(size);
   }
