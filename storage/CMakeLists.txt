@@ -34,4 +34,5 @@ starling_library(starling_rocksdb
     rocksdb/state_reader.cc
     rocksdb/state_replacement.cc
     rocksdb/state_snapshot.cc
+    rocksdb/warning_log.cc
   DEPS starling_disk lib::rocksdb lib::fmt)

@@ -18,6 +18,7 @@
 #include "storage/rocksdb/slice.h"
 #include "storage/rocksdb/state_folder.h"
 #include "storage/rocksdb/state_snapshot.h"
+#include "storage/rocksdb/warning_log.h"
 
 namespace starling {
 namespace {
@@ -106,9 +107,7 @@ rocksdb::Options StateDatabase::database_options() const {
   options.max_open_files = options_.open_files;
   options.target_file_size_base = options_.file_bytes;
   options.max_manifest_file_size = 4 << 20;
-  options.keep_log_file_num = 2;
-  options.max_log_file_size = 1 << 20;
-  options.info_log_level = rocksdb::WARN_LEVEL;
+  options.info_log = warning_log(std::filesystem::path(where_) / "LOG");
   // Old files are deleted in the background, not by the thread that closes the last iterator over
   // them.
   options.avoid_unnecessary_blocking_io = true;
