@@ -241,14 +241,26 @@ StoreResult<void> SegmentLog::retire(const fs::path& file) {
   return remove_file(file);
 }
 
+// `first_` rises only after the floor is durable, so no start will miss the segment.
+bool SegmentLog::has_empty_segment() const {
+  return writer_ && segments_.size() == 1 && first_ > last_ && synced_ == last_ && !failed_;
+}
+
 bool SegmentLog::has_spares() const {
   const std::lock_guard lock(mutex_);
-  return !spares_.empty();
+  return !spares_.empty() || has_empty_segment();
 }
 
 StoreResult<void> SegmentLog::delete_spares() {
   std::unique_lock lock(mutex_);
-  const std::vector<fs::path> files = std::exchange(spares_, {});
+  std::vector<fs::path> files = std::exchange(spares_, {});
+  if (has_empty_segment()) {
+    files.push_back(segments_.back().path);
+    segments_.clear();
+    writer_.reset();
+    unsynced_.clear();
+    reading_ = Reading();  // an open file would keep its blocks
+  }
   lock.unlock();
   StoreResult<void> result;
   for (const fs::path& file : files) {

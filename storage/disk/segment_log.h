@@ -64,7 +64,8 @@ class SegmentLog {
   [[nodiscard]] std::uint64_t bytes_behind(std::uint64_t position) const;
   // If the floor cannot be stored, nothing changes, and the log can be truncated later.
   [[nodiscard]] StoreResult<void> truncate(std::uint64_t first_kept);
-  // Spare files are those that a truncation has kept for the next records.
+  // Spare files are those that a truncation has kept for the next records, and the last segment
+  // if all records are truncated.
   [[nodiscard]] bool has_spares() const;
   [[nodiscard]] StoreResult<void> delete_spares();
 
@@ -103,6 +104,7 @@ class SegmentLog {
   [[nodiscard]] StoreResult<void> store_floor(std::uint64_t floor);
   // Removes the segments without records from the floor on from the list, and returns them.
   [[nodiscard]] std::vector<Segment> take_dead();
+  [[nodiscard]] bool has_empty_segment() const;
   [[nodiscard]] StoreResult<void> retire(const std::filesystem::path& file);
   [[nodiscard]] StoreResult<void> begin_segment(std::uint64_t first, std::uint64_t bytes);
   [[nodiscard]] StoreResult<PageWriter> take_file(std::uint64_t bytes);

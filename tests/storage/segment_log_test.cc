@@ -95,6 +95,31 @@ TEST_CASE("files of truncated records are used again, and their old records are 
   CHECK(segment_files(dir / "log").size() < 20);
 }
 
+TEST_CASE("a log without records gives up its last segment, and goes on at the next position") {
+  TempDir dir;
+  auto log = open_log(dir / "log");
+  append_many(*log, 3);
+  must(log->sync());
+  must(log->truncate(4));
+  REQUIRE(log->has_spares());
+  SUBCASE("in the same process") {
+    must(log->delete_spares());
+    CHECK(segment_files(dir / "log").empty());
+    CHECK(must(log->sync()) == 3);
+  }
+  SUBCASE("after a restart") {
+    must(log->delete_spares());
+    log.reset();
+    log = open_log(dir / "log", 3);
+  }
+  SUBCASE("unless a record comes first") {}
+  must(log->append(4, "next"));
+  must(log->delete_spares());
+  CHECK(must(log->sync()) == 4);
+  log.reset();
+  CHECK(must(open_log(dir / "log", 3)->read_record(4)) == "next");
+}
+
 TEST_CASE("spare files are deleted, and the log goes on without them") {
   TempDir dir;
   auto log = open_log(dir / "log");
