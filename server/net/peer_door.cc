@@ -19,9 +19,9 @@ class PeerDoor::Session final : public ConnectionHandler {
   void start() { connection_->start(*this); }
 
   void send(const wire::PeerMessage& message) {
-    const std::string frame = wire::encode(message);
+    std::string frame = wire::encode(message);
     door_.counters_.peer_bytes_sent += frame.size();
-    connection_->write(frame);
+    connection_->hand_over(frame);
   }
 
   void flush() {

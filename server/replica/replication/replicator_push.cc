@@ -175,11 +175,11 @@ void Replicator::note_blocked(Link& link, Now now) {
 std::vector<Run> Replicator::runs_behind(const Link& link) const {
   const auto recent = std::ranges::upper_bound(recent_own_, link.cursor, {}, &Run::last);
   if (recent != recent_own_.end() && recent->first <= link.cursor + 1) {
-    Run joined = *recent;
-    for (auto next = recent + 1; next != recent_own_.end() && join_run(joined, *next);) {
+    std::vector<Run> joined(1, *recent);  // braces would copy the run twice
+    for (auto next = recent + 1; next != recent_own_.end() && join_run(joined.front(), *next);) {
       ++next;
     }
-    return {std::move(joined)};
+    return joined;
   }
   // Runs beyond the credit would be read again.
   const std::uint64_t allowed = std::min(link.credit, window_);
