@@ -25,7 +25,10 @@ starling_library(starling_rocksdb
     rocksdb/compaction_room.cc
     rocksdb/directory.cc
     rocksdb/errors.cc
+    rocksdb/footer_check.cc
     rocksdb/free_space.cc
+    rocksdb/incoming_folder.cc
+    rocksdb/manifest_guard.cc
     rocksdb/object_prefix.cc
     rocksdb/rocksdb_store.cc
     rocksdb/sorted_side_file.cc

@@ -15,6 +15,12 @@ void BackgroundErrors::ingestion_begins(const std::vector<std::string>& files) {
   const std::lock_guard lock(mutex_);
   ingesting_ = files;
   links_.clear();
+  old_failures_ += std::exchange(new_failures_, 0);
+}
+
+unsigned BackgroundErrors::ingestion_succeeded() {
+  const std::lock_guard lock(mutex_);
+  return std::exchange(old_failures_, 0);
 }
 
 void BackgroundErrors::ingestion_failed() {
@@ -39,7 +45,7 @@ void BackgroundErrors::OnBackgroundError(rocksdb::BackgroundErrorReason reason,
   if (!manifest) {
     return;
   }
-  keeps_files_ = true;  // RocksDB itself stops deleting files
+  ++new_failures_;
   std::error_code ignored;
   fs::directory_iterator entries(database_, ignored);
   for (; !ignored && entries != fs::directory_iterator(); entries.increment(ignored)) {

@@ -1,7 +1,6 @@
 // Errors in RocksDB's own threads.
 #pragma once
 
-#include <atomic>
 #include <filesystem>
 #include <mutex>
 #include <string>
@@ -31,9 +30,10 @@ class BackgroundErrors final : public rocksdb::EventListener {
   // back. RocksDB deletes it once it may delete files again.
   void ingestion_begins(const std::vector<std::string>& files);
   void ingestion_failed();
-  // True if RocksDB has kept obsolete files because it could not write the MANIFEST. Now it can,
-  // and the files may be deleted.
-  [[nodiscard]] bool ingestion_succeeded() { return keeps_files_.exchange(false); }
+  // Each failed write of the MANIFEST disables the deletion of files once. Returns how many of
+  // these failures came before the ingestion, which has therefore written a new MANIFEST. A
+  // compaction may have failed since, and the MANIFEST may name its files.
+  [[nodiscard]] unsigned ingestion_succeeded();
 
   void OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* error) override;
   void OnCompactionCompleted(rocksdb::DB* database,
@@ -41,9 +41,10 @@ class BackgroundErrors final : public rocksdb::EventListener {
 
  private:
   std::filesystem::path database_;
-  std::atomic<bool> keeps_files_ = false;
   mutable std::mutex mutex_;  // for the members below
   std::string last_;
+  unsigned new_failures_ = 0;  // of the MANIFEST, since the latest ingestion began
+  unsigned old_failures_ = 0;
   std::vector<std::string> ingesting_;
   // Such a file, and its link in the directory of the database.
   std::vector<std::pair<std::filesystem::path, std::filesystem::path>> links_;

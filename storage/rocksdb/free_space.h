@@ -12,7 +12,7 @@ namespace starling {
 // Code that writes a long file checks the free space after each of these.
 inline constexpr std::size_t bytes_between_space_checks = 1 << 20;
 
-// The reserve exists because RocksDB must never meet a full disk: Debian's build aborts (R2.4).
+// The reserve exists because a store on a full disk cannot even free space (R2.4).
 //   free < reserve      no room: new writes are refused and compactions stop. Checkpoints still
 //                       run, so that the log can be truncated.
 //   free < reserve / 2  deletes are refused, too

@@ -15,6 +15,8 @@
 #include "storage/disk/small_file.h"
 #include "storage/rocksdb/checkpoint_file.h"
 #include "storage/rocksdb/errors.h"
+#include "storage/rocksdb/footer_check.h"
+#include "storage/rocksdb/manifest_guard.h"
 #include "storage/rocksdb/slice.h"
 #include "storage/rocksdb/state_folder.h"
 #include "storage/rocksdb/state_snapshot.h"
@@ -90,7 +92,7 @@ StateDatabase::StateDatabase(const std::filesystem::path& path, std::filesystem:
       options_(std::move(options)),
       errors_(std::make_shared<BackgroundErrors>(path)),
       room_(std::make_shared<CompactionRoom>(free_space, where_)),
-      env_(room_->environment(options_.env)) {}
+      env_(room_->environment(with_manifest_guard(*with_footer_check(options_.env)).get())) {}
 
 StateDatabase::~StateDatabase() { close_database(); }
 
@@ -318,8 +320,8 @@ StoreResult<void> StateDatabase::ingest(const std::vector<std::string>& files,
     errors_->ingestion_failed();
     return std::unexpected(error_from(status, doing("ingesting a checkpoint into")));
   }
-  if (errors_->ingestion_succeeded()) {
-    (void)database_->EnableFileDeletions(/*force=*/true);
+  for (unsigned failures = errors_->ingestion_succeeded(); failures > 0; --failures) {
+    (void)database_->EnableFileDeletions(/*force=*/false);
   }
   room_->checkpoint_arrived(*database_);
   choose_trigger(deletes);

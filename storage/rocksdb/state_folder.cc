@@ -11,6 +11,7 @@
 #include <rocksdb/utilities/checkpoint.h>
 
 #include "storage/rocksdb/errors.h"
+#include "storage/rocksdb/footer_check.h"
 #include "storage/rocksdb/state_reader.h"
 #include "storage/rocksdb/state_snapshot.h"
 
@@ -22,6 +23,8 @@ namespace fs = std::filesystem;
 rocksdb::Options folder_options() {
   constexpr std::size_t cache_bytes = 4 << 20;  // for indexes; a scan reads each block once
   rocksdb::Options options = state_options(rocksdb::NewLRUCache(cache_bytes));
+  static const auto env = with_footer_check(nullptr);
+  options.env = env.get();
   options.max_open_files = 20;  // the least that RocksDB allows
   return options;
 }

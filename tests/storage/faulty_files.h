@@ -38,6 +38,11 @@ class FaultyFiles final : public rocksdb::FileSystemWrapper {
     const std::lock_guard lock(mutex_);
     return times_ == 0 && !path_.empty();
   }
+  // True if all successful calls of `fail` have happened.
+  [[nodiscard]] bool has_reached_fault() {
+    const std::lock_guard lock(mutex_);
+    return after_ == 0;
+  }
   // Delays compactions. Files in incoming/ are still written.
   void hold_compactions(bool hold) {
     const std::lock_guard lock(mutex_);
@@ -69,6 +74,13 @@ class FaultyFiles final : public rocksdb::FileSystemWrapper {
       *file = std::make_unique<WrittenFile>(std::move(*file), path, *this);
     }
     return opened;
+  }
+  // The wrapper would leave RocksDB's own logger to the real disk.
+  rocksdb::IOStatus NewLogger(const std::string& path, const rocksdb::IOOptions& options,
+                              std::shared_ptr<rocksdb::Logger>* logger,
+                              rocksdb::IODebugContext* debug) override {
+    // NOLINTNEXTLINE(bugprone-parent-virtual-call)
+    return FileSystem::NewLogger(path, options, logger, debug);
   }
 
  private:

@@ -1,0 +1,15 @@
+// Keeps RocksDB from deleting the MANIFEST that the next start needs.
+#pragma once
+
+#include <memory>
+
+#include <rocksdb/env.h>
+
+namespace starling {
+
+// If RocksDB 7.8 fails to begin a new MANIFEST, it may count the old one as obsolete all the same
+// (VersionSet::ProcessManifestWrites). The next backup or failed compaction then deletes it, and
+// the state never opens again. The returned environment keeps the MANIFEST that CURRENT names.
+[[nodiscard]] std::unique_ptr<rocksdb::Env> with_manifest_guard(const rocksdb::Env& base);
+
+}  // namespace starling
