@@ -46,6 +46,7 @@ constexpr std::array recipes{
     Recipe{"PFADD", "PFADD visitors user:%n"},
     Recipe{"PFCOUNT", "PFCOUNT visitors", "PFADD visitors user:%k"},
     Recipe{"XREVRANGE", "XREVRANGE events + - COUNT 10", "XADD events * text %v"},
+    Recipe{"RANDOMKEY", "RANDOMKEY", "SET page:%k %v"},
     Recipe{"SETBIT", "SETBIT online %k 1"},
 };
 

@@ -79,6 +79,7 @@ Effects Replica::Impl::end_tick(Now now) {
     release_state(now);
   }
   digests_.run(now);
+  group_->memtable().scan_cursors().expire(now.monotonic_us);
   checkpoints_.run(transfer_.blocks_checkpoints(), effects, now);
   if (effects.checkpoint != nullptr) {
     truncation_.add_point();
@@ -153,6 +154,7 @@ void Replica::Impl::pack_pages(Now now) {
 // until the new state is there.
 void Replica::Impl::release_state(Now now) {
   pages_.unpin_all();
+  group_->memtable().scan_cursors().clear();
   lender_.end_all();
   filter_walk_.begin_anew();
   digests_.release_snapshot();

@@ -173,6 +173,21 @@ void loser_in_packed_page(Stage& stage) {
   }
 }
 
+// A checkpoint between two pages moves keys from the memtable to the state.
+void scan_across_checkpoint(Stage& stage) {
+  const NodeIndex n0 = stage.node();
+  const auto page = [&](const std::string& arguments) {
+    return std::get<std::vector<std::string>>(stage.redis(n0, "SCAN " + arguments));
+  };
+  for (std::size_t keys = 10; keys <= 50; keys += 10) {
+    stage.fill(n0, keys);
+    const auto first = page("0 COUNT 1");  // the cursor, then the keys
+    stage.checkpoint(n0);
+    const auto rest = page(first.front() + " COUNT 100");
+    stage.expect(first.size() + rest.size() - 2 == keys, "spec", "SCAN has left out keys");
+  }
+}
+
 constexpr std::array rows_of_keys = {
     Scenario{"loser_in_packed_page",
              "a value that has lost in a large hash shows again when the winner is deleted",
@@ -188,6 +203,9 @@ constexpr std::array rows_of_keys = {
              watch_sees_changes},
     Scenario{"flushall_write", "FLUSHALL || write: only the values that FLUSHALL saw are deleted",
              flushall_write},
+    Scenario{"scan_across_checkpoint",
+             "SCAN returns every key, although a checkpoint lies between its pages",
+             scan_across_checkpoint},
     Scenario{"flushdb_spares_others", "FLUSHDB deletes one database only", flushdb_spares_others},
     Scenario{"group_behind_the_tail",
              "a consumer group also gets the entries that have left memory", group_behind_the_tail},

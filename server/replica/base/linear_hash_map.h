@@ -160,6 +160,9 @@ class LinearHashMap {
   template <typename Self, typename K>
   static auto find_in(Self& self, const K& key) {
     using It = Iterator<std::is_const_v<Self>>;
+    if (self.empty()) {
+      return self.end();  // without the cost of a hash
+    }
     const std::size_t hash = Hash()(key);
     const std::size_t shard = self.shard_of(hash);
     const auto at = self.shards_[shard].find(Probe<K>{hash, key});

@@ -34,6 +34,7 @@
 #include "server/replica/memtable/object_table.h"
 #include "server/replica/memtable/packed_writer.h"
 #include "server/replica/memtable/position_indexes.h"
+#include "server/replica/memtable/scan_cursors.h"
 #include "server/replica/memtable/score_indexes.h"
 #include "server/replica/memtable/stored_filter.h"
 #include "storage/store.h"
@@ -289,6 +290,7 @@ class MemTable {
   [[nodiscard]] std::size_t dirty_bytes() const { return live_.bytes(); }
   [[nodiscard]] const RangeTombstones& tombstones() const { return tombstones_; }
   [[nodiscard]] KeyLists& key_lists() { return key_lists_; }
+  [[nodiscard]] ScanCursors& scan_cursors() { return scan_cursors_; }
 
  private:
   friend class ObjectWalk;
@@ -541,6 +543,7 @@ class MemTable {
   std::optional<VersionVector> older_ops_;  // than the live generation
   RangeTombstones tombstones_;
   DeadCells dead_cells_;
+  ScanCursors scan_cursors_;
   KeyLists key_lists_;
   HotKeys hot_keys_;  // among the plain collections
   KeyCounts key_counts_{*this, store_, origins_, live_, frozen_, tombstones_};

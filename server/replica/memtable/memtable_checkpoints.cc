@@ -13,6 +13,9 @@ std::shared_ptr<const FrozenMemTable> MemTable::freeze(std::uint64_t position,
   thaw(SIZE_MAX);
   key_counts_.freeze();
   dead_cells_.checkpoint_begins();
+  if (!mutant("scan_of_old_state")) {
+    scan_cursors_.clear();
+  }
   written_ = Generation(generations_ - 1);  // its mark differs from the two that follow
   frozen_ =
       std::make_shared<FrozenMemTable>(position, std::exchange(live_, Generation(++generations_)));

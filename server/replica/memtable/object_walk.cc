@@ -14,14 +14,27 @@ std::string prefix_of(const ObjectKey& object) { return encode_object_prefix(onl
 }  // namespace
 
 ObjectWalk::ObjectWalk(MemTable& memtable, std::uint64_t from_place)
-    : memtable_(memtable), snapshot_(memtable.store_.snapshot()), dirty_from_(from_place) {
+    : memtable_(memtable), dirty_from_(from_place) {
   if (from_place >> key_hash_bits != 0) {
     return;
   }
-  rows_ = snapshot_->scan(encode_key_hash(only_group, from_place), meta_prefix);
+  if (auto cursor = memtable.scan_cursors().take(from_place); cursor.rows != nullptr) {
+    snapshot_ = std::move(cursor.snapshot);
+    rows_ = std::move(cursor.rows);
+  } else {
+    snapshot_ = memtable.store_.snapshot();
+    rows_ = snapshot_->scan(encode_key_hash(only_group, from_place), meta_prefix);
+  }
   read_stored();
   read_dirty();
   choose();
+}
+
+void ObjectWalk::suspend(std::uint64_t place) {
+  object_ = nullptr;
+  if (rows_ != nullptr && status_ && !memtable_.freezing()) {
+    memtable_.scan_cursors().keep({place, std::move(snapshot_), std::move(rows_)});
+  }
 }
 
 // Searches only up to the next stored object. The next dirty one may lie a million clean ones
@@ -56,14 +69,14 @@ void ObjectWalk::read_stored() {
     status_ = rows_->status();
     return;
   }
-  auto key = decode_cell_key(rows_->key());
-  if (!key) {
+  const auto object = decode_object_prefix(rows_->key());
+  if (!object) {
     status_ = std::unexpected(damaged_row());
     return;
   }
-  stored_ = std::move(key->object);
+  stored_.emplace(object->db, object->key);
   stored_place_ = hash_key(*stored_);
-  stored_prefix_ = prefix_of(*stored_);
+  stored_prefix_ = object->prefix;
 }
 
 // Chooses the first of the next dirty and the next stored object. Different objects rarely have the

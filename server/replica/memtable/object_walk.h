@@ -30,6 +30,9 @@ class ObjectWalk {
   // Like `cells`, but may leave out the cells that are no counters.
   [[nodiscard]] StoreResult<void> counters(const MemTable::Visit& visit);
   void next();
+  // Ends the walk, and keeps its iterator for a walk from `place` on. Requires that this one has
+  // passed exactly the objects before that place, and has not read the cells of the present one.
+  void suspend(std::uint64_t place);
   // The error that ended the walk early, if there was one.
   [[nodiscard]] const StoreResult<void>& status() const { return status_; }
 

@@ -64,6 +64,8 @@ class KeyWalk {
       lists_.learn(db_, met_, below_.valid() ? below_.place() : beyond);
     }
   }
+  // Ends the walk between two places, for a later one that continues there.
+  void suspend() { below_.suspend(std::max(place(), met_from_)); }
 
  private:
   static constexpr std::size_t strangers_per_key = 16;
@@ -157,6 +159,7 @@ KeyPage scan(Transaction& transaction, std::uint8_t db, std::uint64_t cursor, st
         (left == 0 || strangers == max_strangers || hidden == max_hidden)) {
       page.next = walk.place();
       walk.learn();
+      walk.suspend();
       return page;
     }
     place = walk.place();
@@ -275,13 +278,14 @@ std::optional<ListedKey> random_key(Transaction& transaction, std::uint8_t db,
                                     const std::function<std::uint64_t()>& random) {
   constexpr std::uint64_t places = std::uint64_t{1} << key_hash_bits;
   constexpr std::uint64_t keys_per_window = 8;
-  constexpr std::uint64_t bound = 40;  // the most keys in one window: once in 10^14 there are more
+  constexpr std::size_t bound = 2 * keys_per_window;  // one window in 270 has more keys
+  constexpr std::uint64_t few = 40;
   constexpr int tries = 64;
   const auto count = static_cast<std::uint64_t>(patient_key_count(transaction, db));
   if (count == 0 || transaction.error()) {
     return std::nullopt;
   }
-  if (count <= bound) {
+  if (count <= few) {
     // Until there is a list of all these keys, the choice is among those that are known.
     auto keys = keys_between(transaction, db, 0, places, 20 * max_strangers);
     return keys.empty() ? std::nullopt : std::optional(std::move(keys[random() % keys.size()]));
@@ -291,9 +295,10 @@ std::optional<ListedKey> random_key(Transaction& transaction, std::uint8_t db,
   for (int i = 0; i < tries; ++i) {
     const std::uint64_t window = random() % windows;
     auto keys = keys_between(transaction, db, window * width, (window + 1) * width);
-    // Choose as if every window had `bound` keys, most of them empty. So each key has the same
-    // probability.
-    if (const std::uint64_t choice = random() % bound; choice < keys.size()) {
+    // Choose as if every window had `bound` keys, some of them empty. So each key has the same
+    // probability, except that it is a tenth lower in a fuller window. Each try costs an iterator.
+    if (const std::uint64_t choice = random() % std::max(bound, keys.size());
+        choice < keys.size()) {
       return std::move(keys[choice]);
     }
   }

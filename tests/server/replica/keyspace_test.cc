@@ -50,6 +50,17 @@ TEST_CASE("a scan loads nothing") {
   CHECK(a->memtable().bytes() == before);
 }
 
+TEST_CASE("the pages of a scan share one iterator") {
+  TestGroup a(1);
+  for (const std::string& name : names(0, 200)) {
+    a.run(set(name, "v"));
+  }
+  a.checkpoint();
+  const std::uint64_t before = a.store().scans;
+  CHECK(scanned(a, 10).size() == 200);
+  CHECK(a.store().scans == before + 1);
+}
+
 TEST_CASE("a cursor is good whatever happens between two pages") {
   TestGroup a(1);
   for (const std::string& name : names(0, 100)) {
