@@ -12,10 +12,13 @@ starling_library(starling_replica
     replica/checkpoint/checkpoint_sweep.cc
     replica/checkpoint/derived_rows.cc
     replica/checkpoint/export_page.cc
+    replica/checkpoint/file_copy.cc
+    replica/checkpoint/file_piece.cc
     replica/checkpoint/key_page.cc
     replica/checkpoint/object_lines.cc
     replica/checkpoint/object_records.cc
     replica/checkpoint/object_rows.cc
+    replica/checkpoint/row_copy.cc
     replica/checkpoint/row_sorter.cc
     replica/checkpoint/scan_page.cc
     replica/checkpoint/snapshot_job.cc

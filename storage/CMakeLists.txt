@@ -11,6 +11,7 @@ starling_library(starling_disk
     disk/log_segment.cc
     disk/page_writer.cc
     disk/position_file.cc
+    disk/scratch_folder.cc
     disk/segment_log.cc
     disk/segment_log_reading.cc
     disk/segment_log_recovery.cc

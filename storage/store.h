@@ -111,7 +111,8 @@ class SideFile {
   [[nodiscard]] virtual std::unique_ptr<RowIterator> rows() const = 0;
 };
 
-class StateFiles;  // state_files.h
+class IncomingFiles;  // state_files.h
+class StateFiles;     // state_files.h
 
 // Keys that begin with this prefix are the replica's own rows (checkpoint row, log index, …); cell
 // keys never do, because group 0xFFFF is reserved (crdt/cell_key.h).
@@ -172,8 +173,16 @@ class Store {
       std::uint64_t position) = 0;
   // May be called on any thread. The file must not outlive the store.
   [[nodiscard]] virtual StoreResult<std::unique_ptr<SideFile>> begin_side_file() = 0;
-  // May be called on any thread, and waits for the disk. A store in memory has no files.
+  // The size of the files of the state; 0 in a store without files. May be called on any thread.
+  [[nodiscard]] virtual std::uint64_t state_bytes() const { return 0; }
+  // May be called on any thread, and waits for the disk.
   [[nodiscard]] virtual StoreResult<std::shared_ptr<const StateFiles>> link_state_files() const {
+    return std::unexpected(StoreError{StoreError::Code::refused, "this store has no files"});
+  }
+  // Fails if the disk has no room for so many bytes. May be called on any thread. The result must
+  // not outlive the store.
+  [[nodiscard]] virtual StoreResult<std::shared_ptr<IncomingFiles>> receive_state_files(
+      std::uint64_t /*bytes*/) {
     return std::unexpected(StoreError{StoreError::Code::refused, "this store has no files"});
   }
   // While the result lives, a few more checkpoints may arrive before a compaction begins.

@@ -50,6 +50,9 @@ starling_test(test_wire LABEL unit
 starling_test(test_storage LABEL unit OPTIMIZED
   SOURCES
     storage/crash_test.cc
+    storage/failing_disk_test.cc
+    storage/file_copy_test.cc
+    storage/incoming_folder_test.cc
     storage/log_segment_test.cc
     storage/replica_crash_test.cc
     storage/rocksdb_store_damage_test.cc
@@ -299,7 +302,7 @@ add_test(NAME e2e_doors COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run
   door_scenarios overload_scenarios resp_scenarios config_scenarios bad_input_scenarios trace_scenarios)
 add_test(NAME e2e_operation COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run
   deploy_scenarios monitoring_scenarios page_scenarios backup_scenarios file_backup_scenarios operator_scenarios dev_scenarios)
-add_test(NAME e2e_disk COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run disk_scenarios damage_scenarios format_scenarios power_scenarios memory_scenarios)
+add_test(NAME e2e_disk COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run disk_scenarios damage_scenarios file_copy_scenarios format_scenarios power_scenarios memory_scenarios)
 add_test(NAME e2e_dataset COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run dataset_scenarios)
 # Clients and tools that were written for Redis.
 add_test(NAME e2e_redis_clients COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run

@@ -162,11 +162,12 @@ struct DigestReply {
 // Requests rows of the peer's state behind `after`, if no log has the entries that the requester
 // lacks (R7.1).
 struct StatePull {
-  std::uint64_t cut = 0;      // the snapshot, as named in the first rows; 0: take a new one
-  std::string after;          // the last key that has arrived; empty: from the beginning
-  std::uint32_t symbols = 0;  // if not 0: send this many coded symbols of all rows instead
-  std::uint64_t salt = 0;     // for the numbers that stand for rows
-  std::string only;           // with an empty `after`: only rows with these numbers, u64 each
+  std::uint64_t cut = 0;       // the snapshot, as named in the first rows; 0: take a new one
+  std::string after;           // the last key that has arrived; empty: from the beginning
+  std::uint32_t symbols = 0;   // if not 0: send this many coded symbols of all rows instead
+  std::uint64_t salt = 0;      // for the numbers that stand for rows
+  std::string only;            // with an empty `after`: only rows with these numbers, u64 each
+  bool accepts_files = false;  // with cut 0: the files of the state may come instead of its rows
   friend bool operator==(const StatePull&, const StatePull&) = default;
 };
 struct StateRows {
@@ -179,6 +180,7 @@ struct StateRows {
   std::string ends;           // with the first rows: the ends of sealed origins, encoded
   std::uint64_t salt = 0;     // as in the request; 0: the peer does not know this field
   bool has_format_2 = false;  // the state may have data that only feature level 1 knows
+  bool has_files = false;     // `rows` has a piece of a file (docs/peer-protocol.md)
   friend bool operator==(const StateRows&, const StateRows&) = default;
 };
 

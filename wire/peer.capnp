@@ -164,6 +164,7 @@ struct StatePull {
   symbols @2 :UInt32;    # if not 0: send this many coded symbols of all rows, instead of rows
   salt @3 :UInt64;       # for the numbers that stand for rows
   only @4 :Data;         # with an empty `after`: only rows with these numbers, 8 bytes each
+  acceptsFiles @5 :Bool; # with cut 0: the files of the state may come instead of its rows
 }
 
 struct StateRows {
@@ -177,6 +178,7 @@ struct StateRows {
   ends @6 :Data;         # with the first rows: the ends of sealed origins (sealed_origins.h)
   salt @7 :UInt64;       # as in the request, because an answer may come after a newer request
   hasFormat2 @8 :Bool;   # the state may have streams, users, functions or deadlines of hash fields
+  hasFiles @9 :Bool;     # `rows` has a piece of a file (docs/peer-protocol.md)
 }
 
 struct Interest {

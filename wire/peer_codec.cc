@@ -244,6 +244,7 @@ struct PeerEncoder {
       out.setSymbols(pull.symbols);
       out.setSalt(pull.salt);
       out.setOnly(as_data(pull.only));
+      out.setAcceptsFiles(pull.accepts_files);
     });
   }
 
@@ -262,6 +263,7 @@ struct PeerEncoder {
       out.setEnds(as_data(slice.ends));
       out.setSalt(slice.salt);
       out.setHasFormat2(slice.has_format_2);
+      out.setHasFiles(slice.has_files);
     });
   }
 
@@ -478,8 +480,8 @@ class PeerDecoder {
   }
 
   StatePull state_pull(schema::StatePull::Reader in) {
-    return {in.getCut(), checker_.bytes(in.getAfter()), in.getSymbols(), in.getSalt(),
-            checker_.bytes(in.getOnly())};
+    return {in.getCut(),  checker_.bytes(in.getAfter()), in.getSymbols(),
+            in.getSalt(), checker_.bytes(in.getOnly()),  in.getAcceptsFiles()};
   }
   StateRows state_rows(schema::StateRows::Reader in) {
     return {in.getCut(),
@@ -490,7 +492,8 @@ class PeerDecoder {
             in.getComplete(),
             checker_.bytes(in.getEnds()),
             in.getSalt(),
-            in.getHasFormat2()};
+            in.getHasFormat2(),
+            in.getHasFiles()};
   }
 
   std::vector<std::uint16_t> numbers(capnp::Data::Reader data) {

@@ -163,7 +163,7 @@ void Replica::Impl::release_state(Now now) {
 
 // Sends our state to peers that need it, and takes over the state of a peer if this node needs it.
 void Replica::Impl::transfer_state(Effects& effects, Now now) {
-  lender_.run(now);
+  lender_.run(group_->memtable().garbage(), now);
   seal_check_.run(now);
   damage_.update(effects);
   transfer_.run(runner_.in_turns(), effects, now);

@@ -58,8 +58,7 @@ void SnapshotQueue::release_snapshots(Now now) {
     }
   }
   for (WaitingJob& waiting : ended) {
-    fail(waiting,
-         {StoreError::Code::refused, "the damaged state of this node was replaced; start again"},
+    fail(waiting, {StoreError::Code::refused, "the state of this node was replaced; start again"},
          now);
   }
 }

@@ -44,10 +44,38 @@ StateLender::StateLender(std::uint64_t process, const Store& store, const Config
       pending_(pending),
       last_id_(process) {}
 
-void StateLender::run(Now now) {
-  std::erase_if(lent_, [&](const auto& lent) {
-    return lent.second.used_us + idle_lent_us < now.monotonic_us;
-  });
+void StateLender::release_files(LentSnapshot& lent) {
+  if (lent.files != nullptr) {
+    old_files_.push_back(std::exchange(lent.files, nullptr));
+  }
+}
+
+// Links keep the files that a compaction has replaced. So they end soon after the last piece, which
+// may have been lost, and at once if the disk is short of room.
+void StateLender::release_idle(Now now) {
+  const auto is_idle = [&](const LentSnapshot& lent, std::uint64_t for_us) {
+    return lent.used_us + for_us < now.monotonic_us;
+  };
+  for (auto& [node, lent] : lent_) {
+    if (is_idle(lent, lent.has_sent_all ? longest_pause_us : idle_lent_us) ||
+        !store_.has_room_to_grow(0)) {
+      release_files(lent);
+    }
+  }
+  std::erase_if(lent_, [&](const auto& lent) { return is_idle(lent.second, idle_lent_us); });
+}
+
+void StateLender::end_all() {
+  for (auto& [node, lent] : std::exchange(lent_, {})) {
+    release_files(lent);
+  }
+}
+
+void StateLender::run(LazyFree& garbage, Now now) {
+  release_idle(now);
+  if (!old_files_.empty()) {
+    garbage.add(std::exchange(old_files_, {}), LazyFree::many);
+  }
   for (auto& question : replicator_.take_state_questions()) {
     answer(std::move(question), now);
   }
@@ -73,16 +101,20 @@ void StateLender::answer(Replicator::StateQuestion question, Now now) {
   job.cursor = question.pull.after;
   if (question.pull.cut != 0) {
     const auto lent = lent_.find(question.node);
-    if (lent == lent_.end() || lent->second.id != question.pull.cut) {
+    if (lent == lent_.end() || lent->second.id != question.pull.cut ||
+        (!lent->second.snapshot && !lent->second.files)) {
       refuse(question);
       return;
     }
     lent->second.used_us = now.monotonic_us;
     job.snapshot = lent->second.snapshot;
+    job.files = lent->second.files;
     if (question.pull.after.empty()) {
       lent->second.only = job.only;
     }
     job.only = lent->second.only;
+  } else if (question.pull.accepts_files && store_.has_room_to_grow(0)) {
+    job.file_copy_bytes = config_.file_copy_bytes;
   }
   nodes_with_job_.insert(question.node);
   auto rows = job.only;
@@ -113,14 +145,28 @@ void StateLender::send(const Replicator::StateQuestion& question,
   std::string ends;
   if (id == 0) {
     id = ++last_id_;
-    lent_[question.node] = {std::move(done.snapshot), id, now.monotonic_us, std::move(only)};
+    release_files(lent_[question.node]);
+    lent_[question.node] = {.snapshot = done.files ? nullptr : done.snapshot,
+                            .files = done.files,
+                            .position = done.snapshot->position(),
+                            .id = id,
+                            .used_us = now.monotonic_us,
+                            .only = std::move(only)};
     ends = ends_.encode();
   }
+  if (const auto lent = lent_.find(question.node); lent != lent_.end()) {
+    lent->second.has_sent_all = done.next_cursor.empty();
+  }
   bytes_sent_ += done.rows.size() + done.symbols.size();
-  replicator_.answer_state(
-      question.from,
-      {id, question.pull.after, std::move(done.about), std::move(done.symbols),
-       std::move(done.rows), done.next_cursor.empty(), std::move(ends), question.pull.salt});
+  replicator_.answer_state(question.from, {.cut = id,
+                                           .after = question.pull.after,
+                                           .about = std::move(done.about),
+                                           .symbols = std::move(done.symbols),
+                                           .rows = std::move(done.rows),
+                                           .complete = done.next_cursor.empty(),
+                                           .ends = std::move(ends),
+                                           .salt = question.pull.salt,
+                                           .has_files = done.files != nullptr});
 }
 
 std::uint64_t StateLender::needed_position(std::uint64_t most_log_bytes) {
@@ -129,9 +175,8 @@ std::uint64_t StateLender::needed_position(std::uint64_t most_log_bytes) {
     if (lent.outlived_log) {
       continue;
     }
-    const std::uint64_t position = lent.snapshot->position();
-    if (store_.log_bytes(position) <= most_log_bytes) {
-      oldest = std::min(oldest, position);
+    if (store_.log_bytes(lent.position) <= most_log_bytes) {
+      oldest = std::min(oldest, lent.position);
       continue;
     }
     lent.outlived_log = true;

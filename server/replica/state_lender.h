@@ -5,9 +5,11 @@
 #include <map>
 #include <memory>
 #include <set>
+#include <vector>
 
 #include "server/replica/base/clock.h"
 #include "server/replica/base/config.h"
+#include "server/replica/base/lazy_free.h"
 #include "server/replica/checkpoint/jobs.h"
 #include "server/replica/pending_effects.h"
 #include "server/replica/replication/replicator.h"
@@ -17,9 +19,8 @@
 
 namespace starling::replica {
 
-// Each peer reads one snapshot, slice by slice. A damaged state is never sent.
-// docs/peer-protocol.md has the order of messages.
-// Runs on: core strand.
+// Each peer reads one snapshot, slice by slice: its rows, or its files. A damaged state is never
+// sent. docs/peer-protocol.md has the order of messages. Runs on: core strand.
 class StateLender {
  public:
   // `process`: Origin::start of this process. The ids of snapshots count up from it.
@@ -28,8 +29,8 @@ class StateLender {
               PendingEffects& pending);
 
   // Answers the requests of peers, and releases snapshots that were not read for five minutes.
-  void run(Now now);
-  void end_all() { lent_.clear(); }
+  void run(LazyFree& garbage, Now now);
+  void end_all();
   // A peer that has copied a snapshot then needs the log behind it. Returns the position of the
   // oldest snapshot, or the largest number if there is none. Ignores snapshots with more than
   // `most_log_bytes` of log behind them.
@@ -39,13 +40,19 @@ class StateLender {
 
  private:
   struct LentSnapshot {
+    // The peer reads one of these two. Files are released early, and then both are null.
     std::shared_ptr<const Snapshot> snapshot;
+    std::shared_ptr<const StateFiles> files;
+    std::uint64_t position = 0;  // in the log; the files may be of a later checkpoint
     std::uint64_t id = 0;
     std::uint64_t used_us = 0;
     std::shared_ptr<const RowNumbers> only;  // the rows that the peer has requested
+    bool has_sent_all = false;
     bool outlived_log = false;  // too much was written since: no log is kept for this peer
   };
 
+  void release_idle(Now now);
+  void release_files(LentSnapshot& lent);
   void answer(Replicator::StateQuestion question, Now now);
   void refuse(const Replicator::StateQuestion& question);
   void send(const Replicator::StateQuestion& question, std::shared_ptr<const RowNumbers> only,
@@ -58,7 +65,8 @@ class StateLender {
   SnapshotQueue& jobs_;
   PendingEffects& pending_;
 
-  std::map<std::uint64_t, LentSnapshot> lent_;  // by the node that reads it
+  std::map<std::uint64_t, LentSnapshot> lent_;                // by the node that reads it
+  std::vector<std::shared_ptr<const StateFiles>> old_files_;  // for another thread to delete
   std::uint64_t last_id_;
   std::set<std::uint64_t> nodes_with_job_;  // peers for which a job reads rows
   std::uint64_t bytes_sent_ = 0;

@@ -6,6 +6,7 @@
 #include "crdt/mutants.h"
 #include "crdt/varint.h"
 #include "server/replica/base/splitmix.h"
+#include "server/replica/checkpoint/file_piece.h"
 #include "server/replica/checkpoint/state_comparison.h"
 #include "server/replica/checkpoint/state_copy.h"
 
@@ -25,6 +26,11 @@ unsigned permille_of(std::string_view stored_key) {
   ByteReader in(stored_key);
   (void)in.be<std::uint16_t>();  // group
   return static_cast<unsigned>(std::uint64_t{in.be<std::uint32_t>()} * 1000 >> 32);
+}
+
+unsigned permille_of_files(std::string_view piece_key) {
+  const auto piece = FilePieceKey::decode(piece_key);
+  return piece ? static_cast<unsigned>(UInt128{piece->end} * 1000 / piece->total) : 0;
 }
 
 ConflictRows all_conflict_rows(const ConflictJournal& journal) {
@@ -50,6 +56,7 @@ struct StateTransfer::Transfer {
     installing,  // the file waits for the end of long commands
   };
   Kind kind = Kind::join;
+  bool has_files = false;  // the peer sends files instead of rows
   std::uint64_t node = 0;
   std::string name;
   Step step = Step::asking;
@@ -94,7 +101,7 @@ bool StateTransfer::installs() const {
   return transfer_ != nullptr && transfer_->step == Transfer::Step::installing;
 }
 
-bool StateTransfer::installs_replacement() const { return installs() && replaces(); }
+bool StateTransfer::installs_replacement() const { return installs() && exchanges_state(); }
 
 bool StateTransfer::blocks_checkpoints() const {
   if (transfer_ == nullptr) {
@@ -113,6 +120,14 @@ bool StateTransfer::replaces() const { return transfer_->kind == Transfer::Kind:
 
 bool StateTransfer::copies() const { return transfer_->kind != Transfer::Kind::join; }
 
+bool StateTransfer::exchanges_state() const { return replaces() || transfer_->has_files; }
+
+// After a failure the node asks for rows, which work between any two versions and file systems.
+bool StateTransfer::accepts_files() const {
+  return transfer_->kind == Transfer::Kind::first_copy &&
+         (failures_ == 0 || mutant("files_for_ever"));
+}
+
 bool StateTransfer::has_nothing() const {
   return (group_.applied().empty() || mutant("copy_over_own_state")) && !group_.dirty() &&
          !group_.checkpointing();
@@ -127,7 +142,9 @@ std::optional<View::StateSync> StateTransfer::progress() const {
     return std::nullopt;
   }
   const Transfer& now = *transfer_;
-  const unsigned permille = now.step >= Transfer::Step::closing ? 1000 : permille_of(now.after);
+  const unsigned permille = now.step >= Transfer::Step::closing ? 1000
+                            : now.has_files                     ? permille_of_files(now.after)
+                                                                : permille_of(now.after);
   return View::StateSync{now.node, now.name, permille, now.bytes, now.different};
 }
 
@@ -179,7 +196,7 @@ void StateTransfer::run(bool in_turns, Effects& effects, Now now) {
       }
       break;
     case Step::installing:
-      if (replaces()) {
+      if (exchanges_state()) {
         if (effects.checkpoint != nullptr || group_.checkpointing()) {
           break;  // the checkpoint still reads the old state; its end brings a tick
         }
@@ -299,8 +316,9 @@ void StateTransfer::ask_for_rows(Now now) {
       (!source->round_trip.is_under_way(again_us) || mutant("rows_asked_early"));
   if (transfer.asked_us == 0 || is_overdue) {
     transfer.asked_us = now.monotonic_us;
-    replicator_.pull_state(*source, {transfer.snapshot, transfer.after, transfer.symbols,
-                                     transfer.salt, transfer.after.empty() ? transfer.only : ""});
+    replicator_.pull_state(*source,
+                           {transfer.snapshot, transfer.after, transfer.symbols, transfer.salt,
+                            transfer.after.empty() ? transfer.only : "", accepts_files()});
   }
 }
 
@@ -322,6 +340,13 @@ void StateTransfer::take_rows(Now now) {
   }
   if (rows.cut == 0 || (transfer.snapshot != 0 && rows.cut != transfer.snapshot)) {
     give_up(transfer.name + " cannot give the cut that was being read", now);
+    return;
+  }
+  if (transfer.snapshot == 0) {
+    transfer.has_files = rows.has_files && accepts_files();
+  }
+  if (rows.has_files != transfer.has_files) {
+    give_up(transfer.name + " sends its state in a form that was not requested", now);
     return;
   }
   if (const auto ends = SealedOrigins::decode(rows.ends)) {
@@ -412,6 +437,9 @@ void StateTransfer::give_up(const std::string& why, Now now) {
 }
 
 void StateTransfer::end() {
+  if (transfer_->has_files) {  // they take long to delete
+    group_.memtable().garbage().add(std::exchange(transfer_, nullptr), LazyFree::many);
+  }
   transfer_.reset();
   group_.pause_peers(false);
   finished_ = true;
@@ -429,7 +457,7 @@ StoreResult<bool> StateTransfer::install(Now now) {
     transfer_->asked_us = now.monotonic_us + again_us;
     return false;
   }
-  if (!ingested && replaces() && ingested.error().code == StoreError::Code::corruption) {
+  if (!ingested && exchanges_state() && ingested.error().code == StoreError::Code::corruption) {
     return std::unexpected(ingested.error());  // neither state can be opened any more
   }
   if (!ingested) {
@@ -464,12 +492,13 @@ StoreResult<bool> StateTransfer::install(Now now) {
   checkpoints_.request_now();  // it shortens the replay of the next start
   failures_ = 0;
   ++completed_;
-  pending_.report(
-      Severity::info,
-      "took over the state of " + transfer->name + ": " + std::to_string(transfer->different) +
-          (transfer->copy != nullptr ? " rows were copied, " : " rows were different, ") +
-          std::to_string(transfer->bytes) + " bytes came in " +
-          std::to_string((now.monotonic_us - transfer->begun_us) / 1000) + " ms");
+  const std::string rows = std::to_string(transfer->different) + " rows";
+  pending_.report(Severity::info,
+                  "took over the state of " + transfer->name + ": " +
+                      (transfer->has_files ? "its files" : rows) +
+                      (transfer->copy != nullptr ? " were copied, " : " were different, ") +
+                      std::to_string(transfer->bytes) + " bytes came in " +
+                      std::to_string((now.monotonic_us - transfer->begun_us) / 1000) + " ms");
   if (transfer->kind == Transfer::Kind::replacement) {
     // The old state has many files to delete.
     group_.memtable().garbage().add(std::move(transfer->file), LazyFree::many);

@@ -30,7 +30,8 @@ namespace starling::replica {
 // - A join begins when no log reaches back to the entries that this node lacks. The state of a peer
 //   is joined with ours. Meanwhile this node takes in no entries of peers.
 // - A first copy begins instead if this node has nothing. The rows of the peer go straight into the
-//   file of a checkpoint. A write of a client ends it, and a join begins.
+//   file of a checkpoint, or the files of the peer take the place of our state. A write of a
+//   client ends it, and a join begins.
 // - A replacement begins when our state is damaged. The state of a peer takes its place, and our
 //   log is replayed onto it.
 // There is at most one transfer at a time. After a failure the next one uses another peer.
@@ -56,7 +57,7 @@ class StateTransfer {
   [[nodiscard]] bool is_under_way() const { return transfer_ != nullptr; }
   // True if the new state is complete and waits for the end of long commands.
   [[nodiscard]] bool installs() const;
-  // True if that state is a replacement. It also waits until nobody reads the damaged state.
+  // True if that state takes the place of ours. It also waits until nobody reads ours.
   [[nodiscard]] bool installs_replacement() const;
   // True if no checkpoint may begin: the file of the transfer fits only the present state, or it
   // is itself written as a checkpoint.
@@ -86,6 +87,9 @@ class StateTransfer {
   void begin(Now now);
   void begin_replacement(Now now);
   [[nodiscard]] bool has_nothing() const;
+  [[nodiscard]] bool accepts_files() const;
+  // True if the result is a whole new state, not a checkpoint of ours.
+  [[nodiscard]] bool exchanges_state() const;
   void start_job(Effects& effects);
   void ask_for_rows(Now now);
   void take_rows(Now now);

@@ -2,12 +2,8 @@
 
 #include <algorithm>
 #include <array>
-#include <cerrno>
 #include <cstring>
-#include <unistd.h>
 #include <utility>
-
-#include "storage/disk/errors.h"
 
 namespace starling {
 namespace {
@@ -74,19 +70,7 @@ StoreResult<void> PageWriter::flush(std::uint64_t syncs) {
 }
 
 StoreResult<void> PageWriter::write(const char* bytes, std::size_t size, std::uint64_t at) {
-  while (size > 0) {
-    const ssize_t written = ::pwrite(file_->get(), bytes, size, static_cast<off_t>(at));
-    if (written < 0 && errno == EINTR) {
-      continue;
-    }
-    if (written <= 0) {
-      return std::unexpected(error_from_errno("writing", path_));
-    }
-    bytes += written;
-    at += static_cast<std::uint64_t>(written);
-    size -= static_cast<std::size_t>(written);
-  }
-  return {};
+  return write_part(*file_, path_, at, {bytes, size});
 }
 
 }  // namespace starling

@@ -60,6 +60,23 @@ StoreResult<std::string> read_part(const FileDescriptor& file, const std::filesy
   return bytes;
 }
 
+StoreResult<void> write_part(const FileDescriptor& file, const std::filesystem::path& path,
+                             std::uint64_t offset, std::string_view bytes) {
+  while (!bytes.empty()) {
+    const ssize_t written =
+        ::pwrite(file.get(), bytes.data(), bytes.size(), static_cast<off_t>(offset));
+    if (written < 0 && errno == EINTR) {
+      continue;
+    }
+    if (written <= 0) {
+      return std::unexpected(error_from_errno("writing", path));
+    }
+    bytes.remove_prefix(static_cast<std::size_t>(written));
+    offset += static_cast<std::uint64_t>(written);
+  }
+  return {};
+}
+
 StoreResult<void> write_small_file(const std::filesystem::path& path, std::string_view bytes,
                                    const std::function<void()>& before_rename) {
   const std::filesystem::path temporary = path.string() + ".tmp";

@@ -40,6 +40,9 @@ class FileDescriptor {
 [[nodiscard]] StoreResult<std::string> read_part(const FileDescriptor& file,
                                                  const std::filesystem::path& path,
                                                  std::uint64_t offset, std::size_t size);
+[[nodiscard]] StoreResult<void> write_part(const FileDescriptor& file,
+                                           const std::filesystem::path& path, std::uint64_t offset,
+                                           std::string_view bytes);
 // Replaces a file as a whole, and durably. After a crash the path has the old file or the new one,
 // never a part of one. Steps: temporary file, fsync, rename, fsync of the directory. A crash test
 // may stop the process before the rename.

@@ -14,6 +14,7 @@
 #include "storage/rocksdb/directory.h"
 #include "storage/rocksdb/errors.h"
 #include "storage/rocksdb/free_space.h"
+#include "storage/rocksdb/incoming_folder.h"
 #include "storage/rocksdb/sorted_side_file.h"
 #include "storage/rocksdb/state_database.h"
 #include "storage/rocksdb/state_replacement.h"
@@ -326,7 +327,9 @@ StoreResult<std::unique_ptr<CheckpointWriter>> RocksDbStore::begin_checkpoint(
 
 StoreResult<std::unique_ptr<CheckpointWriter>> RocksDbStore::begin_new_state(
     std::uint64_t position) {
-  return StateReplacement::begin(*parts_->state, parts_->directory.incoming(), position);
+  auto folder = ScratchFolder::make(parts_->directory.incoming());
+  return folder ? StateReplacement::begin(*parts_->state, std::move(*folder), position)
+                : std::unexpected(folder.error());
 }
 
 StoreResult<std::unique_ptr<SideFile>> RocksDbStore::begin_side_file() {
@@ -335,6 +338,13 @@ StoreResult<std::unique_ptr<SideFile>> RocksDbStore::begin_side_file() {
 
 StoreResult<std::shared_ptr<const StateFiles>> RocksDbStore::link_state_files() const {
   return parts_->state->link_files();
+}
+
+std::uint64_t RocksDbStore::state_bytes() const { return parts_->state->bytes(); }
+
+StoreResult<std::shared_ptr<IncomingFiles>> RocksDbStore::receive_state_files(std::uint64_t bytes) {
+  return begin_incoming_folder(*parts_->state, parts_->directory.incoming(), parts_->free_space,
+                               bytes);
 }
 
 std::shared_ptr<void> RocksDbStore::delay_compactions() const {

@@ -257,6 +257,13 @@ std::unique_ptr<Snapshot> StateDatabase::snapshot(Reach reach) const {
   }
 }
 
+std::uint64_t StateDatabase::bytes() const {
+  const auto reader = latest_rows();  // the state is not replaced while it has a reader
+  std::uint64_t bytes = 0;
+  database_->GetIntProperty(rocksdb::DB::Properties::kLiveSstFilesSize, &bytes);
+  return bytes;
+}
+
 StoreResult<std::unique_ptr<StateFiles>> StateDatabase::link_files() const {
   const auto reader = latest_rows();  // the state is not replaced while it has a reader
   return link_state_files(*database_, incoming_);
@@ -289,6 +296,11 @@ StoreResult<std::unique_ptr<CheckpointWriter>> StateDatabase::begin_checkpoint(
         refused(fmt::format("the state in {} is behind with compaction{}; try later", where_,
                             why.empty() ? "" : ", which failed last with " + why)));
   }
+  return open_checkpoint(position);
+}
+
+StoreResult<std::unique_ptr<CheckpointWriter>> StateDatabase::open_checkpoint(
+    std::uint64_t position) {
   if (free_space_.exhausted()) {
     return std::unexpected(StoreError{
         StoreError::Code::no_space,
@@ -394,16 +406,18 @@ StoreResult<void> StateDatabase::exchange_with(const std::filesystem::path& fold
     return std::unexpected(StoreError{StoreError::Code::would_block, "the state is being read"});
   }
   const std::filesystem::path own = where_;
+  StoreResult<void> synced;  // a failure is final (R2.4): a power cut could bring either state
   const auto exchange = [&]() -> StoreResult<void> {
     if (::renameat2(AT_FDCWD, folder.c_str(), AT_FDCWD, own.c_str(), RENAME_EXCHANGE) != 0) {
       return std::unexpected(error_from_errno("exchanging the state with", folder));
     }
-    auto synced = sync_directory(own.parent_path());
-    return synced ? sync_directory(folder.parent_path()) : synced;
+    synced = sync_directory(own.parent_path());
+    synced = synced ? sync_directory(folder.parent_path()) : synced;
+    return synced;
   };
   close_database();
   auto exchanged = exchange();
-  auto opened = open_database();
+  auto opened = synced ? open_database() : synced;
   if (exchanged && !opened) {
     exchanged = std::unexpected(opened.error());
     if (auto back = exchange(); back) {

@@ -55,6 +55,7 @@ class StateDatabase : public StateReader {
   // Does not wait for the syncs of an ingestion.
   [[nodiscard]] std::unique_ptr<Snapshot> snapshot(Reach reach) const;
   [[nodiscard]] std::unique_ptr<Snapshot> latest_rows() const;
+  [[nodiscard]] std::uint64_t bytes() const;  // of all tables
   [[nodiscard]] StoreResult<std::unique_ptr<StateFiles>> link_files() const;
   [[nodiscard]] StoreResult<std::unique_ptr<CheckpointWriter>> begin_checkpoint(
       std::uint64_t position);
@@ -66,10 +67,13 @@ class StateDatabase : public StateReader {
   [[nodiscard]] std::uint64_t checkpoint_bytes(std::uint64_t log_bytes) const;
 
   // -- replacing the state --
-  // Opens a new state in `folder`, which also holds its checkpoint files. The new object must not
-  // outlive this one.
+  // Opens or creates a state in `folder`, which also holds its checkpoint files. The new object
+  // must not outlive this one.
   [[nodiscard]] StoreResult<std::unique_ptr<StateDatabase>> open_beside(
       const std::filesystem::path& folder) const;
+  // Like `begin_checkpoint`, but at any position, and however many files wait for a compaction.
+  [[nodiscard]] StoreResult<std::unique_ptr<CheckpointWriter>> open_checkpoint(
+      std::uint64_t position);
   // Swaps the content of this database with that in `folder`, which must be closed. Fails with
   // `would_block` while there are readers. Runs on: the thread that calls `get`.
   [[nodiscard]] StoreResult<void> exchange_with(const std::filesystem::path& folder);

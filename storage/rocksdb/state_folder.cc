@@ -1,6 +1,7 @@
 #include "storage/rocksdb/state_folder.h"
 
 #include <algorithm>
+#include <fcntl.h>
 #include <limits>
 #include <random>
 #include <system_error>
@@ -10,6 +11,7 @@
 #include <rocksdb/sst_file_reader.h>
 #include <rocksdb/utilities/checkpoint.h>
 
+#include "storage/disk/small_file.h"
 #include "storage/rocksdb/errors.h"
 #include "storage/rocksdb/footer_check.h"
 #include "storage/rocksdb/state_reader.h"
@@ -88,33 +90,35 @@ class LinkedFiles final : public StateFiles {
       return std::unexpected(error_from(status, "linking the files of the state to " + folder_));
     }
     std::ranges::sort(names_);
+    for (const std::string& name : names_) {
+      status = state.GetEnv()->GetFileSize(fs::path(folder_) / name, &sizes_.emplace_back());
+      if (!status.ok()) {
+        return std::unexpected(error_from(status, "reading the folder " + folder_));
+      }
+    }
     return {};
   }
 
   const std::string& folder() const override { return folder_; }
   const std::vector<std::string>& names() const override { return names_; }
+  const std::vector<std::uint64_t>& sizes() const override { return sizes_; }
+  StoreResult<std::string> read(std::string_view name, std::uint64_t offset,
+                                std::size_t size) const override {
+    const fs::path path = fs::path(folder_) / name;
+    const auto file = open_file(path, O_RDONLY);
+    return file ? read_part(*file, path, offset, size) : std::unexpected(file.error());
+  }
   StoreResult<std::unique_ptr<Snapshot>> open() const override {
     return open_state_folder(folder_);
   }
-
-  // `open` checks the other files.
   StoreResult<void> check(std::string_view name) const override {
-    if (!name.ends_with(".sst")) {
-      return {};
-    }
-    const std::string path = fs::path(folder_) / name;
-    rocksdb::SstFileReader table(folder_options());
-    auto status = table.Open(path);
-    if (status.ok()) {
-      status = table.VerifyChecksum();
-    }
-    return status.ok() ? StoreResult<void>()
-                       : std::unexpected(error_from(status, "checking " + path));
+    return check_state_file(fs::path(folder_) / name);
   }
 
  private:
   std::string folder_;
   std::vector<std::string> names_;
+  std::vector<std::uint64_t> sizes_;
 };
 
 }  // namespace
@@ -135,6 +139,19 @@ StoreResult<std::unique_ptr<StateFiles>> link_state_files(rocksdb::DB& state,
     return std::unexpected(linked.error());
   }
   return files;
+}
+
+StoreResult<void> check_state_file(const fs::path& file) {
+  if (file.extension() != ".sst") {
+    return {};
+  }
+  rocksdb::SstFileReader table(folder_options());
+  auto status = table.Open(file);
+  if (status.ok()) {
+    status = table.VerifyChecksum();
+  }
+  return status.ok() ? StoreResult<void>()
+                     : std::unexpected(error_from(status, "checking " + file.string()));
 }
 
 StoreResult<std::unique_ptr<Snapshot>> open_state_folder(const fs::path& folder) {

@@ -14,6 +14,9 @@ namespace starling {
 [[nodiscard]] StoreResult<std::unique_ptr<StateFiles>> link_state_files(
     rocksdb::DB& state, const std::filesystem::path& parent);
 
+// Checks the checksums of all blocks of a table. `open_state_folder` checks the other files.
+[[nodiscard]] StoreResult<void> check_state_file(const std::filesystem::path& file);
+
 // Changes nothing in the folder.
 [[nodiscard]] StoreResult<std::unique_ptr<Snapshot>> open_state_folder(
     const std::filesystem::path& folder);

@@ -2,10 +2,10 @@
 #pragma once
 
 #include <cstdint>
-#include <filesystem>
 #include <memory>
 #include <string_view>
 
+#include "storage/disk/scratch_folder.h"
 #include "storage/rocksdb/state_database.h"
 
 namespace starling {
@@ -14,9 +14,10 @@ namespace starling {
 // destructor deletes the folder.
 class StateReplacement final : public CheckpointWriter {
  public:
-  [[nodiscard]] static StoreResult<std::unique_ptr<CheckpointWriter>> begin(
-      StateDatabase& state, const std::filesystem::path& incoming, std::uint64_t position);
-  ~StateReplacement() override;
+  // The new state begins with the files in `folder`/state, if there are any.
+  [[nodiscard]] static StoreResult<std::unique_ptr<CheckpointWriter>> begin(StateDatabase& state,
+                                                                            ScratchFolder folder,
+                                                                            std::uint64_t position);
 
   StoreResult<void> put(std::string_view key, std::string_view value) override;
   StoreResult<void> erase(std::string_view key) override;
@@ -24,11 +25,11 @@ class StateReplacement final : public CheckpointWriter {
   StoreResult<void> ingest() override;
 
  private:
-  StateReplacement(StateDatabase& state, std::filesystem::path folder)
+  StateReplacement(StateDatabase& state, ScratchFolder folder)
       : state_(state), folder_(std::move(folder)) {}
 
   StateDatabase& state_;
-  std::filesystem::path folder_;
+  ScratchFolder folder_;
   std::unique_ptr<StateDatabase> fresh_;  // until it is complete
   std::unique_ptr<CheckpointWriter>
       rows_;  // the only checkpoint of the new state, until it is ingested

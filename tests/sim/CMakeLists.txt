@@ -38,6 +38,7 @@ starling_library(starling_simulator
     scenarios.cc
     scenarios_of_keys.cc
     scenarios_of_conflicts.cc
+    scenarios_of_copies.cc
     scenarios_of_expiry.cc
     scenarios_of_catching_up.cc
     scenarios_of_clocks.cc
@@ -51,6 +52,7 @@ starling_library(starling_simulator
     seed.cc
     seeds.cc
     semantics_table.cc
+    simulated_files.cc
     stage.cc
     talk.cc
     trace.cc

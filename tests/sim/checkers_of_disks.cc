@@ -324,6 +324,24 @@ class LogBeforeState final : public Checker {
   }
 };
 
+class IndexOfOwnLog final : public Checker {
+ public:
+  IndexOfOwnLog()
+      : Checker("R7.1", "a transferred state indexes no record beyond its log position") {}
+
+  void installed(NodeHistory& node, const FaultyStore& store) override {
+    checked();
+    const auto snapshot = store.snapshot();
+    for (const auto places = snapshot->scan(replica::meta_key('p'), replica::meta_key('q'));
+         places->valid(); places->next()) {
+      if (ByteReader(places->value()).varint() > store.state_position()) {
+        complain(node.name + " has the index of the log of another node");
+        return;
+      }
+    }
+  }
+};
+
 class DurableMeansDurable final : public Checker {
  public:
   DurableMeansDurable() : Checker("I5", "entries that are called durable survive a power cut") {}
@@ -487,6 +505,7 @@ Checkers checkers_of_disks() {
   all.push_back(std::make_unique<Recount>());
   all.push_back(std::make_unique<VIsReproducible>());
   all.push_back(std::make_unique<LogBeforeState>());
+  all.push_back(std::make_unique<IndexOfOwnLog>());
   all.push_back(std::make_unique<DurableMeansDurable>());
   all.push_back(std::make_unique<Floors>());
   all.push_back(std::make_unique<AcknowledgedWrites>());

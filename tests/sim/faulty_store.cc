@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "tests/sim/simulated_files.h"
+
 namespace starling::sim {
 namespace {
 
@@ -190,6 +192,21 @@ StoreResult<std::unique_ptr<CheckpointWriter>> FaultyStore::begin_new_state(
     return writer;
   }
   return std::make_unique<FaultyCheckpoint>(*this, std::move(*writer), true);
+}
+
+StoreResult<std::shared_ptr<const StateFiles>> FaultyStore::link_state_files() const {
+  auto files = files_of(*snapshot());
+  links_ = files;
+  return files;
+}
+
+StoreResult<std::shared_ptr<IncomingFiles>> FaultyStore::receive_state_files(
+    std::uint64_t /*bytes*/) {
+  ++file_copies_;
+  if (refuses_files_) {
+    return std::unexpected(StoreError{StoreError::Code::corruption, "an unknown format"});
+  }
+  return incoming_files_for(*this);
 }
 
 StoreResult<void> FaultyStore::put_fact(std::string_view name, std::string_view value) {

@@ -40,10 +40,14 @@ class FaultyStore final : public Store {
   void spoil(std::string rows) { spoiled_ = std::move(rows); }
   // The log record at this position cannot be read any more.
   void spoil_record(std::uint64_t position) { spoiled_record_ = position; }
+  // The files of other nodes have a format that this one cannot read.
+  void refuse_files() { refuses_files_ = true; }
   [[nodiscard]] bool damaged() const { return damaged_; }
   [[nodiscard]] bool has_damaged_rows() const { return !spoiled_.empty(); }
 
   [[nodiscard]] std::uint64_t synced_position() const { return synced_; }
+  [[nodiscard]] std::uint64_t file_copies() const { return file_copies_; }  // that have begun
+  [[nodiscard]] bool has_links() const { return !links_.expired(); }
 
   // -- Store --
   StoreResult<void> append(std::uint64_t position, std::string_view record) override;
@@ -72,6 +76,8 @@ class FaultyStore final : public Store {
   StoreResult<std::unique_ptr<SideFile>> begin_side_file() override {
     return disk_->begin_side_file();
   }
+  StoreResult<std::shared_ptr<const StateFiles>> link_state_files() const override;
+  StoreResult<std::shared_ptr<IncomingFiles>> receive_state_files(std::uint64_t bytes) override;
   std::uint64_t log_bytes(std::uint64_t behind) const override { return disk_->log_bytes(behind); }
   bool checkpoint_stalled() const override { return stalled_; }
   unsigned format() const override { return disk_->format(); }
@@ -102,6 +108,9 @@ class FaultyStore final : public Store {
   bool no_room_ = false;
   bool stalled_ = false;
   bool damaged_ = false;
+  bool refuses_files_ = false;
+  std::uint64_t file_copies_ = 0;
+  mutable std::weak_ptr<const StateFiles> links_;  // the latest
   std::string spoiled_;
   std::optional<std::uint64_t> spoiled_record_;
   std::uint64_t synced_ = 0;

@@ -12,31 +12,12 @@
 #include "tests/sim/final_checks.h"
 #include "tests/sim/scenarios.h"
 #include "tests/sim/stage.h"
+#include "tests/sim/state_transfers.h"
 
 namespace starling::sim {
 namespace {
 
 using enum wire::CommandCode;
-
-// Truncates the log at every checkpoint, even if members lack its entries.
-void forgetful(replica::Config& config) { config.log_budget_bytes = 0; }
-
-// Truncates the log. The latest entries are also in memory, and a restart drops those.
-void cut_log(Stage& stage, NodeIndex node) {
-  stage.run(2 * second);  // until everything is synced
-  stage.checkpoint(node);
-  stage.run(2 * second);
-  const auto view = stage.view(node);
-  stage.expect(stage.cluster().disk(node).bounds().first > view.state_position, "R7.4",
-               "n" + std::to_string(node) + " keeps a log for which it has no budget");
-  stage.kill(node);
-  stage.start(node);
-}
-
-void expect_taken_over(Stage& stage, NodeIndex node) {
-  stage.expect(stage.view(node).state_syncs > 0, "sim",
-               "n" + std::to_string(node) + " was healed by a log: this scenario proves nothing");
-}
 
 // Each side has added, removed, counted and reset both data that the other had seen and data that
 // it had not.
@@ -173,93 +154,6 @@ void dies_while_taking_over(Stage& stage) {
     stage.expect_value(node, "filler9", "x");
     stage.expect_redis(node, "GET gone", wire::Nil{});
   }
-}
-
-// A state is sent in many slices.
-void small_slices(replica::Config& config) {
-  forgetful(config);
-  config.window_bytes = 200;
-}
-
-// Counts the slices of a state that reach a node, as long as it lives.
-class SliceCounter {
- public:
-  SliceCounter(Stage& stage, NodeIndex node) : stage_(stage) {
-    stage.cluster().network.drop(
-        [this, node](std::size_t, std::size_t to, const wire::PeerMessage& message) {
-          slices_ += to == node && std::holds_alternative<wire::StateRows>(message) ? 1 : 0;
-          return false;
-        });
-  }
-  SliceCounter(const SliceCounter&) = delete;
-  SliceCounter& operator=(const SliceCounter&) = delete;
-  ~SliceCounter() { stage_.cluster().network.drop({}); }
-
-  void run_until(std::size_t slices) {
-    for (int turns = 0; slices_ < slices && turns < 60'000; ++turns) {
-      stage_.run(ms);
-    }
-    expect_at_least(slices);
-  }
-  void expect_at_least(std::size_t slices) {
-    stage_.expect(slices_ >= slices, "sim", "the state came in too few slices");
-  }
-
- private:
-  Stage& stage_;
-  std::size_t slices_ = 0;
-};
-
-// A member that has nothing copies a state, and a client writes to it meanwhile.
-void written_during_first_copy(Stage& stage) {
-  const NodeIndex n0 = stage.node(small_slices);
-  const NodeIndex n1 = stage.node(small_slices);
-  stage.settle();
-  stage.isolate(n1);
-  stage.fill(n0, 40);
-  (void)stage.redis(n0, "SADD fruit apple");
-  cut_log(stage, n0);
-  SliceCounter slices(stage, n1);
-  stage.heal();
-  slices.run_until(3);
-  (void)stage.redis(n1, "SADD fruit pear");
-  stage.settle();
-  expect_taken_over(stage, n1);
-  stage.expect_redis(n1, "SCARD fruit", std::int64_t{2});
-  stage.expect_redis(n1, "DBSIZE", std::int64_t{41});
-}
-
-void dies_during_first_copy(Stage& stage) {
-  const NodeIndex n0 = stage.node(small_slices);
-  stage.fill(n0, 20);
-  cut_log(stage, n0);
-  const NodeIndex n1 = stage.node(small_slices);
-  for (std::uint64_t writes = 1; writes <= 40; ++writes) {
-    stage.cluster().disk(n1).die_in(writes);
-    stage.run(2 * second);
-    stage.start(n1);
-  }
-  stage.cluster().keep_alive(n1);
-  stage.settle();
-  stage.expect_value(n1, "filler19", "x");
-  stage.expect_redis(n1, "DBSIZE", std::int64_t{20});
-}
-
-// The node whose state is read crashes in between, and its snapshot is lost.
-void source_dies(Stage& stage) {
-  const NodeIndex n0 = stage.node(small_slices);
-  stage.fill(n0, 40);
-  cut_log(stage, n0);
-  const NodeIndex n1 = stage.node([](replica::Config& config) { config.window_bytes = 200; });
-  SliceCounter slices(stage, n1);
-  slices.run_until(3);
-  stage.kill(n0);
-  stage.start(n0);
-  stage.set(n0, "filler1", "changed");
-  stage.settle();
-  slices.expect_at_least(7);
-  stage.expect_value(n1, "filler1", "changed");
-  stage.expect_value(n1, "filler39", "x");
 }
 
 // A retry at a node that has the effect from a state transfer, not from the log.
@@ -536,13 +430,6 @@ constexpr std::array of_states = {
              add_during_comparison},
     Scenario{"dies_while_taking_over", "a crash at any step of a state transfer loses nothing",
              dies_while_taking_over},
-    Scenario{"written_during_first_copy",
-             "a write survives the copy of a state to a node that had nothing",
-             written_during_first_copy},
-    Scenario{"dies_during_first_copy",
-             "a new node that crashes at any row of its copy gets all of it",
-             dies_during_first_copy},
-    Scenario{"source_dies", "state transfer begins anew if its source crashes", source_dies},
     Scenario{"retry_after_takeover", "a retry counts once where its effect came by state transfer",
              retry_after_takeover},
     Scenario{"expires_after_takeover",

@@ -128,6 +128,7 @@ class Seed {
       config.thawed_per_tick = random_.between(1, 20);
       config.filter_rows = config.thawed_per_tick;
       config.stale_filter_keys = config.filter_rows > 12 ? 0 : config.filter_rows;
+      config.file_copy_bytes = config.filter_rows % 2 == 0 ? 0 : UINT64_MAX;
       config.conflict_lines = small_journal ? random_.between(3, 12) : config.conflict_lines;
       config.hold_bytes = small_buffers ? random_.between(2u << 10, 16u << 10) : 8u << 20;
       config.window_bytes = small_windows ? bounds_.between(200, 4u << 10) : 0;

@@ -123,5 +123,19 @@ TEST_CASE("a changed byte of a linked file is found, or changes no row") {
   CHECK(found > 100);
 }
 
+TEST_CASE("a damaged footer is an error, in a backup and at a start") {
+  TempDir dir;
+  write_round(*open(dir / "data"), 1, 5000);
+  const auto table = std::ranges::max(files_in(dir / "data" / "state", ".sst"));
+  std::string bytes = read_file(table);
+  const std::size_t footer = bytes.size() - 53;
+  SUBCASE("a huge block") { bytes.replace(footer + 1, 9, "\1\xFF\xFF\xFF\xFF\xFF\xFF\xFF\1"); }
+  SUBCASE("no checksums") { bytes[footer] = 0; }
+  SUBCASE("an old version") { bytes[footer + 41] = 1; }
+  write_file(table, bytes);
+  CHECK_SAYS(message_of(check_state_file(table)), "the footer of a table is damaged");
+  CHECK_SAYS(refusal(dir / "data"), "the footer of a table is damaged");
+}
+
 }  // namespace
 }  // namespace starling::test

@@ -156,10 +156,11 @@ class RandomMessages {
   }
 
   wire::StatePull fill(const wire::StatePull&) {
-    return {number(), bytes(), static_cast<std::uint32_t>(number()), number(), bytes()};
+    return {number(), bytes(), static_cast<std::uint32_t>(number()), number(), bytes(), maybe()};
   }
   wire::StateRows fill(const wire::StateRows&) {
-    return {number(), bytes(), bytes(), bytes(), bytes(), maybe(), bytes(), number(), maybe()};
+    return {number(), bytes(), bytes(),  bytes(), bytes(),
+            maybe(),  bytes(), number(), maybe(), maybe()};
   }
 
   wire::Interest fill(const wire::Interest&) {

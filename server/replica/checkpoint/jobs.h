@@ -98,7 +98,7 @@ struct SnapshotJobDone {
   std::string about;    // rows: the checkpoint row, on the first page
   std::string rows;     // rows: as in wire::StateRows
   std::string symbols;  // rows: the coded symbols, if they were requested instead
-  std::shared_ptr<const StateFiles> files;  // files: the new links
+  std::shared_ptr<const StateFiles> files;  // files: the new links; rows: a piece of these
 };
 
 // Reads one page of a snapshot (R5.8). The kind decides what the page has:
@@ -106,7 +106,7 @@ struct SnapshotJobDone {
 // - export_: objects as lines of NDJSON
 // - backup: objects as blocks of a backup (BackupPage)
 // - digest: the audit digest of some rows, or of all
-// - rows: rows or coded symbols for a peer that takes over this state
+// - rows: rows, coded symbols or a piece of a file for a peer that takes over this state
 // - verify: the problems in some buckets (StateCheck)
 // - keys: nothing, but adds the keys to a filter
 // - files: links to the files of the state; or nothing, but checks one of these files
@@ -133,7 +133,10 @@ class SnapshotJob {
     std::size_t symbols = 0;               // rows: if not 0, return this many coded symbols instead
     // rows: return only these rows. Coded symbols cover all rows, and use only the salt.
     std::shared_ptr<const RowNumbers> only;
-    std::shared_ptr<const StateFiles> files;  // files: check the one that `cursor` names
+    // files: check the one that `cursor` names; rows: return a piece of these instead
+    std::shared_ptr<const StateFiles> files;
+    // rows: link the files of a state of at least this size, and return their first piece instead.
+    std::optional<std::uint64_t> file_copy_bytes;
   };
   explicit SnapshotJob(Params params) : params_(std::move(params)) {}
 

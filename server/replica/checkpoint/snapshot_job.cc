@@ -10,6 +10,7 @@
 #include "server/replica/checkpoint/checkpoint.h"
 #include "server/replica/checkpoint/counter_tombstones.h"
 #include "server/replica/checkpoint/export_page.h"
+#include "server/replica/checkpoint/file_piece.h"
 #include "server/replica/checkpoint/jobs.h"
 #include "server/replica/checkpoint/key_page.h"
 #include "server/replica/checkpoint/key_tally.h"
@@ -36,9 +37,17 @@ StoreResult<void> link_files(const Store& store, SnapshotJobDone& done) {
   return {};
 }
 
-// For a peer that takes over the state: rows, or the symbols from which it learns which rows
-// differ.
-StoreResult<void> rows_page(const SnapshotJob::Params& params, SnapshotJobDone& done) {
+// Null if the peer gets rows, also on a file system that cannot link.
+std::shared_ptr<const StateFiles> files_for_peer(const SnapshotJob::Params& params,
+                                                 const Store& store) {
+  const bool links = params.file_copy_bytes && store.state_bytes() >= *params.file_copy_bytes;
+  return links ? store.link_state_files().value_or(nullptr) : params.files;
+}
+
+// For a peer that takes over the state: rows, a piece of a file, or the symbols from which it
+// learns which rows differ.
+StoreResult<void> rows_page(const SnapshotJob::Params& params, const Store& store,
+                            SnapshotJobDone& done) {
   const auto about = done.snapshot->get(checkpoint_key());
   if (!about) {
     return std::unexpected(about.error());
@@ -54,8 +63,11 @@ StoreResult<void> rows_page(const SnapshotJob::Params& params, SnapshotJobDone& 
     }
     done.symbols = symbols->encode();
   } else {
-    const auto all = read_state_rows(*done.snapshot, meaning->origins, params.cursor,
-                                     params.only.get(), params.limit, done.rows);
+    done.files = files_for_peer(params, store);
+    const auto all = done.files
+                         ? read_file_piece(*done.files, params.cursor, params.limit, done.rows)
+                         : read_state_rows(*done.snapshot, meaning->origins, params.cursor,
+                                           params.only.get(), params.limit, done.rows);
     if (!all) {
       return std::unexpected(all.error());
     }
@@ -135,7 +147,7 @@ SnapshotJobDone SnapshotJob::run(const Store& store) const {
       done.next_cursor = BackupPage(params_, reader, done).write();
       break;
     case SnapshotJobKind::rows:
-      note(rows_page(params_, done));
+      note(rows_page(params_, store, done));
       break;
     case SnapshotJobKind::verify:
       note(verify_page(params_, reader.origins(), store.known_damage(), done));

@@ -3,88 +3,34 @@
 #include <utility>
 
 #include "crdt/mutants.h"
-#include "crdt/varint.h"
-#include "server/replica/base/row_keys.h"
+#include "server/replica/checkpoint/file_copy.h"
+#include "server/replica/checkpoint/row_copy.h"
 
 namespace starling::replica {
-namespace {
 
-std::unexpected<StoreError> undecodable() {
-  return std::unexpected(
-      StoreError{StoreError::Code::corruption,
-                 "the state of the other node holds a row that does not decode"});
-}
-
-}  // namespace
-
-StoreResult<std::unique_ptr<StateCopy>> StateCopy::begin(Store& store, std::string_view about,
-                                                         const CopyPlace& place,
-                                                         const ConflictRows& journal,
-                                                         std::size_t sort_bytes) {
-  auto theirs = StateMeaning::decode(about);
+StoreResult<std::unique_ptr<StateCopy>> StateCopy::begin_with(const wire::StateRows& first,
+                                                              Store& store, const CopyPlace& place,
+                                                              const ConflictRows& journal,
+                                                              std::size_t sort_bytes) {
+  auto theirs = StateMeaning::decode(first.about);
   if (!theirs) {
-    return undecodable();
+    return std::unexpected(
+        StoreError{StoreError::Code::corruption,
+                   "the state of the other node holds a row that does not decode"});
   }
   if (!place.seen.leq(theirs->seen) && !mutant("copy_of_older_state")) {
     return std::unexpected(StoreError{StoreError::Code::refused,
                                       "it has not seen yet what this node had when it asked"});
   }
-  auto file = place.replaces ? store.begin_new_state(place.position)
-                             : store.begin_checkpoint(place.position);
-  if (!file) {
-    return std::unexpected(file.error());
+  if (first.has_files) {  // this node has nothing, so its journal is empty
+    return std::make_unique<FileCopy>(store, std::move(theirs->seen), place.position, sort_bytes);
   }
-  theirs->row.hlc = 0;  // a start would take over the clock of the peer, up to a minute ahead
-  std::unique_ptr<StateCopy> copy(
-      new StateCopy(std::move(*file), std::move(*theirs), store, sort_bytes));
-  copy->indexer_.rows().put(checkpoint_key(), copy->theirs_.row.encode());
-  for (const auto& [key, value] : journal) {
-    copy->indexer_.rows().set(key, value);
-  }
-  return copy;
+  return RowCopy::begin(store, std::move(*theirs), place, journal, sort_bytes);
 }
 
-StoreResult<void> StateCopy::take(std::string_view rows, bool last) {
-  ByteReader in(rows);
-  while (!in.at_end()) {
-    const std::string_view key = in.bytes();
-    const std::string_view value = in.bytes();
-    if (!in.ok() || key <= last_key_ || value.empty()) {
-      return undecodable();
-    }
-    if (auto taken = take_row(key, value); !taken) {
-      return taken;
-    }
-    last_key_ = key;
-  }
-  if (!in.ok()) {
-    return undecodable();
-  }
-  if (!last) {
-    return {};
-  }
-  complete_ = true;
-  return indexer_.finish(*file_);
-}
-
-StoreResult<void> StateCopy::take_row(std::string_view key, std::string_view value) {
-  ++rows_;
-  if (key.starts_with(outcomes_begin())) {
-    indexer_.rows().put(key, value);
-    return {};
-  }
-  const bool ours = ByteReader(key).be<std::uint16_t>() == only_group;
-  const auto cell = ours ? decode_cell_key(key) : std::nullopt;
-  if (!cell) {
-    return undecodable();
-  }
-  const CellKind kind = cell->cell.kind();
-  const auto decoded = decode_stored(kind, value, theirs_.origins);
-  if (!decoded) {
-    return undecodable();
-  }
-  indexer_.see(key, *cell, empty_cell(kind), *decoded);
-  return file_->put(key, value);
+std::string checkpoint_row_of_copy(CheckpointRow theirs) {
+  theirs.hlc = 0;  // a start would take over the clock of the peer, up to a minute ahead
+  return theirs.encode();
 }
 
 }  // namespace starling::replica

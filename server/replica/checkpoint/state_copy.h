@@ -7,10 +7,10 @@
 #include <string_view>
 
 #include "crdt/version_vector.h"
-#include "server/replica/checkpoint/state_comparison.h"
-#include "server/replica/checkpoint/transfer_indexer.h"
+#include "server/replica/checkpoint/checkpoint.h"
 #include "server/replica/conflicts/conflict_journal.h"
 #include "storage/store.h"
+#include "wire/messages.h"
 
 namespace starling::replica {
 
@@ -23,44 +23,30 @@ struct CopyPlace {
   bool replaces = false;  // our state is damaged; false: it is empty
 };
 
-// The rows of the peer arrive in slices, in the order of their keys, and are written unchanged.
-// Their origin numbers stay valid, because the checkpoint row of the peer is copied, too. Our own
-// state is not read.
+// A `RowCopy` or a `FileCopy`; the peer chooses.
 // Runs on: one thread at a time, off the strand.
 class StateCopy {
  public:
-  // `about`: the checkpoint row of the peer. `journal`: the rows of our own conflict journal, which
+  // Does not take the rows of `first` yet. `journal`: the rows of our own conflict journal, which
   // the copy keeps.
-  [[nodiscard]] static StoreResult<std::unique_ptr<StateCopy>> begin(Store& store,
-                                                                     std::string_view about,
-                                                                     const CopyPlace& place,
-                                                                     const ConflictRows& journal,
-                                                                     std::size_t sort_bytes);
+  [[nodiscard]] static StoreResult<std::unique_ptr<StateCopy>> begin_with(
+      const wire::StateRows& first, Store& store, const CopyPlace& place,
+      const ConflictRows& journal, std::size_t sort_bytes);
+  StateCopy() = default;
+  StateCopy(const StateCopy&) = delete;
+  StateCopy& operator=(const StateCopy&) = delete;
+  virtual ~StateCopy() = default;
 
   // Takes the next rows of the peer, as in wire::StateRows. `last`: there are no more.
-  [[nodiscard]] StoreResult<void> take(std::string_view rows, bool last);
+  [[nodiscard]] virtual StoreResult<void> take(std::string_view rows, bool last) = 0;
 
-  [[nodiscard]] bool complete() const { return complete_; }
-  [[nodiscard]] std::uint64_t rows() const { return rows_; }
-  [[nodiscard]] const VersionVector& seen() const { return theirs_.seen; }
+  [[nodiscard]] virtual bool complete() const = 0;
+  [[nodiscard]] virtual std::uint64_t rows() const = 0;  // those within files do not count
+  [[nodiscard]] virtual const VersionVector& seen() const = 0;
   // Hands over the file to ingest. Call this once, after the last row.
-  [[nodiscard]] std::unique_ptr<CheckpointWriter> take_file() { return std::move(file_); }
-
- private:
-  StateCopy(std::unique_ptr<CheckpointWriter> file, StateMeaning theirs, Store& store,
-            std::size_t sort_bytes)
-      : file_(std::move(file)),
-        theirs_(std::move(theirs)),
-        indexer_(store, sort_bytes, nullptr, theirs_.origins) {}
-
-  [[nodiscard]] StoreResult<void> take_row(std::string_view key, std::string_view value);
-
-  std::unique_ptr<CheckpointWriter> file_;
-  StateMeaning theirs_;
-  TransferIndexer indexer_;
-  std::string last_key_;
-  std::uint64_t rows_ = 0;
-  bool complete_ = false;
+  [[nodiscard]] virtual std::unique_ptr<CheckpointWriter> take_file() = 0;
 };
+
+[[nodiscard]] std::string checkpoint_row_of_copy(CheckpointRow theirs);
 
 }  // namespace starling::replica

@@ -14,6 +14,7 @@ StateJobDone StateJob::run(Store& store) const {
   if (place_ != nullptr) {
     if (auto copied = copy(store, done); !copied) {
       done.error = copied.error();
+      done.copy.reset();  // so that the strand deletes no files
     }
     return done;
   }
@@ -45,7 +46,7 @@ StateJobDone StateJob::run(Store& store) const {
 StoreResult<void> StateJob::copy(Store& store, StateJobDone& done) const {
   done.copy = copy_;
   if (done.copy == nullptr) {
-    auto begun = StateCopy::begin(store, slice_->about, *place_, journal_, sort_bytes_);
+    auto begun = StateCopy::begin_with(*slice_, store, *place_, journal_, sort_bytes_);
     if (!begun) {
       return std::unexpected(begun.error());
     }

@@ -1,0 +1,53 @@
+#include "server/replica/checkpoint/file_piece.h"
+
+#include <algorithm>
+#include <numeric>
+
+#include "crdt/varint.h"
+
+namespace starling::replica {
+
+std::string FilePieceKey::encode() const {
+  std::string key;
+  put_be(key, end);
+  put_be(key, total);
+  return key.append(name);
+}
+
+std::optional<FilePieceKey> FilePieceKey::decode(std::string_view key) {
+  ByteReader in(key);
+  const FilePieceKey piece{in.be<std::uint64_t>(), in.be<std::uint64_t>(), in.rest()};
+  return in.ok() && piece.end > 0 && piece.end <= piece.total ? std::optional(piece) : std::nullopt;
+}
+
+StoreResult<bool> read_file_piece(const StateFiles& files, std::string_view after,
+                                  std::size_t most_bytes, std::string& rows) {
+  const auto& sizes = files.sizes();
+  const std::uint64_t total = std::reduce(sizes.begin(), sizes.end());
+  const auto before = after.empty() ? FilePieceKey{} : FilePieceKey::decode(after);
+  if (!before || before->end >= total) {
+    return std::unexpected(
+        StoreError{StoreError::Code::refused, "it asks for a piece that the files do not have"});
+  }
+  std::size_t file = 0;
+  std::uint64_t offset = before->end;
+  for (; offset >= sizes[file]; ++file) {
+    offset -= sizes[file];
+  }
+  const std::string& name = files.names()[file];
+  const std::size_t size = std::min<std::uint64_t>(most_bytes, sizes[file] - offset);
+  const auto bytes = files.read(name, offset, size);
+  if (!bytes) {
+    return std::unexpected(bytes.error());
+  }
+  if (bytes->size() != size) {
+    return std::unexpected(
+        StoreError{StoreError::Code::corruption, "the file " + name + " has become shorter"});
+  }
+  const FilePieceKey key{before->end + size, total, name};
+  put_bytes(rows, key.encode());
+  put_bytes(rows, *bytes);
+  return key.end == total;
+}
+
+}  // namespace starling::replica
