@@ -20,7 +20,8 @@
 namespace starling::replica {
 
 // Each peer reads one snapshot, slice by slice: its rows, or its files. A damaged state is never
-// sent. docs/peer-protocol.md has the order of messages. Runs on: core strand.
+// sent. docs/peer-protocol.md has the order of messages.
+// Runs on: core strand.
 class StateLender {
  public:
   // `process`: Origin::start of this process. The ids of snapshots count up from it.

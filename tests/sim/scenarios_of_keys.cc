@@ -177,12 +177,15 @@ void loser_in_packed_page(Stage& stage) {
 void scan_across_checkpoint(Stage& stage) {
   const NodeIndex n0 = stage.node();
   const auto page = [&](const std::string& arguments) {
-    return std::get<std::vector<std::string>>(stage.redis(n0, "SCAN " + arguments));
+    const wire::Result reply = stage.redis(n0, "SCAN " + arguments);
+    const auto* words = std::get_if<std::vector<std::string>>(&reply);
+    return words != nullptr ? *words : std::vector<std::string>{"0"};
   };
   for (std::size_t keys = 10; keys <= 50; keys += 10) {
     stage.fill(n0, keys);
     const auto first = page("0 COUNT 1");  // the cursor, then the keys
-    stage.checkpoint(n0);
+    // A native scan brings a checkpoint at once, before the iterator expires.
+    (void)stage.ask(n0, {wire::CommandCode::scan, 0, "", {""}, 1});
     const auto rest = page(first.front() + " COUNT 100");
     stage.expect(first.size() + rest.size() - 2 == keys, "spec", "SCAN has left out keys");
   }

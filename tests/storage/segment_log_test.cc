@@ -1,6 +1,7 @@
 // Tests of the log segments that go beyond the tests of the store.
 #include "storage/disk/segment_log.h"
 
+#include <fcntl.h>
 #include <fstream>
 #include <random>
 #include <set>

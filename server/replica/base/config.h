@@ -42,8 +42,7 @@ struct Config : RunningSettings {
   std::size_t filter_rows = 100'000;     // rows that one job reads to know the keys after a start
   // So many deleted keys never renew the filter. With 0, for tests, any new key does.
   std::uint64_t stale_filter_keys = 1u << 20;
-  // A new member gets a state of this size as files. Rows cost more time, but no syncs of the
-  // sender.
+  // A new member gets a state of at least this size as files (decision 0057).
   std::uint64_t file_copy_bytes = 32u << 20;
   std::uint64_t max_value_bytes = 8u << 20;
   std::optional<std::size_t> hold_bytes;  // for tests; see `hold_capacity`
