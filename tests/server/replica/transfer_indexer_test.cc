@@ -5,7 +5,8 @@
 
 #include <doctest/doctest.h>
 
-#include "server/replica/checkpoint/state_copy.h"
+#include "server/replica/checkpoint/row_copy.h"
+#include "server/replica/checkpoint/state_comparison.h"
 #include "tests/server/replica/keyspace_helpers.h"
 #include "tests/support/cases.h"
 
@@ -79,7 +80,9 @@ TEST_CASE("a copy has the counts, deadlines and counter tombstones of the origin
   group.checkpoint();
   MemoryStore empty;
   const std::string about = **group.store().get(replica::checkpoint_key());
-  const auto copy = replica::StateCopy::begin(empty, about, {}, {}, few_sort_bytes).value();
+  const auto copy = replica::RowCopy::begin(empty, replica::StateMeaning::decode(about).value(), {},
+                                            {}, few_sort_bytes)
+                        .value();
   REQUIRE(copy->take(rows_to_send(group.store()), true));
   REQUIRE(copy->take_file()->ingest());
   for (const std::string kind : {"d", "g", "k", "n", "x"}) {
