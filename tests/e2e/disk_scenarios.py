@@ -175,14 +175,14 @@ def incompressible(number):
 
 
 def scenario_idle_log_shrinks(lab):
-    """a node without writes keeps one file of its log, and goes on writing afterwards"""
+    """a node without writes keeps no file of its log, and goes on writing afterwards"""
     node = lab.node("a")
     with Resp(node) as client:
         for i in range(30):
             client.ask(b"SET", b"big %d" % i, b"x" * (1 << 20))
     segments = node.data / "log"
     check(len(list(segments.glob("*.segment"))) > 3, "the writes fill several files")
-    eventually(lambda: len(list(segments.glob("*.segment"))) == 1, "one file is left")
+    eventually(lambda: not list(segments.glob("*.segment")), "no file is left")
     with Resp(node) as client:
         for i in range(30, 40):
             client.ask(b"SET", b"big %d" % i, b"x" * (1 << 20))
