@@ -29,7 +29,7 @@ StoreResult<void> PageWriter::put(std::string_view bytes) {
     bytes.remove_prefix(size);
     used_ += size;
     if (used_ == buffer_size) {
-      if (auto written = write(buffer_.get(), used_, begin_); !written) {
+      if (auto written = write_part(*file_, path_, begin_, {buffer_.get(), used_}); !written) {
         return written;
       }
       begin_ += used_;
@@ -42,7 +42,7 @@ StoreResult<void> PageWriter::put(std::string_view bytes) {
 StoreResult<void> PageWriter::flush(std::uint64_t syncs) {
   const std::size_t size = whole_pages(used_);
   std::memset(buffer_.get() + used_, 0, size - used_);
-  if (auto written = write(buffer_.get(), size, begin_); !written) {
+  if (auto written = write_part(*file_, path_, begin_, {buffer_.get(), size}); !written) {
     return written;
   }
   const std::uint64_t end = begin_ + size;
@@ -62,15 +62,12 @@ StoreResult<void> PageWriter::flush(std::uint64_t syncs) {
   static constexpr std::array<char, page_size> zeros{};
   for (const std::uint64_t enough = std::min(size_, end + ahead); written_end_ < enough;
        written_end_ += zeros.size()) {
-    if (auto written = write(zeros.data(), zeros.size(), written_end_); !written) {
+    if (auto written = write_part(*file_, path_, written_end_, {zeros.data(), zeros.size()});
+        !written) {
       return written;
     }
   }
   return {};
-}
-
-StoreResult<void> PageWriter::write(const char* bytes, std::size_t size, std::uint64_t at) {
-  return write_part(*file_, path_, at, {bytes, size});
 }
 
 }  // namespace starling

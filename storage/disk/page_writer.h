@@ -40,8 +40,6 @@ class PageWriter {
   [[nodiscard]] StoreResult<void> flush(std::uint64_t syncs);
 
  private:
-  [[nodiscard]] StoreResult<void> write(const char* bytes, std::size_t size, std::uint64_t at);
-
   std::shared_ptr<const FileDescriptor> file_;
   std::filesystem::path path_;
   std::uint64_t size_;

@@ -110,9 +110,8 @@ class CompactionFiles final : public rocksdb::FileSystemWrapper {
   CompactionRoom& room_;
 };
 
-std::unique_ptr<rocksdb::Env> CompactionRoom::environment(rocksdb::Env* base) {
-  const auto& files =
-      base != nullptr ? base->GetFileSystem() : rocksdb::Env::Default()->GetFileSystem();
+std::unique_ptr<rocksdb::Env> CompactionRoom::environment(
+    const std::shared_ptr<rocksdb::FileSystem>& files) {
   return rocksdb::NewCompositeEnv(std::make_shared<CompactionFiles>(files, *this));
 }
 

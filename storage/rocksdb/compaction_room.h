@@ -33,9 +33,9 @@ class CompactionRoom final : public rocksdb::EventListener {
   CompactionRoom(const FreeSpace& free_space, std::string database)
       : free_space_(free_space), database_(std::move(database)) {}
 
-  // The environment in which the database must run. `base` may be null; it and this object must
-  // outlive the result.
-  [[nodiscard]] std::unique_ptr<rocksdb::Env> environment(rocksdb::Env* base);
+  // The environment in which the database must run. This object must outlive the result.
+  [[nodiscard]] std::unique_ptr<rocksdb::Env> environment(
+      const std::shared_ptr<rocksdb::FileSystem>& files);
 
   // True from the time when a compaction has lacked room until one succeeds or the disk has clearly
   // more room.

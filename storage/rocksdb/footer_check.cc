@@ -6,7 +6,6 @@
 #include <string>
 #include <string_view>
 
-#include <rocksdb/file_system.h>
 #include <rocksdb/table.h>
 
 #include "crdt/varint.h"
@@ -67,9 +66,9 @@ class FooterCheck final : public rocksdb::FileSystemWrapper {
 
 }  // namespace
 
-std::unique_ptr<rocksdb::Env> with_footer_check(rocksdb::Env* base) {
-  return rocksdb::NewCompositeEnv(std::make_shared<FooterCheck>(
-      base != nullptr ? base->GetFileSystem() : rocksdb::FileSystem::Default()));
+std::shared_ptr<rocksdb::FileSystem> with_footer_check(
+    const std::shared_ptr<rocksdb::FileSystem>& base) {
+  return std::make_shared<FooterCheck>(base);
 }
 
 }  // namespace starling

@@ -106,7 +106,11 @@ class IncomingFolder final : public IncomingFiles {
   StoreResult<void> end_file() {
     auto before = await_check();
     if (before && file_.is_open()) {
-      check_ = std::async(check_and_sync, std::move(file_), path_);
+      // If no thread can start, std::async takes its argument again, and `await_check` runs it.
+      const auto check = [file = std::make_shared<FileDescriptor>(std::move(file_)), path = path_] {
+        return check_and_sync(*file, path);
+      };
+      check_ = std::async(check);
     }
     return before;
   }

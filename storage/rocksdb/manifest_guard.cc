@@ -4,8 +4,6 @@
 #include <string>
 #include <system_error>
 
-#include <rocksdb/file_system.h>
-
 #include "storage/disk/small_file.h"
 
 namespace starling {
@@ -37,8 +35,9 @@ class ManifestGuard final : public rocksdb::FileSystemWrapper {
 
 }  // namespace
 
-std::unique_ptr<rocksdb::Env> with_manifest_guard(const rocksdb::Env& base) {
-  return rocksdb::NewCompositeEnv(std::make_shared<ManifestGuard>(base.GetFileSystem()));
+std::shared_ptr<rocksdb::FileSystem> with_manifest_guard(
+    const std::shared_ptr<rocksdb::FileSystem>& base) {
+  return std::make_shared<ManifestGuard>(base);
 }
 
 }  // namespace starling

@@ -3,13 +3,14 @@
 
 #include <memory>
 
-#include <rocksdb/env.h>
+#include <rocksdb/file_system.h>
 
 namespace starling {
 
 // If RocksDB 7.8 fails to begin a new MANIFEST, it may count the old one as obsolete all the same
 // (VersionSet::ProcessManifestWrites). The next backup or failed compaction then deletes it, and
-// the state never opens again. The returned environment keeps the MANIFEST that CURRENT names.
-[[nodiscard]] std::unique_ptr<rocksdb::Env> with_manifest_guard(const rocksdb::Env& base);
+// the state never opens again. The returned file system keeps the MANIFEST that CURRENT names.
+[[nodiscard]] std::shared_ptr<rocksdb::FileSystem> with_manifest_guard(
+    const std::shared_ptr<rocksdb::FileSystem>& base);
 
 }  // namespace starling

@@ -81,6 +81,11 @@ std::uint64_t level0_checkpoints(rocksdb::DB& database) {
       }));
 }
 
+std::shared_ptr<rocksdb::FileSystem> checked_files(const rocksdb::Env* env) {
+  return with_manifest_guard(
+      with_footer_check(env != nullptr ? env->GetFileSystem() : rocksdb::FileSystem::Default()));
+}
+
 }  // namespace
 
 StateDatabase::StateDatabase(const std::filesystem::path& path, std::filesystem::path incoming,
@@ -92,7 +97,7 @@ StateDatabase::StateDatabase(const std::filesystem::path& path, std::filesystem:
       options_(std::move(options)),
       errors_(std::make_shared<BackgroundErrors>(path)),
       room_(std::make_shared<CompactionRoom>(free_space, where_)),
-      env_(room_->environment(with_manifest_guard(*with_footer_check(options_.env)).get())) {}
+      env_(room_->environment(checked_files(options_.env))) {}
 
 StateDatabase::~StateDatabase() { close_database(); }
 

@@ -22,11 +22,14 @@ namespace {
 
 namespace fs = std::filesystem;
 
-rocksdb::Options folder_options() {
+std::unique_ptr<rocksdb::Env> folder_environment() {
+  return rocksdb::NewCompositeEnv(with_footer_check(rocksdb::FileSystem::Default()));
+}
+
+rocksdb::Options folder_options(rocksdb::Env& env) {
   constexpr std::size_t cache_bytes = 4 << 20;  // for indexes; a scan reads each block once
   rocksdb::Options options = state_options(rocksdb::NewLRUCache(cache_bytes));
-  static const auto env = with_footer_check(nullptr);
-  options.env = env.get();
+  options.env = &env;
   options.max_open_files = 20;  // the least that RocksDB allows
   return options;
 }
@@ -35,10 +38,14 @@ class StateFolder final : public Snapshot, private StateReader {
  public:
   explicit StateFolder(const fs::path& folder)
       : StateReader(folder.string(), std::make_shared<DamageNotes>()) {}
+  ~StateFolder() override {
+    rows_.reset();
+    database_.reset();  // before its environment
+  }
 
   StoreResult<void> open() {
     rocksdb::DB* database = nullptr;
-    const auto status = rocksdb::DB::OpenForReadOnly(folder_options(), where_, &database);
+    const auto status = rocksdb::DB::OpenForReadOnly(folder_options(*env_), where_, &database);
     if (!status.ok()) {
       return std::unexpected(error_from(status, doing("opening")));
     }
@@ -65,6 +72,7 @@ class StateFolder final : public Snapshot, private StateReader {
   }
 
  private:
+  std::unique_ptr<rocksdb::Env> env_ = folder_environment();
   std::optional<StateSnapshot> rows_;
 };
 
@@ -145,7 +153,8 @@ StoreResult<void> check_state_file(const fs::path& file) {
   if (file.extension() != ".sst") {
     return {};
   }
-  rocksdb::SstFileReader table(folder_options());
+  const auto env = folder_environment();
+  rocksdb::SstFileReader table(folder_options(*env));
   auto status = table.Open(file);
   if (status.ok()) {
     status = table.VerifyChecksum();
