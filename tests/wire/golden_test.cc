@@ -191,11 +191,24 @@ void check(const Messages& messages) {
 // A message that was sent once must be readable for ever. STARLING_PRINT_GOLDEN=1 prints the lines
 // for new messages, and for messages with a new field. In the second case the old line stays, too.
 TEST_CASE("messages of version 1 are read and written as ever") {
-  constexpr std::size_t older = 9;  // lines of the next test
+  constexpr std::size_t others = 12;  // lines of the next tests
   CHECK(std::size(golden) ==
-        std::variant_size_v<PeerMessage> + std::variant_size_v<ClientMessage> + older);
+        std::variant_size_v<PeerMessage> + std::variant_size_v<ClientMessage> + others);
   check(peer_messages());
   check(client_messages());
+}
+
+TEST_CASE("the flags for files and late acknowledgements keep their bits") {
+  StatePull pull;
+  pull.accepts_files = true;
+  StateRows rows;
+  rows.has_files = true;
+  Push push;
+  push.run.first = push.run.last = 1;
+  push.ack_may_wait = true;
+  check(std::vector<std::pair<std::string, PeerMessage>>{{"state_pull of files", pull},
+                                                         {"state_rows of files", rows},
+                                                         {"push whose ack may wait", push}});
 }
 
 TEST_CASE("a message from before it got a field is read without it") {

@@ -1,20 +1,13 @@
 #include "server/replica/checkpoint/row_copy.h"
 
+#include <functional>
 #include <utility>
 
 #include "crdt/varint.h"
 #include "server/replica/base/row_keys.h"
+#include "server/replica/checkpoint/peer_rows.h"
 
 namespace starling::replica {
-namespace {
-
-std::unexpected<StoreError> undecodable() {
-  return std::unexpected(
-      StoreError{StoreError::Code::corruption,
-                 "the state of the other node holds a row that does not decode"});
-}
-
-}  // namespace
 
 StoreResult<std::unique_ptr<StateCopy>> RowCopy::begin(Store& store, StateMeaning theirs,
                                                        const CopyPlace& place,
@@ -35,23 +28,9 @@ StoreResult<std::unique_ptr<StateCopy>> RowCopy::begin(Store& store, StateMeanin
 }
 
 StoreResult<void> RowCopy::take(std::string_view rows, bool last) {
-  ByteReader in(rows);
-  while (!in.at_end()) {
-    const std::string_view key = in.bytes();
-    const std::string_view value = in.bytes();
-    if (!in.ok() || key <= last_key_ || value.empty()) {
-      return undecodable();
-    }
-    if (auto taken = take_row(key, value); !taken) {
-      return taken;
-    }
-    last_key_ = key;
-  }
-  if (!in.ok()) {
-    return undecodable();
-  }
-  if (!last) {
-    return {};
+  const auto take_one = std::bind_front(&RowCopy::take_row, this);
+  if (auto taken = take_peer_rows(rows, last_key_, take_one); !taken || !last) {
+    return taken;
   }
   complete_ = true;
   return indexer_.finish(*file_);
@@ -66,12 +45,12 @@ StoreResult<void> RowCopy::take_row(std::string_view key, std::string_view value
   const bool ours = ByteReader(key).be<std::uint16_t>() == only_group;
   const auto cell = ours ? decode_cell_key(key) : std::nullopt;
   if (!cell) {
-    return undecodable();
+    return undecodable_peer_row();
   }
   const CellKind kind = cell->cell.kind();
   const auto decoded = decode_stored(kind, value, theirs_.origins);
   if (!decoded) {
-    return undecodable();
+    return undecodable_peer_row();
   }
   indexer_.see(key, *cell, empty_cell(kind), *decoded);
   return file_->put(key, value);

@@ -37,7 +37,7 @@ StoreResult<void> link_files(const Store& store, SnapshotJobDone& done) {
   return {};
 }
 
-// Null if the peer gets rows, also on a file system that cannot link.
+// Null if the peer gets rows, also if the files can be neither linked nor copied.
 std::shared_ptr<const StateFiles> files_for_peer(const SnapshotJob::Params& params,
                                                  const Store& store) {
   const bool links = params.file_copy_bytes && store.state_bytes() >= *params.file_copy_bytes;

@@ -1,22 +1,19 @@
 #include "server/replica/checkpoint/state_comparison.h"
 
 #include <algorithm>
+#include <functional>
 #include <utility>
 
 #include "crdt/mutants.h"
 #include "crdt/state_join.h"
 #include "crdt/varint.h"
 #include "server/replica/base/row_keys.h"
+#include "server/replica/checkpoint/peer_rows.h"
 #include "server/replica/checkpoint/transfer_indexer.h"
 #include "server/replica/conflicts/conflict_finder.h"
 
 namespace starling::replica {
 namespace {
-
-StoreError damaged(const std::string& whose) {
-  return {StoreError::Code::corruption,
-          "the state of " + whose + " holds a row that does not decode"};
-}
 
 std::optional<CellKind> kind_of(std::string_view key) {
   const bool ours = ByteReader(key).be<std::uint16_t>() == only_group;
@@ -127,7 +124,7 @@ StoreResult<std::unique_ptr<StateComparison>> StateComparison::begin(Store& stor
                                                                      std::string_view about) {
   auto theirs = StateMeaning::decode(about);
   if (!theirs) {
-    return std::unexpected(damaged("the other node"));
+    return undecodable_peer_row();
   }
   auto own = store.snapshot();
   const auto row = own->get(checkpoint_key());
@@ -136,7 +133,7 @@ StoreResult<std::unique_ptr<StateComparison>> StateComparison::begin(Store& stor
   }
   auto ours = *row ? StateMeaning::decode(**row) : std::optional(StateMeaning{});
   if (!ours) {
-    return std::unexpected(damaged("this node"));
+    return std::unexpected(undecodable_row("this node"));
   }
   auto kept = store.begin_side_file();
   if (!kept) {
@@ -174,23 +171,9 @@ std::uint32_t more_symbols(std::size_t asked, double differences, std::uint64_t 
 }
 
 StoreResult<void> StateComparison::take(std::string_view rows, bool last) {
-  ByteReader in(rows);
-  while (!in.at_end()) {
-    const std::string_view key = in.bytes();
-    const std::string_view value = in.bytes();
-    if (!in.ok() || key <= last_key_ || value.empty()) {
-      return std::unexpected(damaged("the other node"));
-    }
-    if (auto taken = take_row(key, value); !taken) {
-      return taken;
-    }
-    last_key_ = key;
-  }
-  if (!in.ok()) {
-    return std::unexpected(damaged("the other node"));
-  }
-  if (!last) {
-    return {};
+  const auto take_one = std::bind_front(&StateComparison::take_row, this);
+  if (auto taken = take_peer_rows(rows, last_key_, take_one); !taken || !last) {
+    return taken;
   }
   if (auto passed = pass_own(meta_prefix); !passed) {
     return passed;
@@ -205,7 +188,7 @@ StoreResult<void> StateComparison::take_row(std::string_view key, std::string_vi
   }
   if (key >= meta_prefix) {
     if (key < outcomes_begin() || key >= outcomes_end()) {
-      return std::unexpected(damaged("the other node"));
+      return undecodable_peer_row();
     }
     const auto own = own_->get(key);
     if (!own) {
@@ -242,7 +225,7 @@ StoreResult<void> StateComparison::compare(std::string_view key, std::string_vie
   const auto theirs = kind ? cell_of(*kind, other, theirs_.origins)
                            : std::expected<CellValue, std::string>(std::unexpected("key"));
   if (!theirs && !other.empty()) {
-    return std::unexpected(damaged("the other node"));
+    return undecodable_peer_row();
   }
   const auto ours = kind ? cell_of(*kind, own, ours_.origins) : theirs;
   if (!ours || !theirs) {
@@ -271,7 +254,7 @@ StoreResult<std::unique_ptr<CheckpointWriter>> StateComparison::resolve(Store& s
   }
   auto now = *row ? StateMeaning::decode(**row) : std::optional(StateMeaning{});
   if (!now) {
-    return std::unexpected(damaged("this node"));
+    return std::unexpected(undecodable_row("this node"));
   }
   for (const Origin& origin : theirs_.row.origins) {
     now->origins.intern(origin);
@@ -307,7 +290,7 @@ StoreResult<void> StateComparison::write_joins(CheckpointWriter& writer, Transfe
     const auto ours = cell_of(kind, indexer.read(row, key), now.origins);
     const auto theirs = cell_of(kind, kept->value(), theirs_.origins);
     if (!ours || !theirs) {
-      return std::unexpected(damaged("this node"));
+      return std::unexpected(undecodable_row("this node"));
     }
     const CellValue joined = join_states({*ours, now.seen}, {*theirs, theirs_.seen});
     if (met_.size() < most_met && joined != *ours && joined != *theirs && register_of(key.cell)) {

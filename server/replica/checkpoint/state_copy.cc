@@ -4,6 +4,7 @@
 
 #include "crdt/mutants.h"
 #include "server/replica/checkpoint/file_copy.h"
+#include "server/replica/checkpoint/peer_rows.h"
 #include "server/replica/checkpoint/row_copy.h"
 
 namespace starling::replica {
@@ -14,9 +15,7 @@ StoreResult<std::unique_ptr<StateCopy>> StateCopy::begin_with(const wire::StateR
                                                               std::size_t sort_bytes) {
   auto theirs = StateMeaning::decode(first.about);
   if (!theirs) {
-    return std::unexpected(
-        StoreError{StoreError::Code::corruption,
-                   "the state of the other node holds a row that does not decode"});
+    return undecodable_peer_row();
   }
   if (!place.seen.leq(theirs->seen) && !mutant("copy_of_older_state")) {
     return std::unexpected(StoreError{StoreError::Code::refused,
