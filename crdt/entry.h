@@ -127,10 +127,17 @@ void encode_entry(const Entry& entry, OriginStream& stream, std::string& out);
 struct ParsedEntry {
   Entry entry;
   std::vector<Origin> defined;  // origins this entry adds to the dictionary
+  VersionVector fresh_deps;     // the dependencies that the entry before it did not have
 };
 [[nodiscard]] std::expected<ParsedEntry, EntryError> parse_entry(std::string_view bytes,
                                                                  const Origin& origin,
                                                                  const OriginStream& stream);
+// The same for many entries in a row, which share their buffers and their version vector. `parsed`
+// comes from `begin_parsing`, or has the entry that `stream` has just passed. An error spoils it.
+[[nodiscard]] ParsedEntry begin_parsing(const Origin& origin, const OriginStream& stream);
+[[nodiscard]] std::expected<void, EntryError> parse_next_entry(std::string_view bytes,
+                                                               const OriginStream& stream,
+                                                               ParsedEntry& parsed);
 // Decodes an older entry of a stream and advances `before` past it. `before` is the stream just
 // before the entry, but its dictionary may be a later one.
 [[nodiscard]] std::expected<Entry, EntryError> decode_past_entry(std::string_view bytes,
@@ -141,5 +148,14 @@ void advance_stream(OriginStream& stream, const ParsedEntry& parsed, std::string
 // The number of ops in an encoded entry. It needs no stream, so the gate can find the first and
 // last dot of an entry that came too early.
 [[nodiscard]] std::expected<std::uint64_t, EntryError> entry_op_count(std::string_view bytes);
+
+// The cell that the first op of an encoded entry changes. This is a hint for prefetches: the entry
+// is not checked, and rare kinds of entries give nothing. The result points into `bytes`.
+struct EntryTarget {
+  std::uint8_t db = 0;
+  std::string_view key;
+  std::string_view element;  // of a set, hash or sorted set; otherwise empty
+};
+[[nodiscard]] std::optional<EntryTarget> entry_target(std::string_view bytes);
 
 }  // namespace starling

@@ -52,33 +52,31 @@ class EntryParser {
   }
 
   std::expected<ParsedEntry, EntryError> parse() {
+    ParsedEntry parsed = begin_parsing(origin_, stream_);
+    if (const auto done = parse_into(parsed); !done) {
+      return std::unexpected(done.error());
+    }
+    return parsed;
+  }
+
+  // `parsed` has the origin and the dependencies of the stream. All else is replaced.
+  std::expected<void, EntryError> parse_into(ParsedEntry& parsed) {
     const auto header = read_header(in_);
     if (!header) {
       return std::unexpected(header.error());
     }
-    Entry entry;
-    entry.origin = origin_;
+    Entry& entry = parsed.entry;
     entry.first = stream_.n + 1;
     entry.hlc = header->hlc;
     for (std::uint64_t defines = in_.count(); defines > 0 && in_.ok(); --defines) {
       defined_.push_back(read_origin(in_));
     }
-    entry.deps = stream_.deps;
-    VersionVector changed = dots();
-    if ((header->flags & has_seals) != 0) {
-      changed = with_seals(changed);
-      if (changed.seals().empty()) {
-        in_.fail();
-      }
-    }
-    // An entry depends on exactly the earlier ops of its own origin, so it does not list that
-    // origin.
-    if (changed.covers({origin_, 1}) || header->op_count > UINT64_MAX - stream_.n ||
-        !adds_to(stream_.deps, changed)) {
+    if (header->op_count > UINT64_MAX - stream_.n) {
       in_.fail();
     }
-    entry.deps.join(changed);
-    entry.deps.advance({origin_, stream_.n});
+    read_deps(*header, parsed);
+    entry.op_id.reset();
+    entry.outcome.clear();
     if ((header->flags & has_op_id) != 0) {
       entry.op_id.emplace();
       entry.op_id->session = in_.be<std::uint64_t>();
@@ -88,14 +86,17 @@ class EntryParser {
     if ((header->flags & has_extensions) != 0 && !read_extensions()) {
       return std::unexpected(in_.ok() ? EntryError::unknown_critical : EntryError::damaged);
     }
+    entry.ops.clear();
     entry.ops.reserve(static_cast<std::size_t>(header->op_count));
     for (std::uint64_t i = 0; i < header->op_count && in_.ok(); ++i) {
-      entry.ops.push_back(op(i == 0 ? nullptr : &entry.ops.back()));
+      const Op* const previous = i == 0 ? nullptr : &entry.ops.back();
+      read_op(previous, entry.ops.emplace_back());
       if (!possible(entry, entry.ops.back().change, entry.dot(static_cast<std::size_t>(i)))) {
         in_.fail();
       }
     }
     mark_expired(entry.ops);
+    entry.trace.clear();
     if (!trace_.empty()) {
       entry.trace = trace_;
     }
@@ -111,10 +112,32 @@ class EntryParser {
     if (!in_.complete() || !all_used || !seal_alone) {
       return std::unexpected(EntryError::damaged);
     }
-    return ParsedEntry{std::move(entry), std::move(defined_)};
+    parsed.defined = std::move(defined_);
+    return {};
   }
 
  private:
+  void read_deps(const Header& header, ParsedEntry& parsed) {
+    VersionVector& fresh = parsed.fresh_deps;
+    fresh.clear();
+    read_dots(fresh);
+    if ((header.flags & has_seals) != 0) {
+      fresh = with_seals(fresh);
+      if (fresh.seals().empty()) {
+        in_.fail();
+      }
+    }
+    if (!fresh.empty()) {
+      // An entry depends on exactly the earlier ops of its own origin, so it does not list that
+      // origin.
+      if (fresh.covers({origin_, 1}) || !adds_to(stream_.deps, fresh)) {
+        in_.fail();
+      }
+      parsed.entry.deps.join(fresh);
+    }
+    parsed.entry.deps.advance({origin_, stream_.n});
+  }
+
   Origin indexed_origin() {
     const std::uint64_t index = in_.varint();
     const std::size_t known = stream_.dictionary.size();
@@ -130,15 +153,13 @@ class EntryParser {
     return {};
   }
 
-  VersionVector dots() {
-    VersionVector vector;
+  void read_dots(VersionVector& vector) {
     for (std::uint64_t i = in_.count(); i > 0 && in_.ok(); --i) {
       const Origin origin = indexed_origin();
       if (!vector.append({origin, in_.varint()})) {
         in_.fail();
       }
     }
-    return vector;
   }
 
   // Returns `components` with the seals that follow in the input. No seal may cover a component.
@@ -212,13 +233,12 @@ class EntryParser {
     }
   }
 
-  Op op(const Op* previous) {
-    Op op;
+  void read_op(const Op* previous, Op& op) {
     const std::uint8_t head = in_.u8();
     if ((head & same_object) != 0) {
       if (previous == nullptr) {
         in_.fail();
-        return op;
+        return;
       }
       op.key.object = previous->key.object;
     } else {
@@ -233,7 +253,7 @@ class EntryParser {
     if ((head & ~(op_code_mask | same_object)) != 0 || code > EntryOpCode::seal) {
       unknown_op_ = in_.ok();
       in_.fail();
-      return op;
+      return;
     }
     if (code == EntryOpCode::kill) {
       const std::uint8_t level = in_.u8();
@@ -241,18 +261,18 @@ class EntryParser {
         in_.fail();
       }
       op.change = Kill{static_cast<ScopeLevel>(level)};
-      return op;
+      return;
     }
     if (code == EntryOpCode::seal) {
       op.change = seal();
-      return op;
+      return;
     }
     const std::uint8_t kind = in_.u8();
     const std::string_view subkey = in_.bytes();
     if (in_.ok() && !is_known_kind(kind)) {
       unknown_op_ = true;
       in_.fail();
-      return op;
+      return;
     }
     op.key.cell = CellName(static_cast<CellKind>(kind), subkey);
     op.change = change(code);
@@ -260,7 +280,6 @@ class EntryParser {
     if (in_.ok() && wants_totals != is_totals(op.key.cell.kind())) {
       in_.fail();
     }
-    return op;
   }
 
   // Ends must be sorted; otherwise one seal would have two encodings.
@@ -294,8 +313,11 @@ class EntryParser {
         return Assign{in_.bytes()};
       case EntryOpCode::remove:
         return Remove{};
-      case EntryOpCode::remove_older:
-        return Remove{with_seals(dots())};
+      case EntryOpCode::remove_older: {
+        VersionVector dots;
+        read_dots(dots);
+        return Remove{with_seals(dots)};
+      }
       case EntryOpCode::increment: {
         Increment increment;
         increment.life = in_.varint();
@@ -346,15 +368,20 @@ std::expected<ParsedEntry, EntryError> parse_entry(std::string_view bytes, const
   return EntryParser(bytes, origin, stream).parse();
 }
 
+ParsedEntry begin_parsing(const Origin& origin, const OriginStream& stream) {
+  ParsedEntry parsed;
+  parsed.entry.origin = origin;
+  parsed.entry.deps = stream.deps;
+  return parsed;
+}
+
+std::expected<void, EntryError> parse_next_entry(std::string_view bytes, const OriginStream& stream,
+                                                 ParsedEntry& parsed) {
+  return EntryParser(bytes, parsed.entry.origin, stream).parse_into(parsed);
+}
+
 void advance_stream(OriginStream& stream, const ParsedEntry& parsed, std::string_view bytes) {
-  for (const auto& seal : parsed.entry.deps.seals()) {
-    stream.deps.seal(seal.node, seal.epoch);
-  }
-  for (const auto& c : parsed.entry.deps.components()) {
-    if (c.origin != parsed.entry.origin) {
-      stream.deps.advance({c.origin, c.n});
-    }
-  }
+  stream.deps.join(parsed.fresh_deps);
   stream.dictionary.insert(stream.dictionary.end(), parsed.defined.begin(), parsed.defined.end());
   move_behind(stream, parsed.entry, bytes);
 }
@@ -387,6 +414,29 @@ std::expected<std::uint64_t, EntryError> entry_op_count(std::string_view bytes) 
     return std::unexpected(header.error());
   }
   return header->op_count;
+}
+
+std::optional<EntryTarget> entry_target(std::string_view bytes) {
+  ByteReader in(bytes);
+  const auto header = read_header(in);
+  if (!header || (header->flags & ~has_op_id) != 0 || in.count() != 0) {
+    return std::nullopt;  // seals, extensions or new origins
+  }
+  for (std::uint64_t deps = in.count(); deps > 0 && in.ok(); --deps) {
+    in.varint();  // origin
+    in.varint();  // n
+  }
+  if ((header->flags & has_op_id) != 0) {
+    in.be<std::uint64_t>();  // session
+    in.varint();             // sequence
+    in.bytes();              // outcome
+  }
+  const auto code = static_cast<EntryOpCode>(in.u8());
+  EntryTarget target{.db = in.u8(), .key = in.bytes(), .element = {}};
+  if (code != EntryOpCode::kill && has_place(static_cast<CellKind>(in.u8()))) {
+    target.element = in.bytes();
+  }
+  return in.ok() && code != EntryOpCode::seal ? std::optional(target) : std::nullopt;
 }
 
 }  // namespace starling

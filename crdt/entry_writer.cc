@@ -120,10 +120,15 @@ class EntryWriter {
         changed.seal(seal.node, seal.epoch);
       }
     }
+    // Both vectors are sorted and nearly equal, so few components need a search.
+    auto before = stream_.deps.components();
     for (const auto& c : entry.deps.components()) {
-      if (c.origin != entry.origin && c.n != stream_.deps.at(c.origin)) {
+      const bool is_next = !before.empty() && before.front().origin == c.origin;
+      if (c.origin != entry.origin &&
+          c.n != (is_next ? before.front().n : stream_.deps.at(c.origin))) {
         changed.advance({c.origin, c.n});
       }
+      before = before.subspan(is_next ? 1 : 0);
     }
     if (!changed.empty()) {
       stream_.deps.join(changed);

@@ -1,6 +1,8 @@
 #include "crdt/version_vector.h"
 
 #include <algorithm>
+#include <cstring>
+#include <type_traits>
 
 namespace starling {
 namespace {
@@ -16,6 +18,12 @@ template <typename Seals>
 auto lower_bound_node(Seals& seals, std::uint64_t node) {
   return std::lower_bound(seals.begin(), seals.end(), node,
                           [](const VersionVector::Seal& s, std::uint64_t n) { return s.node < n; });
+}
+
+bool have_same_bytes(std::span<const VersionVector::Component> a,
+                     std::span<const VersionVector::Component> b) {
+  static_assert(std::has_unique_object_representations_v<VersionVector::Component>);
+  return a.size() == b.size() && std::memcmp(a.data(), b.data(), a.size_bytes()) == 0;
 }
 
 }  // namespace
@@ -48,7 +56,11 @@ bool VersionVector::leq(const VersionVector& other) const {
       return false;
     }
   }
-  // Both lists are sorted, so one pass suffices. The gate calls this often.
+  // The gate calls this for each entry, often with equal vectors. Otherwise one pass suffices,
+  // because both lists are sorted.
+  if (have_same_bytes(components(), other.components())) {
+    return true;
+  }
   auto theirs = other.components_.begin();
   for (const Component& c : components_) {
     while (theirs != other.components_.end() && theirs->origin < c.origin) {

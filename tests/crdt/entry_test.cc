@@ -59,6 +59,42 @@ TEST_CASE("entries come back one after another, and both streams stay equal") {
   });
 }
 
+TEST_CASE("entries that share their buffers keep nothing of each other") {
+  check_property("entries in a row", 5'000, [] {
+    OriginStream writing;
+    OriginStream reading;
+    ParsedEntry parsed = begin_parsing(origin_of(9), reading);
+    for (std::uint64_t i = number(2, 5); i > 0; --i) {
+      Entry entry = random_entry(origin_of(9), writing);
+      entry.trace = number(0, 1) == 0 ? "" : "trace";
+      const std::string bytes = encode_entry(entry, writing);
+      RC_ASSERT(parse_next_entry(bytes, reading, parsed).has_value());
+      RC_ASSERT(parsed.entry == entry);
+      advance_stream(reading, parsed, bytes);
+      RC_ASSERT(reading == writing);
+    }
+  });
+}
+
+TEST_CASE("the target of an entry is found without its stream") {
+  OriginStream stream;
+  stream.dictionary = {self, peer};
+  Entry entry = entry_with(stream, Assign{"value"});
+  entry.deps.advance({peer, 300});
+  entry.op_id = OpId{7, 8};
+  entry.outcome = "outcome";
+  entry.ops.front().key = {{3, "fruit"}, {CellKind::set_element, "apple"}};
+  const std::string bytes = encode_entry(entry, stream);
+  const auto target = entry_target(bytes);
+  REQUIRE(target);
+  CHECK(target->db == 3);
+  CHECK(std::string(target->key) == "fruit");
+  CHECK(std::string(target->element) == "apple");
+  for (std::size_t size = 0; size < bytes.find("apple") + 5; ++size) {
+    CHECK_FALSE(entry_target(std::string_view(bytes).substr(0, size)));
+  }
+}
+
 TEST_CASE("whatever decodes is written back with the same bytes") {
   check_property("entries are canonical", 20'000, [] {
     OriginStream stream;

@@ -25,10 +25,12 @@ void check_entry(std::string_view bytes, const OriginStream& before) {
   OriginStream after = before;
   const auto entry = decode_entry(bytes, self, after);
   const auto ops = entry_op_count(bytes);
+  const auto target = entry_target(bytes);
   if (!entry) {
     require(after == before);
     return;
   }
+  require(!target || target->key == entry->ops.front().key.object.key.view());
   require(ops && *ops == entry->ops.size() && after.n == before.n + *ops);
   OriginStream written = before;
   const std::string again = encode_entry(*entry, written);

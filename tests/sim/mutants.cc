@@ -23,6 +23,7 @@ constexpr std::array all = {
     Mutant{"reuse_dots", "a restarted node writes under the origin of the process before", "", 50},
     Mutant{"no_nonce", "an origin has no random part", "restored_backup", 0},
     Mutant{"no_causal", "an entry is applied before its dependencies", "", 50},
+    Mutant{"gate_trusts_run", "only the first entry of a run waits for its dependencies", "", 50},
     Mutant{"deps_behind", "an entry depends on the synced entries only, not on all applied ones",
            "", 50},
     Mutant{"deps_ahead", "an entry depends on entries that its node has not applied yet", "", 50},

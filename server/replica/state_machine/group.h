@@ -231,6 +231,9 @@ class Group {
   // Applies one record of the log.
   [[nodiscard]] StoreResult<void> replay(std::uint64_t position, std::uint64_t unix_ms);
   Admitted admit_one(Run run, std::uint64_t unix_ms);
+  // Logs and applies an entry that has passed the gate.
+  void accept(ParsedEntry& parsed, std::string_view bytes, OriginStream& stream,
+              std::uint64_t unix_ms);
   [[nodiscard]] bool contradicts(const Entry& entry) const;
   // True if this node has applied writes that the writer of the entry had not seen.
   [[nodiscard]] bool is_concurrent(const Entry& entry) const { return !applied_.leq(entry.deps); }

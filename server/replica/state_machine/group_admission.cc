@@ -7,6 +7,23 @@
 #include "server/replica/state_machine/group.h"
 
 namespace starling::replica {
+namespace {
+
+constexpr std::size_t prefetched_entries = 16;
+
+// Prefetches for the entries after the one at which `reader` stands.
+void prefetch_targets(RunReader reader, const MemTable& memtable) {
+  SmallVector<MemTable::PrefetchHint, prefetched_entries> hints;
+  for (std::size_t i = 0; i < prefetched_entries && !reader.done() && reader.next(); ++i) {
+    if (const auto target = entry_target(reader.bytes())) {
+      const auto& [db, key, element] = *target;
+      hints.push_back({hash_key(db, key), element.empty() ? 0 : hash_key(element)});
+    }
+  }
+  memtable.prefetch({hints.data(), hints.size()});
+}
+
+}  // namespace
 
 Group::Admitted Group::admit(Run run, std::uint64_t unix_ms) {
   memtable_.evict();
@@ -74,6 +91,7 @@ Group::Admitted Group::admit_one(Run run, std::uint64_t unix_ms) {
     return stall("one origin has two histories (a fork): its entries are not accepted");
   }
   RunReader reader(run);
+  ParsedEntry parsed = begin_parsing(origin, stream);
   while (!reader.done()) {
     if (!reader.next()) {
       return stall(std::string(message(EntryError::damaged)));
@@ -87,39 +105,49 @@ Group::Admitted Group::admit_one(Run run, std::uint64_t unix_ms) {
     if (reader.first() != stream.n + 1) {
       return stall(std::string(message(EntryError::damaged)));
     }
-    auto parsed = parse_entry(reader.bytes(), origin, stream);
-    if (!parsed) {
-      return stall(std::string(message(parsed.error())));
+    if (const auto done = parse_next_entry(reader.bytes(), stream, parsed); !done) {
+      return stall(std::string(message(done.error())));
     }
-    if (!parsed->entry.deps.leq(applied_) && !mutant("no_causal")) {
+    // The entry before this one was applied, so its dependencies are here.
+    const VersionVector& unchecked = admitted.entries == 0 ? parsed.entry.deps : parsed.fresh_deps;
+    if (!unchecked.leq(applied_) && !mutant("no_causal") &&
+        (admitted.entries == 0 || !mutant("gate_trusts_run"))) {
       // Hold the rest of the run. If the hold buffer is full, the run is dropped, and pulled again
       // once its dependencies are here.
-      awaited_[origin] = std::move(parsed->entry.deps);
+      awaited_[origin] = std::move(parsed.entry.deps);
       return hold(std::move(run));
     }
     awaited_.erase(origin);
-    if (contradicts(parsed->entry)) {
-      const Seal& seal = std::get<Seal>(parsed->entry.ops.front().change);
+    if (contradicts(parsed.entry)) {
+      const Seal& seal = std::get<Seal>(parsed.entry.ops.front().change);
       contradicted_ = {seal.node, seal.epoch};
       return stall("this node has more of a process that has ended than the others agreed on");
     }
-    if (!locks_.allow(parsed->entry)) {
+    if (!locks_.allow(parsed.entry)) {
       return hold(std::move(run));
     }
-    record_.begin_run(origin, reader.first(), stream);
-    record_.add(reader.last(), reader.bytes());
-    advance_stream(stream, *parsed, reader.bytes());
-    origins_.intern(origin);
-    clock_.observe(parsed->entry.hlc, unix_ms);
-    const std::vector<ObjectKey> expired = tell(parsed->entry, /*is_own=*/false);
-    apply(parsed->entry);
-    tell_expired(expired);
-    ++admitted.entries;
-    ++entries_from_peers_;
+    if (admitted.entries++ % prefetched_entries == 0) {
+      prefetch_targets(reader, memtable_);
+    }
+    accept(parsed, reader.bytes(), stream, unix_ms);
   }
   stalled_.erase(origin);
   admitted.admission = admitted.entries > 0 ? Admission::applied : Admission::duplicate;
   return admitted;
+}
+
+void Group::accept(ParsedEntry& parsed, std::string_view bytes, OriginStream& stream,
+                   std::uint64_t unix_ms) {
+  Entry& entry = parsed.entry;
+  record_.begin_run(entry.origin, entry.first, stream);
+  record_.add(entry.last(), bytes);
+  advance_stream(stream, parsed, bytes);
+  origins_.intern(entry.origin);
+  clock_.observe(entry.hlc, unix_ms);
+  const std::vector<ObjectKey> expired = tell(entry, /*is_own=*/false);
+  apply(entry);
+  tell_expired(expired);
+  ++entries_from_peers_;
 }
 
 // True if the entries that this node has of the sealed origins do not match the seal. Such entries
