@@ -11,6 +11,7 @@
 #include <asio/executor_work_guard.hpp>
 #include <asio/post.hpp>
 
+#include "crdt/free_buffer.h"
 #include "server/net/tcp_connection.h"
 #include "server/worker.h"
 
@@ -176,7 +177,7 @@ class NearEnd final : public Connection {
     } else {
       write(bytes);
     }
-    bytes = std::string();
+    free_buffer(bytes);
   }
   void flush() override {
     if (!out_.empty()) {
@@ -204,7 +205,7 @@ class NearEnd final : public Connection {
   }
   void close() override {
     if (std::exchange(shared_->near, nullptr) != nullptr) {
-      out_ = std::string();
+      free_buffer(out_);
       for (const IoEvent& event : delayed_) {
         unread_of_all_ -= event.bytes.size();
       }

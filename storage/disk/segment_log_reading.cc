@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "crdt/free_buffer.h"
 #include "storage/disk/errors.h"
 #include "storage/disk/segment_log.h"
 
@@ -94,7 +95,7 @@ std::string SegmentLog::taken(std::string_view record, Mark next) const {
   std::string copy(record);
   reading_.next = next;
   if (reading_.bytes.size() > read_at_once) {
-    reading_.bytes = {};  // do not keep a long record in memory
+    free_buffer(reading_.bytes);  // do not keep a long record in memory
   }
   return copy;
 }

@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "crdt/free_buffer.h"
 #include "crdt/mutants.h"
 #include "server/replica/memtable/memtable.h"
 
@@ -160,7 +161,7 @@ StoreResult<void> PositionIndexes::catch_up(const ObjectKey& object, Cached& cac
     }
     cached.index.put(position, is_present(**value));
   }
-  cached.pending = {};
+  free_buffer(cached.pending);
   return {};
 }
 

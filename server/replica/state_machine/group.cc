@@ -5,6 +5,7 @@
 #include <span>
 #include <utility>
 
+#include "crdt/free_buffer.h"
 #include "crdt/mutants.h"
 #include "crdt/varint.h"
 
@@ -201,7 +202,10 @@ void Group::append_own_entry() {
   entry.trace.clear();
   constexpr std::size_t most_kept = 4096;
   if (entry.ops.capacity() > most_kept || entry.outcome.capacity() > most_kept) {
-    entry = {};
+    free_buffer(entry);
+  }
+  if (constexpr std::size_t most_kept_bytes = 2 << 20; encoded_.capacity() > most_kept_bytes) {
+    free_buffer(encoded_);
   }
 }
 

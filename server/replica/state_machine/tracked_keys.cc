@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "crdt/free_buffer.h"
+
 namespace starling::replica {
 namespace {
 
@@ -82,7 +84,7 @@ void TrackedKeys::wrote(const ObjectKey& key) {
 }
 
 void TrackedKeys::clear() {
-  keys_ = {};
+  free_buffer(keys_);
   deadlines_.clear();
   readers_ = bytes_ = 0;
   changes_ = {};

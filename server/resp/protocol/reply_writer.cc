@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "crdt/free_buffer.h"
 #include "crdt/sorted_set.h"
 
 namespace starling::resp {
@@ -123,7 +124,7 @@ void ReplyWriter::sort_parts(std::span<Part> parts) {
   }
   constexpr std::size_t small = 4096;
   if (unsorted_.capacity() > small) {
-    unsorted_ = {};
+    free_buffer(unsorted_);
   }
 }
 

@@ -5,6 +5,7 @@
 #include <tuple>
 #include <utility>
 
+#include "crdt/free_buffer.h"
 #include "crdt/sorted_set.h"
 #include "crdt/string.h"
 #include "server/replica/objects/counted_register.h"
@@ -207,7 +208,7 @@ void for_each_in_order(const Object& object, ObjectType type, const VisitElement
   sort_copies(elements, type);
   for (ElementCopy& element : elements) {
     visit({element.name, element.base, element.increments});
-    element = {};  // the caller may keep a copy, and the value may be large
+    free_buffer(element);  // the caller may keep a copy, and the value may be large
   }
 }
 
