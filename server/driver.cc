@@ -139,6 +139,9 @@ void Driver::commit(replica::Effects& effects) {
     appended_ = position;
     ++parts_.counters.log_records;
     parts_.counters.log_bytes += record.size();
+    if (parts_.store.take_log_file_request()) {
+      parts_.background.log_sync.run([this] { parts_.store.prepare_log_file(); });
+    }
   }
   if (effects.sync_first) {
     const std::uint64_t begin_us = steady_us();

@@ -36,7 +36,7 @@ class Doors {
 
 // The executors for background work. One thread may serve several of them.
 struct Background {
-  Executor& log_sync;     // at most one periodic sync and the sync before a checkpoint
+  Executor& log_sync;     // one periodic sync, the sync before a checkpoint, the next log files
   Executor& checkpoints;  // at most one checkpoint, and log truncations
   Executor& urgent;       // runs the checkpoint instead if writes have to wait for it
   Executor& readers;      // snapshot jobs; the core bounds their number

@@ -141,6 +141,11 @@ class Store {
   // bytes: a killed process loses nothing, but a power cut may lose records that were not synced.
   [[nodiscard]] virtual StoreResult<void> append(std::uint64_t position,
                                                  std::string_view record) = 0;
+  // The log asks once for each file that it will soon need. The caller then calls
+  // `prepare_log_file` on another thread. If that is late or fails, `append` makes the file itself,
+  // and may wait for the disk.
+  [[nodiscard]] virtual bool take_log_file_request() { return false; }
+  virtual void prepare_log_file() {}
   // Makes all records durable that were appended before the call, and returns the last position
   // that is durable.
   [[nodiscard]] virtual StoreResult<std::uint64_t> sync() = 0;

@@ -12,6 +12,7 @@
 
 #include <fmt/format.h>
 
+#include "crdt/free_buffer.h"
 #include "storage/disk/errors.h"
 #include "storage/disk/position_file.h"
 
@@ -35,6 +36,9 @@ SegmentLog::~SegmentLog() {
   if (writer_ && !failed_) {
     // Unsynced records stay with the operating system, as after a kill.
     (void)::ftruncate(writer_->file()->get(), static_cast<off_t>(writer_->end()));
+  }
+  if (new_file_) {
+    (void)remove_file(new_file_->path());
   }
 }
 
@@ -85,6 +89,10 @@ StoreResult<void> SegmentLog::append(std::uint64_t position, std::string_view re
   segment.end = offset + size;
   bytes_ += size;
   last_ = position;
+  if (const std::uint64_t early = options_.segment_bytes / 8;
+      offset < early && segment.end >= early) {
+    requests_file_ = !has_next_file();
+  }
   hit(options_.failpoint, "log appended");
   return {};
 }
@@ -93,7 +101,7 @@ bool SegmentLog::wants_space(std::size_t record_bytes) const {
   const std::lock_guard lock(mutex_);
   const std::uint64_t size = stored_size(record_bytes);
   const bool fits = writer_ && writer_->end() + size <= writer_->size();
-  return !fits && (spares_.empty() || segment_head_size + size > options_.segment_bytes);
+  return !fits && (!has_next_file() || segment_head_size + size > options_.segment_bytes);
 }
 
 StoreResult<void> SegmentLog::begin_segment(std::uint64_t first, std::uint64_t bytes) {
@@ -113,8 +121,13 @@ StoreResult<void> SegmentLog::begin_segment(std::uint64_t first, std::uint64_t b
 }
 
 StoreResult<PageWriter> SegmentLog::take_file(std::uint64_t bytes) {
-  if (spares_.empty() || bytes > options_.segment_bytes) {
+  if (!has_next_file() || bytes > options_.segment_bytes) {
+    directory_changed_ = true;
     return make_file(std::max(bytes, options_.segment_bytes));
+  }
+  if (new_file_) {
+    directory_changed_ = true;
+    return *std::exchange(new_file_, std::nullopt);
   }
   const fs::path path = std::move(spares_.back());
   spares_.pop_back();
@@ -125,6 +138,21 @@ StoreResult<PageWriter> SegmentLog::take_file(std::uint64_t bytes) {
   hit(options_.failpoint, "segment used again");
   return PageWriter(std::make_shared<const FileDescriptor>(std::move(*file)), path,
                     options_.segment_bytes, /*written=*/true);
+}
+
+// To find room for a file, ext4 may read its bitmaps, behind all writes that wait for the disk. So
+// the mutex is free meanwhile. After a crash the file has no head, and the start takes it as a
+// spare.
+void SegmentLog::prepare_file() {
+  std::unique_lock lock(mutex_);
+  if (has_next_file()) {
+    return;
+  }
+  lock.unlock();
+  if (auto file = make_file(options_.segment_bytes)) {
+    lock.lock();
+    new_file_ = std::move(*file);
+  }
 }
 
 StoreResult<PageWriter> SegmentLog::make_file(std::uint64_t bytes) {
@@ -139,7 +167,6 @@ StoreResult<PageWriter> SegmentLog::make_file(std::uint64_t bytes) {
     ::unlink(path.c_str());
     return std::unexpected(std::move(error));
   }
-  directory_changed_ = true;
   hit(options_.failpoint, "segment made");
   return PageWriter(std::make_shared<const FileDescriptor>(std::move(*file)), path, size,
                     /*written=*/false);
@@ -248,18 +275,21 @@ bool SegmentLog::has_empty_segment() const {
 
 bool SegmentLog::has_spares() const {
   const std::lock_guard lock(mutex_);
-  return !spares_.empty() || has_empty_segment();
+  return has_next_file() || has_empty_segment();
 }
 
 StoreResult<void> SegmentLog::delete_spares() {
   std::unique_lock lock(mutex_);
   std::vector<fs::path> files = std::exchange(spares_, {});
+  if (const auto unused = std::exchange(new_file_, std::nullopt)) {
+    files.push_back(unused->path());
+  }
   if (has_empty_segment()) {
     files.push_back(segments_.back().path);
     segments_.clear();
     writer_.reset();
     unsynced_.clear();
-    reading_ = Reading();  // an open file would keep its blocks
+    free_buffer(reading_);  // an open file would keep its blocks
   }
   lock.unlock();
   StoreResult<void> result;

@@ -11,6 +11,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "storage/disk/failpoint.h"
@@ -24,8 +25,9 @@ namespace starling {
 // A segment is a file that begins with its head. Segments are sorted by their first positions.
 // Records below the floor count as deleted, even if their segment still exists.
 //
-// Runs on: core strand for `append`, `read_record` and `bytes_behind`; log-sync thread for `sync`,
-// one call at a time; any thread for `bounds`, the spares and `truncate`, one truncation at a time.
+// Runs on: core strand for `append`, `take_file_request`, `read_record` and `bytes_behind`;
+// log-sync thread for `sync` and `prepare_file`, one call at a time; any thread for `bounds`, the
+// spares and `truncate`, one truncation at a time.
 class SegmentLog {
  public:
   struct Options {
@@ -57,6 +59,11 @@ class SegmentLog {
   [[nodiscard]] StoreResult<void> append(std::uint64_t position, std::string_view record);
   // True if the next record of this size needs new disk space.
   [[nodiscard]] bool wants_space(std::size_t record_bytes) const;
+  [[nodiscard]] std::uint64_t segment_bytes() const { return options_.segment_bytes; }
+  // True once for a segment that fills while there is no file for the next one.
+  [[nodiscard]] bool take_file_request() { return std::exchange(requests_file_, false); }
+  // Makes that file. After a failure `append` tries again, and reports the error.
+  void prepare_file();
   [[nodiscard]] StoreResult<std::uint64_t> sync();
   [[nodiscard]] std::uint64_t synced() const { return synced_; }
   [[nodiscard]] StoreResult<std::optional<std::string>> read_record(std::uint64_t position) const;
@@ -64,8 +71,8 @@ class SegmentLog {
   [[nodiscard]] std::uint64_t bytes_behind(std::uint64_t position) const;
   // If the floor cannot be stored, nothing changes, and the log can be truncated later.
   [[nodiscard]] StoreResult<void> truncate(std::uint64_t first_kept);
-  // Spare files are those that a truncation has kept for the next records, and the last segment
-  // if all records are truncated.
+  // Spare files are those that wait for the next records, and the last segment if all
+  // records are truncated.
   [[nodiscard]] bool has_spares() const;
   [[nodiscard]] StoreResult<void> delete_spares();
 
@@ -104,6 +111,7 @@ class SegmentLog {
   [[nodiscard]] StoreResult<void> store_floor(std::uint64_t floor);
   // Removes the segments without records from the floor on from the list, and returns them.
   [[nodiscard]] std::vector<Segment> take_dead();
+  [[nodiscard]] bool has_next_file() const { return new_file_ || !spares_.empty(); }
   [[nodiscard]] bool has_empty_segment() const;
   [[nodiscard]] StoreResult<void> retire(const std::filesystem::path& file);
   [[nodiscard]] StoreResult<void> begin_segment(std::uint64_t first, std::uint64_t bytes);
@@ -132,6 +140,8 @@ class SegmentLog {
   std::atomic<bool> failed_ = false;
   std::atomic<std::uint64_t> bytes_ = 0;  // of all segments since the start, deleted ones included
   std::uint64_t floor_ = 1;               // as stored; used only by the thread that truncates
+  std::atomic<std::uint64_t> next_number_ = 1;  // of a file
+  bool requests_file_ = false;                  // used only by the strand
 
   // Results of `examine` that `begin` needs.
   Place end_;
@@ -145,9 +155,9 @@ class SegmentLog {
   mutable Segments segments_;
   std::vector<std::filesystem::path> spares_;  // files to use again: full size, every block written
   std::optional<PageWriter> writer_;           // of the last segment, once a record was appended
+  std::optional<PageWriter> new_file_;         // from `prepare_file`
   std::vector<std::shared_ptr<const FileDescriptor>> unsynced_;
   bool directory_changed_ = false;
-  std::uint64_t next_number_ = 1;
   // The bytes that were read last, and the start of the next record. Most reads continue there.
   struct Reading {
     std::uint64_t first = 0;  // of its segment

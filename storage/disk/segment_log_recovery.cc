@@ -48,7 +48,7 @@ StoreResult<void> SegmentLog::find_segments() {
     const std::string number = path.stem().string();
     std::uint64_t used = 0;
     std::from_chars(number.data(), number.data() + number.size(), used);
-    next_number_ = std::max(next_number_, used + 1);
+    next_number_ = std::max(next_number_.load(), used + 1);
     const auto bytes = read_small_file(path, segment_head_size);
     if (!bytes) {
       return std::unexpected(bytes.error());

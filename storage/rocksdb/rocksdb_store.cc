@@ -273,6 +273,16 @@ StoreResult<void> RocksDbStore::append(std::uint64_t position, std::string_view 
   return appended;
 }
 
+// A disk that is nearly full keeps its room for checkpoints.
+bool RocksDbStore::take_log_file_request() {
+  return parts_->log->take_file_request() && has_room_to_grow(4 * parts_->log->segment_bytes());
+}
+
+void RocksDbStore::prepare_log_file() {
+  parts_->log->prepare_file();
+  parts_->free_space.ask_again();
+}
+
 StoreResult<std::uint64_t> RocksDbStore::sync() {
   const std::lock_guard lock(parts_->one_sync);
   auto synced = parts_->log->sync();

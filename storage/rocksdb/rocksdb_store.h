@@ -56,6 +56,8 @@ class RocksDbStore final : public Store {
   // The log keeps files for reuse, which a node without writes does not need. Any thread.
   [[nodiscard]] bool has_spare_log_files() const;
   [[nodiscard]] StoreResult<void> delete_spare_log_files();
+  bool take_log_file_request() override;
+  void prepare_log_file() override;
   // Like `snapshot`, but it may show later checkpoints. It is for reads that only fill the cache: a
   // compaction that begins beside an older snapshot keeps the old rows, and runs a second time.
   [[nodiscard]] std::unique_ptr<Snapshot> latest_rows() const;

@@ -174,6 +174,16 @@ def incompressible(number):
     return random.Random(number).randbytes(65536)
 
 
+def scenario_next_log_file_is_ready(lab):
+    """a node makes the next file of its log before a write has to wait for it"""
+    node = lab.node("a")
+    with Resp(node) as client:
+        client.ask(b"SET", b"big", b"x" * (2 << 20))
+    eventually(lambda: len(list((node.data / "log").glob("*.segment"))) == 2, "the second file exists")
+    node.kill()
+    check_equal(len(node.start().ok("get", "big")), 2 << 20, "the value after a kill")
+
+
 def scenario_idle_log_shrinks(lab):
     """a node without writes keeps no file of its log, and goes on writing afterwards"""
     node = lab.node("a")

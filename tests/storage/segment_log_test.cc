@@ -96,6 +96,41 @@ TEST_CASE("files of truncated records are used again, and their old records are 
   CHECK(segment_files(dir / "log").size() < 20);
 }
 
+TEST_CASE("the log asks for its next file in time, so that an append makes none") {
+  TempDir dir;
+  auto log = open_log(dir / "log");
+  const std::string record(500, 'x');
+  must(log->append(1, record));
+  CHECK_FALSE(log->take_file_request());  // a node with few writes needs one file
+  std::size_t requests = 0;
+  std::uint64_t last = 1;
+  while (requests < 5) {
+    CHECK_FALSE(log->wants_space(record.size()));
+    must(log->append(++last, record));
+    REQUIRE(segment_files(dir / "log").size() == 1 + requests);
+    if (log->take_file_request()) {
+      ++requests;
+      log->prepare_file();
+    }
+  }
+  SUBCASE("a start after a kill finds all records, and uses the empty file") {
+    fs::copy(dir / "log", dir / "copy");
+    const auto again = open_log(dir / "copy");
+    CHECK(must(again->read_record(last)) == record);
+    must(again->append(last + 1, "next"));
+    CHECK(segment_files(dir / "copy") == segment_files(dir / "log"));
+  }
+  SUBCASE("an idle node deletes the empty file") {
+    REQUIRE(log->has_spares());
+    must(log->delete_spares());
+    CHECK(segment_files(dir / "log").size() == requests);
+  }
+  SUBCASE("a stop deletes the empty file") {
+    log.reset();
+    CHECK(segment_files(dir / "log").size() == requests);
+  }
+}
+
 TEST_CASE("a log without records gives up its last segment, and goes on at the next position") {
   TempDir dir;
   auto log = open_log(dir / "log");

@@ -37,6 +37,9 @@ class Child {
     for (int step = 1; step <= steps; ++step) {
       const std::uint64_t next = store_->bounds().last + 1;
       must(store_->append(next, workload_.record(next)));
+      if (store_->take_log_file_request() && next % 2 == 0) {  // or `append` makes the file
+        store_->prepare_log_file();
+      }
       journal_.note("appended " + std::to_string(next) + '\n');
       if (step % 7 == 0) {
         sync();
