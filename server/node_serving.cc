@@ -52,6 +52,7 @@ void Node::Impl::run(const std::function<void(const std::string&)>& ready) {
       process_cpu_seconds();  // recovery does not count as load of the first second
   sweep();
   board.serve([this] { asio::post(context, [this] { publish_snapshot(); }); });
+  ask_for_short_slices();  // not earlier, or the background threads would inherit them
   announce_if_ready();
   context.run();
   board.serve({});

@@ -3,7 +3,11 @@
 #include <pthread.h>
 #include <signal.h>
 #include <sys/resource.h>
+#include <sys/syscall.h>
+#include <unistd.h>
 #include <utility>
+
+#include <sched.h>
 
 namespace starling {
 
@@ -16,6 +20,22 @@ std::thread start_thread(const char* name, Task body) {
   pthread_sigmask(SIG_SETMASK, &before, nullptr);
   pthread_setname_np(thread.native_handle(), name);
   return thread;
+}
+
+// Keeps the policy and the niceness that an operator has chosen.
+void ask_for_short_slices() {
+  struct {  // of sched_setattr(2), which glibc 2.36 lacks
+    std::uint32_t size, policy;
+    std::uint64_t flags;
+    std::int32_t niceness;
+    std::uint32_t priority;
+    std::uint64_t slice_ns, deadline_ns, period_ns;
+  } thread{};
+  if (::syscall(SYS_sched_getattr, 0, &thread, sizeof thread, 0) == 0 &&
+      thread.policy == SCHED_OTHER) {
+    thread.slice_ns = 300'000;
+    (void)::syscall(SYS_sched_setattr, 0, &thread, 0);
+  }
 }
 
 Worker::Worker(const char* name, Rank rank, std::size_t threads) {

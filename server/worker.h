@@ -18,6 +18,11 @@ namespace starling {
 // while the node starts.
 [[nodiscard]] std::thread start_thread(const char* name, Task body);
 
+// Asks Linux for short time slices for the calling thread. When it wakes up on a busy core, it then
+// runs before other threads have used up their slices. Its share of the core stays the same.
+// Kernels before 6.12 ignore the request.
+void ask_for_short_slices();
+
 // The queue itself is unbounded. Each user of a worker bounds the number of its open tasks.
 class Worker final : public Executor {
  public:

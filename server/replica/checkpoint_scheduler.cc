@@ -118,8 +118,10 @@ void CheckpointScheduler::run(bool postponed, Effects& effects, Now now) {
   has_waste_ = false;
   had_enough_ = has_enough();
   dirty_since_us_ = 0;
+  // If a checkpoint of blind writes falls behind, writers read their keys, which costs much more.
+  effects.checkpoint_is_urgent =
+      std::exchange(was_full_, false) || (had_enough_ && group_.memtable().has_blind_writes());
   effects.checkpoint = group_.checkpoint(group_.stamp_ms(now), replicator_.stable());
-  effects.checkpoint_is_urgent = std::exchange(was_full_, false);
 }
 
 void CheckpointScheduler::done(const CheckpointDone& done, Now now) {

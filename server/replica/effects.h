@@ -80,7 +80,7 @@ struct Effects : PeerEffects {
   bool sync_first = false;  // sync the log before anything leaves the node
   std::vector<Reply> replies;
   std::unique_ptr<CheckpointJob> checkpoint;  // run it on a checkpoint thread, then CheckpointDone
-  bool checkpoint_is_urgent = false;  // memory was full before the previous checkpoint had ended
+  bool checkpoint_is_urgent = false;  // writes would have to wait for a slow one (decision 0010)
   std::vector<std::unique_ptr<SnapshotJob>>
       snapshot_jobs;                            // run them off the strand, then SnapshotJobDone
   std::unique_ptr<StateJob> state_job;          // run it on the transfer thread, then StateJobDone

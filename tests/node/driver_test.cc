@@ -262,6 +262,27 @@ TEST_CASE(
   CHECK(bench.urgent.tasks.empty());
 }
 
+TEST_CASE("a large checkpoint is urgent if it has blind writes (0037)") {
+  replica::Config small;
+  small.memory_bytes = 4u << 20;
+  Bench bench(replica::SyncMode::everysec, small);
+  const auto urgent_checkpoints_of_load = [&] {
+    std::size_t urgent = 0;
+    for (replica::RequestId i = 0; i < 4'000; ++i) {
+      bench.set(i, "k" + std::to_string(i), std::string(2'000, 'x'));
+      bench.loop.run();
+      bench.log_sync.run_all();
+      bench.loop.run();
+      urgent += bench.urgent.tasks.size();
+      bench.settle();
+    }
+    return urgent;
+  };
+  const std::size_t of_new_keys = urgent_checkpoints_of_load();
+  CHECK(urgent_checkpoints_of_load() > of_new_keys + 2);
+  CHECK(bench.core->view(bench.loop.now()).write_stalls == 0);
+}
+
 TEST_CASE("a tick is full at a megabyte and empty again when it has ended") {
   Bench bench;
   bench.driver->step(replica::TimerFired{}, (1u << 20) - 1);

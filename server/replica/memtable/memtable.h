@@ -154,6 +154,7 @@ class MemTable {
   [[nodiscard]] StoreResult<Look> look(const ObjectKey& object);
   // True if a new text should be written without a `look` (decision 0037).
   [[nodiscard]] bool prefers_blind_write(const ObjectKey& object, std::size_t text_bytes) const;
+  [[nodiscard]] bool has_blind_writes() const;  // since the last freeze
   // The rows that a command on this object reads from the disk: the key of one, or a prefix of
   // several. Nullopt if it reads none.
   [[nodiscard]] std::optional<std::string> missing_rows(const ObjectKey& object) const;

@@ -1,6 +1,7 @@
 // The life of a dirty packed object, be it a string or a collection. `PackedWriter` builds its new
 // rows, a checkpoint writes them as they are, and then the object is clean without a
 // copy.
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -82,6 +83,10 @@ bool MemTable::prefers_blind_write(const ObjectKey& object, std::size_t text_byt
   return text_bytes <= most_packed_bytes && bytes() > half &&
          (frozen_ == nullptr || frozen_->changes.bytes() + live_.bytes() < half) &&
          !store_.known_damage().any() && allows_blind_write(object);
+}
+
+bool MemTable::has_blind_writes() const {
+  return std::ranges::any_of(live_.keys(), [](const auto& db) { return db.second.blind > 0; });
 }
 
 // A range tombstone would leave open whether the row on disk counts as a key.
