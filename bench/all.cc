@@ -61,7 +61,13 @@ Targets replication_targets(const Json& results) {
            .bound = 1.2},
           {.name = "visible on another node at half load: p99, ms",
            .value = results.at("visible").at("loaded").at("p99_us").get<double>() / 1000,
-           .bound = 10}};
+           .bound = 10},
+          {.name = "the same with pipelines",
+           .value = results.at("visible").at("pipelined").at("p99_us").get<double>() / 1000,
+           .bound = 10},
+          {.name = "the same while checkpoints run",
+           .value = results.at("visible").at("checkpoints").at("p99_us").get<double>() / 1000,
+           .bound = 20}};
 }
 
 Targets memory_targets(const Json& results) {

@@ -120,7 +120,7 @@ Report run_cold(const Context& context, const ColdOptions& options) {
   first.start();
   const auto [per_second, others_us] = write_to(first, options);
   say_progress(fmt::format("kvd: {:.0f} writes a second", per_second));
-  first.stop();  // after that the state has everything, and its files stand still
+  first.stop();  // after that the files of the state stand still
   const auto state_bytes = static_cast<double>(first.disk_bytes("state"));
   const double copy_s = seconds_to_copy_state(context, first);
   first.start();

@@ -1,6 +1,7 @@
 // kvbench converge: when is a write on one node visible on another, how fast does a healed link
 // catch up, and what do two replicas cost the node that takes the writes?
 #include <algorithm>
+#include <array>
 #include <future>
 #include <memory>
 #include <thread>
@@ -11,6 +12,7 @@
 
 #include "bench/cluster.h"
 #include "bench/failure.h"
+#include "bench/pace.h"
 #include "bench/pairs.h"
 #include "bench/subcommands.h"
 #include "bench/workloads.h"
@@ -62,6 +64,50 @@ Json visibility_json(const Histogram& latency) {
   return json;
 }
 
+// Both nodes write one checkpoint after the other.
+void write_checkpoints(Cluster& cluster, SteadyTime::time_point end) {
+  RespConnection a = RespConnection::open(cluster.node(0).port());
+  RespConnection b = RespConnection::open(cluster.node(1).port());
+  for (; SteadyTime::now() < end; std::this_thread::sleep_for(20ms)) {
+    a.must({"BGSAVE"});
+    b.must({"BGSAVE"});
+  }
+}
+
+struct VisibilityLoad {
+  const char* key;  // in the results
+  const char* name;
+  unsigned burst;
+  bool has_checkpoints;
+};
+
+// The capacity is measured with pipelines. Half of it in single commands may take the whole core.
+constexpr std::array visibility_loads{
+    VisibilityLoad{"loaded", "one by one", 1, false},
+    VisibilityLoad{"pipelined", "16 at a time", 16, false},
+    VisibilityLoad{"checkpoints", "16 at a time, constant checkpoints", 16, true}};
+
+Histogram visibility_beside(Cluster& cluster, const ConvergeOptions& options,
+                            const VisibilityLoad& kind, double rate, Report& report) {
+  const Workload set = set_workload(options);
+  const RespLoad load{.rate = rate, .burst = kind.burst, .seconds = 0.005 * options.samples + 1};
+  const auto end = SteadyTime::now() + from_seconds(kind.has_checkpoints ? load.seconds : 0);
+  auto checkpoints = std::async(std::launch::async, [&] { write_checkpoints(cluster, end); });
+  auto sent = std::async(std::launch::async, [&] {
+    return run_resp_load(cluster.first().port(), load, set.commands(2));
+  });
+  std::this_thread::sleep_for(500ms);
+  Histogram latency_us = visibility(cluster, options.samples, kind.key);
+  if (const double seconds = sent.get().seconds; seconds > load.seconds * 1.1) {
+    report.notes.push_back(fmt::format(
+        "visible: the load of {:.0f}/s was not sustained, it took {:.1f} s instead of {:.1f}", rate,
+        seconds, load.seconds));
+  }
+  checkpoints.get();
+  cluster.converge();
+  return latency_us;
+}
+
 void measure_visibility(const Context& context, const ConvergeOptions& options, Report& report) {
   Cluster cluster(context, 2);
   const Workload set = set_workload(options);
@@ -88,29 +134,20 @@ void measure_visibility(const Context& context, const ConvergeOptions& options, 
     rate = most.per_second() / 2;
     cluster.converge();
   }
-  const double seconds = 0.005 * options.samples + 1;
-  auto load = std::async(std::launch::async, [&] {
-    return run_resp_load(cluster.first().port(), {.rate = rate, .seconds = seconds},
-                         set.commands(2));
-  });
-  std::this_thread::sleep_for(500ms);
-  const Histogram loaded = visibility(cluster, options.samples, "loaded:");
-  const RespLoadReport sent = load.get();
-  add_row(fmt::format("{:.0f} SET/s", rate), loaded);
-  if (sent.seconds > seconds * 1.1) {
-    report.notes.push_back(fmt::format(
-        "visible: the load of {:.0f}/s was not sustained, it took {:.1f} s instead of {:.1f}", rate,
-        sent.seconds, seconds));
+  report.results["visible"] = {{"idle", visibility_json(idle)}, {"load_rate", rate}};
+  std::vector<Histogram> loaded;
+  for (const VisibilityLoad& kind : visibility_loads) {
+    loaded.push_back(visibility_beside(cluster, options, kind, rate, report));
+    add_row(fmt::format("{:.0f} SET/s, {}", rate, kind.name), loaded.back());
+    report.results["visible"][kind.key] = visibility_json(loaded.back());
   }
-  report.results["visible"] = {
-      {"idle", visibility_json(idle)}, {"load_rate", rate}, {"loaded", visibility_json(loaded)}};
   report.bars.push_back({.title = "From a write on A to a read on B, µs",
                          .labels = {"p50", "p99"},
                          .series = {"idle", "under load"},
                          .bars = {}});
   for (const double q : {0.5, 0.99}) {
     report.bars.back().bars.push_back({{.value = static_cast<double>(idle.quantile(q))},
-                                       {.value = static_cast<double>(loaded.quantile(q))}});
+                                       {.value = static_cast<double>(loaded.front().quantile(q))}});
   }
   report.tables.push_back(std::move(table));
 }

@@ -195,16 +195,17 @@ class LoadRun {
             ? load_.requests
             : std::max(static_cast<std::uint64_t>(load_.rate * load_.seconds), std::uint64_t{1});
     const Pace pace{.begin = begin_, .per_second = load_.rate};
+    const auto next_due = [&] { return pace.due(issued_ - issued_ % load_.burst); };
     std::vector<LoadConnection*> pending;
     while (issued_ < all || unanswered_ > 0) {
       const TimePoint now = SteadyClock::now();
-      for (; issued_ < all && pace.due(issued_) <= now; ++issued_) {
-        LoadConnection& connection = *connections_[issued_ % connections_.size()];
-        if (pending.size() < connections_.size()) {
+      for (; issued_ < all && next_due() <= now; ++issued_) {
+        LoadConnection& connection = *connections_[issued_ / load_.burst % connections_.size()];
+        if (issued_ % load_.burst == 0 && pending.size() < connections_.size()) {
           pending.push_back(&connection);
         }
         next_(connection.out);
-        connection.due.push_back(pace.due(issued_));
+        connection.due.push_back(next_due());
         ++connection.unanswered;
         ++unanswered_;
       }
@@ -212,7 +213,7 @@ class LoadRun {
         flush(*connection);
       }
       pending.clear();
-      const TimePoint next = issued_ < all ? pace.due(issued_) : now + std::chrono::seconds(1);
+      const TimePoint next = issued_ < all ? next_due() : now + std::chrono::seconds(1);
       wait(std::max(next - SteadyClock::now(), SteadyClock::duration::zero()));
     }
   }

@@ -18,6 +18,7 @@ struct RespLoad {
   // rate, even if earlier ones are unanswered, and its latency counts from that time. 0: closed
   // loop.
   double rate = 0;
+  unsigned burst = 1;          // open loop: so many commands are due together, on one connection
   std::uint64_t requests = 0;  // 0: as many as fit into `seconds`
   double seconds = 1;
   std::uint64_t most_requests = UINT64_MAX;  // closed loop: the run ends early after so many

@@ -80,7 +80,7 @@ def scenario_bench_measures_nodes(lab):
     need_program("redis-server", "redis-server")
     result = results(lab, "converge", "--samples", "20", "--load-rate", "100", "--heal-ops", "500", "--rounds", "1",
                      "--cpu-rate", "200", "-s", "0.5", "--pairs", "1", "-k", "100")  # fmt: skip
-    for load in ("idle", "loaded"):
+    for load in ("idle", "loaded", "pipelined", "checkpoints"):
         numbers(result["visible"][load], "p50_us", "p99_us")
         check_equal(result["visible"][load]["samples"], 20, f"samples, {load}")
     numbers(result["heal"], "per_second", "bytes_to_payload", "first_visible_ms")
