@@ -359,6 +359,7 @@ starling_library(starling_node
     net/listen.cc
     net/peer_door.cc
     net/resp_door.cc
+    net/send_queue.cc
     net/socket_set.cc
     net/tcp_connection.cc
     net/tls_connection.cc

@@ -121,6 +121,7 @@ starling_test(test_replica LABEL unit OPTIMIZED
     server/replica/truncation_points_test.cc
     server/replica/counter_tombstones_test.cc
     server/replica/salvage_test.cc
+    server/replica/scan_cursors_test.cc
     server/replica/scan_page_test.cc
     server/replica/seals_test.cc
     server/replica/members_test.cc
@@ -242,6 +243,8 @@ starling_test(test_node LABEL unit
     node/metrics_test.cc
     node/node_test.cc
     node/resp_door_test.cc
+    node/late_client_test.cc
+    node/send_queue_test.cc
     node/socket_set_test.cc
     node/tls_connection_test.cc
     node/tls_files_test.cc

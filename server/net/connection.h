@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <string_view>
 
@@ -56,7 +57,21 @@ class Connection {
   virtual void write(std::string_view bytes) = 0;
   // The same, but moves the buffer instead of copying it. `bytes` is empty afterwards.
   virtual void hand_over(std::string& bytes) = 0;
+  // The same for bytes that other connections send, too.
+  virtual void share(const std::shared_ptr<const std::string>& bytes) { write(*bytes); }
   virtual void flush() = 0;
+  // Writes and flushes. `bytes` is empty afterwards. It may keep its memory for the next bytes, and
+  // the caller decides for how long.
+  virtual void send(std::string& bytes) {
+    constexpr std::size_t most_copied = 64 << 10;
+    if (bytes.size() > most_copied) {
+      hand_over(bytes);
+    } else {
+      write(bytes);
+      bytes.clear();
+    }
+    flush();
+  }
   [[nodiscard]] virtual std::size_t unsent() const = 0;
   // Requests a call of `sent_all`, even if the socket takes all unsent bytes at once.
   virtual void call_when_sent() {}

@@ -19,6 +19,12 @@ class PeerDoor::Session final : public ConnectionHandler {
   void start() { connection_->start(*this); }
 
   void send(const wire::PeerMessage& message) {
+    if (const auto* push = std::get_if<wire::Push>(&message)) {
+      const auto& frame = door_.frame_of(*push);
+      door_.counters_.peer_bytes_sent += frame->size();
+      connection_->share(frame);
+      return;
+    }
     std::string frame = wire::encode(message);
     door_.counters_.peer_bytes_sent += frame.size();
     connection_->hand_over(frame);
@@ -178,6 +184,17 @@ void PeerDoor::send(const replica::Send& send) {
   }
 }
 
+// A dot names one op for ever (R1.2), so runs with the same dots have the same bytes.
+const std::shared_ptr<const std::string>& PeerDoor::frame_of(const wire::Push& push) {
+  const auto& [run, answers_pull, ack_may_wait, has_format_2] = push;
+  auto& frame =
+      push_frames_[{run.origin, run.first, run.last, answers_pull, ack_may_wait, has_format_2}];
+  if (frame == nullptr) {
+    frame = std::make_shared<const std::string>(wire::encode(push));
+  }
+  return frame;
+}
+
 void PeerDoor::close(replica::Close close) {
   if (const auto found = sessions_.find(close.connection); found != sessions_.end()) {
     found->second->finish();
@@ -190,6 +207,7 @@ void PeerDoor::flush() {
       found->second->flush();
     }
   }
+  push_frames_.clear();
   graveyard_.clear();
 }
 

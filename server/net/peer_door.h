@@ -2,8 +2,11 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
+#include <string>
+#include <tuple>
 #include <unordered_map>
 #include <vector>
 
@@ -42,6 +45,7 @@ class PeerDoor {
 
   void add(std::unique_ptr<Connection> connection, std::optional<replica::DialId> dial);
   void remove(Session& session);
+  [[nodiscard]] const std::shared_ptr<const std::string>& frame_of(const wire::Push& push);
 
   Core& core_;
   Limits limits_;
@@ -51,6 +55,9 @@ class PeerDoor {
   std::unordered_map<replica::ConnectionId, std::unique_ptr<Session>> sessions_;
   std::vector<std::unique_ptr<Session>> graveyard_;  // as in ClientDoor
   std::vector<replica::ConnectionId> written_;       // connections with new bytes in this tick
+  // The pushes of this tick, by their first and last dot and their flags. Most peers get the same.
+  using PushName = std::tuple<Origin, std::uint64_t, std::uint64_t, bool, bool, bool>;
+  std::map<PushName, std::shared_ptr<const std::string>> push_frames_;
 };
 
 }  // namespace starling::net

@@ -32,6 +32,7 @@ class RespConnection final : public ConnectionHandler {
   [[nodiscard]] bool gone() const { return state_ == State::gone; }
   [[nodiscard]] std::size_t held() const { return session_.held() + connection_->unsent(); }
   std::size_t held_noted = 0;
+  void trim_buffers() { session_.trim_buffers(); }
 
   void start() { connection_->start(*this); }
   [[nodiscard]] bool awaits_shutdown() const { return session_.awaits_shutdown; }
@@ -54,6 +55,7 @@ class RespConnection final : public ConnectionHandler {
     door_.counters_.resp_bytes_received += bytes.size();
     ++door_.counters_.resp_reads;
     progress_us_ = now();
+    late_client_.received(bytes.size());
     session_.received(bytes, connection_->ready_since_us());
     if (session_.waits() && session_.input_bytes() >= most_ahead()) {
       connection_->pause_reading();  // further commands wait in the socket
@@ -105,7 +107,7 @@ class RespConnection final : public ConnectionHandler {
     // Without a reply, the rest of a large request is all that the client sends.
     if (now_us != 0 && !session_.output().empty()) {
       late_client_.answered(door_.server_.load_shedder(), *connection_, session_.ready_since_us(),
-                            now_us);
+                            now_us, session_.input_bytes() > 0);
     }
     send();
     if (state_ == State::gone) {
@@ -159,6 +161,7 @@ class RespConnection final : public ConnectionHandler {
       cut_off(Rejection::slow_reader, "it does not read the replies to its commands");
     } else {
       hold_back();
+      trim_buffers();
       door_.account(*this);
     }
   }
@@ -229,15 +232,8 @@ class RespConnection final : public ConnectionHandler {
     if (!output.empty()) {
       door_.counters_.resp_bytes_sent += output.size();
       ++door_.counters_.resp_writes;
-      constexpr std::size_t most_copied = 64 << 10;
-      if (output.capacity() > most_copied) {
-        connection_->hand_over(output);
-      } else {
-        connection_->write(output);
-        output.clear();
-      }
     }
-    connection_->flush();
+    connection_->send(output);
   }
 
   void note_offence() {
@@ -417,13 +413,22 @@ void RespDoor::remove(RespConnection& connection) {
   counters_.resp_buffered_bytes = held_;
 }
 
+void RespDoor::note_held(RespConnection& connection) {
+  const std::size_t bytes = connection.held();
+  held_ += bytes - std::exchange(connection.held_noted, bytes);
+}
+
 void RespDoor::account(RespConnection& connection) {
   if (connection.gone()) {
     return;
   }
-  const std::size_t bytes = connection.held();
-  held_ += bytes - connection.held_noted;
-  connection.held_noted = bytes;
+  note_held(connection);
+  if (held_ > limits_.held) {  // nobody is cut off for room that is unused
+    for (const auto& [id, other] : connections_) {
+      other->trim_buffers();
+      note_held(*other);
+    }
+  }
   while (held_ > limits_.held && !connections_.empty()) {
     const auto largest = std::ranges::max_element(
         connections_, {}, [](const auto& entry) { return entry.second->held_noted; });

@@ -63,6 +63,7 @@ class RespDoor {
   void remove(RespConnection& connection);
   void bury();
   void account(RespConnection& connection);
+  void note_held(RespConnection& connection);
   [[nodiscard]] std::vector<RespConnection*> all() const;
 
   resp::Backend& backend_;

@@ -1,7 +1,9 @@
 #include "server/net/tcp_connection.h"
 
+#include <array>
 #include <cerrno>
 #include <netinet/tcp.h>
+#include <optional>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -11,6 +13,7 @@
 
 #include "server/net/address.h"
 #include "server/net/monotonic_clock.h"
+#include "server/net/send_queue.h"
 
 namespace starling::net {
 namespace {
@@ -20,7 +23,6 @@ using asio::ip::tcp;
 // After so many bytes, or so long, the next connection is served.
 constexpr std::size_t read_per_turn = 256 << 10;
 constexpr std::uint64_t read_per_turn_us = 5'000;
-constexpr std::size_t idle_output = 64 << 10;  // a larger output buffer is freed once it is empty
 
 void set_option(int socket, int level, int name, int value) {
   (void)setsockopt(socket, level, name, &value,
@@ -64,6 +66,19 @@ bool has_timed_out(int socket, bool had_replies) {
 
 bool is_for_later(int error) { return error == EAGAIN || error == EWOULDBLOCK || error == EINTR; }
 
+// Returns the result of the system call.
+ssize_t send_front(int socket, const SendQueue& queue) {
+  std::array<iovec, 32> room;  // NOLINT(*-member-init): `front` fills the part that is read
+  const std::span<iovec> pieces = queue.front(room);
+  if (pieces.size() == 1) {  // the usual case, for which the kernel copies no header
+    return ::send(socket, pieces.front().iov_base, pieces.front().iov_len, MSG_NOSIGNAL);
+  }
+  msghdr message{};
+  message.msg_iov = pieces.data();
+  message.msg_iovlen = pieces.size();
+  return ::sendmsg(socket, &message, MSG_NOSIGNAL);
+}
+
 // Uses callbacks instead of coroutines (decision 0011), because this is the innermost loop of the
 // server. Runs on: the thread of its set.
 class Stream final : public SocketSet::Member, public std::enable_shared_from_this<Stream> {
@@ -96,13 +111,16 @@ class Stream final : public SocketSet::Member, public std::enable_shared_from_th
     }
   }
 
-  void hand_over(std::string& bytes) {
-    if (!closed_ && !finishing_ && out_.empty()) {
-      out_.swap(bytes);
-    } else {
-      write(bytes);
+  void take(std::string bytes) {
+    if (!closed_ && !finishing_) {
+      out_.take(std::move(bytes));
     }
-    bytes = std::string();
+  }
+
+  void share(const std::shared_ptr<const std::string>& bytes) {
+    if (!closed_ && !finishing_) {
+      out_.share(bytes);
+    }
   }
 
   void flush() {
@@ -111,7 +129,24 @@ class Stream final : public SocketSet::Member, public std::enable_shared_from_th
     }
   }
 
-  [[nodiscard]] std::size_t unsent() const { return out_.size() - sent_; }
+  // The socket usually takes all bytes, and they are never copied to the queue.
+  void send(std::string& bytes) {
+    if (closed_ || finishing_ || !out_.empty() || bytes.empty()) {
+      write(bytes);
+      bytes.clear();
+      flush();
+      return;
+    }
+    const auto sent = count_sent(::send(socket_, bytes.data(), bytes.size(), MSG_NOSIGNAL));
+    if (sent && *sent < bytes.size()) {
+      out_.take(std::exchange(bytes, {}));
+      drop_sent(*sent);
+    } else {
+      bytes.clear();
+    }
+  }
+
+  [[nodiscard]] std::size_t unsent() const { return out_.size(); }
   [[nodiscard]] std::uint64_t ready_since_us() const { return sockets_.ready_since_us(); }
   [[nodiscard]] bool has_unread() const {
     int bytes = 0;
@@ -230,34 +265,28 @@ class Stream final : public SocketSet::Member, public std::enable_shared_from_th
   // Sends once, as much as the socket takes. A loop would not end while a client reads as fast as
   // the server writes.
   void send_some() {
-    if (!closed_ && sent_ < out_.size()) {
-      const ssize_t n = ::send(socket_, out_.data() + sent_, out_.size() - sent_, MSG_NOSIGNAL);
-      if (n < 0 && !is_for_later(errno)) {
-        fail();
-        return;
-      }
-      has_sent_ = true;
-      sent_ += n > 0 ? static_cast<std::size_t>(n) : 0;
-      if (sent_ < out_.size()) {
-        wait_writable();
-        return;
-      }
+    if (const auto sent = out_.empty() ? 0 : count_sent(send_front(socket_, out_))) {
+      drop_sent(*sent);
     }
-    out_.clear();
-    sent_ = 0;
-    if (out_.capacity() > idle_output) {
-      out_ = std::string();
-    }
-    shut_down_if_sent();
   }
 
-  void wait_writable() {
-    if (sent_ > idle_output && sent_ > out_.size() / 2) {
-      out_.erase(0, sent_);
-      sent_ = 0;
+  // Takes the result of a system call. Returns nothing if the connection has failed.
+  [[nodiscard]] std::optional<std::size_t> count_sent(ssize_t result) {
+    if (result < 0 && !is_for_later(errno)) {
+      fail();
+      return std::nullopt;
     }
-    waits_writable_ = true;
-    arm();
+    has_sent_ = true;
+    return result > 0 ? static_cast<std::size_t>(result) : 0;
+  }
+
+  void drop_sent(std::size_t bytes) {
+    out_.drop_front(bytes);
+    if (!out_.empty()) {
+      waits_writable_ = true;
+      arm();
+    }
+    shut_down_if_sent();
   }
 
   void shut_down_if_sent() {
@@ -277,8 +306,7 @@ class Stream final : public SocketSet::Member, public std::enable_shared_from_th
     if (std::exchange(closed_, true)) {
       return;
     }
-    out_ = std::string();
-    sent_ = 0;
+    out_.drop_front(out_.size());
     if (armed_ != 0) {
       rearm();
     }
@@ -291,8 +319,7 @@ class Stream final : public SocketSet::Member, public std::enable_shared_from_th
   std::string remote_;
   std::string local_;
   ConnectionHandler* handler_ = nullptr;
-  std::string out_;
-  std::size_t sent_ = 0;  // bytes of out_ that were sent
+  SendQueue out_;
   bool waits_writable_ = false;
   bool has_sent_ = false;
   bool paused_ = false;
@@ -310,8 +337,10 @@ class Handle final : public Connection {
 
   void start(ConnectionHandler& handler) override { stream_->start(handler); }
   void write(std::string_view bytes) override { stream_->write(bytes); }
-  void hand_over(std::string& bytes) override { stream_->hand_over(bytes); }
+  void hand_over(std::string& bytes) override { stream_->take(std::exchange(bytes, {})); }
+  void share(const std::shared_ptr<const std::string>& bytes) override { stream_->share(bytes); }
   void flush() override { stream_->flush(); }
+  void send(std::string& bytes) override { stream_->send(bytes); }
   std::size_t unsent() const override { return stream_->unsent(); }
   std::uint64_t ready_since_us() const override { return stream_->ready_since_us(); }
   bool has_unread() const override { return stream_->has_unread(); }

@@ -5,6 +5,7 @@
 #include <optional>
 #include <utility>
 
+#include "crdt/free_buffer.h"
 #include "wire/tls/channel.h"
 
 namespace starling::net {
@@ -70,7 +71,7 @@ class TlsStream final : public ConnectionHandler,
     } else {
       write(bytes);
     }
-    bytes = std::string();
+    free_buffer(bytes);
   }
 
   void flush() {
@@ -80,6 +81,21 @@ class TlsStream final : public ConnectionHandler,
       const auto self = shared_from_this();  // a failed write calls the handler
       encrypt();
     }
+  }
+
+  void send(std::string& bytes) {
+    const auto self = shared_from_this();  // a failed write calls the handler
+    if (state_ == State::plain) {
+      connection_->send(bytes);
+      return;
+    }
+    const std::size_t taken = out_.empty() && takes_output() ? encrypt_front(bytes) : 0;
+    if (taken < bytes.size()) {
+      hand_over(bytes);
+      note_taken(taken);
+    }
+    bytes.clear();
+    flush();
   }
 
   [[nodiscard]] std::size_t unsent() const { return out_.size() - taken_ + connection_->unsent(); }
@@ -119,7 +135,7 @@ class TlsStream final : public ConnectionHandler,
     handler_ = nullptr;
     state_ = State::gone;
     leave_loop();
-    out_ = std::string();
+    free_buffer(out_);
     taken_ = 0;
     connection_->close();
   }
@@ -297,19 +313,29 @@ class TlsStream final : public ConnectionHandler,
   }
 
   // Encrypts only as much as the socket takes soon. So a large reply is not in memory twice.
-  void encrypt() {
-    while (state_ == State::open && taken_ < out_.size() &&
+  // Returns the number of these bytes.
+  std::size_t encrypt_front(std::string_view bytes) {
+    std::size_t taken = 0;
+    while (state_ == State::open && taken < bytes.size() &&
            connection_->unsent() < most_encrypted) {
-      const std::size_t size = std::min(out_.size() - taken_, most_encrypted);
-      channel_->write(std::string_view(out_).substr(taken_, size));
-      taken_ += size;
+      const std::string_view part = bytes.substr(taken, most_encrypted);
+      channel_->write(part);
+      taken += part.size();
       send_output();
     }
+    return taken;
+  }
+
+  // A failed write has emptied the buffer.
+  void note_taken(std::size_t bytes) { taken_ = std::min(taken_ + bytes, out_.size()); }
+
+  void encrypt() {
+    note_taken(encrypt_front(std::string_view(out_).substr(taken_)));
     if (taken_ == out_.size()) {
       out_.clear();
       taken_ = 0;
       if (out_.capacity() > idle_plain) {
-        out_ = std::string();
+        free_buffer(out_);
       }
       finish_if_sent();
     }
@@ -317,13 +343,10 @@ class TlsStream final : public ConnectionHandler,
 
   void send_output() {
     std::string& output = channel_->output();
-    if (output.size() > idle_plain) {
-      connection_->hand_over(output);
-    } else {
-      connection_->write(output);
-      output.clear();
+    connection_->send(output);
+    if (output.capacity() > idle_plain) {
+      free_buffer(output);
     }
-    connection_->flush();
   }
 
   void finish_if_sent() {
@@ -339,7 +362,7 @@ class TlsStream final : public ConnectionHandler,
   void refuse(std::string_view why, std::string_view farewell) {
     note(why);
     state_ = State::leaving;
-    out_ = std::string();
+    free_buffer(out_);
     taken_ = 0;
     loop_.watch(*this);
     connection_->write(farewell);
@@ -396,6 +419,7 @@ class TlsHandle final : public Connection {
   void write(std::string_view bytes) override { stream_->write(bytes); }
   void hand_over(std::string& bytes) override { stream_->hand_over(bytes); }
   void flush() override { stream_->flush(); }
+  void send(std::string& bytes) override { stream_->send(bytes); }
   std::size_t unsent() const override { return stream_->unsent(); }
   std::uint64_t ready_since_us() const override { return stream_->connection().ready_since_us(); }
   bool has_unread() const override { return stream_->connection().has_unread(); }

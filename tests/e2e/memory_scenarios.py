@@ -1,13 +1,16 @@
 """Nodes with little memory, by short runs of bench/small_memory.py (needs a memory cgroup, so root), and memory that is freed."""
 
+import contextlib
 import json
 import subprocess
 import time
 
+from certificates import Authority
 from door_scenarios import resident_mib
-from harness import BIN, ROOT, Skip, check, check_equal, eventually
+from harness import BIN, ROOT, Skip, check, check_equal, eventually, need_redis_py
 from resp_scenarios import speaks
 from start_scenarios import cpu_seconds
+from tls_scenarios import redis_py
 
 
 def small_memory(lab, *args):
@@ -75,6 +78,36 @@ def scenario_gaps_between_pages(lab):
             client.ask(b"EVAL", b"for i = 1, 1e6 do end", b"0")
         check_equal(client.ask(b"DEL", *(b"key:%d" % i for i in range(600) if i % 4)), 450, "DEL")
     eventually(lambda: resident_mib(node) < full - 80, "most of the 107 MiB are back")
+
+
+def scenario_pool_with_large_values(lab):
+    """no connection of a pool is cut off because each has once sent a large value"""
+    node = lab.node("a", "--memory", "256MiB")  # all connections together may hold 160 MiB
+    with contextlib.ExitStack() as stack:
+        pool = [stack.enter_context(speaks(node)) for _ in range(40)]
+        for client in pool:
+            client.ask(b"SETNX", b"key", bytes(5 << 20))
+        check_equal(node.rejected("resp"), 0, "connections that were cut off")
+        check_equal([client.ask(b"STRLEN", b"key") for client in pool], [5 << 20] * 40, "STRLEN")
+
+
+def scenario_idle_connections_shrink(lab):
+    """idle connections keep no room for their largest request and reply, also with TLS and I/O threads"""
+    authority = Authority(lab)
+    plain, secure = lab.node("a"), authority.node(lab, "b", "--io-threads", "1")
+    host, port = plain.doors["resp"].split(":")
+    pools = {plain: [need_redis_py().Redis(host=host, port=int(port)) for _ in range(20)],
+             secure: [redis_py(secure, authority.client) for _ in range(20)]}
+    empty = {node: resident_mib(node) for node in pools}
+    for pool in pools.values():
+        pool[0].hset("hash", mapping={i: bytes(40_000) for i in range(100)})
+        for client in pool:
+            check_equal(len(client.echo(bytes(4 << 20))), 4 << 20, "ECHO")
+            check_equal(len(client.hgetall("hash")), 100, "HGETALL")
+            check_equal(client.exists(*[b"k"] * 70_000), 0, "EXISTS")
+    for node in pools:
+        eventually(lambda n=node: resident_mib(n) < empty[n] + 40, f"{node.name} has freed the buffers")
+    return ", ".join(f"{resident_mib(node) - empty[node]} MiB more" for node in pools)
 
 
 def scenario_large_collections_shrink(lab):

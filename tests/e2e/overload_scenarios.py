@@ -5,6 +5,7 @@ import signal
 import subprocess
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 from harness import PATIENCE, check, check_contains, check_equal, eventually, need_program, run_kvctl
 from resp_client import Connection, encoded, is_error
@@ -95,6 +96,27 @@ def scenario_overload(lab):
                "every request is answered")  # fmt: skip
     crowd.check_order()
     crowd.close()
+
+
+def scenario_long_pipelines(lab):
+    """fifty clients that wait for the replies to each of their long pipelines are not refused"""
+    node = lab.node("a")
+    pipeline = encoded([b"SET", b"key", b"value"]) * 6_000
+
+    def load(sock, seconds):
+        end = time.monotonic() + seconds
+        with sock.makefile("rb") as replies:
+            while time.monotonic() < end:
+                sock.sendall(pipeline)
+                check_equal(replies.read(5 * 6_000).count(b"+OK\r\n"), 6_000, "writes of a pipeline")
+
+    sockets = [node.connect("resp", PATIENCE) for _ in range(50)]
+    for sock in sockets:  # alone, because all first pipelines together may take longer than a second
+        load(sock, 0.02)
+    with ThreadPoolExecutor(len(sockets)) as threads:
+        list(threads.map(lambda sock: load(sock, 3), sockets))
+    for sock in sockets:
+        sock.close()
 
 
 def scenario_pause_holds_native_clients(lab):

@@ -453,6 +453,31 @@ TEST_CASE("a silent stranger at the peer door is closed") {
   CHECK_FALSE(member->closed);
 }
 
+TEST_CASE("peers share a frame only if their pushes are the same") {
+  std::vector<wire::Push> pushes(8);
+  for (wire::Push& push : pushes) {
+    push.run.first = 1;
+    push.run.last = 2;
+  }
+  pushes[2].run.origin.nonce = 1;
+  pushes[3].run.first = 2;
+  pushes[4].run.last = 3;
+  pushes[5].answers_pull = true;
+  pushes[6].ack_may_wait = true;
+  pushes[7].has_format_2 = true;
+  PeerBench bench;
+  std::vector<std::shared_ptr<Remote>> remotes;
+  for (const wire::Push& push : pushes) {
+    remotes.push_back(bench.connects());
+    bench.door.send({bench.core.of<replica::PeerConnected>().back()->connection, push});
+  }
+  bench.door.flush();
+  for (std::size_t i = 0; i < pushes.size(); ++i) {
+    CAPTURE(i);
+    CHECK(remotes[i]->sent == wire::encode(pushes[i]));
+  }
+}
+
 TEST_CASE("last words leave before the core's close does") {
   PeerBench bench;
   const auto remote = bench.connects();

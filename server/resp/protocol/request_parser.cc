@@ -5,6 +5,7 @@
 #include <span>
 #include <utility>
 
+#include "crdt/free_buffer.h"
 #include "server/resp/protocol/quoted_words.h"
 #include "server/resp/protocol/short_line.h"
 
@@ -73,6 +74,15 @@ RequestParser::Status RequestParser::read_in_steps(std::string_view bytes) {
     if (status != Status::request || !arguments_.empty()) {
       return status;
     }  // an empty array or a blank line needs no reply
+  }
+}
+
+void RequestParser::trim() {
+  constexpr std::size_t most_kept = 256;
+  if (at_boundary() && std::max(arguments_.capacity(), words_.capacity()) > most_kept) {
+    free_buffer(arguments_);
+    free_buffer(words_);
+    free_buffer(unquoted_);
   }
 }
 

@@ -66,6 +66,8 @@ class RequestParser {
   [[nodiscard]] const std::string& error() const { return error_; }
   // True if no part of the next request has been read.
   [[nodiscard]] bool at_boundary() const { return state_ == State::start; }
+  // Frees the room that a request with many words has left. `arguments` are invalid after that.
+  void trim();
 
  private:
   enum class State : std::uint8_t { start, inline_line, count_line, length_line, data };

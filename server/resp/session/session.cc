@@ -77,6 +77,20 @@ std::size_t Session::held() const {
          (multi ? multi->bytes : 0) + subscribed_bytes;
 }
 
+void Session::trim_buffers() {
+  if (running_) {
+    return;
+  }
+  constexpr std::size_t most_kept = 16 << 10;
+  for (std::string* buffer : {&in_, &out_}) {
+    if (buffer->capacity() > std::max(most_kept, 4 * buffer->size())) {
+      buffer->shrink_to_fit();
+    }
+  }
+  events_.shrink_to_fit();
+  parser_.trim();
+}
+
 void Session::push(std::string_view bytes) {
   (running_ ? pushed_ : out_).append(bytes);
   schedule_flush();

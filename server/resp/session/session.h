@@ -90,6 +90,8 @@ class Session {
   [[nodiscard]] Offence offence() const { return offence_; }
   // The memory of its buffers, in bytes.
   [[nodiscard]] std::size_t held() const;
+  // Frees the room that earlier large requests and replies have left in the buffers.
+  void trim_buffers();
   [[nodiscard]] std::size_t input_bytes() const { return in_.size(); }
   [[nodiscard]] std::size_t input_room() const { return in_.capacity() - in_.size(); }
   [[nodiscard]] std::size_t output_bytes() const { return out_.size(); }
