@@ -345,7 +345,7 @@ class EntryParser {
       }
       case EntryOpCode::kill:
       case EntryOpCode::seal:
-        break;  // read by `op`, because they belong to no cell
+        break;  // read by `read_op`, because they belong to no cell
     }
     return Kill{};
   }

@@ -57,7 +57,7 @@ class Connection {
   virtual void write(std::string_view bytes) = 0;
   // The same, but moves the buffer instead of copying it. `bytes` is empty afterwards.
   virtual void hand_over(std::string& bytes) = 0;
-  // The same for bytes that other connections send, too.
+  // Like `write`, for bytes that other connections send, too. It may keep the pointer.
   virtual void share(const std::shared_ptr<const std::string>& bytes) { write(*bytes); }
   virtual void flush() = 0;
   // Writes and flushes. `bytes` is empty afterwards. It may keep its memory for the next bytes, and

@@ -35,7 +35,8 @@ class LateClient {
   }
 
  private:
-  // While the node refuses requests, it catches up with every client.
+  // While the node refuses requests, it also catches up with clients that do not wait. So they
+  // earn no allowance then.
   void end_pipeline(bool refuses) {
     constexpr std::size_t long_bytes = 16 << 10;
     const std::size_t bytes = std::exchange(pipeline_bytes_, 0);
