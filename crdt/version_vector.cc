@@ -23,7 +23,8 @@ auto lower_bound_node(Seals& seals, std::uint64_t node) {
 bool have_same_bytes(std::span<const VersionVector::Component> a,
                      std::span<const VersionVector::Component> b) {
   static_assert(std::has_unique_object_representations_v<VersionVector::Component>);
-  return a.size() == b.size() && std::memcmp(a.data(), b.data(), a.size_bytes()) == 0;
+  return a.size() == b.size() &&
+         (a.empty() || std::memcmp(a.data(), b.data(), a.size_bytes()) == 0);
 }
 
 }  // namespace
