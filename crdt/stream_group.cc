@@ -11,6 +11,7 @@ namespace {
 
 constexpr std::uint8_t by_reader_bit = 1;
 constexpr char consumer_prefix = 'c';
+constexpr char pending_entry_prefix = 'p';
 constexpr std::size_t id_size = 16;
 
 // True if `more` has seen every entry that `less` has seen.
@@ -202,10 +203,19 @@ std::string group_subkey(std::string_view group) {
 }
 
 std::string consumers_prefix(std::string_view group) { return prefix(consumer_prefix, group); }
-std::string pending_prefix(std::string_view group) { return prefix('p', group); }
+std::string pending_prefix(std::string_view group) { return prefix(pending_entry_prefix, group); }
 
 std::string pending_subkey(std::string_view group, const StreamId& id) {
   return pending_prefix(group).append(stream_subkey(id));
+}
+
+std::optional<PendingName> parse_pending_subkey(std::string_view subkey) {
+  if (!subkey.starts_with(pending_entry_prefix)) {
+    return std::nullopt;
+  }
+  ByteReader in(subkey.substr(1));
+  const PendingName name{in.bytes(), stream_id(in.take(id_size))};
+  return in.complete() ? std::optional(name) : std::nullopt;
 }
 
 std::string describe_group_cell(std::string_view subkey) {

@@ -105,6 +105,12 @@ inline constexpr char group_prefix = 'g';
 [[nodiscard]] std::string consumers_prefix(std::string_view group);
 [[nodiscard]] std::string pending_prefix(std::string_view group);
 [[nodiscard]] std::string pending_subkey(std::string_view group, const StreamId& id);
+struct PendingName {
+  std::string_view group;
+  StreamId id;
+};
+// nullopt for the subkey of any other cell.
+[[nodiscard]] std::optional<PendingName> parse_pending_subkey(std::string_view subkey);
 // For people: "Entry 5-1 was delivered to group g".
 [[nodiscard]] std::string describe_group_cell(std::string_view subkey);
 

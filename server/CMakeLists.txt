@@ -64,8 +64,11 @@ starling_library(starling_replica
     replica/memtable/packed_writer.cc
     replica/memtable/packed_writer_collections.cc
     replica/memtable/packed_writer_strings.cc
+    replica/memtable/pending_indexes.cc
     replica/memtable/position_index.cc
     replica/memtable/position_indexes.cc
+    replica/memtable/row_cache.cc
+    replica/memtable/row_lookups.cc
     replica/memtable/score_index.cc
     replica/memtable/score_indexes.cc
     replica/memtable/stored_filter.cc

@@ -112,9 +112,9 @@ class FarSnapshot final : public Snapshot {
   std::unique_ptr<RowIterator> scan(std::string_view from, std::string_view to) const override {
     return std::make_unique<FarRows>(rows_, from, to, near_);
   }
-  StoreResult<std::vector<std::string>> last_keys(std::string_view from, std::string_view,
+  StoreResult<std::vector<std::string>> last_keys(std::string_view, std::string_view to,
                                                   std::size_t) const override {
-    return would_block(from);
+    return would_block(to);
   }
 
  private:

@@ -70,7 +70,8 @@ class Snapshot {
   // Rows in [from, to); an empty `to` means no upper bound.
   [[nodiscard]] virtual std::unique_ptr<RowIterator> scan(std::string_view from,
                                                           std::string_view to) const = 0;
-  // The keys of the last rows in [from, to), in descending order, at most `count`.
+  // The keys of the last rows in [from, to), in descending order, at most `count`. The error
+  // `would_block` names `to`, because the rows lie there.
   [[nodiscard]] virtual StoreResult<std::vector<std::string>> last_keys(
       std::string_view from, std::string_view to, std::size_t count) const = 0;
 };

@@ -121,6 +121,7 @@ starling_test(test_replica LABEL unit OPTIMIZED
     server/replica/truncation_points_test.cc
     server/replica/counter_tombstones_test.cc
     server/replica/salvage_test.cc
+    server/replica/row_cache_test.cc
     server/replica/scan_cursors_test.cc
     server/replica/scan_page_test.cc
     server/replica/seals_test.cc

@@ -112,7 +112,7 @@ Effects Replica::Impl::end_tick(Now now) {
   traced_writes_.end_tick(effects, now);
   thaw(now);
   pack_pages(now);
-  group_->memtable().drop_stable_tombstones();
+  group_->memtable().drop_dead_cells();
   group_->memtable().evict();
   file_backups_.end_idle(now);
   effects.garbage = group_->memtable().garbage().take();
@@ -281,7 +281,7 @@ std::optional<std::string> Replica::missing_rows(const ObjectKey& key) const {
 void Replica::prefetch(std::uint8_t db, std::span<const PrefetchHint> asked) const {
   SmallVector<MemTable::PrefetchHint, 32> places;
   for (const auto& [key, element] : asked) {
-    places.push_back({hash_key(db, key), element.empty() ? 0 : hash_key(element)});
+    places.push_back(MemTable::PrefetchHint::of(db, key, element));
   }
   impl_->group().memtable().prefetch({places.data(), places.size()});
 }

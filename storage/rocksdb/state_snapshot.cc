@@ -52,7 +52,8 @@ StoreResult<std::vector<std::string>> StateSnapshot::last_keys(std::string_view 
     keys.emplace_back(view(row->key()));
   }
   if (const auto status = row->status(); !status.ok()) {
-    return std::unexpected(state_.read_error(status, "walking back in", from));
+    return std::unexpected(
+        state_.read_error(status, "walking back in", status.IsIncomplete() ? to : from));
   }
   return keys;
 }

@@ -142,6 +142,47 @@ void group_behind_the_tail(Stage& stage) {
   }
 }
 
+// The oracle checks each answer.
+void walk_across_checkpoint(Stage& stage) {
+  const NodeIndex node = stage.node([](replica::Config& config) { config.whole_object_rows = 2; });
+  (void)stage.redis(node, "SADD s a b c d e");
+  stage.checkpoint(node);
+  stage.kill(node);
+  stage.start(node);
+  stage.run(second);
+  (void)stage.redis(node, "SMEMBERS s");
+  (void)stage.redis(node, "SREM s a b");
+  stage.checkpoint(node);
+  stage.run(second);
+  (void)stage.redis(node, "SMEMBERS s");
+}
+
+// Both nodes deliver the entries. The XACK of n1 has not seen the delivery of n0, which is on disk
+// there. The oracle checks each answer.
+void pending_entry_on_disk(Stage& stage) {
+  const NodeIndex n0 = stage.node([](replica::Config& config) { config.whole_object_rows = 2; });
+  const NodeIndex n1 = stage.node();
+  stage.settle();
+  for (const char* const line :
+       {"XGROUP CREATE s g 0 MKSTREAM", "XADD s 1-1 f v", "XADD s 2-1 f v"}) {
+    (void)stage.redis(n0, line);
+  }
+  stage.settle();
+  stage.isolate(n1);
+  stage.run(15 * second);
+  (void)stage.redis(n0, "XREADGROUP GROUP g c COUNT 2 STREAMS s >");
+  (void)stage.redis(n1, "XREADGROUP GROUP g d COUNT 2 STREAMS s >");
+  stage.expect_redis(n1, "XACK s g 1-1", Wanted(std::int64_t{1}));
+  stage.checkpoint(n0);
+  stage.kill(n0);
+  stage.start(n0);
+  stage.run(second);
+  (void)stage.redis(n0, "XPENDING s g");
+  stage.heal();
+  stage.settle();
+  (void)stage.redis(n0, "XPENDING s g");
+}
+
 // The page has both values of each field when the delete of the later one arrives.
 void loser_in_packed_page(Stage& stage) {
   const NodeIndex loser = stage.node();
@@ -212,6 +253,12 @@ constexpr std::array rows_of_keys = {
     Scenario{"flushdb_spares_others", "FLUSHDB deletes one database only", flushdb_spares_others},
     Scenario{"group_behind_the_tail",
              "a consumer group also gets the entries that have left memory", group_behind_the_tail},
+    Scenario{"walk_across_checkpoint",
+             "removed members of a large set stay removed after a checkpoint",
+             walk_across_checkpoint},
+    Scenario{"pending_entry_on_disk",
+             "XPENDING counts a delivery that a concurrent XACK has not seen",
+             pending_entry_on_disk},
     Scenario{"removed_from_the_index", "a removed member leaves the index of a large sorted set",
              removed_from_the_index},
 };

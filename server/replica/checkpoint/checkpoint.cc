@@ -8,12 +8,12 @@
 
 #include "crdt/mutants.h"
 #include "crdt/varint.h"
+#include "server/replica/base/forward_reads.h"
 #include "server/replica/base/prefetch.h"
 #include "server/replica/base/row_keys.h"
 #include "server/replica/checkpoint/checkpoint_cells.h"
 #include "server/replica/checkpoint/checkpoint_sweep.h"
 #include "server/replica/checkpoint/derived_rows.h"
-#include "server/replica/checkpoint/forward_reads.h"
 #include "server/replica/checkpoint/stored_base.h"
 #include "server/replica/checkpoint/tombstone_gc.h"
 #include "server/replica/conflicts/conflict_finder.h"

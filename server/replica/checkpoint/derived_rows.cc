@@ -3,8 +3,8 @@
 #include <utility>
 
 #include "crdt/deadline.h"
+#include "server/replica/base/forward_reads.h"
 #include "server/replica/base/row_keys.h"
-#include "server/replica/checkpoint/forward_reads.h"
 #include "server/replica/memtable/deadlines.h"
 
 namespace starling::replica {

@@ -5,8 +5,8 @@
 #include "crdt/varint.h"
 #include "server/json_writer.h"
 #include "server/replica/base/bytes_json.h"
+#include "server/replica/base/forward_reads.h"
 #include "server/replica/base/row_keys.h"
-#include "server/replica/checkpoint/forward_reads.h"
 
 namespace starling::replica {
 namespace {

@@ -3,9 +3,9 @@
 #include <utility>
 
 #include "crdt/mutants.h"
+#include "server/replica/base/forward_reads.h"
 #include "server/replica/base/row_keys.h"
 #include "server/replica/checkpoint/counter_tombstones.h"
-#include "server/replica/checkpoint/forward_reads.h"
 
 namespace starling::replica {
 

@@ -9,14 +9,20 @@ void DeadCells::note_passed(const ObjectKey& object, const CellName& name, const
   constexpr std::size_t most_in_a_tick = 16'384;
   if (cell != nullptr ? cell->mark != 0 : is_empty(value)) {
     ++passed_;
-  } else if (cell != nullptr && tombstones_.size() < most_in_a_tick && is_stable_tombstone(*cell)) {
-    tombstones_.push_back({object, name});
+  } else if (cell != nullptr && useless_.size() < most_in_a_tick && is_useless(name, *cell)) {
+    useless_.push_back({object, name});
   }
 }
 
-bool DeadCells::is_stable_tombstone(const TableCell& cell) const {
+bool DeadCells::is_useless(const CellName& name, const TableCell& cell) const {
+  if (!cell.is_whole() || cell.mark != 0) {
+    return false;
+  }
+  if (is_empty(cell.value())) {
+    return is_element(name.kind());
+  }
   const auto* const totals = std::get_if<OriginTotals>(&cell.value());
-  return totals != nullptr && cell.is_whole() && cell.mark == 0 && !totals->empty() &&
+  return totals != nullptr &&
          (mutant("gc_in_memory_eager") ? !totals->exists() : totals->is_obsolete(stable_));
 }
 

@@ -13,7 +13,8 @@
 namespace starling::replica {
 
 // A checkpoint removes dirty cells without a value and killed rows, so these are only counted. It
-// does not visit clean counter tombstones. Their keys are collected, and the memtable drops them.
+// does not visit clean cells: counter tombstones, and the empty cells that reads of missing
+// elements leave. Their keys are collected, and the memtable drops them.
 // Runs on: core strand.
 class DeadCells {
  public:
@@ -26,15 +27,15 @@ class DeadCells {
 
   // Every member has these ops on its disk (R9.2).
   void note_stable(const VersionVector& stable) { stable_.join(stable); }
-  // True for a clean counter tombstone that no member needs.
-  [[nodiscard]] bool is_stable_tombstone(const TableCell& cell) const;
-  // The stable tombstones that walks have met. A write may have changed them since.
-  [[nodiscard]] std::vector<CellKey> take_tombstones() { return std::exchange(tombstones_, {}); }
+  // True for a clean cell that is an empty element, or a counter tombstone that no member needs.
+  [[nodiscard]] bool is_useless(const CellName& name, const TableCell& cell) const;
+  // The useless cells that walks have met. A write may have changed them since.
+  [[nodiscard]] std::vector<CellKey> take_useless() { return std::exchange(useless_, {}); }
 
  private:
   std::uint64_t passed_ = 0;  // since the last checkpoint began
   VersionVector stable_;
-  std::vector<CellKey> tombstones_;
+  std::vector<CellKey> useless_;
 };
 
 }  // namespace starling::replica

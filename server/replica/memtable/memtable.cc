@@ -200,7 +200,7 @@ StoreResult<const CellValue*> MemTable::read(ObjectEntry& entry, const CellName&
   if (const auto cell = entry.cells.find(name); cell != entry.cells.end()) {
     return whole(entry, cell);
   }
-  if (entry.has_all(name.kind())) {
+  if (entry.has_all(name.kind()) || entry.has_tail_from(name)) {
     return &empty_cell(name.kind());
   }
   auto value = base(entry.key, name);
@@ -218,13 +218,13 @@ StoreResult<const CellValue*> MemTable::read(ObjectEntry& entry, const CellName&
 }
 
 StoreResult<const CellValue*> MemTable::whole(ObjectEntry& entry, Cells::iterator cell,
-                                              const std::string* stored) {
+                                              std::optional<std::string_view> stored) {
   const auto& [name, delta] = *cell;
   const bool forgotten = mutant("frozen_forgotten") && is_frozen(delta);
   if (delta.is_whole() && !forgotten) {
     return &delta.value();
   }
-  auto below = stored != nullptr ? base_of(entry.key, name.kind(), *stored) : base(entry.key, name);
+  auto below = stored ? base_of(entry.key, name.kind(), *stored) : base(entry.key, name);
   if (!below) {
     return std::unexpected(below.error());
   }

@@ -33,7 +33,10 @@
 #include "server/replica/memtable/key_lists.h"
 #include "server/replica/memtable/object_table.h"
 #include "server/replica/memtable/packed_writer.h"
+#include "server/replica/memtable/pending_indexes.h"
 #include "server/replica/memtable/position_indexes.h"
+#include "server/replica/memtable/row_cache.h"
+#include "server/replica/memtable/row_lookups.h"
 #include "server/replica/memtable/scan_cursors.h"
 #include "server/replica/memtable/score_indexes.h"
 #include "server/replica/memtable/stored_filter.h"
@@ -108,8 +111,12 @@ class MemTable {
   // The numbers of elements and fields of the object. The checkpoint has stored them for W, and
   // each change since has updated them (R4.1). Reads the base of a partial cell at most once.
   [[nodiscard]] StoreResult<Counts> counts(const ObjectKey& object);
+  // Reads these bases now, if the counts were known before the latest changes. A long command calls
+  // this after each part. Otherwise the next command would read all of them without a pause.
+  void keep_counts(const ObjectKey& object);
   [[nodiscard]] ScoreIndexes& scores() { return scores_; }
   [[nodiscard]] PositionIndexes& positions() { return positions_; }
+  [[nodiscard]] PendingIndexes& pending_entries() { return pending_entries_; }
   [[nodiscard]] HyperLogLogEstimates& estimates() { return estimates_; }
   // The element at an end of a list; nullopt if a short search in memory does not find it. The
   // result is valid until the next call. Both of its members are empty if the list is empty.
@@ -182,6 +189,10 @@ class MemTable {
   struct PrefetchHint {
     std::uint64_t key_hash = 0;  // of an object
     std::uint32_t element = 0;   // the hash of one of its elements; 0: none
+
+    static PrefetchHint of(std::uint8_t db, std::string_view key, std::string_view element) {
+      return {hash_key(db, key), element.empty() ? 0 : hash_key(element)};
+    }
   };
   static constexpr std::size_t most_prefetched = 32;  // in one call
   void prefetch(std::span<const PrefetchHint> asked) const;
@@ -269,8 +280,8 @@ class MemTable {
 
   // -- memory (memtable_eviction.cc) --
   [[nodiscard]] DeadCells& dead_cells() { return dead_cells_; }
-  // Drops the counter tombstones that walks have met and no member needs. Call it between commands.
-  void drop_stable_tombstones();
+  // Drops the clean cells without a value that walks have met. Call it between commands.
+  void drop_dead_cells();
   // Drops clean objects and cells until the memtable is within its bound.
   void evict();
   // The bytes that all evictions together have freed.
@@ -373,7 +384,8 @@ class MemTable {
   // Drops the least recently used indexes until all together have at most `goal` bytes.
   void evict_indexes(std::size_t goal);
   [[nodiscard]] std::size_t index_bytes() const {
-    return scores_.bytes() + positions_.bytes() + field_deadlines_.bytes() + estimates_.bytes();
+    return scores_.bytes() + positions_.bytes() + field_deadlines_.bytes() + estimates_.bytes() +
+           pending_entries_.bytes();
   }
 
   // -- dirty packed objects (memtable_packed_writes.cc) --
@@ -414,7 +426,7 @@ class MemTable {
   // Joins a partial cell with its base on disk. `stored`: the bytes of its row, if the caller has
   // read them.
   StoreResult<const CellValue*> whole(ObjectEntry& entry, Cells::iterator cell,
-                                      const std::string* stored = nullptr);
+                                      std::optional<std::string_view> stored = std::nullopt);
   void join(ObjectEntry& entry, Cells::iterator cell, CellValue base);
   const CellValue& put_clean(ObjectEntry& entry, const CellName& name, CellValue value);
   [[nodiscard]] StoreResult<CellValue> base(const ObjectKey& object, const CellName& name) const;
@@ -444,6 +456,8 @@ class MemTable {
   template <typename Change>
   void edit(ObjectEntry& entry, Cells::value_type& cell, const Change& change);
   Cells::node_type extract(ObjectEntry& entry, Cells::iterator& cell);
+  // True if the disk adds nothing to the value of this register.
+  [[nodiscard]] bool hides_its_row(const CellDelta& cell) const;
   // Updates the index of a sorted set or a list, and the known ends of a list or a stream.
   void follow_indexes(ObjectEntry& entry, const CellKey& key, Presence now);
   // Notes when expiry has to look at the key again.
@@ -487,12 +501,11 @@ class MemTable {
   static void count_known_change(ObjectEntry& entry, CellKind kind, Presence before, Presence now,
                                  Presence twin);
   static void all_counted(ObjectEntry& entry);
-  [[nodiscard]] StoreResult<CellValue> stored_cell(const Snapshot& rows, const ObjectKey& object,
+  [[nodiscard]] StoreResult<CellValue> stored_cell(RowLookups& rows, const ObjectKey& object,
                                                    const CellName& name) const;
   StoreResult<void> count_rest(ObjectEntry& entry);
-  StoreResult<void> count_rest(ObjectEntry& entry, ObjectChanges& changes, const Snapshot& rows);
-  StoreResult<Presence> read_twin(ObjectEntry& entry, Cells::value_type& cell,
-                                  const Snapshot& rows);
+  StoreResult<void> count_rest(ObjectEntry& entry, ObjectChanges& changes, RowLookups& rows);
+  StoreResult<Presence> read_twin(ObjectEntry& entry, Cells::value_type& cell, RowLookups& rows);
   // Makes `entry.counts` known and up to date.
   [[nodiscard]] StoreResult<void> know_counts(ObjectEntry& entry) {
     return entry.counts && !has_uncounted(entry) ? StoreResult<void>() : count_anew(entry);
@@ -541,6 +554,10 @@ class MemTable {
   PositionIndexes positions_{*this, garbage_, index_uses_};
   FieldDeadlines field_deadlines_{*this, garbage_, index_uses_, limits_.memory_bytes / 16};
   HyperLogLogEstimates estimates_{garbage_, index_uses_, limits_.memory_bytes / 256};
+  PendingIndexes pending_entries_{*this, garbage_, index_uses_, limits_.plain_cells(),
+                                  limits_.memory_bytes / 4};
+  RowCache row_cache_{[this] { return rows(); },
+                      std::min<std::size_t>(limits_.memory_bytes / 64, 2U << 20)};
   std::optional<VersionVector> older_ops_;  // than the live generation
   RangeTombstones tombstones_;
   DeadCells dead_cells_;

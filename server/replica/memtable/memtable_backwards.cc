@@ -20,6 +20,12 @@ StoreResult<std::optional<std::string>> MemTable::for_each_back(const ObjectKey&
   }
   ObjectEntry* const entry = *loaded;
   const CellName end = before.empty() ? CellName::behind(kind) : CellName(kind, before);
+  // Many removed elements may lie before the first one, in memory and as tombstones of the state.
+  const ListBounds* const bounds = entry->bounds(kind);
+  const CellName begin(kind, bounds != nullptr ? bounds->first : std::string_view());
+  if (end <= begin) {
+    return std::nullopt;
+  }
   std::vector<std::string> names;
   std::string told_from;  // names before this one may be missing
   const auto tell = [&](std::string_view name, std::size_t told) {
@@ -30,22 +36,27 @@ StoreResult<std::optional<std::string>> MemTable::for_each_back(const ObjectKey&
   };
   auto cell = entry->cells.lower_bound(end);
   for (std::size_t told = 0; told < count && cell != entry->cells.begin();) {
-    if ((--cell)->first.kind() != kind) {
+    const auto& [name, delta] = *--cell;
+    if (name < begin) {
       break;
     }
-    tell(cell->first.subkey(), ++told);
+    if (!is_present(delta.value())) {
+      dead_cells_.note_passed(object, name, delta.value(), &delta);
+    }
+    tell(name.subkey(), ++told);
   }
-  const bool is_in_tail = !told_from.empty() && entry->has_tail_from({kind, told_from});
+  const bool is_in_tail =
+      entry->has_tail_from(told_from.empty() ? begin : CellName(kind, told_from));
   if (!entry->complete && !is_in_tail &&
       (is_totals(kind) || !are_stored_registers_killed(object))) {
-    const std::string from = encode_cell_key(only_group, {object, CellName::first_at(kind)});
+    const std::string from = encode_cell_key(only_group, {object, begin});
     const auto keys = rows()->last_keys(from, encode_cell_key(only_group, {object, end}), count);
     if (!keys) {
       return std::unexpected(keys.error());
     }
     std::size_t told = 0;
     for (const std::string& key : *keys) {
-      tell(std::string_view(key).substr(from.size()), ++told);
+      tell(std::string_view(key).substr(from.size() - begin.subkey().size()), ++told);
     }
   }
   std::ranges::sort(names, std::ranges::greater());

@@ -104,8 +104,14 @@ void MemTable::change(const CellKey& key, const Change& change, bool is_new) {
     follow_deadline(key.object, deadline_of(std::get<DottedCell>(cell.second.value()), offsets()));
   } else if (key.cell.kind() == CellKind::field_deadline) {
     follow_field_deadline(key, cell.second);
+  } else if (key.cell.kind() == CellKind::stream_state) {
+    pending_entries_.note_change(key, hides_its_row(cell.second) ? &cell.second.value() : nullptr);
   }
   follow_indexes(entry, key, presence_of(cell.second));
+}
+
+bool MemTable::hides_its_row(const CellDelta& cell) const {
+  return cell.is_whole() || covers_older_ops(cell.killed()) || mutant("partial_pending_entry");
 }
 
 void MemTable::follow_indexes(ObjectEntry& entry, const CellKey& key, Presence now) {
@@ -236,6 +242,9 @@ bool MemTable::pop_element(const CellKey& key, const VersionVector& context) {
   const auto gone = extract(*entry, found);
   key_counts_.note_change(*entry, key.cell);
   follow_indexes(*entry, key, Presence::absent);
+  if (kind == CellKind::stream_state) {
+    pending_entries_.note_change(key, &empty_cell(kind));
+  }
   return true;
 }
 

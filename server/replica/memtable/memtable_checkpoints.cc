@@ -28,6 +28,9 @@ std::shared_ptr<const FrozenMemTable> MemTable::freeze(std::uint64_t position,
 void MemTable::checkpoint_done(bool ingested) {
   const std::shared_ptr<FrozenMemTable> frozen = std::exchange(frozen_, nullptr);
   frozen_undecided_ = 0;
+  if (!mutant("rows_of_old_state")) {
+    row_cache_.clear();
+  }
   expiry_queue_.checkpoint_done(ingested, garbage_);
   if (ingested) {
     if (mutant("sweep_old_cut")) {

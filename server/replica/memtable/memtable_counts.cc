@@ -23,6 +23,13 @@ StoreResult<Counts> MemTable::counts(const ObjectKey& object) {
   return *(*loaded)->counts;
 }
 
+void MemTable::keep_counts(const ObjectKey& object) {
+  ObjectEntry* const entry = this->entry(object);
+  if (entry != nullptr && entry->counts && has_uncounted(*entry) && !has_range_tombstone(object)) {
+    (void)count_anew(*entry);  // the command that needs the counts meets an error again
+  }
+}
+
 StoreResult<void> MemTable::count_anew(ObjectEntry& entry) {
   if (entry.counts && has_uncounted(entry)) {
     if (auto counted = count_rest(entry); !counted) {
@@ -149,9 +156,9 @@ void MemTable::all_counted(ObjectEntry& entry) {
 }
 
 // Reads a cell from the disk, and does not apply the range tombstones in memory.
-StoreResult<CellValue> MemTable::stored_cell(const Snapshot& rows, const ObjectKey& object,
+StoreResult<CellValue> MemTable::stored_cell(RowLookups& rows, const ObjectKey& object,
                                              const CellName& name) const {
-  const auto bytes = rows.get(encode_cell_key(only_group, {object, name}));
+  const auto bytes = rows.get(name);
   if (!bytes) {
     return std::unexpected(bytes.error());
   }
@@ -164,13 +171,14 @@ StoreResult<void> MemTable::count_rest(ObjectEntry& entry) {
   const auto snapshot = rows();
   const bool has_other_base = has_range_tombstone(entry.key) ||
                               (frozen_ != nullptr && snapshot->position() == frozen_->position);
+  RowLookups lookups(*snapshot, entry.key, &row_cache_);  // unused if there is another base
   for (ObjectChanges* const changes : entry.changes) {
     if (changes == nullptr || !entry.counts) {
       continue;
     }
     if ((has_other_base || changes == written_.object(&entry)) && !mutant("counted_twice")) {
       entry.counts.reset();
-    } else if (auto counted = count_rest(entry, *changes, *snapshot); !counted) {
+    } else if (auto counted = count_rest(entry, *changes, lookups); !counted) {
       return counted;
     }
   }
@@ -178,7 +186,7 @@ StoreResult<void> MemTable::count_rest(ObjectEntry& entry) {
 }
 
 StoreResult<void> MemTable::count_rest(ObjectEntry& entry, ObjectChanges& changes,
-                                       const Snapshot& rows) {
+                                       RowLookups& rows) {
   const bool is_live = changes.mark() == live_.mark();
   for (; changes.has_uncounted(); ++changes.counted) {
     Cells::value_type& cell = *changes.cells[changes.counted];
@@ -225,7 +233,7 @@ StoreResult<void> MemTable::count_rest(ObjectEntry& entry, ObjectChanges& change
 // The other half of a live cell on disk; `unknown` if the counts have a newer version.
 // Requires that no range tombstone covers the object.
 StoreResult<Presence> MemTable::read_twin(ObjectEntry& entry, Cells::value_type& cell,
-                                          const Snapshot& rows) {
+                                          RowLookups& rows) {
   const CellName name = twin_of(cell.first);
   const auto twin = entry.cells.find(name);
   if (twin != entry.cells.end()) {
@@ -260,7 +268,8 @@ StoreResult<std::optional<Counts>> MemTable::stored_counts(ObjectEntry& entry) {
     return std::unexpected(row.error());
   }
   std::optional<Counts> counts = *row ? decode_counts(**row) : Counts{};
-  const auto stored = [&](const CellName& name) { return stored_cell(*snapshot, object, name); };
+  RowLookups lookups(*snapshot, object, nullptr);
+  const auto stored = [&](const CellName& name) { return stored_cell(lookups, object, name); };
   // The checkpoint may be ingested before the strand is told. Then the row already includes the
   // frozen changes.
   const bool in_row = frozen_ != nullptr && snapshot->position() == frozen_->position;

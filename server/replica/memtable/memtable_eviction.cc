@@ -12,7 +12,7 @@ std::size_t MemTable::bytes() const {
   };
   return cell_bytes_ + kept_bytes_ + beside_cells(live_) + beside_cells(written_) +
          (frozen_ ? beside_cells(frozen_->changes) : 0) + objects_.bytes() + packed_bytes_ +
-         stored_.bytes() + index_bytes() + expiry_queue_.bytes();
+         stored_.bytes() + index_bytes() + row_cache_.bytes() + expiry_queue_.bytes();
 }
 
 bool MemTable::evict_clean(bool spare) {
@@ -77,6 +77,7 @@ void MemTable::evict_indexes(std::size_t goal) {
     const bool keeps_deadlines = field_deadlines_.bytes() <= limits_.memory_bytes / 4;
     const std::uint64_t oldest =
         std::min({scores_.oldest_use(), positions_.oldest_use(), estimates_.oldest_use(),
+                  pending_entries_.oldest_use(),
                   keeps_deadlines ? UINT64_MAX : field_deadlines_.oldest_use()});
     if (oldest == UINT64_MAX) {
       return;
@@ -87,6 +88,8 @@ void MemTable::evict_indexes(std::size_t goal) {
       positions_.drop_oldest();
     } else if (oldest == estimates_.oldest_use()) {
       estimates_.drop_oldest();
+    } else if (oldest == pending_entries_.oldest_use()) {
+      pending_entries_.drop_oldest();
     } else {
       field_deadlines_.drop_oldest();
     }
@@ -137,16 +140,16 @@ bool MemTable::evict_clean_cells(ObjectEntry& entry, std::size_t goal) {
   return false;
 }
 
-// The disk may still have such a tombstone. No result depends on it (R9.2). The copy of a cell that
-// a checkpoint reads stays until that checkpoint has ended.
-void MemTable::drop_stable_tombstones() {
-  for (const CellKey& key : dead_cells_.take_tombstones()) {
+// The disk may still have a counter tombstone. No result depends on it (R9.2). The copy of a cell
+// that a checkpoint reads stays until that checkpoint has ended.
+void MemTable::drop_dead_cells() {
+  for (const CellKey& key : dead_cells_.take_useless()) {
     ObjectEntry* const entry = this->entry(key.object);
     if (entry == nullptr) {
       continue;
     }
     auto cell = entry->cells.find(key.cell);
-    if (cell != entry->cells.end() && dead_cells_.is_stable_tombstone(cell->second) &&
+    if (cell != entry->cells.end() && dead_cells_.is_useless(cell->first, cell->second) &&
         may_leave_memory(cell->second, freezing())) {
       (void)extract(*entry, cell);
     }

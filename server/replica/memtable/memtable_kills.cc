@@ -24,6 +24,7 @@ void MemTable::kill_scope(ScopeLevel level, const ObjectKey& scope, const Versio
   scores_.drop(tombstone);
   positions_.drop(tombstone);
   estimates_.drop(tombstone);
+  pending_entries_.drop(tombstone);
   field_deadlines_.drop(tombstone);
   for (auto next = clean_.begin(); next != clean_.end();) {
     ObjectEntry& entry = *next++;
@@ -84,6 +85,7 @@ void MemTable::kill_key(const ObjectKey& object, const VersionVector& context, b
   }
   scores_.drop(object);
   positions_.drop(object);
+  pending_entries_.drop(object);
   if (!mutant("estimate_survives_kill")) {
     estimates_.drop(object);
   }

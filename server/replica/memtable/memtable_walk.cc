@@ -10,17 +10,19 @@ namespace {
 class RowWalk {
  public:
   // `only_totals`: all registers on disk are killed, so they are passed over.
-  RowWalk(std::unique_ptr<Snapshot> snapshot, const ObjectKey& object, bool only_totals)
-      : snapshot_(std::move(snapshot)), object_(object), only_totals_(only_totals) {}
+  // `cache`: null for a walk that is unlikely to come again. Such a walk reads `snapshot`.
+  RowWalk(RowCache* cache, std::unique_ptr<Snapshot> snapshot, const ObjectKey& object,
+          const CellName& first, bool only_totals)
+      : snapshot_(std::move(snapshot)), object_(object), only_totals_(only_totals) {
+    const std::string from = encode_cell_key(only_group, {object, first});
+    std::string to = prefix_end(encode_object_prefix(only_group, object));
+    rows_ = cache != nullptr ? cache->scan(from, std::move(to)) : snapshot_->scan(from, to);
+    read();
+  }
 
   // Moves to this name, or to the first one behind it.
   void seek(const CellName& name) {
-    const std::string from = encode_cell_key(only_group, {object_, name});
-    if (rows_ == nullptr) {
-      rows_ = snapshot_->scan(from, prefix_end(encode_object_prefix(only_group, object_)));
-    } else {
-      rows_->seek(from);
-    }
+    rows_->seek(encode_cell_key(only_group, {object_, name}));
     read();
   }
   void next() {
@@ -29,7 +31,7 @@ class RowWalk {
   }
   // nullopt behind the last row.
   [[nodiscard]] const std::optional<CellName>& name() const { return name_; }
-  [[nodiscard]] std::string value() const { return std::string(rows_->value()); }
+  [[nodiscard]] std::string_view value() const { return rows_->value(); }
   [[nodiscard]] const StoreResult<void>& status() const { return status_; }
 
  private:
@@ -140,8 +142,9 @@ StoreResult<MemTable::Walked> MemTable::walk(const ObjectKey& object, const Cell
   Cells& cells = entry != nullptr ? entry->cells : nothing;
   std::optional<RowWalk> stored;
   if (entry == nullptr || !(entry->complete || entry->has_tail_from(first))) {
-    stored.emplace(rows(), object, are_stored_registers_killed(object));
-    stored->seek(first);
+    RowCache* const cache = entry != nullptr && entry->loaded ? &row_cache_ : nullptr;
+    stored.emplace(cache, cache != nullptr ? nullptr : rows(), object, first,
+                   are_stored_registers_killed(object));
   }
   auto cell = cells.lower_bound(first);
   constexpr std::ptrdiff_t cells_ahead = 6;
@@ -163,17 +166,14 @@ StoreResult<MemTable::Walked> MemTable::walk(const ObjectKey& object, const Cell
     if (name.kind() > last) {
       return Walked::whole;
     }
-    std::optional<std::string> row;
-    if (has_row && *stored->name() == name) {
-      row = stored->value();
-      stored->next();
-    }
+    const auto row =
+        has_row && *stored->name() == name ? std::optional(stored->value()) : std::nullopt;
     Walk next = Walk::on;
     if (name != seen) {
       const CellValue* value = &scratch_;
       if (is_here) {
         cell.prefetch(cells_ahead);
-        const auto read = whole(*entry, cell, row ? &*row : nullptr);
+        const auto read = whole(*entry, cell, row);
         if (!read) {
           return std::unexpected(read.error());
         }
@@ -196,6 +196,9 @@ StoreResult<MemTable::Walked> MemTable::walk(const ObjectKey& object, const Cell
         seen = name;
         return Walked::a_part;
       }
+    }
+    if (row && next != Walk::next_kind) {
+      stored->next();
     }
     if (next == Walk::next_kind) {
       cell = cells.lower_bound(CellName::behind(name.kind()));

@@ -175,26 +175,33 @@ std::optional<std::int64_t> ConsumerGroup::lag() const {
 // ---------------------------------------------------------------- consumers
 
 // A consumer whose cell was removed on another node still has the entries that it got meanwhile.
-std::vector<ConsumerGroup::Consumer> ConsumerGroup::consumers(const SeePending& see) const {
+std::vector<ConsumerGroup::Consumer> ConsumerGroup::consumers() const {
   std::map<std::string, Consumer, std::less<>> found;
   for_each_cell(consumers_prefix(name_), [&](std::string_view name, const DottedCell& cell) {
     found[std::string(name)].seen_ms = consumer_seen_ms(cell);
     return true;
   });
-  for_each_pending({}, last_stream_id, [&](const StreamId& id, const PendingEntry& entry) {
-    if (see) {
-      see(id, entry);
+  if (const auto* const index = pending_by_consumer()) {
+    for (const auto& [name, ids] : *index) {
+      Consumer& consumer = found[name];
+      consumer.pending = ids.size();
+      consumer.first_pending = *ids.begin();
+      consumer.last_pending = *ids.rbegin();
     }
-    Consumer& consumer = found[entry.consumer];
-    ++consumer.pending;
-    if (consumer.seen_ms == 0) {
-      consumer.seen_ms = entry.delivered_ms;
-    }
-    return true;
-  });
+  } else {
+    for_each_pending({}, last_stream_id, [&](const StreamId& id, const PendingEntry& entry) {
+      Consumer& consumer = found[entry.consumer];
+      consumer.first_pending = consumer.pending++ == 0 ? id : consumer.first_pending;
+      consumer.last_pending = id;
+      return true;
+    });
+  }
   std::vector<Consumer> consumers;
   for (auto& [name, consumer] : found) {
     consumer.name = name;
+    if (consumer.seen_ms == 0 && consumer.pending > 0) {
+      consumer.seen_ms = pending(consumer.first_pending).value_or(PendingEntry()).delivered_ms;
+    }
     consumers.push_back(std::move(consumer));
   }
   return consumers;
@@ -211,10 +218,8 @@ void ConsumerGroup::see_consumer(std::string_view consumer) {
 
 std::uint64_t ConsumerGroup::remove_consumer(std::string_view consumer) {
   std::vector<StreamId> ids;
-  for_each_pending({}, last_stream_id, [&](const StreamId& id, const PendingEntry& entry) {
-    if (entry.consumer == consumer) {
-      ids.push_back(id);
-    }
+  for_each_pending_of(consumer, {}, last_stream_id, [&](const StreamId& id, const PendingEntry&) {
+    ids.push_back(id);
     return true;
   });
   for (const StreamId& id : ids) {
@@ -354,6 +359,45 @@ void ConsumerGroup::for_each_pending(const StreamId& first, const StreamId& last
                });
 }
 
+const PendingIndex::Consumers* ConsumerGroup::pending_by_consumer() const {
+  const PendingIndex* const index =
+      object_.holds(ObjectType::stream) ? tx_.pending_index(object_.key()) : nullptr;
+  return index == nullptr ? nullptr : &index->consumers(name_);
+}
+
+// The index names the first entries. Each of them costs a search, so a walk finds any further ones.
+void ConsumerGroup::for_each_pending_of(std::string_view consumer, const StreamId& first,
+                                        const StreamId& last, const VisitPending& visit) const {
+  constexpr std::size_t most_searches = 256;
+  StreamId walk_from = first;
+  StreamId walk_to = last;
+  if (const auto* const index = pending_by_consumer()) {
+    const auto owner = index->find(consumer);
+    if (owner == index->end()) {
+      return;
+    }
+    const auto& all = owner->second;
+    walk_to = std::min(last, *all.rbegin());
+    std::vector<StreamId> ids;  // a copy, because the index may go while a long command pauses
+    auto next = all.lower_bound(first);
+    for (; next != all.end() && *next <= last && ids.size() < most_searches; ++next) {
+      ids.push_back(*next);
+    }
+    const auto rest = next != all.end() && *next <= last ? std::optional(*next) : std::nullopt;
+    const bool wants_more = std::ranges::all_of(ids, [&](const StreamId& id) {
+      const auto entry = pending(id);
+      return entry && visit(id, *entry);
+    });
+    if (!wants_more || !rest) {
+      return;
+    }
+    walk_from = *rest;
+  }
+  for_each_pending(walk_from, walk_to, [&](const StreamId& id, const PendingEntry& entry) {
+    return entry.consumer != consumer || visit(id, entry);
+  });
+}
+
 std::optional<PendingEntry> ConsumerGroup::pending(const StreamId& id) const {
   const DottedCell& stored = tx_.dotted(cell(pending_subkey(name_, id)));
   return stored.empty() ? std::nullopt : std::optional(pending_entry(stored));
@@ -398,10 +442,11 @@ void ConsumerGroup::copy(Object& from, Object& to) {
     ConsumerGroup target(to, name);
     target.create(source.delivered_upto(), source.group_.entries_read);
     std::vector<std::pair<StreamId, PendingEntry>> pending;
-    const auto collect = [&](const StreamId& id, const PendingEntry& entry) {
+    source.for_each_pending({}, last_stream_id, [&](const StreamId& id, const PendingEntry& entry) {
       pending.emplace_back(id, entry);
-    };
-    for (const Consumer& consumer : source.consumers(collect)) {
+      return true;
+    });
+    for (const Consumer& consumer : source.consumers()) {
       target.put_consumer(consumer.name, consumer.seen_ms);
     }
     for (const auto& [id, entry] : pending) {

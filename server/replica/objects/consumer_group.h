@@ -52,10 +52,10 @@ class ConsumerGroup {
     std::string name;
     std::uint64_t seen_ms = 0;  // when it last got entries
     std::uint64_t pending = 0;
+    StreamId first_pending;  // 0-0 if it has none
+    StreamId last_pending;
   };
-  using SeePending = std::function<void(const StreamId& id, const PendingEntry& entry)>;
-  // By name. It walks all pending entries, and shows them to `see`, in the order of their IDs.
-  [[nodiscard]] std::vector<Consumer> consumers(const SeePending& see = {}) const;
+  [[nodiscard]] std::vector<Consumer> consumers() const;  // by name
   [[nodiscard]] bool has_consumer(std::string_view consumer) const;
   void see_consumer(std::string_view consumer);  // creates it if it is new
   // Returns the number of its pending entries, which are removed.
@@ -82,6 +82,8 @@ class ConsumerGroup {
   using VisitPending = std::function<bool(const StreamId& id, const PendingEntry& entry)>;
   void for_each_pending(const StreamId& first, const StreamId& last,
                         const VisitPending& visit) const;
+  void for_each_pending_of(std::string_view consumer, const StreamId& first, const StreamId& last,
+                           const VisitPending& visit) const;
   [[nodiscard]] std::optional<PendingEntry> pending(const StreamId& id) const;
   void keep(const StreamId& id, const PendingEntry& entry);
   void acknowledge(const StreamId& id);
@@ -96,6 +98,8 @@ class ConsumerGroup {
   void for_each_cell(
       const std::string& prefix,
       const std::function<bool(std::string_view rest, const DottedCell&)>& visit) const;
+  // Like Transaction::pending_index, for this group.
+  [[nodiscard]] const PendingIndex::Consumers* pending_by_consumer() const;
   void remove_all(const std::string& prefix);
   void write(bool by_reader);
   // The entries up to `upto` that this node knows now.

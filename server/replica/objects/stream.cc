@@ -90,8 +90,7 @@ class TrimmedEntries {
 Stream::Stream(Object& object)
     : object_(object),
       tx_(object.transaction()),
-      begins_as_stored_(object.holds(ObjectType::stream) &&
-                        (tx_.empty() || !tx_.has_changed(object.key()))) {
+      begins_as_stored_(object.holds(ObjectType::stream) && !has_changed()) {
   const ListBounds* const bounds =
       begins_as_stored_ ? tx_.memtable().bounds(object_.key(), CellKind::stream_entry) : nullptr;
   if (bounds != nullptr) {
@@ -100,11 +99,11 @@ Stream::Stream(Object& object)
 }
 
 // Usually the memtable knows the end of the stream, and this reads one cell.
-std::optional<Stream::Last> Stream::last() const {
+std::optional<Stream::Last> Stream::last(const std::optional<StreamId>& behind) const {
   if (!object_.holds(ObjectType::stream)) {
     return std::nullopt;
   }
-  const bool has_changed = !tx_.empty() && tx_.has_changed(object_.key());
+  const bool has_changed = this->has_changed();
   const ListBounds* const bounds = tx_.memtable().bounds(object_.key(), CellKind::stream_entry);
   std::string before;
   if (has_changed) {
@@ -112,7 +111,7 @@ std::optional<Stream::Last> Stream::last() const {
   }
   if (has_changed || (bounds != nullptr && bounds->last)) {
     const std::string_view name = has_changed ? std::string_view(before) : *bounds->last;
-    if (name.empty()) {
+    if (name.empty() || (behind && stream_id(name) <= *behind)) {
       return std::nullopt;
     }
     const DottedCell& cell = tx_.dotted(object_.key(), {CellKind::stream_entry, name});
@@ -123,16 +122,26 @@ std::optional<Stream::Last> Stream::last() const {
   }
   std::string subkey;
   std::optional<Last> last;
-  tx_.for_each_back(object_.key(), CellKind::stream_entry, before,
-                    [&](const CellName& name, const CellValue& value) {
-                      subkey = name.subkey();
-                      last = {stream_id(subkey), number_of(std::get<DottedCell>(value))};
-                      return MemTable::Walk::stop;
-                    });
+  if (size() > 0) {
+    tx_.for_each_back(object_.key(), CellKind::stream_entry, before,
+                      [&](const CellName& name, const CellValue& value) {
+                        subkey = name.subkey();
+                        last = {stream_id(subkey), number_of(std::get<DottedCell>(value))};
+                        return MemTable::Walk::stop;
+                      });
+  }
   if (!has_changed && !tx_.error()) {
     tx_.memtable().note_end(object_.key(), ListEnd::right, subkey, CellKind::stream_entry);
   }
   return last;
+}
+
+std::optional<DottedCell> Stream::entry(const StreamId& id) const {
+  if (!object_.holds(ObjectType::stream)) {
+    return std::nullopt;
+  }
+  const DottedCell& cell = tx_.dotted(object_.key(), {CellKind::stream_entry, stream_subkey(id)});
+  return cell.empty() ? std::nullopt : std::optional(cell);
 }
 
 std::optional<StreamId> Stream::last_entry() const {
@@ -145,7 +154,7 @@ StreamState Stream::state() const {
     return {};
   }
   StreamState state = stream_state(tx_.dotted(object_.key(), {CellKind::stream_state, {}}));
-  if (const auto last = this->last(); last && last->id > state.last) {
+  if (const auto last = this->last(state.last); last && last->id > state.last) {
     state.last = last->id;
     state.added = last->number;
   }
@@ -158,8 +167,11 @@ StreamState Stream::counted_state() const {
   return state;
 }
 
+// A queue leaves any number of removed entries around the few that it has. So both walks end as
+// soon as they have seen all entries.
 void Stream::for_each(const StreamId& first, const StreamId& last, const Visit& visit) const {
-  if (!object_.holds(ObjectType::stream) || last < first) {
+  std::uint64_t unseen = size();
+  if (unseen == 0 || last < first) {
     return;
   }
   std::string from = stream_subkey(first);
@@ -178,8 +190,9 @@ void Stream::for_each(const StreamId& first, const StreamId& last, const Visit& 
                    begin = name.subkey();
                  }
                  const StreamId id = stream_id(name.subkey());
-                 return id <= last && visit(id, std::get<DottedCell>(value)) ? MemTable::Walk::on
-                                                                             : MemTable::Walk::stop;
+                 const bool goes_on = id <= last && visit(id, std::get<DottedCell>(value)) &&
+                                      --unseen > 0 && id < last;
+                 return goes_on ? MemTable::Walk::on : MemTable::Walk::stop;
                });
   if (!begin.empty() && begin != from && begins_as_stored_ && !tx_.error()) {
     tx_.memtable().note_end(object_.key(), ListEnd::left, begin, CellKind::stream_entry);
@@ -187,17 +200,25 @@ void Stream::for_each(const StreamId& first, const StreamId& last, const Visit& 
 }
 
 void Stream::for_each_back(const StreamId& first, const StreamId& last, const Visit& visit) const {
-  if (!object_.holds(ObjectType::stream) || last < first) {
+  std::uint64_t unseen = size();
+  const auto end = unseen == 0 || last < first ? std::nullopt : last_entry();
+  if (!end) {
     return;
   }
-  const auto behind = next_stream_id(last);
+  const auto behind = next_stream_id(std::min(last, *end));
+  StreamId id;
   tx_.for_each_back(object_.key(), CellKind::stream_entry, behind ? stream_subkey(*behind) : "",
                     [&](const CellName& name, const CellValue& value) {
-                      const StreamId id = stream_id(name.subkey());
-                      return id >= first && visit(id, std::get<DottedCell>(value))
-                                 ? MemTable::Walk::on
-                                 : MemTable::Walk::stop;
+                      id = stream_id(name.subkey());
+                      --unseen;
+                      const bool goes_on = id >= first && visit(id, std::get<DottedCell>(value)) &&
+                                           unseen > 0 && id > first;
+                      return goes_on ? MemTable::Walk::on : MemTable::Walk::stop;
                     });
+  if (unseen == 0 && !has_changed() && !tx_.error()) {
+    tx_.memtable().note_end(object_.key(), ListEnd::left, stream_subkey(id),
+                            CellKind::stream_entry);
+  }
 }
 
 // ---------------------------------------------------------------- writing
@@ -254,7 +275,7 @@ std::uint64_t Stream::remove(std::span<const StreamId> ids) {
   });
   if (!found.empty()) {
     StreamState state = this->state();
-    const bool changes = found.back() > state.deleted || found.back() == last_entry();
+    const bool changes = found.back() > state.deleted || found.back() == state.last;
     state.deleted = std::max(state.deleted, found.back());
     remove_all(found, changes ? std::optional(state) : std::nullopt);
   }

@@ -43,6 +43,7 @@ class Stream {
   using Visit = std::function<bool(const StreamId& id, const DottedCell& entry)>;
   void for_each(const StreamId& first, const StreamId& last, const Visit& visit) const;
   void for_each_back(const StreamId& first, const StreamId& last, const Visit& visit) const;
+  [[nodiscard]] std::optional<DottedCell> entry(const StreamId& id) const;
   // The ID of the last entry; nullopt if there is none.
   [[nodiscard]] std::optional<StreamId> last_entry() const;
 
@@ -61,7 +62,9 @@ class Stream {
     StreamId id;
     std::uint64_t number = 0;  // the greatest of its entries
   };
-  [[nodiscard]] std::optional<Last> last() const;
+  // nullopt if there is no entry. It may also be nullopt if there is none behind `behind`.
+  [[nodiscard]] std::optional<Last> last(const std::optional<StreamId>& behind = {}) const;
+  [[nodiscard]] bool has_changed() const { return !tx_.empty() && tx_.has_changed(object_.key()); }
   void remove_all(const std::vector<StreamId>& ids, const std::optional<StreamState>& state);
 
   Object& object_;

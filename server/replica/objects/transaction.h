@@ -176,6 +176,9 @@ class Transaction {
   // The position of the list element with this number, counted from this end; empty if there is
   // none.
   [[nodiscard]] std::string position(const ObjectKey& object, ListEnd end, std::size_t number);
+  // The pending entries of a stream, valid until the next call. Null if the stream gets no index,
+  // or if this entry has changed the stream. The caller then walks the cells.
+  [[nodiscard]] const PendingIndex* pending_index(const ObjectKey& stream);
   // The dot of the next op. The position of a new list element contains it.
   [[nodiscard]] Dot upcoming() {
     part();
@@ -214,7 +217,7 @@ class Transaction {
   [[nodiscard]] bool has_changed(const ObjectKey& object) {
     return has_touched(object) || emptied(object.db);
   }
-  // No cell of this kind lies behind this one, which this entry may have removed. Empty: there is
+  // No cell of this kind lies behind this one, which may have been removed. Empty: there is
   // none. For streams.
   [[nodiscard]] std::string last_name(const ObjectKey& object, CellKind kind);
   // No cell of this kind lies before this one. For streams that this entry has changed.

@@ -144,18 +144,37 @@ std::string Transaction::position(const ObjectKey& object, ListEnd end, std::siz
   return found;
 }
 
+// ---------------------------------------------------------------- consumer groups
+
+const PendingIndex* Transaction::pending_index(const ObjectKey& stream) {
+  if (!is_below(stream)) {
+    return nullptr;
+  }
+  PendingIndexes& indexes = memtable_.pending_entries();
+  if (!indexes.has(stream)) {
+    const auto cells = static_cast<std::size_t>(counts(stream).stream_states);
+    if (!indexes.admits(cells) || !spend(cells)) {
+      return nullptr;
+    }
+  }
+  const auto index = indexes.get(stream, turns());
+  if (!index) {
+    fail(index.error());
+  }
+  return index.value_or(nullptr);
+}
+
 // ---------------------------------------------------------------- the end of a stream
 
 std::string Transaction::last_stored(const ObjectKey& object, CellKind kind) {
-  const ListBounds* const bounds = memtable_.bounds(object, kind);
-  const bool is_known = bounds != nullptr && bounds->last;
-  std::optional<std::string> next = is_known ? *bounds->last : std::string();
-  if (killed(object) || (is_known && next->empty())) {
+  if (killed(object)) {
     return {};
   }
-  if (is_known && is_present(below(object, {kind, *next}))) {  // else it was removed
-    return std::move(*next);
+  if (const ListBounds* const bounds = memtable_.bounds(object, kind);
+      bounds != nullptr && bounds->last) {
+    return *bounds->last;
   }
+  std::optional<std::string> next = std::string();
   std::string last;
   std::size_t batch = 4;
   constexpr std::size_t most = 256;
@@ -173,6 +192,9 @@ std::string Transaction::last_stored(const ObjectKey& object, CellKind kind) {
     }
     next = std::move(*read);
     batch = std::min(batch * 4, most);
+  }
+  if (!error_) {
+    memtable_.note_end(object, ListEnd::right, last, kind);
   }
   return last;
 }

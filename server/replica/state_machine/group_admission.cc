@@ -17,7 +17,7 @@ void prefetch_targets(RunReader reader, const MemTable& memtable) {
   for (std::size_t i = 0; i < prefetched_entries && !reader.done() && reader.next(); ++i) {
     if (const auto target = entry_target(reader.bytes())) {
       const auto& [db, key, element] = *target;
-      hints.push_back({hash_key(db, key), element.empty() ? 0 : hash_key(element)});
+      hints.push_back(MemTable::PrefetchHint::of(db, key, element));
     }
   }
   memtable.prefetch({hints.data(), hints.size()});

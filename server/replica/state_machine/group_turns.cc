@@ -42,8 +42,10 @@ class Group::RunInTurns final : public LongRun {
     if (transaction.error()) {
       return;  // the command was stopped and does not know it yet (scenario stopped_in_turns)
     }
-    if (auto written = group_.write(transaction); !written) {
-      refusal_ = std::move(written.error());
+    if (auto part = group_.write(transaction); !part) {
+      refusal_ = std::move(part.error());
+    } else if (!written.empty()) {
+      group_.memtable_.keep_counts(written.back());
     }
     if (refusal_ || !yield()) {
       transaction.fail(stopped());

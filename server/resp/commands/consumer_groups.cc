@@ -194,25 +194,26 @@ void xack(Call& call) {
 }
 
 void reply_pending_summary(Call& call, const ConsumerGroup& group) {
-  std::optional<StreamId> first;
+  auto consumers = group.consumers();
+  std::erase_if(consumers, [](const ConsumerGroup::Consumer& one) { return one.pending == 0; });
+  StreamId first = last_stream_id;
   StreamId last;
   std::int64_t size = 0;
-  auto consumers = group.consumers([&](const StreamId& id, const PendingEntry&) {
-    first = first.value_or(id);
-    last = id;
-    ++size;
-  });
+  for (const ConsumerGroup::Consumer& consumer : consumers) {
+    first = std::min(first, consumer.first_pending);
+    last = std::max(last, consumer.last_pending);
+    size += static_cast<std::int64_t>(consumer.pending);
+  }
   call.reply.array(4);
   call.reply.integer(size);
-  if (!first) {
+  if (size == 0) {
     call.reply.nil();
     call.reply.nil();
     call.reply.nil_array();
     return;
   }
-  call.reply.bulk(stream_id_text(*first));
+  call.reply.bulk(stream_id_text(first));
   call.reply.bulk(stream_id_text(last));
-  std::erase_if(consumers, [](const ConsumerGroup::Consumer& one) { return one.pending == 0; });
   call.reply.array(consumers.size());
   for (const ConsumerGroup::Consumer& consumer : consumers) {
     call.reply.array(2);
@@ -267,13 +268,14 @@ void xpending(Call& call) {
   const std::uint64_t now = now_ms(call);
   std::vector<std::pair<StreamId, PendingEntry>> found;
   const auto add = [&](const StreamId& id, const PendingEntry& entry) {
-    if ((at + 3 >= call.size() || entry.consumer == call[at + 3]) &&
-        idle_ms(now, entry.delivered_ms) >= least_idle) {
+    if (idle_ms(now, entry.delivered_ms) >= least_idle) {
       found.emplace_back(id, entry);
     }
     return std::cmp_less(found.size(), count);
   };
-  if (count > 0) {
+  if (count > 0 && at + 3 < call.size()) {
+    named.group.for_each_pending_of(call[at + 3], range->first, range->last, add);
+  } else if (count > 0) {
     named.group.for_each_pending(range->first, range->last, add);
   }
   call.reply.array(found.size());

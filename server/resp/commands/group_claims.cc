@@ -45,7 +45,7 @@ class Claim {
   ~Claim() = default;
 
   [[nodiscard]] std::optional<DottedCell> entry(const StreamId& id) const {
-    return entry_at(stream_, id);
+    return stream_.entry(id);
   }
   // `before`: nullopt if the entry was not pending. Returns false if the entry is not idle for long
   // enough.

@@ -125,9 +125,11 @@ void reply_pending(Call& call, const PendingSample& sample, bool with_consumer) 
 void reply_group_in_full(Call& call, const ConsumerGroup& group, std::uint64_t count) {
   PendingSample of_group;
   std::map<std::string, PendingSample> of_consumers;
-  const auto consumers = group.consumers([&](const StreamId& id, const PendingEntry& entry) {
+  const auto consumers = group.consumers();
+  group.for_each_pending({}, last_stream_id, [&](const StreamId& id, const PendingEntry& entry) {
     of_group.add(id, entry, count);
     of_consumers[entry.consumer].add(id, entry, count);
+    return true;
   });
   call.reply.map(7);
   call.reply.bulk("name");

@@ -29,15 +29,14 @@ void read_history(const Call& call, ConsumerGroup& group, const Stream& stream,
                   const StreamReadOptions& options, const StreamId& after, EntryList& entries) {
   std::vector<std::pair<StreamId, PendingEntry>> again;
   if (const auto first = next_stream_id(after)) {
-    group.for_each_pending(*first, last_stream_id, [&](const StreamId& id, const PendingEntry& of) {
-      if (of.consumer == call[options.consumer]) {
-        again.emplace_back(id, of);
-      }
-      return again.size() != options.count || options.count == 0;
-    });
+    const auto add = [&](const StreamId& id, const PendingEntry& entry) {
+      again.emplace_back(id, entry);
+      return again.size() != options.count;
+    };
+    group.for_each_pending_of(call[options.consumer], *first, last_stream_id, add);
   }
   for (auto& [id, pending] : again) {
-    const auto entry = entry_at(stream, id);
+    const auto entry = stream.entry(id);
     if (!entry) {
       entries.add_removed(id);
       continue;

@@ -30,13 +30,4 @@ std::int64_t idle_ms(std::uint64_t now, std::uint64_t since) {
   return static_cast<std::int64_t>(now - std::min(now, since));
 }
 
-std::optional<DottedCell> entry_at(const replica::Stream& stream, const StreamId& id) {
-  std::optional<DottedCell> entry;
-  stream.for_each(id, id, [&](const StreamId&, const DottedCell& found) {
-    entry = found;
-    return false;
-  });
-  return entry;
-}
-
 }  // namespace starling::resp

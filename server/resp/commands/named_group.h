@@ -40,7 +40,4 @@ void no_such_group(const Call& call, std::string_view key, std::string_view grou
 [[nodiscard]] std::uint64_t now_ms(const Call& call);
 [[nodiscard]] std::int64_t idle_ms(std::uint64_t now, std::uint64_t since);
 
-// nullopt: the entry was removed.
-[[nodiscard]] std::optional<DottedCell> entry_at(const replica::Stream& stream, const StreamId& id);
-
 }  // namespace starling::resp

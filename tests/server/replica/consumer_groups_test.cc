@@ -1,12 +1,15 @@
 // Consumer groups in the core: on two nodes that do not know each other's latest writes.
 #include <algorithm>
 #include <functional>
+#include <map>
+#include <random>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "server/replica/objects/consumer_group.h"
 #include "tests/server/replica/test_group.h"
+#include "tests/support/cases.h"
 
 namespace starling::test {
 namespace {
@@ -214,6 +217,104 @@ TEST_CASE("entries that a new group has skipped are delivered if a concurrent SE
   on_group(a, [](ConsumerGroup& group) { group.create({3, 0}, StreamGroup::unknown); });
   a.pull_from(b);
   CHECK(read(a, "c") == "1 2 3 ");
+}
+
+std::vector<StreamId> pending_of(const ConsumerGroup& group, std::string_view consumer,
+                                 const StreamId& first = {},
+                                 const StreamId& last = last_stream_id) {
+  std::vector<StreamId> ids;
+  group.for_each_pending_of(consumer, first, last, [&](const StreamId& id, const PendingEntry&) {
+    ids.push_back(id);
+    return true;
+  });
+  return ids;
+}
+
+void check_consumers_against_walk(const ConsumerGroup& group) {
+  std::map<std::string, std::vector<StreamId>> wanted;
+  group.for_each_pending({}, last_stream_id, [&](const StreamId& id, const PendingEntry& entry) {
+    wanted[entry.consumer].push_back(id);
+    return true;
+  });
+  const auto consumers = group.consumers();
+  REQUIRE(consumers.size() == wanted.size());
+  for (const auto& consumer : consumers) {
+    const std::vector<StreamId>& ids = wanted.at(consumer.name);
+    REQUIRE(consumer.pending == ids.size());
+    REQUIRE(consumer.first_pending == ids.front());
+    REQUIRE(consumer.last_pending == ids.back());
+    REQUIRE(pending_of(group, consumer.name) == ids);
+  }
+}
+
+void change_pending_entries(Transaction& tx, std::mt19937& random) {
+  Object object(tx, shared_stream);
+  ConsumerGroup group(object, random() % 3 == 0 ? "other" : "g");
+  const StreamId id{1 + random() % 12, 0};
+  if (!group.exists()) {
+    group.create({}, StreamGroup::unknown);
+  } else if (random() % 60 == 0) {
+    random() % 2 == 0 ? tx.kill(shared_stream) : tx.kill_all(ScopeLevel::group, 0);
+  } else if (random() % 3 > 0) {
+    group.keep(id, {std::to_string(random() % 3), 1, 1});
+  } else if (group.pending(id)) {
+    group.acknowledge(id);
+    check_consumers_against_walk(group);
+  }
+}
+
+TEST_CASE("the index of pending entries follows concurrent claims, XACK, kills and checkpoints") {
+  int with_index = 0;
+  for (std::uint32_t seed = 1; seed <= cases(40U); ++seed) {
+    CAPTURE(seed);
+    std::mt19937 random(seed);
+    TestGroup a(1, small_objects(4));
+    TestGroup b(2);
+    for (int step = 0; step < 600; ++step) {
+      TestGroup& node = random() % 2 == 0 ? a : b;
+      if (const auto choice = random() % 100; choice < 60) {
+        node.work([&](Transaction& tx) { change_pending_entries(tx, random); });
+      } else if (choice < 75) {
+        a.step_checkpoint([&] { return random() % 4 == 0; });
+      } else if (choice < 83) {
+        node.pull_from(&node == &a ? b : a);
+      } else if (choice < 85) {
+        a.restart();
+      } else {
+        with_index += a->memtable().pending_entries().has(shared_stream) ? 1 : 0;
+        on_group(a, check_consumers_against_walk);
+      }
+    }
+  }
+  CHECK(with_index > 20);
+}
+
+TEST_CASE("a consumer does not pass over the pending entries of others, if memory has room") {
+  for (const bool has_room : {true, false}) {
+    CAPTURE(has_room);
+    TestGroup a(1, small_objects(8, has_room ? 1U << 30 : 400'000));
+    on_group(a, [](ConsumerGroup& group) {
+      group.create({}, StreamGroup::unknown);
+      for (std::uint64_t i = 1; i <= 1000; ++i) {
+        group.keep({i, 0}, {i % 400 == 0 ? "few" : "many", 1, 1});
+      }
+    });
+    a.checkpoint();
+    on_group(a, [](const ConsumerGroup& group) {
+      check_consumers_against_walk(group);
+      CHECK(pending_of(group, "many", {11, 0}, {20, 0}).size() == 10);
+      CHECK(pending_of(group, "many", {11, 0}, {510, 0}).size() == 499);
+    });
+    REQUIRE(a->memtable().pending_entries().has(shared_stream) == has_room);
+    a.work([&](Transaction& tx) {
+      tx.limit_steps(has_room ? 30 : 4000);
+      Object object(tx, shared_stream);
+      const ConsumerGroup group(object, "g");
+      CHECK(group.consumers().size() == 2);
+      CHECK(pending_of(group, "few").size() == 2);
+      CHECK(pending_of(group, "none").empty());
+    });
+  }
 }
 
 TEST_CASE("a group that is created again delivers everything again") {

@@ -10,6 +10,7 @@
 #include "server/replica/objects/stream.h"
 #include "tests/server/replica/test_cluster.h"
 #include "tests/server/replica/test_group.h"
+#include "tests/server/replica/test_yielder.h"
 #include "tests/support/cases.h"
 
 namespace starling::test {
@@ -97,6 +98,95 @@ TEST_CASE("a transaction that has written passes over no entries that earlier on
   CHECK(shown(group) == "1002-0:new 1003-0:new");
 }
 
+void remove_entries(TestGroup& group, std::uint64_t first_ms, std::uint64_t last_ms) {
+  group.work([&](Transaction& tx) {
+    Object object(tx, a_stream);
+    for (std::uint64_t ms = first_ms; ms <= last_ms; ++ms) {
+      REQUIRE(Stream(object).remove(std::vector<StreamId>{{ms, 0}}) == 1);
+    }
+  });
+}
+
+void store_thousand_entries(TestGroup& group) {
+  for (std::uint64_t ms = 1; ms <= 1000; ++ms) {
+    add(group, {ms, 0}, "old");
+  }
+  group.checkpoint();
+  group.restart();
+}
+
+TEST_CASE("a queue that has drained its backlog does not pass over the removed entries") {
+  for (const std::uint64_t stuck : {0U, 1U}) {
+    CAPTURE(stuck);
+    TestGroup group(1, small_objects(8));
+    store_thousand_entries(group);
+    remove_entries(group, 1 + stuck, 1000);
+    group.store().scanned_rows = 0;
+    for (std::uint64_t ms = 1001; ms < 1010; ++ms) {
+      group.work([&](Transaction& tx) {
+        tx.limit_steps(50);
+        Object object(tx, a_stream);
+        Stream stream(object);
+        stream.add({ms, 0}, std::vector<std::string_view>{"f", "new"}, stream.state());
+        CHECK(stream.state().added == ms);
+        CHECK_FALSE(stream.entry({2, 0}));
+      });
+      remove_entries(group, ms, ms);
+      CHECK(shown(group) == (stuck > 0 ? "1-0:old" : ""));
+    }
+    CHECK(group.store().scanned_rows < 10);
+  }
+}
+
+TEST_CASE("a peer counts the entries after a trim without a search for each") {
+  for (const bool has_counted_before : {false, true}) {
+    CAPTURE(has_counted_before);
+    TestGroup a(1, small_objects(8));
+    TestGroup b(2);
+    store_thousand_entries(a);
+    b.pull_from(a);
+    remove_entries(a, 300, 300);
+    a.checkpoint();
+    a.restart();
+    if (has_counted_before) {
+      REQUIRE(a->memtable().counts(a_stream)->stream_entries == 999);
+    }
+    remove_entries(b, 901, 950);
+    remove_entries(b, 1, 600);
+    a.pull_from(b);
+    a.store().snapshot_reads = 0;
+    CHECK(a->memtable().counts(a_stream)->stream_entries == 350);
+    CHECK(a.store().snapshot_reads < 50);
+  }
+}
+
+TEST_CASE("a long trim leaves no rows that the next command has to count") {
+  TestGroup group(1, small_objects(8));
+  store_thousand_entries(group);
+  TestTurns turns([] { return true; });
+  const auto trim = [](Transaction& tx) {
+    Object object(tx, a_stream);
+    CHECK(Stream(object).trim({.length = 1, .least = {}}) == 999);
+  };
+  REQUIRE(group->run_cooperatively(trim, {}, turns));
+  group.store().snapshot_reads = group.store().scanned_rows = 0;
+  CHECK(group->memtable().counts(a_stream)->stream_entries == 1);
+  CHECK(group.store().snapshot_reads + group.store().scanned_rows < 5);
+}
+
+TEST_CASE("reads of missing entries leave no cells that each walk has to pass") {
+  TestGroup group(1, small_objects(8));
+  store_thousand_entries(group);
+  const CellKey missing{a_stream, {CellKind::stream_entry, stream_subkey({5, 5})}};
+  REQUIRE(group->memtable().read(missing));
+  REQUIRE(group->memtable().in_memory(missing) != nullptr);
+  remove_entries(group, 6, 6);  // this empty cell hides a row, so it must stay
+  const std::string before = shown(group);
+  group->memtable().drop_dead_cells();
+  CHECK(group->memtable().in_memory(missing) == nullptr);
+  CHECK(shown(group) == before);
+}
+
 // A stream and a std::map that get the same changes.
 class StreamAndModel {
  public:
@@ -112,6 +202,7 @@ class StreamAndModel {
         return;
       case 3:
         group_->memtable().evict();
+        group_->memtable().drop_dead_cells();
         return;
       case 4:
         if (random_() % 8 == 0) {
