@@ -89,6 +89,27 @@ def delete(lab: Lab) -> Figures:
     return watch(b, lambda: heal(a, b))
 
 
+def trim(lab: Lab, on_peer: bool = False) -> Figures:
+    """`XTRIM` of 200,000 entries that are on disk, and `XLEN`"""
+    a, b = lab.cluster("a", "b", flags=MEMORY)
+    load(a, 200_000, f"XADD stream * job {VALUE}")
+    a.wait_converged(300)
+    time.sleep(UNTIL_CHECKPOINT)
+    node = b if on_peer else a
+
+    def trim_and_count() -> None:
+        ask(a, "XTRIM stream MAXLEN 10")
+        heal(a, b)
+        ask(node, "XLEN stream")
+
+    return watch(node, trim_and_count)
+
+
+def trim_of_peer(lab: Lab) -> Figures:
+    """the same, but a peer trims"""
+    return trim(lab, on_peer=True)
+
+
 def flush(lab: Lab) -> Figures:
     """`FLUSHALL` of a million strings and 300,000 hashes"""
     node = lab.node("a", *MEMORY)
@@ -110,7 +131,7 @@ def slow_disk(lab: Lab) -> Figures:
 
 
 def main() -> None:
-    functions: list[Callable[[Lab], Figures]] = [push, pull, state, delete, flush, slow_disk]
+    functions: list[Callable[[Lab], Figures]] = [push, pull, state, delete, trim, trim_of_peer, flush, slow_disk]
     events = {function.__name__: function for function in functions}
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--events", nargs="+", choices=events, default=list(events))

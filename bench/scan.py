@@ -5,18 +5,13 @@ kvd restarts after the load, so its memtable has none of the keys.
 """
 
 import argparse
-import pathlib
 import socket
 import statistics
 import subprocess
 
-from redis_tools import port_of
+from redis_tools import cpu_us, port_of, redis_server
 
-from harness import Lab, eventually, free_address  # redis_tools has added its folder to the path
-
-
-def cpu_us(pid: int) -> float:
-    return sum(int(file.read_text().split()[0]) for file in pathlib.Path(f"/proc/{pid}/task").glob("*/schedstat")) / 1000
+from harness import Lab  # redis_tools has added its folder to the path
 
 
 def fill(port: str, keys: int) -> None:
@@ -46,24 +41,18 @@ def main() -> None:
     options = parser.parse_args()
     if min(options.keys, options.pairs) < 1:
         parser.error("--keys and --pairs must be at least 1")
-    port = free_address().rsplit(":", 1)[1]
-    command = ["redis-server", "--bind", "127.0.0.1", "--port", port, "--save", ""]
     with Lab() as lab:
         node = lab.node("a")
         fill(port_of(node), options.keys)
         node.restart()
-        with subprocess.Popen(command, cwd=node.data.parent, stdout=subprocess.DEVNULL) as redis:
-            try:
-                eventually(lambda: subprocess.run(["redis-cli", "-p", port, "PING"], capture_output=True).returncode == 0, "Redis runs")
-                fill(port, options.keys)
-                print("| `COUNT` | kvd, µs a key | Redis, µs a key | Ratio |\n|---|---|---|---|")
-                for count in (10, 100, 1000):
-                    pairs = [(cpu_us_per_key(node.process.pid, port_of(node), count), cpu_us_per_key(redis.pid, port, count))
-                             for _ in range(options.pairs)]
-                    ours, theirs = map(statistics.median, zip(*pairs))
-                    print(f"| {count} | {ours:.2f} | {theirs:.2f} | {statistics.median(b / a for a, b in pairs):.2f} |", flush=True)
-            finally:
-                redis.terminate()
+        with redis_server(node.data.parent) as (pid, port):
+            fill(port, options.keys)
+            print("| `COUNT` | kvd, µs a key | Redis, µs a key | Ratio |\n|---|---|---|---|")
+            for count in (10, 100, 1000):
+                pairs = [(cpu_us_per_key(node.process.pid, port_of(node), count), cpu_us_per_key(pid, port, count))
+                         for _ in range(options.pairs)]
+                ours, theirs = map(statistics.median, zip(*pairs))
+                print(f"| {count} | {ours:.2f} | {theirs:.2f} | {statistics.median(b / a for a, b in pairs):.2f} |", flush=True)
 
 
 if __name__ == "__main__":
