@@ -16,7 +16,7 @@ namespace starling::replica {
 // Keeps references to its arguments. Runs on: core strand.
 class RowLookups {
  public:
-  // `cache` may be null. It must not be older than `state`.
+  // `cache` may be null. It must show the same checkpoint as `state`.
   RowLookups(const Snapshot& state, const ObjectKey& object, RowCache* cache)
       : state_(state), object_(object), cache_(cache) {}
 
