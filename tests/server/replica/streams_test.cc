@@ -169,6 +169,9 @@ TEST_CASE("a long trim leaves no rows that the next command has to count") {
     CHECK(Stream(object).trim({.length = 1, .least = {}}) == 999);
   };
   REQUIRE(group->run_cooperatively(trim, {}, turns));
+  // The row cache may answer the lookups, so the store alone does not show that they are done.
+  const CellKey removed{a_stream, {CellKind::stream_entry, stream_subkey({990, 0})}};
+  CHECK(group->memtable().in_memory(removed) != nullptr);
   group.store().snapshot_reads = group.store().scanned_rows = 0;
   CHECK(group->memtable().counts(a_stream)->stream_entries == 1);
   CHECK(group.store().snapshot_reads + group.store().scanned_rows < 5);
