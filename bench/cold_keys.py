@@ -5,7 +5,6 @@ usage: cold_keys.py [KEYS] [MEMORY]    writes so many random keys (4,000,000 str
                                        hashes; two thirds of them differ) to a node with --memory MEMORY (64MiB)
 """
 
-import os
 import pathlib
 import subprocess
 import sys
@@ -15,25 +14,20 @@ ROOT = pathlib.Path(__file__).resolve().parents[1]
 sys.path.insert(0, str(ROOT / "tests" / "e2e" / "support"))
 
 from harness import Lab, Node  # noqa: E402
-from redis_tools import load_command  # noqa: E402
+from redis_tools import cpu_us, load_command  # noqa: E402
 
 VALUE = "x" * 100
 
 
-def cpu_us(node: Node) -> float:
-    tasks = f"/proc/{node.process.pid}/task"
-    return sum(int(pathlib.Path(tasks, task, "schedstat").read_text().split()[0]) for task in os.listdir(tasks)) / 1000
-
-
 def measure(node: Node, what: str, commands: int, pipeline: int, keys: int, *command: str) -> None:
     """Random keys, over 50 connections."""
-    before = cpu_us(node)
+    before = cpu_us(node.process.pid)
     begun = time.monotonic()
     words = load_command(node, commands, " ".join(command), pipeline, keys, clients=50)
     lines = subprocess.run(words, check=True, capture_output=True, text=True).stdout.splitlines()
     seconds = time.monotonic() - begun
     *_, p50, _p95, p99, _most = lines[-1].replace('"', "").split(",")
-    cpu = (cpu_us(node) - before) / commands
+    cpu = (cpu_us(node.process.pid) - before) / commands
     print(f"{what:32} -P {pipeline:<3} {commands / seconds:9,.0f} a second  {cpu:6.1f} us of CPU  p50 {p50} ms  p99 {p99} ms", flush=True)
 
 

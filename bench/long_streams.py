@@ -12,16 +12,13 @@ import socket
 import time
 from collections.abc import Iterable, Iterator
 
-from redis_tools import cpu_us, port_of, redis_server
+from redis_tools import cpu_us, port_of
 
 from harness import Lab  # redis_tools has added its folder to the path
+from resp_client import encoded
+from servers import Redis
 
 PIPELINE = 16
-
-
-def encode(command: str) -> bytes:
-    words = command.encode().split()
-    return b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%s\r\n" % (len(word), word) for word in words)
 
 
 class Server:
@@ -34,7 +31,7 @@ class Server:
         rest, done = iter(lines), 0
         before, end = cpu_us(self.pid), time.monotonic() + seconds
         while time.monotonic() < end and (batch := list(itertools.islice(rest, PIPELINE))):
-            self.socket.sendall(b"".join(map(encode, ";".join([*batch, "PING"]).split(";"))))
+            self.socket.sendall(b"".join(encoded(command.encode().split()) for line in [*batch, "PING"] for command in line.split(";")))
             replies = bytearray(b"\n")
             while not replies.endswith(b"+PONG\r\n"):
                 if not (more := self.socket.recv(1 << 20)):
@@ -88,8 +85,8 @@ def main() -> None:
         parser.error("--entries must be at least 1, and --seconds at least 0.1")
     with Lab() as lab:
         node = lab.node("a")
-        with redis_server(node.data.parent, "--appendonly", "yes") as (pid, port):
-            servers = Server(node.process.pid, port_of(node)), Server(pid, port)
+        with Redis("--appendonly", "yes") as redis:
+            servers = Server(node.process.pid, port_of(node)), Server(redis.process.pid, redis.address.rsplit(":", 1)[1])
             print("| | kvd, µs | Redis, µs | Ratio |\n|---|---|---|---|")
             for (name, ours), (_, theirs) in zip(*(measure(server, options.entries, options.seconds) for server in servers)):
                 print(f"| {name} | {ours:.1f} | {theirs:.1f} | {theirs / ours:.2f} |", flush=True)

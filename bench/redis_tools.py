@@ -1,16 +1,14 @@
-"""redis-server, redis-cli and redis-benchmark for the benchmarks in this folder."""
+"""redis-cli, redis-benchmark and CPU times for the benchmarks in this folder."""
 
-import contextlib
 import ctypes
 import pathlib
 import subprocess
 import sys
 import time
-from collections.abc import Iterator
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "tests" / "e2e" / "support"))
 
-from harness import Node, eventually, free_address  # noqa: E402
+from harness import Node, eventually  # noqa: E402
 
 
 def port_of(node: Node) -> str:
@@ -23,19 +21,6 @@ def cpu_us(pid: int) -> float:
     if ctypes.CDLL(None).clock_getcpuclockid(pid, ctypes.byref(clock)) != 0:
         raise SystemExit(f"the server with the pid {pid} has ended")
     return time.clock_gettime(clock.value) * 1e6
-
-
-@contextlib.contextmanager
-def redis_server(folder: pathlib.Path, *flags: str) -> Iterator[tuple[int, str]]:
-    """Yields the pid and the port."""
-    port = free_address().rsplit(":", 1)[1]
-    command = ["redis-server", "--bind", "127.0.0.1", "--port", port, "--save", "", *flags]
-    with subprocess.Popen(command, cwd=folder, stdout=subprocess.DEVNULL) as redis:
-        try:
-            eventually(lambda: subprocess.run(["redis-cli", "-p", port, "PING"], capture_output=True).returncode == 0, "Redis runs")
-            yield redis.pid, port
-        finally:
-            redis.terminate()
 
 
 def ask(node: Node, command: str) -> str:

@@ -9,9 +9,10 @@ import socket
 import statistics
 import subprocess
 
-from redis_tools import cpu_us, port_of, redis_server
+from redis_tools import cpu_us, port_of
 
 from harness import Lab  # redis_tools has added its folder to the path
+from servers import Redis
 
 
 def fill(port: str, keys: int) -> None:
@@ -45,7 +46,8 @@ def main() -> None:
         node = lab.node("a")
         fill(port_of(node), options.keys)
         node.restart()
-        with redis_server(node.data.parent) as (pid, port):
+        with Redis() as redis:
+            pid, port = redis.process.pid, redis.address.rsplit(":", 1)[1]
             fill(port, options.keys)
             print("| `COUNT` | kvd, µs a key | Redis, µs a key | Ratio |\n|---|---|---|---|")
             for count in (10, 100, 1000):

@@ -15,9 +15,8 @@ import time
 ROOT = pathlib.Path(__file__).resolve().parents[1]
 sys.path.insert(0, str(ROOT / "tests" / "e2e" / "support"))
 
-from cold_keys import cpu_us  # noqa: E402
 from harness import Lab, Node  # noqa: E402
-from redis_tools import load_command  # noqa: E402
+from redis_tools import cpu_us, load_command  # noqa: E402
 from resp_client import Connection  # noqa: E402
 
 VALUE = "x" * 64
@@ -56,7 +55,7 @@ def final_cpu_us(nodes: list[Node]) -> float:
     quiet_us = 20_000  # in half a second
     time.sleep(4)
     before = 0.0
-    while (now := sum(map(cpu_us, nodes))) > before + quiet_us:
+    while (now := sum(cpu_us(node.process.pid) for node in nodes)) > before + quiet_us:
         before = now
         time.sleep(0.5)
     return now
@@ -65,7 +64,7 @@ def final_cpu_us(nodes: list[Node]) -> float:
 def measure(workload: str, in_turns: bool, options: argparse.Namespace) -> tuple[float, float]:
     with Lab() as lab:
         nodes = lab.cluster("a", "b", flags=["--memory", options.memory])
-        before = sum(map(cpu_us, nodes))
+        before = sum(cpu_us(node.process.pid) for node in nodes)
         for writers in [nodes[:1], nodes[1:]] if in_turns else [nodes]:
             for node, load in [(node, start_load(node, workload, options)) for node in writers]:
                 await_load(node, load)
