@@ -134,7 +134,7 @@ bool waits_for_peers(Call& call) {
 template <Space space>
 void publish(Call& call) {
   if (name_fits(call, "channel's name", call[1], max_channel_bytes)) {
-    if (call.session.runs_script()) {
+    if (call.session.holds_messages()) {
       call.session.script_output().publish({space, std::string(call[1]), std::string(call[2])});
       call.reply.integer(static_cast<std::int64_t>(call.server.pubsub().reach(space, call[1])));
       return;

@@ -62,7 +62,7 @@ Session::~Session() {
 
 void Session::hear_errors_of(ReplyWriter& reply) {
   reply.report_errors_to([this](std::string_view text) {
-    if (transaction_ != nullptr && transaction_->must_retry()) {
+    if (exec_.is_repeat || (transaction_ != nullptr && transaction_->must_retry())) {
       return;
     }
     ++errors_;
@@ -341,6 +341,7 @@ void Session::answered(std::size_t offset) {
   }
   asked_since_us_ = 0;
   fetches_ = 0;
+  exec_ = {};
   takes_long_ = false;
   has_told_monitors_ = false;
   interruption_.reset();
@@ -536,8 +537,9 @@ void Session::run_and_count(Call& call, Handler handler) {
   const std::size_t reply_begin = call.reply.size();
   const KeyspaceLooks looks_before = server_.statistics().looks;
   handler(call);
-  if (awaits_ != Awaits::nothing || (call.tx != nullptr && call.tx->must_retry())) {
-    server_.statistics().looks = looks_before;  // the command will run again, and count then
+  if (awaits_ != Awaits::nothing || exec_.is_repeat ||
+      (call.tx != nullptr && call.tx->must_retry())) {
+    server_.statistics().looks = looks_before;  // the command counts in another run
     script_output_.end_script(true);
     if (awaits_ == Awaits::element && server_.monitors().any()) {
       tell_monitors(call);  // when it begins to wait, as in Redis

@@ -147,6 +147,8 @@ class Session {
   [[nodiscard]] bool run_in_script(const Call& script, const Command& command,
                                    std::span<const std::string_view> args, ReplyWriter& reply);
   [[nodiscard]] bool runs_script() const { return runs_script_; }
+  // True if PUBLISH must wait for the end of the request, because the request may run again.
+  [[nodiscard]] bool holds_messages() const { return runs_script_ || exec_.holds_messages; }
   // True if a script that takes long may be stopped and run again cooperatively.
   [[nodiscard]] bool may_take_turns() const { return may_take_turns_; }
   // The time when the running command or EXEC began to work on data (monotonic).
@@ -297,6 +299,12 @@ class Session {
   bool was_too_late_ = false;       // the last request
   bool runs_script_ = false;
   bool may_take_turns_ = false;
+  struct Exec {  // the state of an EXEC over all of its runs
+    bool holds_messages = false;
+    std::size_t counted = 0;  // so many commands are in the statistics, and monitors have them
+    bool is_repeat = false;   // the running command is one of these
+  };
+  Exec exec_;
   std::size_t fetched_until_ = 0;  // rows of requests before this place in `in_` were read ahead
   std::string_view behind_;        // input behind the current request
   bool running_ = false;

@@ -31,6 +31,13 @@ bool may_run_in_vain(const CommandFacts& facts, std::span<const std::string_view
   return takes_keys(facts) && !may_wait(facts, args);
 }
 
+// True if a run of EXEC that is discarded leaves nothing of this command behind.
+bool is_repeatable(const Session::Queued& queued) {
+  const std::string_view name = queued.command->facts->name;
+  return queued.command->on_data || name == "select" || name == "publish" || name == "spublish" ||
+         name == "ping" || name == "echo";
+}
+
 }  // namespace
 
 replica::Replica::ExecOptions Session::demand_of(const Command& command, Args args) {
@@ -146,15 +153,20 @@ void Session::run_queued(replica::Transaction& transaction, std::span<const Queu
     }
   }
   reply.array(commands.size());
-  for (const Queued& queued : commands) {
+  const std::uint8_t first_db = db;
+  for (std::size_t i = 0; i < commands.size() && !transaction.error(); ++i) {
+    const Queued& queued = commands[i];
     const auto args = views(queued.args);
     if (!has_all_rights_ && has_become_forbidden(*queued.command->facts, args, reply)) {
       continue;
     }
     Call call{server_, *this, *queued.command->facts, args, reply, &transaction, db};
+    exec_.is_repeat = i < exec_.counted;
     run_within(transaction, call, queued.command->run);
-    if (transaction.must_retry() || transaction.error()) {
-      return;
+    exec_.is_repeat = false;
+    if (transaction.must_retry()) {
+      exec_.counted = std::max(exec_.counted, i);
+      db = first_db;
     }
   }
 }
@@ -181,10 +193,12 @@ bool Session::run_on_data(std::span<const Queued> commands) {
     start_long(*server_.registry().find(exec), {&exec, 1}, commands);
     return false;
   };
-  if (takes_long_) {
+  const bool may_run_again = std::ranges::all_of(commands, is_repeatable);
+  exec_.holds_messages = may_run_again || has_scripts;
+  may_take_turns_ = has_scripts && server_.options().start_long;
+  if (takes_long_ || (may_take_turns_ && !may_run_again)) {
     return start_in_turns();
   }
-  may_take_turns_ = has_scripts && server_.options().start_long;
   server_.near_caches().tell_changes(0);
   data_since_us_ = now_.monotonic_us;
   const auto outcome = backend.replica().run(
