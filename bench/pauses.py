@@ -110,6 +110,31 @@ def trim_of_peer(lab: Lab) -> Figures:
     return trim(lab, on_peer=True)
 
 
+def restart_with(lab: Lab, command: str) -> tuple[Node, Node]:
+    """Two nodes with a large key. The second one has it only on disk."""
+    a, b = lab.cluster("a", "b", flags=MEMORY)
+    load(a, 700_000, command, keys=700_000)
+    a.wait_converged(300)
+    ask(b, "SAVE")
+    b.restart()
+    a.wait_converged(300)
+    return a, b
+
+
+def index(lab: Lab) -> Figures:
+    """the first `BZPOPMIN` of 440,000 members after a restart"""
+    _, b = restart_with(lab, "ZADD jobs # #")
+    return watch(b, lambda: ask(b, "BZPOPMIN jobs 0"))
+
+
+def increments(lab: Lab) -> Figures:
+    """20 `HLEN`s of 440,000 fields after a restart, while a peer increments them"""
+    command = "HINCRBY views # 1"
+    a, b = restart_with(lab, command)
+    with steady_load(a, command, keys=700_000):
+        return watch(b, lambda: [ask(b, "HLEN views") for _ in range(20)])
+
+
 def flush(lab: Lab) -> Figures:
     """`FLUSHALL` of a million strings and 300,000 hashes"""
     node = lab.node("a", *MEMORY)
@@ -131,7 +156,7 @@ def slow_disk(lab: Lab) -> Figures:
 
 
 def main() -> None:
-    functions: list[Callable[[Lab], Figures]] = [push, pull, state, delete, trim, trim_of_peer, flush, slow_disk]
+    functions: list[Callable[[Lab], Figures]] = [push, pull, state, delete, trim, trim_of_peer, index, increments, flush, slow_disk]
     events = {function.__name__: function for function in functions}
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--events", nargs="+", choices=events, default=list(events))

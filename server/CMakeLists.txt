@@ -33,6 +33,7 @@ starling_library(starling_replica
     replica/conflicts/conflict_finder.cc
     replica/conflicts/conflict_journal.cc
     replica/conflicts/conflict_report.cc
+    replica/memtable/backfills.cc
     replica/memtable/bloom_filter.cc
     replica/memtable/cells.cc
     replica/memtable/counts.cc
@@ -57,6 +58,7 @@ starling_library(starling_replica
     replica/memtable/memtable_packed_writes.cc
     replica/memtable/memtable_pages.cc
     replica/memtable/memtable_walk.cc
+    replica/memtable/memtable_warmup.cc
     replica/memtable/object_table.cc
     replica/memtable/object_walk.cc
     replica/memtable/packed_object.cc

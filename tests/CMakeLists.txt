@@ -93,6 +93,7 @@ starling_test(test_replica LABEL unit OPTIMIZED
     server/replica/conflict_journal_test.cc
     server/replica/conflicts_test.cc
     server/replica/counter_test.cc
+    server/replica/backfills_test.cc
     server/replica/counts_test.cc
     server/replica/deadlines_test.cc
     server/replica/digests_test.cc
@@ -161,6 +162,7 @@ starling_test(test_resp LABEL unit
     resp/bitmaps_test.cc
     resp/blocking_test.cc
     resp/waiting_test.cc
+    resp/backfill_waits_test.cc
     resp/cold_keys_test.cc
     resp/command_table_test.cc
     resp/command_info_test.cc

@@ -198,7 +198,9 @@ Replica::Outcome CommandRunner::run_admitted(const Replica::CommandFn& work,
       transaction.limit_steps(*demand.most_cells);
     }
     group_.memtable().wait_for_disk(!demand.stops_at_disk);
+    group_.memtable().backfills().defer_for(demand.backfills);
     work(transaction);
+    group_.memtable().backfills().defer_for(nullptr);
     group_.memtable().wait_for_disk(true);
     if (transaction.too_long()) {
       outcome.ran = Replica::ExecStatus::takes_long;

@@ -40,7 +40,8 @@ std::unique_ptr<Group> make_group(const Store& store, const Config& config) {
   return std::make_unique<Group>(
       store, Group::Limits{.memtable = {.memory_bytes = config.memory_bytes,
                                         .whole_object_rows = config.whole_object_rows,
-                                        .wholesale_cells = config.wholesale_cells},
+                                        .wholesale_cells = config.wholesale_cells,
+                                        .backfill_cells = config.backfill_cells},
                            .commands = {.max_value_bytes = config.max_value_bytes},
                            .conflicts = ConflictJournal::Limits::of_lines(config.conflict_lines),
                            .hold_bytes = config.hold_capacity(),

@@ -112,6 +112,7 @@ Effects Replica::Impl::end_tick(Now now) {
   traced_writes_.end_tick(effects, now);
   thaw(now);
   pack_pages(now);
+  backfill();
   group_->memtable().drop_dead_cells();
   group_->memtable().evict();
   file_backups_.end_idle(now);
@@ -147,6 +148,20 @@ void Replica::Impl::pack_pages(Now now) {
   if (MemTable& memtable = group_->memtable(); memtable.has_pages_to_pack()) {
     memtable.pack_pages(config_.thawed_per_tick * times_thawed);
     pending_.wake_at(now.monotonic_us + thaw_again_us);
+  }
+}
+
+// The tick after the last step wakes the clients that wait.
+void Replica::Impl::backfill() {
+  Backfills& backfills = group_->memtable().backfills();
+  if (backfills.empty()) {
+    return;
+  }
+  if (!readiness_.cannot_serve()) {
+    backfills.tick();
+    pending_.want_tick();
+  } else if (backfills.cancel()) {
+    pending_.want_tick();
   }
 }
 
@@ -291,6 +306,7 @@ Replica::Outcome Replica::run_cooperatively(const CommandFn& work, const ExecOpt
 }
 void Replica::request_checkpoint() { impl_->request_checkpoint(); }
 bool Replica::wants_no_turns() const { return impl_->wants_no_turns(); }
+const Backfills& Replica::backfills() const { return impl_->group().memtable().backfills(); }
 KeyLocks& Replica::locks() { return impl_->group().locks(); }
 WatchedKeys& Replica::watched_keys() { return impl_->group().watched_keys(); }
 TrackedKeys& Replica::tracked_keys() { return impl_->group().tracked_keys(); }

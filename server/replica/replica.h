@@ -19,6 +19,7 @@
 #include "server/replica/base/yielder.h"
 #include "server/replica/conflicts/conflict_report.h"
 #include "server/replica/effects.h"
+#include "server/replica/memtable/backfills.h"
 #include "server/replica/objects/transaction.h"
 #include "server/replica/replication/channels.h"
 #include "server/replica/replication/peer_view.h"
@@ -123,6 +124,8 @@ class Replica {
     bool is_internal = false;
     // A write that adds hardly anything, such as DEL. It may use a part of the free-space reserve.
     bool frees = false;
+    // Set if the command can run again: it is stopped where it would build much of an index.
+    BackfillWaits* backfills = nullptr;
   };
   enum class ExecStatus : std::uint8_t {
     done,
@@ -134,7 +137,7 @@ class Replica {
   struct Outcome {
     ExecStatus ran = ExecStatus::done;
     std::optional<wire::Error> refusal = {};
-    std::string row = {};  // of would_block; empty if it waits for a locked key
+    std::string row = {};  // of would_block; empty if it waits for a lock or a backfill
   };
   [[nodiscard]] Outcome run(const CommandFn& work, const ExecOptions& demand, Now now);
   // Prefetches keys that the next commands will probably read, and one element of each.
@@ -149,6 +152,7 @@ class Replica {
                                           Yielder& turns);
   // True if a state transfer waits for the end of all long commands: begin no other.
   [[nodiscard]] bool wants_no_turns() const;
+  [[nodiscard]] const Backfills& backfills() const;
   [[nodiscard]] KeyLocks& locks();
   [[nodiscard]] WatchedKeys& watched_keys();
   [[nodiscard]] TrackedKeys& tracked_keys();

@@ -148,6 +148,7 @@ class Replica::Impl {
   void transfer_state(Effects& effects, Now now);
   void thaw(Now now);
   void pack_pages(Now now);
+  void backfill();
   void collect_facts(Effects& effects);
 
   // -- status; each `note_` adds reasons to the view --

@@ -72,6 +72,29 @@ TEST_CASE("a script within MULTI may take long, too") {
   CHECK(redis.ask("INCR k") == "3");
 }
 
+TEST_CASE("an EXEC whose script takes long has each of its other effects once") {
+  for (const std::string first : {"PING", "CLIENT GETNAME"}) {  // the second one cannot run twice
+    CAPTURE(first);
+    TestServer redis({}, with_turns());
+    Guest subscriber(redis);
+    subscriber.says("SUBSCRIBE news").hears();
+    redis.backend.us_per_look = 100;
+    redis.ask("MULTI");
+    redis.ask(first);
+    redis.ask(first == "PING" ? "ECHO OK" : "CLIENT SETNAME later");
+    for (const char* const line : {"SET k v", "INCR k", "PUBLISH news x", "SELECT 1"}) {
+      redis.ask(line);
+    }
+    redis.ask({"EVAL", "for i = 1, 1e7 do end", "0"});
+    CHECK(redis.ask("EXEC").starts_with(first == "PING" ? "[PONG" : "[nil"));
+    CHECK(subscriber.hears() == "['message', 'news', 'x']");
+    CHECK(redis.ask("GET k") == "nil");
+    CHECK(Guest(redis).says("GET k").hears() == "'v'");
+    CHECK(redis.ask("INFO commandstats").contains("cmdstat_set:calls=1,"));
+    CHECK(redis.ask("INFO errorstats").contains("errorstat_ERR:count=1\r"));
+  }
+}
+
 TEST_CASE("a busy script can be killed if it has written nothing") {
   TestServer redis({}, with_turns());
   redis.backend.us_per_look = 100;

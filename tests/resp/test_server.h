@@ -174,10 +174,20 @@ inline resp::Options usual_options() {
   return cells == nullptr ? resp::Options{} : in_small_turns({}, std::stoull(cells));
 }
 
+// With the same variable, nearly every index needs a backfill.
+inline replica::Config usual_config() {
+  replica::Config config;
+  if (std::getenv("STARLING_TEST_IN_TURNS") != nullptr) {
+    config.backfill_cells = 2;
+  }
+  return config;
+}
+
 // A client with a server of its own.
 class TestServer {
  public:
-  explicit TestServer(replica::Config config = {}, resp::Options options = usual_options(),
+  explicit TestServer(replica::Config config = usual_config(),
+                      resp::Options options = usual_options(),
                       const std::function<void(MemoryStore&)>& prepare = {})
       : backend(std::move(config), prepare),
         server(backend, std::move(options)),

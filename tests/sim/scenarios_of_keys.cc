@@ -183,6 +183,34 @@ void pending_entry_on_disk(Stage& stage) {
   (void)stage.redis(n0, "XPENDING s g");
 }
 
+void writes_during_backfill(Stage& stage) {
+  const NodeIndex n0 = stage.node([](replica::Config& config) {
+    config.whole_object_rows = 2;
+    config.backfill_cells = 1;
+  });
+  const NodeIndex n1 = stage.node();
+  const auto zadd = [](int members, int score) {
+    std::string line = "ZADD z";
+    for (int i = 0; i < members; ++i) {
+      line += " " + std::to_string(score) + " m" + std::to_string(i);
+    }
+    return line;
+  };
+  stage.settle();
+  (void)stage.redis(n0, zadd(70, 1));
+  stage.checkpoint(n0);
+  stage.kill(n0);
+  stage.start(n0);
+  stage.settle();
+  (void)stage.redis(n1, zadd(75, 1));
+  stage.settle();
+  stage.expect_redis(n0, "ZCARD z", Wanted(std::int64_t{75}));
+  const auto first_read = stage.begin(n0, "ZCOUNT z 1 1");
+  (void)stage.redis(n0, zadd(75, 2));
+  stage.run(second);
+  stage.expect_redis(n0, "ZCOUNT z 2 2", Wanted(std::int64_t{75}));
+}
+
 // The page has both values of each field when the delete of the later one arrives.
 void loser_in_packed_page(Stage& stage) {
   const NodeIndex loser = stage.node();
@@ -256,6 +284,8 @@ constexpr std::array rows_of_keys = {
     Scenario{"walk_across_checkpoint",
              "removed members of a large set stay removed after a checkpoint",
              walk_across_checkpoint},
+    Scenario{"writes_during_backfill", "counts and an index that take many ticks have all writes",
+             writes_during_backfill},
     Scenario{"pending_entry_on_disk",
              "XPENDING counts a delivery that a concurrent XACK has not seen",
              pending_entry_on_disk},

@@ -38,6 +38,7 @@ struct Config : RunningSettings {
   std::size_t wholesale_cells = 1000;    // a kill of more cells does not look at each of them
   std::size_t whole_object_rows = 4096;  // an object with more is read cell by cell
   std::size_t thawed_per_tick = 256;     // cells that turn clean in one tick after a checkpoint
+  std::size_t backfill_cells = 1024;     // cells that one step reads for counts or an index
   std::size_t digest_rows = 100'000;     // rows that one job reads for the audit digest
   std::size_t filter_rows = 100'000;     // rows that one job reads to know the keys after a start
   // So many deleted keys never renew the filter. With 0, for tests, any new key does.

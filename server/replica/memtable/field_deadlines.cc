@@ -59,6 +59,11 @@ std::vector<std::string> FieldDeadlineIndex::ended(std::int64_t now_ms, std::siz
   return fields;
 }
 
+FieldDeadlines::FieldDeadlines(MemTable& cells, LazyFree& garbage, std::uint64_t& uses,
+                               std::size_t most_bytes)
+    : CellIndexes(cells, cells.backfills(), Backfill::Kind::field_deadlines, garbage, uses),
+      most_bytes_(most_bytes) {}
+
 std::optional<std::int64_t> FieldDeadlines::end_of(const CellValue& deadline) const {
   return deadline_of(std::get<DottedCell>(deadline), cells_.offsets());
 }
@@ -114,11 +119,8 @@ StoreResult<FieldDeadlines::Cached*> FieldDeadlines::get(const ObjectKey& hash) 
   if (cached == nullptr) {
     return build(hash, INT64_MIN);
   }
-  if (!cached->pending.empty()) {
-    if (const auto caught = catch_up(hash, *cached); !caught) {
-      return std::unexpected(caught.error());
-    }
-    account(*cached);
+  if (cached->unread || !cached->pending.empty()) {
+    return finish(*cached);
   }
   use(*cached, false);
   return cached;
@@ -127,19 +129,21 @@ StoreResult<FieldDeadlines::Cached*> FieldDeadlines::get(const ObjectKey& hash) 
 StoreResult<FieldDeadlines::Cached*> FieldDeadlines::build(const ObjectKey& hash,
                                                            std::int64_t through_ms) {
   drop(hash);
-  FieldDeadlineIndex index(most_bytes_, through_ms);
-  const auto walked =
-      cells_.for_each(hash, CellName::first_at(CellKind::field_deadline), CellKind::field_deadline,
-                      [&](const CellName& name, const CellValue& value) {
-                        index.set(name.subkey(), end_of(value));
-                        return MemTable::Walk::on;
-                      });
-  if (!walked) {
-    return std::unexpected(walked.error());
-  }
-  Cached& cached = add(hash, std::move(index));
+  Cached& cached = add(hash, FieldDeadlineIndex(most_bytes_, through_ms));
+  cached.unread = {CellKind::field_deadline};
+  return finish(cached);
+}
+
+StoreResult<FieldDeadlines::Cached*> FieldDeadlines::finish(Cached& cached) {
+  const auto updated = update(cached, nullptr, [this](Cached& one, BackfillStep& step) {
+    return cells_.for_next(step, one.unread, [&](const CellName& name, const CellValue& value) {
+      one.index.set(name.subkey(), end_of(value));
+    });
+  });
   account(cached);
-  use(cached, false);
+  if (!updated) {
+    return std::unexpected(updated.error());
+  }
   return &cached;
 }
 
@@ -150,16 +154,13 @@ void FieldDeadlines::account(Cached& cached) {
   cached.pins = cached.index.size() > 1 && cached.index.bytes() > most_bytes_ ? 1 : 0;
 }
 
-// If a read fails, the rest stays for the next command.
-StoreResult<void> FieldDeadlines::catch_up(const ObjectKey& hash, Cached& cached) {
-  for (; !cached.pending.empty(); cached.pending.pop_back()) {
-    const std::string& field = cached.pending.back();
-    const auto deadline = cells_.read(hash, {CellKind::field_deadline, field});
-    if (!deadline) {
-      return std::unexpected(deadline.error());
-    }
-    cached.index.set(field, end_of(**deadline));
+StoreResult<void> FieldDeadlines::look_up(const ObjectKey& hash, FieldDeadlineIndex& index,
+                                          const std::string& field) {
+  const auto deadline = cells_.read(hash, {CellKind::field_deadline, field});
+  if (!deadline) {
+    return std::unexpected(deadline.error());
   }
+  index.set(field, end_of(**deadline));
   return {};
 }
 

@@ -15,12 +15,10 @@
 #include "crdt/cell.h"
 #include "crdt/cell_key.h"
 #include "crdt/deadline.h"
-#include "server/replica/memtable/index_cache.h"
+#include "server/replica/memtable/cell_indexes.h"
 #include "storage/store.h"
 
 namespace starling::replica {
-
-class MemTable;
 
 // The deadlines of the fields of one hash. If there are too many, it has only the earliest ones.
 class FieldDeadlineIndex {
@@ -64,11 +62,10 @@ class FieldDeadlineIndex {
 
 // The first command on a hash builds its index from all deadlines. From then on each change updates
 // it. Runs on: core strand.
-class FieldDeadlines : public IndexCache<FieldDeadlineIndex> {
+class FieldDeadlines : public CellIndexes<FieldDeadlineIndex> {
  public:
   // `most_bytes`: of one index, apart from the deadlines that have come.
-  FieldDeadlines(MemTable& cells, LazyFree& garbage, std::uint64_t& uses, std::size_t most_bytes)
-      : IndexCache(garbage, uses), cells_(cells), most_bytes_(most_bytes) {}
+  FieldDeadlines(MemTable& cells, LazyFree& garbage, std::uint64_t& uses, std::size_t most_bytes);
 
   // Like FieldDeadlineIndex::first.
   [[nodiscard]] StoreResult<std::optional<std::int64_t>> first_end(
@@ -98,10 +95,11 @@ class FieldDeadlines : public IndexCache<FieldDeadlineIndex> {
   [[nodiscard]] StoreResult<Cached*> get(const ObjectKey& hash);
   [[nodiscard]] StoreResult<Cached*> build(const ObjectKey& hash, std::int64_t through_ms);
   void account(Cached& cached);
-  [[nodiscard]] StoreResult<void> catch_up(const ObjectKey& hash, Cached& cached);
+  [[nodiscard]] StoreResult<Cached*> finish(Cached& cached);
+  [[nodiscard]] StoreResult<void> look_up(const ObjectKey& hash, FieldDeadlineIndex& index,
+                                          const std::string& field) override;
   [[nodiscard]] std::optional<std::int64_t> end_of(const CellValue& deadline) const;
 
-  MemTable& cells_;
   std::size_t most_bytes_;
   std::size_t most_hidden_ = 0;
 };

@@ -82,6 +82,7 @@ class ObjectChanges : public boost::intrusive::list_base_hook<> {
   // If `ObjectEntry::counts` is known, it includes the change by the first so many cells. The
   // others are counted when a command needs the number.
   std::size_t counted = 0;
+  bool needs_whole_count = false;  // a count of one cell after the other has given up
   [[nodiscard]] bool has_uncounted() const { return counted < cells.size(); }
 
   [[nodiscard]] bool existence_is_open() const {

@@ -15,6 +15,7 @@
 #include "crdt/cell_key.h"
 #include "server/replica/base/lazy_free.h"
 #include "server/replica/base/object_key_hash.h"
+#include "server/replica/memtable/backfills.h"
 #include "server/replica/memtable/range_tombstones.h"
 
 namespace starling::replica {
@@ -57,6 +58,7 @@ class IndexCache {
   struct Cached : boost::intrusive::list_base_hook<> {
     const ObjectKey* object = nullptr;
     Index index;
+    std::optional<CellCursor> unread;  // set while a build has cells left to read
     // The subkeys of changed cells that the index does not show yet. The code that applies changes
     // does not wait for the disk (R4.2), so the next reader looks them up.
     std::vector<std::string> pending;
@@ -97,13 +99,9 @@ class IndexCache {
   }
   // Counts the memory of an index again, after a change.
   void weigh(Cached& cached) {
-    constexpr std::size_t entry_bytes = 256;
+    constexpr std::size_t entry_bytes = 320;
     const std::size_t bytes = entry_bytes + cached.index.bytes();
     bytes_ = bytes_ - std::exchange(cached.bytes, bytes) + bytes;
-  }
-  // With so many pending cells, an update costs as much as a new index.
-  [[nodiscard]] static bool is_far_behind(const Cached& cached) {
-    return cached.pending.size() > cached.index.size() / 8 + 4096;
   }
 
  private:

@@ -200,9 +200,11 @@ StoreResult<const CellValue*> MemTable::read(ObjectEntry& entry, const CellName&
   if (const auto cell = entry.cells.find(name); cell != entry.cells.end()) {
     return whole(entry, cell);
   }
-  if (entry.has_all(name.kind()) || entry.has_tail_from(name)) {
+  if (entry.has_all(name.kind()) || entry.has_tail_from(name) || entry.is_warm(name)) {
     return &empty_cell(name.kind());
   }
+  backfills_.note_lookup();
+  note_lookups(entry, 1);
   auto value = base(entry.key, name);
   if (!value) {
     return std::unexpected(value.error());
@@ -223,6 +225,9 @@ StoreResult<const CellValue*> MemTable::whole(ObjectEntry& entry, Cells::iterato
   const bool forgotten = mutant("frozen_forgotten") && is_frozen(delta);
   if (delta.is_whole() && !forgotten) {
     return &delta.value();
+  }
+  if (!stored) {
+    backfills_.note_lookup();
   }
   auto below = stored ? base_of(entry.key, name.kind(), *stored) : base(entry.key, name);
   if (!below) {
@@ -376,6 +381,21 @@ const CellValue* MemTable::in_memory(const CellKey& key) {
     return cell->second.is_whole() ? &cell->second.value() : nullptr;
   }
   return entry->has_all(key.cell.kind()) ? &empty_cell(key.cell.kind()) : nullptr;
+}
+
+const CellValue* MemTable::known_value(const ObjectKey& object, const CellName& name) {
+  ObjectEntry* const entry = this->entry(object);
+  if (entry == nullptr) {
+    return nullptr;
+  }
+  const CellKind kind = name.kind();
+  if (const auto cell = entry->cells.find(name); cell != entry->cells.end()) {
+    const bool is_known = is_totals(kind) ? cell->second.is_whole() : hides_its_row(cell->second);
+    return is_known ? &cell->second.value() : nullptr;
+  }
+  const bool has_no_totals = is_totals(kind) && has_twin(kind) && entry->counts &&
+                             entry->counts->totals_beside(twin_of(kind)) == 0;
+  return entry->has_all(kind) || has_no_totals ? &empty_cell(kind) : nullptr;
 }
 
 StoreResult<CellValue> MemTable::base(const ObjectKey& object, const CellName& name) const {

@@ -22,6 +22,7 @@
 #include "server/replica/base/deadline_clocks.h"
 #include "server/replica/base/lazy_free.h"
 #include "server/replica/base/yielder.h"
+#include "server/replica/memtable/backfills.h"
 #include "server/replica/memtable/counts.h"
 #include "server/replica/memtable/dead_cells.h"
 #include "server/replica/memtable/expiry_queue.h"
@@ -52,9 +53,9 @@ namespace starling::replica {
 // All cells of an object are in one sorted map, each at most once. A read takes the cell from
 // there, or from the disk. A write changes the cell in place and marks it dirty. If a checkpoint is
 // reading the cell, the write changes a copy. An object is loaded whole on first touch unless it is
-// large; then its cells are read one by one. Every change, local or remote or replayed, takes the
-// same joins (R2.3). Strings and small collections have no such map: they are read and written as
-// one `PackedObject`. Runs on: core strand.
+// large; then its cells are read one by one, until a warm-up pays. Every change, local or remote or
+// replayed, takes the same joins (R2.3). Strings and small collections have no such map: they are
+// read and written as one `PackedObject`. Runs on: core strand.
 class MemTable {
  public:
   struct Limits {
@@ -63,6 +64,7 @@ class MemTable {
     std::size_t whole_object_rows = 4096;
     // A kill of an object with more cells in memory than this does not look at each of them.
     std::size_t wholesale_cells = 1000;
+    std::size_t backfill_cells = 1024;  // of one step
 
     // True if an object is not loaded as a whole, after its first `rows` rows with `bytes` bytes.
     // If several objects of many bytes do not fit into memory together, each write would read one
@@ -104,6 +106,18 @@ class MemTable {
   [[nodiscard]] StoreResult<void> for_each(const ObjectKey& object, const CellName& first,
                                            CellKind last, const Visit& visit,
                                            Yielder* turns = nullptr);
+  // Like `for_each`, but gives up and returns false after `most` cells. Removed cells count, too.
+  [[nodiscard]] StoreResult<bool> for_each_within(const ObjectKey& object, const CellName& first,
+                                                  CellKind last, const Visit& visit,
+                                                  std::int64_t most);
+  // Visits the next cells, as far as the step allows, and moves the cursor. Returns true, and sets
+  // the cursor to nullopt, if no cell is left.
+  using VisitCell = std::function<void(const CellName&, const CellValue&)>;
+  [[nodiscard]] StoreResult<bool> for_next(BackfillStep& step, std::optional<CellCursor>& cursor,
+                                           const VisitCell& visit);
+  // The visible value of a cell; null if only the disk can tell. A counter tombstone may be
+  // missing. Valid until the next change.
+  [[nodiscard]] const CellValue* known_value(const ObjectKey& object, const CellName& name);
   // Like `for_each` for the kind of `first`. Up to 256 KiB of the cells from the disk stay in
   // memory.
   [[nodiscard]] StoreResult<void> for_each_and_cache(const ObjectKey& object, const CellName& first,
@@ -112,8 +126,9 @@ class MemTable {
   // each change since has updated them (R4.1). Reads the base of a partial cell at most once.
   [[nodiscard]] StoreResult<Counts> counts(const ObjectKey& object);
   // Reads these bases now, if the counts were known before the latest changes. A long command calls
-  // this after each part. Otherwise the next command would read all of them without a pause.
+  // this after each part. Otherwise it would read all of them in its last turn.
   void keep_counts(const ObjectKey& object);
+  [[nodiscard]] Backfills& backfills() { return backfills_; }
   [[nodiscard]] ScoreIndexes& scores() { return scores_; }
   [[nodiscard]] PositionIndexes& positions() { return positions_; }
   [[nodiscard]] PendingIndexes& pending_entries() { return pending_entries_; }
@@ -434,13 +449,32 @@ class MemTable {
   [[nodiscard]] StoreResult<CellValue> base_of(const ObjectKey& object, CellKind kind,
                                                std::string_view stored) const;
   void apply_tombstones(const ObjectKey& object, CellValue& value) const;
-  // A walk may pause. `seen` is the last cell before the pause; the next call continues behind it.
+  struct WalkPart {
+    Yielder* turns = nullptr;
+    std::int64_t cells = INT64_MAX;     // that it may still pass
+    std::optional<CellName> seen = {};  // the last cell of the part before
+
+    [[nodiscard]] bool ends_here() {
+      return --cells <= 0 || (turns != nullptr && turns->should_yield());
+    }
+  };
   enum class Walked : std::uint8_t { whole, a_part };
   StoreResult<Walked> walk(const ObjectKey& object, const CellName& first, CellKind last,
-                           const Visit& visit, Yielder* turns, std::optional<CellName>& seen);
+                           const Visit& visit, WalkPart& part);
+  StoreResult<Walked> load_and_walk(const ObjectKey& object, const CellName& first, CellKind last,
+                                    const Visit& visit, WalkPart& part);
   // Walks without a pause, and does not load the object.
   StoreResult<void> walk(const ObjectKey& object, const CellName& first, CellKind last,
                          const Visit& visit);
+
+  // -- warm-up of large objects (memtable_warmup.cc) --
+  // Begins it if lookups cost too much: those `done` just now, and the `due` ones of a count.
+  void note_lookups(ObjectEntry& entry, std::size_t done, std::size_t due = 0);
+  [[nodiscard]] bool warm_up(ObjectEntry& entry, BackfillStep& step);
+  static void end_warmup(ObjectEntry& entry);
+  void warm_cell(ObjectEntry& entry, CellName name, CellValue base);
+  static void count_warm_cell(ObjectEntry& entry, const CellName& name, Presence before,
+                              Presence now);
 
   // -- changing --
   void note_dirty(std::uint64_t key_hash, bool was_visible);
@@ -476,6 +510,7 @@ class MemTable {
   [[nodiscard]] bool covers_older_ops(const VersionVector& context) const;
   [[nodiscard]] bool covers_registers(const VersionVector& context, const ObjectEntry& entry) const;
   void kill_in_memory(ObjectEntry& entry, const VersionVector& context);
+  [[nodiscard]] bool has_many_registers(ObjectEntry& entry) const;
   void drop_registers(ObjectEntry& entry);
   // True if a delete of the key or a flush has killed all registers of the object on disk, so that
   // a walk need not pass over them.
@@ -503,15 +538,19 @@ class MemTable {
   static void all_counted(ObjectEntry& entry);
   [[nodiscard]] StoreResult<CellValue> stored_cell(RowLookups& rows, const ObjectKey& object,
                                                    const CellName& name) const;
-  StoreResult<void> count_rest(ObjectEntry& entry);
-  StoreResult<void> count_rest(ObjectEntry& entry, ObjectChanges& changes, RowLookups& rows);
+  StoreResult<void> count_rest(ObjectEntry& entry, BackfillStep& step);
+  StoreResult<void> count_next(ObjectEntry& entry, ObjectChanges& changes, RowLookups& rows,
+                               bool disk_lacks_frozen);
   StoreResult<Presence> read_twin(ObjectEntry& entry, Cells::value_type& cell, RowLookups& rows);
   // Makes `entry.counts` known and up to date.
   [[nodiscard]] StoreResult<void> know_counts(ObjectEntry& entry) {
     return entry.counts && !has_uncounted(entry) ? StoreResult<void>() : count_anew(entry);
   }
   [[nodiscard]] StoreResult<void> count_anew(ObjectEntry& entry);
-  StoreResult<std::optional<Counts>> stored_counts(ObjectEntry& entry);
+  [[nodiscard]] StoreResult<bool> count_some(ObjectEntry& entry, BackfillStep& step);
+  [[nodiscard]] bool has_stored_counts(const ObjectEntry& entry) const;
+  [[nodiscard]] StoreResult<void> count_from_row(ObjectEntry& entry);
+  StoreResult<std::optional<Counts>> stored_counts(ObjectEntry& entry, bool in_steps);
   StoreResult<Counts> walk_counts(ObjectEntry& entry);
 
   const Store& store_;
@@ -549,6 +588,7 @@ class MemTable {
   std::size_t undecided_ = 0;  // objects of the live generation
   std::size_t frozen_undecided_ = 0;
   LazyFree garbage_;
+  Backfills backfills_{limits_.backfill_cells};
   std::uint64_t index_uses_ = 0;
   ScoreIndexes scores_{*this, garbage_, index_uses_, limits_.memory_bytes};
   PositionIndexes positions_{*this, garbage_, index_uses_};

@@ -58,7 +58,7 @@ Cells::value_type& MemTable::make_dirty(ObjectEntry& entry, const CellName& name
     twin_was = presence_of_twin(entry, name);
   }
   if (!known) {
-    is_new = is_new || entry.has_all(name.kind());
+    is_new = is_new || entry.has_all(name.kind()) || entry.is_warm(name);
     cell = entry.cells.emplace(cell, name,
                                is_new ? CellDelta::empty(name.kind()) : CellDelta(name.kind()));
     const std::size_t size = cell_size(name, cell->second);
@@ -99,6 +99,12 @@ void MemTable::change(const CellKey& key, const Change& change, bool is_new) {
   const Presence before = presence_of(cell.second);
   edit(entry, cell, change);
   count_change(entry, cell, before);
+  if (entry.is_warm(key.cell)) {
+    count_warm_cell(entry, key.cell, before, presence_of(cell.second));
+  }
+  if (!backfills_.empty()) {
+    backfills_.note_change(key.object);
+  }
   key_counts_.note_change(entry, key.cell);
   if (key.cell.kind() == CellKind::deadline) {
     follow_deadline(key.object, deadline_of(std::get<DottedCell>(cell.second.value()), offsets()));
@@ -238,6 +244,9 @@ bool MemTable::pop_element(const CellKey& key, const VersionVector& context) {
   if (entry->counts) {
     count_known_change(*entry, kind, Presence::present, Presence::absent,
                        counted_twin(*entry, *found));
+  }
+  if (entry->is_warm(key.cell)) {
+    count_warm_cell(*entry, key.cell, Presence::present, Presence::absent);
   }
   const auto gone = extract(*entry, found);
   key_counts_.note_change(*entry, key.cell);

@@ -116,7 +116,7 @@ std::optional<CellName> MemTable::first_kept_entry(const ObjectEntry& entry) con
 // Drops at most so many entries that earlier checkpoints have left in memory.
 void MemTable::drop_old_entries(ObjectEntry& entry, const CellName& first_kept, std::size_t most) {
   entry.loaded = true;  // it is too large to be loaded as a whole
-  entry.complete = entry.registers_complete = false;
+  entry.become_incomplete();
   auto oldest = entry.cells.lower_bound(CellName::first_at(CellKind::stream_entry));
   const auto is_old = [&] {
     return oldest != entry.cells.end() && oldest->first < first_kept && oldest->second.mark == 0;
@@ -187,7 +187,8 @@ void MemTable::drop_clean_cells(ObjectEntry& entry) {
   Cells all = std::exchange(entry.cells, {});
   cell_bytes_ -= std::exchange(entry.bytes, 0);
   entry.shown = 0;
-  entry.loaded = entry.complete = entry.registers_complete = false;
+  entry.loaded = false;
+  entry.become_incomplete();
   if (entry.list != nullptr) {
     entry.list->tail.reset();
   }

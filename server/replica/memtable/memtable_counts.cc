@@ -31,19 +31,35 @@ void MemTable::keep_counts(const ObjectKey& object) {
 }
 
 StoreResult<void> MemTable::count_anew(ObjectEntry& entry) {
+  return backfills_.run(entry.key, Backfill::Kind::counts, nullptr, [this](BackfillStep& step) {
+    ObjectEntry* const found = this->entry(step.object);
+    return found != nullptr ? count_some(*found, step) : true;
+  });
+}
+
+// Tries the cheapest source first: the counts in memory, then their row, then all cells.
+StoreResult<bool> MemTable::count_some(ObjectEntry& entry, BackfillStep& step) {
+  std::size_t due = 0;
+  for (const ObjectChanges* const changes : entry.changes) {
+    if (changes != nullptr && (!entry.counts || changes->has_uncounted())) {
+      due += changes->cells.size() - (entry.counts ? changes->counted : 0);
+    }
+  }
+  note_lookups(entry, 0, due);
+  // A peer may write faster than its cells can be looked up. The warm-up counts them, too.
+  if (step.may_take_ticks && due > limits_.backfill_cells && entry.warmup != nullptr &&
+      entry.warmup->has_begun && !warm_up(entry, step)) {
+    return false;
+  }
   if (entry.counts && has_uncounted(entry)) {
-    if (auto counted = count_rest(entry); !counted) {
+    if (auto counted = count_rest(entry, step); !counted) {
       return std::unexpected(counted.error());
     }
   }
-  if (!entry.counts && !entry.complete && !has_range_tombstone(entry.key) &&
-      !may_follow_frozen_rows(entry)) {
-    auto stored = stored_counts(entry);
-    if (!stored) {
-      return std::unexpected(stored.error());
+  if (!entry.counts && has_stored_counts(entry)) {
+    if (auto counted = count_from_row(entry); !counted) {
+      return std::unexpected(counted.error());
     }
-    entry.counts = *stored;
-    all_counted(entry);
   }
   if (!entry.counts) {
     const auto walked = walk_counts(entry);
@@ -51,6 +67,32 @@ StoreResult<void> MemTable::count_anew(ObjectEntry& entry) {
       return std::unexpected(walked.error());
     }
     entry.counts = *walked;
+    all_counted(entry);
+  }
+  return !has_uncounted(entry);
+}
+
+bool MemTable::has_stored_counts(const ObjectEntry& entry) const {
+  return !entry.complete && !has_range_tombstone(entry.key) && !may_follow_frozen_rows(entry);
+}
+
+// Leaves many changes to `count_rest`, which works in steps.
+StoreResult<void> MemTable::count_from_row(ObjectEntry& entry) {
+  std::size_t cells = 0;
+  bool in_steps = true;
+  for (const ObjectChanges* const changes : {frozen(&entry), live_.object(&entry)}) {
+    if (changes != nullptr) {
+      cells += changes->cells.size();
+      in_steps = in_steps && !changes->needs_whole_count;
+    }
+  }
+  in_steps = in_steps && cells > limits_.backfill_cells;
+  const auto stored = stored_counts(entry, in_steps);
+  if (!stored) {
+    return std::unexpected(stored.error());
+  }
+  entry.counts = *stored;
+  if (!in_steps || mutant("recount_skips_changes")) {
     all_counted(entry);
   }
   return {};
@@ -66,7 +108,7 @@ Presence MemTable::presence_in(ObjectEntry& entry, const CellName& name) {
   if (cell != entry.cells.end()) {
     return presence_of(cell->second);
   }
-  return entry.has_all(name.kind()) ? Presence::absent : Presence::unknown;
+  return entry.has_all(name.kind()) || entry.is_warm(name) ? Presence::absent : Presence::unknown;
 }
 
 // Nearly no field or member has increments, and the counts tell that of cells that are on disk.
@@ -101,7 +143,8 @@ Presence MemTable::counted_twin(ObjectEntry& entry, const Cells::value_type& cel
     if (!live_.has(other) || other.index < live->counted) {
       return presence_of(other);
     }
-    if (other.was != Presence::unknown) {
+    // After a recount the twin may have changed first, although it is counted later.
+    if (other.was != Presence::unknown || cell.second.index >= live->counted) {
       return other.was;
     }
   } else if (entry.has_all(twin_of(kind))) {
@@ -167,66 +210,71 @@ StoreResult<CellValue> MemTable::stored_cell(RowLookups& rows, const ObjectKey& 
 
 // The rows on disk may already include the cells that a checkpoint has written, and a range
 // tombstone changes the base of many cells. Then all is counted anew.
-StoreResult<void> MemTable::count_rest(ObjectEntry& entry) {
+StoreResult<void> MemTable::count_rest(ObjectEntry& entry, BackfillStep& step) {
   const auto snapshot = rows();
-  const bool has_other_base = has_range_tombstone(entry.key) ||
-                              (frozen_ != nullptr && snapshot->position() == frozen_->position);
-  RowLookups lookups(*snapshot, entry.key, &row_cache_);  // unused if there is another base
-  for (ObjectChanges* const changes : entry.changes) {
-    if (changes == nullptr || !entry.counts) {
+  const bool has_frozen = frozen_ != nullptr && snapshot->position() == frozen_->position;
+  RowLookups lookups(*snapshot, entry.key, has_frozen ? nullptr : &row_cache_);
+  for (ObjectChanges* const changes :
+       {written_.object(&entry), frozen(&entry), live_.object(&entry)}) {
+    if (changes == nullptr || !changes->has_uncounted()) {
       continue;
     }
-    if ((has_other_base || changes == written_.object(&entry)) && !mutant("counted_twice")) {
+    const bool is_stored = changes->mark() != live_.mark() && (has_frozen || frozen_ == nullptr);
+    if ((is_stored || has_range_tombstone(entry.key)) && !mutant("counted_twice")) {
       entry.counts.reset();
-    } else if (auto counted = count_rest(entry, *changes, lookups); !counted) {
-      return counted;
+    }
+    for (; entry.counts && changes->has_uncounted() && step.cells > 0; --step.cells) {
+      if (auto counted = count_next(entry, *changes, lookups, freezing() && !has_frozen);
+          !counted) {
+        return counted;
+      }
+      ++changes->counted;
+      changes->needs_whole_count = changes->needs_whole_count || !entry.counts;
     }
   }
   return {};
 }
 
-StoreResult<void> MemTable::count_rest(ObjectEntry& entry, ObjectChanges& changes,
-                                       RowLookups& rows) {
+// Counts the first change that is not counted yet, or gives up and forgets the counts.
+StoreResult<void> MemTable::count_next(ObjectEntry& entry, ObjectChanges& changes, RowLookups& rows,
+                                       bool disk_lacks_frozen) {
   const bool is_live = changes.mark() == live_.mark();
-  for (; changes.has_uncounted(); ++changes.counted) {
-    Cells::value_type& cell = *changes.cells[changes.counted];
-    const auto& [name, change] = cell;
-    if (!is_element(name.kind())) {
-      continue;
-    }
-    Presence was = change.was;
-    Presence now = presence_of(change);
-    if (was == Presence::unknown || now == Presence::unknown) {
-      if (is_live && change.is_copy) {  // its base is a cell that a checkpoint writes
-        entry.counts.reset();
-        return {};
-      }
-      auto below = stored_cell(rows, entry.key, name);
-      if (!below) {
-        return std::unexpected(below.error());
-      }
-      was = presence_of(*below);
-      CellDelta joined = change;
-      joined.join_onto(CellDelta::whole(std::move(*below)));
-      now = presence_of(joined);
-      if (is_live) {
-        cell.second.was = was;
-        edit(entry, cell,
-             [&](TableCell& whole) { static_cast<CellDelta&>(whole) = std::move(joined); });
-      }
-    }
-    StoreResult<Presence> twin = counted_twin(entry, cell);
-    if (*twin == Presence::unknown && is_live) {
-      twin = read_twin(entry, cell, rows);
-    }
-    if (!twin) {
-      return std::unexpected(twin.error());
-    }
-    count_known_change(entry, name.kind(), was, now, *twin);
-    if (!entry.counts) {
+  Cells::value_type& cell = *changes.cells[changes.counted];
+  const auto& [name, change] = cell;
+  if (!is_element(name.kind())) {
+    return {};
+  }
+  Presence was = change.was;
+  Presence now = presence_of(change);
+  if (was == Presence::unknown || now == Presence::unknown) {
+    if (is_live && change.is_copy && disk_lacks_frozen) {  // a checkpoint is writing its base
+      entry.counts.reset();
       return {};
     }
+    backfills_.note_lookup();
+    note_lookups(entry, 1);
+    auto below = stored_cell(rows, entry.key, name);
+    if (!below) {
+      return std::unexpected(below.error());
+    }
+    was = presence_of(*below);
+    CellDelta joined = change;
+    joined.join_onto(CellDelta::whole(std::move(*below)));
+    now = presence_of(joined);
+    if (is_live) {
+      cell.second.was = was;
+      edit(entry, cell,
+           [&](TableCell& whole) { static_cast<CellDelta&>(whole) = std::move(joined); });
+    }
   }
+  StoreResult<Presence> twin = counted_twin(entry, cell);
+  if (*twin == Presence::unknown && is_live) {
+    twin = read_twin(entry, cell, rows);
+  }
+  if (!twin) {
+    return std::unexpected(twin.error());
+  }
+  count_known_change(entry, name.kind(), was, now, *twin);
   return {};
 }
 
@@ -244,6 +292,7 @@ StoreResult<Presence> MemTable::read_twin(ObjectEntry& entry, Cells::value_type&
       return Presence::unknown;
     }
   }
+  backfills_.note_lookup();
   const auto stored = stored_cell(rows, entry.key, name);
   if (!stored) {
     return std::unexpected(stored.error());
@@ -252,8 +301,9 @@ StoreResult<Presence> MemTable::read_twin(ObjectEntry& entry, Cells::value_type&
   return presence_of(*stored);
 }
 
-// The stored counts at W plus the changes since. nullopt: the stored rows have another version.
-StoreResult<std::optional<Counts>> MemTable::stored_counts(ObjectEntry& entry) {
+// The stored counts at W plus the changes since. With `in_steps` these are only marked as
+// uncounted. nullopt: the stored rows have another version.
+StoreResult<std::optional<Counts>> MemTable::stored_counts(ObjectEntry& entry, bool in_steps) {
   const ObjectKey& object = entry.key;
   const auto snapshot = rows();
   const auto version = snapshot->get(derived_version_key());
@@ -273,7 +323,17 @@ StoreResult<std::optional<Counts>> MemTable::stored_counts(ObjectEntry& entry) {
   // The checkpoint may be ingested before the strand is told. Then the row already includes the
   // frozen changes.
   const bool in_row = frozen_ != nullptr && snapshot->position() == frozen_->position;
-  const ObjectChanges* const frozen = in_row ? nullptr : this->frozen(&entry);
+  ObjectChanges* const frozen = in_row ? nullptr : this->frozen(&entry);
+  ObjectChanges* const live = live_.object(&entry);
+  if (in_steps) {
+    all_counted(entry);
+    for (ObjectChanges* const changes : {frozen, live}) {
+      if (changes != nullptr) {
+        changes->counted = 0;
+      }
+    }
+    return counts;
+  }
   const SortedCells below = frozen != nullptr ? SortedCells(*frozen) : SortedCells();
   const auto add = [&](const SortedCells& cells, const ReadBase& base) -> StoreResult<void> {
     const auto change = change_of(cells, base);
@@ -288,7 +348,7 @@ StoreResult<std::optional<Counts>> MemTable::stored_counts(ObjectEntry& entry) {
       return std::unexpected(added.error());
     }
   }
-  if (ObjectChanges* const live = live_.object(&entry); counts && live != nullptr) {
+  if (counts && live != nullptr) {
     const auto before_live = [&](const CellName& name) -> StoreResult<CellValue> {
       auto base = stored(name);
       if (!base) {

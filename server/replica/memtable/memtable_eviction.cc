@@ -123,7 +123,7 @@ bool MemTable::evict_clean_cells(ObjectEntry& entry, std::size_t goal) {
   constexpr int most_visits = 16'384;
   // An object that is too large to be loaded as a whole need not be tried again.
   entry.loaded = entry.complete ? entry.cells.size() > limits_.whole_object_rows : entry.loaded;
-  entry.complete = entry.registers_complete = false;
+  entry.become_incomplete();
   auto next = evicted_up_to_ ? entry.cells.lower_bound(*evicted_up_to_) : entry.cells.begin();
   evicted_up_to_.reset();
   for (int i = 0; i < most_visits && bytes() > goal && next != entry.cells.end(); ++i) {

@@ -9,6 +9,17 @@
 #include "server/replica/memtable/memtable.h"
 
 namespace starling::replica {
+namespace {
+
+// The first register from this cell on. A hash may have a million counters, which no kill changes.
+Cells::iterator next_register(Cells& cells, Cells::iterator cell) {
+  while (cell != cells.end() && is_totals(cell.kind())) {
+    cell = cells.lower_bound(CellName::behind(cell.kind()));
+  }
+  return cell;
+}
+
+}  // namespace
 
 void MemTable::kill_scope(ScopeLevel level, const ObjectKey& scope, const VersionVector& context,
                           bool everything) {
@@ -94,12 +105,13 @@ void MemTable::kill_key(const ObjectKey& object, const VersionVector& context, b
     return;
   }
   ObjectEntry& entry = hold(object);
+  entry.warmup.reset();
   everything = everything || covers_registers(context, entry);
   if (has_uncounted(entry)) {
     entry.counts.reset();
   }
   const CellKey deadline{object, {CellKind::deadline, {}}};
-  const bool wholesale = everything && entry.cells.size() > limits_.wholesale_cells;
+  const bool wholesale = everything && has_many_registers(entry);
   if (wholesale) {
     kill_cell(deadline, context);  // notes whether the object existed
     drop_registers(entry);
@@ -111,8 +123,9 @@ void MemTable::kill_key(const ObjectKey& object, const VersionVector& context, b
   }
   if (everything) {
     // The kill covers the rows of partial registers, so they need no base any more.
-    for (auto cell = entry.cells.begin(); cell != entry.cells.end(); ++cell) {
-      if (!cell->second.is_whole() && !is_totals(cell->first.kind())) {
+    for (auto cell = next_register(entry.cells, entry.cells.begin()); cell != entry.cells.end();
+         cell = next_register(entry.cells, ++cell)) {
+      if (!cell->second.is_whole()) {
         join(entry, cell, empty_cell(cell->first.kind()));
       }
     }
@@ -139,14 +152,26 @@ void MemTable::kill_in_memory(ObjectEntry& entry, const VersionVector& context) 
                                [&](const Sibling& sibling) { return context.covers(sibling.dot); });
   };
   std::vector<CellName> names;
-  for (const auto& [name, cell] : entry.cells) {
-    if (!is_totals(name.kind()) && (!cell.is_whole() || is_seen(cell))) {
-      names.push_back(name);
+  for (auto cell = next_register(entry.cells, entry.cells.begin()); cell != entry.cells.end();
+       cell = next_register(entry.cells, ++cell)) {
+    if (!cell->second.is_whole() || is_seen(cell->second)) {
+      names.push_back(cell->first);
     }
   }
   for (const CellName& name : names) {
     kill_cell({entry.key, name}, context);
   }
+}
+
+bool MemTable::has_many_registers(ObjectEntry& entry) const {
+  if (entry.cells.size() <= limits_.wholesale_cells) {
+    return false;
+  }
+  auto cell = next_register(entry.cells, entry.cells.begin());
+  for (std::size_t i = 0; i < limits_.wholesale_cells && cell != entry.cells.end(); ++i) {
+    cell = next_register(entry.cells, ++cell);
+  }
+  return cell != entry.cells.end();
 }
 
 // Removes all registers of the object without a look at each. Requires a range tombstone that

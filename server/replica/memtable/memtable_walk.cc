@@ -75,17 +75,10 @@ class RowWalk {
 // A walk that yields continues by name, because the object may have changed meanwhile.
 StoreResult<void> MemTable::for_each(const ObjectKey& object, const CellName& first, CellKind last,
                                      const Visit& visit, Yielder* turns) {
-  if (const PackedObject* packed = find(object).packed;
-      packed != nullptr && packed->is_read_in_place()) {
-    return visit_packed(*packed, first, last, visit, turns);
-  }
   CellName from = first;
-  std::optional<CellName> seen;
+  WalkPart part{turns};
   for (;;) {
-    if (const auto loaded = load(object); !loaded) {
-      return std::unexpected(loaded.error());
-    }
-    const auto walked = walk(object, from, last, visit, turns, seen);
+    const auto walked = load_and_walk(object, from, last, visit, part);
     if (!walked) {
       return std::unexpected(walked.error());
     }
@@ -95,8 +88,56 @@ StoreResult<void> MemTable::for_each(const ObjectKey& object, const CellName& fi
     if (!turns->yield()) {
       return std::unexpected(stopped());
     }
-    from = *seen;
+    from = *part.seen;
   }
+}
+
+StoreResult<bool> MemTable::for_each_within(const ObjectKey& object, const CellName& first,
+                                            CellKind last, const Visit& visit, std::int64_t most) {
+  WalkPart part{.cells = most};
+  const auto walked = load_and_walk(object, first, last, visit, part);
+  return walked ? StoreResult<bool>(*walked == Walked::whole) : std::unexpected(walked.error());
+}
+
+// The cursor moves with each cell, so that none is visited twice after an error.
+StoreResult<bool> MemTable::for_next(BackfillStep& step, std::optional<CellCursor>& cursor,
+                                     const VisitCell& visit) {
+  if (!cursor) {
+    return true;
+  }
+  const CellName from = cursor->seen.value_or(CellName::first_at(cursor->kind));
+  WalkPart part{.cells = step.cells, .seen = cursor->seen};
+  const auto visit_and_move = [&](const CellName& name, const CellValue& value) {
+    visit(name, value);
+    cursor->seen = name;
+    return Walk::on;
+  };
+  const auto walked = load_and_walk(step.object, from, from.kind(), visit_and_move, part);
+  if (!walked) {
+    return std::unexpected(walked.error());
+  }
+  step.cells = part.cells;
+  cursor->seen = std::move(part.seen);
+  if (*walked == Walked::whole) {
+    cursor.reset();
+  }
+  return !cursor;
+}
+
+// A packed object is small, so one part has all of it. If it was packed since the part before, the
+// load unpacks it.
+StoreResult<MemTable::Walked> MemTable::load_and_walk(const ObjectKey& object,
+                                                      const CellName& first, CellKind last,
+                                                      const Visit& visit, WalkPart& part) {
+  if (const PackedObject* packed = find(object).packed;
+      packed != nullptr && packed->is_read_in_place() && !part.seen) {
+    const auto visited = visit_packed(*packed, first, last, visit, part.turns);
+    return visited ? StoreResult<Walked>(Walked::whole) : std::unexpected(visited.error());
+  }
+  if (const auto loaded = load(object); !loaded) {
+    return std::unexpected(loaded.error());
+  }
+  return walk(object, first, last, visit, part);
 }
 
 StoreResult<void> MemTable::for_each_and_cache(const ObjectKey& object, const CellName& first,
@@ -127,16 +168,15 @@ StoreResult<void> MemTable::walk(const ObjectKey& object, const CellName& first,
       packed != nullptr && packed->is_read_in_place()) {
     return visit_packed(*packed, first, last, visit, nullptr);
   }
-  std::optional<CellName> seen;
-  const auto walked = walk(object, first, last, visit, nullptr, seen);
+  WalkPart part;
+  const auto walked = walk(object, first, last, visit, part);
   return walked ? StoreResult<void>() : std::unexpected(walked.error());
 }
 
 // Merges the cells in memory with the rows on disk, if there may be others. A visitor may read
 // cells, which may bring them into memory.
 StoreResult<MemTable::Walked> MemTable::walk(const ObjectKey& object, const CellName& first,
-                                             CellKind last, const Visit& visit, Yielder* turns,
-                                             std::optional<CellName>& seen) {
+                                             CellKind last, const Visit& visit, WalkPart& part) {
   static Cells nothing;
   ObjectEntry* const entry = this->entry(object);
   Cells& cells = entry != nullptr ? entry->cells : nothing;
@@ -169,7 +209,7 @@ StoreResult<MemTable::Walked> MemTable::walk(const ObjectKey& object, const Cell
     const auto row =
         has_row && *stored->name() == name ? std::optional(stored->value()) : std::nullopt;
     Walk next = Walk::on;
-    if (name != seen) {
+    if (name != part.seen) {
       const CellValue* value = &scratch_;
       if (is_here) {
         cell.prefetch(cells_ahead);
@@ -192,8 +232,8 @@ StoreResult<MemTable::Walked> MemTable::walk(const ObjectKey& object, const Cell
       if (next == Walk::stop) {
         return Walked::whole;
       }
-      if (turns != nullptr && turns->should_yield()) {
-        seen = name;
+      if (part.ends_here()) {
+        part.seen = name;
         return Walked::a_part;
       }
     }

@@ -45,6 +45,15 @@ struct ListBounds {
   }
 };
 
+// The state of a large object on its way into memory (memtable_warmup.cc).
+struct Warmup {
+  std::size_t lookups = 0;  // of single cells on disk, before it began
+  bool has_begun = false;
+  // Memory has all cells up to this one, and none of them is partial.
+  std::optional<CellName> last;
+  Counts counts;  // of these cells
+};
+
 // Everything that memory has of one object: its cells, clean and dirty ones, and facts about them.
 // An entry never moves in memory while it is in use. Entries without dirty cells are in the list of
 // clean entries, for eviction.
@@ -73,7 +82,16 @@ struct ObjectEntry
   std::size_t added = 0;    // cells that writes have made since pages were last packed
   std::optional<Counts> counts;      // of the whole object; nullopt until a command needs them
   std::unique_ptr<ListBounds> list;  // of one kind of elements; null until a command needs them
+  std::unique_ptr<Warmup> warmup;    // null until the first lookup on disk
 
+  [[nodiscard]] bool is_warm(const CellName& name) const {
+    return warmup != nullptr && warmup->last && name <= *warmup->last;
+  }
+  // Call this before cells with data leave memory.
+  void become_incomplete() {
+    complete = registers_complete = false;
+    warmup.reset();
+  }
   [[nodiscard]] ListBounds* bounds(CellKind kind) const {
     return list != nullptr && list->kind == kind ? list.get() : nullptr;
   }

@@ -64,55 +64,40 @@ const PendingIndex::Consumers& PendingIndex::consumers(std::string_view group) c
   return found == groups_.end() ? none : found->second.consumers;
 }
 
+PendingIndexes::PendingIndexes(MemTable& cells, LazyFree& garbage, std::uint64_t& uses,
+                               std::size_t few_cells, std::size_t most_bytes)
+    : CellIndexes(cells, cells.backfills(), Backfill::Kind::pending_entries, garbage, uses),
+      few_cells_(few_cells),
+      most_bytes_(most_bytes) {}
+
 StoreResult<const PendingIndex*> PendingIndexes::get(const ObjectKey& stream, Yielder* turns) {
   Cached* cached = find(stream);
   if (cached == nullptr) {
-    auto built = build(stream, turns);
-    if (!built) {
-      return std::unexpected(built.error());
-    }
-    cached = &add(stream, std::move(*built));  // another command may have been faster
+    cached = &add(stream, {});
+    cached->unread = {CellKind::stream_state};
   }
-  const auto caught = catch_up(stream, *cached);
-  weigh(*cached);
-  use(*cached, false);
-  if (!caught) {
-    return std::unexpected(caught.error());
+  const auto updated = update(*cached, turns, [this](Cached& one, BackfillStep& step) {
+    return cells_.for_next(step, one.unread, [&](const CellName& name, const CellValue& value) {
+      one.index.set(name.subkey(), value);
+    });
+  });
+  if (!updated) {
+    return std::unexpected(updated.error());
   }
   return &cached->index;
 }
 
-StoreResult<PendingIndex> PendingIndexes::build(const ObjectKey& stream, Yielder* turns) {
-  PendingIndex index;
-  const auto walked = cells_.for_each(
-      stream, CellName::first_at(CellKind::stream_state), CellKind::stream_state,
-      [&](const CellName& name, const CellValue& value) {
-        index.set(name.subkey(), value);
-        return MemTable::Walk::on;
-      },
-      turns);
-  if (!walked) {
-    return std::unexpected(walked.error());
+StoreResult<void> PendingIndexes::look_up(const ObjectKey& stream, PendingIndex& index,
+                                          const std::string& subkey) {
+  const auto value = cells_.read(stream, {CellKind::stream_state, subkey});
+  if (!value) {
+    return std::unexpected(value.error());
   }
-  return index;
-}
-
-// If a read fails, the rest stays for the next command.
-StoreResult<void> PendingIndexes::catch_up(const ObjectKey& stream, Cached& cached) {
-  for (; !cached.pending.empty(); cached.pending.pop_back()) {
-    const std::string& subkey = cached.pending.back();
-    const auto value = cells_.read(stream, {CellKind::stream_state, subkey});
-    if (!value) {
-      return std::unexpected(value.error());
-    }
-    cached.index.set(subkey, **value);
-  }
+  index.set(subkey, **value);
   return {};
 }
 
 void PendingIndexes::note_change(const CellKey& key, const CellValue* value) {
-  // A reader looks cells up without a pause, while a new index is built in turns.
-  constexpr std::size_t most_lookups = 4096;
   Cached* const cached = find(key.object);
   if (cached == nullptr || !parse_pending_subkey(key.cell.subkey())) {
     return;
@@ -123,7 +108,7 @@ void PendingIndexes::note_change(const CellKey& key, const CellValue* value) {
   } else {
     cached->pending.emplace_back(key.cell.subkey());
   }
-  if (cached->pending.size() > most_lookups || cached->index.bytes() > most_bytes_) {
+  if (is_far_behind(*cached) || cached->index.bytes() > most_bytes_) {
     drop(key.object);
   }
 }

@@ -14,12 +14,10 @@
 #include "crdt/cell_key.h"
 #include "crdt/stream_group.h"
 #include "server/replica/base/yielder.h"
-#include "server/replica/memtable/index_cache.h"
+#include "server/replica/memtable/cell_indexes.h"
 #include "storage/store.h"
 
 namespace starling::replica {
-
-class MemTable;
 
 // The IDs of the pending entries of all groups of one stream.
 class PendingIndex {
@@ -54,12 +52,11 @@ class PendingIndex {
 
 // The first command that counts pending entries, or wants those of one consumer, builds the index
 // of the stream. From then on each change updates it. Runs on: core strand.
-class PendingIndexes : public IndexCache<PendingIndex> {
+class PendingIndexes : public CellIndexes<PendingIndex> {
  public:
   // `most_bytes`: of one index.
   PendingIndexes(MemTable& cells, LazyFree& garbage, std::uint64_t& uses, std::size_t few_cells,
-                 std::size_t most_bytes)
-      : IndexCache(garbage, uses), cells_(cells), few_cells_(few_cells), most_bytes_(most_bytes) {}
+                 std::size_t most_bytes);
 
   // False if the groups of a stream have too few cells to need an index, or too many for memory.
   [[nodiscard]] bool admits(std::size_t cells) const {
@@ -73,10 +70,9 @@ class PendingIndexes : public IndexCache<PendingIndex> {
   void note_change(const CellKey& key, const CellValue* value);
 
  private:
-  [[nodiscard]] StoreResult<PendingIndex> build(const ObjectKey& stream, Yielder* turns);
-  [[nodiscard]] StoreResult<void> catch_up(const ObjectKey& stream, Cached& cached);
+  [[nodiscard]] StoreResult<void> look_up(const ObjectKey& stream, PendingIndex& index,
+                                          const std::string& subkey) override;
 
-  MemTable& cells_;
   std::size_t few_cells_;
   std::size_t most_bytes_;
 };

@@ -4,7 +4,6 @@
 #include <utility>
 #include <vector>
 
-#include "crdt/free_buffer.h"
 #include "crdt/mutants.h"
 #include "server/replica/memtable/memtable.h"
 
@@ -21,7 +20,14 @@ std::size_t missing(std::size_t wanted, std::size_t known) {
   return wanted > known ? wanted - known : 0;
 }
 
+bool reaches(const PositionIndex& index, const ListReach& reach) {
+  return index.whole() || (index.from_left() >= reach.left && index.from_right() >= reach.right);
+}
+
 }  // namespace
+
+PositionIndexes::PositionIndexes(MemTable& cells, LazyFree& garbage, std::uint64_t& uses)
+    : CellIndexes(cells, cells.backfills(), Backfill::Kind::positions, garbage, uses) {}
 
 std::optional<std::size_t> PositionIndexes::unread(const ObjectKey& object,
                                                    const ListReach& reach) {
@@ -52,28 +58,30 @@ StoreResult<PositionIndex*> PositionIndexes::get(const ObjectKey& object, const 
       cached->index.open_gap();
     }
   }
-  use(*cached, turns != nullptr);
-  PositionIndex& index = cached->index;
-  auto read = catch_up(object, *cached);
+  // A pending removal shortens a known part, so the index may fall short of `reach` once.
+  while (!cached->pending.empty() || !reaches(cached->index, reach)) {
+    const auto updated = update(*cached, turns, [this, reach](Cached& one, BackfillStep& step) {
+      return extend(one.index, reach, step);
+    });
+    if (!updated) {
+      return std::unexpected(updated.error());
+    }
+  }
   weigh(*cached);
-  while (read && !index.whole()) {
-    if (index.from_left() < reach.left) {
-      read = read_on(object, index);
-    } else if (index.from_right() < reach.right) {
-      read = read_back(object, index);
-    } else {
-      break;
-    }
-    weigh(*cached);
-    if (read && turns != nullptr && turns->should_yield() && !turns->yield()) {
-      read = std::unexpected(stopped());
+  use(*cached, turns != nullptr);
+  return &cached->index;
+}
+
+StoreResult<bool> PositionIndexes::extend(PositionIndex& index, const ListReach& reach,
+                                          BackfillStep& step) {
+  for (; !reaches(index, reach) && step.cells > 0; step.cells -= std::int64_t{batch}) {
+    const auto read = index.from_left() < reach.left ? read_on(step.object, index)
+                                                     : read_back(step.object, index);
+    if (!read) {
+      return std::unexpected(read.error());
     }
   }
-  if (!read) {  // keep the known part: other commands may use it between two turns
-    cached->pins -= turns != nullptr ? 1 : 0;
-    return std::unexpected(read.error());
-  }
-  return &index;
+  return reaches(index, reach);
 }
 
 // Reads the next positions behind the known left part of the list. The index changes only after all
@@ -153,15 +161,13 @@ void PositionIndexes::note_change(const CellKey& key, Presence now) {
   weigh(*cached);
 }
 
-StoreResult<void> PositionIndexes::catch_up(const ObjectKey& object, Cached& cached) {
-  for (const std::string& position : cached.pending) {
-    const auto value = cells_.read(object, list_cell(position));
-    if (!value) {
-      return std::unexpected(value.error());
-    }
-    cached.index.put(position, is_present(**value));
+StoreResult<void> PositionIndexes::look_up(const ObjectKey& object, PositionIndex& index,
+                                           const std::string& position) {
+  const auto value = cells_.read(object, list_cell(position));
+  if (!value) {
+    return std::unexpected(value.error());
   }
-  free_buffer(cached.pending);
+  index.put(position, is_present(**value));
   return {};
 }
 

@@ -3,24 +3,22 @@
 
 #include <cstddef>
 #include <optional>
+#include <string>
 
 #include "crdt/cell_key.h"
 #include "server/replica/base/yielder.h"
+#include "server/replica/memtable/cell_indexes.h"
 #include "server/replica/memtable/counts.h"
-#include "server/replica/memtable/index_cache.h"
 #include "server/replica/memtable/position_index.h"
 #include "storage/store.h"
 
 namespace starling::replica {
 
-class MemTable;
-
 // The index of a list reads positions from both ends, as far as commands need them. From then on
 // each change updates it. Runs on: core strand.
-class PositionIndexes : public IndexCache<PositionIndex> {
+class PositionIndexes : public CellIndexes<PositionIndex> {
  public:
-  PositionIndexes(MemTable& cells, LazyFree& garbage, std::uint64_t& uses)
-      : IndexCache(garbage, uses), cells_(cells) {}
+  PositionIndexes(MemTable& cells, LazyFree& garbage, std::uint64_t& uses);
 
   // Reads from each end as far as `reach` says. The pointer is valid until the next change or
   // eviction. With `turns`, the index is read in turns, and is pinned until the caller calls
@@ -34,11 +32,11 @@ class PositionIndexes : public IndexCache<PositionIndex> {
   void note_change(const CellKey& key, Presence now);
 
  private:
-  StoreResult<void> catch_up(const ObjectKey& object, Cached& cached);
+  [[nodiscard]] StoreResult<void> look_up(const ObjectKey& object, PositionIndex& index,
+                                          const std::string& position) override;
+  StoreResult<bool> extend(PositionIndex& index, const ListReach& reach, BackfillStep& step);
   StoreResult<void> read_on(const ObjectKey& object, PositionIndex& index);
   StoreResult<void> read_back(const ObjectKey& object, PositionIndex& index);
-
-  MemTable& cells_;
 };
 
 }  // namespace starling::replica

@@ -3,8 +3,7 @@
 #include <algorithm>
 #include <bit>
 #include <cstdint>
-#include <queue>
-#include <unordered_map>
+#include <list>
 #include <utility>
 #include <vector>
 
@@ -173,20 +172,61 @@ void ScoreIndex::for_each(std::size_t rank, std::size_t count, Direction directi
 
 // ---------------------------------------------------------------- ScoreIndexBuilder
 
+// Members are inserted in order, so that their neighbours in the tree are still in the processor's
+// cache. To keep each step short, the members are sorted in runs, which are then merged.
 struct ScoreIndexBuilder::Parts {
-  std::unordered_map<std::string, OriginTotals> increments;
-  ScoreIndex::Vector members;
+  using Run = ScoreIndex::Vector;  // the lowest member is the last one
+  static bool is_later(const Run& a, const Run& b) { return b.back() < a.back(); }
+
+  void add(std::string_view member, const DottedCell& base, const OriginTotals& totals) {
+    constexpr std::size_t run_members = 2048;
+    unsorted.emplace_back(*ScoreView(base, totals).score(), member);
+    ++members;
+    if (unsorted.size() == run_members) {
+      end_run();
+    }
+  }
+  void end_run() {
+    if (!unsorted.empty()) {
+      std::sort(unsorted.rbegin(), unsorted.rend());
+      runs.push_back(std::exchange(unsorted, {}));
+      std::ranges::push_heap(runs, is_later);
+    }
+  }
+  void move_lowest(ScoreIndex& index) {
+    std::ranges::pop_heap(runs, is_later);
+    Run& run = runs.back();
+    index.put(run.back().second, run.back().first);
+    run.pop_back();
+    --members;
+    if (run.empty()) {
+      runs.pop_back();
+    } else {
+      std::ranges::push_heap(runs, is_later);
+    }
+  }
+
+  // By the names of their registers. Those before `next` have no register.
+  std::list<std::pair<CellName, OriginTotals>> increments;
+  decltype(increments)::iterator next = increments.end();
+  Run unsorted;
+  std::vector<Run> runs;  // a heap
+  std::size_t members = 0;
 };
 
 ScoreIndexBuilder::ScoreIndexBuilder() : parts_(std::make_unique<Parts>()) {
-  parts_->members.reserve(ScoreIndex::most_in_vector);
+  parts_->unsorted.reserve(ScoreIndex::most_in_vector);
 }
 
 ScoreIndexBuilder::~ScoreIndexBuilder() = default;
 
+std::size_t ScoreIndexBuilder::size() const { return parts_->members + parts_->increments.size(); }
+
 void ScoreIndexBuilder::increments(const CellName& name, const CellValue& value) {
   if (is_present(value)) {
-    parts_->increments.emplace(name.subkey(), std::get<OriginTotals>(value));
+    parts_->increments.emplace_back(CellName(CellKind::scored_member, name.subkey()),
+                                    std::get<OriginTotals>(value));
+    parts_->next = parts_->increments.begin();
   }
 }
 
@@ -195,62 +235,35 @@ void ScoreIndexBuilder::member(const CellName& name, const CellValue& value) {
     return;
   }
   static const OriginTotals none;
-  const auto increments = parts_->increments.empty()
-                              ? parts_->increments.end()
-                              : parts_->increments.find(std::string(name.subkey()));
-  const bool both = increments != parts_->increments.end();
-  const ScoreView view(std::get<DottedCell>(value), both ? increments->second : none);
-  parts_->members.emplace_back(*view.score(), name.subkey());
+  auto& next = parts_->next;
+  const auto end = parts_->increments.end();
+  next = std::find_if(next, end, [&](const auto& one) { return one.first >= name; });
+  const bool both = next != end && next->first == name;
+  parts_->add(name.subkey(), std::get<DottedCell>(value), both ? next->second : none);
   if (both) {
-    parts_->increments.erase(increments);
+    next = parts_->increments.erase(next);
   }
 }
 
-// Members are inserted in order, so that their neighbours in the tree are still in the processor's
-// cache. To keep each step short, the members are sorted in runs, which are then merged.
-std::optional<ScoreIndex> ScoreIndexBuilder::finish(Yielder* turns) {
+bool ScoreIndexBuilder::fill(ScoreIndex& index, std::int64_t& members) {
   static const DottedCell none;
-  auto& [increments, members] = *parts_;
-  for (const auto& [name, totals] : increments) {
-    members.emplace_back(*ScoreView(none, totals).score(), name);
-  }
-  increments.clear();
-  ScoreIndex index;
-  if (members.size() <= ScoreIndex::most_in_vector) {
-    std::sort(members.begin(), members.end());
-    index.few_.assign(std::move_iterator(members.begin()), std::move_iterator(members.end()));
-    return index;
-  }
-  const auto goes_on = [&] { return turns == nullptr || !turns->should_yield() || turns->yield(); };
-  constexpr std::ptrdiff_t run = 2048;
-  using Member = ScoreIndex::Vector::iterator;
-  struct Run {
-    Member next;
-    Member end;
-  };
-  const auto later = [](const Run& a, const Run& b) { return *b.next < *a.next; };
-  std::priority_queue<Run, std::vector<Run>, decltype(later)> runs(later);
-  for (auto from = members.begin(); from != members.end();) {
-    const auto end = from + std::min(run, members.end() - from);
-    std::sort(from, end);
-    runs.push({from, end});
-    from = end;
-    if (!goes_on()) {
-      return std::nullopt;
+  for (auto& increments = parts_->increments; !increments.empty(); increments.pop_front()) {
+    if (members-- <= 0) {
+      return false;
     }
+    parts_->add(increments.front().first.subkey(), none, increments.front().second);
   }
-  while (!runs.empty()) {
-    auto [next, end] = runs.top();
-    runs.pop();
-    index.put(next->second, next->first);
-    if (++next != end) {
-      runs.push({next, end});
-    }
-    if (!goes_on()) {
-      return std::nullopt;
-    }
+  if (Parts::Run& few = parts_->unsorted;
+      parts_->runs.empty() && few.size() <= ScoreIndex::most_in_vector) {
+    std::sort(few.begin(), few.end());
+    index.few_.assign(std::move_iterator(few.begin()), std::move_iterator(few.end()));
+    return true;
   }
-  return index;
+  parts_->end_run();
+  for (; !parts_->runs.empty() && members > 0; --members) {
+    parts_->move_lowest(index);
+  }
+  return parts_->runs.empty();
 }
 
 }  // namespace starling::replica

@@ -14,7 +14,6 @@
 #include "crdt/cell.h"
 #include "crdt/cell_key.h"
 #include "crdt/short_string.h"
-#include "server/replica/base/yielder.h"
 
 namespace starling::replica {
 
@@ -64,7 +63,8 @@ class ScoreIndex {
   std::unique_ptr<Members> members_;  // null until the vector is outgrown
 };
 
-// Builds an index from the cells of an object. The cells arrive kind by kind.
+// Builds an index from the cells of an object. The cells arrive in the order of their names, kind
+// by kind.
 class ScoreIndexBuilder {
  public:
   ScoreIndexBuilder();
@@ -75,9 +75,10 @@ class ScoreIndexBuilder {
   // Requires that all increments are added before the first member.
   void increments(const CellName& name, const CellValue& value);
   void member(const CellName& name, const CellValue& value);
-  // Builds the index, and yields if `turns` is given. Returns nullopt if the command may not
-  // continue after a yield.
-  [[nodiscard]] std::optional<ScoreIndex> finish(Yielder* turns = nullptr);
+  // After the last cell: moves up to `members` into the index, and counts them down. Returns true
+  // if none is left.
+  [[nodiscard]] bool fill(ScoreIndex& index, std::int64_t& members);
+  [[nodiscard]] std::size_t size() const;  // the cells that it still holds
 
  private:
   struct Parts;

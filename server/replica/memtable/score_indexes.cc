@@ -10,8 +10,6 @@
 namespace starling::replica {
 namespace {
 
-using Walk = MemTable::Walk;
-
 constexpr std::int64_t least_members = 4;  // with fewer, an index costs more than it saves
 constexpr unsigned votes_for_index = 4;
 constexpr std::size_t memory_per_slot = 64U << 10U;
@@ -29,8 +27,7 @@ void set_score(ScoreIndex& index, const std::string& member, const CellValue& ba
 
 ScoreIndexes::ScoreIndexes(MemTable& cells, LazyFree& garbage, std::uint64_t& uses,
                            std::size_t memory_bytes)
-    : IndexCache(garbage, uses),
-      cells_(cells),
+    : CellIndexes(cells, cells.backfills(), Backfill::Kind::scores, garbage, uses),
       slot_count_(std::clamp<std::size_t>(memory_bytes / memory_per_slot, 1, most_slots)) {}
 
 // A set may have one of a few slots in a row. With a single one, a ninth of 1,000 sets would share
@@ -77,55 +74,52 @@ bool ScoreIndexes::admit(const ObjectKey& object, std::int64_t members) {
 StoreResult<ScoreIndex*> ScoreIndexes::get(const ObjectKey& object, Yielder* turns) {
   Cached* cached = find(object);
   if (cached == nullptr) {
-    auto built = build(object, turns);
-    if (!built) {
-      return std::unexpected(built.error());
+    cached = &add(object, {{}, std::make_unique<ScoreIndexBuilder>()});
+    cached->unread = {CellKind::scored_totals};
+  }
+  if (cached->index.builder || !cached->pending.empty()) {
+    const auto updated = update(
+        *cached, turns, [this](Cached& one, BackfillStep& step) { return build(one, step); });
+    if (!updated) {
+      return std::unexpected(updated.error());
     }
-    cached = &add(object, std::move(*built));  // another command may have been faster
   }
-  if (const auto caught = catch_up(object, *cached); !caught) {
-    return std::unexpected(caught.error());
-  }
-  weigh(*cached);
   use(*cached, turns != nullptr);
   if (std::cmp_less(cached->index.size(), few_members)) {
     if (Slot& slot = slot_of(object); slot.holder == object) {
       slot.votes = votes_for_index;
     }
   }
-  return &cached->index;
+  return &cached->index.scores;
 }
 
-StoreResult<ScoreIndex> ScoreIndexes::build(const ObjectKey& object, Yielder* turns) {
-  ScoreIndexBuilder builder;
-  auto walked = cells_.for_each(
-      object, CellName::first_at(CellKind::scored_totals), CellKind::scored_totals,
-      [&](const CellName& name, const CellValue& value) {
-        builder.increments(name, value);
-        return Walk::on;
-      },
-      turns);
-  if (walked) {
-    walked = cells_.for_each(
-        object, CellName::first_at(CellKind::scored_member), CellKind::scored_member,
-        [&](const CellName& name, const CellValue& value) {
-          builder.member(name, value);
-          return Walk::on;
-        },
-        turns);
+// The builder may get an old score of a member that changes meanwhile. That member is pending.
+StoreResult<bool> ScoreIndexes::build(Cached& cached, BackfillStep& step) {
+  auto& builder = cached.index.builder;
+  while (cached.unread) {
+    const bool reads_totals = cached.unread->kind == CellKind::scored_totals;
+    auto has_all =
+        cells_.for_next(step, cached.unread, [&](const CellName& name, const CellValue& value) {
+          reads_totals ? builder->increments(name, value) : builder->member(name, value);
+        });
+    if (!has_all.value_or(false)) {
+      return has_all;
+    }
+    if (reads_totals) {
+      cached.unread = {CellKind::scored_member};
+    }
   }
-  if (!walked) {
-    return std::unexpected(walked.error());
+  if (builder && builder->fill(cached.index.scores, step.cells)) {
+    builder.reset();
   }
-  auto made = builder.finish(turns);
-  return made ? StoreResult<ScoreIndex>(std::move(*made)) : std::unexpected(stopped());
+  return builder == nullptr;
 }
 
 // A changed cell may be partial, and its other half may be on disk. So its new score is looked up
 // later.
 void ScoreIndexes::note_change(const CellKey& key) {
   Cached* const cached = find(key.object);
-  if (cached == nullptr) {
+  if (cached == nullptr || (cached->index.builder && mutant("backfill_misses_change"))) {
     return;
   }
   // The two halves of a member arrive one after the other.
@@ -135,46 +129,55 @@ void ScoreIndexes::note_change(const CellKey& key) {
   // The index is updated after so many changes, so that the next reader has little to do.
   // A small set waits for fewer, because the pending names do not count as memory.
   const std::size_t most_pending = std::clamp<std::size_t>(cached->index.size(), 16, 256);
-  if (cached->pending.size() < 2 * cached->pending_on_disk + most_pending) {
+  if (cached->pending.size() < cached->pending_on_disk + most_pending || has_backfill(*cached)) {
     return;
   }
-  catch_up_in_memory(key.object, *cached);
+  if (!cached->index.builder) {
+    catch_up_in_memory(key.object, *cached);
+  }
   if (is_far_behind(*cached)) {
     drop(key.object);
   }
 }
 
-// Updates the index for the pending members whose cells are in memory.
+bool ScoreIndexes::set_if_known(const ObjectKey& object, ScoreIndex& index,
+                                const std::string& member) {
+  const CellValue* base = cells_.known_value(object, {CellKind::scored_member, member});
+  const CellValue* increments = cells_.known_value(object, {CellKind::scored_totals, member});
+  if (base == nullptr || increments == nullptr) {
+    return false;
+  }
+  set_score(index, member, *base, *increments);
+  return true;
+}
+
+// Updates the index for the latest pending members, as far as memory has their cells.
 void ScoreIndexes::catch_up_in_memory(const ObjectKey& object, Cached& cached) {
-  std::erase_if(cached.pending, [&](const std::string& member) {
-    const CellValue* base = cells_.in_memory({object, {CellKind::scored_member, member}});
-    const CellValue* increments = cells_.in_memory({object, {CellKind::scored_totals, member}});
-    if (base == nullptr || increments == nullptr) {
-      return false;
-    }
-    set_score(cached.index, member, *base, *increments);
-    return true;
-  });
-  cached.pending_on_disk = cached.pending.size();
+  auto& pending = cached.pending;
+  const auto latest = pending.begin() + static_cast<std::ptrdiff_t>(cached.pending_on_disk);
+  const auto is_set = [&](const std::string& member) {
+    return set_if_known(object, cached.index.scores, member);
+  };
+  pending.erase(std::remove_if(latest, pending.end(), is_set), pending.end());
+  cached.pending_on_disk = pending.size();
   weigh(cached);
 }
 
-// Updates the index for all pending members. If a read fails, they stay for the next command.
-StoreResult<void> ScoreIndexes::catch_up(const ObjectKey& object, Cached& cached) {
-  for (const std::string& member : cached.pending) {
-    const auto read_base = cells_.read(object, {CellKind::scored_member, member});
-    if (!read_base) {
-      return std::unexpected(read_base.error());
-    }
-    const CellValue base = **read_base;
-    const auto increments = cells_.read(object, {CellKind::scored_totals, member});
-    if (!increments) {
-      return std::unexpected(increments.error());
-    }
-    set_score(cached.index, member, base, **increments);
+StoreResult<void> ScoreIndexes::look_up(const ObjectKey& object, ScoreIndexState& index,
+                                        const std::string& member) {
+  if (set_if_known(object, index.scores, member)) {
+    return {};
   }
-  cached.pending.clear();
-  cached.pending_on_disk = 0;
+  const auto read_base = cells_.read(object, {CellKind::scored_member, member});
+  if (!read_base) {
+    return std::unexpected(read_base.error());
+  }
+  const CellValue base = **read_base;
+  const auto increments = cells_.read(object, {CellKind::scored_totals, member});
+  if (!increments) {
+    return std::unexpected(increments.error());
+  }
+  set_score(index.scores, member, base, **increments);
   return {};
 }
 

@@ -3,23 +3,35 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <vector>
 
 #include "crdt/cell.h"
 #include "crdt/cell_key.h"
 #include "server/replica/base/yielder.h"
-#include "server/replica/memtable/index_cache.h"
+#include "server/replica/memtable/cell_indexes.h"
 #include "server/replica/memtable/score_index.h"
 #include "storage/store.h"
 
 namespace starling::replica {
 
-class MemTable;
+// An index, and its builder until the index has all members.
+struct ScoreIndexState {
+  ScoreIndex scores;
+  std::unique_ptr<ScoreIndexBuilder> builder;
+
+  [[nodiscard]] std::size_t size() const { return scores.size() + (builder ? builder->size() : 0); }
+  [[nodiscard]] std::size_t allocations() const { return size(); }
+  [[nodiscard]] std::size_t bytes() const {
+    constexpr std::size_t bytes_in_builder = 64;
+    return scores.bytes() + (builder ? builder->size() * bytes_in_builder : 0);
+  }
+};
 
 // The first command that needs the index of a sorted set builds it from all members. From then on
 // each change updates it. Runs on: core strand.
-class ScoreIndexes : public IndexCache<ScoreIndex> {
+class ScoreIndexes : public CellIndexes<ScoreIndexState> {
  public:
   ScoreIndexes(MemTable& cells, LazyFree& garbage, std::uint64_t& uses, std::size_t memory_bytes);
 
@@ -44,11 +56,13 @@ class ScoreIndexes : public IndexCache<ScoreIndex> {
   };
   [[nodiscard]] Slot& slot_of(const ObjectKey& object);
 
-  StoreResult<ScoreIndex> build(const ObjectKey& object, Yielder* turns);
+  StoreResult<bool> build(Cached& cached, BackfillStep& step);
+  // False if the score of the member depends on the disk.
+  bool set_if_known(const ObjectKey& object, ScoreIndex& index, const std::string& member);
   void catch_up_in_memory(const ObjectKey& object, Cached& cached);
-  StoreResult<void> catch_up(const ObjectKey& object, Cached& cached);
+  [[nodiscard]] StoreResult<void> look_up(const ObjectKey& object, ScoreIndexState& index,
+                                          const std::string& member) override;
 
-  MemTable& cells_;
   std::size_t slot_count_;
   std::vector<Slot> slots_;  // empty until the first read of a small set
 };

@@ -146,6 +146,7 @@ void ConsumerGroup::skip(const StreamId& last) {
 
 void ConsumerGroup::destroy() {
   remove_all(consumers_prefix(name_));
+  tx_.end_part();  // a walk can pause only if no op is left to write
   remove_all(pending_prefix(name_));
   tx_.remove(cell(group_subkey(name_)), {.base = Presence::present});
   exists_ = false;

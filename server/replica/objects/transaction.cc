@@ -130,7 +130,9 @@ MemTable::Look Transaction::look_at_changed(const ObjectKey& object) {
              });
     if (const auto first = look.first_field_ends ? memtable_.field_deadlines().first_end(object)
                                                  : StoreResult<std::optional<std::int64_t>>();
-        first && *first) {
+        !first) {
+      fail(first.error());
+    } else if (*first) {
       look.first_field_ends = *first;
     }
   }
@@ -142,7 +144,9 @@ std::optional<std::int64_t> Transaction::next_deadline(const ObjectKey& object) 
   std::int64_t next = seen.deadline > now_ms_ ? *seen.deadline : never_expires;
   if (seen.first_field_ends) {
     const auto field = memtable_.field_deadlines().first_end(object, now_ms_ + 1);
-    if (field && *field > now_ms_) {
+    if (!field) {
+      fail(field.error());
+    } else if (*field > now_ms_) {
       next = std::min(next, **field);
     }
   }

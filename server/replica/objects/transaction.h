@@ -309,6 +309,8 @@ class Transaction {
   [[nodiscard]] bool killed(const ObjectKey& object) const { return overlay_.killed(object); }
   void remove_counted_items(const ObjectKey& object, std::vector<CellName>& totals);
   [[nodiscard]] MemTable::Look look_at_changed(const ObjectKey& object);
+  [[nodiscard]] StoreResult<void> for_each_limited(const ObjectKey& object, const CellName& first,
+                                                   CellKind last, const MemTable::Visit& visit);
   void for_each_changed(const ObjectKey& object, Overlay::Object& overlay, const CellName& first,
                         CellKind last, const MemTable::Visit& visit);
   const CellValue& below(const ObjectKey& object, const CellName& name);

@@ -32,7 +32,10 @@ ScoreIndex Transaction::few_scores(const ObjectKey& object) {
                     builder.member(name, value);
                     return MemTable::Walk::on;
                   });
-  return std::move(*builder.finish());
+  ScoreIndex index;
+  std::int64_t all = INT64_MAX;
+  (void)builder.fill(index, all);
+  return index;
 }
 
 // Returns null if this entry has not changed the members. Reads each member that was written since
@@ -78,7 +81,8 @@ void Transaction::by_score(const ObjectKey& object,
     const auto counts = memtable_.counts(object);
     if (!counts) {
       error_ = counts.error();
-    } else if (counts->members >= ScoreIndexes::few_members) {
+    } else if (counts->members >= ScoreIndexes::few_members &&
+               !memtable_.scores().may_defer(object)) {
       (void)spend(static_cast<std::size_t>(counts->members));
     }
     if (error_ || !memtable_.scores().admit(object, counts->members)) {
@@ -128,7 +132,7 @@ std::string Transaction::position(const ObjectKey& object, ListEnd end, std::siz
   if (!unread) {
     return changes.position(few_positions(object), end, number);
   }
-  if (!spend(*unread)) {
+  if (!memtable_.positions().may_defer(object) && !spend(*unread)) {
     return {};
   }
   Yielder* const in_turns = turns();
@@ -153,7 +157,7 @@ const PendingIndex* Transaction::pending_index(const ObjectKey& stream) {
   PendingIndexes& indexes = memtable_.pending_entries();
   if (!indexes.has(stream)) {
     const auto cells = static_cast<std::size_t>(counts(stream).stream_states);
-    if (!indexes.admits(cells) || !spend(cells)) {
+    if (!indexes.admits(cells) || (!indexes.may_defer(stream) && !spend(cells))) {
       return nullptr;
     }
   }

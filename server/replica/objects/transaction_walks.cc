@@ -17,18 +17,35 @@ void Transaction::for_each(const ObjectKey& object, const CellName& first, CellK
   if (Overlay::Object* const overlay = overlay_.find(object)) {
     for_each_changed(object, *overlay, first, last, visit);
   } else if (!killed(object)) {
-    const auto count_and_visit = [&](const CellName& name, const CellValue& value) {
-      return spend(1) ? visit(name, value) : MemTable::Walk::stop;
-    };
     Yielder* const in_turns = turns();
     ++walks_;
-    const auto walked = steps_left_ ? memtable_.for_each(object, first, last, count_and_visit)
+    const auto walked = steps_left_ ? for_each_limited(object, first, last, visit)
                                     : memtable_.for_each(object, first, last, visit, in_turns);
     --walks_;
     if (!walked) {
       error_ = walked.error();
     }
   }
+}
+
+// Removed cells stay until a checkpoint, and very many of them make a command a long one, too.
+// Expiry has no other way to pass them.
+StoreResult<void> Transaction::for_each_limited(const ObjectKey& object, const CellName& first,
+                                                CellKind last, const MemTable::Visit& visit) {
+  constexpr std::int64_t most_removed = 16'384;
+  const auto count_and_visit = [&](const CellName& name, const CellValue& value) {
+    return spend(1) ? visit(name, value) : MemTable::Walk::stop;
+  };
+  const std::int64_t most =
+      expires_through_ms_ ? INT64_MAX : static_cast<std::int64_t>(*steps_left_) + most_removed;
+  const auto is_whole = memtable_.for_each_within(object, first, last, count_and_visit, most);
+  if (!is_whole) {
+    return std::unexpected(is_whole.error());
+  }
+  if (!*is_whole) {
+    (void)spend(SIZE_MAX);
+  }
+  return {};
 }
 
 void Transaction::for_each_changed(const ObjectKey& object, Overlay::Object& overlay,

@@ -14,6 +14,7 @@ namespace {
 // and leave two thirds of the time of the strand for other work.
 constexpr std::size_t keys_per_step = 200;
 constexpr std::size_t cells_per_step = 4096;
+constexpr std::size_t counters_per_part = 512;  // each may need two reads of the disk
 constexpr std::size_t bytes_per_step = 256u << 10;
 constexpr std::size_t max_turns = 30'000;  // further due keys wait in the index
 constexpr std::uint64_t rank_us = 300'000;
@@ -53,6 +54,7 @@ StoreResult<void> Expiry::expire_due(Group& group, const Rank& rank, const Time&
     }
     if (turns_.empty()) {
       steps_behind_ = 0;
+      backfills_ = {};
       return {};
     }
     if (turns_.begin()->first > time.now.monotonic_us) {
@@ -87,7 +89,8 @@ std::vector<Expiry::Turn> Expiry::take_turns(Group& group, Now now) {
   while (mine.size() < most && !turns_.empty() && turns_.begin()->first <= now.monotonic_us) {
     Turn turn = std::move(turns_.begin()->second);
     turns_.erase(turns_.begin());
-    if (group.locks().allows(turn.key.db, turn.key.key, KeyLocks::Use::write)) {
+    if (group.locks().allows(turn.key.db, turn.key.key, KeyLocks::Use::write) &&
+        !group.memtable().backfills().any_of(turn.key)) {
       mine.push_back(std::move(turn));
     } else {
       turns_.emplace(now.monotonic_us + locked_us, std::move(turn));
@@ -119,20 +122,30 @@ StoreResult<void> Expiry::expire_keys(Group& group, const Time& time) {
   }
   Findings findings;
   bool too_long = false;
+  bool awaits_backfill = false;
   const auto ran = group.run(
       [&](Transaction& transaction) {
         transaction.limit_steps(cells_per_step);
         transaction.expire_through(time.due_ms);
+        group.memtable().backfills().defer_for(&backfills_);
         for (std::size_t i = 0; i < mine.size(); ++i) {
           group.memtable().prefetch_at(i, std::span<const Turn>(mine),
                                        [](const Turn& turn) { return hash_key(turn.key); });
           expire_key(transaction, group.memtable(), mine[i], time.due_ms, findings);
         }
+        group.memtable().backfills().defer_for(nullptr);
         too_long = transaction.too_long();
+        awaits_backfill = transaction.must_retry() && !too_long;
       },
       group.stamp_ms(time.now), time.now_ms);
   if (ran) {
     follow_up(group, std::move(findings), time);
+    return {};
+  }
+  if (awaits_backfill) {  // the next step leaves out that key
+    for (Turn& turn : mine) {
+      turns_.emplace(time.now.monotonic_us, std::move(turn));
+    }
     return {};
   }
   if (mine.size() == 1 && too_long && !large_) {
@@ -235,7 +248,7 @@ StoreResult<void> Expiry::expire_part(Group& group, const Time& time) {
                                if (!is_totals(name.kind())) {
                                  return MemTable::Walk::next_kind;
                                }
-                               if (++seen > cells_per_step || bytes > bytes_per_step) {
+                               if (++seen > counters_per_part || bytes > bytes_per_step) {
                                  next = name;
                                  return MemTable::Walk::stop;
                                }

@@ -57,6 +57,7 @@ class Expiry {
 
   std::multimap<std::uint64_t, Turn> turns_;  // by the monotonic time of this node's turn, in us
   std::optional<Large> large_;
+  BackfillWaits backfills_;     // of the keys in `turns_`
   std::size_t one_by_one_ = 0;  // the number of keys that are still to be tried one by one
   std::int64_t next_ms_ = never_expires;  // the earliest deadline that `due_us_` takes into account
   std::uint64_t due_us_ = 0;

@@ -342,6 +342,7 @@ void Session::answered(std::size_t offset) {
   asked_since_us_ = 0;
   fetches_ = 0;
   exec_ = {};
+  backfills_.backfills.clear();
   takes_long_ = false;
   has_told_monitors_ = false;
   interruption_.reset();

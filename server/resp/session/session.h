@@ -40,7 +40,7 @@ class Session {
     nothing,
     node,     // a pause, a full memory or a full queue to a peer; it runs again in later ticks
     pause,    // a write in a pause; it runs again in later ticks, unless its client has gone
-    keys,     // a long command has locked one of its keys; it runs again in later ticks
+    keys,     // one of its keys has a lock or a backfill; it runs again in later ticks
     others,   // it waits for other nodes, perhaps for ever; it runs again in later ticks
     turn,     // it has done a part of its search; it goes on in the next tick
     token,    // SESSION waits for writes of other nodes; it runs again in later ticks
@@ -259,6 +259,10 @@ class Session {
                   ReplyWriter& reply);
   void run_script_in_turns(Call& call, replica::Yielder& turns);
   bool take_turn();
+  [[nodiscard]] bool awaits_backfill() const {
+    return !backfills_.backfills.empty() &&
+           server_.backend().replica().backfills().hold_up(backfills_);
+  }
   void fetch(std::string row, const CommandFacts& facts, Args args);
   void refuse(const wire::Error& error);
   [[nodiscard]] std::string too_much() const;
@@ -305,8 +309,9 @@ class Session {
     bool is_repeat = false;   // the running command is one of these
   };
   Exec exec_;
-  std::size_t fetched_until_ = 0;  // rows of requests before this place in `in_` were read ahead
-  std::string_view behind_;        // input behind the current request
+  replica::BackfillWaits backfills_;  // of this request
+  std::size_t fetched_until_ = 0;     // rows of requests before this place in `in_` were read ahead
+  std::string_view behind_;           // input behind the current request
   bool running_ = false;
   replica::Transaction* transaction_ = nullptr;  // of the current command
   std::uint64_t errors_ = 0;                     // number of error replies

@@ -31,11 +31,21 @@ bool may_run_in_vain(const CommandFacts& facts, std::span<const std::string_view
   return takes_keys(facts) && !may_wait(facts, args);
 }
 
+bool is_publish(const Session::Queued& queued) {
+  return queued.command->facts->name == "publish" || queued.command->facts->name == "spublish";
+}
+
+// Only a command on data can stop an EXEC.
+bool publishes_before_data(std::span<const Session::Queued> commands) {
+  return std::any_of(std::ranges::find_if(commands, is_publish), commands.end(),
+                     [](const Session::Queued& queued) { return queued.command->on_data; });
+}
+
 // True if a run of EXEC that is discarded leaves nothing of this command behind.
 bool is_repeatable(const Session::Queued& queued) {
   const std::string_view name = queued.command->facts->name;
-  return queued.command->on_data || name == "select" || name == "publish" || name == "spublish" ||
-         name == "ping" || name == "echo";
+  return queued.command->on_data || name == "select" || is_publish(queued) || name == "ping" ||
+         name == "echo";
 }
 
 }  // namespace
@@ -77,7 +87,7 @@ void Session::run_within(replica::Transaction& transaction, Call& call, Handler 
 }
 
 void Session::run_on_data(const Command& command, Args args) {
-  if (!may_touch_keys(*command.facts, args)) {
+  if (awaits_backfill() || !may_touch_keys(*command.facts, args)) {
     awaits_ = Awaits::keys;
     return;
   }
@@ -107,6 +117,7 @@ void Session::run_on_data(const Command& command, Args args) {
   // A script shows its next key only when it runs, so it may wait for the disk many times.
   const unsigned most_fetches = runs_scripts(*command.facts) ? 32 : 1;
   demand.stops_at_disk = fetches_ < most_fetches && may_run_in_vain(*command.facts, args);
+  demand.backfills = takes_keys(*command.facts) ? &backfills_ : nullptr;
   auto outcome = run();
   if (outcome.ran == replica::Replica::ExecStatus::takes_long) {
     out_.resize(offset);
@@ -122,7 +133,10 @@ void Session::run_on_data(const Command& command, Args args) {
   if (outcome.ran == replica::Replica::ExecStatus::would_block) {
     out_.resize(offset);
     tell_events(false);
-    if (awaits_ == Awaits::nothing) {
+    if (awaits_backfill()) {
+      awaits_ = Awaits::keys;
+      backend.want_tick(0);
+    } else if (awaits_ == Awaits::nothing) {
       fetch(std::move(outcome.row), *command.facts, args);
     }
     return;
@@ -175,7 +189,7 @@ bool Session::run_on_data(std::span<const Queued> commands) {
   replica::Replica::ExecOptions demand;
   bool has_scripts = false;
   for (const Queued& queued : commands) {
-    if (!may_touch_keys(*queued.command->facts, views(queued.args))) {
+    if (awaits_backfill() || !may_touch_keys(*queued.command->facts, views(queued.args))) {
       awaits_ = Awaits::keys;
       return false;
     }
@@ -194,7 +208,8 @@ bool Session::run_on_data(std::span<const Queued> commands) {
     return false;
   };
   const bool may_run_again = std::ranges::all_of(commands, is_repeatable);
-  exec_.holds_messages = may_run_again || has_scripts;
+  demand.backfills = may_run_again ? &backfills_ : nullptr;
+  exec_.holds_messages = has_scripts || (may_run_again && publishes_before_data(commands));
   may_take_turns_ = has_scripts && server_.options().start_long;
   if (takes_long_ || (may_take_turns_ && !may_run_again)) {
     return start_in_turns();
@@ -229,7 +244,7 @@ void Session::took(const replica::Replica::Outcome& outcome,
   } else if (outcome.ran == replica::Replica::ExecStatus::wait) {
     awaits_ = Awaits::node;  // memory is short
   } else if (outcome.ran == replica::Replica::ExecStatus::would_block) {
-    out_.resize(offset);  // a script within MULTI needs a key that a long command holds
+    out_.resize(offset);  // EXEC needs a backfill, or its script needs a locked key
     awaits_ = Awaits::keys;
   }
 }

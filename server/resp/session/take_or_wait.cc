@@ -26,6 +26,9 @@ std::optional<std::int64_t> timeout_ms(const Call& call, std::size_t argument) {
 
 void wait_for_keys(Call& call, const std::vector<ObjectKey>& keys, ObjectType type,
                    std::int64_t timeout_ms, StreamWait streams) {
+  if (call.tx->must_retry()) {
+    return;  // the keys may have elements
+  }
   Waiters& waiters = call.server.waiters();
   if (waiters.offered() == nullptr) {
     // A timeout that no clock will reach means for ever.

@@ -141,7 +141,7 @@ TEST_CASE("a queue that has drained its backlog does not pass over the removed e
 TEST_CASE("a peer counts the entries after a trim without a search for each") {
   for (const bool has_counted_before : {false, true}) {
     CAPTURE(has_counted_before);
-    TestGroup a(1, small_objects(8));
+    TestGroup a(1, {.memtable = {.whole_object_rows = 8}});  // with steps of the usual size
     TestGroup b(2);
     store_thousand_entries(a);
     b.pull_from(a);

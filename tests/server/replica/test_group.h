@@ -27,8 +27,10 @@ using replica::Group;
 // Objects with more rows are never loaded as a whole. So tests reach every code path with a few
 // cells.
 inline Group::Limits small_objects(std::size_t rows, std::uint64_t memory_bytes = 1u << 30) {
-  return {.memtable = {
-              .memory_bytes = memory_bytes, .whole_object_rows = rows, .wholesale_cells = rows}};
+  return {.memtable = {.memory_bytes = memory_bytes,
+                       .whole_object_rows = rows,
+                       .wholesale_cells = rows,
+                       .backfill_cells = 1 + rows / 4}};
 }
 
 class TestGroup {
