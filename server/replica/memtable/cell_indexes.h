@@ -20,6 +20,8 @@ class MemTable;
 template <typename Index>
 class CellIndexes : public IndexCache<Index> {
  public:
+  virtual ~CellIndexes() = default;
+
   // False if the running command has to build a missing index itself.
   [[nodiscard]] bool may_defer(const ObjectKey& object) const {
     return backfills_.may_defer(object, kind_);
@@ -31,7 +33,6 @@ class CellIndexes : public IndexCache<Index> {
   CellIndexes(MemTable& cells, Backfills& backfills, Backfill::Kind kind, LazyFree& garbage,
               std::uint64_t& uses)
       : IndexCache<Index>(garbage, uses), cells_(cells), backfills_(backfills), kind_(kind) {}
-  virtual ~CellIndexes() = default;
 
   // Puts the present value of a pending cell into the index.
   [[nodiscard]] virtual StoreResult<void> look_up(const ObjectKey& object, Index& index,
