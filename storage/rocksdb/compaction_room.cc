@@ -129,11 +129,11 @@ void CompactionRoom::measure(rocksdb::DB& database) {
   next_bytes_ = bytes;
 }
 
+// Each write asks, so the clock is read only if the obsolete files decide.
 bool CompactionRoom::is_tight() const {
-  const std::uint64_t obsolete =
-      obsolete_bytes_ > 0 && Clock::now() < obsolete_until_.load() ? obsolete_bytes_.load() : 0;
-  return free_space_.free_bytes() + written_bytes_ + obsolete <
-         free_space_.reserve_bytes() + checkpoint_bytes_ + next_bytes_;
+  const std::uint64_t room = free_space_.free_bytes() + written_bytes_;
+  const std::uint64_t need = free_space_.reserve_bytes() + checkpoint_bytes_ + next_bytes_;
+  return room < need && (room + obsolete_bytes_ < need || Clock::now() >= obsolete_until_.load());
 }
 
 void CompactionRoom::checkpoint_arrived(rocksdb::DB& database) {

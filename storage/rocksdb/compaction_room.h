@@ -44,7 +44,10 @@ class CompactionRoom final : public rocksdb::EventListener {
   // writes must end before one fails. Deletes of a part of the data then suffice to make room.
   [[nodiscard]] bool is_tight() const;
   // The bytes that the next checkpoint will need. Compactions leave them free.
-  void expect_checkpoint(std::uint64_t bytes) { checkpoint_bytes_ = bytes; }
+  // Each write calls this. An ordered store would wait for all cache misses of the write before.
+  void expect_checkpoint(std::uint64_t bytes) {
+    checkpoint_bytes_.store(bytes, std::memory_order_relaxed);
+  }
   // The next compaction may drop more rows than the one before.
   void checkpoint_arrived(rocksdb::DB& database);
   // Finds out how much the next compaction may write. Call this after the database has opened.
