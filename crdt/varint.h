@@ -26,6 +26,15 @@ void append_in_place(std::string& out, std::size_t size, const Write& write) {
   });
 }
 
+// The same if the size is not known before: `write(char*)` returns the end of its bytes.
+template <typename Write>
+void append_at_most(std::string& out, std::size_t most, const Write& write) {
+  const std::size_t before = out.size();
+  out.resize_and_overwrite(before + most, [&](char* bytes, std::size_t /*room*/) {
+    return static_cast<std::size_t>(write(bytes + before) - bytes);
+  });
+}
+
 inline void put_u8(std::string& out, std::uint8_t value) {
   out.push_back(static_cast<char>(value));
 }

@@ -35,6 +35,26 @@ TEST_CASE("what both protocols say in the same way") {
   CHECK_REPLY(array(3), "*3\r\n", "*3\r\n");
 }
 
+TEST_CASE("numbers and sizes have all their digits, however much room the buffer has left") {
+  std::string out;
+  std::string expected;
+  ReplyWriter reply(out);
+  for (int number = -11; number <= 1001; ++number) {
+    const std::string text(static_cast<std::size_t>(number + 11), 'x');
+    reply.integer(number);
+    reply.bulk(text);
+    reply.simple(text);
+    expected += ":" + std::to_string(number) + "\r\n$" + std::to_string(text.size()) + "\r\n";
+    expected += text + "\r\n+" + text + "\r\n";
+    REQUIRE(out == expected);
+    if (number % 3 == 0) {
+      out.clear();
+      out.shrink_to_fit();
+      expected.clear();
+    }
+  }
+}
+
 TEST_CASE("what RESP2 can only say with less") {
   CHECK_REPLY(nil(), "$-1\r\n", "_\r\n");
   CHECK_REPLY(nil_array(), "*-1\r\n", "_\r\n");

@@ -10,6 +10,7 @@
 
 #include "crdt/free_buffer.h"
 #include "crdt/sorted_set.h"
+#include "crdt/varint.h"
 
 namespace starling::resp {
 namespace {
@@ -23,11 +24,30 @@ std::string_view digits_of(std::int64_t value, Digits& digits) {
   return {digits.data(), static_cast<std::size_t>(end - digits.data())};
 }
 
+constexpr std::size_t longest_number = 20;  // with its sign
+constexpr std::size_t longest_number_line = 1 + longest_number + crlf.size();
+
+[[gnu::always_inline]] inline char* write_line(char* to, std::string_view text) {
+  to += text.copy(to, text.size());
+  return to + crlf.copy(to, crlf.size());
+}
+
+// Writes a line such as "$12\r\n". Most numbers are sizes of short values.
+[[gnu::always_inline]] inline char* write_number_line(char* to, char type, std::int64_t value) {
+  *to++ = type;
+  if (value < 0 || value >= 100) {
+    return write_line(std::to_chars(to, to + longest_number, value).ptr, {});
+  }
+  if (value >= 10) {
+    *to++ = static_cast<char>('0' + value / 10);
+  }
+  *to++ = static_cast<char>('0' + value % 10);
+  return write_line(to, {});
+}
+
 void append_number_line(std::string& out, char type, std::int64_t value) {
-  std::array<char, 24> line{type};
-  char* end = std::to_chars(line.data() + 1, line.data() + line.size() - crlf.size(), value).ptr;
-  end = std::ranges::copy(crlf, end).out;
-  out.append(line.data(), static_cast<std::size_t>(end - line.data()));
+  append_at_most(out, longest_number_line,
+                 [&](char* to) { return write_number_line(to, type, value); });
 }
 
 // A byte of one of the numbers by which parts are sorted.
@@ -103,8 +123,10 @@ void ReplyWriter::header(char type, std::size_t count) {
 }
 
 void ReplyWriter::simple(std::string_view text) {
-  out_.push_back('+');
-  out_.append(text).append(crlf);
+  append_in_place(out_, 1 + text.size() + crlf.size(), [&](char* to) {
+    *to = '+';
+    write_line(to + 1, text);
+  });
 }
 
 void ReplyWriter::sort_parts(std::span<Part> parts) {
@@ -149,8 +171,9 @@ void ReplyWriter::bulk(std::string_view bytes) {
   if (announced_ > 0) {
     make_room(bytes.size());
   }
-  header('$', bytes.size());
-  out_.append(bytes).append(crlf);
+  append_at_most(out_, longest_number_line + bytes.size() + crlf.size(), [&](char* to) {
+    return write_line(write_number_line(to, '$', std::ssize(bytes)), bytes);
+  });
 }
 
 void ReplyWriter::bulk_integer(std::int64_t value) {
