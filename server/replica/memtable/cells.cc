@@ -128,7 +128,8 @@ Cells::At Cells::bound_in_list(const CellName& name, std::size_t near) const {
   const std::uint64_t order = name.order();
   const auto before = [&](const Slot& slot) { return lies_before(slot, name); };
   const auto ends_before = [&](const Page& page) { return lies_before(page, name); };
-  if (near <= 1 && pages.size() > 1) {  // the first element may lie behind a header
+  // The first element may lie behind a header. The state of a stream lies before its entries.
+  if ((near <= 1 || name.kind() == CellKind::stream_state) && pages.size() > 1) {
     const Slots& front = slots(0);
     const std::size_t header = front.front().order < order ? 1 : 0;
     const At first = header < front.size() ? At{0, header} : At{1, 0};
@@ -140,8 +141,8 @@ Cells::At Cells::bound_in_list(const CellName& name, std::size_t near) const {
   if (ends_before(pages.back())) {
     return last();
   }
-  if (near + 1 == pages.size() && back.size() > 1 && before(back[back.size() - 2])) {
-    return {near, back.size() - 1};
+  if (back.size() > 1 && before(back[back.size() - 2])) {
+    return {pages.size() - 1, back.size() - 1};
   }
   std::size_t i = 0;
   if (ends_before(pages.front())) {
@@ -153,17 +154,13 @@ Cells::At Cells::bound_in_list(const CellName& name, std::size_t near) const {
   }
   const Slots& page = slots(i);
   std::size_t slot = 0;
-  if (i + 1 == pages.size() && page.size() > 1 && before(page[page.size() - 2])) {
-    slot = page.size() - 1;
-  } else {
-    constexpr std::size_t few = 2;  // a header, and the first element
-    while (slot < few && slot < page.size() && before(page[slot])) {
-      ++slot;
-    }
-    if (slot == few) {
-      slot = static_cast<std::size_t>(std::partition_point(page.begin(), page.end(), before) -
-                                      page.begin());
-    }
+  constexpr std::size_t few = 2;  // a header, and the first element
+  while (slot < few && slot < page.size() && before(page[slot])) {
+    ++slot;
+  }
+  if (slot == few) {
+    slot = static_cast<std::size_t>(std::partition_point(page.begin(), page.end(), before) -
+                                    page.begin());
   }
   return {i, slot};
 }

@@ -203,6 +203,31 @@ TEST_CASE("the elements of a list come and go at both ends, and in the middle") 
   }
 }
 
+TEST_CASE("searches go back and forth between the states of a stream and its last entry") {
+  const auto entry = [](int i) {
+    return CellName(CellKind::stream_entry, std::to_string(1'000'000 + i));
+  };
+  const auto state = [](int i) {
+    return CellName(CellKind::stream_state, std::to_string(1'000'000 + i));
+  };
+  for (const int states : {0, 1, 300}) {
+    Cells cells;
+    put(cells, {CellKind::header, "x"});
+    for (int i = 0; i < states; ++i) {
+      put(cells, state(i));
+    }
+    for (int last = 0; last < 600; ++last) {
+      put(cells, entry(last));
+      const int wanted = last % (states + 1);
+      REQUIRE(cells.lower_bound(state(wanted))->first ==
+              (wanted < states ? state(wanted) : entry(0)));
+      REQUIRE(cells.lower_bound(entry(last))->first == entry(last));
+      REQUIRE(cells.lower_bound(entry(last / 2))->first == entry(last / 2));
+      REQUIRE(cells.lower_bound(entry(last + 1)) == cells.end());
+    }
+  }
+}
+
 TEST_CASE("a cell stays where it is in memory from map to map") {
   Cells from;
   for (int i = 0; i < 1000; ++i) {
