@@ -51,7 +51,8 @@ void PackedPage::Builder::add(const CellName& name, const CellValue& value) {
     put_step(out, last_dot_->n, sibling->dot.n);
     if (has_payload(name.kind())) {
       put_step(out, last_hlc_, sibling->hlc);
-      put_bytes(out, sibling->bytes);
+      put_varint(out, sibling->bytes.size());
+      values_.append(sibling->bytes);
     }
   } else {
     put_u8(out, as_on_disk);
@@ -66,8 +67,12 @@ void PackedPage::Builder::add(const CellName& name, const CellValue& value) {
 }
 
 PackedPage PackedPage::Builder::finish() && {
+  std::string plain;
+  plain.reserve(varint_size(rows_.size()) + bytes());
+  put_bytes(plain, rows_);
+  plain.append(values_);
   // LZ4 makes random bytes longer by less than a hundredth, and by a few bytes.
-  const std::string block = compress_block(rows_, rows_.size() + rows_.size() / 100 + 32).value();
+  const std::string block = compress_block(plain, plain.size() + plain.size() / 100 + 32).value();
   const std::size_t first = allocated(block.size() - block.size() / 5) - 1;  // and a zero byte
   PackedPage page(origins_);
   page.pieces_ = {block.substr(0, first), block.substr(std::min(first, block.size()))};
@@ -77,7 +82,9 @@ PackedPage PackedPage::Builder::finish() && {
 }
 
 void PackedPage::for_each(const std::function<void(CellName&&, CellValue&&)>& visit) const {
-  const std::string rows = decompress_block(pieces_[0] + pieces_[1]);
+  const std::string plain = decompress_block(pieces_[0] + pieces_[1]);
+  ByteReader values(plain);
+  const std::string_view rows = values.bytes();
   std::string subkey;
   Dot dot;
   Hlc hlc = 0;
@@ -92,7 +99,7 @@ void PackedPage::for_each(const std::function<void(CellName&&, CellValue&&)>& vi
       Sibling sibling{{dot.origin, read_step(in, dot.n)}, 0, {}};
       if (has_payload(kind)) {
         sibling.hlc = read_step(in, hlc);
-        sibling.bytes = in.bytes();
+        sibling.bytes = values.take(in.varint());
       }
       std::get<DottedCell>(value).assign(std::move(sibling));
     }

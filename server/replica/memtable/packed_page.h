@@ -13,14 +13,16 @@
 namespace starling::replica {
 
 // Neighbours in a list differ in a few bytes beside their values. So each row says how it differs
-// from the one before, and LZ4 compresses the rows:
+// from the one before, and LZ4 compresses the page:
 //
-//   kind u8 | varint(bytes shared with the last subkey) | bytes(rest of the subkey) | cell
+//   page:   bytes(rows) | values
+//   row:    kind u8 | varint(bytes shared with the last subkey) | bytes(rest of the subkey) | cell
 //   cell:   0 | bytes(the cell as on disk)
-//     or:   1 | signed(step of n) | signed(step of the clock) | bytes(value)
+//     or:   1 | signed(step of n) | signed(step of the clock) | varint(size of the value)
 //
 // The second form is for a cell with one sibling, whose origin is that of the last such cell. Kinds
-// without a payload end behind the step of n. The format never leaves the process.
+// without a payload end behind the step of n. The values lie apart, because LZ4 hurries through
+// random bytes only while it finds no match between them. The format never leaves the process.
 class PackedPage {
  public:
   class Builder {
@@ -29,12 +31,13 @@ class PackedPage {
     explicit Builder(const OriginTable& origins) : origins_(origins) {}
 
     void add(const CellName& name, const CellValue& value);
-    [[nodiscard]] std::size_t bytes() const { return rows_.size(); }
+    [[nodiscard]] std::size_t bytes() const { return rows_.size() + values_.size(); }
     [[nodiscard]] PackedPage finish() &&;
 
    private:
     const OriginTable& origins_;
     std::string rows_;
+    std::string values_;
     std::size_t size_ = 0;
     CellName last_name_;
     std::optional<Dot> last_dot_;
