@@ -1,5 +1,6 @@
 #include "crdt/cell_key.h"
 
+#include <cstring>
 #include <utility>
 
 #include <xxhash.h>
@@ -93,9 +94,10 @@ std::string_view type_name(ObjectType type) {
 
 namespace {
 
-void put_key_hash(std::string& out, std::uint64_t key_hash) {
-  put_be(out, static_cast<std::uint16_t>(key_hash >> 32));
-  put_be(out, static_cast<std::uint32_t>(key_hash));
+// The first eight bytes of a stored key.
+std::uint64_t group_and_hash(std::uint16_t group, std::uint64_t key_hash) {
+  constexpr std::uint64_t hash_mask = (std::uint64_t{1} << key_hash_bits) - 1;
+  return std::uint64_t{group} << key_hash_bits | (key_hash & hash_mask);
 }
 
 }  // namespace
@@ -111,8 +113,7 @@ std::uint64_t hash_key(std::uint8_t db, std::string_view key) {
 
 std::string encode_key_hash(std::uint16_t group, std::uint64_t key_hash) {
   std::string out;
-  put_be(out, group);
-  put_key_hash(out, key_hash);
+  put_be(out, group_and_hash(group, key_hash));
   return out;
 }
 
@@ -125,10 +126,12 @@ std::string encode_object_prefix(std::uint16_t group, const ObjectKey& object) {
 
 void append_object_prefix(std::string& out, std::uint16_t group, std::uint8_t db,
                           std::string_view key) {
-  put_be(out, group);
-  put_key_hash(out, hash_key(db, key));
-  put_u8(out, db);
-  put_bytes(out, key);
+  const std::uint64_t head = big_endian(group_and_hash(group, hash_key(db, key)));
+  append_in_place(out, sizeof head + 1 + varint_size(key.size()) + key.size(), [&](char* to) {
+    std::memcpy(to, &head, sizeof head);
+    to[sizeof head] = static_cast<char>(db);
+    key.copy(write_varint(to + sizeof head + 1, key.size()), key.size());
+  });
 }
 
 void append_cell_name(std::string& prefix, const CellName& name) {

@@ -40,7 +40,7 @@ class CheckpointRun {
         cells_(writer, base_.origins(), gc_, done),
         sweep_(base_, cells_, gc_, derived_, done),
         conflicts_(meta.conflict_limits) {
-    frozen_.reserve(memtable.changes.objects().size());
+    frozen_.reserve(memtable.changes.objects().size() + memtable.changes.packed_count());
     for (const ObjectChanges& object : memtable.changes.objects()) {
       frozen_.push_back({object.key_hash(), &object, nullptr});
     }

@@ -38,6 +38,7 @@ Generation& Generation::operator=(Generation&& other) noexcept {
     keys_ = std::exchange(other.keys_, {});
     cells_ = std::exchange(other.cells_, 0);
     bytes_ = std::exchange(other.bytes_, 0);
+    packed_count_ = std::exchange(other.packed_count_, 0);
     packed_bytes_ = std::exchange(other.packed_bytes_, 0);
   }
   return *this;
@@ -127,6 +128,7 @@ void Generation::remove_all(ObjectChanges& object, LazyFree& garbage) {
 void Generation::take_in(PackedObject& packed) {
   packed.mark = mark_ & mark_bits;
   packed_.push_back(packed);
+  ++packed_count_;
   packed_bytes_ += packed.bytes();
   KeyChange& keys = keys_[packed.db()];
   keys.sum += difference(packed);
@@ -135,6 +137,7 @@ void Generation::take_in(PackedObject& packed) {
 
 void Generation::let_go(PackedObject& packed) {
   packed.unlink();
+  --packed_count_;
   packed_bytes_ -= packed.bytes();
   KeyChange& keys = keys_[packed.db()];
   keys.sum -= difference(packed);

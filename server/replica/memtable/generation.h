@@ -163,6 +163,7 @@ class Generation {
   [[nodiscard]] std::vector<PackedObject*> blind_writes(std::uint8_t db);
   [[nodiscard]] PackedObjects& packed() { return packed_; }
   [[nodiscard]] const PackedObjects& packed() const { return packed_; }
+  [[nodiscard]] std::size_t packed_count() const { return packed_count_; }
   [[nodiscard]] std::size_t packed_bytes() const { return packed_bytes_; }
 
   [[nodiscard]] std::uint8_t mark() const { return mark_; }
@@ -190,6 +191,7 @@ class Generation {
   std::map<std::uint8_t, KeyChange> keys_;
   std::size_t cells_ = 0;  // number of dirty cells
   std::size_t bytes_ = 0;  // their memory
+  std::size_t packed_count_ = 0;
   std::size_t packed_bytes_ = 0;
 };
 
