@@ -253,6 +253,7 @@ starling_library(starling_resp
     resp/session/rows_ahead.cc
     resp/session/session.cc
     resp/session/session_data.cc
+    resp/session/session_dispatch.cc
     resp/session/session_overload.cc
     resp/session/session_pause.cc
     resp/session/session_rights.cc
