@@ -146,8 +146,8 @@ void MemTable::keep_clean(PackedObject& packed) {
   packed_bytes_ += packed.bytes();
 }
 
-// Takes a clean object out of its list, and gives it to the caller. Requires that the object table
-// does not have it any more.
+// Takes a clean object out of its list, and gives it to the caller. The object table must not have
+// it any more, unless the caller gives it back with `put_packed`.
 PackedObject::Ptr MemTable::forget(PackedObject& clean) {
   if (clean.mark != 0) {
     written_.let_go(clean);

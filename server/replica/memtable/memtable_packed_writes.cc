@@ -55,6 +55,8 @@ void MemTable::put_packed(PackedObject::Ptr made, const Below& below, const Obje
   PackedObject* fresh = nullptr;
   if (old == nullptr) {
     fresh = &objects_.add(std::move(made), key_hash);
+  } else if (old == made.get()) {  // it was rewritten in place
+    fresh = made.release();
   } else {
     fresh = &objects_.replace(*old, std::move(made), key_hash);
     retire(*old, where_is(*old));

@@ -77,7 +77,12 @@ void PackedWriter::write_string(const ObjectKey& object, PackedObject* old,
     return;
   }
   const MemTable::Below below = MemTable::below_live(old, where);
-  PackedObject::Ptr made = PackedObject::make(object, cells, below.deadline);
+  // No checkpoint reads a clean string. But a note of its old deadline would need more room.
+  const bool is_reusable = old != nullptr && where == Where::clean && !old->has_deadline_note &&
+                           below.deadline == never_expires && old->is_visible == is_visible;
+  PackedObject::Ptr made = is_reusable && old->rewrite(cells)
+                               ? table_.forget(*old)
+                               : PackedObject::make(object, cells, below.deadline);
   made->is_visible = is_visible;
   table_.put_packed(std::move(made), below, object, old);
 }

@@ -99,6 +99,32 @@ TEST_CASE("a text and its deadline leave the concurrent ones of another node in 
   CHECK(b.number(exists("k")) == 0);
 }
 
+TEST_CASE("a clean text is overwritten where it lies, unless a checkpoint reads it") {
+  TestGroup a(1);
+  const auto address = [&]() -> const void* { return a->memtable().plain_text({0, "k"})->data(); };
+  a.run(set("k", "one"));
+  a.checkpoint();
+  const void* const first = address();
+  a.run(set("k", "two"));
+  CHECK(address() == first);
+  CHECK(counted(a) == 1);
+  a.freeze();
+  a.run({set("a", ""), set("b", ""), set("c", ""), set("k", "six")});
+  const void* const second = address();
+  CHECK(second != first);
+  a.write();
+  a.told();
+  a.freeze();
+  a.write();
+  a.told();  // thaws three keys, so the text is still in the list of its checkpoint
+  a.run(set("k", "ten"));
+  CHECK(address() == second);
+  CHECK(a.checkpoint().cells == 1);
+  CHECK(key_count_rows(a.store()).at(0) == 4);
+  a.restart();
+  CHECK(a.text(get("k")) == "ten");
+}
+
 TEST_CASE("a removal covers all adds of its own entry, and none that it has not seen") {
   TestGroup a(1);
   TestGroup b(2);
