@@ -152,6 +152,7 @@ class Node:
     def __init__(self, lab, name, data, join, flags):
         self.lab, self.name, self.data, self.join, self.flags = lab, name, data, join, flags
         self.doors = {door: free_address() for door in ("client", "peer", "resp", "http")}
+        self.program = BIN / "kvd"
         self.environment = {}  # added to ours
         self.working_directory = None  # ours
         self.certificate = None  # of clients, if the node speaks TLS: a directory with ca.crt, tls.crt and tls.key
@@ -163,7 +164,7 @@ class Node:
     def command(self, *more):
         doors = [part for door, address in self.doors.items() for part in (f"--{door}", address)]
         join = ["--join", ",".join(self.join)] if self.join else []
-        return [BIN / "kvd", "--data", self.data, "--name", self.name, *doors, *join, *self.flags, *more]
+        return [self.program, "--data", self.data, "--name", self.name, *doors, *join, *self.flags, *more]
 
     def start(self, *more):
         """Starts the process and waits until it is ready."""
