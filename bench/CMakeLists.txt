@@ -24,6 +24,7 @@ starling_executable(kvbench
     start.cc
     subcommands.cc
     threads.cc
+    train.cc
     workloads.cc
   DEPS starling_client starling_replica starling_rocksdb lib::cli11 lib::json lib::fmt lib::asio)
 execute_process(COMMAND git -C ${PROJECT_SOURCE_DIR} describe --always --dirty

@@ -78,6 +78,13 @@ void Cluster::return_last() {
   connections_.push_back(RespConnection::open(nodes_.back()->port()));
 }
 
+void Cluster::stop() {
+  connections_.clear();
+  for (const auto& node : nodes_) {
+    node->stop();
+  }
+}
+
 Cluster::Usage Cluster::usage() const {
   Usage usage;
   if (first().options().kind == ServerKind::kvd) {

@@ -34,6 +34,8 @@ class Cluster {
   // Kills the last node with SIGKILL, or starts it again.
   void kill_last();
   void return_last();
+  // Stops all nodes with SIGTERM.
+  void stop();
 
   // Running totals: the CPU time of each node, and the bytes that the first node has sent to its
   // peers. Subtract two readings to get the usage between them.

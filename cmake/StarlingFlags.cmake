@@ -18,7 +18,8 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   endif()
   # g++ 12 reports these inside std::string, std::optional (GCC bug 80635) and boost::container code that is correct;
   # AddressSanitizer and clang-tidy check the same.
-  add_compile_options(-Wno-restrict -Wno-stringop-overflow -Wno-stringop-overread -Wno-array-bounds -Wno-maybe-uninitialized)
+  set(false_warnings -Wno-restrict -Wno-stringop-overflow -Wno-stringop-overread -Wno-array-bounds -Wno-maybe-uninitialized)
+  add_compile_options(${false_warnings})
   if(STARLING_WERROR)
     add_compile_options(-Werror)
   endif()
@@ -33,7 +34,22 @@ if(STARLING_FUZZ)
   add_compile_options(-fsanitize=fuzzer-no-link)
 endif()
 
+# The profile-guided build (decision 0059). Both stages need the same folder, because g++ names functions by its paths.
+if(STARLING_PROFILE STREQUAL "record")
+  add_compile_options(-fprofile-generate)
+  add_link_options(-fprofile-generate)
+elseif(STARLING_PROFILE STREQUAL "use")
+  set(CMAKE_INTERPROCEDURAL_OPTIMIZATION ON)
+  # Threads lose some counts, hence the correction. Without the last two options g++ optimizes for size all code that the
+  # training has run seldom or never.
+  set(profile_options -fprofile-use -fprofile-correction -fprofile-partial-training --param=hot-bb-count-ws-permille=1000)
+  add_compile_options(${profile_options} -Wno-missing-profile)
+  add_link_options(${profile_options} ${false_warnings})
+elseif(STARLING_PROFILE)
+  message(FATAL_ERROR "STARLING_PROFILE is '${STARLING_PROFILE}'; use record or use, or run `./dev optimize`")
+endif()
+
 find_program(CCACHE ccache)
-if(CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
+if(CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER AND NOT STARLING_PROFILE)
   set(CMAKE_CXX_COMPILER_LAUNCHER ${CCACHE})
 endif()

@@ -116,6 +116,26 @@ def scenario_bench_measures_nodes(lab):
         numbers(result[what][-1], "state_mb", "log_mb", "memory_mb")
 
 
+def scenario_bench_trains(lab):
+    """kvbench train: every workload gets replies, and every node ends in order, so that it can write its profile"""
+    kvd = lab.path / "kvd"
+    kvd.write_text(f"""#!/bin/sh
+echo start >>'{lab.path}/events'
+trap 'kill $node' TERM
+setpriv --pdeathsig KILL '{BIN / "kvd"}' "$@" &
+node=$!
+wait $node || wait $node
+echo "exit $?" >>'{lab.path}/events'
+""")
+    kvd.chmod(0o755)
+    replies = results(lab, "train", "-k", "200", "-s", "0.005", "--kvd", kvd)["replies"]
+    for name in ("SET", "LPOP", "EVALSHA", "PFADD", "XADD, two nodes", "GET, after a restart", "incr, native protocol"):
+        check(name in replies, f"no workload '{name}' in {list(replies)}")
+    check_equal([name for name, count in replies.items() if count == 0], [], "workloads without a reply")
+    events = (lab.path / "events").read_text().splitlines()
+    check_equal(events.count("exit 0"), events.count("start"), f"nodes that ended in order, of {set(events)}")
+
+
 def scenario_bench_all_judges_targets(lab):
     """kvbench all: each figure stands beside its target, and a busy machine gets no figures"""
     need_program("redis-server", "redis-server")

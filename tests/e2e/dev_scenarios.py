@@ -1,10 +1,10 @@
-"""`./dev run` on a project that builds in a moment: progress while there is work, silence otherwise, and the path of kvctl."""
+"""`./dev` on projects that build in a moment."""
 
 import os
 import shutil
 import subprocess
 
-from harness import BIN, ROOT, check_contains, check_equal, need_program
+from harness import BIN, ROOT, check, check_contains, check_equal, need_program
 
 PROJECT = """cmake_minimum_required(VERSION 3.25)
 project(quick LANGUAGES NONE)
@@ -39,3 +39,49 @@ def scenario_dev_run(lab):
     done = subprocess.run([lab.path / "dev", "run", "--auto"], capture_output=True, text=True, timeout=120)
     check_equal((done.returncode, done.stdout), (1, ""), "a build that fails")
     check_contains(done.stderr, "FAILED: made-", "the reason")
+
+
+SMALL_PROJECT = f"""cmake_minimum_required(VERSION 3.25)
+project(small LANGUAGES CXX)
+include({ROOT}/cmake/StarlingFlags.cmake)
+add_compile_options(-Werror=missing-profile -Werror=coverage-mismatch)
+add_executable(kvd kvd.cc)
+add_custom_target(kvbench COMMAND ${{CMAKE_COMMAND}} -E copy ${{PROJECT_SOURCE_DIR}}/kvbench bin/kvbench)
+"""
+SMALL_KVBENCH = """#!/bin/sh
+echo "$1" >>trainings
+test -e broken && echo "kvd refused commands" && exit 1
+exec "$3"
+"""
+
+
+def scenario_dev_optimize(lab):
+    """`./dev optimize` builds kvd with the profile of its training, and trains again only after a change or a failure"""
+    need_program("ninja", "ninja-build")
+    for name in ("dev", "CMakePresets.json"):
+        shutil.copy(ROOT / name, lab.path)
+    (lab.path / "CMakeLists.txt").write_text(SMALL_PROJECT)
+    (lab.path / "kvbench").write_text(SMALL_KVBENCH)
+    (lab.path / "kvbench").chmod(0o755)
+    kvd = lab.path / "build-optimized" / "bin" / "kvd"
+
+    def optimize():
+        done = subprocess.run([lab.path / "dev", "optimize"], capture_output=True, text=True, timeout=300)
+        return done, len((lab.path / "trainings").read_text().splitlines())
+
+    def check_built(trainings, output):
+        done, counted = optimize()
+        check_equal((done.returncode, done.stdout, counted), (0, f"kvd is {kvd}\n", trainings), f"./dev optimize: {done.stderr}")
+        check(b".gcda" not in kvd.read_bytes(), "the finished kvd still records a profile")
+        check_equal(subprocess.run([kvd], capture_output=True, text=True).stdout, output, "the output of kvd")
+
+    (lab.path / "kvd.cc").write_text('#include <cstdio>\nint main() { std::puts("one"); }\n')
+    check_built(1, "one\n")
+    check_built(1, "one\n")
+    (lab.path / "kvd.cc").write_text('#include <cstdio>\nint main(int n, char**) { if (n == 1) std::puts("two"); }\n')
+    (lab.path / "broken").touch()
+    done, _ = optimize()
+    check_equal((done.returncode, done.stdout), (1, ""), "a training that fails")
+    check_contains(done.stderr, "kvd refused commands", "the reason")
+    (lab.path / "broken").unlink()
+    check_built(3, "two\n")
