@@ -73,6 +73,8 @@ def scenario_dev_optimize(lab):
         done, counted = optimize()
         check_equal((done.returncode, done.stdout, counted), (0, f"kvd is {kvd}\n", trainings), f"./dev optimize: {done.stderr}")
         check(b".gcda" not in kvd.read_bytes(), "the finished kvd still records a profile")
+        # The small project makes a missing or stale profile an error, but only under this option.
+        check_contains((lab.path / "build-optimized" / "compile_commands.json").read_text(), "-fprofile-use", "the options of kvd")
         check_equal(subprocess.run([kvd], capture_output=True, text=True).stdout, output, "the output of kvd")
 
     (lab.path / "kvd.cc").write_text('#include <cstdio>\nint main() { std::puts("one"); }\n')
