@@ -10,6 +10,7 @@
 
 #include "server/replica/objects/object.h"
 #include "server/resp/protocol/reply_writer.h"
+#include "server/resp/protocol/words.h"
 #include "server/resp/table/command_table.h"
 
 namespace starling::resp {
@@ -83,12 +84,6 @@ struct Binding {
 };
 
 [[nodiscard]] std::string upper_case(std::string_view text);
-// Compares without regard to case, as Redis does for option words.
-[[nodiscard]] inline bool is_word(std::string_view argument, std::string_view upper_case_word) {
-  return std::ranges::equal(argument, upper_case_word, [](char said, char wanted) {
-    return (said >= 'a' && said <= 'z' ? said - 'a' + 'A' : said) == wanted;
-  });
-}
 [[nodiscard]] std::string lower(std::string_view text);  // of ASCII
 
 // Parses a score like Redis: decimal, hexadecimal, exponents, "inf"; no NaN, no spaces.

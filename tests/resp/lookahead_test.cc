@@ -44,6 +44,19 @@ TEST_CASE("a list has no names to search for, so one look at it is enough") {
   CHECK(look_ahead(push + pop + push + get + pop).requests == 5);
 }
 
+TEST_CASE("the key of a script stands behind the number of keys") {
+  const std::string rest = "$3\r\nsha\r\n$1\r\n1\r\n$3\r\nkey\r\n";
+  for (const char* name : {"$4\r\neval\r\n", "$7\r\nEVALSHA\r\n", "$5\r\nFCALL\r\n"}) {
+    CHECK(keys_ahead("*4\r\n" + (name + rest)) == std::vector<std::string>{"key"});
+  }
+  CHECK(keys_ahead("*4\r\n$6\r\nEXISTS\r\n" + rest) == std::vector<std::string>{"sha"});
+  CHECK(keys_ahead("*3\r\n$4\r\nEVAL\r\n$8\r\nreturn 1\r\n$1\r\n0\r\n").empty());
+}
+
+TEST_CASE("the value of a SET is not hashed as an element") {
+  CHECK(look_ahead("*3\r\n$3\r\nset\r\n$1\r\nk\r\n$1\r\nv\r\n").asked.front().element.empty());
+}
+
 TEST_CASE("not more requests are looked at than fit") {
   std::string many;
   for (int i = 0; i < 100; ++i) {

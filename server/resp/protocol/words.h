@@ -1,6 +1,7 @@
 // The words of a request: the name of the command and its arguments.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <span>
 #include <string>
@@ -19,6 +20,13 @@ namespace starling::resp {
     bytes += word.size();
   }
   return bytes;
+}
+
+// Compares without regard to case, as Redis does for option words.
+[[nodiscard]] inline bool is_word(std::string_view argument, std::string_view upper_case_word) {
+  return std::ranges::equal(argument, upper_case_word, [](char said, char wanted) {
+    return (said >= 'a' && said <= 'z' ? said - 'a' + 'A' : said) == wanted;
+  });
 }
 
 }  // namespace starling::resp
