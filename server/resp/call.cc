@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cctype>
 #include <cerrno>
+#include <charconv>
 #include <cmath>
 #include <cstdlib>
 
@@ -120,6 +121,13 @@ std::string lower(std::string_view text) {
 std::optional<double> parse_score(std::string_view text) {
   if (text.empty() || std::isspace(static_cast<unsigned char>(text[0])) != 0) {
     return std::nullopt;
+  }
+  // from_chars is much faster, but differs for "+1", "0x1" and at the ends of the range.
+  double usual = 0;
+  const char* const last = text.data() + text.size();
+  if (const auto read = std::from_chars(text.data(), last, usual);
+      read.ec == std::errc() && read.ptr == last && std::isnormal(usual)) {
+    return usual;
   }
   const std::string copy(text);  // strtod needs a terminating zero
   char* end = nullptr;

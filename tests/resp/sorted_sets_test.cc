@@ -1,13 +1,31 @@
 #include <cmath>
+#include <cstdlib>
 #include <map>
 #include <random>
 #include <set>
 
 #include "crdt/sorted_set.h"
+#include "server/resp/call.h"
 #include "tests/resp/test_server.h"
 
 namespace starling::test {
 namespace {
+
+TEST_CASE("a score is the number that strtod reads, to the last bit") {
+  std::vector<std::string> texts{"+1", "0x10", "1.", ".5", "-inf", "4.9e-324", "9007199254740993"};
+  std::mt19937_64 random(5);
+  for (int exponent = -320; exponent < 285; ++exponent) {
+    texts.push_back(std::to_string(random()) + ".5e" + std::to_string(exponent));
+  }
+  for (const std::string& text : texts) {
+    CAPTURE(text);
+    CHECK(resp::parse_score(text) == std::strtod(text.c_str(), nullptr));
+  }
+  for (const std::string text : {"nan", "1e", "1 ", "1e999", "1e-999", "-", "1x"}) {
+    CAPTURE(text);
+    CHECK_FALSE(resp::parse_score(text).has_value());
+  }
+}
 
 TEST_CASE("members are added, raised and removed under Redis's options") {
   TestServer redis;
