@@ -17,14 +17,14 @@ namespace {
 
 constexpr std::string_view crlf = "\r\n";
 
-using Digits = std::array<char, 24>;
+constexpr std::size_t longest_number = 20;  // with its sign
+using Digits = std::array<char, longest_number>;
 
 std::string_view digits_of(std::int64_t value, Digits& digits) {
   const auto end = std::to_chars(digits.data(), digits.data() + digits.size(), value).ptr;
   return {digits.data(), static_cast<std::size_t>(end - digits.data())};
 }
 
-constexpr std::size_t longest_number = 20;  // with its sign
 constexpr std::size_t longest_number_line = 1 + longest_number + crlf.size();
 
 [[gnu::always_inline]] inline char* write_line(char* to, std::string_view text) {
