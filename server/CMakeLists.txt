@@ -364,6 +364,7 @@ starling_library(starling_node
     net/gathering.cc
     net/listen.cc
     net/peer_door.cc
+    net/read_batch.cc
     net/resp_door.cc
     net/send_queue.cc
     net/socket_set.cc

@@ -64,6 +64,7 @@ void Driver::post_tick() {
 }
 
 void Driver::tick() {
+  parts_.doors.finish_reads();
   const std::uint64_t begin_us = steady_us();
   tick_posted_ = false;
   tick_bytes_ = 0;

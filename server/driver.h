@@ -24,6 +24,8 @@ class Doors {
   Doors& operator=(const Doors&) = delete;
   virtual ~Doors() = default;
 
+  // The tick is about to end: run the requests that were read and have not run yet.
+  virtual void finish_reads() {}
   virtual void reply(replica::Reply reply) = 0;
   virtual void send(replica::Send send) = 0;
   virtual void dial(replica::Dial dial) = 0;

@@ -62,6 +62,7 @@ class Node::Impl final : public net::Core, public Doors, public resp::Backend {
   wire::ServerHello server_hello() const override;
 
   // -- Doors --
+  void finish_reads() override { resp_door->run_batch(); }
   void reply(replica::Reply one) override {
     if (!page_questions.take(one)) {
       client_door->reply(std::move(one));

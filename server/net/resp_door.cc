@@ -21,7 +21,7 @@ std::size_t most_unread(std::size_t unsent, std::size_t max_reply_bytes) {
 }  // namespace
 
 // A Redis client: its socket and its session.
-class RespConnection final : public ConnectionHandler {
+class RespConnection final : public ConnectionHandler, public ReadBatch::Client {
  public:
   RespConnection(RespDoor& door, std::unique_ptr<Connection> connection)
       : door_(door),
@@ -56,7 +56,15 @@ class RespConnection final : public ConnectionHandler {
     ++door_.counters_.resp_reads;
     progress_us_ = now();
     late_client_.received(bytes.size());
-    session_.received(bytes, connection_->ready_since_us());
+    ready_since_us_ = connection_->ready_since_us();
+    session_.add_input(bytes);
+    door_.add_to_batch(*this, bytes.size());
+  }
+
+  [[nodiscard]] const resp::Session& session() const override { return session_; }
+
+  void serve() override {
+    session_.serve_input(ready_since_us_);
     if (session_.waits() && session_.input_bytes() >= most_ahead()) {
       connection_->pause_reading();  // further commands wait in the socket
       hold_back();
@@ -80,6 +88,7 @@ class RespConnection final : public ConnectionHandler {
   // Disconnects a client that waits in a blocking command such as BLPOP. Otherwise the command
   // could later pop an element for a client that is gone.
   void hung_up() override {
+    run_last_requests();
     if (session_.hang_up()) {
       go();
     }
@@ -90,7 +99,10 @@ class RespConnection final : public ConnectionHandler {
     hold_back();
   }
 
-  void broken() override { go(); }
+  void broken() override {
+    run_last_requests();
+    go();
+  }
   void abandoned() override { cut_off(Rejection::abandoned, abandoned_text); }
   [[nodiscard]] bool serves_client() const override { return true; }
 
@@ -191,6 +203,13 @@ class RespConnection final : public ConnectionHandler {
 
   [[nodiscard]] std::uint64_t now() const { return door_.backend_.now().monotonic_us; }
 
+  // The end of a connection must not overtake its requests. With TLS one read may bring both.
+  void run_last_requests() {
+    if (door_.batch_.has(*this)) {
+      door_.run_batch();
+    }
+  }
+
   // The number of bytes to read ahead while a command waits. Some clients send their whole pipeline
   // before they read a reply; they would deadlock if we stopped reading. Behind a blocking command
   // such as BLPOP the next one is then already here. So clients that wait for an element are served
@@ -285,8 +304,9 @@ class RespConnection final : public ConnectionHandler {
   bool lingers_ = false;  // included in the door's lingering_
   bool other_side_ended_ = false;
   std::uint64_t leaving_since_us_ = 0;
-  std::uint64_t progress_us_ = 0;  // when the client last sent bytes
-  std::uint64_t took_us_ = 0;      // when the client last read replies
+  std::uint64_t ready_since_us_ = 0;  // of the latest input
+  std::uint64_t progress_us_ = 0;     // when the client last sent bytes
+  std::uint64_t took_us_ = 0;         // when the client last read replies
   std::size_t unsent_before_ = 0;
   LateClient late_client_;
 };
@@ -329,6 +349,17 @@ void RespDoor::accept(std::unique_ptr<Connection> connection) {
   }
 }
 
+void RespDoor::add_to_batch(RespConnection& connection, std::size_t bytes) {
+  batch_.add(connection, bytes);
+  if (batch_.is_full()) {
+    run_batch();
+  } else {
+    backend_.want_tick(0);
+  }
+}
+
+void RespDoor::run_batch() { batch_.run(backend_.replica()); }
+
 void RespDoor::flush() {
   server_.pubsub().tell_heard();
   server_.key_events().tell_changes();
@@ -346,6 +377,7 @@ void RespDoor::flush() {
 }
 
 void RespDoor::sweep() {
+  run_batch();
   bury();
   server_.look_at_members();
   for (RespConnection* connection : all()) {
@@ -390,6 +422,7 @@ std::vector<std::unique_ptr<Connection>> RespDoor::take_shutdown_callers() {
 void RespDoor::drain() {
   draining_ = true;
   for (RespConnection* connection : all()) {
+    batch_.remove(*connection);  // as if its requests were still in the socket
     connection->drain();
   }
 }
@@ -404,6 +437,7 @@ std::vector<RespConnection*> RespDoor::all() const {
 }
 
 void RespDoor::remove(RespConnection& connection) {
+  batch_.remove(connection);
   held_ -= connection.held_noted;
   connection.held_noted = 0;
   const auto found = connections_.find(connection.id());

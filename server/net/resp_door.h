@@ -8,6 +8,7 @@
 
 #include "server/metrics.h"
 #include "server/net/connection.h"
+#include "server/net/read_batch.h"
 #include "server/resp/server.h"
 
 namespace starling::net {
@@ -35,6 +36,8 @@ class RespDoor {
   ~RespDoor();
 
   void accept(std::unique_ptr<Connection> connection);
+  // Runs the requests that wait in the read batch. Call it before each tick ends.
+  void run_batch();
   // Sends the replies of a tick after its commit, and resumes commands that waited for the tick.
   void flush();
   // Checks deadlines and updates the buffer sizes. Called once a second.
@@ -60,6 +63,7 @@ class RespDoor {
  private:
   friend class RespConnection;
 
+  void add_to_batch(RespConnection& connection, std::size_t bytes);
   void remove(RespConnection& connection);
   void bury();
   void account(RespConnection& connection);
@@ -76,6 +80,7 @@ class RespDoor {
   // Removed connections. A connection may be removed during a call from its own socket, so it is
   // destroyed later.
   std::vector<std::unique_ptr<RespConnection>> graveyard_;
+  ReadBatch batch_;
   std::size_t lingering_ = 0;
   std::size_t held_ = 0;
   bool draining_ = false;

@@ -64,6 +64,11 @@ struct Bench final : Doors {
     driver->step(replica::ClientRequest{id, std::move(request)}, 100);
   }
 
+  void finish_reads() override {
+    if (const auto id = std::exchange(batched_request, std::nullopt)) {
+      set(*id, "batched", "1");
+    }
+  }
   void reply(replica::Reply one) override {
     notes.emplace_back("reply");
     replies.push_back(std::move(one));
@@ -85,6 +90,7 @@ struct Bench final : Doors {
   std::unique_ptr<replica::Replica> core;
   std::optional<Driver> driver;
   std::vector<replica::Reply> replies;
+  std::optional<replica::RequestId> batched_request;
 };
 
 std::size_t position(const Notes& notes, std::string_view what) {
@@ -102,6 +108,14 @@ TEST_CASE("what arrives in one turn is one tick: one record, then the replies, t
   CHECK(bench.notes == Notes{"append", "reply", "reply", "reply", "flush"});
   CHECK(bench.replies.size() == 3);
   CHECK(bench.counters.log_records == 1);
+}
+
+TEST_CASE("a request that a door has read and not run yet belongs to the same tick") {
+  Bench bench;
+  bench.set(1, "a", "1");
+  bench.batched_request = 2;
+  bench.loop.run();
+  CHECK(bench.notes == Notes{"append", "reply", "reply", "flush"});
 }
 
 TEST_CASE("--sync always: the log is durable before anything leaves") {

@@ -23,6 +23,7 @@ struct RespBench {
     return remote;
   }
   void tick() {
+    door.run_batch();
     node.end_tick();
     door.flush();
   }
@@ -95,6 +96,7 @@ TEST_CASE("who waits is not read from until it has been served, whatever it had 
   }
   greedy->says(pipeline);
   other->says(half_a_request);
+  bench.door.run_batch();
   CHECK(other->paused);
   for (int tick = 0; tick < 5; ++tick) {
     bench.tick();
@@ -102,6 +104,61 @@ TEST_CASE("who waits is not read from until it has been served, whatever it had 
   CHECK_FALSE(other->paused);
   CHECK_FALSE(greedy->paused);
   CHECK(bench.answers(*greedy, "PING") == "+PONG\r\n");
+}
+
+TEST_CASE("the requests of many clients run in the order of their reads, within one tick") {
+  RespBench bench;
+  std::vector<std::shared_ptr<Remote>> clients(100);
+  for (std::size_t i = 0; i < clients.size(); ++i) {
+    clients[i] = bench.connects();
+    bench.answers(*clients[i], "SELECT " + std::to_string(i % 2));
+    clients[i]->sent.clear();
+  }
+  std::ranges::reverse(clients);
+  const std::uint64_t before = bench.door.server().commands_processed;
+  for (const auto& client : clients) {
+    client->says("*2\r\n$4\r\nINCR\r\n$1\r\nn\r\n");
+  }
+  CHECK(bench.door.server().commands_processed - before == 96);  // three full batches
+  bench.tick();
+  for (std::size_t i = 0; i < clients.size(); ++i) {
+    CHECK(clients[i]->sent == ":" + std::to_string(i / 2 + 1) + "\r\n");
+  }
+}
+
+TEST_CASE("the end of a connection does not overtake its requests in the read batch") {
+  RespBench bench;
+  const auto leaver = bench.connects();
+  leaver->says("SET a 1\r\nBLPOP q 0\r\n");
+  SUBCASE("it ends") { leaver->handler->ended(); }
+  SUBCASE("it breaks") { leaver->handler->broken(); }
+  CHECK(leaver->closed);
+  const auto other = bench.connects();
+  bench.answers(*other, "RPUSH q job");
+  CHECK(bench.answers(*other, "EXISTS a q") == ":2\r\n");
+}
+
+TEST_CASE("a client that is dismissed runs none of its requests in the read batch") {
+  RespBench bench;
+  const auto other = bench.connects();
+  const auto client = bench.connects();
+  SUBCASE("an earlier request of the batch kills it") {
+    other->says("CLIENT KILL TYPE normal\r\n");
+    client->says("SET a 1\r\n");
+  }
+  SUBCASE("it has given them up") {
+    client->says("SET a 1\r\n");
+    client->handler->abandoned();
+  }
+  SUBCASE("the node stops") {
+    client->says("SET a 1\r\n");
+    bench.door.drain();
+  }
+  const VersionVector before = bench.node.replica().applied();
+  bench.tick();
+  CHECK(bench.node.replica().applied() == before);
+  CHECK(client->sent.empty());
+  CHECK((client->finished || client->closed));
 }
 
 TEST_CASE("row 6: who begins a request and does not go on is cut off in time, who idles is not") {
@@ -252,6 +309,7 @@ TEST_CASE("who goes while something holds it up is not waited for any longer tha
   const auto leaver = bench.connects();
   bench.answers(*other, "CLIENT PAUSE 100");
   leaver->says("PING\r\nBLPOP q 0\r\n");
+  bench.door.run_batch();
   CHECK(leaver->paused);
   leaver->handler->hung_up();
   CHECK_FALSE(leaver->closed);

@@ -90,8 +90,7 @@ void Session::schedule_flush() {
 
 // ---------------------------------------------------------------- bytes to requests
 
-void Session::received(std::string_view bytes, std::uint64_t ready_since_us) {
-  in_.append(bytes);
+void Session::serve_input(std::uint64_t ready_since_us) {
   if (!waits_) {
     ready_since_us_ = ready_since_us;
     serve();

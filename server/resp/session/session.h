@@ -56,7 +56,17 @@ class Session {
 
   // -- called by the door --
   // `ready_since_us`: the bytes have waited since then at the longest (monotonic; 0: unknown).
-  void received(std::string_view bytes, std::uint64_t ready_since_us = 0);
+  void received(std::string_view bytes, std::uint64_t ready_since_us = 0) {
+    add_input(bytes);
+    serve_input(ready_since_us);
+  }
+  // The same in two steps.
+  void add_input(std::string_view bytes) { in_.append(bytes); }
+  void serve_input(std::uint64_t ready_since_us);
+  // The input, unless `serve_input` would leave it or continue a request in it.
+  [[nodiscard]] std::string_view new_requests() const {
+    return !waits_ && parser_.at_boundary() ? in_ : std::string_view();
+  }
   // Runs the waiting command again, and those behind it.
   void resume();
   // When the first of the latest requests may have arrived (monotonic; 0: unknown).
