@@ -1,11 +1,14 @@
 // An intrusive list whose links take 12 bytes instead of 16.
 #pragma once
 
+#include <cstddef>
+
 #include <boost/intrusive/circular_list_algorithms.hpp>
 #include <boost/intrusive/derivation_value_traits.hpp>
 #include <boost/intrusive/list.hpp>
 
 #include "server/replica/base/packed_pointer.h"
+#include "server/replica/base/prefetch.h"
 
 namespace starling::replica {
 
@@ -33,6 +36,20 @@ using PackedList =
                            boost::intrusive::value_traits<boost::intrusive::derivation_value_traits<
                                T, PackedLinkTraits, boost::intrusive::auto_unlink>>,
                            boost::intrusive::constant_time_size<false>>;
+
+// Each step through a long list waits for memory. The waits at its two ends overlap.
+template <typename List, typename Visit>
+void for_each_from_both_ends(const List& list, const Visit& visit) {
+  constexpr std::size_t usual_bytes = 48;  // that a visitor reads
+  for (auto front = list.begin(), back = list.end(); front != back;) {
+    prefetch_bytes(front->next.get(), usual_bytes);
+    visit(*front++);
+    if (front != back) {
+      prefetch_bytes((--back)->previous.get(), usual_bytes);
+      visit(*back);
+    }
+  }
+}
 
 // Does nothing if the element is in no list.
 inline void leave_list(PackedLinks& element) {

@@ -40,17 +40,8 @@ class CheckpointRun {
         cells_(writer, base_.origins(), gc_, done),
         sweep_(base_, cells_, gc_, derived_, done),
         conflicts_(meta.conflict_limits) {
-    frozen_.reserve(memtable.changes.objects().size() + memtable.changes.packed_count());
-    for (const ObjectChanges& object : memtable.changes.objects()) {
-      frozen_.push_back({object.key_hash(), &object, nullptr});
-    }
-    for (const PackedObject& packed : memtable.changes.packed()) {
-      frozen_.push_back({hash_key(packed.db(), packed.key()), nullptr, &packed});
-    }
-    boost::sort::pdqsort_branchless(
-        frozen_.begin(), frozen_.end(), [](const Frozen& a, const Frozen& b) {
-          return a.place != b.place ? a.place < b.place : a.prefix() < b.prefix();
-        });
+    list_frozen();
+    sort_frozen();
   }
 
   StoreResult<void> write() {
@@ -95,6 +86,31 @@ class CheckpointRun {
     [[nodiscard]] ObjectKey key() const { return packed ? packed->object() : object->key(); }
     [[nodiscard]] std::string prefix() const { return encode_object_prefix(only_group, key()); }
   };
+
+  void list_frozen() {
+    const Generation& changes = memtable_.changes;
+    frozen_.reserve(changes.objects().size() + changes.packed_count());
+    for (const ObjectChanges& object : changes.objects()) {
+      frozen_.push_back({object.key_hash(), &object, nullptr});
+    }
+    for_each_from_both_ends(changes.packed(), [&](const PackedObject& packed) {
+      frozen_.push_back({hash_key(packed.db(), packed.key()), nullptr, &packed});
+    });
+  }
+
+  // Equal places are rare, and the sort is much faster if it compares only numbers.
+  void sort_frozen() {
+    boost::sort::pdqsort_branchless(
+        frozen_.begin(), frozen_.end(),
+        [](const Frozen& a, const Frozen& b) { return a.place < b.place; });
+    for (auto first = frozen_.begin(); first != frozen_.end();) {
+      first = std::ranges::adjacent_find(first, frozen_.end(), {}, &Frozen::place);
+      const auto end = std::find_if(
+          first, frozen_.end(), [&](const Frozen& other) { return other.place != first->place; });
+      std::ranges::sort(first, end, {}, &Frozen::prefix);
+      first = end;
+    }
+  }
 
   [[nodiscard]] bool frozen_before(const std::string& to) const {
     return next_ < frozen_.size() && frozen_[next_].prefix() < to;

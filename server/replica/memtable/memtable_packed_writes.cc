@@ -148,10 +148,13 @@ void MemTable::kill_packed(const RangeTombstone& tombstone) {
 
 // ---------------------------------------------------------------- checkpoints
 
+// Takes from both ends of the list in turn, so that two waits for memory overlap.
 std::size_t MemTable::thaw_packed(std::size_t most) {
   std::size_t done = 0;
   for (; done < most && !written_.packed().empty(); ++done) {
-    PackedObject& packed = written_.packed().front();
+    const bool is_front = done % 2 == 0;
+    PackedObject& packed = is_front ? written_.packed().front() : written_.packed().back();
+    prefetch_bytes((is_front ? packed.next : packed.previous).get(), sizeof(PackedObject));
     if (packed.replaced) {
       written_.let_go(packed);
       PackedObject::Delete()(&packed);

@@ -29,6 +29,21 @@ TEST_CASE("what is stored at W has the digest of the prefix up to W, on every re
   CHECK(a.digest().cells > 0);
 }
 
+TEST_CASE("keys with the same hash are written in the order of their rows") {
+  std::vector<std::string> keys{"k36693547", "k2855857", "k15012617", "k10070968", "other"};
+  REQUIRE(hash_key(0, keys[0]) == hash_key(0, keys[1]));
+  REQUIRE(hash_key(0, keys[2]) == hash_key(0, keys[3]));
+  std::ranges::sort(keys);
+  do {
+    TestGroup a(1);
+    for (const std::string& key : keys) {
+      a.run(set(key, key));
+    }
+    REQUIRE_FALSE(a.checkpoint().error);
+    REQUIRE(a.digest().cells == keys.size());
+  } while (std::ranges::next_permutation(keys).found);
+}
+
 TEST_CASE("what came and went since the checkpoint before is not even deleted") {
   TestGroup a(1);
   a.run(set_add("s", {"stays"}));
