@@ -165,6 +165,35 @@ Cells::At Cells::bound_in_list(const CellName& name, std::size_t near) const {
   return {i, slot};
 }
 
+// A hint may be out of date, or belong to another name. So the slot and its neighbour must prove
+// it.
+std::optional<Cells::At> Cells::bound_by_hint(const CellName& name) const {
+  if (pages_->hints == nullptr) {
+    return std::nullopt;
+  }
+  const std::uint64_t order = name.order();
+  const At at = (*pages_->hints)[order % hint_count];
+  if (at.page >= page_count()) {
+    return std::nullopt;
+  }
+  const Slots& page = pages_->pages[at.page].slots;  // empty if it is packed
+  const bool is_bound = at.i > 0 && at.i < page.size() && page[at.i - 1].order < order &&
+                        !lies_before(page[at.i], name);
+  return is_bound ? std::optional(at) : std::nullopt;
+}
+
+// Hints take 2 KiB, so small maps get none.
+void Cells::leave_hint(std::uint64_t order, At at) const {
+  constexpr std::size_t fewest_pages = 32;
+  auto& hints = pages_->hints;
+  if (page_count() >= fewest_pages) {
+    if (hints == nullptr) {
+      hints = std::make_unique<Hints>();
+    }
+    (*hints)[order % hint_count] = at;
+  }
+}
+
 // Names of the same kind and hash may lie on both sides of a page border; that is rare.
 Cells::At Cells::bound(const CellName& name, std::size_t near) const {
   if (pages_ && is_sequence(name.kind())) {
@@ -180,6 +209,9 @@ Cells::At Cells::bound(const CellName& name, std::size_t near) const {
     // behind the last cell.
     if (const Slots& last = slots(page_count() - 1); !last.empty() && last.back().order < order) {
       return this->last();
+    }
+    if (const auto at = bound_by_hint(name)) {
+      return *at;
     }
     const auto& firsts = pages_->firsts;
     i = first_not_less(firsts.size(), [&](std::size_t at) { return firsts[at]; }, order, 0, 0);
@@ -231,10 +263,10 @@ Cells::At Cells::bound_again(const CellName& name) {
   }
   const std::uint64_t order = name.order();
   Last& last = pages_->last;
-  if (last.known && last.order == order && last.version == version_) {
+  if (last.order == order && last.version == version_) {
     const Slots& page = slots(last.at.page);
-    if (last.at.i == page.size() || page[last.at.i].order != order ||
-        page[last.at.i].cell->first == name) {
+    const bool has_order = last.at.i < page.size() && page[last.at.i].order == order;
+    if (has_order ? page[last.at.i].cell->first == name : last.is_first) {
       return last.at;
     }
   }
@@ -260,6 +292,17 @@ bool Cells::is(const Slot& slot, const CellName& name) {
   return slot.order == name.order() && slot.cell->first == name;
 }
 
+void Cells::prefetch_texts(const value_type& cell) {
+  constexpr std::size_t most_bytes = 128;  // the processor follows longer ones by itself
+  prefetch_line(cell.first.subkey().data());
+  const auto* const dotted =
+      cell.second.is_whole() ? std::get_if<DottedCell>(&cell.second.value()) : nullptr;
+  if (dotted != nullptr && !dotted->empty()) {
+    const std::string_view payload = dotted->siblings().front().bytes;
+    prefetch_bytes(payload.data(), std::min(payload.size(), most_bytes));
+  }
+}
+
 // Assumes the kind of the last page, which most cells have.
 Cells::Expected::Expected(const Cells& cells, std::uint32_t place) : cells_(&cells), order_(place) {
   if (!cells.has_pages()) {
@@ -282,7 +325,7 @@ Cells::Expected::Expected(const Cells& cells, std::uint32_t place) : cells_(&cel
 void Cells::Expected::step_in_only_page() {
   constexpr std::size_t tiny = 6;
   const auto page = cells_->page(0);
-  if (++steps_ == 1) {
+  if (steps_ == 1) {
     return;
   }
   if (page.size() <= tiny) {
@@ -294,21 +337,26 @@ void Cells::Expected::step_in_only_page() {
     const std::size_t slot =
         first_not_less(page.size(), [&](std::size_t at) { return page[at].order; }, order, 0, 0);
     if (slot < page.size()) {
-      prefetch_object(page[slot].cell.get());
+      cell_ = page[slot].cell.get();
+      prefetch_object(cell_);
     }
   }
 }
 
 void Cells::Expected::step() {
-  if (!cells_->has_pages()) {
-    step_in_only_page();
-    return;
+  if (++steps_ < steps) {
+    cells_->has_pages() ? step_in_pages() : step_in_only_page();
+  } else if (cell_ != nullptr) {
+    prefetch_texts(*cell_);
   }
+}
+
+void Cells::Expected::step_in_pages() {
   const auto& firsts = cells_->pages_->firsts;
   const Slots& page = cells_->pages_->pages[page_].slots;  // empty if it is packed
   const std::uint64_t low = firsts[page_];
   const std::uint64_t high = page_ + 1 < firsts.size() ? firsts[page_ + 1] : 0;
-  if (++steps_ == 1) {
+  if (steps_ == 1) {
     // The guess is a few slots off, so the cache lines on both sides are needed, too.
     constexpr std::size_t line = 64 / sizeof(Slot);
     const std::size_t guess = page.empty() ? 0 : guess_place(page.size(), order_, low, high);
@@ -319,8 +367,10 @@ void Cells::Expected::step() {
   }
   const std::size_t slot = first_not_less(
       page.size(), [&](std::size_t at) { return page[at].order; }, order_, low, high);
+  cells_->leave_hint(order_, {page_, slot});
   if (slot < page.size() && page[slot].order == order_) {
-    prefetch_object(page[slot].cell.get());
+    cell_ = page[slot].cell.get();
+    prefetch_object(cell_);
   } else {  // an insertion moves the rest of the page
     prefetch_bytes(page.data() + slot, (page.size() - slot) * sizeof(Slot));
   }
@@ -354,12 +404,46 @@ void Cells::split(std::size_t i, std::size_t from) {
   pages_->pages.insert(pages_->pages.begin() + next, Page{std::move(upper)});
 }
 
+// A new page moves a large part of the directory. So all pages around page `i` that will soon be
+// full are split now, and some forty new pages share one move.
+void Cells::split_region(std::size_t i) {
+  auto& firsts = pages_->firsts;
+  auto& pages = pages_->pages;
+  const auto is_nearly_full = [](const Page& page) { return page.slots.size() >= page_slots - 8; };
+  const std::size_t begin = i / region_pages * region_pages;
+  std::size_t end = std::min(begin + region_pages, pages.size());
+  std::vector<Page> blanks(static_cast<std::size_t>(
+      std::count_if(pages.data() + begin, pages.data() + end, is_nearly_full)));
+  const auto behind = static_cast<std::ptrdiff_t>(end);
+  firsts.insert(firsts.begin() + behind, blanks.size(), 0);
+  pages.insert(pages.begin() + behind, std::make_move_iterator(blanks.begin()),
+               std::make_move_iterator(blanks.end()));
+  // The blanks lie from `end` to `to`. They move down, and each upper half takes one.
+  for (std::size_t to = end + blanks.size(); to > end;) {
+    Page page = std::move(pages[--end]);
+    if (is_nearly_full(page)) {
+      const auto half = page.slots.begin() + page_slots / 2;
+      Slots& upper = pages[--to].slots;
+      upper.reserve(page_slots);
+      upper.assign(half, page.slots.end());
+      page.slots.erase(half, page.slots.end());
+      firsts[to] = upper.front().order;
+    }
+    pages[--to] = std::move(page);
+    firsts[to] = firsts[end];
+  }
+}
+
 Cells::At Cells::put(At at, std::unique_ptr<value_type> cell) {
   // Lists and streams grow at their ends, so a new element goes to the free end of the page before.
   // The header lies before the first element.
   const bool grows = is_sequence(cell->first.kind());
   if (grows && at.i == 0 && at.page > 0 && page(at.page - 1).size() < page_slots) {
     at = {at.page - 1, page(at.page - 1).size()};
+  }
+  if (!grows && page(at.page).size() >= page_slots && at.page + region_pages < page_count()) {
+    split_region(at.page);
+    at = bound(cell->first);
   }
   // Each push at the left end moves all slots of the first page, so that page stays small.
   const bool is_left_end = grows && at.page == 0 && at.i <= 1;
@@ -440,6 +524,9 @@ std::size_t Cells::pack_page(std::size_t i, const OriginTable& origins, bool has
   const std::span<const Slot> slots = page(i);
   for (const Slot& slot : slots) {
     prefetch_object(slot.cell.get());
+  }
+  for (const Slot& slot : slots) {
+    prefetch_texts(*slot.cell);
   }
   PackedPage::Builder builder(origins);
   for (const Slot& slot : slots) {

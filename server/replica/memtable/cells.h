@@ -1,6 +1,7 @@
 // The cells that memory has of one object, in the order of their names.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <iterator>
@@ -132,16 +133,21 @@ class Cells {
   class Expected {
    public:
     Expected(const Cells& cells, std::uint32_t place);
+    static constexpr int steps = 3;
     void step();
 
    private:
     void step_in_only_page();
+    void step_in_pages();
 
     const Cells* cells_;
     std::uint64_t order_ = 0;
     std::size_t page_ = 0;
+    const value_type* cell_ = nullptr;  // if the second step has found it
     int steps_ = 0;
   };
+  // The name and the payload of a cell are allocations of their own, unless they are short.
+  static void prefetch_texts(const value_type& cell);
   // True if the map has outgrown one page.
   [[nodiscard]] bool has_pages() const { return pages_ != nullptr; }
 
@@ -173,6 +179,7 @@ class Cells {
     friend bool operator==(const At&, const At&) = default;
   };
   static constexpr std::size_t page_slots = 128;
+  static constexpr std::size_t region_pages = 1024;  // see `split_region`
 
   // Requires a directory.
   [[nodiscard, gnu::always_inline]] Slots& slots(std::size_t i) const {
@@ -198,6 +205,8 @@ class Cells {
   [[nodiscard]] At bound(const CellName& name, std::size_t near = 0) const;
   [[nodiscard]] At bound_in_list(const CellName& name, std::size_t near) const;
   [[nodiscard]] std::optional<At> bound_beside(const CellName& name, At near) const;
+  [[nodiscard]] std::optional<At> bound_by_hint(const CellName& name) const;
+  void leave_hint(std::uint64_t order, At at) const;
   [[nodiscard]] At found(const CellName& name) const { return found_at(bound(name), name); }
   [[nodiscard]] At found_at(At at, const CellName& name) const;
   [[nodiscard]] static bool is(const Slot& slot, const CellName& name);
@@ -211,19 +220,25 @@ class Cells {
   At put(At at, std::unique_ptr<value_type> cell);
   void make_directory();
   void split(std::size_t page, std::size_t from);
+  void split_region(std::size_t page);
   void clear();
 
   struct Last {
     std::uint64_t order = 0;
     At at;
     std::uint32_t version = 0;
-    bool known = false;  // and `at` is the first slot with that order
+    bool is_first = false;  // no slot before `at` has that order
   };
+  // The slots that prefetches have found, by the last bits of their hashes. The commands that
+  // follow need no second search.
+  static constexpr std::size_t hint_count = 128;
+  using Hints = std::array<At, hint_count>;
   // A list may grow at its begin, so an insertion there must not move all pages behind it.
   struct Pages {
     boost::container::devector<std::uint64_t> firsts;  // the order of the first slot of each page
     boost::container::devector<Page> pages;
     Last last;
+    std::unique_ptr<Hints> hints;
     std::size_t packed_cells = 0;
   };
   SmallVector<Slot, 1> only_;  // the only page, if there is no directory

@@ -78,6 +78,11 @@ void Generation::leave(ObjectChanges& object) {
 void Generation::add(ObjectChanges& object, Cells::value_type& cell) {
   cell.second.mark = mark_ & mark_bits;
   cell.second.index = static_cast<std::uint32_t>(object.cells.size());
+  // A devector would put half of its new room in front, and later move its elements there.
+  if (constexpr std::size_t many = 64;
+      object.cells.back_free_capacity() == 0 && object.cells.size() >= many) {
+    object.cells.reserve_back(2 * object.cells.size());
+  }
   object.cells.push_back(&cell);
   ++cells_;
   account(object, cell_size(cell.first, cell.second));
@@ -199,10 +204,12 @@ SortedCells::SortedCells(const ObjectChanges& object) {
   const auto elements = std::ranges::find_if(numbered, [](const Numbered& one) {
     return is_sequence(static_cast<CellKind>(one.order >> 32));
   });
-  if (std::is_sorted(elements, numbered.end(), greater)) {
+  auto end_of_check = numbered.end();
+  if (elements != numbered.end() && std::is_sorted(elements, numbered.end(), greater)) {
     std::reverse(elements, numbered.end());
+    end_of_check = elements + 1;
   }
-  if (!std::ranges::is_sorted(numbered, less)) {
+  if (!std::is_sorted(numbered.begin(), end_of_check, less)) {
     boost::sort::pdqsort_branchless(numbered.begin(), numbered.end(), less);
   }
   cells_.reserve(numbered.size());
@@ -214,18 +221,6 @@ SortedCells::SortedCells(const ObjectChanges& object) {
 SortedCells::SortedCells(const Cells& cells) {
   for (const auto& cell : cells) {
     cells_.push_back(&cell);
-  }
-}
-
-// The name and the payload of a cell are allocations of their own, unless they are short.
-void SortedCells::const_iterator::prefetch_texts(const value_type& cell) {
-  constexpr std::size_t most_bytes = 128;  // the processor follows longer ones by itself
-  prefetch_line(cell.first.subkey().data());
-  const auto* const dotted =
-      cell.second.is_whole() ? std::get_if<DottedCell>(&cell.second.value()) : nullptr;
-  if (dotted != nullptr && !dotted->empty()) {
-    const std::string_view payload = dotted->siblings().front().bytes;
-    prefetch_bytes(payload.data(), std::min(payload.size(), most_bytes));
   }
 }
 

@@ -220,7 +220,7 @@ class SortedCells {
     const_iterator& operator++() {
       if (end_ - ++at_ > cells_ahead) {
         prefetch_object(at_[cells_ahead]);
-        prefetch_texts(*at_[cells_ahead / 2]);
+        Cells::prefetch_texts(*at_[cells_ahead / 2]);
       }
       return *this;
     }
@@ -234,8 +234,6 @@ class SortedCells {
     }
 
    private:
-    static void prefetch_texts(const value_type& cell);
-
     const value_type* const* at_ = nullptr;
     const value_type* const* end_ = nullptr;
   };

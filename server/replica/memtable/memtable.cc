@@ -82,8 +82,7 @@ void MemTable::prefetch(std::span<const PrefetchHint> asked) const {
       elements.emplace_back(entry.cells, one.element);
     }
   }
-  constexpr int steps = 2;
-  for (int step = 0; step < steps; ++step) {
+  for (int step = 0; step < Cells::Expected::steps; ++step) {
     for (Cells::Expected& element : elements) {
       element.step();
     }

@@ -139,6 +139,8 @@ std::size_t MemTable::thaw_object(ObjectChanges& object, std::size_t cells) {
   }
   const std::size_t written = object.cells.size();
   const std::optional<CellName> first_kept = first_kept_entry(entry);
+  // Behind the last cell that has left. Elements of lists and streams leave in this order.
+  std::optional<Cells::iterator> place;
   std::size_t done = 0;
   for (; !object.cells.empty() && done < cells; ++done) {
     auto& [name, cell] = written_.take(object);
@@ -153,8 +155,10 @@ std::size_t MemTable::thaw_object(ObjectChanges& object, std::size_t cells) {
     cell.mark = 0;
     const bool is_old = first_kept && name < *first_kept;
     if (is_old || !cell.is_whole() || is_empty(cell.value())) {
-      auto place = entry.cells.find(name);
-      (void)extract(entry, place);
+      if (!place || !entry.cells.is_at(*place, name)) {
+        place = entry.cells.find(name);
+      }
+      (void)extract(entry, *place);
     }
   }
   if (first_kept) {

@@ -81,6 +81,63 @@ TEST_CASE("cells come in the order of their names, however they came and went") 
   CHECK(cells.back().first == expected.back());
 }
 
+TEST_CASE("a large map splits many pages at once, and keeps every cell in its order") {
+  const OriginTable origins;
+  Cells cells;
+  std::vector<CellName> names;
+  std::size_t most_new_pages = 0;
+  for (std::size_t i = 0; i < 200'000; ++i) {
+    const std::size_t pages = cells.page_count();
+    const CellName& name = names.emplace_back(element(std::to_string(i)));
+    REQUIRE(cells.emplace(cells.lower_bound(name), name, CellDelta::empty(name.kind()))->first ==
+            name);
+    most_new_pages = std::max(most_new_pages, cells.page_count() - pages);
+    if (i % 200 == 0) {
+      cells.pack_page(i % pages, origins, false);
+    }
+  }
+  CHECK(most_new_pages > 20);
+  CHECK(std::ranges::all_of(names, [&](const CellName& name) { return cells.contains(name); }));
+  std::ranges::sort(names);
+  CHECK(names_of(cells) == names);
+}
+
+TEST_CASE("a prefetch changes no answer, whatever happens between it and the search") {
+  std::mt19937 random(13);
+  const OriginTable origins;
+  const std::vector<std::string> same_hash = twins();
+  Cells cells;
+  std::set<CellName> model;
+  const auto toggle = [&](const CellName& name) {
+    auto place = cells.lower_bound(name);
+    const auto expected = model.lower_bound(name);
+    REQUIRE((place == cells.end()) == (expected == model.end()));
+    REQUIRE((expected == model.end() || place->first == *expected));
+    if (model.erase(name) > 0) {
+      (void)cells.extract(place);
+    } else {
+      (void)cells.emplace(place, *model.insert(name).first, CellDelta::empty(name.kind()));
+    }
+  };
+  for (int pipeline = 0; pipeline < 2000; ++pipeline) {
+    std::vector<CellName> names(16);
+    for (CellName& name : names) {
+      name =
+          element(random() % 16 == 0 ? same_hash[random() % 2] : std::to_string(random() % 10'000));
+      Cells::Expected prefetch(cells, name.place());
+      for (int step = 0; step < Cells::Expected::steps; ++step) {
+        prefetch.step();
+      }
+    }
+    cells.pack_page(random() % cells.page_count(), origins, false);
+    std::ranges::for_each(names, toggle);
+  }
+  CHECK(cells.page_count() > 32);  // so it has hints
+  while (!model.empty()) {         // their pages go
+    toggle(CellName(*model.begin()));
+  }
+}
+
 // Sets and lists are searched in different ways.
 TEST_CASE("packed pages change no answer") {
   for (const CellKind kind : {CellKind::set_element, CellKind::list_element}) {
