@@ -87,7 +87,7 @@ class Training {
     note(workload.name + ", two nodes", replies);
   }
 
-  // The second start replays the log. The data is larger than memory.
+  // The second start replays the log. The data is about as large as memory, or larger.
   void train_restart(const char* writes, const char* afterwards) {
     WorkloadSizes sizes = sizes_;
     sizes.keys *= 4;

@@ -19,7 +19,7 @@ from harness import Lab, Node, eventually  # redis_tools has added its folder to
 class Workload(NamedTuple):
     command: str  # `#` is a random number below `keys`
     preload: str = ""
-    keys: int = 100_000
+    keys: int = 0  # 0: --keys
     pipeline: int = 16
     cost: int = 1  # a run has so many times fewer commands
 
@@ -29,7 +29,10 @@ WORKLOADS = {
     "SET": Workload(f"SET key:# {VALUE}"),
     "SET-P1": Workload(f"SET key:# {VALUE}", pipeline=1, cost=8),
     "GET": Workload("GET key:#", f"SET key:# {VALUE}"),
+    "GET-P1": Workload("GET key:#", f"SET key:# {VALUE}", pipeline=1, cost=8),
     "INCR": Workload("INCR key:#"),
+    "SADD": Workload("SADD key member:#"),
+    "EVAL": Workload("EVAL return(redis.call('GET',KEYS[1])) 1 key:#", f"SET key:# {VALUE}", cost=2),
     "HSET": Workload(f"HSET key field:# {VALUE}"),
     "LPUSH": Workload(f"LPUSH key {VALUE}", cost=2),
     "LRANGE": Workload("LRANGE key 0 99", f"LPUSH key {VALUE}", keys=1000, cost=10),
@@ -59,7 +62,7 @@ def cpu_us_per_command(node: Node, workload: Workload, commands: int) -> float:
 
 
 def compare(name: str, options: argparse.Namespace, core: int) -> str:
-    workload = WORKLOADS[name]
+    workload = WORKLOADS[name]._replace(keys=WORKLOADS[name].keys or options.keys)
     with Lab() as lab:
         nodes = [lab.prepare(role, "--memory", "4GiB") for role in ("old", "new")]
         own_cores = os.sched_getaffinity(0)
@@ -85,10 +88,11 @@ def main() -> None:
     parser.add_argument("new", type=pathlib.Path, help="another kvd")
     parser.add_argument("--workloads", nargs="+", choices=WORKLOADS, default=list(WORKLOADS))
     parser.add_argument("--commands", type=int, default=240_000, help="of a run")
+    parser.add_argument("--keys", type=int, default=100_000, help="or elements")
     parser.add_argument("--pairs", type=int, default=5)
     options = parser.parse_args()
-    if min(options.commands, options.pairs) < 1:
-        parser.error("--commands and --pairs must be at least 1")
+    if min(options.commands, options.keys, options.pairs) < 1:
+        parser.error("--commands, --keys and --pairs must be at least 1")
     for program in (options.old, options.new):
         if not program.is_file() or not os.access(program, os.X_OK):
             parser.error(f"{program} is no program; `./dev build` and `./dev optimize` each make a kvd")
