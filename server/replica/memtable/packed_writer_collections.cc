@@ -19,7 +19,7 @@
 namespace starling::replica {
 namespace {
 
-using Change = PackedObject::Change;
+using RowChange = PackedObject::Change;
 
 // Copies the rows of a collection for its first change in a generation. While its checkpoint runs,
 // the changed rows stay marked, because that checkpoint may fail.
@@ -27,8 +27,8 @@ void append_for_new_generation(std::string& rows, const PackedObject& collection
   for (ByteReader in(collection.rows()); !in.at_end();) {
     auto row = PackedObject::read_row(in);
     const bool stays_marked =
-        is_frozen && row.change != Change::none && !mutant("frozen_marks_cleared");
-    row.change = stays_marked ? Change::written : Change::none;
+        is_frozen && row.change != RowChange::none && !mutant("frozen_marks_cleared");
+    row.change = stays_marked ? RowChange::written : RowChange::none;
     if (stays_marked || !row.cell.empty()) {
       PackedObject::put_row(rows, row);
     }
@@ -69,7 +69,7 @@ RowPlace find_row(std::string_view rows, const CellName& name) {
       place.begin = begin;
       place.size = rows.size() - in.remaining() - begin;
       place.cell = row.cell;
-      place.may_be_stored = row.change != Change::added;
+      place.may_be_stored = row.change != RowChange::added;
     } else {
       ++place.other_rows;
       place.has_other_elements |= is_element(row.kind) && !row.cell.empty();
@@ -86,8 +86,8 @@ void encode_changed_row(std::string& row, const CellName& name, std::string_view
                         bool may_be_stored) {
   row.clear();
   if (!cell.empty() || (may_be_stored && !mutant("removed_row_unmarked"))) {
-    PackedObject::put_row(
-        row, {name.kind(), name.subkey(), cell, may_be_stored ? Change::written : Change::added});
+    PackedObject::put_row(row, {name.kind(), name.subkey(), cell,
+                                may_be_stored ? RowChange::written : RowChange::added});
   }
 }
 
