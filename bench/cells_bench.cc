@@ -1,4 +1,4 @@
-// Does the search or the insertion of an element cost more in a larger collection?
+// Does the insertion, removal or search of an element cost more in a larger collection?
 #include <array>
 #include <cstdint>
 #include <string>
@@ -43,14 +43,29 @@ void insertion(benchmark::State& state) {
 BENCHMARK(insertion)->Iterations(1'000'000);
 BENCHMARK(insertion)->Iterations(10'000'000);
 
-void search(benchmark::State& state) {
-  const auto size = static_cast<std::uint64_t>(state.range(0));
+Cells with_elements(std::uint64_t size) {
   Cells cells;
-  std::uint64_t i = 0;
-  while (i < size) {
+  for (std::uint64_t i = 0; i < size;) {
     add_elements(cells, [&] { return i++; });
   }
-  while (state.KeepRunningBatch(pipeline)) {
+  return cells;
+}
+
+// Without a prefetch, as after a checkpoint.
+void removal(benchmark::State& state) {
+  Cells cells = with_elements(static_cast<std::uint64_t>(state.max_iterations));
+  for (std::uint64_t i = 0; state.KeepRunning(); ++i) {
+    auto cell = cells.find({CellKind::set_element, std::to_string(i)});
+    (void)cells.extract(cell);
+  }
+}
+BENCHMARK(removal)->Iterations(1'000'000);
+BENCHMARK(removal)->Iterations(10'000'000);
+
+void search(benchmark::State& state) {
+  const auto size = static_cast<std::uint64_t>(state.range(0));
+  Cells cells = with_elements(size);
+  for (std::uint64_t i = 0; state.KeepRunningBatch(pipeline);) {
     add_elements(cells, [&] { return splitmix64(i++) % size; });
   }
 }

@@ -36,6 +36,7 @@ starling_library(starling_replica
     replica/memtable/backfills.cc
     replica/memtable/bloom_filter.cc
     replica/memtable/cells.cc
+    replica/memtable/cells_pages.cc
     replica/memtable/counts.cc
     replica/memtable/dead_cells.cc
     replica/memtable/deadlines.cc

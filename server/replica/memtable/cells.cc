@@ -240,21 +240,30 @@ Cells::At Cells::bound(const CellName& name, std::size_t near) const {
   return {i, slot};
 }
 
-// The lower bound if it is `near` or one of its neighbours. Popped elements stay until a checkpoint
-// has deleted their rows, so the end of a list may lie in any page.
+// The lower bound if it is at most two slots from `near`. Popped elements stay until a checkpoint
+// has deleted their rows, so the end of a list may lie in any page. RPOP searches behind the last
+// popped element, and then for the one before it.
 std::optional<Cells::At> Cells::bound_beside(const CellName& name, At near) const {
+  constexpr std::size_t reach = 2;
   const Slots& page = slots(near.page);
-  if (near.i < 2 || near.i + 1 >= page.size()) {
+  if (near.i >= page.size()) {
     return std::nullopt;
   }
-  const auto before = [&](std::size_t i) { return page[i].cell->first < name; };
+  const auto before = [&](std::size_t i) { return lies_before(page[i], name); };
   if (before(near.i)) {
-    return before(near.i + 1) ? std::nullopt : std::optional(At{near.page, near.i + 1});
+    for (std::size_t i = near.i + 1; i < page.size() && i <= near.i + reach; ++i) {
+      if (!before(i)) {
+        return At{near.page, i};
+      }
+    }
+    return std::nullopt;
   }
-  if (before(near.i - 1)) {
-    return near;
+  for (std::size_t i = near.i; i > 0 && i + reach >= near.i; --i) {
+    if (before(i - 1)) {
+      return At{near.page, i};
+    }
   }
-  return before(near.i - 2) ? std::optional(At{near.page, near.i - 1}) : std::nullopt;
+  return std::nullopt;
 }
 
 Cells::At Cells::bound_again(const CellName& name) {
@@ -376,64 +385,6 @@ void Cells::Expected::step_in_pages() {
   }
 }
 
-void Cells::make_directory() {
-  if (!pages_) {
-    pages_ = std::make_unique<Pages>();
-    pages_->firsts.push_back(only_.front().order);
-    pages_->pages.push_back({Slots(only_.begin(), only_.end())});
-    only_ = {};
-  }
-}
-
-void Cells::split(std::size_t i, std::size_t from) {
-  make_directory();
-  Slots& full = slots(i);
-  const auto first = full.begin() + static_cast<std::ptrdiff_t>(from);
-  Slots upper(first, full.end());
-  full.erase(first, full.end());
-  // Only the left end of a list is split behind its first slot (`put`). Those pages are small, so
-  // they are joined: a larger page is packed with less overhead.
-  if (from == 1 && i + 1 < page_count() && pages_->pages[i + 1].packed == nullptr &&
-      upper.size() + slots(i + 1).size() <= page_slots) {
-    slots(i + 1).insert(slots(i + 1).begin(), upper.begin(), upper.end());
-    pages_->firsts[i + 1] = upper.front().order;
-    return;
-  }
-  const auto next = static_cast<std::ptrdiff_t>(i) + 1;
-  pages_->firsts.insert(pages_->firsts.begin() + next, upper.front().order);
-  pages_->pages.insert(pages_->pages.begin() + next, Page{std::move(upper)});
-}
-
-// A new page moves a large part of the directory. So all pages around page `i` that will soon be
-// full are split now, and some forty new pages share one move.
-void Cells::split_region(std::size_t i) {
-  auto& firsts = pages_->firsts;
-  auto& pages = pages_->pages;
-  const auto is_nearly_full = [](const Page& page) { return page.slots.size() >= page_slots - 8; };
-  const std::size_t begin = i / region_pages * region_pages;
-  std::size_t end = std::min(begin + region_pages, pages.size());
-  std::vector<Page> blanks(static_cast<std::size_t>(
-      std::count_if(pages.data() + begin, pages.data() + end, is_nearly_full)));
-  const auto behind = static_cast<std::ptrdiff_t>(end);
-  firsts.insert(firsts.begin() + behind, blanks.size(), 0);
-  pages.insert(pages.begin() + behind, std::make_move_iterator(blanks.begin()),
-               std::make_move_iterator(blanks.end()));
-  // The blanks lie from `end` to `to`. They move down, and each upper half takes one.
-  for (std::size_t to = end + blanks.size(); to > end;) {
-    Page page = std::move(pages[--end]);
-    if (is_nearly_full(page)) {
-      const auto half = page.slots.begin() + page_slots / 2;
-      Slots& upper = pages[--to].slots;
-      upper.reserve(page_slots);
-      upper.assign(half, page.slots.end());
-      page.slots.erase(half, page.slots.end());
-      firsts[to] = upper.front().order;
-    }
-    pages[--to] = std::move(page);
-    firsts[to] = firsts[end];
-  }
-}
-
 Cells::At Cells::put(At at, std::unique_ptr<value_type> cell) {
   // Lists and streams grow at their ends, so a new element goes to the free end of the page before.
   // The header lies before the first element.
@@ -510,50 +461,13 @@ Cells::node_type Cells::extract(iterator& cell) {
   if (i == 0 && !page.empty()) {
     pages_->firsts[at.page] = page.front().order;
   }
+  if (page.size() <= page_slots / 8 && has_place(node.key().kind()) &&
+      may_join(at.page, at.page + 1)) {
+    join_region(at.page);
+    cell.at_ = bound(node.key());
+  }
   cell.to_slot();
   return node;
-}
-
-std::size_t Cells::pack_page(std::size_t i, const OriginTable& origins, bool has_checkpoint) {
-  // A larger page consists mostly of its values, so packing would save little. The bound also
-  // limits the time of a command that unpacks the page.
-  constexpr std::size_t most_bytes = 64U << 10U;
-  if (empty() || (pages_ && pages_->pages[i].packed != nullptr)) {
-    return 0;
-  }
-  const std::span<const Slot> slots = page(i);
-  for (const Slot& slot : slots) {
-    prefetch_object(slot.cell.get());
-  }
-  for (const Slot& slot : slots) {
-    prefetch_texts(*slot.cell);
-  }
-  PackedPage::Builder builder(origins);
-  for (const Slot& slot : slots) {
-    const auto& [name, cell] = *slot.cell;
-    if (!cell.is_whole() || !may_leave_memory(cell, has_checkpoint) ||
-        builder.bytes() + name.heap_bytes() + heap_size(cell) > most_bytes) {
-      return slots.size();
-    }
-    builder.add(name, cell.value());
-  }
-  make_directory();
-  Page& page = pages_->pages[i];
-  page.packed = std::make_unique<PackedPage>(std::move(builder).finish());
-  free_cells(std::exchange(page.slots, {}));
-  pages_->packed_cells += page.packed->size();
-  ++version_;
-  return page.packed->size();
-}
-
-void Cells::unpack(Page& page) const {
-  const std::unique_ptr<PackedPage> packed = std::move(page.packed);
-  page.slots.reserve(packed->size());
-  packed->for_each([&](CellName&& name, CellValue&& value) {
-    page.slots.push_back(
-        slot_of(std::make_unique<value_type>(std::move(name), CellDelta::whole(std::move(value)))));
-  });
-  pages_->packed_cells -= packed->size();
 }
 
 }  // namespace starling::replica

@@ -221,6 +221,8 @@ class Cells {
   void make_directory();
   void split(std::size_t page, std::size_t from);
   void split_region(std::size_t page);
+  [[nodiscard]] bool may_join(std::size_t lower, std::size_t upper) const;
+  void join_region(std::size_t page);
   void clear();
 
   struct Last {

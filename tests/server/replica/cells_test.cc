@@ -102,6 +102,46 @@ TEST_CASE("a large map splits many pages at once, and keeps every cell in its or
   CHECK(names_of(cells) == names);
 }
 
+TEST_CASE(
+    "a map that shrinks joins its thin pages, and an extraction still leads to the next cell") {
+  const OriginTable origins;
+  Cells cells;
+  std::set<CellName> model;
+  for (int i = 0; i < 150'000; ++i) {
+    const CellName& name = *model.insert(element(std::to_string(i))).first;
+    (void)cells.emplace(cells.lower_bound(name), name, CellDelta::empty(name.kind()));
+  }
+  for (std::size_t i = 0; model.size() > 1500; ++i) {
+    const CellName name = element(std::to_string(i));
+    auto cell = cells.find(name);
+    REQUIRE(cell != cells.end());
+    (void)cells.extract(cell);
+    const auto next = model.erase(model.find(name));
+    REQUIRE((next == model.end() ? cell == cells.end() : cell->first == *next));
+    if (i % 100 == 0) {
+      cells.pack_page(i % cells.page_count(), origins, false);
+    }
+  }
+  CHECK(cells.page_count() < 1500 / 16);
+  CHECK(names_of(cells) == std::vector(model.begin(), model.end()));
+}
+
+TEST_CASE("a search in a list is right at any distance from the search before") {
+  const auto position = [](int i) {
+    return CellName(CellKind::list_element, std::to_string(1000 + i));
+  };
+  Cells cells;
+  for (int i = 0; i < 1000; i += 2) {
+    put(cells, position(i));
+  }
+  for (int before = 8; before < 990; ++before) {
+    for (int i = before - 8; i <= before + 8; ++i) {
+      (void)cells.lower_bound(position(before));
+      REQUIRE(cells.lower_bound(position(i))->first == position(i + i % 2));
+    }
+  }
+}
+
 TEST_CASE("a prefetch changes no answer, whatever happens between it and the search") {
   std::mt19937 random(13);
   const OriginTable origins;
