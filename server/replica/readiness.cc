@@ -12,7 +12,6 @@ namespace starling::replica {
 // serves at once only if V still covers it, because a power cut may have removed entries that were
 // not synced (R5.7, scenario joiner_loses_power).
 void Readiness::update(Effects& effects, Now now) {
-  room_bytes_.reset();
   report_refusals(now);
   const auto& goal = replicator_.join_goal();
   if (joined_ || !goal || !goal->leq(group_.applied())) {
@@ -55,17 +54,8 @@ std::optional<wire::Error> Readiness::cannot_serve() const {
   return std::nullopt;
 }
 
-// The log grows only when a tick ends. So the answer of the store holds for all smaller writes of
-// the same tick.
-bool Readiness::has_room_to_grow(std::size_t bytes) const {
-  if (bytes > room_bytes_ && group_.has_room_to_grow(bytes)) {
-    room_bytes_ = bytes;
-  }
-  return bytes <= room_bytes_;
-}
-
 std::optional<wire::Error> Readiness::cannot_write(std::size_t bytes, bool frees) const {
-  if (frees ? group_.has_room_to_delete(bytes) : has_room_to_grow(bytes)) {
+  if (frees ? group_.has_room_to_delete(bytes) : group_.has_room_to_grow(bytes)) {
     return std::nullopt;
   }
   has_refused_write_ = true;

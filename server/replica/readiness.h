@@ -38,16 +38,14 @@ class Readiness {
 
  private:
   void report_refusals(Now now);
-  [[nodiscard]] bool has_room_to_grow(std::size_t bytes) const;
 
   const Group& group_;
   const Replicator& replicator_;
   PendingEffects& pending_;
   bool joined_;
   bool stopping_ = false;
-  mutable std::optional<std::size_t> room_bytes_;  // the largest write that had room in this tick
-  mutable bool has_refused_write_ = false;         // in this tick
-  std::optional<std::uint64_t> full_until_us_;     // set while the log says that writes are refused
+  mutable bool has_refused_write_ = false;      // in this tick
+  std::optional<std::uint64_t> full_until_us_;  // set while the log says that writes are refused
 };
 
 }  // namespace starling::replica
