@@ -40,6 +40,7 @@ starling_library(starling_replica
     replica/memtable/counts.cc
     replica/memtable/dead_cells.cc
     replica/memtable/deadlines.cc
+    replica/memtable/element_counts.cc
     replica/memtable/expiry_queue.cc
     replica/memtable/field_deadlines.cc
     replica/memtable/generation.cc
@@ -50,7 +51,6 @@ starling_library(starling_replica
     replica/memtable/memtable_changes.cc
     replica/memtable/memtable_checkpoints.cc
     replica/memtable/memtable_conflicts.cc
-    replica/memtable/memtable_counts.cc
     replica/memtable/memtable_eviction.cc
     replica/memtable/memtable_kills.cc
     replica/memtable/memtable_lists.cc
@@ -59,7 +59,6 @@ starling_library(starling_replica
     replica/memtable/memtable_packed_writes.cc
     replica/memtable/memtable_pages.cc
     replica/memtable/memtable_walk.cc
-    replica/memtable/memtable_warmup.cc
     replica/memtable/object_table.cc
     replica/memtable/object_walk.cc
     replica/memtable/packed_object.cc
@@ -76,6 +75,7 @@ starling_library(starling_replica
     replica/memtable/score_indexes.cc
     replica/memtable/stored_filter.cc
     replica/memtable/visibility.cc
+    replica/memtable/warmups.cc
     replica/objects/commands.cc
     replica/objects/consumer_group.cc
     replica/objects/counted_register.cc

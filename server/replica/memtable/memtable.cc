@@ -203,7 +203,7 @@ StoreResult<const CellValue*> MemTable::read(ObjectEntry& entry, const CellName&
     return &empty_cell(name.kind());
   }
   backfills_.note_lookup();
-  note_lookups(entry, 1);
+  warmups_.begin_if_cheaper(entry, 1);
   auto value = base(entry.key, name);
   if (!value) {
     return std::unexpected(value.error());
@@ -256,6 +256,29 @@ const CellValue& MemTable::put_clean(ObjectEntry& entry, const CellName& name, C
   cell_bytes_ += size;
   entry.shown += is_visible(name, cell->second) ? 1 : 0;
   return cell->second.value();
+}
+
+StoreResult<Counts> MemTable::counts(const ObjectKey& object) {
+  const auto [entry, packed] = find(object);
+  if (packed != nullptr && packed->is_read_in_place()) {
+    return packed->counts();
+  }
+  const auto loaded = entry != nullptr ? load(*entry) : load(object);
+  if (!loaded) {
+    return std::unexpected(loaded.error());
+  }
+  if (const auto known = element_counts_.update(**loaded); !known) {
+    return std::unexpected(known.error());
+  }
+  return *(*loaded)->counts;
+}
+
+void MemTable::keep_counts(const ObjectKey& object) {
+  ObjectEntry* const entry = this->entry(object);
+  if (entry != nullptr && entry->counts && !has_range_tombstone(object)) {
+    // The command that needs the counts meets an error again.
+    (void)element_counts_.update(*entry);
+  }
 }
 
 std::uint16_t MemTable::types_with_items(const Counts& counts) {
@@ -339,7 +362,7 @@ StoreResult<MemTable::Look> MemTable::look(const ObjectKey& object) {
     }
   }
   if (items) {
-    if (const auto known = know_counts(entry); !known) {
+    if (const auto known = element_counts_.update(entry); !known) {
       return std::unexpected(known.error());
     }
     look.types |= types_with_items(*entry.counts);
@@ -424,6 +447,10 @@ StoreResult<CellValue> MemTable::decode(const ObjectKey& object, CellKind kind,
     return std::unexpected(std::move(damaged));
   }
   return std::move(*value);
+}
+
+bool MemTable::has_range_tombstone(const ObjectKey& object) const {
+  return tombstones_.cover(object) || (frozen_ != nullptr && frozen_->tombstones.cover(object));
 }
 
 void MemTable::apply_tombstones(const ObjectKey& object, CellValue& value) const {

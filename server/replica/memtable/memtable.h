@@ -25,6 +25,7 @@
 #include "server/replica/memtable/backfills.h"
 #include "server/replica/memtable/counts.h"
 #include "server/replica/memtable/dead_cells.h"
+#include "server/replica/memtable/element_counts.h"
 #include "server/replica/memtable/expiry_queue.h"
 #include "server/replica/memtable/field_deadlines.h"
 #include "server/replica/memtable/generation.h"
@@ -37,10 +38,10 @@
 #include "server/replica/memtable/pending_indexes.h"
 #include "server/replica/memtable/position_indexes.h"
 #include "server/replica/memtable/row_cache.h"
-#include "server/replica/memtable/row_lookups.h"
 #include "server/replica/memtable/scan_cursors.h"
 #include "server/replica/memtable/score_indexes.h"
 #include "server/replica/memtable/stored_filter.h"
+#include "server/replica/memtable/warmups.h"
 #include "storage/store.h"
 
 namespace starling::replica {
@@ -320,8 +321,10 @@ class MemTable {
   [[nodiscard]] ScanCursors& scan_cursors() { return scan_cursors_; }
 
  private:
+  friend class ElementCounts;
   friend class ObjectWalk;
   friend class PackedWriter;
+  friend class Warmups;
   // The entry of an object in memory; null if there is none.
   [[nodiscard]] ObjectTable::Found find(const ObjectKey& object) const {
     const auto& [entry, packed] = last_found_;
@@ -448,6 +451,7 @@ class MemTable {
   // Decodes the row of a cell and applies the range tombstones.
   [[nodiscard]] StoreResult<CellValue> base_of(const ObjectKey& object, CellKind kind,
                                                std::string_view stored) const;
+  [[nodiscard]] bool has_range_tombstone(const ObjectKey& object) const;
   void apply_tombstones(const ObjectKey& object, CellValue& value) const;
   struct WalkPart {
     Yielder* turns = nullptr;
@@ -466,15 +470,6 @@ class MemTable {
   // Walks without a pause, and does not load the object.
   StoreResult<void> walk(const ObjectKey& object, const CellName& first, CellKind last,
                          const Visit& visit);
-
-  // -- warm-up of large objects (memtable_warmup.cc) --
-  // Begins it if lookups cost too much: those `done` just now, and the `due` ones of a count.
-  void note_lookups(ObjectEntry& entry, std::size_t done, std::size_t due = 0);
-  [[nodiscard]] bool warm_up(ObjectEntry& entry, BackfillStep& step);
-  static void end_warmup(ObjectEntry& entry);
-  void warm_cell(ObjectEntry& entry, CellName name, CellValue base);
-  static void count_warm_cell(ObjectEntry& entry, const CellName& name, Presence before,
-                              Presence now);
 
   // -- changing --
   void note_dirty(std::uint64_t key_hash, bool was_visible);
@@ -522,36 +517,6 @@ class MemTable {
   void drop_clean_cells(ObjectEntry& entry);
   void plan_packing(ObjectEntry& entry);
   void free_kept();
-
-  // -- counting --
-  [[nodiscard]] bool has_range_tombstone(const ObjectKey& object) const;
-  // Whether a cell has a value; `unknown` if only the disk can tell.
-  [[nodiscard]] static Presence presence_in(ObjectEntry& entry, const CellName& name);
-  // The same for the other half of a hash field or member.
-  [[nodiscard]] static Presence presence_of_twin(ObjectEntry& entry, const CellName& name);
-  // The same as `entry.counts` has it, which may lack the latest change. Requires `entry.counts`.
-  [[nodiscard]] Presence counted_twin(ObjectEntry& entry, const Cells::value_type& cell) const;
-  // Follows the change of a dirty cell, which had a value `before` or had none.
-  void count_change(ObjectEntry& entry, const Cells::value_type& cell, Presence before);
-  static void count_known_change(ObjectEntry& entry, CellKind kind, Presence before, Presence now,
-                                 Presence twin);
-  static void all_counted(ObjectEntry& entry);
-  [[nodiscard]] StoreResult<CellValue> stored_cell(RowLookups& rows, const ObjectKey& object,
-                                                   const CellName& name) const;
-  StoreResult<void> count_rest(ObjectEntry& entry, BackfillStep& step);
-  StoreResult<void> count_next(ObjectEntry& entry, ObjectChanges& changes, RowLookups& rows,
-                               bool disk_lacks_frozen);
-  StoreResult<Presence> read_twin(ObjectEntry& entry, Cells::value_type& cell, RowLookups& rows);
-  // Makes `entry.counts` known and up to date.
-  [[nodiscard]] StoreResult<void> know_counts(ObjectEntry& entry) {
-    return entry.counts && !has_uncounted(entry) ? StoreResult<void>() : count_anew(entry);
-  }
-  [[nodiscard]] StoreResult<void> count_anew(ObjectEntry& entry);
-  [[nodiscard]] StoreResult<bool> count_some(ObjectEntry& entry, BackfillStep& step);
-  [[nodiscard]] bool has_stored_counts(const ObjectEntry& entry) const;
-  [[nodiscard]] StoreResult<void> count_from_row(ObjectEntry& entry);
-  StoreResult<std::optional<Counts>> stored_counts(ObjectEntry& entry, bool in_steps);
-  StoreResult<Counts> walk_counts(ObjectEntry& entry);
 
   const Store& store_;
   const OriginTable& origins_;
@@ -609,6 +574,8 @@ class MemTable {
   bool waits_for_disk_ = true;
   CellValue scratch_;
   PackedWriter packed_writer_{*this};
+  ElementCounts element_counts_{*this};
+  Warmups warmups_{*this};
   struct Increments {
     std::string stored;
     CellValue value = OriginTotals();

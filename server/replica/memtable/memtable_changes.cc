@@ -98,9 +98,9 @@ void MemTable::change(const CellKey& key, const Change& change, bool is_new) {
   }
   const Presence before = presence_of(cell.second);
   edit(entry, cell, change);
-  count_change(entry, cell, before);
+  element_counts_.note_change(entry, cell, before);
   if (entry.is_warm(key.cell)) {
-    count_warm_cell(entry, key.cell, before, presence_of(cell.second));
+    Warmups::note_change(entry, key.cell, before, presence_of(cell.second));
   }
   if (!backfills_.empty()) {
     backfills_.note_change(key.object);
@@ -241,12 +241,9 @@ bool MemTable::pop_element(const CellKey& key, const VersionVector& context) {
     return false;
   }
   live_.remove(*object, *found);
-  if (entry->counts) {
-    count_known_change(*entry, kind, Presence::present, Presence::absent,
-                       counted_twin(*entry, *found));
-  }
+  element_counts_.note_removal(*entry, *found);
   if (entry->is_warm(key.cell)) {
-    count_warm_cell(*entry, key.cell, Presence::present, Presence::absent);
+    Warmups::note_change(*entry, key.cell, Presence::present, Presence::absent);
   }
   const auto gone = extract(*entry, found);
   key_counts_.note_change(*entry, key.cell);

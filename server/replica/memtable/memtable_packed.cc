@@ -47,7 +47,7 @@ ObjectEntry& MemTable::unpack(PackedObject& packed) {
   }
   if (packed.is_plain) {
     entry.counts = packed.counts();
-    all_counted(entry);
+    mark_all_counted(entry);
   }
   retire(packed, where);
   return entry;

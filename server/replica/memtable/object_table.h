@@ -45,7 +45,7 @@ struct ListBounds {
   }
 };
 
-// The state of a large object on its way into memory (memtable_warmup.cc).
+// The state of a large object on its way into memory (`Warmups`).
 struct Warmup {
   std::size_t lookups = 0;  // of single cells on disk, before it began
   bool has_begun = false;

@@ -1,4 +1,5 @@
-// Reads a large set, hash or sorted set into free memory once it is in heavy use (decision 0058).
+#include "server/replica/memtable/warmups.h"
+
 #include <memory>
 #include <utility>
 
@@ -9,7 +10,7 @@ namespace starling::replica {
 
 // A scan reads about five rows in the time of one lookup. So a warm-up costs at most some times
 // more than the lookups before it. Lists and streams are used at their ends, and get none.
-void MemTable::note_lookups(ObjectEntry& entry, std::size_t done, std::size_t due) {
+void Warmups::begin_if_cheaper(ObjectEntry& entry, std::size_t done, std::size_t due) {
   constexpr std::size_t rows_per_lookup = 32;
   constexpr std::size_t bytes_per_row = 160;  // with a short value
   const std::optional<Counts>& counts = entry.counts;
@@ -23,30 +24,30 @@ void MemTable::note_lookups(ObjectEntry& entry, std::size_t done, std::size_t du
   Warmup& warmup = *entry.warmup;
   warmup.lookups += done;
   const auto rows = static_cast<std::size_t>(counts->elements + counts->fields + counts->members);
-  if (warmup.has_begun || warmup.lookups + due <= limits_.backfill_cells + rows / rows_per_lookup ||
-      bytes() + rows * bytes_per_row > limits_.memory_bytes / 4 * 3) {
+  if (warmup.has_begun ||
+      warmup.lookups + due <= table_.limits_.backfill_cells + rows / rows_per_lookup ||
+      table_.bytes() + rows * bytes_per_row > table_.limits_.memory_bytes / 4 * 3) {
     return;
   }
   warmup.has_begun =
-      backfills_.start({entry.key, Backfill::Kind::cells}, [this](BackfillStep& step) {
-        ObjectEntry* const found = this->entry(step.object);
+      table_.backfills_.start({entry.key, Backfill::Kind::cells}, [this](BackfillStep& step) {
+        ObjectEntry* const found = table_.entry(step.object);
         const bool goes_on =
             found != nullptr && found->warmup != nullptr && found->warmup->has_begun;
-        return !goes_on || warm_up(*found, step);
+        return !goes_on || advance(*found, step);
       });
 }
 
-// Merges the next rows into the cells in memory. Returns true if the warm-up has ended. It gives up
-// after an error, and before it would cause evictions.
-bool MemTable::warm_up(ObjectEntry& entry, BackfillStep& step) {
+bool Warmups::advance(ObjectEntry& entry, BackfillStep& step) {
   const std::optional<CellName>& last = entry.warmup->last;
   const std::string prefix = encode_object_prefix(only_group, entry.key);
   const std::string from = last ? encode_cell_key(only_group, {entry.key, *last}) + '\0' : prefix;
-  const auto snapshot = store_.snapshot();
+  const auto snapshot = table_.store_.snapshot();
   const auto rows = snapshot->scan(from, prefix_end(prefix));
   for (; step.cells > 0; --step.cells) {
     auto row = rows->valid() ? decode_cell_key(rows->key()) : std::nullopt;
-    if ((rows->valid() ? !row : !rows->status()) || bytes() > limits_.memory_bytes / 8 * 7) {
+    if ((rows->valid() ? !row : !rows->status()) ||
+        table_.bytes() > table_.limits_.memory_bytes / 8 * 7) {
       entry.warmup.reset();
       return true;
     }
@@ -59,10 +60,10 @@ bool MemTable::warm_up(ObjectEntry& entry, BackfillStep& step) {
       continue;
     }
     if (!row) {
-      end_warmup(entry);
+      end(entry);
       return true;
     }
-    auto base = base_of(entry.key, row->cell.kind(), rows->value());
+    auto base = table_.base_of(entry.key, row->cell.kind(), rows->value());
     if (!base) {
       entry.warmup.reset();
       return true;
@@ -75,33 +76,32 @@ bool MemTable::warm_up(ObjectEntry& entry, BackfillStep& step) {
 }
 
 // Known counts show a scan that has ended too early.
-void MemTable::end_warmup(ObjectEntry& entry) {
+void Warmups::end(ObjectEntry& entry) {
   const Counts found = std::exchange(entry.warmup, nullptr)->counts;
   if (!entry.counts || has_uncounted(entry) || entry.counts == found) {
     entry.complete = true;
     entry.counts = found;
-    all_counted(entry);
+    mark_all_counted(entry);
   }
 }
 
 // A cell in memory is never older than its row.
-void MemTable::warm_cell(ObjectEntry& entry, CellName name, CellValue base) {
+void Warmups::warm_cell(ObjectEntry& entry, CellName name, CellValue base) {
   Presence now = presence_of(base);
   if (const auto cell = entry.cells.find(name); cell != entry.cells.end()) {
     if (!cell->second.is_whole()) {
-      join(entry, cell, std::move(base));
+      table_.join(entry, cell, std::move(base));
     }
     now = presence_of(cell->second);
   } else if (!is_empty(base)) {
-    (void)put_clean(entry, name, std::move(base));
+    (void)table_.put_clean(entry, name, std::move(base));
   }
-  count_warm_cell(entry, name, Presence::absent, now);
+  note_change(entry, name, Presence::absent, now);
   entry.warmup->last = std::move(name);
 }
 
 // Registers come before totals, and totals count from their own warm-up on.
-void MemTable::count_warm_cell(ObjectEntry& entry, const CellName& name, Presence before,
-                               Presence now) {
+void Warmups::note_change(ObjectEntry& entry, const CellName& name, Presence before, Presence now) {
   if (!is_element(name.kind()) || before == now) {
     return;
   }

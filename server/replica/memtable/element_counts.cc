@@ -1,5 +1,5 @@
-// The number of elements, fields and members of an object, without a walk (R4.1). It is known of
-// every object that was loaded or counted once, and follows all changes.
+#include "server/replica/memtable/element_counts.h"
+
 #include <utility>
 
 #include "crdt/mutants.h"
@@ -8,47 +8,59 @@
 
 namespace starling::replica {
 
-StoreResult<Counts> MemTable::counts(const ObjectKey& object) {
-  const auto [entry, packed] = find(object);
-  if (packed != nullptr && packed->is_read_in_place()) {
-    return packed->counts();
+Presence presence_in(ObjectEntry& entry, const CellName& name) {
+  const bool may_be_here = !entry.cells.ends_before(name.kind());
+  const auto cell = may_be_here ? entry.cells.find(name) : entry.cells.end();
+  if (cell != entry.cells.end()) {
+    return presence_of(cell->second);
   }
-  const auto loaded = entry != nullptr ? load(*entry) : load(object);
-  if (!loaded) {
-    return std::unexpected(loaded.error());
-  }
-  if (const auto known = know_counts(**loaded); !known) {
-    return std::unexpected(known.error());
-  }
-  return *(*loaded)->counts;
+  return entry.has_all(name.kind()) || entry.is_warm(name) ? Presence::absent : Presence::unknown;
 }
 
-void MemTable::keep_counts(const ObjectKey& object) {
-  ObjectEntry* const entry = this->entry(object);
-  if (entry != nullptr && entry->counts && has_uncounted(*entry) && !has_range_tombstone(object)) {
-    (void)count_anew(*entry);  // the command that needs the counts meets an error again
+// Nearly no field or member has increments, and the counts tell that of cells that are on disk.
+Presence presence_of_twin(ObjectEntry& entry, const CellName& name) {
+  if (!has_twin(name.kind())) {
+    return Presence::absent;
+  }
+  const Presence here = presence_in(entry, twin_of(name));
+  if (here != Presence::unknown || is_totals(name.kind()) || !entry.counts) {
+    return here;
+  }
+  // Partial totals in memory may not be counted yet.
+  if (has_uncounted(entry) && entry.cells.find(twin_of(name)) != entry.cells.end()) {
+    return Presence::unknown;
+  }
+  return entry.counts->totals_beside(name.kind()) == 0 ? Presence::absent : Presence::unknown;
+}
+
+void mark_all_counted(ObjectEntry& entry) {
+  for (ObjectChanges* const changes : entry.changes) {
+    if (changes != nullptr) {
+      changes->counted = changes->cells.size();
+    }
   }
 }
 
-StoreResult<void> MemTable::count_anew(ObjectEntry& entry) {
-  return backfills_.run(entry.key, Backfill::Kind::counts, nullptr, [this](BackfillStep& step) {
-    ObjectEntry* const found = this->entry(step.object);
-    return found != nullptr ? count_some(*found, step) : true;
-  });
+StoreResult<void> ElementCounts::count_anew(ObjectEntry& entry) {
+  return table_.backfills_.run(entry.key, Backfill::Kind::counts, nullptr,
+                               [this](BackfillStep& step) {
+                                 ObjectEntry* const found = table_.entry(step.object);
+                                 return found != nullptr ? count_some(*found, step) : true;
+                               });
 }
 
 // Tries the cheapest source first: the counts in memory, then their row, then all cells.
-StoreResult<bool> MemTable::count_some(ObjectEntry& entry, BackfillStep& step) {
+StoreResult<bool> ElementCounts::count_some(ObjectEntry& entry, BackfillStep& step) {
   std::size_t due = 0;
   for (const ObjectChanges* const changes : entry.changes) {
     if (changes != nullptr && (!entry.counts || changes->has_uncounted())) {
       due += changes->cells.size() - (entry.counts ? changes->counted : 0);
     }
   }
-  note_lookups(entry, 0, due);
+  table_.warmups_.begin_if_cheaper(entry, 0, due);
   // A peer may write faster than its cells can be looked up. The warm-up counts them, too.
-  if (step.may_take_ticks && due > limits_.backfill_cells && entry.warmup != nullptr &&
-      entry.warmup->has_begun && !warm_up(entry, step)) {
+  if (step.may_take_ticks && due > table_.limits_.backfill_cells && entry.warmup != nullptr &&
+      entry.warmup->has_begun && !table_.warmups_.advance(entry, step)) {
     return false;
   }
   if (entry.counts && has_uncounted(entry)) {
@@ -67,72 +79,44 @@ StoreResult<bool> MemTable::count_some(ObjectEntry& entry, BackfillStep& step) {
       return std::unexpected(walked.error());
     }
     entry.counts = *walked;
-    all_counted(entry);
+    mark_all_counted(entry);
   }
   return !has_uncounted(entry);
 }
 
-bool MemTable::has_stored_counts(const ObjectEntry& entry) const {
-  return !entry.complete && !has_range_tombstone(entry.key) && !may_follow_frozen_rows(entry);
+bool ElementCounts::has_stored_counts(const ObjectEntry& entry) const {
+  return !entry.complete && !table_.has_range_tombstone(entry.key) &&
+         !table_.may_follow_frozen_rows(entry);
 }
 
 // Leaves many changes to `count_rest`, which works in steps.
-StoreResult<void> MemTable::count_from_row(ObjectEntry& entry) {
+StoreResult<void> ElementCounts::count_from_row(ObjectEntry& entry) {
   std::size_t cells = 0;
   bool in_steps = true;
-  for (const ObjectChanges* const changes : {frozen(&entry), live_.object(&entry)}) {
+  for (const ObjectChanges* const changes : {table_.frozen(&entry), table_.live_.object(&entry)}) {
     if (changes != nullptr) {
       cells += changes->cells.size();
       in_steps = in_steps && !changes->needs_whole_count;
     }
   }
-  in_steps = in_steps && cells > limits_.backfill_cells;
+  in_steps = in_steps && cells > table_.limits_.backfill_cells;
   const auto stored = stored_counts(entry, in_steps);
   if (!stored) {
     return std::unexpected(stored.error());
   }
   entry.counts = *stored;
   if (!in_steps || mutant("recount_skips_changes")) {
-    all_counted(entry);
+    mark_all_counted(entry);
   }
   return {};
 }
 
-bool MemTable::has_range_tombstone(const ObjectKey& object) const {
-  return tombstones_.cover(object) || (frozen_ != nullptr && frozen_->tombstones.cover(object));
-}
-
-Presence MemTable::presence_in(ObjectEntry& entry, const CellName& name) {
-  const bool may_be_here = !entry.cells.ends_before(name.kind());
-  const auto cell = may_be_here ? entry.cells.find(name) : entry.cells.end();
-  if (cell != entry.cells.end()) {
-    return presence_of(cell->second);
-  }
-  return entry.has_all(name.kind()) || entry.is_warm(name) ? Presence::absent : Presence::unknown;
-}
-
-// Nearly no field or member has increments, and the counts tell that of cells that are on disk.
-Presence MemTable::presence_of_twin(ObjectEntry& entry, const CellName& name) {
-  if (!has_twin(name.kind())) {
-    return Presence::absent;
-  }
-  const Presence here = presence_in(entry, twin_of(name));
-  if (here != Presence::unknown || is_totals(name.kind()) || !entry.counts) {
-    return here;
-  }
-  // Partial totals in memory may not be counted yet.
-  if (has_uncounted(entry) && entry.cells.find(twin_of(name)) != entry.cells.end()) {
-    return Presence::unknown;
-  }
-  return entry.counts->totals_beside(name.kind()) == 0 ? Presence::absent : Presence::unknown;
-}
-
-Presence MemTable::counted_twin(ObjectEntry& entry, const Cells::value_type& cell) const {
+Presence ElementCounts::counted_twin(ObjectEntry& entry, const Cells::value_type& cell) const {
   const CellKind kind = cell.first.kind();
   if (!has_twin(kind) || (!is_totals(kind) && entry.counts->totals_beside(kind) == 0)) {
     return Presence::absent;
   }
-  const ObjectChanges* const live = live_.object(&entry);
+  const ObjectChanges* const live = table_.live_.object(&entry);
   for (const ObjectChanges* const changes : entry.changes) {
     if (changes != nullptr && changes != live && changes->has_uncounted()) {
       return Presence::unknown;  // the twin may be among them
@@ -140,7 +124,7 @@ Presence MemTable::counted_twin(ObjectEntry& entry, const Cells::value_type& cel
   }
   if (const auto twin = entry.cells.find(twin_of(cell.first)); twin != entry.cells.end()) {
     const TableCell& other = twin->second;
-    if (!live_.has(other) || other.index < live->counted) {
+    if (!table_.live_.has(other) || other.index < live->counted) {
       return presence_of(other);
     }
     // After a recount the twin may have changed first, although it is counted later.
@@ -151,19 +135,20 @@ Presence MemTable::counted_twin(ObjectEntry& entry, const Cells::value_type& cel
     return Presence::absent;
   }
   // No change of the twin was counted since this cell became dirty, unless by a range tombstone.
-  return has_range_tombstone(entry.key) ? Presence::unknown : cell.second.twin_was;
+  return table_.has_range_tombstone(entry.key) ? Presence::unknown : cell.second.twin_was;
 }
 
 // An entry of another node changes cells of a large object that are not in memory. Whether they had
 // a value, only the disk knows, and the strand does not wait for it (R4.2). Such cells are counted
 // later, in the order in which they became dirty: a command that needs the counts reads the base of
 // each once.
-void MemTable::count_change(ObjectEntry& entry, const Cells::value_type& cell, Presence before) {
+void ElementCounts::note_change(ObjectEntry& entry, const Cells::value_type& cell,
+                                Presence before) {
   if (!entry.counts) {
     return;
   }
   const auto& [name, change] = cell;
-  ObjectChanges& live = *live_.object(&entry);
+  ObjectChanges& live = *table_.live_.object(&entry);
   if (change.index > live.counted) {
     return;
   }
@@ -178,8 +163,15 @@ void MemTable::count_change(ObjectEntry& entry, const Cells::value_type& cell, P
   count_known_change(entry, name.kind(), before, presence_of(change), twin);
 }
 
-void MemTable::count_known_change(ObjectEntry& entry, CellKind kind, Presence before, Presence now,
-                                  Presence twin) {
+void ElementCounts::note_removal(ObjectEntry& entry, const Cells::value_type& cell) const {
+  if (entry.counts) {
+    count_known_change(entry, cell.first.kind(), Presence::present, Presence::absent,
+                       counted_twin(entry, cell));
+  }
+}
+
+void ElementCounts::count_known_change(ObjectEntry& entry, CellKind kind, Presence before,
+                                       Presence now, Presence twin) {
   if (!is_element(kind) || (before == now && now != Presence::unknown)) {
     return;
   }
@@ -190,41 +182,35 @@ void MemTable::count_known_change(ObjectEntry& entry, CellKind kind, Presence be
   }
 }
 
-void MemTable::all_counted(ObjectEntry& entry) {
-  for (ObjectChanges* const changes : entry.changes) {
-    if (changes != nullptr) {
-      changes->counted = changes->cells.size();
-    }
-  }
-}
-
 // Reads a cell from the disk, and does not apply the range tombstones in memory.
-StoreResult<CellValue> MemTable::stored_cell(RowLookups& rows, const ObjectKey& object,
-                                             const CellName& name) const {
+StoreResult<CellValue> ElementCounts::stored_cell(RowLookups& rows, const ObjectKey& object,
+                                                  const CellName& name) const {
   const auto bytes = rows.get(name);
   if (!bytes) {
     return std::unexpected(bytes.error());
   }
-  return *bytes ? decode(object, name.kind(), **bytes) : empty_cell(name.kind());
+  return *bytes ? table_.decode(object, name.kind(), **bytes) : empty_cell(name.kind());
 }
 
 // The rows on disk may already include the cells that a checkpoint has written, and a range
 // tombstone changes the base of many cells. Then all is counted anew.
-StoreResult<void> MemTable::count_rest(ObjectEntry& entry, BackfillStep& step) {
-  const auto snapshot = rows();
-  const bool has_frozen = frozen_ != nullptr && snapshot->position() == frozen_->position;
-  RowLookups lookups(*snapshot, entry.key, has_frozen ? nullptr : &row_cache_);
+StoreResult<void> ElementCounts::count_rest(ObjectEntry& entry, BackfillStep& step) {
+  const auto snapshot = table_.rows();
+  const bool has_frozen =
+      table_.frozen_ != nullptr && snapshot->position() == table_.frozen_->position;
+  RowLookups lookups(*snapshot, entry.key, has_frozen ? nullptr : &table_.row_cache_);
   for (ObjectChanges* const changes :
-       {written_.object(&entry), frozen(&entry), live_.object(&entry)}) {
+       {table_.written_.object(&entry), table_.frozen(&entry), table_.live_.object(&entry)}) {
     if (changes == nullptr || !changes->has_uncounted()) {
       continue;
     }
-    const bool is_stored = changes->mark() != live_.mark() && (has_frozen || frozen_ == nullptr);
-    if ((is_stored || has_range_tombstone(entry.key)) && !mutant("counted_twice")) {
+    const bool is_stored =
+        changes->mark() != table_.live_.mark() && (has_frozen || table_.frozen_ == nullptr);
+    if ((is_stored || table_.has_range_tombstone(entry.key)) && !mutant("counted_twice")) {
       entry.counts.reset();
     }
     for (; entry.counts && changes->has_uncounted() && step.cells > 0; --step.cells) {
-      if (auto counted = count_next(entry, *changes, lookups, freezing() && !has_frozen);
+      if (auto counted = count_next(entry, *changes, lookups, table_.freezing() && !has_frozen);
           !counted) {
         return counted;
       }
@@ -236,9 +222,9 @@ StoreResult<void> MemTable::count_rest(ObjectEntry& entry, BackfillStep& step) {
 }
 
 // Counts the first change that is not counted yet, or gives up and forgets the counts.
-StoreResult<void> MemTable::count_next(ObjectEntry& entry, ObjectChanges& changes, RowLookups& rows,
-                                       bool disk_lacks_frozen) {
-  const bool is_live = changes.mark() == live_.mark();
+StoreResult<void> ElementCounts::count_next(ObjectEntry& entry, ObjectChanges& changes,
+                                            RowLookups& rows, bool disk_lacks_frozen) {
+  const bool is_live = changes.mark() == table_.live_.mark();
   Cells::value_type& cell = *changes.cells[changes.counted];
   const auto& [name, change] = cell;
   if (!is_element(name.kind())) {
@@ -251,8 +237,8 @@ StoreResult<void> MemTable::count_next(ObjectEntry& entry, ObjectChanges& change
       entry.counts.reset();
       return {};
     }
-    backfills_.note_lookup();
-    note_lookups(entry, 1);
+    table_.backfills_.note_lookup();
+    table_.warmups_.begin_if_cheaper(entry, 1);
     auto below = stored_cell(rows, entry.key, name);
     if (!below) {
       return std::unexpected(below.error());
@@ -263,8 +249,8 @@ StoreResult<void> MemTable::count_next(ObjectEntry& entry, ObjectChanges& change
     now = presence_of(joined);
     if (is_live) {
       cell.second.was = was;
-      edit(entry, cell,
-           [&](TableCell& whole) { static_cast<CellDelta&>(whole) = std::move(joined); });
+      table_.edit(entry, cell,
+                  [&](TableCell& whole) { static_cast<CellDelta&>(whole) = std::move(joined); });
     }
   }
   StoreResult<Presence> twin = counted_twin(entry, cell);
@@ -280,19 +266,19 @@ StoreResult<void> MemTable::count_next(ObjectEntry& entry, ObjectChanges& change
 
 // The other half of a live cell on disk; `unknown` if the counts have a newer version.
 // Requires that no range tombstone covers the object.
-StoreResult<Presence> MemTable::read_twin(ObjectEntry& entry, Cells::value_type& cell,
-                                          RowLookups& rows) {
+StoreResult<Presence> ElementCounts::read_twin(ObjectEntry& entry, Cells::value_type& cell,
+                                               RowLookups& rows) {
   const CellName name = twin_of(cell.first);
   const auto twin = entry.cells.find(name);
   if (twin != entry.cells.end()) {
     const TableCell& other = twin->second;
-    const bool counts_as_stored = live_.has(other) && other.index > cell.second.index &&
+    const bool counts_as_stored = table_.live_.has(other) && other.index > cell.second.index &&
                                   !other.is_copy && other.was == Presence::unknown;
     if (!counts_as_stored) {
       return Presence::unknown;
     }
   }
-  backfills_.note_lookup();
+  table_.backfills_.note_lookup();
   const auto stored = stored_cell(rows, entry.key, name);
   if (!stored) {
     return std::unexpected(stored.error());
@@ -303,9 +289,9 @@ StoreResult<Presence> MemTable::read_twin(ObjectEntry& entry, Cells::value_type&
 
 // The stored counts at W plus the changes since. With `in_steps` these are only marked as
 // uncounted. nullopt: the stored rows have another version.
-StoreResult<std::optional<Counts>> MemTable::stored_counts(ObjectEntry& entry, bool in_steps) {
+StoreResult<std::optional<Counts>> ElementCounts::stored_counts(ObjectEntry& entry, bool in_steps) {
   const ObjectKey& object = entry.key;
-  const auto snapshot = rows();
+  const auto snapshot = table_.rows();
   const auto version = snapshot->get(derived_version_key());
   if (!version) {
     return std::unexpected(version.error());
@@ -322,11 +308,11 @@ StoreResult<std::optional<Counts>> MemTable::stored_counts(ObjectEntry& entry, b
   const auto stored = [&](const CellName& name) { return stored_cell(lookups, object, name); };
   // The checkpoint may be ingested before the strand is told. Then the row already includes the
   // frozen changes.
-  const bool in_row = frozen_ != nullptr && snapshot->position() == frozen_->position;
-  ObjectChanges* const frozen = in_row ? nullptr : this->frozen(&entry);
-  ObjectChanges* const live = live_.object(&entry);
+  const bool in_row = table_.frozen_ != nullptr && snapshot->position() == table_.frozen_->position;
+  ObjectChanges* const frozen = in_row ? nullptr : table_.frozen(&entry);
+  ObjectChanges* const live = table_.live_.object(&entry);
   if (in_steps) {
-    all_counted(entry);
+    mark_all_counted(entry);
     for (ObjectChanges* const changes : {frozen, live}) {
       if (changes != nullptr) {
         changes->counted = 0;
@@ -362,13 +348,13 @@ StoreResult<std::optional<Counts>> MemTable::stored_counts(ObjectEntry& entry, b
       joined.join_onto(CellDelta::whole(std::move(*base)));
       // It is read once.
       if (const auto cell = entry.cells.find(name);
-          cell != entry.cells.end() && live_.has(cell->second)) {
+          cell != entry.cells.end() && table_.live_.has(cell->second)) {
         cell->second.was = presence_of(joined);
-        join(entry, cell, joined.value());
+        table_.join(entry, cell, joined.value());
       }
       if (const auto twin =
               has_twin(name.kind()) ? entry.cells.find(twin_of(name)) : entry.cells.end();
-          twin != entry.cells.end() && live_.has(twin->second)) {
+          twin != entry.cells.end() && table_.live_.has(twin->second)) {
         twin->second.twin_was = presence_of(joined);
       }
       return joined.value();
@@ -380,7 +366,7 @@ StoreResult<std::optional<Counts>> MemTable::stored_counts(ObjectEntry& entry, b
   return counts;
 }
 
-StoreResult<Counts> MemTable::walk_counts(ObjectEntry& entry) {
+StoreResult<Counts> ElementCounts::walk_counts(ObjectEntry& entry) {
   Counts counts;
   if (entry.complete) {
     for (const auto& [name, cell] : entry.cells) {
@@ -392,19 +378,20 @@ StoreResult<Counts> MemTable::walk_counts(ObjectEntry& entry) {
     return counts;
   }
   StoreResult<void> fields_read;
-  const auto walked = walk(entry.key, CellName::first_at(CellKind::set_element), CellKind{0xFF},
-                           [&](const CellName& name, const CellValue& value) {
-                             if (is_present(value)) {
-                               count_present(name.kind(), counts, [&] {
-                                 const auto read = this->read(entry, twin_of(name));
-                                 if (!read) {
-                                   fields_read = std::unexpected(read.error());
-                                 }
-                                 return read && is_present(**read);
-                               });
-                             }
-                             return fields_read ? Walk::on : Walk::stop;
-                           });
+  const auto walked =
+      table_.walk(entry.key, CellName::first_at(CellKind::set_element), CellKind{0xFF},
+                  [&](const CellName& name, const CellValue& value) {
+                    if (is_present(value)) {
+                      count_present(name.kind(), counts, [&] {
+                        const auto read = table_.read(entry, twin_of(name));
+                        if (!read) {
+                          fields_read = std::unexpected(read.error());
+                        }
+                        return read && is_present(**read);
+                      });
+                    }
+                    return fields_read ? MemTable::Walk::on : MemTable::Walk::stop;
+                  });
   if (!walked || !fields_read) {
     return std::unexpected(!walked ? walked.error() : fields_read.error());
   }
