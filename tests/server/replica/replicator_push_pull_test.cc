@@ -291,6 +291,23 @@ TEST_CASE("a node whose disk is full answers the retry of a write that it has ap
   CHECK(cluster.refusal("a", set("k", "w")) == ErrorCode::no_space);
 }
 
+TEST_CASE("the writes of one tick together stay within the room of the disk") {
+  TestCluster cluster;
+  auto& node = cluster.add("a");
+  cluster.run_ms(1000);
+  node.store->room_bytes = 55'000;
+  const std::string value(10'000, 'x');
+  const auto write = [&](replica::Transaction& transaction) {
+    transaction.assign({{0, "k"}, {CellKind::string_register, {}}}, value);
+  };
+  const std::uint64_t before = node.store->log_bytes(0);
+  for (int i = 0; i < 20; ++i) {
+    (void)node.replica->run(write, {true, value.size()}, cluster.now);
+  }
+  cluster.settle();
+  CHECK((node.store->log_bytes(0) - before) / value.size() == 5);
+}
+
 TEST_CASE("a node whose memory is full takes nothing in, says credit 0, and goes on afterwards") {
   Config small;
   small.memory_bytes = 4u << 20;

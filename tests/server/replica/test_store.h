@@ -66,6 +66,7 @@ class TestStore final : public Store {
   explicit TestStore(std::unique_ptr<MemoryStore> store) : store_(std::move(store)) {}
 
   bool fail_checkpoints = false;
+  std::uint64_t room_bytes = UINT64_MAX;     // writes do not lower it
   bool full = false;                         // the disk is full
   mutable std::uint64_t reads = 0;           // point reads of the state
   mutable std::uint64_t snapshot_reads = 0;  // the same, by snapshots
@@ -129,7 +130,7 @@ class TestStore final : public Store {
   StoreResult<std::optional<std::string>> get_fact(std::string_view name) const override {
     return store_->get_fact(name);
   }
-  bool has_room(std::uint64_t) const override { return !full; }
+  bool has_room(std::uint64_t bytes) const override { return !full && bytes <= room_bytes; }
 
  private:
   std::unique_ptr<MemoryStore> store_ = std::make_unique<MemoryStore>();
