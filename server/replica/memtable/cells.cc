@@ -334,7 +334,7 @@ Cells::Expected::Expected(const Cells& cells, std::uint32_t place) : cells_(&cel
 void Cells::Expected::step_in_only_page() {
   constexpr std::size_t tiny = 6;
   const auto page = cells_->page(0);
-  if (steps_ == 1) {
+  if (steps_done_ == 1) {
     return;
   }
   if (page.size() <= tiny) {
@@ -353,7 +353,7 @@ void Cells::Expected::step_in_only_page() {
 }
 
 void Cells::Expected::step() {
-  if (++steps_ < steps) {
+  if (++steps_done_ < steps) {
     cells_->has_pages() ? step_in_pages() : step_in_only_page();
   } else if (cell_ != nullptr) {
     prefetch_texts(*cell_);
@@ -365,7 +365,7 @@ void Cells::Expected::step_in_pages() {
   const Slots& page = cells_->pages_->pages[page_].slots;  // empty if it is packed
   const std::uint64_t low = firsts[page_];
   const std::uint64_t high = page_ + 1 < firsts.size() ? firsts[page_ + 1] : 0;
-  if (steps_ == 1) {
+  if (steps_done_ == 1) {
     // The guess is a few slots off, so the cache lines on both sides are needed, too.
     constexpr std::size_t line = 64 / sizeof(Slot);
     const std::size_t guess = page.empty() ? 0 : guess_place(page.size(), order_, low, high);

@@ -144,7 +144,7 @@ class Cells {
     std::uint64_t order_ = 0;
     std::size_t page_ = 0;
     const value_type* cell_ = nullptr;  // if the second step has found it
-    int steps_ = 0;
+    int steps_done_ = 0;
   };
   // The name and the payload of a cell are allocations of their own, unless they are short.
   static void prefetch_texts(const value_type& cell);

@@ -72,8 +72,6 @@ bool Cells::may_join(std::size_t lower, std::size_t upper) const {
 
 // Joins all thin pages around page `i`, for the same reason. A thin page takes the memory of a full
 // one, and lets most draws fail.
-// Requires `may_join(i, i + 1)`. For an empty range, the `erase` of Boost 1.81 would move pages
-// onto themselves, which empties them.
 void Cells::join_region(std::size_t i) {
   auto& firsts = pages_->firsts;
   auto& pages = pages_->pages;
@@ -87,6 +85,9 @@ void Cells::join_region(std::size_t i) {
       pages[to] = std::move(pages[from]);
       firsts[to] = firsts[from];
     }
+  }
+  if (to + 1 == end) {
+    return;  // for an empty range, the `erase` of Boost 1.81 would empty pages
   }
   const auto blank = static_cast<std::ptrdiff_t>(to + 1);
   const auto behind = static_cast<std::ptrdiff_t>(end);
