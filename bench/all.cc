@@ -76,7 +76,7 @@ Targets memory_targets(const Json& results) {
     const std::string type = measured.at("type");
     targets.push_back({.name = type + ": memory of kvd to Redis",
                        .value = measured.at("resident_ratio"),
-                       .bound = type == "string" ? 1.15 : 1.3});
+                       .bound = type.starts_with("string") ? 1.15 : 1.3});
     targets.push_back({.name = type + ": disk of kvd to Redis",
                        .value = measured.at("disk_ratio"),
                        .bound = 1.2});

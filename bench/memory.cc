@@ -19,16 +19,23 @@
 namespace starling::bench {
 namespace {
 
+constexpr std::uint64_t members_of_many = 100;  // of each of many keys
+
 struct MemoryOptions {
   std::uint64_t keys = 500'000;
   std::size_t value_bytes = 64;
+  std::string only;            // a part of the names of the types
   unsigned idle_seconds = 10;  // a kvd writes a checkpoint once a load has ended
 };
 
 enum class Read : std::uint8_t {
   none,
   by_rank,  // right after the load; a kvd then has an index by score
-  members,  // all of them, after a pause; a kvd then has no packed page left
+  // These read all data after a pause, so that a kvd unpacks it.
+  members,
+  list,
+  sorted_sets,
+  strings,  // after a restart
 };
 
 // A data type to measure. The data is the preload of a workload.
@@ -41,17 +48,22 @@ struct MemoryType {
 };
 
 std::vector<MemoryType> memory_types(std::size_t value_bytes) {
-  return {{"string", "SET", 16 + value_bytes, "key:000000000000"},
-          {"counter", "INCR", 16 + 1, "key:000000000000"},
-          {"set, one key", "SADD", 20, "collection:000000"},
-          {"set, every member read", "SADD", 20, "collection:000000", Read::members},
-          {"set, many keys", "SADD-many", 20, "collection:000000"},
-          {"hash, one key", "HSET", 18 + value_bytes, "collection:000000"},
-          {"hash, many keys", "HSET-many", 18 + value_bytes, "collection:000000"},
-          {"sorted set, one key", "ZADD", 20 + 8, "collection:000000"},
-          {"sorted set, read by rank", "ZADD", 20 + 8, "collection:000000", Read::by_rank},
-          {"sorted set, many keys", "ZADD-many", 20 + 8, "collection:000000"},
-          {"list, one key", "LPUSH", value_bytes, "collection:000000"}};
+  return {
+      {"string", "SET", 16 + value_bytes, "key:000000000000"},
+      {"string, read after a restart", "SET", 16 + value_bytes, "key:000000000000", Read::strings},
+      {"counter", "INCR", 16 + 1, "key:000000000000"},
+      {"set, one key", "SADD", 20, "collection:000000"},
+      {"set, every member read", "SADD", 20, "collection:000000", Read::members},
+      {"set, many keys", "SADD-many", 20, "collection:000000"},
+      {"hash, one key", "HSET", 18 + value_bytes, "collection:000000"},
+      {"hash, many keys", "HSET-many", 18 + value_bytes, "collection:000000"},
+      {"sorted set, one key", "ZADD", 20 + 8, "collection:000000"},
+      {"sorted set, read by rank", "ZADD", 20 + 8, "collection:000000", Read::by_rank},
+      {"sorted set, many keys", "ZADD-many", 20 + 8, "collection:000000"},
+      {"sorted set, many keys, all read", "ZADD-many", 20 + 8, "collection:000000",
+       Read::sorted_sets},
+      {"list, one key", "LPUSH", value_bytes, "collection:000000"},
+      {"list, read by a search", "LPUSH", value_bytes, "collection:000000", Read::list}};
 }
 
 // Bytes per key or element.
@@ -96,6 +108,36 @@ void rewrite_log(const Server& redis) {
   redis.settle();
 }
 
+void read_strings(RespConnection& connection, std::uint64_t count) {
+  constexpr std::uint64_t batch = 100;
+  for (std::uint64_t first = 0; first < count; first += batch) {
+    std::vector<std::string> words{"MGET"};
+    for (std::uint64_t i = first; i < std::min(first + batch, count); ++i) {
+      words.push_back(fmt::format("key:{:012}", i));
+    }
+    connection.must({words.begin(), words.end()});
+  }
+}
+
+void read_all(Server& server, const MemoryType& type, std::uint64_t count) {
+  if (type.read == Read::strings) {
+    server.stop();
+    server.start();
+  }
+  RespConnection connection = RespConnection::open(server.port());
+  if (type.read == Read::strings) {
+    read_strings(connection, count);
+  } else if (type.read == Read::sorted_sets) {
+    for (std::uint64_t i = 0; i < count / members_of_many; ++i) {
+      connection.must({"ZRANGE", fmt::format("collection:{:06}", i), "0", "-1"});
+    }
+  } else if (type.read == Read::list) {
+    connection.must({"LPOS", type.sample_key, ""});
+  } else {
+    connection.must({"SMEMBERS", type.sample_key});
+  }
+}
+
 MemoryUse measure_memory(Server& server, const MemoryType& type, const Workload& workload,
                          std::chrono::seconds idle) {
   server.start();
@@ -109,8 +151,8 @@ MemoryUse measure_memory(Server& server, const MemoryType& type, const Workload&
     RespConnection::open(server.port()).must({"ZRANGE", type.sample_key, "0", "0"});
   }
   std::this_thread::sleep_for(idle);
-  if (type.read == Read::members) {
-    RespConnection::open(server.port()).must({"SMEMBERS", type.sample_key});
+  if (type.read != Read::none && type.read != Read::by_rank) {
+    read_all(server, type, workload.preload_count);
     std::this_thread::sleep_for(idle);
   }
   server.settle();
@@ -131,8 +173,8 @@ MemoryUse measure_memory(Server& server, const MemoryType& type, const Workload&
 Report run_memory(const Context& context, const MemoryOptions& options) {
   pin_this_process(context.cores.load);
   const WorkloadSizes sizes{.keys = options.keys,
-                            .many_keys = std::max<std::uint64_t>(1, options.keys / 100),
-                            .members = 100,
+                            .many_keys = std::max<std::uint64_t>(1, options.keys / members_of_many),
+                            .members = members_of_many,
                             .value_bytes = options.value_bytes};
   const std::chrono::seconds idle(options.idle_seconds);
   Report report{.title = "memory"};
@@ -151,6 +193,9 @@ Report run_memory(const Context& context, const MemoryOptions& options) {
                .series = {"payload", "kvd", "redis"},
                .bars = {}};
   for (const MemoryType& type : memory_types(options.value_bytes)) {
+    if (!type.name.contains(options.only)) {
+      continue;
+    }
     const Workload workload = workload_named(type.workload, sizes);
     std::array<MemoryUse, 2> use;  // run one server at a time, so that both have all the memory
     {
@@ -195,6 +240,10 @@ Report run_memory(const Context& context, const MemoryOptions& options) {
     say_progress(
         fmt::format("{}: kvd {:.0f} B, redis {:.0f} B", type.name, ours.resident, theirs.resident));
   }
+  if (types.empty()) {
+    throw Failure(fmt::format("no row has \"{}\" in its name", options.only),
+                  "give --only a word such as string, hash or read");
+  }
   report.results = {{"keys", options.keys}, {"types", types}};
   report.tables.push_back(std::move(table));
   report.bars.push_back(std::move(plot));
@@ -216,6 +265,7 @@ Subcommand add_memory(CLI::App& app) {
   memory
       ->add_option("--idle", options->idle_seconds, "Seconds between the load and the measurement")
       ->capture_default_str();
+  memory->add_option("--only", options->only, "Only the rows with this text in their names");
   return {memory, [options](const Context& context) { return run_memory(context, *options); }};
 }
 

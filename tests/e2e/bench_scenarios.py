@@ -96,10 +96,12 @@ def scenario_bench_measures_nodes(lab):
         check(size["add"]["wire_bytes"] > 1, f"bytes of an element on the wire: {size}")
 
     result = results(lab, "memory", "-k", "1000", "--idle", "0")
-    check_equal(len(result["types"]), 11, "types")
+    check_equal(len(result["types"]), 14, "types")
     for type_ in result["types"]:
         numbers(type_["kvd"], "resident_bytes", "table_bytes", "state_bytes", "disk_bytes", "metadata_bytes")
         numbers(type_["redis"], "resident_bytes", "disk_bytes")
+    result = results(lab, "memory", "-k", "1000", "--idle", "0", "--only", "counter")
+    check_equal([type_["type"] for type_ in result["types"]], ["counter"], "rows with --only")
 
     result = results(lab, "start", "-k", "1000", "--rounds", "1")
     for server in ("kvd", "redis"):
