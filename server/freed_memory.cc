@@ -8,15 +8,17 @@
 
 namespace starling {
 
-void FreedMemory::after_second(double busy_cores) {
+void FreedMemory::after_second(double busy_cores, double traffic_bytes) {
   if (mi_option_set == nullptr || mi_collect == nullptr) {
     return;
   }
   constexpr double busy = 0.3;
+  // Large values and state transfers need little CPU, unless each buffer is new memory.
+  constexpr double much_traffic = 8 << 20;
   constexpr long while_busy_ms = 1500;
   // With a delay mimalloc returns a page only when one near it is freed later.
   constexpr long while_idle_ms = 0;
-  const bool is_busy = busy_cores > busy;
+  const bool is_busy = busy_cores > busy || traffic_bytes > much_traffic;
   mi_option_set(mi_option_decommit_delay, is_busy ? while_busy_ms : while_idle_ms);
   idle_seconds_ = is_busy ? 0 : idle_seconds_ + 1;
   // A large checkpoint counts as load. A small one has ended six seconds after the load.

@@ -20,8 +20,9 @@ class FreedMemory {
   FreedMemory(Loop& loop, std::vector<Executor*> threads)
       : loop_(loop), threads_(std::move(threads)) {}
 
-  // Called once a second with the processor time that the process took in it, in cores.
-  void after_second(double busy_cores);
+  // Called once a second with the processor time that the process took in it, in cores, and the
+  // bytes that it has sent and received.
+  void after_second(double busy_cores, double traffic_bytes);
 
  private:
   void collect();

@@ -202,6 +202,7 @@ class Node::Impl final : public net::Core, public Doors, public resp::Backend {
   double resp_commands_per_second = 0;          // of the Redis door
   std::uint64_t received_at_sweep = 0;
   std::uint64_t sent_at_sweep = 0;
+  std::uint64_t traffic_at_sweep = 0;
   double resp_kib_received_per_second = 0;
   double resp_kib_sent_per_second = 0;
 };

@@ -311,7 +311,10 @@ void Node::Impl::sweep() {
     return static_cast<double>(count - std::exchange(before, count)) / seconds;
   };
   cpu_cores = rate(process_cpu_seconds(), cpu_seconds_at_sweep);
-  freed_memory.after_second(cpu_cores);
+  const std::uint64_t traffic = counters.client_bytes_received + counters.client_bytes_sent +
+                                counters.resp_bytes_received + counters.resp_bytes_sent +
+                                counters.peer_bytes_received + counters.peer_bytes_sent;
+  freed_memory.after_second(cpu_cores, rate(traffic, traffic_at_sweep));
   shrink_idle_log();
   resp_commands_per_second = rate(counters.resp_commands, commands_at_sweep);
   constexpr double kib = 1024;

@@ -64,6 +64,29 @@ def scenario_freed_memory(lab):
     return f"{empty} MiB empty, {full} full, {resident_mib(node)} afterwards"
 
 
+def page_faults(node):
+    with open(f"/proc/{node.process.pid}/stat") as stat:
+        return int(stat.read().rpartition(")")[2].split()[7])
+
+
+def scenario_large_values_reuse_memory(lab):
+    """a node that takes large values with little CPU does not get new pages for each of them"""
+    node = lab.node("a")
+    value = bytes(1 << 20)
+    faults = []
+    with speaks(node) as client:
+        def reuses_memory():
+            before = page_faults(node)
+            for _ in range(40):
+                check_equal(client.ask(b"SET", b"key", value), (b"+", b"OK"), "SET")
+                time.sleep(0.05)
+            faults.append((page_faults(node) - before) // 40)
+            return faults[-1] < len(value) // 4096 // 2
+
+        eventually(reuses_memory, "a value needs fewer page faults than half of its pages")
+    return f"{faults[-1]} page faults for a value of 1 MiB"
+
+
 def scenario_gaps_between_pages(lab):
     """an idle node returns the memory of deleted values that lie between others"""
     node = lab.node("a")
