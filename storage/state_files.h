@@ -26,9 +26,9 @@ class StateFiles {
   [[nodiscard]] virtual const std::string& folder() const = 0;  // an absolute path
   [[nodiscard]] virtual const std::vector<std::string>& names() const = 0;
   [[nodiscard]] virtual const std::vector<std::uint64_t>& sizes() const = 0;  // as `names`
-  // Returns fewer bytes at the end of the file.
-  [[nodiscard]] virtual StoreResult<std::string> read(std::string_view name, std::uint64_t offset,
-                                                      std::size_t size) const = 0;
+  // Appends to `out`; fewer bytes at the end of the file.
+  [[nodiscard]] virtual StoreResult<void> read(std::string_view name, std::uint64_t offset,
+                                               std::size_t size, std::string& out) const = 0;
   // Reads the rows from these files alone.
   [[nodiscard]] virtual StoreResult<std::unique_ptr<Snapshot>> open() const = 0;
   // Reads one of the files, and checks the checksums of all its blocks.

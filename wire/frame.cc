@@ -1,5 +1,7 @@
 #include "wire/frame.h"
 
+#include <algorithm>
+
 #include <xxhash.h>
 
 namespace starling::wire {
@@ -7,6 +9,7 @@ namespace {
 
 // A buffer that grew beyond this size for a large frame is freed once it is empty.
 constexpr std::size_t kept_capacity = 256u << 10;
+constexpr std::size_t most_reserved = 8u << 20;
 
 std::uint32_t checksum(std::string_view body) {
   return static_cast<std::uint32_t>(XXH3_64bits(body.data(), body.size()));
@@ -80,6 +83,8 @@ std::expected<std::optional<std::string_view>, FrameError> FrameReader::next() {
     return fail(FrameError::too_large);
   }
   if (buffered() - frame_header_size < length) {
+    // A buffer that grows by doubling copies a large frame twice more.
+    buffer_.reserve(consumed_ + frame_header_size + std::min(length, longest_body_));
     return std::nullopt;
   }
   const std::string_view body(header + frame_header_size, length);
@@ -87,6 +92,7 @@ std::expected<std::optional<std::string_view>, FrameError> FrameReader::next() {
     return fail(FrameError::bad_checksum);
   }
   consumed_ += frame_header_size + length;
+  longest_body_ = std::clamp(length, longest_body_, most_reserved);
   return body;
 }
 

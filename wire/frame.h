@@ -38,9 +38,9 @@ void seal_frame(std::string& frame);
 // Returns a frame that contains `body`, whose size must be a multiple of 8.
 [[nodiscard]] std::string encode_frame(std::string_view body);
 
-// Splits a stream of bytes into bodies. The reader buffers only bytes that have arrived; it never
-// allocates the length that a header claims. After an error the next frame cannot be found. The
-// reader then stays failed, and the connection must be closed.
+// Splits a stream of bytes into bodies. The reader does not trust the length that a header claims:
+// it reserves at most as much as an earlier body has really had. After an error the next frame
+// cannot be found. The reader then stays failed, and the connection must be closed.
 //
 // Usage: feed the bytes that were read, call next() until it returns nothing, then read again. If
 // next() is not called, the bytes stay in memory.
@@ -61,6 +61,7 @@ class FrameReader {
   // Bytes that were fed but not yet returned. If this is not zero at the end of the stream, the
   // stream ended inside a frame.
   [[nodiscard]] std::size_t buffered() const { return buffer_.size() - consumed_; }
+  [[nodiscard]] std::size_t capacity() const { return buffer_.capacity(); }
 
  private:
   [[nodiscard]] std::unexpected<FrameError> fail(FrameError error);
@@ -70,6 +71,7 @@ class FrameReader {
   // The length of a frame is a multiple of 8, so every body has the alignment of the buffer.
   std::string buffer_;
   std::size_t consumed_ = 0;
+  std::size_t longest_body_ = 0;  // so far, up to a bound
   std::optional<FrameError> error_;
 };
 

@@ -39,25 +39,35 @@ StoreResult<std::string> read_small_file(const std::filesystem::path& path, std:
 
 StoreResult<std::string> read_part(const FileDescriptor& file, const std::filesystem::path& path,
                                    std::uint64_t offset, std::size_t size) {
-  bool failed = false;
   std::string bytes;
-  bytes.resize_and_overwrite(size, [&](char* to, std::size_t /*room*/) {
+  if (const auto read = read_into(bytes, file, path, offset, size); !read) {
+    return std::unexpected(read.error());
+  }
+  return bytes;
+}
+
+StoreResult<void> read_into(std::string& out, const FileDescriptor& file,
+                            const std::filesystem::path& path, std::uint64_t offset,
+                            std::size_t size) {
+  bool failed = false;
+  const std::size_t before = out.size();
+  out.resize_and_overwrite(before + size, [&](char* to, std::size_t /*room*/) {
     std::size_t read = 0;
     while (read < size) {
       const ssize_t some =
-          ::pread(file.get(), to + read, size - read, static_cast<off_t>(offset + read));
+          ::pread(file.get(), to + before + read, size - read, static_cast<off_t>(offset + read));
       failed = some < 0 && errno != EINTR;
       if (failed || some == 0) {
         break;
       }
       read += some > 0 ? static_cast<std::size_t>(some) : 0;
     }
-    return read;
+    return before + read;
   });
   if (failed) {
     return std::unexpected(error_from_errno("reading", path));
   }
-  return bytes;
+  return {};
 }
 
 StoreResult<void> write_part(const FileDescriptor& file, const std::filesystem::path& path,

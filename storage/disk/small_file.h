@@ -40,6 +40,10 @@ class FileDescriptor {
 [[nodiscard]] StoreResult<std::string> read_part(const FileDescriptor& file,
                                                  const std::filesystem::path& path,
                                                  std::uint64_t offset, std::size_t size);
+// The same, but appends them to `out`.
+[[nodiscard]] StoreResult<void> read_into(std::string& out, const FileDescriptor& file,
+                                          const std::filesystem::path& path, std::uint64_t offset,
+                                          std::size_t size);
 [[nodiscard]] StoreResult<void> write_part(const FileDescriptor& file,
                                            const std::filesystem::path& path, std::uint64_t offset,
                                            std::string_view bytes);

@@ -110,11 +110,11 @@ class LinkedFiles final : public StateFiles {
   const std::string& folder() const override { return folder_; }
   const std::vector<std::string>& names() const override { return names_; }
   const std::vector<std::uint64_t>& sizes() const override { return sizes_; }
-  StoreResult<std::string> read(std::string_view name, std::uint64_t offset,
-                                std::size_t size) const override {
+  StoreResult<void> read(std::string_view name, std::uint64_t offset, std::size_t size,
+                         std::string& out) const override {
     const fs::path path = fs::path(folder_) / name;
     const auto file = open_file(path, O_RDONLY);
-    return file ? read_part(*file, path, offset, size) : std::unexpected(file.error());
+    return file ? read_into(out, *file, path, offset, size) : std::unexpected(file.error());
   }
   StoreResult<std::unique_ptr<Snapshot>> open() const override {
     return open_state_folder(folder_);

@@ -31,9 +31,10 @@ class SimulatedFiles final : public StateFiles {
   const std::string& folder() const override { return folder_; }
   const std::vector<std::string>& names() const override { return names_; }
   const std::vector<std::uint64_t>& sizes() const override { return sizes_; }
-  StoreResult<std::string> read(std::string_view name, std::uint64_t offset,
-                                std::size_t size) const override {
-    return bytes_.substr(offset + (name == names_[0] ? 0 : sizes_[0]), size);
+  StoreResult<void> read(std::string_view name, std::uint64_t offset, std::size_t size,
+                         std::string& out) const override {
+    out.append(bytes_, offset + (name == names_[0] ? 0 : sizes_[0]), size);
+    return {};
   }
   StoreResult<std::unique_ptr<Snapshot>> open() const override {
     MemoryStore store;  // its snapshots own their rows

@@ -19,7 +19,7 @@ struct TwoStores {
     const auto links = must(source->link_state_files());
     for (std::size_t i = 0; i < links->names().size(); ++i) {
       const std::string& name = links->names()[i];
-      files[name] = must(links->read(name, 0, links->sizes()[i]));
+      REQUIRE(links->read(name, 0, links->sizes()[i], files[name]));
       table = name.ends_with(".sst") ? name : table;
     }
   }

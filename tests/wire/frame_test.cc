@@ -147,6 +147,18 @@ TEST_CASE("a length that was claimed but did not arrive takes no memory") {
   REQUIRE(body);
   CHECK_FALSE(*body);
   CHECK(reader.buffered() == frame_header_size + 5);  // the stream ends inside a frame
+  CHECK(reader.capacity() < 1000);
+}
+
+TEST_CASE("a large frame gets as much room at once as an earlier one has had, and no more") {
+  constexpr std::size_t large = 1u << 20;
+  FrameReader reader(max_frame_body);
+  reader.feed(encode_frame(std::string(large, 'x')));
+  REQUIRE(take_all(reader).size() == 1);
+  CHECK(reader.capacity() < 1000);
+  reader.feed(header(max_frame_body));
+  REQUIRE(take_all(reader).empty());
+  CHECK(reader.capacity() / large == 1);
 }
 
 TEST_CASE("a reader stays failed") {

@@ -36,17 +36,17 @@ StoreResult<bool> read_file_piece(const StateFiles& files, std::string_view afte
   }
   const std::string& name = files.names()[file];
   const std::size_t size = std::min<std::uint64_t>(most_bytes, sizes[file] - offset);
-  const auto bytes = files.read(name, offset, size);
-  if (!bytes) {
-    return std::unexpected(bytes.error());
+  const FilePieceKey key{before->end + size, total, name};
+  put_bytes(rows, key.encode());
+  put_varint(rows, size);
+  const std::size_t end = rows.size() + size;
+  if (const auto read = files.read(name, offset, size, rows); !read) {
+    return std::unexpected(read.error());
   }
-  if (bytes->size() != size) {
+  if (rows.size() != end) {
     return std::unexpected(
         StoreError{StoreError::Code::corruption, "the file " + name + " has become shorter"});
   }
-  const FilePieceKey key{before->end + size, total, name};
-  put_bytes(rows, key.encode());
-  put_bytes(rows, *bytes);
   return key.end == total;
 }
 
