@@ -57,7 +57,6 @@ starling_library(starling_replica
     replica/memtable/memtable_packed.cc
     replica/memtable/memtable_packed_reads.cc
     replica/memtable/memtable_packed_writes.cc
-    replica/memtable/memtable_pages.cc
     replica/memtable/memtable_walk.cc
     replica/memtable/object_table.cc
     replica/memtable/object_walk.cc
@@ -66,6 +65,7 @@ starling_library(starling_replica
     replica/memtable/packed_writer.cc
     replica/memtable/packed_writer_collections.cc
     replica/memtable/packed_writer_strings.cc
+    replica/memtable/packer.cc
     replica/memtable/pending_indexes.cc
     replica/memtable/position_index.cc
     replica/memtable/position_indexes.cc

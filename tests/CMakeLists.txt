@@ -108,6 +108,7 @@ starling_test(test_replica LABEL unit OPTIMIZED
     server/replica/packed_object_test.cc
     server/replica/packed_page_test.cc
     server/replica/large_collections_test.cc
+    server/replica/idle_objects_test.cc
     server/replica/rank_tree_test.cc
     server/replica/row_sorter_test.cc
     server/replica/hold_buffer_test.cc

@@ -111,7 +111,7 @@ Effects Replica::Impl::end_tick(Now now) {
   pending_.move_to(effects);
   traced_writes_.end_tick(effects, now);
   thaw(now);
-  pack_pages(now);
+  pack(now);
   backfill();
   group_->memtable().drop_dead_cells();
   group_->memtable().evict();
@@ -143,10 +143,12 @@ void Replica::Impl::thaw(Now now) {
   }
 }
 
-void Replica::Impl::pack_pages(Now now) {
+void Replica::Impl::pack(Now now) {
   constexpr std::size_t times_thawed = 4;  // some 0.2 ms
-  if (MemTable& memtable = group_->memtable(); memtable.has_pages_to_pack()) {
-    memtable.pack_pages(config_.thawed_per_tick * times_thawed);
+  Packer& packer = group_->memtable().packer();
+  packer.set_round(now.monotonic_us / config_.packing_round_us);
+  if (packer.has_work()) {
+    packer.run(config_.thawed_per_tick * times_thawed);
     pending_.wake_at(now.monotonic_us + thaw_again_us);
   }
 }

@@ -147,7 +147,7 @@ class Replica::Impl {
   void release_state(Now now);
   void transfer_state(Effects& effects, Now now);
   void thaw(Now now);
-  void pack_pages(Now now);
+  void pack(Now now);
   void backfill();
   void collect_facts(Effects& effects);
 

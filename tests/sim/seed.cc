@@ -127,6 +127,7 @@ class Seed {
       config.whole_object_rows = large_objects ? bounds_.between(2, 12) : 4096;
       config.thawed_per_tick = random_.between(1, 20);
       config.backfill_cells = 1 + config.thawed_per_tick / 6;
+      config.packing_round_us = config.thawed_per_tick * config.thawed_per_tick * 1000;
       config.filter_rows = config.thawed_per_tick;
       config.stale_filter_keys = config.filter_rows > 12 ? 0 : config.filter_rows;
       config.file_copy_bytes = config.filter_rows % 2 == 0 ? 0 : UINT64_MAX;

@@ -41,6 +41,8 @@ struct Config : RunningSettings {
   std::size_t backfill_cells = 1024;     // cells that one step reads for counts or an index
   std::size_t digest_rows = 100'000;     // rows that one job reads for the audit digest
   std::size_t filter_rows = 100'000;     // rows that one job reads to know the keys after a start
+  // An object is packed if nobody uses it for five such rounds (decision 0046).
+  std::uint64_t packing_round_us = 1'000'000;
   // So many deleted keys never renew the filter. With 0, for tests, any new key does.
   std::uint64_t stale_filter_keys = 1u << 20;
   // A new member gets a state of at least this size as files (decision 0057).

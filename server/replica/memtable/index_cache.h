@@ -42,6 +42,11 @@ class IndexCache {
       erase(found);
     }
   }
+  void drop_unless_pinned(const ObjectKey& object) {
+    if (const Cached* const cached = find(object); cached != nullptr && cached->pins == 0) {
+      drop(object);
+    }
+  }
   void drop(const RangeTombstone& tombstone) {
     for (auto next = indexes_.begin(); next != indexes_.end();) {
       next = tombstone.covers(next->first) ? erase(next) : std::next(next);

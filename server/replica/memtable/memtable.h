@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <array>
 #include <cstdint>
-#include <deque>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -23,6 +22,7 @@
 #include "server/replica/base/lazy_free.h"
 #include "server/replica/base/yielder.h"
 #include "server/replica/memtable/backfills.h"
+#include "server/replica/memtable/clean_entries.h"
 #include "server/replica/memtable/counts.h"
 #include "server/replica/memtable/dead_cells.h"
 #include "server/replica/memtable/element_counts.h"
@@ -35,6 +35,7 @@
 #include "server/replica/memtable/key_lists.h"
 #include "server/replica/memtable/object_table.h"
 #include "server/replica/memtable/packed_writer.h"
+#include "server/replica/memtable/packer.h"
 #include "server/replica/memtable/pending_indexes.h"
 #include "server/replica/memtable/position_indexes.h"
 #include "server/replica/memtable/row_cache.h"
@@ -289,12 +290,9 @@ class MemTable {
   // and packs small objects. The next freeze does the rest.
   void thaw(std::size_t cells);
   [[nodiscard]] bool thawing() const { return !written_.empty(); }
-  // Packs about so many cells of the large objects that `thaw` has chosen. Call it between
-  // commands.
-  void pack_pages(std::size_t cells);
-  [[nodiscard]] bool has_pages_to_pack() const { return !to_pack_.empty(); }
 
   // -- memory (memtable_eviction.cc) --
+  [[nodiscard]] Packer& packer() { return packer_; }
   [[nodiscard]] DeadCells& dead_cells() { return dead_cells_; }
   // Drops the clean cells without a value that walks have met. Call it between commands.
   void drop_dead_cells();
@@ -324,6 +322,7 @@ class MemTable {
   friend class ElementCounts;
   friend class ObjectWalk;
   friend class PackedWriter;
+  friend class Packer;
   friend class Warmups;
   // The entry of an object in memory; null if there is none.
   [[nodiscard]] ObjectTable::Found find(const ObjectKey& object) const {
@@ -432,7 +431,7 @@ class MemTable {
   }
   StoreResult<ObjectEntry*> load(const ObjectKey& object) { return load(hold(object)); }
   StoreResult<ObjectEntry*> load(ObjectEntry& entry) {
-    entry.used = true;
+    clean_.note_use(entry);
     return entry.loaded ? &entry : load_stored(entry);
   }
   StoreResult<ObjectEntry*> load_stored(ObjectEntry& entry);
@@ -515,7 +514,6 @@ class MemTable {
   void drop_old_entries(ObjectEntry& entry, const CellName& first_kept, std::size_t most);
   void back_to_live(const ObjectChanges& frozen, std::uint8_t mark);
   void drop_clean_cells(ObjectEntry& entry);
-  void plan_packing(ObjectEntry& entry);
   void free_kept();
 
   const Store& store_;
@@ -526,10 +524,9 @@ class MemTable {
   StoredFilter stored_;                    // of all objects on disk, and of all dirty ones
   mutable ObjectTable::Found last_found_;  // most lookups repeat the one before
   mutable std::pair<ObjectKey, std::uint64_t> last_hash_{{}, hash_key(ObjectKey())};
-  // Entries without dirty cells, and packed objects that are clean.
-  boost::intrusive::list<ObjectEntry, boost::intrusive::constant_time_size<false>> clean_;
-  Generation::PackedObjects packed_;
-  std::size_t cell_bytes_ = 0;  // of all entries
+  CleanEntries clean_;
+  Generation::PackedObjects packed_;  // the clean ones
+  std::size_t cell_bytes_ = 0;        // of all entries
   std::size_t packed_bytes_ = 0;
   std::uint32_t generations_ = 1;
   Generation live_ = Generation(1);
@@ -537,11 +534,6 @@ class MemTable {
   // The changes that the last checkpoint has written. They are clean, and `thaw` visits them. Empty
   // while a checkpoint runs.
   Generation written_ = Generation(0);
-  struct PagesToPack {
-    ObjectKey object;
-    std::size_t next_page = 0;
-  };
-  std::deque<PagesToPack> to_pack_;  // if it is full, further objects stay unpacked
   // Cells that have left the table while a checkpoint reads them.
   struct Kept {
     std::vector<Cells::node_type> replaced;
@@ -576,6 +568,7 @@ class MemTable {
   PackedWriter packed_writer_{*this};
   ElementCounts element_counts_{*this};
   Warmups warmups_{*this};
+  Packer packer_{*this};
   struct Increments {
     std::string stored;
     CellValue value = OriginTotals();

@@ -33,7 +33,7 @@ ObjectChanges& MemTable::live_changes(ObjectEntry& entry) {
   if (is_counted) {
     object.stored_counts = entry.counts;
   }
-  entry.unlink();
+  CleanEntries::remove(entry);
   return object;
 }
 

@@ -169,7 +169,7 @@ std::size_t MemTable::thaw_object(ObjectChanges& object, std::size_t cells) {
   }
   written_.leave(object);
   if (entry.has_changes()) {
-    plan_packing(entry);
+    packer_.note_checkpoint(entry);
     return done + per_object;
   }
   clean_.push_back(entry);
@@ -178,7 +178,7 @@ std::size_t MemTable::thaw_object(ObjectChanges& object, std::size_t cells) {
   } else if (entry.cells.size() <= few * written && pack(entry)) {
     return done + few * written;
   } else {
-    plan_packing(entry);
+    packer_.note_checkpoint(entry);
   }
   return done + per_object;
 }

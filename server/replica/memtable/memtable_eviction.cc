@@ -18,7 +18,6 @@ std::size_t MemTable::bytes() const {
 bool MemTable::evict_clean(bool spare) {
   ObjectEntry& entry = clean_.front();
   if (std::exchange(entry.used, false) && spare) {
-    entry.unlink();
     clean_.push_back(entry);
     return false;
   }

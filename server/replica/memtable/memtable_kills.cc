@@ -37,12 +37,11 @@ void MemTable::kill_scope(ScopeLevel level, const ObjectKey& scope, const Versio
   estimates_.drop(tombstone);
   pending_entries_.drop(tombstone);
   field_deadlines_.drop(tombstone);
-  for (auto next = clean_.begin(); next != clean_.end();) {
-    ObjectEntry& entry = *next++;
+  clean_.for_each([&](ObjectEntry& entry) {
     if (tombstone.covers(entry.key)) {
       drop(entry);
     }
-  }
+  });
   std::vector<ObjectEntry*> dirty;
   const auto add_covered = [&](const Generation& generation) {
     for (const ObjectChanges& object : generation.objects()) {

@@ -59,7 +59,7 @@ void MemTable::unpack_dirty(const PackedObject& packed, Where where, ObjectEntry
   const Below below = below_live(&packed, where);
   ObjectChanges& object = enter_live(entry, below.existed);
   object.follows_packed_rows = below.stored_rows != 0;
-  entry.unlink();
+  CleanEntries::remove(entry);
   packed.for_each_dirty([&](const PackedObject::Row& row) {
     edit(entry, make_dirty(entry, {row.kind, row.subkey}), [&](TableCell& cell) {
       static_cast<CellDelta&>(cell) =

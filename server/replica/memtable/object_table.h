@@ -55,8 +55,8 @@ struct Warmup {
 };
 
 // Everything that memory has of one object: its cells, clean and dirty ones, and facts about them.
-// An entry never moves in memory while it is in use. Entries without dirty cells are in the list of
-// clean entries, for eviction.
+// An entry never moves in memory while it is in use. Entries without dirty cells are in
+// `CleanEntries`.
 struct ObjectEntry
     : EntryHeader,
       boost::intrusive::list_base_hook<boost::intrusive::link_mode<boost::intrusive::auto_unlink>> {
@@ -79,7 +79,11 @@ struct ObjectEntry
   bool used = false;        // since the last round of eviction
   std::uint32_t shown = 0;  // the number of visible cells, without attributes such as a deadline
   std::size_t bytes = 0;    // memory of the cells; those of packed pages count as unpacked
-  std::size_t added = 0;    // cells that writes have made since pages were last packed
+  std::uint32_t added = 0;  // cells that writes have made since pages were last packed
+  // These three belong to `CleanEntries`.
+  std::uint8_t use_round = 0;
+  std::uint8_t queue_round = 0;
+  bool is_idle = false;
   std::optional<Counts> counts;      // of the whole object; nullopt until a command needs them
   std::unique_ptr<ListBounds> list;  // of one kind of elements; null until a command needs them
   std::unique_ptr<Warmup> warmup;    // null until the first lookup on disk
@@ -106,6 +110,7 @@ struct ObjectEntry
     return complete || (registers_complete && !is_totals(kind));
   }
 };
+static_assert(sizeof(ObjectEntry) <= 256, "the next size of the allocator is 320");
 
 // Finds all objects in memory by key, as `ObjectEntry` or `PackedObject`, and lists them in the
 // order of the state database. Extendible hashing (Fagin et al., TODS 1979) over small tables with

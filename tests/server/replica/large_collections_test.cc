@@ -17,7 +17,7 @@ std::size_t unpacked_cells(TestGroup& group, const std::string& key) {
 
 void thaw_and_pack(TestGroup& group) {
   group->memtable().thaw(SIZE_MAX);
-  group->memtable().pack_pages(SIZE_MAX);
+  group->memtable().packer().run(SIZE_MAX);
 }
 
 void checkpoint_and_pack(TestGroup& group) {

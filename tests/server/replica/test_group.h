@@ -132,7 +132,7 @@ class TestGroup {
   void told() {
     group_->checkpoint_done(*done_);
     (void)group_->memtable().thaw(3);  // the rest moves when it is read, or at the next freeze
-    group_->memtable().pack_pages(300);
+    group_->memtable().packer().run(300);
     done_.reset();
   }
   CheckpointDone checkpoint() {
