@@ -9,7 +9,6 @@ namespace {
 
 // A buffer that grew beyond this size for a large frame is freed once it is empty.
 constexpr std::size_t kept_capacity = 256u << 10;
-constexpr std::size_t most_reserved = 8u << 20;
 
 std::uint32_t checksum(std::string_view body) {
   return static_cast<std::uint32_t>(XXH3_64bits(body.data(), body.size()));
@@ -92,7 +91,7 @@ std::expected<std::optional<std::string_view>, FrameError> FrameReader::next() {
     return fail(FrameError::bad_checksum);
   }
   consumed_ += frame_header_size + length;
-  longest_body_ = std::clamp(length, longest_body_, most_reserved);
+  longest_body_ = std::clamp(length, longest_body_, most_reserved_);
   return body;
 }
 

@@ -131,7 +131,7 @@ class PeerDoor::Session final : public ConnectionHandler {
   PeerDoor& door_;
   replica::ConnectionId id_;
   std::unique_ptr<Connection> connection_;
-  wire::FrameReader reader_{wire::max_peer_hello_body};
+  wire::FrameReader reader_{wire::max_peer_hello_body, /*most_reserved=*/8u << 20};
   State state_ = State::greeting;
   std::uint64_t since_us_;
   bool begins_as_tls_ = false;

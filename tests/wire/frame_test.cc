@@ -150,15 +150,17 @@ TEST_CASE("a length that was claimed but did not arrive takes no memory") {
   CHECK(reader.capacity() < 1000);
 }
 
-TEST_CASE("a large frame gets as much room at once as an earlier one has had, and no more") {
+TEST_CASE("a large frame gets as much room at once as an earlier one has had, up to a bound") {
   constexpr std::size_t large = 1u << 20;
-  FrameReader reader(max_frame_body);
-  reader.feed(encode_frame(std::string(large, 'x')));
-  REQUIRE(take_all(reader).size() == 1);
-  CHECK(reader.capacity() < 1000);
-  reader.feed(header(max_frame_body));
-  REQUIRE(take_all(reader).empty());
-  CHECK(reader.capacity() / large == 1);
+  for (const std::size_t bound : {std::size_t{0}, 8 * large}) {
+    FrameReader reader(max_frame_body, bound);
+    reader.feed(encode_frame(std::string(large, 'x')));
+    REQUIRE(take_all(reader).size() == 1);
+    CHECK(reader.capacity() < 1000);
+    reader.feed(header(max_frame_body));
+    REQUIRE(take_all(reader).empty());
+    CHECK(reader.capacity() / large == (bound > 0 ? 1 : 0));
+  }
 }
 
 TEST_CASE("a reader stays failed") {
