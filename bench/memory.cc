@@ -108,6 +108,14 @@ void rewrite_log(const Server& redis) {
   redis.settle();
 }
 
+// A read that finds nothing unpacks nothing, and would give a figure that is too good.
+void read_some(RespConnection& connection, const std::vector<std::string_view>& words) {
+  const RespReply reply = connection.must(words);
+  if (reply.parts.empty() || reply.parts.front().kind == '_') {
+    throw Failure(fmt::format("{} {} finds no data after the load", words[0], words[1]));
+  }
+}
+
 void read_strings(RespConnection& connection, std::uint64_t count) {
   constexpr std::uint64_t batch = 100;
   for (std::uint64_t first = 0; first < count; first += batch) {
@@ -115,7 +123,7 @@ void read_strings(RespConnection& connection, std::uint64_t count) {
     for (std::uint64_t i = first; i < std::min(first + batch, count); ++i) {
       words.push_back(fmt::format("key:{:012}", i));
     }
-    connection.must({words.begin(), words.end()});
+    read_some(connection, {words.begin(), words.end()});
   }
 }
 
@@ -129,12 +137,12 @@ void read_all(Server& server, const MemoryType& type, std::uint64_t count) {
     read_strings(connection, count);
   } else if (type.read == Read::sorted_sets) {
     for (std::uint64_t i = 0; i < count / members_of_many; ++i) {
-      connection.must({"ZRANGE", fmt::format("collection:{:06}", i), "0", "-1"});
+      read_some(connection, {"ZRANGE", fmt::format("collection:{:06}", i), "0", "-1"});
     }
   } else if (type.read == Read::list) {
     connection.must({"LPOS", type.sample_key, ""});
   } else {
-    connection.must({"SMEMBERS", type.sample_key});
+    read_some(connection, {"SMEMBERS", type.sample_key});
   }
 }
 
