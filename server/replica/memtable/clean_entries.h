@@ -17,6 +17,7 @@ namespace starling::replica {
 class CleanEntries {
  public:
   static constexpr std::uint8_t idle_rounds = 5;
+  static constexpr std::uint8_t long_idle_rounds = 60;
 
   // Puts the entry behind all others, as if it was just used.
   void push_back(ObjectEntry& entry) {
@@ -26,6 +27,10 @@ class CleanEntries {
   static void remove(ObjectEntry& entry) {
     entry.unlink();
     entry.is_idle = false;
+  }
+  // The entry becomes idle the next time after so many rounds without a use.
+  static void set_wait(ObjectEntry& entry, std::uint8_t rounds) {
+    entry.extra_waits = static_cast<std::uint8_t>(rounds / idle_rounds - 1);
   }
   // The entry may be dirty.
   void note_use(ObjectEntry& entry) {
@@ -59,6 +64,11 @@ class CleanEntries {
     ObjectEntry& entry = queue_.front();
     if (!is_long_ago(entry.use_round)) {
       enqueue(entry);
+      return nullptr;
+    }
+    if (entry.extra_waits > 0) {
+      --entry.extra_waits;
+      push_back(entry);
       return nullptr;
     }
     entry.unlink();

@@ -76,13 +76,14 @@ struct ObjectEntry
   // Every register that exists is in `cells`: a delete of the whole object has covered all others.
   // Counter totals may be on disk only.
   bool registers_complete = false;
-  bool used = false;        // since the last round of eviction
+  bool used = false;        // since the last pass of eviction
   std::uint32_t shown = 0;  // the number of visible cells, without attributes such as a deadline
   std::size_t bytes = 0;    // memory of the cells; those of packed pages count as unpacked
   std::uint32_t added = 0;  // cells that writes have made since pages were last packed
-  // These three belong to `CleanEntries`.
+  // These four belong to `CleanEntries`.
   std::uint8_t use_round = 0;
   std::uint8_t queue_round = 0;
+  std::uint8_t extra_waits = 0;
   bool is_idle = false;
   std::optional<Counts> counts;      // of the whole object; nullopt until a command needs them
   std::unique_ptr<ListBounds> list;  // of one kind of elements; null until a command needs them

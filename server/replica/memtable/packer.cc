@@ -7,14 +7,22 @@
 
 namespace starling::replica {
 
-// The next writes to a set or a hash would soon unpack all pages, so these wait for a pause. Lists
-// and streams are written at their ends.
+// The next writes to a set or a hash would soon unpack all pages, so a load waits for a pause.
+// Other writes often come in bursts, and wait for a long pause. Lists and streams are written at
+// their ends.
 void Packer::note_checkpoint(ObjectEntry& entry) {
   const Cells& cells = entry.cells;
-  const bool is_load = !cells.empty() && 2 * std::size_t{entry.added} >= cells.unpacked_size();
+  if (cells.empty()) {
+    return;
+  }
+  const bool is_load = 2 * std::size_t{entry.added} >= cells.unpacked_size();
   if (is_load && (!entry.has_changes() || is_sequence(cells.back().first.kind()))) {
     plan_pages(entry);
   }
+  const bool waits_long =
+      !is_load && cells.page_count() > 1 && !is_sequence(cells.back().first.kind());
+  CleanEntries::set_wait(entry,
+                         waits_long ? CleanEntries::long_idle_rounds : CleanEntries::idle_rounds);
 }
 
 void Packer::set_round(std::uint64_t round) {

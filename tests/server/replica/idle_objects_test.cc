@@ -69,7 +69,7 @@ TEST_CASE("a set in use stays unpacked, and does not hold up an idle one") {
   CHECK(a.unpacked("idle") == 0);
 }
 
-TEST_CASE("an idle set that is written waits for its checkpoint") {
+TEST_CASE("an idle set that is written waits for its checkpoint, and then for a long pause") {
   GroupWithRounds a;
   a.load_and_read("s", 1000);
   a.pass_rounds(idle_rounds);
@@ -81,9 +81,13 @@ TEST_CASE("an idle set that is written waits for its checkpoint") {
   a.pass_rounds(3 * idle_rounds);
   CHECK(a.unpacked("s") == 1002);
   a.make_clean();
-  a.pass_rounds(idle_rounds);
+  a.pass_rounds(replica::CleanEntries::long_idle_rounds - 1);
+  CHECK(a.unpacked("s") == 1002);
+  a.pass_rounds(1);
   CHECK(a.unpacked("s") == 0);
-  CHECK(a.number(set_has("s", "new")) == 1);
+  CHECK(a.list(set_members("s")).size() == 1001);
+  a.pass_rounds(idle_rounds);  // a read needs only the short pause
+  CHECK(a.unpacked("s") == 0);
 }
 
 TEST_CASE("a reader that undoes each packing exhausts the budget") {
