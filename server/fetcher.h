@@ -28,6 +28,7 @@ class Fetcher {
   void fetch(std::vector<std::string> prefixes, Task done);
   // Drops the reads that have not begun.
   void stop() { threads_.stop(); }
+  [[nodiscard]] Worker& threads() { return threads_; }
 
  private:
   static constexpr std::size_t most_threads = 4;  // parallel disk reads

@@ -37,8 +37,8 @@ void FreedMemory::collect() {
   if (!sweep_) {
     sweep_ = std::make_unique<HeapSweep>();
   }
-  for (Executor* thread : threads_) {
-    thread->run([] {
+  for (Worker* worker : workers_) {
+    worker->run_on_each_thread([] {
       constexpr std::chrono::milliseconds enough(100);  // their heaps are small
       (void)HeapSweep().run_for(enough);
       mi_collect(/*force=*/true);

@@ -7,6 +7,7 @@
 
 #include "server/heap_sweep.h"
 #include "server/loop.h"
+#include "server/worker.h"
 
 namespace starling {
 
@@ -17,8 +18,9 @@ namespace starling {
 class FreedMemory {
  public:
   // Each thread has a heap of its own, and only this thread can return its pages.
-  FreedMemory(Loop& loop, std::vector<Executor*> threads)
-      : loop_(loop), threads_(std::move(threads)) {}
+  FreedMemory(Loop& loop, std::vector<Worker*> workers)
+      : loop_(loop), workers_(std::move(workers)) {}
+  void add(Worker& worker) { workers_.push_back(&worker); }
 
   // Called once a second with the processor time that the process took in it, in cores, and the
   // bytes that it has sent and received.
@@ -29,7 +31,7 @@ class FreedMemory {
   void run_sweep(int turns);
 
   Loop& loop_;
-  std::vector<Executor*> threads_;
+  std::vector<Worker*> workers_;
   int idle_seconds_ = 0;
   std::unique_ptr<HeapSweep> sweep_;  // of the heap of the strand, which has the memtable
 };

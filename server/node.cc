@@ -74,6 +74,7 @@ std::expected<void, std::string> Node::Impl::open() {
                 {{"directory", config.data.string()}, {"error", error.message()}});
   }
   fetcher.emplace([this] { return store->latest_rows(); }, loop);
+  freed_memory.add(fetcher->threads());
   if (const auto& damage = store->accepted_damage()) {
     log.warning("opened with loss, as --accept-loss allows", {{"damage", *damage}});
   }

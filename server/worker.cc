@@ -38,18 +38,18 @@ void ask_for_short_slices() {
   }
 }
 
-Worker::Worker(const char* name, Rank rank, std::size_t threads) {
-  const auto work = [this, rank] {
+Worker::Worker(const char* name, Rank rank, std::size_t threads) : own_tasks_(threads) {
+  const auto work = [this, rank](std::size_t thread) {
     if (rank == Rank::stands_back) {
       // On Linux this sets the priority of the calling thread only. On a busy core the thread still
       // gets a tenth of the time. If writes wait for it because memory is full, it gets the rest.
       constexpr int niceness = 10;
       (void)setpriority(PRIO_PROCESS, 0, niceness);
     }
-    loop();
+    loop(own_tasks_[thread]);
   };
   for (std::size_t i = 0; i < threads; ++i) {
-    threads_.push_back(start_thread(name, work));
+    threads_.push_back(start_thread(name, [work, i] { work(i); }));
   }
 }
 
@@ -64,6 +64,16 @@ void Worker::run(Task task) {
     tasks_.push_back(std::move(task));
   }
   wake_.notify_one();
+}
+
+void Worker::run_on_each_thread(const std::function<void()>& task) {
+  {
+    const std::lock_guard lock(mutex_);
+    for (std::deque<Task>& own : own_tasks_) {
+      own.emplace_back(task);
+    }
+  }
+  wake_.notify_all();
 }
 
 void Worker::stop() {
@@ -81,17 +91,18 @@ void Worker::stop() {
   }
 }
 
-void Worker::loop() {
+void Worker::loop(std::deque<Task>& own_tasks) {
   for (;;) {
     Task task;
     {
       std::unique_lock lock(mutex_);
-      wake_.wait(lock, [&] { return stopping_ || !tasks_.empty(); });
-      if (tasks_.empty()) {
+      wake_.wait(lock, [&] { return stopping_ || !tasks_.empty() || !own_tasks.empty(); });
+      if (stopping_) {
         return;
       }
-      task = std::move(tasks_.front());
-      tasks_.pop_front();
+      std::deque<Task>& queue = own_tasks.empty() ? tasks_ : own_tasks;
+      task = std::move(queue.front());
+      queue.pop_front();
     }
     task();
   }

@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <mutex>
 #include <thread>
 #include <vector>
@@ -35,15 +36,18 @@ class Worker final : public Executor {
   ~Worker() override;
 
   void run(Task task) override;
+  // Each thread runs `task` once, before its next task from the queue.
+  void run_on_each_thread(const std::function<void()>& task);
   // Drops the tasks that have not begun and waits for the running ones.
   void stop();
 
  private:
-  void loop();
+  void loop(std::deque<Task>& own_tasks);
 
   std::mutex mutex_;
   std::condition_variable wake_;
   std::deque<Task> tasks_;
+  std::vector<std::deque<Task>> own_tasks_;  // by thread
   bool stopping_ = false;
   std::vector<std::thread> threads_;
 };

@@ -254,6 +254,7 @@ starling_test(test_node LABEL unit
     node/tls_files_test.cc
     node/traces_test.cc
     node/url_test.cc
+    node/worker_test.cc
   DEPS starling_node)
 set_source_files_properties(node/config_test.cc PROPERTIES
   COMPILE_DEFINITIONS STARLING_SAMPLE_CONFIG="${PROJECT_SOURCE_DIR}/deploy/package/kvd.toml")
