@@ -45,7 +45,7 @@ def main() -> None:
     with Lab() as lab:
         node = lab.node("a")
         fill(port_of(node), options.keys)
-        node.restart()
+        node.restart("--no-preload")
         with Redis() as redis:
             pid, port = redis.process.pid, redis.address.rsplit(":", 1)[1]
             fill(port, options.keys)

@@ -32,6 +32,7 @@ struct StartTimes {
   std::vector<double> empty;
   std::vector<double> clean;
   std::vector<double> killed;
+  std::vector<double> reads;  // a clean start, and then as many GETs as there are keys
 };
 
 StartTimes measure_starts(const Context& context, const ServerOptions& server_options,
@@ -43,13 +44,20 @@ StartTimes measure_starts(const Context& context, const ServerOptions& server_op
   }
   WorkloadSizes sizes;
   sizes.keys = options.keys;
-  const Workload set = workloads(sizes).front();
+  const Workload set = workload_named("SET", sizes);
+  const Workload get = workload_named("GET", sizes);
   Server server(context.nursery, server_options);
   server.start();
   fill(server, set.preload_count, set.preload());
+  server.checkpoint();
+  server.settle();
   for (unsigned round = 0; round < options.rounds; ++round) {
     server.stop();
     times.clean.push_back(server.start().count());
+    const RespLoadReport sent = run_resp_load(
+        server.port(), {.pipeline = 16, .requests = options.keys}, get.commands(round));
+    check_answered(server, sent);
+    times.reads.push_back(times.clean.back() + sent.seconds);
   }
   for (unsigned round = 0; round < options.rounds; ++round) {
     // Kill the server in the middle of a load, so that the next start has a log to replay.
@@ -74,24 +82,26 @@ Report run_start(const Context& context, const StartOptions& options) {
   report.results = {{"keys", options.keys}, {"rounds", options.rounds}};
   Table table{.title = fmt::format("From the start of the process to the first PONG, medians of {}",
                                    options.rounds),
-              .columns = {"server", "empty ms", "with keys, clean ms", "with keys, kill -9 ms"},
+              .columns = {"server", "empty ms", "with keys, clean ms", "with keys, kill -9 ms",
+                          "clean, and the reads ms"},
               .rows = {},
               .note = fmt::format("{} keys with values of 64 B; killed two seconds into a load "
-                                  "of SET.",
+                                  "of SET. The reads are as many GETs of random keys, with -P 16.",
                                   options.keys)};
   BarPlot plot{.title = "Milliseconds until a server serves",
-               .labels = {"empty", "clean", "kill -9"},
+               .labels = {"empty", "clean", "kill -9", "with reads"},
                .series = {"kvd", "redis"},
-               .bars = std::vector<std::vector<Bar>>(3)};
+               .bars = std::vector<std::vector<Bar>>(4)};
   for (const ServerOptions& server :
        {context.kvd("kvd", context.cores.server), context.redis(context.cores.server)}) {
     const StartTimes times = measure_starts(context, server, options);
     report.results[server.name] = {{"empty", seconds_json(times.empty)},
                                    {"clean", seconds_json(times.clean)},
-                                   {"killed", seconds_json(times.killed)}};
+                                   {"killed", seconds_json(times.killed)},
+                                   {"reads", seconds_json(times.reads)}};
     std::vector<std::string> row{server.name};
     std::size_t group = 0;
-    for (const auto* seconds : {&times.empty, &times.clean, &times.killed}) {
+    for (const auto* seconds : {&times.empty, &times.clean, &times.killed, &times.reads}) {
       const Spread spread = spread_of(*seconds);
       row.push_back(fmt::format("{:.0f}", spread.median * 1e3));
       plot.bars[group++].push_back({spread.median * 1e3, spread.q1 * 1e3, spread.q3 * 1e3});

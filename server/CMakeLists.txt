@@ -18,6 +18,7 @@ starling_library(starling_replica
     replica/checkpoint/object_lines.cc
     replica/checkpoint/object_records.cc
     replica/checkpoint/object_rows.cc
+    replica/checkpoint/preload_page.cc
     replica/checkpoint/row_copy.cc
     replica/checkpoint/row_sorter.cc
     replica/checkpoint/scan_page.cc
@@ -60,6 +61,7 @@ starling_library(starling_replica
     replica/memtable/memtable_walk.cc
     replica/memtable/object_table.cc
     replica/memtable/object_walk.cc
+    replica/memtable/pack_cells.cc
     replica/memtable/packed_object.cc
     replica/memtable/packed_page.cc
     replica/memtable/packed_writer.cc
@@ -136,6 +138,7 @@ starling_library(starling_replica
     replica/filter_walk.cc
     replica/log_truncation.cc
     replica/pending_effects.cc
+    replica/preload.cc
     replica/readiness.cc
     replica/recovery.cc
     replica/replica.cc

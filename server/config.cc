@@ -405,6 +405,7 @@ std::expected<Config, std::string> configure(GivenValues given, const Host& host
   config.memory_bytes = std::max(host.memory_bytes / 2, 32 * mib);
   reader.size("--memory", config.memory_bytes, 32 * mib, std::uint64_t{16} << 40);
   reader.size("--max-value", config.max_value_bytes, 1024, largest_max_value_bytes);
+  config.preloads = !reader.toggle("--no-preload");
   reader.number("--conflict-lines", config.conflict_lines, 0, 100'000);
   reader.number("--max-clients", config.max_clients, 1, 1'000'000);
   reader.number("--io-threads", config.io_threads, 0, 64);

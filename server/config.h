@@ -56,6 +56,7 @@ struct Config {
   std::string default_password_file;  // empty: the user `default` stays as it is
   replica::SyncMode sync = replica::SyncMode::everysec;
   std::uint64_t memory_bytes = 0;
+  bool preloads = true;
   std::uint64_t max_value_bytes = 8u << 20;
   std::uint64_t max_clients = 10'000;
   std::uint64_t io_threads = 0;

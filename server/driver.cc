@@ -262,7 +262,9 @@ void Driver::run_checkpoint(std::unique_ptr<replica::CheckpointJob> job, Executo
 }
 
 void Driver::start_snapshot_job(std::unique_ptr<replica::SnapshotJob> job) {
-  parts_.background.readers.run([this, job = std::move(job)]() mutable {
+  Executor& thread =
+      job->params().is_urgent ? parts_.background.cold_reads : parts_.background.readers;
+  thread.run([this, job = std::move(job)]() mutable {
     auto done = job->run(parts_.store);
     job.reset();
     post_result(std::move(done));

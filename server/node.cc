@@ -159,7 +159,7 @@ void Node::Impl::build_driver() {
       .replica = *core,
       .loop = loop,
       .doors = *this,
-      .background = {log_sync, checkpoints, urgent, readers, transfer},
+      .background = {log_sync, checkpoints, urgent, readers, transfer, fetcher->threads()},
       .log = log,
       .counters = counters,
       .fatal = [this](std::string_view doing, const StoreError& error) { fatal(doing, error); },

@@ -112,6 +112,7 @@ replica::Config replica_config(const Config& config, const Sockets& sockets,
   }
   out.join = config.join;
   out.memory_bytes = table_memory(config.memory_bytes, cache_bytes);
+  out.preloads = config.preloads;
   out.max_value_bytes = config.max_value_bytes;
   out.conflict_lines = config.conflict_lines;
   out.allow_faults = config.allow_faults;

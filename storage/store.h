@@ -181,6 +181,8 @@ class Store {
   [[nodiscard]] virtual StoreResult<std::unique_ptr<SideFile>> begin_side_file() = 0;
   // The size of the files of the state; 0 in a store without files. May be called on any thread.
   [[nodiscard]] virtual std::uint64_t state_bytes() const { return 0; }
+  // Frees the cached blocks that no reader holds. May be called on any thread.
+  virtual void clear_cache() const {}
   // May be called on any thread, and waits for the disk.
   [[nodiscard]] virtual StoreResult<std::shared_ptr<const StateFiles>> link_state_files() const {
     return std::unexpected(StoreError{StoreError::Code::refused, "this store has no files"});

@@ -109,6 +109,7 @@ starling_test(test_replica LABEL unit OPTIMIZED
     server/replica/packed_page_test.cc
     server/replica/large_collections_test.cc
     server/replica/idle_objects_test.cc
+    server/replica/preload_test.cc
     server/replica/rank_tree_test.cc
     server/replica/row_sorter_test.cc
     server/replica/hold_buffer_test.cc
@@ -310,7 +311,8 @@ add_test(NAME e2e_doors COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run
   door_scenarios overload_scenarios resp_scenarios config_scenarios bad_input_scenarios trace_scenarios)
 add_test(NAME e2e_operation COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run
   deploy_scenarios monitoring_scenarios page_scenarios backup_scenarios file_backup_scenarios operator_scenarios dev_scenarios)
-add_test(NAME e2e_disk COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run disk_scenarios damage_scenarios file_copy_scenarios format_scenarios power_scenarios memory_scenarios)
+add_test(NAME e2e_disk COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run disk_scenarios damage_scenarios file_copy_scenarios format_scenarios power_scenarios memory_scenarios
+  preload_scenarios)
 add_test(NAME e2e_dataset COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run dataset_scenarios)
 # Clients and tools that were written for Redis.
 add_test(NAME e2e_redis_clients COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run

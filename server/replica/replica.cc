@@ -31,6 +31,7 @@ Replica::Impl::Impl(Store& store, Config config, RecoveredNode recovered)
       pages_(store_, *group_, snapshot_queue_, pending_),
       file_backups_(store_, *group_, snapshot_queue_, pending_),
       filter_walk_(store_, config_, *group_, snapshot_queue_, checkpoints_),
+      preload_(store_, config_, *group_, snapshot_queue_, checkpoints_, pending_),
       digests_(node_, config_, *group_, replicator_, snapshot_queue_, pending_),
       lender_(group_->self().start(), store_, config_, ends_, replicator_, snapshot_queue_,
               pending_),
@@ -84,6 +85,9 @@ Effects Replica::Impl::end_tick(Now now) {
   if (effects.checkpoint != nullptr) {
     truncation_.add_point();
     filter_walk_.renew_if_stale();
+  }
+  if (!transfer_.is_under_way()) {  // its end brings a new memtable
+    preload_.run();
   }
   if (!transfer_.installs_replacement()) {
     filter_walk_.run();

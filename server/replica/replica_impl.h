@@ -18,6 +18,7 @@
 #include "server/replica/filter_walk.h"
 #include "server/replica/log_truncation.h"
 #include "server/replica/pending_effects.h"
+#include "server/replica/preload.h"
 #include "server/replica/readiness.h"
 #include "server/replica/recovery.h"
 #include "server/replica/replica.h"
@@ -55,6 +56,7 @@ class Replica::Impl {
     const auto installed = transfer_.install(now);
     if (installed && *installed) {
       filter_walk_.begin_anew();
+      preload_.begin_anew();
     }
     return installed;
   }
@@ -174,6 +176,7 @@ class Replica::Impl {
   SnapshotPages pages_;
   FileBackups file_backups_;
   FilterWalk filter_walk_;
+  Preload preload_;
   DigestRounds digests_;
   StateLender lender_;
   StateDamage damage_;

@@ -351,6 +351,7 @@ StoreResult<std::shared_ptr<const StateFiles>> RocksDbStore::link_state_files() 
 }
 
 std::uint64_t RocksDbStore::state_bytes() const { return parts_->state->bytes(); }
+void RocksDbStore::clear_cache() const { parts_->state->clear_cache(); }
 
 StoreResult<std::shared_ptr<IncomingFiles>> RocksDbStore::receive_state_files(std::uint64_t bytes) {
   return begin_incoming_folder(*parts_->state, parts_->directory.incoming(), parts_->free_space,

@@ -78,6 +78,7 @@ class RocksDbStore final : public Store {
   std::uint64_t log_bytes(std::uint64_t behind) const override;
   StoreResult<std::shared_ptr<const StateFiles>> link_state_files() const override;
   std::uint64_t state_bytes() const override;
+  void clear_cache() const override;
   StoreResult<std::shared_ptr<IncomingFiles>> receive_state_files(std::uint64_t bytes) override;
   std::shared_ptr<void> delay_compactions() const override;
   bool checkpoint_stalled() const override;

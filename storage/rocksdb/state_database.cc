@@ -269,6 +269,8 @@ std::uint64_t StateDatabase::bytes() const {
   return bytes;
 }
 
+void StateDatabase::clear_cache() const { options_.block_cache->EraseUnRefEntries(); }
+
 StoreResult<std::unique_ptr<StateFiles>> StateDatabase::link_files() const {
   const auto reader = latest_rows();  // the state is not replaced while it has a reader
   return link_state_files(*database_, incoming_);

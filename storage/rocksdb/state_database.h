@@ -56,6 +56,7 @@ class StateDatabase : public StateReader {
   [[nodiscard]] std::unique_ptr<Snapshot> snapshot(Reach reach) const;
   [[nodiscard]] std::unique_ptr<Snapshot> latest_rows() const;
   [[nodiscard]] std::uint64_t bytes() const;  // of all tables
+  void clear_cache() const;
   [[nodiscard]] StoreResult<std::unique_ptr<StateFiles>> link_files() const;
   [[nodiscard]] StoreResult<std::unique_ptr<CheckpointWriter>> begin_checkpoint(
       std::uint64_t position);

@@ -105,7 +105,7 @@ def scenario_bench_measures_nodes(lab):
 
     result = results(lab, "start", "-k", "1000", "--rounds", "1")
     for server in ("kvd", "redis"):
-        for what in ("empty", "clean", "killed"):
+        for what in ("empty", "clean", "killed", "reads"):
             numbers(result[server][what], "median_s")
     result = results(lab, "footprint", "--rounds", "1")
     numbers(result["kvd"], "resident_bytes", "private_bytes", "program_bytes")

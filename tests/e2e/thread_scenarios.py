@@ -31,11 +31,12 @@ def scenario_long_commands(lab):
 
 def scenario_cold_keys_and_passwords(lab):
     """the first read from the disk and the first password need no new thread"""
-    node = lab.prepare("a")
+    node = lab.prepare("a", "--no-preload")
     shim = Shim(node)
     keys = [b"key:%d" % i for i in range(1000)]
     with speaks(node.start()) as client:
         client.ask(b"MSET", *(word for key in keys for word in (key, bytes(1000))))
+    node.digest()  # writes a checkpoint
     with speaks(node.restart()) as client:
         shim.limit_threads(1)
         check_equal({client.ask(b"STRLEN", key) for key in keys}, {1000}, "the lengths of the values")

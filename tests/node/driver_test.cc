@@ -28,18 +28,19 @@ struct Bench final : Doors {
     auto opened = replica::Replica::open(store, config, loop.now());
     REQUIRE(opened);
     core = std::move(*opened);
-    driver.emplace(Driver::Parts{.store = store,
-                                 .replica = *core,
-                                 .loop = loop,
-                                 .doors = *this,
-                                 .background = {log_sync, checkpoints, urgent, readers, readers},
-                                 .log = log.log,
-                                 .counters = counters,
-                                 .fatal =
-                                     [](std::string_view doing, const StoreError& error) {
-                                       throw Died(std::string(doing) + ": " + error.message);
-                                     },
-                                 .sync = sync});
+    driver.emplace(
+        Driver::Parts{.store = store,
+                      .replica = *core,
+                      .loop = loop,
+                      .doors = *this,
+                      .background = {log_sync, checkpoints, urgent, readers, readers, readers},
+                      .log = log.log,
+                      .counters = counters,
+                      .fatal =
+                          [](std::string_view doing, const StoreError& error) {
+                            throw Died(std::string(doing) + ": " + error.message);
+                          },
+                      .sync = sync});
     settle();
     notes.clear();
   }

@@ -44,6 +44,7 @@ starling_library(starling_simulator
     scenarios_of_clocks.cc
     scenarios_of_operators.cc
     scenarios_of_origins.cc
+    scenarios_of_preloads.cc
     scenarios_of_tombstones.cc
     scenarios_of_semantics.cc
     scenarios_of_slow_links.cc

@@ -77,6 +77,8 @@ class Cluster final : private Endpoints {
   void delay_checkpoints(std::size_t node, std::uint64_t delay_us) {
     nodes_[node]->checkpoint_us = delay_us;
   }
+  // Each page of a preload arrives so much later.
+  void delay_preloads(std::uint64_t delay_us) { preload_delay_us_ = delay_us; }
   // Replaces the directory of a stopped node by an older copy.
   void restore(std::size_t node, std::unique_ptr<MemoryStore> backup);
   // Empties the disk of a node. The node will join the cluster again.
@@ -212,6 +214,7 @@ class Cluster final : private Endpoints {
   std::map<replica::RequestId, Waiting> waiting_;
   replica::RequestId last_request_ = 0;
   std::uint64_t restart_within_us_ = 0;
+  std::uint64_t preload_delay_us_ = 0;
 
  public:
   SimNetwork network{*this, timeline_, random_, coverage_, trace_};

@@ -97,8 +97,9 @@ bool Cluster::install_state(Node& node) {
 }
 
 void Cluster::run_cut_job(Node& node, const std::shared_ptr<const replica::SnapshotJob>& job) {
+  const bool is_preload = job->params().kind == replica::SnapshotJobKind::preload;
   const std::uint64_t first = random_.below(20 * ms);
-  const std::uint64_t then = random_.below(20 * ms);
+  const std::uint64_t then = random_.below(20 * ms) + (is_preload ? preload_delay_us_ : 0);
   later(node, first, [this, &node, job, then] {
     auto done = job->run(node.disk);
     const bool is_damage = done.error && done.error->code == StoreError::Code::corruption;

@@ -43,6 +43,7 @@ void play_row(Stage& stage, const SemanticsRow& row);
 [[nodiscard]] std::span<const Scenario> scenarios_of_slow_links();
 [[nodiscard]] std::span<const Scenario> scenarios_of_catching_up();
 [[nodiscard]] std::span<const Scenario> scenarios_of_waiting();
+[[nodiscard]] std::span<const Scenario> scenarios_of_preloads();
 [[nodiscard]] ScenarioResult run_scenario(const Scenario& scenario, bool keep_trace);
 
 }  // namespace starling::sim

@@ -129,6 +129,8 @@ class Seed {
       config.backfill_cells = 1 + config.thawed_per_tick / 6;
       config.packing_round_us = config.thawed_per_tick * config.thawed_per_tick * 1000;
       config.filter_rows = config.thawed_per_tick;
+      config.preloads = config.thawed_per_tick % 3 == 0;
+      config.preload_bytes = 20 * config.thawed_per_tick;
       config.stale_filter_keys = config.filter_rows > 12 ? 0 : config.filter_rows;
       config.file_copy_bytes = config.filter_rows % 2 == 0 ? 0 : UINT64_MAX;
       config.conflict_lines = small_journal ? random_.between(3, 12) : config.conflict_lines;

@@ -34,13 +34,15 @@ struct Config : RunningSettings {
   std::string resp_address;    // the address for Redis clients; empty: none
   std::vector<std::string> join;
   std::uint64_t memory_bytes = 256u << 20;  // limit of the memtable (--memory)
+  bool preloads = false;  // reads small objects into memory after a start (decision 0060)
   // Limits on the work of one step. Tests set smaller values.
-  std::size_t wholesale_cells = 1000;    // a kill of more cells does not look at each of them
-  std::size_t whole_object_rows = 4096;  // an object with more is read cell by cell
-  std::size_t thawed_per_tick = 256;     // cells that turn clean in one tick after a checkpoint
-  std::size_t backfill_cells = 1024;     // cells that one step reads for counts or an index
-  std::size_t digest_rows = 100'000;     // rows that one job reads for the audit digest
-  std::size_t filter_rows = 100'000;     // rows that one job reads to know the keys after a start
+  std::size_t wholesale_cells = 1000;      // a kill of more cells does not look at each of them
+  std::size_t whole_object_rows = 4096;    // an object with more is read cell by cell
+  std::size_t thawed_per_tick = 256;       // cells that turn clean in one tick after a checkpoint
+  std::size_t backfill_cells = 1024;       // cells that one step reads for counts or an index
+  std::size_t digest_rows = 100'000;       // rows that one job reads for the audit digest
+  std::size_t filter_rows = 100'000;       // rows that one job reads to know the keys after a start
+  std::size_t preload_bytes = 512u << 10;  // of the rows that one job reads for the memtable
   // An object is packed if nobody uses it for five such rounds (decision 0046).
   std::uint64_t packing_round_us = 1'000'000;
   // So many deleted keys never renew the filter. With 0, for tests, any new key does.

@@ -66,6 +66,7 @@ class CheckpointJob {
   std::unique_ptr<CheckpointMeta> meta_;
 };
 
+struct PreloadPage;
 struct RowNumbers;  // state_comparison.h
 
 enum class SnapshotJobKind : std::uint8_t {
@@ -76,6 +77,7 @@ enum class SnapshotJobKind : std::uint8_t {
   rows,
   verify,
   keys,
+  preload,
   files
 };
 
@@ -92,13 +94,14 @@ struct SnapshotJobDone {
   std::uint64_t cells = 0;
   std::uint64_t tombstone_bytes = 0;  // digest: bytes of counter tombstones on the disk
   KeyTally keys;  // export, digest, keys: those of this page and of all pages before it
-  // backup: the keys on this page, and those of the whole state; nullopt: not known
+  // backup: the keys on this page; backup, preload: those of the whole state; nullopt: not known
   std::uint64_t keys_seen = 0;
   std::optional<std::uint64_t> keys_stored;
   std::string about;    // rows: the checkpoint row, on the first page
   std::string rows;     // rows: as in wire::StateRows
   std::string symbols;  // rows: the coded symbols, if they were requested instead
   std::shared_ptr<const StateFiles> files;  // files: the new links; rows: a piece of these
+  std::shared_ptr<PreloadPage> preload;
 };
 
 // Reads one page of a snapshot (R5.8). The kind decides what the page has:
@@ -109,20 +112,23 @@ struct SnapshotJobDone {
 // - rows: rows, coded symbols or a piece of a file for a peer that takes over this state
 // - verify: the problems in some buckets (StateCheck)
 // - keys: nothing, but adds the keys to a filter
+// - preload: small objects for the memtable
 // - files: links to the files of the state; or nothing, but checks one of these files
 class SnapshotJob {
  public:
   struct Params {
     std::uint64_t id = 0;
     SnapshotJobKind kind = SnapshotJobKind::scan;
+    bool is_urgent = false;  // commands take much more time until the job has run
     std::uint8_t db = 0;
     std::shared_ptr<const Snapshot> snapshot;  // null: take a new snapshot
     std::string prefix;                        // scan: only user keys with this prefix
     std::string cursor;  // where the previous page ended; empty: the beginning
-    // scan: keys; export, backup, rows, verify: bytes; digest, keys: rows, 0 = all
+    // scan: keys; export, backup, rows, verify, preload: bytes; digest, keys: rows, 0 = all
     std::uint64_t limit = 0;
-    std::string end;    // backup: read only the rows before this key; empty: all
-    std::string known;  // backup: hashes of the blocks that the client has
+    std::size_t object_cells = 0;  // preload: an object with more is left out
+    std::string end;               // backup: read only the rows before this key; empty: all
+    std::string known;             // backup: hashes of the blocks that the client has
     // verify: check only this bucket, and report the digest of each object.
     std::optional<std::uint16_t> bucket;
     std::string key_hashes;   // verify: see StateCheck::Part

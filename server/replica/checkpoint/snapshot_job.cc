@@ -14,6 +14,7 @@
 #include "server/replica/checkpoint/jobs.h"
 #include "server/replica/checkpoint/key_page.h"
 #include "server/replica/checkpoint/key_tally.h"
+#include "server/replica/checkpoint/preload_page.h"
 #include "server/replica/checkpoint/scan_page.h"
 #include "server/replica/checkpoint/snapshot_reader.h"
 #include "server/replica/checkpoint/state_check.h"
@@ -155,6 +156,12 @@ SnapshotJobDone SnapshotJob::run(const Store& store) const {
     case SnapshotJobKind::keys:
       done.next_cursor = read_keys(params_, reader, done);
       end_walk(reader, done);
+      break;
+    case SnapshotJobKind::preload:
+      done.next_cursor = preload_page(params_, reader, done);
+      if (done.next_cursor.empty() && !done.error) {
+        store.clear_cache();  // reads during the preload have left rows that the memtable has now
+      }
       break;
     case SnapshotJobKind::files:
       note(params_.files ? params_.files->check(params_.cursor) : link_files(store, done));

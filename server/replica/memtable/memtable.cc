@@ -503,20 +503,24 @@ StoreResult<std::optional<MemTable::StoredCells>> MemTable::stored_cells(
   return stored;
 }
 
-// Puts every stored cell of the object into memory, unless there are too many. A load never
-// overwrites a cell that is in memory (mutant load_overwrites). Afterwards no cell of the object is
-// partial.
+// Puts every stored cell of the object into memory, unless there are too many.
 StoreResult<ObjectEntry*> MemTable::load_stored(ObjectEntry& entry) {
   auto stored = stored_cells(entry);
   if (!stored) {
     release(entry);
     return std::unexpected(stored.error());
   }
-  if (!*stored) {
-    entry.loaded = true;
-    return &entry;
+  if (*stored) {
+    join_stored(entry, std::move(**stored));
   }
-  for (auto& [name, value] : **stored) {
+  entry.loaded = true;
+  return &entry;
+}
+
+// A load never overwrites a cell that is in memory (mutant load_overwrites). Afterwards no cell of
+// the object is partial.
+void MemTable::join_stored(ObjectEntry& entry, StoredCells stored) {
+  for (auto& [name, value] : stored) {
     const auto cell = entry.cells.find(name);
     if (cell == entry.cells.end()) {
       if (!is_empty(value)) {
@@ -537,7 +541,6 @@ StoreResult<ObjectEntry*> MemTable::load_stored(ObjectEntry& entry) {
   }
   entry.loaded = entry.complete = true;
   entry.counts.reset();
-  return &entry;
 }
 
 }  // namespace starling::replica

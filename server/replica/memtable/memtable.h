@@ -34,6 +34,7 @@
 #include "server/replica/memtable/key_counts.h"
 #include "server/replica/memtable/key_lists.h"
 #include "server/replica/memtable/object_table.h"
+#include "server/replica/memtable/pack_cells.h"
 #include "server/replica/memtable/packed_writer.h"
 #include "server/replica/memtable/packer.h"
 #include "server/replica/memtable/pending_indexes.h"
@@ -93,6 +94,9 @@ class MemTable {
   // For FilterWalk.
   [[nodiscard]] StoredFilter& filter() { return stored_; }
   [[nodiscard]] StoredFilter new_filter() const { return StoredFilter(limits_.memory_bytes / 8); }
+  // Keeps a copy of the rows that the state has of an object. Returns false if memory needs none.
+  // `keys`: those of the whole state.
+  bool preload(const PackedObject& stored, std::uint64_t keys);
 
   // -- reading --
   // Returns the whole cell; empty if there is none. The reference is valid until the next call.
@@ -361,11 +365,6 @@ class MemTable {
     return frozen_ && frozen_->changes.has(cell);
   }
   // -- packed objects (memtable_packed.cc) --
-  static constexpr std::size_t most_packed_bytes = 4096;
-  static_assert(most_packed_bytes < PackedObject::most_row_bytes);
-  // Each read and write of a plain collection scans its rows, so larger ones are unpacked.
-  static constexpr std::size_t most_plain_cells = 24;
-  static constexpr std::size_t most_plain_bytes = 2048;
   ObjectEntry& unpack(PackedObject& packed);
   void unpack_dirty(const PackedObject& packed, Where where, ObjectEntry& entry);
   // True if the running checkpoint may be writing an older, packed form of the object. The entry
@@ -376,8 +375,6 @@ class MemTable {
   void keep_clean(PackedObject& packed);
   PackedObject::Ptr forget(PackedObject& clean);
   void drop_clean(PackedObject& packed);
-  [[nodiscard]] static bool is_string(const Cells& cells);
-  [[nodiscard]] bool is_plain(const Cells& cells) const;
   // These four require PackedObject::is_read_in_place (memtable_packed_reads.cc).
   [[nodiscard]] Look look(PackedObject& packed) const;
   [[nodiscard]] const CellValue& read(PackedObject& packed, const CellName& name);
@@ -392,7 +389,7 @@ class MemTable {
   [[nodiscard]] std::optional<std::int64_t> packed_deadline(std::string_view cell) const;
   // Decodes a counter cell, or takes it from a cache. Valid until the next call.
   [[nodiscard]] CellValue& increments(std::string_view stored);
-  // These evict the oldest object. With `spare`, an object that was used gets another round
+  // These evict the oldest object. With `spare`, an object that was used gets a second chance
   // instead.
   bool evict_packed(bool spare);
   bool evict_clean(bool spare);
@@ -438,6 +435,7 @@ class MemTable {
   using StoredCells = std::vector<std::pair<CellName, CellValue>>;
   [[nodiscard]] StoreResult<std::optional<StoredCells>> stored_cells(
       const ObjectEntry& entry) const;
+  void join_stored(ObjectEntry& entry, StoredCells stored);
   StoreResult<const CellValue*> read(ObjectEntry& entry, const CellName& name);
   StoreResult<void> look_at_single_cells(ObjectEntry& entry, std::uint64_t kinds, Look& look);
   // Joins a partial cell with its base on disk. `stored`: the bytes of its row, if the caller has

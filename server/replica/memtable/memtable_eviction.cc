@@ -27,8 +27,8 @@ bool MemTable::evict_clean(bool spare) {
   return true;
 }
 
-// Evicts clean cells only (R5.3), object by object. Objects that were used since the last round
-// stay for another round (CLOCK; Corbato 1968). An evicted object comes back with one range read.
+// Evicts clean cells only (R5.3), object by object. Objects that were used since the last pass
+// get a second chance (CLOCK; Corbato 1968). An evicted object comes back with one range read.
 void MemTable::evict() {
   const std::size_t before = bytes();
   if (before <= limits_.memory_bytes) {

@@ -80,57 +80,16 @@ bool MemTable::may_follow_frozen_rows(const ObjectEntry& entry) const {
   return freezing() && live != nullptr && live->follows_packed_rows;
 }
 
-// A concurrent HEXPIRE may leave the deadline of a field between the cells of a string.
-bool MemTable::is_string(const Cells& cells) {
-  return !cells.empty() && std::ranges::all_of(cells, [](const Cells::value_type& cell) {
-    return string_row(cell.first.kind()) != 0 && cell.first.subkey().empty();
-  });
-}
-
-// Without tombstones each cell has a visible value, so rows can be counted without being decoded.
-bool MemTable::is_plain(const Cells& cells) const {
-  return cells.size() <= limits_.plain_cells() &&
-         std::ranges::all_of(cells, [](const Cells::value_type& cell) {
-           const auto* totals = std::get_if<OriginTotals>(&cell.second.value());
-           return is_plain_cell(cell.first) && (totals == nullptr || !totals->has_tombstones());
-         });
-}
-
 bool MemTable::pack(ObjectEntry& entry) {
-  // An object that is too large to be loaded as a whole is packed page by page instead.
-  const std::size_t most_cells = std::min<std::size_t>(128, limits_.whole_object_rows);
   if (!entry.complete || entry.has_changes() || entry.cells.empty() ||
-      entry.cells.size() > most_cells || entry.bytes > 4 * PackedObject::most_row_bytes) {
+      entry.cells.size() > most_packed_cells(limits_.whole_object_rows) ||
+      entry.bytes > 4 * PackedObject::most_row_bytes) {
     return false;
   }
-  const bool string = is_string(entry.cells);
-  std::array<std::string, string_kinds.size()> cells;
-  std::string rows;
-  rows.reserve(entry.bytes);
-  std::string stored;
-  for (const auto& [name, cell] : entry.cells) {
-    const auto* dotted = std::get_if<DottedCell>(&cell.value());
-    if (is_empty(cell.value()) ||
-        (mutant("pack_drops_siblings") && dotted != nullptr && dotted->siblings().size() > 1)) {
-      continue;
-    }
-    stored.clear();
-    append_stored(stored, name.kind(), cell.value(), origins_);
-    if (string) {
-      cells[index_of(name.kind())] = stored;
-    } else {
-      PackedObject::put_row(rows, {name.kind(), name.subkey(), stored});
-    }
-    if (std::max(rows.size(), stored.size()) >
-        (string ? most_packed_bytes : PackedObject::most_row_bytes)) {
-      return false;
-    }
+  auto packed = pack_cells(entry.key, entry.cells, origins_);
+  if (packed == nullptr) {
+    return false;
   }
-  const bool plain = !string && is_plain(entry.cells) && rows.size() <= most_plain_bytes;
-  auto packed = string  ? PackedObject::make(entry.key, StringCells{cells[0], cells[1], cells[2]})
-                : plain ? PackedObject::make(entry.key, rows)
-                        : PackedObject::compress(entry.key, rows);
-  packed->is_plain = plain;
   packed->is_visible = entry.shown > 0;
   packed->used = entry.used;
   cell_bytes_ -= entry.bytes;
@@ -138,6 +97,29 @@ bool MemTable::pack(ObjectEntry& entry) {
     last_found_ = {};
   }
   keep_clean(objects_.replace(entry, std::move(packed)));
+  return true;
+}
+
+// The copy lies in the heap of the strand, which can reuse its memory after the next write.
+bool MemTable::preload(const PackedObject& stored, std::uint64_t keys) {
+  const ObjectKey object = stored.object();
+  const auto [entry, packed] = find(object);
+  if (packed != nullptr || (entry != nullptr && entry->loaded) ||
+      (has_range_tombstone(object) && !mutant("preload_under_tombstone"))) {
+    return false;
+  }
+  if (entry == nullptr) {
+    // A damaged count must not take all memory.
+    objects_.reserve_at(hash_of(object), std::min(keys, limits_.memory_bytes / 32));
+    keep_clean(objects_.add(stored.clean_copy(), hash_of(object)));
+    return true;
+  }
+  // Replay and peers write without a read, and their partial cells would leave with the checkpoint.
+  StoredCells cells;
+  stored.for_each([&](const PackedObject::Row& row) {
+    cells.emplace_back(CellName(row.kind, row.subkey), unpacked(row.kind, row.cell));
+  });
+  join_stored(*entry, std::move(cells));
   return true;
 }
 

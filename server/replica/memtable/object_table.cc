@@ -108,8 +108,21 @@ void ObjectTable::make_room(Shard& shard) {
   }
   constexpr std::size_t least = 8;
   const std::size_t slots = shard.slots.size();
-  const std::vector<Slot> old =
-      std::exchange(shard.slots, std::vector<Slot>(std::max(least, slots + slots / 4)));
+  resize(shard, std::max(least, slots + slots / 4));
+}
+
+void ObjectTable::reserve_at(std::uint64_t key_hash, std::size_t objects) {
+  while (objects >> shard_of(key_hash).depth > most_in_shard) {
+    split(key_hash);
+  }
+  Shard& shard = shard_of(key_hash);
+  if (const std::size_t slots = (objects >> shard.depth) * 3 / 2; shard.slots.size() < slots) {
+    resize(shard, slots);
+  }
+}
+
+void ObjectTable::resize(Shard& shard, std::size_t slots) {
+  const std::vector<Slot> old = std::exchange(shard.slots, std::vector<Slot>(slots));
   shard.used = 0;
   for (const Slot& slot : old) {
     if (!slot.is_free()) {
@@ -138,6 +151,9 @@ void ObjectTable::split(std::uint64_t key_hash) {
   upper.depth = ++lower.depth;
   const std::vector<Slot> old = std::exchange(lower.slots, {});
   const std::size_t used = std::exchange(lower.used, 0);
+  if (used == 0) {
+    return;
+  }
   const auto is_upper = [&](const Slot& slot) {
     return !slot.is_free() && &shard_of(slot.key_hash()) == &upper;
   };

@@ -135,6 +135,9 @@ class ObjectTable {
   // Requires that the table does not have the key.
   ObjectEntry& add(const ObjectKey& key, std::uint64_t key_hash);
   PackedObject& add(PackedObject::Ptr packed, std::uint64_t key_hash);
+  // Gives the shard of this key hash the size that it has in a table of so many objects. Objects
+  // that come in the order of their hashes would otherwise crowd one end of it.
+  void reserve_at(std::uint64_t key_hash, std::size_t objects);
   void erase(ObjectEntry& entry);
   // Removes the object from the table and returns it.
   [[nodiscard]] PackedObject::Ptr take(PackedObject& packed);
@@ -190,6 +193,7 @@ class ObjectTable {
   void erase(Shard& shard, std::size_t hole);
   void insert(EntryHeader& header, std::uint64_t key_hash);
   static std::size_t put(Shard& shard, Slot slot);
+  static void resize(Shard& shard, std::size_t slots);
   static void make_room(Shard& shard);  // for one more slot
   void split(std::uint64_t key_hash);   // the shard of this key hash
 

@@ -60,7 +60,6 @@ std::string_view find_cell(std::string_view rows, CellKind kind, std::string_vie
 
 }  // namespace
 
-// The subkey of a header is one byte: the type of its object.
 CellValue unpack_cell(CellKind kind, std::string_view cell, const OriginTable& origins) {
   auto value = decode_stored(kind, cell, origins);
   if (!value) {
@@ -69,6 +68,7 @@ CellValue unpack_cell(CellKind kind, std::string_view cell, const OriginTable& o
   return std::move(*value);
 }
 
+// The subkey of a header is one byte: the type of its object.
 bool is_plain_cell(const CellName& name) {
   if (name.kind() == CellKind::deadline) {
     return name.subkey().empty();
@@ -142,6 +142,14 @@ PackedObject::Ptr PackedObject::make(const ObjectKey& key, const StringCells& ce
   Ptr made = allocate(key, size_of(cells), true, stored_deadline);
   made->string_rows_ = write(cells, made->rows_begin()) & all_string_rows;
   return made;
+}
+
+PackedObject::Ptr PackedObject::clean_copy() const {
+  Ptr copy = is_string() ? make(object(), cells()) : make(object(), rows());
+  copy->is_plain = is_plain;
+  copy->is_compressed = is_compressed;
+  copy->is_visible = is_visible;
+  return copy;
 }
 
 PackedObject::Ptr PackedObject::copy_of_rows() const {

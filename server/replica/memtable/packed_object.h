@@ -110,6 +110,8 @@ class PackedObject : public PackedLinks, public EntryHeader {
   // For a collection that is not read in place. The names, dots and clocks of its rows are much
   // alike. The rows stay as they are if compression saves less than a quarter.
   static Ptr compress(const ObjectKey& key, std::string_view rows);
+  // Requires that the object is clean.
+  [[nodiscard]] Ptr clean_copy() const;
   // For `for_each`; the copy has no key. Requires `is_read_in_place`.
   [[nodiscard]] Ptr copy_of_rows() const;
   PackedObject(const PackedObject&) = delete;
@@ -167,7 +169,7 @@ class PackedObject : public PackedLinks, public EntryHeader {
   void forget_stored_deadline();
   std::uint8_t mark : 6 = 0;  // of the `Generation` that it belongs to; 0: clean
   bool replaced : 1 = false;  // overwritten while frozen: only the checkpoint still reads it
-  bool used : 1 = false;      // since the last round of eviction
+  bool used : 1 = false;      // since the last pass of eviction
 
  private:
   std::uint8_t db_;  // separates the fields that change from those that a checkpoint reads

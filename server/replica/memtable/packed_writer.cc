@@ -28,7 +28,7 @@ std::optional<PackedObject*> PackedWriter::object_to_change(const ObjectKey& obj
     return nullptr;
   }
   const bool fits =
-      form == Form::string ? MemTable::is_string(entry->cells) : table_.is_plain(entry->cells);
+      form == Form::string ? are_string_cells(entry->cells) : are_plain_cells(entry->cells);
   return fits && table_.pack(*entry) ? if_in_form(table_.find(object).packed) : std::nullopt;
 }
 

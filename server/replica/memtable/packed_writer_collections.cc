@@ -94,8 +94,8 @@ void encode_changed_row(std::string& row, const CellName& name, std::string_view
 }  // namespace
 
 bool PackedWriter::may_be_plain(const CellName& name, const Sibling* value) {
-  return name.subkey().size() <= MemTable::most_plain_bytes && is_plain_cell(name) &&
-         (value == nullptr || value->bytes.size() <= MemTable::most_plain_bytes);
+  return name.subkey().size() <= most_plain_bytes && is_plain_cell(name) &&
+         (value == nullptr || value->bytes.size() <= most_plain_bytes);
 }
 
 std::optional<PackedWriter::Edit> PackedWriter::begin_edit(const ObjectKey& object) {
@@ -123,7 +123,7 @@ bool PackedWriter::edit_row(Edit& edit, const CellKey& key, const Encode& encode
   }
   encode_changed_row(row_, key.cell, cell_, place.may_be_stored);
   if (place.other_rows >= table_.limits_.plain_cells() ||
-      rows_.size() - place.size + row_.size() > MemTable::most_plain_bytes) {
+      rows_.size() - place.size + row_.size() > most_plain_bytes) {
     return false;
   }
   const bool counts = is_element(key.cell.kind());
@@ -229,7 +229,7 @@ bool PackedWriter::kill_collection(const ObjectKey& object, const RegisterChange
   if (collection == nullptr || !collection->is_plain || collection->has_increments()) {
     return false;
   }
-  SmallVector<CellName, MemTable::most_plain_cells> names;
+  SmallVector<CellName, most_plain_cells> names;
   collection->for_each(
       [&](const PackedObject::Row& row) { names.emplace_back(row.kind, row.subkey); });
   Edit edit = *begin_edit(object);

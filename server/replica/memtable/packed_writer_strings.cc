@@ -38,7 +38,7 @@ bool PackedWriter::edit_string(const CellKey& key, const Encode& encode) {
                           !cells[index_of(CellKind::string_register)].empty() ||
                           (!added.empty() && is_present(table_.increments(added)));
   cell = cell_;
-  if (bytes_of_cells(cells) > MemTable::most_packed_bytes) {
+  if (bytes_of_cells(cells) > most_packed_bytes) {
     return false;
   }
   if (!before.empty() && before.size() == cell.size() && table_.where_is(*old) == Where::live &&
@@ -105,7 +105,7 @@ bool PackedWriter::change_string(const CellKey& key, const RegisterChange& chang
 }
 
 bool PackedWriter::assign_string(const CellKey& key, const RegisterChange& assignment) {
-  if (assignment.value->bytes.size() > MemTable::most_packed_bytes) {
+  if (assignment.value->bytes.size() > most_packed_bytes) {
     return false;  // too large: do not copy it into the scratch buffer, which would stay that large
   }
   if (change_string(key, assignment)) {
@@ -125,7 +125,7 @@ bool PackedWriter::assign_with_deadline(const Assignment& text, const Assignment
   const ObjectKey& object = text.key->object;
   const bool may_fit = is_cell(*text.key, CellKind::string_register) &&
                        is_cell(*deadline.key, CellKind::deadline) &&
-                       text.value.bytes.size() <= MemTable::most_packed_bytes;
+                       text.value.bytes.size() <= most_packed_bytes;
   const auto found = may_fit ? object_to_change(object, Form::string) : std::nullopt;
   if (!found) {
     return false;
@@ -138,7 +138,7 @@ bool PackedWriter::assign_with_deadline(const Assignment& text, const Assignment
   encode_changed(CellKind::deadline, deadline_cell, {&deadline.value, context, saw_all});
   text_cell = text_;
   deadline_cell = cell_;
-  if (bytes_of_cells(cells) > MemTable::most_packed_bytes) {
+  if (bytes_of_cells(cells) > most_packed_bytes) {
     return false;
   }
   write_string(object, *found, cells, true);
