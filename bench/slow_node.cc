@@ -96,6 +96,7 @@ class SlowNodeMeasurement {
       measure("after these 2 s");
       breaker_ = std::string(breaker_name(first_endpoint().breaker));
       reason_ = first_endpoint().reason;
+      openings_ = first_endpoint().openings;
     }
     const ClientStatus status = of_slow_.client.status();
     retries_percent_ = 100.0 * static_cast<double>(status.retries - retries + status.probes) /
@@ -162,6 +163,7 @@ class SlowNodeMeasurement {
         breaker_, reason_, closed_after_s_, retries_percent_);
     report.results = {{"phases", phases},
                       {"breaker", breaker_},
+                      {"openings", openings_},
                       {"closed_after_s", closed_after_s_},
                       {"retries_percent", retries_percent_},
                       {"errors", of_slow_.errors + of_other_.errors}};
@@ -176,6 +178,7 @@ class SlowNodeMeasurement {
   std::vector<Phase> phases_;
   std::string breaker_;
   std::string reason_;
+  std::uint64_t openings_ = 0;
   double closed_after_s_ = 0;
   double retries_percent_ = 0;
 };

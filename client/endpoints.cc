@@ -79,6 +79,7 @@ void Endpoints::open(Endpoint& endpoint, std::string why, Clock::time_point now)
   endpoint.status.breaker = Breaker::open;
   endpoint.status.reason = std::move(why);
   endpoint.probe_at = now + endpoint.pause;
+  endpoint.fast_probes = 0;
 }
 
 void Endpoints::failed(std::size_t i, const std::string& why, Clock::time_point now) {
@@ -124,8 +125,9 @@ void Endpoints::probed(std::size_t i, std::optional<Duration> latency, Clock::ti
     measured(i, *latency);
   }
   if (latency && !is_much_slower(*latency, best_latency(endpoint))) {
-    endpoint.status.breaker = Breaker::closed;
-    endpoint.slow = false;
+    endpoint.slow = endpoint.slow && ++endpoint.fast_probes < probes_after_slowness;
+    // If the breaker stays open, its pause is over, so the next probe is due at once.
+    endpoint.status.breaker = endpoint.slow ? Breaker::open : Breaker::closed;
     return;
   }
   if (endpoint.status.breaker != Breaker::closed) {

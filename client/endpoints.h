@@ -15,7 +15,8 @@ namespace starling {
 
 // A breaker opens when its endpoint fails or is slow, and the client then prefers other endpoints.
 // After a pause the breaker is half open: one probe decides whether it closes. The pause doubles
-// with each failed probe.
+// with each failed probe. A slow endpoint needs several fast probes in a row, because a node that
+// runs in bursts, as under a CPU quota, is fast for the request that comes at the right moment.
 // An open breaker forbids nothing. A client without a better endpoint still tries that one.
 class Endpoints {
  public:
@@ -25,6 +26,7 @@ class Endpoints {
   static constexpr std::size_t most = 256;
   static constexpr Duration first_pause = std::chrono::seconds(1);
   static constexpr Duration longest_pause = std::chrono::seconds(30);
+  static constexpr int probes_after_slowness = 3;
 
   explicit Endpoints(const std::vector<std::string>& addresses);
 
@@ -64,8 +66,9 @@ class Endpoints {
  private:
   struct Endpoint {
     EndpointStatus status;
-    bool tried = false;  // in this round
-    bool slow = false;   // the breaker is open because of the latency
+    bool tried = false;   // in this round
+    bool slow = false;    // the breaker is open because of the latency
+    int fast_probes = 0;  // in a row, while it is slow
     Duration pause = first_pause;
     Clock::time_point probe_at{};
   };

@@ -13,6 +13,12 @@ struct Clocked {
   Endpoints::Clock::time_point now{1h};
 
   [[nodiscard]] Breaker breaker(std::size_t i) const { return endpoints.status(0)[i].breaker; }
+  // The state of the first breaker after a probe that is due.
+  Breaker probe_first(Endpoints::Duration latency) {
+    REQUIRE(endpoints.take_due_probe(2, now) == 0);
+    endpoints.probed(0, latency, now);
+    return breaker(0);
+  }
 };
 
 TEST_CASE("a failed endpoint is tried after all others of a round, and not left out") {
@@ -55,13 +61,24 @@ TEST_CASE("an endpoint that was slow is used again only once it is as fast as th
   all.endpoints.served(0);  // an answer does not make it fast
   CHECK(all.breaker(0) == Breaker::open);
   all.now += 1s;
-  REQUIRE(all.endpoints.take_due_probe(2, all.now) == 0);
-  all.endpoints.probed(0, 90ms, all.now);
-  CHECK(all.breaker(0) == Breaker::open);
+  CHECK(all.probe_first(90ms) == Breaker::open);
   all.now += 2s;
-  REQUIRE(all.endpoints.take_due_probe(2, all.now) == 0);
-  all.endpoints.probed(0, 3ms, all.now);
-  CHECK(all.breaker(0) == Breaker::closed);
+  CHECK(all.probe_first(3ms) == Breaker::open);
+  CHECK(all.probe_first(3ms) == Breaker::open);
+  CHECK(all.probe_first(3ms) == Breaker::closed);
+}
+
+TEST_CASE("an endpoint that is fast only now and then keeps its breaker open") {
+  Clocked all;
+  all.endpoints.probed(2, 1ms, all.now);
+  all.endpoints.is_slow(0, 100ms, 1ms, all.now);
+  for (const auto pause : {1s, 2s, 4s}) {
+    CHECK_FALSE(all.endpoints.take_due_probe(2, all.now + pause - 1ms));
+    all.now += pause;
+    CHECK(all.probe_first(3ms) == Breaker::open);
+    CHECK(all.probe_first(3ms) == Breaker::open);
+    CHECK(all.probe_first(90ms) == Breaker::open);
+  }
 }
 
 TEST_CASE("the client itself finds out when the endpoint that it connects to works again") {

@@ -213,7 +213,7 @@ def scenario_bench_slows_a_node(lab):
     for phase in result["phases"]:
         numbers(phase, "p99_us", "ratio", "other_p99_us", "other_ratio")
     check_equal([result["phases"][0][ratio] for ratio in ("ratio", "other_ratio")], [1, 1], "ratios of the first phase to itself")
-    if result["breaker"] == "closed":
+    if result["openings"] == 0:
         raise TooLate("the breaker of the slow node stayed closed, as it may where all nodes are slow")
     numbers(result, "closed_after_s", "retries_percent")
     check_equal(result["errors"], 0, "requests that failed")
