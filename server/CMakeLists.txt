@@ -346,6 +346,7 @@ starling_library(starling_node
     node_stop.cc
     page_questions.cc
     service_manager.cc
+    state_rewrite.cc
     tls_files.cc
     worker.cc
     http/admin_server.cc

@@ -154,6 +154,10 @@ void Node::Impl::build_resp_door(const net::ClientDoor::Limits& clients) {
 }
 
 void Node::Impl::build_driver() {
+  state_rewrite.emplace(*store, log, [this] {
+    core->request_checkpoint();
+    want_tick(0);
+  });
   driver.emplace(Driver::Parts{
       .store = *store,
       .replica = *core,

@@ -37,6 +37,7 @@
 #include "server/node_status.h"
 #include "server/page_questions.h"
 #include "server/resp/session/native_commands.h"
+#include "server/state_rewrite.h"
 #include "server/tls_files.h"
 #include "server/traces/node_traces.h"
 #include "server/worker.h"
@@ -95,6 +96,7 @@ class Node::Impl final : public net::Core, public Doors, public resp::Backend {
   }
   std::expected<void, std::string> change(const NewOptions& options) override;
   std::expected<void, std::string> rewrite_config() override;
+  bool rewrite_state() override { return state_rewrite->request(); }
   void shut_down() override {
     asio::post(context, [this] { begin_stop("SHUTDOWN"); });
   }
@@ -176,6 +178,7 @@ class Node::Impl final : public net::Core, public Doors, public resp::Backend {
   bool accepts_clients = false;
   std::uint64_t users_generation = 0;  // that the HTTP door knows
   std::optional<Driver> driver;
+  std::optional<StateRewrite> state_rewrite;
   std::optional<net::Acceptor> client_acceptor;
   std::optional<net::Acceptor> peer_acceptor;
   std::optional<net::Acceptor> resp_acceptor;

@@ -86,6 +86,10 @@ void Node::Impl::flush() {
   if (tracing) {
     tracing->end_tick(now_us());  // first: clients that are resumed below belong to the next tick
   }
+  if (state_rewrite->is_in_progress()) {
+    state_rewrite->run();
+    wake_by(now_us() + StateRewrite::poll_us);
+  }
   resp_door->server().users().refresh();  // for both doors
   // Clients that waited for room in a tick are resumed here. The doors take turns in going first.
   if (std::exchange(resp_goes_first, !resp_goes_first)) {
@@ -214,6 +218,7 @@ resp::NodeFacts Node::Impl::facts() const {
   facts.system = system_name();
   std::error_code unknown;
   facts.executable = std::filesystem::read_symlink("/proc/self/exe", unknown).string();
+  facts.rewrites = state_rewrite->facts();
   facts.config_file = config.file;
   facts.memory_bytes = usage.resident_bytes;
   // The kernel updates its peak only now and then, so it may be lower than the present value. The

@@ -28,6 +28,7 @@ starling_library(starling_rocksdb
     rocksdb/errors.cc
     rocksdb/footer_check.cc
     rocksdb/free_space.cc
+    rocksdb/full_compaction.cc
     rocksdb/incoming_folder.cc
     rocksdb/manifest_guard.cc
     rocksdb/object_prefix.cc

@@ -54,6 +54,8 @@ struct View {
   std::uint64_t waiting_requests = 0;
   std::uint64_t checkpoints = 0;
   std::uint64_t checkpoint_failures = 0;
+  bool is_checkpointing = false;  // a checkpoint runs, or is about to begin
+  bool last_checkpoint_failed = false;
   std::uint64_t commands = 0;
   std::uint64_t entries_applied = 0;  // from peers
   std::uint64_t write_stalls = 0;     // times that writes had to wait for a checkpoint (R5.2)

@@ -207,6 +207,9 @@ View Replica::Impl::figures(Now now) const {
   view.waiting_requests = waiting_.size();
   view.checkpoints = checkpoints_.ingested();
   view.checkpoint_failures = checkpoints_.failures();
+  view.last_checkpoint_failed = !checkpoints_.failure().empty();
+  view.is_checkpointing =
+      group_->checkpointing() || (checkpoints_.is_requested() && !view.last_checkpoint_failed);
   view.commands = commands_;
   view.entries_applied = group_->entries_from_peers();
   view.write_stalls = runner_.stalls();

@@ -14,6 +14,15 @@
 
 namespace starling::resp {
 
+// The runs of BGREWRITEAOF. A time of -1 says that there is no such run, as in INFO.
+struct RewriteFacts {
+  std::uint64_t count = 0;  // with the current one
+  std::uint64_t failures_in_a_row = 0;
+  std::int64_t last_seconds = -1;
+  std::int64_t current_seconds = -1;
+  bool is_scheduled = false;  // another one follows the current one
+};
+
 // Figures for INFO, and the node's own options for CONFIG GET.
 struct NodeFacts {
   std::string version;
@@ -35,6 +44,7 @@ struct NodeFacts {
   std::uint64_t process = 0;
   std::uint64_t durable_until_unix_s = 0;  // everything accepted up to then is on disk
   std::uint64_t native_requests_shed = 0;  // refused because of overload
+  RewriteFacts rewrites;
   // The following figures belong to the RESP door alone.
   std::uint64_t bytes_received = 0;
   std::uint64_t bytes_sent = 0;
@@ -77,6 +87,12 @@ class Backend {
   // CONFIG REWRITE: writes the changed options to the configuration file.
   [[nodiscard]] virtual std::expected<void, std::string> rewrite_config() {
     return std::unexpected("The server is running without a config file");
+  }
+  // BGREWRITEAOF. Returns false if it waits for an earlier one. A store without files needs only
+  // the checkpoint.
+  [[nodiscard]] virtual bool rewrite_state() {
+    replica().request_checkpoint();
+    return true;
   }
   // SHUTDOWN: the node stops as on SIGTERM.
   virtual void shut_down() = 0;

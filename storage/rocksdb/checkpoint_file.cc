@@ -16,14 +16,21 @@ constexpr std::uint64_t mid_file_row = 64;  // the row at which a crash test may
 constexpr std::uint64_t table_files_per_file =
     4;  // in size, so that usual checkpoints have one file
 
+// The options of the database, or its bloom filters would not have these rows. A writer prefers the
+// compression of the last level, which is a slow one during a full compaction.
+rocksdb::Options writer_options(const rocksdb::DB& database) {
+  rocksdb::Options options = database.GetOptions();
+  options.bottommost_compression = rocksdb::kDisableCompressionOption;
+  return options;
+}
+
 }  // namespace
 
 CheckpointFile::CheckpointFile(StateDatabase& state, std::uint64_t position)
     : state_(state),
       position_(position),
-      // Use the options of the database, or its bloom filters would not have these rows. Keep the
-      // pages in the cache, because the next reads need them.
-      writer_(rocksdb::EnvOptions(), state.database_->GetOptions(), nullptr,
+      // Keep the pages in the cache, because the next reads need them.
+      writer_(rocksdb::EnvOptions(), writer_options(*state.database_), nullptr,
               /*invalidate_page_cache=*/false) {}
 
 CheckpointFile::~CheckpointFile() {

@@ -136,6 +136,11 @@ bool CompactionRoom::is_tight() const {
   return room < need && (room + obsolete_bytes_ < need || Clock::now() >= obsolete_until_.load());
 }
 
+bool CompactionRoom::can_spare(std::uint64_t bytes) const {
+  free_space_.ask_again();
+  return !is_lacking() && !is_tight() && free_space_.has_room(bytes + checkpoint_bytes_);
+}
+
 void CompactionRoom::checkpoint_arrived(rocksdb::DB& database) {
   measure(database);
   const std::lock_guard lock(mutex_);
@@ -212,13 +217,16 @@ bool CompactionRoom::may_allocate(std::uint64_t bytes) const {
 
 void CompactionRoom::meet_full_disk() {
   const std::lock_guard lock(mutex_);
-  lacked_room_ = lacking_ = true;
+  if (is_necessary_) {
+    lacked_room_ = lacking_ = true;
+  }
 }
 
 void CompactionRoom::OnCompactionBegin(rocksdb::DB* /*database*/,
-                                       const rocksdb::CompactionJobInfo& /*info*/) {
+                                       const rocksdb::CompactionJobInfo& info) {
   const std::lock_guard lock(mutex_);
   has_files_ = gives_way_ = false;
+  is_necessary_ = info.compaction_reason != rocksdb::CompactionReason::kManualCompaction;
   written_bytes_ = 0;
 }
 
@@ -238,6 +246,9 @@ void CompactionRoom::OnCompactionCompleted(rocksdb::DB* database,
       failures_ = 0;
       lacked_room_ = lacking_ = false;
     }
+    return;
+  }
+  if (!is_necessary_) {
     return;
   }
   ++failures_;

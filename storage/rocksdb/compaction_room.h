@@ -43,6 +43,9 @@ class CompactionRoom final : public rocksdb::EventListener {
   // True if the next compaction may lack room. Clients can write faster than compactions run, so
   // writes must end before one fails. Deletes of a part of the data then suffice to make room.
   [[nodiscard]] bool is_tight() const;
+  // True if a compaction that is not necessary may write so many bytes. The failure of such a
+  // compaction has no effect on later ones, or on writes.
+  [[nodiscard]] bool can_spare(std::uint64_t bytes) const;
   // The bytes that the next checkpoint will need. Compactions leave them free.
   // Each write calls this. An ordered store would wait for all cache misses of the write before.
   void expect_checkpoint(std::uint64_t bytes) {
@@ -92,6 +95,7 @@ class CompactionRoom final : public rocksdb::EventListener {
   // The compaction that is running.
   bool has_files_ = false;
   bool gives_way_ = false;
+  bool is_necessary_ = true;
   Clock::time_point begun_;
   std::uint64_t room_bytes_ = 0;  // free space when it began
   bool lacked_room_ = false;

@@ -362,6 +362,14 @@ std::shared_ptr<void> RocksDbStore::delay_compactions() const {
   return parts_->state->delay_compactions();
 }
 
+StoreResult<void> RocksDbStore::begin_full_compaction() {
+  return parts_->state->begin_full_compaction();
+}
+
+std::optional<StoreResult<void>> RocksDbStore::full_compaction_result() const {
+  return parts_->state->full_compaction_result();
+}
+
 bool RocksDbStore::checkpoint_stalled() const { return parts_->state->stalled(); }
 
 unsigned RocksDbStore::format() const { return parts_->directory.format(); }

@@ -61,6 +61,10 @@ class RocksDbStore final : public Store {
   // Like `snapshot`, but it may show later checkpoints. It is for reads that only fill the cache: a
   // compaction that begins beside an older snapshot keeps the old rows, and runs a second time.
   [[nodiscard]] std::unique_ptr<Snapshot> latest_rows() const;
+  // Writes the whole state again in the background, as small as it can be. The result is empty
+  // while that runs. Runs on: core strand.
+  [[nodiscard]] StoreResult<void> begin_full_compaction();
+  [[nodiscard]] std::optional<StoreResult<void>> full_compaction_result() const;
 
   StoreResult<void> append(std::uint64_t position, std::string_view record) override;
   StoreResult<std::uint64_t> sync() override;

@@ -214,6 +214,9 @@ void StateDatabase::set_trigger(int files) {
 void StateDatabase::close_database() {
   if (database_) {
     room_->stop();
+    if (full_compaction_) {
+      full_compaction_->cancel();
+    }
     (void)database_->Close();  // no data is buffered
     database_.reset();
   }
@@ -398,6 +401,22 @@ bool StateDatabase::stalled() const {
   const std::uint64_t most = lacks_room ? max_level0_files_on_full_disk : usual;
   return (std::stoull("0" + level0_files) > most && level0_checkpoints(*database_) > most) ||
          (!lacks_room && pending_bytes > options_.pending_compaction_limit_bytes);
+}
+
+StoreResult<void> StateDatabase::begin_full_compaction() {
+  if (!full_compaction_result()) {
+    return std::unexpected(refused("another full compaction is running"));
+  }
+  auto compaction = FullCompaction::begin(*database_, *room_);
+  if (!compaction) {
+    return std::unexpected(compaction.error());
+  }
+  full_compaction_ = std::move(*compaction);
+  return {};
+}
+
+std::optional<StoreResult<void>> StateDatabase::full_compaction_result() const {
+  return full_compaction_ ? full_compaction_->result() : std::optional(StoreResult<void>());
 }
 
 // ---------------------------------------------------------------- replacing the state

@@ -21,6 +21,7 @@
 #include "storage/rocksdb/background_errors.h"
 #include "storage/rocksdb/compaction_room.h"
 #include "storage/rocksdb/free_space.h"
+#include "storage/rocksdb/full_compaction.h"
 #include "storage/rocksdb/state_reader.h"
 #include "storage/state_files.h"
 #include "storage/store.h"
@@ -67,6 +68,10 @@ class StateDatabase : public StateReader {
   // The bytes that the next checkpoints will write, if so many in the log are behind W.
   [[nodiscard]] std::uint64_t checkpoint_bytes(std::uint64_t log_bytes) const;
 
+  // -- a full compaction, on the thread that calls `get` --
+  [[nodiscard]] StoreResult<void> begin_full_compaction();
+  [[nodiscard]] std::optional<StoreResult<void>> full_compaction_result() const;
+
   // -- replacing the state --
   // Opens or creates a state in `folder`, which also holds its checkpoint files. The new object
   // must not outlive this one.
@@ -110,6 +115,7 @@ class StateDatabase : public StateReader {
   std::shared_ptr<BackgroundErrors> errors_;
   std::shared_ptr<CompactionRoom> room_;
   std::unique_ptr<rocksdb::Env> env_;
+  std::unique_ptr<FullCompaction> full_compaction_;  // the latest one
   // Ties W to a new snapshot. An ingestion holds it only at its begin and at its end.
   mutable std::mutex snapshot_mutex_;
   mutable std::condition_variable ingestion_ended_;

@@ -494,6 +494,18 @@ TEST_CASE("commands of Redis that are not here say what to do instead") {
   CHECK(redis.ask("CLIENT NOSUCH").starts_with("-ERR unknown subcommand 'NOSUCH'"));
 }
 
+TEST_CASE("INFO shows a checkpoint from BGSAVE until its end") {
+  TestServer redis;
+  CHECK(redis.ask("SET k v") == "OK");
+  CHECK(redis.ask("INFO persistence").contains("rdb_bgsave_in_progress:0"));
+  redis.backend.hold_checkpoints = true;
+  CHECK(redis.ask("BGSAVE") == "Background saving started");
+  CHECK(redis.ask("INFO persistence").contains("rdb_bgsave_in_progress:1"));
+  redis.backend.hold_checkpoints = false;
+  redis.backend.end_tick();
+  CHECK(redis.ask("INFO persistence").contains("rdb_bgsave_in_progress:0"));
+}
+
 TEST_CASE("SAVE answers when all is on disk; clients name their library") {
   TestServer redis;
   CHECK(redis.ask("SET k v") == "OK");

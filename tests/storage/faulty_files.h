@@ -33,6 +33,13 @@ class FaultyFiles final : public rocksdb::FileSystemWrapper {
     path_ = std::move(path);
     times_ = times;
     after_ = after;
+    is_full_ = false;
+  }
+  // The next write fails with ENOSPC. Call it before that write can begin.
+  void fail_with_full_disk(std::string path) {
+    fail(Call::write, std::move(path));
+    const std::lock_guard lock(mutex_);
+    is_full_ = true;
   }
   [[nodiscard]] bool has_failed() {
     const std::lock_guard lock(mutex_);
@@ -103,7 +110,8 @@ class FaultyFiles final : public rocksdb::FileSystemWrapper {
       return rocksdb::IOStatus::OK();
     }
     --times_;
-    return rocksdb::IOStatus::IOError("While using " + path, "Input/output error");
+    return is_full_ ? rocksdb::IOStatus::NoSpace("While using " + path)
+                    : rocksdb::IOStatus::IOError("While using " + path, "Input/output error");
   }
 
   class ReadFile final : public rocksdb::FSRandomAccessFileOwnerWrapper {
@@ -160,6 +168,7 @@ class FaultyFiles final : public rocksdb::FileSystemWrapper {
   std::string path_;
   std::size_t times_ = 0;
   std::size_t after_ = 0;
+  bool is_full_ = false;
   bool hold_compactions_ = false;
 };
 

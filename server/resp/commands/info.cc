@@ -180,32 +180,25 @@ void persistence_section(Report& out) {
   out.line("rdb_last_save_time", out.facts.durable_until_unix_s);
   out.line("rdb_saves", out.view.checkpoints);
   out.line("rdb_changes_since_last_save", out.view.log_position - out.view.state_position);
-  out.line("rdb_last_bgsave_status", out.view.checkpoint_failures == 0 ? "ok" : "err");
-  out.line("aof_last_bgrewrite_status", out.view.checkpoint_failures == 0 ? "ok" : "err");
-  zeros(out, {"async_loading",
-              "current_cow_size",
-              "rdb_bgsave_in_progress",
-              "rdb_last_bgsave_time_sec",
-              "rdb_last_cow_size",
-              "aof_rewrite_in_progress",
-              "aof_rewrite_scheduled",
-              "aof_last_rewrite_time_sec",
-              "aof_last_cow_size",
-              "rdb_last_load_keys_expired",
-              "aof_rewrites",
-              "aof_rewrites_consecutive_failures",
-              "current_cow_peak",
-              "current_cow_size_age",
-              "current_fork_perc",
-              "current_save_keys_processed",
-              "current_save_keys_total",
-              "module_fork_last_cow_size",
-              "rdb_last_load_keys_loaded",
+  out.line("rdb_bgsave_in_progress", out.view.is_checkpointing ? 1 : 0);
+  out.line("rdb_last_bgsave_status", out.view.last_checkpoint_failed ? "err" : "ok");
+  const RewriteFacts& rewrites = out.facts.rewrites;
+  out.line("aof_rewrite_in_progress", rewrites.current_seconds >= 0 ? 1 : 0);
+  out.line("aof_rewrite_scheduled", rewrites.is_scheduled ? 1 : 0);
+  out.line("aof_last_rewrite_time_sec", std::to_string(rewrites.last_seconds));
+  out.line("aof_current_rewrite_time_sec", std::to_string(rewrites.current_seconds));
+  out.line("aof_last_bgrewrite_status",
+           rewrites.failures_in_a_row > 0 || out.view.last_checkpoint_failed ? "err" : "ok");
+  out.line("aof_rewrites", rewrites.count);
+  out.line("aof_rewrites_consecutive_failures", rewrites.failures_in_a_row);
+  zeros(out, {"async_loading", "current_cow_size", "rdb_last_bgsave_time_sec", "rdb_last_cow_size",
+              "aof_last_cow_size", "rdb_last_load_keys_expired", "current_cow_peak",
+              "current_cow_size_age", "current_fork_perc", "current_save_keys_processed",
+              "current_save_keys_total", "module_fork_last_cow_size", "rdb_last_load_keys_loaded",
               "module_fork_in_progress"});
   out.line("aof_current_size", out.view.log_bytes);
   out.line("aof_enabled", 1);
   out.line("rdb_current_bgsave_time_sec", "-1");
-  out.line("aof_current_rewrite_time_sec", "-1");
   out.line("aof_last_write_status", "ok");  // a node that cannot write its log stops (R2.4)
   out.line("log_position", out.view.log_position);
   out.line("state_position", out.view.state_position);

@@ -145,8 +145,9 @@ void bgsave(Call& call) {
 }
 
 void bgrewriteaof(Call& call) {
-  call.server.backend().replica().request_checkpoint();
-  call.reply.simple("Background append only file rewriting started");
+  call.reply.simple(call.server.backend().rewrite_state()
+                        ? "Background append only file rewriting started"
+                        : "Background append only file rewriting scheduled");
 }
 
 void monitor(Call& call) {

@@ -456,7 +456,7 @@ constexpr CommandNotes all_notes[] = {
     {"lastsave", "O(1)", ""},
     {"save", "O(N) for what has changed", ""},
     {"bgsave", "O(1)", ""},
-    {"bgrewriteaof", "O(1)", ""},
+    {"bgrewriteaof", "O(1), and O(N) for all data in the background", ""},
     {"role", "O(1)", ""},
     {"slowlog", "that of the subcommand", ""},
     {"latency", "that of the subcommand", ""},

@@ -1,0 +1,51 @@
+// Writes the whole state again, as small as it can be (decision 0061).
+#pragma once
+
+#include <cstdint>
+#include <future>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include <rocksdb/db.h>
+
+#include "storage/rocksdb/compaction_room.h"
+#include "storage/store.h"
+
+namespace starling {
+
+// Drops tombstones and old versions that no snapshot needs, and compresses the other rows with
+// zstd. It takes one range of keys after the other. So it needs little disk space, and the files of
+// new checkpoints never wait for longer than a range takes.
+// Runs on: a thread of its own. Call its functions on the thread that opens the database.
+class FullCompaction {
+ public:
+  // `database` and `room` are in use until there is a result.
+  [[nodiscard]] static StoreResult<std::unique_ptr<FullCompaction>> begin(rocksdb::DB& database,
+                                                                          CompactionRoom& room);
+  // Ends the work and waits for that. The database can then only be closed.
+  void cancel();
+  // Empty while the compaction runs.
+  [[nodiscard]] std::optional<StoreResult<void>> result() const;
+
+ private:
+  struct Range {
+    std::string first;
+    std::optional<std::string> last;  // inclusive; empty: up to the end
+  };
+
+  FullCompaction(rocksdb::DB& database, CompactionRoom& room) : database_(database), room_(room) {}
+
+  [[nodiscard]] StoreResult<void> run();
+  [[nodiscard]] std::vector<Range> ranges() const;
+  [[nodiscard]] std::uint64_t bytes_of(const Range& range) const;
+  [[nodiscard]] StoreResult<void> compact(const Range& range);
+  void set_compression(const char* name);
+
+  rocksdb::DB& database_;
+  CompactionRoom& room_;
+  std::shared_future<StoreResult<void>> result_;
+};
+
+}  // namespace starling
