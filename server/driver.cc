@@ -263,7 +263,7 @@ void Driver::run_checkpoint(std::unique_ptr<replica::CheckpointJob> job, Executo
 
 void Driver::start_snapshot_job(std::unique_ptr<replica::SnapshotJob> job) {
   Executor& thread =
-      job->params().is_urgent ? parts_.background.cold_reads : parts_.background.readers;
+      job->params().saves_cold_reads ? parts_.background.cold_reads : parts_.background.readers;
   thread.run([this, job = std::move(job)]() mutable {
     auto done = job->run(parts_.store);
     job.reset();

@@ -43,7 +43,7 @@ struct Background {
   Executor& urgent;       // runs the checkpoint instead if writes have to wait for it
   Executor& readers;      // snapshot jobs; the core bounds their number
   Executor& transfer;     // one step of a state transfer, which may read the whole state
-  Executor& cold_reads;   // runs an urgent read of a snapshot, with the priority of commands
+  Executor& cold_reads;   // snapshot jobs that save cold reads, with the priority of commands
 };
 
 // Ends the process and does not return. Called when a log write, a log sync or the write of a fact

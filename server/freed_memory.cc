@@ -39,7 +39,7 @@ void FreedMemory::collect() {
   }
   for (Worker* worker : workers_) {
     worker->run_on_each_thread([] {
-      constexpr std::chrono::milliseconds enough(100);  // their heaps are small
+      constexpr std::chrono::milliseconds enough(100);  // bounds the wait of their other tasks
       (void)HeapSweep().run_for(enough);
       mi_collect(/*force=*/true);
     });

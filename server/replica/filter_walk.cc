@@ -34,7 +34,7 @@ void FilterWalk::run() {
   }
   if (page_.snapshot == nullptr) {
     page_.kind = SnapshotJobKind::keys;
-    page_.is_urgent = !filter.is_in_renewal();
+    page_.saves_cold_reads = !filter.is_in_renewal();
     page_.snapshot = store_.snapshot();
     page_.limit = config_.filter_rows;
     page_.filter = std::make_shared<StoredFilter>(group_.memtable().new_filter());

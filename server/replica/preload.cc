@@ -12,8 +12,10 @@ namespace starling::replica {
 void Preload::begin_anew() {
   ++walk_number_;
   const bool has_rows = !group_.memtable().filter().is_complete();
-  const bool pays = has_rows && store_.state_bytes() <= config_.memory_bytes;
-  walk_ = config_.preloads && pays ? std::optional(Walk()) : std::nullopt;
+  walk_ = config_.preloads && has_rows ? std::optional(Walk()) : std::nullopt;
+  if (walk_ && store_.state_bytes() > config_.memory_bytes) {
+    end("the state is larger than --memory");
+  }
 }
 
 // The filter comes first: writes of new keys need it, and its walk finds a state that lacks rows.
@@ -27,7 +29,7 @@ void Preload::run() {
   }
   SnapshotJob::Params page;
   page.kind = SnapshotJobKind::preload;
-  page.is_urgent = true;
+  page.saves_cold_reads = true;
   page.snapshot = store_.snapshot();
   page.cursor = walk_->cursor;
   page.limit = config_.preload_bytes;

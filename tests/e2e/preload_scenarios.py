@@ -2,7 +2,7 @@
 
 import os
 
-from harness import check, check_equal, eventually
+from harness import check, check_contains, check_equal, eventually
 from resp_scenarios import speaks
 
 WRITES_AND_READS = [
@@ -53,6 +53,6 @@ def scenario_no_preload_beyond_memory(lab):
             client.ask(b"MSET", *(word for i in range(500) for word in (b"%d:%d" % (batch, i), os.urandom(2000))))
     node.digest()  # writes a checkpoint
     node.restart()
-    for _ in range(3):
-        node.digest()  # reads as much as the preload would
+    eventually(lambda: "the preload has read" in node.log(), "the preload ends")
+    check_contains(node.log(), "0 keys into memory; the state is larger than --memory", "the log")
     check(node.metrics()["starling_table_bytes"] < 1 << 20, "the memtable is nearly empty")

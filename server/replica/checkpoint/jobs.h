@@ -119,7 +119,7 @@ class SnapshotJob {
   struct Params {
     std::uint64_t id = 0;
     SnapshotJobKind kind = SnapshotJobKind::scan;
-    bool is_urgent = false;  // commands take much more time until the job has run
+    bool saves_cold_reads = false;  // commands read the disk until the job has run
     std::uint8_t db = 0;
     std::shared_ptr<const Snapshot> snapshot;  // null: take a new snapshot
     std::string prefix;                        // scan: only user keys with this prefix

@@ -10,11 +10,13 @@ namespace starling::replica {
 
 std::string read_keys(const SnapshotJob::Params& params, SnapshotReader& reader,
                       SnapshotJobDone& done) {
-  constexpr std::size_t few_rows = 8;  // to read on takes less time than a search
+  constexpr std::size_t few_rows = 8;           // to read on takes less time than a search
+  constexpr std::size_t most_bytes = 16 << 20;  // cold reads and a stop wait for the job
   done.keys = params.keys;
   reader.open(params.cursor);
   std::optional<ObjectKey> object;
   std::size_t rows_of_object = 0;
+  std::size_t bytes = 0;
   for (std::uint64_t rows = 1; const auto row = reader.next(); ++rows) {
     const auto& [name, value] = std::tie(row->key.cell, row->value);
     if (object != row->key.object) {
@@ -31,7 +33,8 @@ std::string read_keys(const SnapshotJob::Params& params, SnapshotReader& reader,
     if (is_known && ++rows_of_object > few_rows) {
       reader.seek(prefix_end(encode_object_prefix(only_group, *object)));
     }
-    if (rows == params.limit) {
+    bytes += row->stored_bytes;
+    if (rows == params.limit || bytes >= most_bytes) {
       return row->stored_key + '\0';
     }
   }

@@ -5,6 +5,7 @@
 
 #include "crdt/mutants.h"
 #include "server/replica/base/row_keys.h"
+#include "server/replica/memtable/generation.h"
 #include "server/replica/memtable/pack_cells.h"
 
 namespace starling::replica {
@@ -25,9 +26,10 @@ std::size_t read_small_object(SnapshotReader& reader, std::size_t most_cells, Pr
   std::size_t bytes = 0;
   while (row) {
     bytes += row->stored_bytes;
-    has_value = has_value || (is_value(row->key.cell.kind()) && is_present(row->value));
-    (void)cells.emplace(cells.end(), row->key.cell, CellDelta::whole(std::move(row->value)));
-    const bool has_room = cells.size() < most_cells && bytes < 4 * PackedObject::most_row_bytes;
+    CellDelta cell = CellDelta::whole(std::move(row->value));
+    has_value = has_value || is_visible(row->key.cell, cell);
+    (void)cells.emplace(cells.end(), row->key.cell, std::move(cell));
+    const bool has_room = cells.size() < most_cells && bytes < most_bytes_to_pack;
     row = has_room && has_more() ? reader.next() : std::nullopt;
   }
   if (has_more() && !mutant("preload_of_a_part")) {

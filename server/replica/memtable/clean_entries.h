@@ -28,7 +28,7 @@ class CleanEntries {
     entry.unlink();
     entry.is_idle = false;
   }
-  // The entry becomes idle the next time after so many rounds without a use.
+  // The entry becomes idle the next time once its periods without a use add up to so many rounds.
   static void set_wait(ObjectEntry& entry, std::uint8_t rounds) {
     entry.extra_waits = static_cast<std::uint8_t>(rounds / idle_rounds - 1);
   }

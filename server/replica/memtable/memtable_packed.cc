@@ -83,7 +83,7 @@ bool MemTable::may_follow_frozen_rows(const ObjectEntry& entry) const {
 bool MemTable::pack(ObjectEntry& entry) {
   if (!entry.complete || entry.has_changes() || entry.cells.empty() ||
       entry.cells.size() > most_packed_cells(limits_.whole_object_rows) ||
-      entry.bytes > 4 * PackedObject::most_row_bytes) {
+      entry.bytes > most_bytes_to_pack) {
     return false;
   }
   auto packed = pack_cells(entry.key, entry.cells, origins_);

@@ -14,6 +14,8 @@ static_assert(most_packed_bytes < PackedObject::most_row_bytes);
 // Each read and write of a plain collection scans its rows, so larger ones are unpacked.
 inline constexpr std::size_t most_plain_cells = 24;
 inline constexpr std::size_t most_plain_bytes = 2048;
+// Cells with more bytes, in memory or on the disk, are not worth an attempt to pack them.
+inline constexpr std::size_t most_bytes_to_pack = 4 * PackedObject::most_row_bytes;
 
 // An object that is too large to be loaded as a whole is packed page by page instead.
 [[nodiscard]] constexpr std::size_t most_packed_cells(std::size_t whole_object_rows) {

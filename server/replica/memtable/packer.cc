@@ -16,11 +16,11 @@ void Packer::note_checkpoint(ObjectEntry& entry) {
     return;
   }
   const bool is_load = 2 * std::size_t{entry.added} >= cells.unpacked_size();
-  if (is_load && (!entry.has_changes() || is_sequence(cells.back().first.kind()))) {
+  const bool has_ends = is_sequence(cells.back().first.kind());
+  if (is_load && (!entry.has_changes() || has_ends)) {
     plan_pages(entry);
   }
-  const bool waits_long =
-      !is_load && cells.page_count() > 1 && !is_sequence(cells.back().first.kind());
+  const bool waits_long = !is_load && cells.page_count() > 1 && !has_ends;
   CleanEntries::set_wait(entry,
                          waits_long ? CleanEntries::long_idle_rounds : CleanEntries::idle_rounds);
 }
