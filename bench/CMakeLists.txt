@@ -12,6 +12,7 @@ starling_executable(kvbench
     machine_load.cc
     memory.cc
     overload.cc
+    processes.cc
     reconcile.cc
     redis.cc
     report.cc

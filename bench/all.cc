@@ -45,7 +45,7 @@ Targets speed_targets(const Json& results) {
     const bool is_fastest = std::ranges::find(fastest, workload) != fastest.end();
     const double bound_of_pipelines = is_fastest ? 1.5 : 1.2;
     targets.push_back({.name = fmt::format("{} -P {}: CPU of Redis to kvd", workload, pipeline),
-                       .value = cell.at("ratio").at("cpu").at("median"),
+                       .value = cell.at("ratio").at("cpu").at("of_means"),
                        .bound = pipeline == 1 ? 1.1 : bound_of_pipelines,
                        .is = Target::Is::at_least});
   }
@@ -54,10 +54,10 @@ Targets speed_targets(const Json& results) {
 
 Targets replication_targets(const Json& results) {
   return {{.name = "SET: CPU with two peers to CPU alone",
-           .value = results.at("cpu").at("ratio").at("median"),
+           .value = results.at("cpu").at("ratio").at("of_means"),
            .bound = 1.2},
           {.name = "SET -P 16: CPU with two peers to CPU alone",
-           .value = results.at("cpu").at("pipelined").at("ratio").at("median"),
+           .value = results.at("cpu").at("pipelined").at("ratio").at("of_means"),
            .bound = 1.2},
           {.name = "visible on another node at half load: p99, ms",
            .value = results.at("visible").at("loaded").at("p99_us").get<double>() / 1000,
@@ -146,9 +146,8 @@ constexpr std::array parts{
     Part{add_cold, "", "-k 1000", cold_targets},
     Part{add_threads, "", "-k 100 -s 0.1 --pairs 1", threads_targets}};
 
-// Returns the load of other programs, and throws Failure if it is too high.
-double check_quiet(const LoadMeter& meter, const AllOptions& options, const std::string& when) {
-  const double percent = meter.foreign_percent();
+// Throws Failure if the load of other programs is too high.
+void check_quiet(double percent, const AllOptions& options, const std::string& when) {
   if (percent > options.most_busy_percent) {
     throw Failure(
         fmt::format("the machine was busy {}: other programs and machines used {:.0f} % of its "
@@ -157,7 +156,6 @@ double check_quiet(const LoadMeter& meter, const AllOptions& options, const std:
         fmt::format("stop them and run it again; --most-busy allows more than {} %",
                     options.most_busy_percent));
   }
-  return percent;
 }
 
 void add_targets(const Targets& targets, Report& report) {
@@ -185,30 +183,54 @@ void add_part(Report part, Report& report) {
   report.failed = report.failed || part.failed;
 }
 
+// The results of a part, and the load of other programs meanwhile.
+struct PartRun {
+  Report report;
+  double busy_percent = 0;
+};
+
+// One disturbance must not cost the figures of all parts, so its part runs once more.
+PartRun run_part(const Part& part, const Context& context, const AllOptions& options) {
+  CLI::App app;
+  const Subcommand subcommand = part.add(app);
+  const std::string name = subcommand.app->get_name();
+  const std::string command =
+      name + " " + (options.is_trial ? part.trial_arguments : part.arguments);
+  app.parse(command);
+  const auto attempt = [&] {
+    say_progress("kvbench " + command);
+    const LoadMeter meter;
+    return PartRun{subcommand.run(context), meter.foreign_percent()};
+  };
+  PartRun run = attempt();
+  if (run.busy_percent > options.most_busy_percent) {
+    say_progress(fmt::format("other programs used {:.0f} % of the processors, so `{}` runs again",
+                             run.busy_percent, name));
+    run = attempt();
+  }
+  check_quiet(run.busy_percent, options, "during both runs of `" + name + "`");
+  return run;
+}
+
 Report run_all(const Context& context, const AllOptions& options) {
   const LoadMeter before;
   std::this_thread::sleep_for(std::chrono::seconds(1));
-  double busy_percent = check_quiet(before, options, "at the start");
+  check_quiet(before.foreign_percent(), options, "at the start");
   Report report{.title = "all"};
   Targets targets;
+  double busy_percent = 0;
+  std::vector<std::string> loads;
   for (const Part& part : parts) {
-    CLI::App app;
-    const Subcommand subcommand = part.add(app);
-    const std::string command = subcommand.app->get_name() + " " +
-                                (options.is_trial ? part.trial_arguments : part.arguments);
-    say_progress("kvbench " + command);
-    app.parse(command);
-    const LoadMeter meter;
-    Report measured = subcommand.run(context);
-    busy_percent =
-        std::max(busy_percent, check_quiet(meter, options, "during `" + measured.title + "`"));
-    std::ranges::move(part.targets(measured.results), std::back_inserter(targets));
-    add_part(std::move(measured), report);
+    PartRun run = run_part(part, context, options);
+    busy_percent = std::max(busy_percent, run.busy_percent);
+    loads.push_back(fmt::format("{} {:.1f} %", run.report.title, run.busy_percent));
+    std::ranges::move(part.targets(run.report.results), std::back_inserter(targets));
+    add_part(std::move(run.report), report);
   }
   add_targets(targets, report);
   report.results["busy_percent"] = busy_percent;
-  report.notes.push_back(fmt::format(
-      "Other programs and machines used at most {:.1f} % of the processors.", busy_percent));
+  report.notes.push_back(fmt::format("The load of other programs and machines in each part: {}.",
+                                     fmt::join(loads, ", ")));
   if (options.is_trial) {
     report.notes.emplace_back("warning: the runs of a trial are too short for true figures");
   }

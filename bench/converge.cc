@@ -228,7 +228,7 @@ std::vector<double> cpu_per_op(Cluster& cluster, const RespLoad& load, const Nex
   return sent.cpu_us;
 }
 
-// CPU time per operation: the medians of interleaved pairs.
+// CPU time per operation: the means of interleaved pairs.
 struct ReplicaCost {
   Contrast accepting;   // the node that takes the writes, alone and with two peers
   double peers_us = 0;  // of both together
@@ -253,12 +253,12 @@ ReplicaCost replica_cost(const Context& context, const ConvergeOptions& options,
     say_progress(fmt::format("cpu: alone {:.1f} µs/op, with two peers {:.1f}, the peers {:.1f}",
                              single, all[0], all[1] + all[2]));
   }
-  return {accepting.contrast(), median_of(peers_us)};
+  return {accepting.contrast(), mean_of(peers_us)};
 }
 
 void measure_cpu(const Context& context, const ConvergeOptions& options, Report& report) {
   Table table{
-      .title = fmt::format("CPU per SET, medians of {} interleaved pairs", options.pairs),
+      .title = fmt::format("CPU per SET, means of {} interleaved pairs", options.pairs),
       .columns = {"", "alone µs", "accepting, two peers µs", "ratio", "q1-q3", "both peers µs"},
       .rows = {}};
   const auto measure = [&](ServerKind kind, const RespLoad& load) -> Json {
@@ -267,13 +267,17 @@ void measure_cpu(const Context& context, const ConvergeOptions& options, Report&
     table.rows.push_back({fmt::format("{}, {}", kind == ServerKind::kvd ? "kvd" : "redis",
                                       load.rate > 0 ? fmt::format("{:.0f}/s", load.rate) : "P16"),
                           fmt::format("{:.2f}", alone_us), fmt::format("{:.2f}", accepting_us),
-                          fmt::format("{:.2f}", ratio.median),
+                          fmt::format("{:.2f}", accepting.ratio_of_means()),
                           fmt::format("{:.2f}-{:.2f}", ratio.q1, ratio.q3),
                           fmt::format("{:.2f}", peers_us)});
     return {{"alone_us_per_op", alone_us},
             {"accepting_us_per_op", accepting_us},
             {"peers_us_per_op", peers_us},
-            {"ratio", {{"median", ratio.median}, {"q1", ratio.q1}, {"q3", ratio.q3}}}};
+            {"ratio",
+             {{"of_means", accepting.ratio_of_means()},
+              {"median", ratio.median},
+              {"q1", ratio.q1},
+              {"q3", ratio.q3}}}};
   };
   const RespLoad steady{.rate = options.cpu_rate, .seconds = options.seconds};
   const RespLoad full{.pipeline = 16, .seconds = options.seconds / 2};

@@ -70,9 +70,10 @@ std::vector<MemoryType> memory_types(std::size_t value_bytes) {
 struct MemoryUse {
   double resident = 0;
   double disk = 0;
-  double state = 0;     // kvd only: the disk without the log
-  double tables = 0;    // kvd only: memtable size according to kvd
-  double metadata = 0;  // kvd only: dots, times and origins of a cell, according to `explain`
+  double least_disk = 0;  // after BGREWRITEAOF
+  double state = 0;       // kvd only: the disk without the log
+  double tables = 0;      // kvd only: memtable size according to kvd
+  double metadata = 0;    // kvd only: dots, times and origins of a cell, according to `explain`
 };
 
 // Returns the mean metadata size of the cells that `kvctl explain` shows for a key.
@@ -91,21 +92,24 @@ double metadata_of(const Server& kvd, const std::string& key) {
   return bytes / static_cast<double>(explained["cells"].size());
 }
 
-// Leaves the smallest append-only file that Redis can make of its data.
-void rewrite_log(const Server& redis) {
-  RespConnection connection = RespConnection::open(redis.port());
+// Leaves the smallest files that a server can make of its data.
+void rewrite_files(const Server& server) {
+  RespConnection connection = RespConnection::open(server.port());
   const auto await_end = [&] {
     for (;; std::this_thread::sleep_for(std::chrono::milliseconds(10))) {
-      const std::string info = connection.must({"INFO", "persistence"}).text;
+      std::string info = connection.must({"INFO", "persistence"}).text;
       if (info.contains("aof_rewrite_in_progress:0") && info.contains("aof_rewrite_scheduled:0")) {
-        return;
+        return info;
       }
     }
   };
   await_end();  // of a rewrite that Redis has begun by itself
   connection.must({"BGREWRITEAOF"});
-  await_end();
-  redis.settle();
+  if (!await_end().contains("aof_last_bgrewrite_status:ok")) {
+    throw Failure("BGREWRITEAOF has failed on " + server.options().name,
+                  "give --dir a disk with more room");
+  }
+  server.settle();
 }
 
 // A read that finds nothing unpacks nothing, and would give a figure that is too good.
@@ -168,14 +172,17 @@ MemoryUse measure_memory(Server& server, const MemoryType& type, const Workload&
   const auto each = [&](double before, double after) {
     return std::max(after - before, 0.0) / count;
   };
-  const double resident = each(before_resident, static_cast<double>(server.resident_bytes()));
-  if (!kvd) {
-    rewrite_log(server);
+  const auto disk = [&] { return each(before_disk, static_cast<double>(server.disk_bytes())); };
+  MemoryUse use{.resident = each(before_resident, static_cast<double>(server.resident_bytes())),
+                .disk = disk()};
+  if (kvd) {
+    use.state = each(0, static_cast<double>(server.disk_bytes("state")));
+    use.tables = each(before_tables, server.metric("starling_table_bytes"));
+    use.metadata = metadata_of(server, type.sample_key);
   }
-  return {resident, each(before_disk, static_cast<double>(server.disk_bytes())),
-          kvd ? each(0, static_cast<double>(server.disk_bytes("state"))) : 0,
-          kvd ? each(before_tables, server.metric("starling_table_bytes")) : 0,
-          kvd ? metadata_of(server, type.sample_key) : 0};
+  rewrite_files(server);
+  use.least_disk = disk();
+  return use;
 }
 
 Report run_memory(const Context& context, const MemoryOptions& options) {
@@ -187,15 +194,16 @@ Report run_memory(const Context& context, const MemoryOptions& options) {
   const std::chrono::seconds idle(options.idle_seconds);
   Report report{.title = "memory"};
   Json types = Json::array();
-  Table table{.title = fmt::format("Bytes for each key or element, {} of them", options.keys),
-              .columns = {"type", "payload", "kvd RSS", "redis RSS", "ratio", "kvd tables",
-                          "kvd state", "kvd disk", "redis disk", "ratio", "metadata", "share %"},
-              .rows = {},
-              .note =
-                  "Payload: key or member, and value; 100 members on each of many keys. Ratios: "
-                  "below 1 we are smaller. Redis's disk: after BGREWRITEAOF. Metadata: of a stored "
-                  "cell, as `kvctl "
-                  "explain` counts it; share: of it and payload."};
+  Table table{
+      .title = fmt::format("Bytes for each key or element, {} of them", options.keys),
+      .columns = {"type", "payload", "kvd RSS", "redis RSS", "ratio", "kvd tables", "kvd state",
+                  "kvd disk", "redis disk", "ratio", "both rewritten", "metadata", "share %"},
+      .rows = {},
+      .note =
+          "Payload: key or member, and value; 100 members on each of many keys. Ratios: "
+          "below 1 we are smaller. Redis's disk: after BGREWRITEAOF; both rewritten: the ratio "
+          "after that command on kvd, too. Metadata: of a stored cell, as `kvctl explain` counts "
+          "it; share: of it and payload."};
   BarPlot plot{.title = "Resident bytes for each key or element",
                .labels = {},
                .series = {"payload", "kvd", "redis"},
@@ -216,30 +224,35 @@ Report run_memory(const Context& context, const MemoryOptions& options) {
     }
     const auto& [ours, theirs] = use;
     const auto payload = static_cast<double>(type.payload_bytes);
-    const double ratio = theirs.resident > 0 ? ours.resident / theirs.resident : 0;
-    const double disk_ratio = theirs.disk > 0 ? ours.disk / theirs.disk : 0;
+    const auto ratio_of = [](double kvd, double redis) { return redis > 0 ? kvd / redis : 0; };
+    const double ratio = ratio_of(ours.resident, theirs.resident);
+    const double disk_ratio = ratio_of(ours.disk, theirs.least_disk);
+    const double least_disk_ratio = ratio_of(ours.least_disk, theirs.least_disk);
     const double share = 100 * ours.metadata / (ours.metadata + payload);
-    types.push_back({{"type", type.name},
-                     {"payload_bytes", payload},
-                     {"kvd",
-                      {{"resident_bytes", ours.resident},
-                       {"table_bytes", ours.tables},
-                       {"disk_bytes", ours.disk},
-                       {"state_bytes", ours.state},
-                       {"metadata_bytes", ours.metadata}}},
-                     {"redis", {{"resident_bytes", theirs.resident}, {"disk_bytes", theirs.disk}}},
-                     {"resident_ratio", ratio},
-                     {"disk_ratio", disk_ratio},
-                     {"metadata_percent", share}});
+    types.push_back(
+        {{"type", type.name},
+         {"payload_bytes", payload},
+         {"kvd",
+          {{"resident_bytes", ours.resident},
+           {"table_bytes", ours.tables},
+           {"disk_bytes", ours.disk},
+           {"state_bytes", ours.state},
+           {"metadata_bytes", ours.metadata}}},
+         {"redis", {{"resident_bytes", theirs.resident}, {"disk_bytes", theirs.least_disk}}},
+         {"resident_ratio", ratio},
+         {"disk_ratio", disk_ratio},
+         {"least_disk_ratio", least_disk_ratio},
+         {"metadata_percent", share}});
     std::vector<std::string> row{type.name, fmt::format("{:.0f}", payload)};
     for (const double bytes : {ours.resident, theirs.resident}) {
       row.push_back(fmt::format("{:.0f}", bytes));
     }
     row.push_back(fmt::format("{:.2f}", ratio));
-    for (const double bytes : {ours.tables, ours.state, ours.disk, theirs.disk}) {
+    for (const double bytes : {ours.tables, ours.state, ours.disk, theirs.least_disk}) {
       row.push_back(fmt::format("{:.0f}", bytes));
     }
     row.push_back(fmt::format("{:.2f}", disk_ratio));
+    row.push_back(fmt::format("{:.2f}", least_disk_ratio));
     row.push_back(fmt::format("{:.1f}", ours.metadata));
     row.push_back(fmt::format("{:.0f}", share));
     table.rows.push_back(row);

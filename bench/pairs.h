@@ -9,11 +9,13 @@
 
 namespace starling::bench {
 
-// The medians of a figure in two setups.
+// The means of a figure in two setups. A median would drop a compaction that falls into one run.
 struct Contrast {
   double base = 0;
   double other = 0;
   Spread ratio;  // of `other` to `base`, pair by pair
+
+  [[nodiscard]] double ratio_of_means() const { return other / base; }
 };
 
 class Pairs {
@@ -24,7 +26,7 @@ class Pairs {
     ratio_.push_back(other / base);
   }
   [[nodiscard]] Contrast contrast() const {
-    return {median_of(base_), median_of(other_), spread_of(ratio_)};
+    return {mean_of(base_), mean_of(other_), spread_of(ratio_)};
   }
 
  private:

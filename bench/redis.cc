@@ -54,12 +54,19 @@ struct Mode {
 struct Side {
   std::vector<double> per_second;
   std::vector<double> cpu_us_per_op;
+  double cpu_us = 0;
   Histogram latency_us;
   std::uint64_t replies = 0;
   std::uint64_t errors = 0;
   std::string first_error;
   std::uint64_t resident_bytes = 0;
   std::uint64_t disk_bytes = 0;
+
+  // A compaction or a rewrite falls into only some runs. A median would drop it, or count it for
+  // all.
+  [[nodiscard]] double mean_cpu_us() const {
+    return cpu_us / static_cast<double>(std::max<std::uint64_t>(replies, 1));
+  }
 };
 
 struct Cell {
@@ -69,7 +76,9 @@ struct Cell {
   double checkpoints = 0;
   double steal_percent = 0;
   Spread throughput;  // ours / theirs
-  Spread cpu;         // theirs / ours
+  Spread cpu;         // theirs / ours, pair by pair
+
+  [[nodiscard]] double cpu_ratio() const { return sides[1].mean_cpu_us() / sides[0].mean_cpu_us(); }
 };
 
 constexpr std::array<const char*, 2> side_names{"kvd", "redis"};
@@ -85,6 +94,7 @@ void run_side(const Server& server, RespLoad load, const Workload& workload, std
   const auto [report, cpu_us_per_op] = cost_of(server, load, workload.commands(seed));
   side.per_second.push_back(report.per_second());
   side.cpu_us_per_op.push_back(cpu_us_per_op);
+  side.cpu_us += cpu_us_per_op * static_cast<double>(report.replies);
   side.latency_us.merge(report.latency_us);
   side.replies += report.replies;
   side.first_error = side.errors == 0 ? report.first_error : side.first_error;
@@ -165,7 +175,7 @@ Json cell_json(const Cell& cell) {
   for (const std::size_t i : {std::size_t{0}, std::size_t{1}}) {
     const Side& side = cell.sides[i];
     out[side_names[i]] = {{"per_second", median_of(side.per_second)},
-                          {"cpu_us_per_op", median_of(side.cpu_us_per_op)},
+                          {"cpu_us_per_op", side.mean_cpu_us()},
                           {"replies", side.replies},
                           {"errors", side.errors},
                           {"resident_bytes", side.resident_bytes},
@@ -173,6 +183,7 @@ Json cell_json(const Cell& cell) {
     out[side_names[i]].update(latency_json(side.latency_us));
   }
   out["ratio"] = {{"throughput", spread_json(cell.throughput)}, {"cpu", spread_json(cell.cpu)}};
+  out["ratio"]["cpu"]["of_means"] = cell.cpu_ratio();
   out["pairs"] = cell.sides[0].per_second.size();
   out["checkpoints"] = cell.checkpoints;
   out["steal_percent"] = cell.steal_percent;
@@ -181,13 +192,13 @@ Json cell_json(const Cell& cell) {
 
 std::vector<Table> cell_tables(const std::vector<Cell>& cells, const RedisOptions& options) {
   Table speed{
-      .title = fmt::format("kvd against Redis, medians of {} interleaved pairs", options.pairs),
+      .title = fmt::format("kvd against Redis, {} interleaved pairs", options.pairs),
       .columns = {"cell", "kvd /s", "redis /s", "ratio", "q1-q3", "kvd CPU µs/op",
                   "redis CPU µs/op", "ratio", "q1-q3", "checkpoints", "steal %"},
       .rows = {},
       .note =
           "ratio: above 1 we are better. CPU: all threads and children of the process, "
-          "until it is quiet again."};
+          "until it is quiet again, as the mean of all commands. Commands a second are medians."};
   Table rest{.title = "Latency, memory, disk",
              .columns = {"cell", "kvd p50 µs", "p99", "p99.9", "redis p50 µs", "p99", "p99.9",
                          "kvd RSS MB", "redis RSS MB", "kvd disk MB", "redis disk MB"},
@@ -197,16 +208,15 @@ std::vector<Table> cell_tables(const std::vector<Cell>& cells, const RedisOption
                  "was due."};
   for (const Cell& cell : cells) {
     const auto& [ours, theirs] = cell.sides;
-    speed.rows.push_back({cell.name, fmt::format("{:.0f}", median_of(ours.per_second)),
-                          fmt::format("{:.0f}", median_of(theirs.per_second)),
-                          fmt::format("{:.2f}", cell.throughput.median),
-                          fmt::format("{:.2f}-{:.2f}", cell.throughput.q1, cell.throughput.q3),
-                          fmt::format("{:.2f}", median_of(ours.cpu_us_per_op)),
-                          fmt::format("{:.2f}", median_of(theirs.cpu_us_per_op)),
-                          fmt::format("{:.2f}", cell.cpu.median),
-                          fmt::format("{:.2f}-{:.2f}", cell.cpu.q1, cell.cpu.q3),
-                          fmt::format("{:.0f}", cell.checkpoints),
-                          fmt::format("{:.1f}", cell.steal_percent)});
+    speed.rows.push_back(
+        {cell.name, fmt::format("{:.0f}", median_of(ours.per_second)),
+         fmt::format("{:.0f}", median_of(theirs.per_second)),
+         fmt::format("{:.2f}", cell.throughput.median),
+         fmt::format("{:.2f}-{:.2f}", cell.throughput.q1, cell.throughput.q3),
+         fmt::format("{:.2f}", ours.mean_cpu_us()), fmt::format("{:.2f}", theirs.mean_cpu_us()),
+         fmt::format("{:.2f}", cell.cpu_ratio()),
+         fmt::format("{:.2f}-{:.2f}", cell.cpu.q1, cell.cpu.q3),
+         fmt::format("{:.0f}", cell.checkpoints), fmt::format("{:.1f}", cell.steal_percent)});
     std::vector<std::string> row{cell.name};
     for (const Side& side : cell.sides) {
       for (const double q : {0.5, 0.99, 0.999}) {
@@ -231,11 +241,8 @@ BarPlot ratio_plot(const std::vector<Cell>& cells) {
                .reference = 1};
   for (const Cell& cell : cells) {
     plot.labels.push_back(cell.name);
-    std::vector<Bar> bars;
-    for (const Spread& spread : {cell.throughput, cell.cpu}) {
-      bars.push_back({spread.median, spread.q1, spread.q3});
-    }
-    plot.bars.push_back(bars);
+    plot.bars.push_back({{cell.throughput.median, cell.throughput.q1, cell.throughput.q3},
+                         {cell.cpu_ratio(), cell.cpu.q1, cell.cpu.q3}});
   }
   return plot;
 }
@@ -259,7 +266,7 @@ std::vector<std::string> compared_with_baseline(const std::vector<Cell>& cells,
     }
     ++known;
     for (const auto& [what, now] :
-         {std::pair{"throughput", cell.throughput.median}, std::pair{"cpu", cell.cpu.median}}) {
+         {std::pair{"throughput", cell.throughput.median}, std::pair{"cpu", cell.cpu_ratio()}}) {
       const double before = found->value(what, 0.0);
       if (before > 0 && now < before * (1 - band)) {
         notes.push_back(fmt::format("warning: {}: {} ratio {:.2f}, was {:.2f} in the baseline",
@@ -283,7 +290,7 @@ std::vector<std::string> compared_with_baseline(const std::vector<Cell>& cells,
   const auto rounded = [](double value) { return std::round(value * 100) / 100; };
   for (const Cell& cell : cells) {
     out["cells"][cell.name] = {{"throughput", rounded(cell.throughput.median)},
-                               {"cpu", rounded(cell.cpu.median)}};
+                               {"cpu", rounded(cell.cpu_ratio())}};
   }
   std::ofstream stream(file);
   stream << out.dump(2) << "\n";
@@ -380,7 +387,7 @@ class Comparison {
       const Cell& cell =
           cells_.emplace_back(measure(options_, workload, mode, value_bytes, servers));
       say_progress(fmt::format("{}: throughput {:.2f}, CPU {:.2f} of Redis", cell.name,
-                               cell.throughput.median, cell.cpu.median));
+                               cell.throughput.median, cell.cpu_ratio()));
     }
   }
 

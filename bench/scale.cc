@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <array>
 #include <memory>
-#include <numeric>
 #include <utility>
 
 #include <CLI/CLI.hpp>
@@ -56,7 +55,7 @@ class Growths {
     const auto json = [](const Contrast& growth) -> Json {
       return {{"small_us_per_op", growth.base},
               {"large_us_per_op", growth.other},
-              {"ratio", growth.ratio.median}};
+              {"ratio", growth.ratio_of_means()}};
     };
     Json row{{"name", name}, {"kvd", json(kvd)}};
     if (redis) {
@@ -64,10 +63,10 @@ class Growths {
     }
     rows_.push_back(std::move(row));
     table_.rows.push_back({name, fmt::format("{:.2f}", kvd.base), fmt::format("{:.2f}", kvd.other),
-                           fmt::format("{:.2f}", kvd.ratio.median),
+                           fmt::format("{:.2f}", kvd.ratio_of_means()),
                            fmt::format("{:.2f}-{:.2f}", kvd.ratio.q1, kvd.ratio.q3),
-                           redis ? fmt::format("{:.2f}", redis->ratio.median) : ""});
-    say_progress(fmt::format("{}: {:.2f} times the CPU", name, kvd.ratio.median));
+                           redis ? fmt::format("{:.2f}", redis->ratio_of_means()) : ""});
+    say_progress(fmt::format("{}: {:.2f} times the CPU", name, kvd.ratio_of_means()));
   }
   [[nodiscard]] Report report() const {
     return {.title = "scale", .results = {{"rows", rows_}}, .tables = {table_}};
@@ -150,7 +149,7 @@ void measure_members(const Context& context, const ScaleOptions& options, Growth
   Pairs first;
   Pairs others;
   const auto mean_of_others = [](const std::vector<double>& us) {
-    return std::accumulate(us.begin() + 1, us.end(), 0.0) / static_cast<double>(us.size() - 1);
+    return mean_of({us.begin() + 1, us.end()});
   };
   for (unsigned pair = 0; pair <= options.pairs; ++pair) {
     const std::vector<double> small_us = small.run(load, set.commands(pair)).cpu_us;

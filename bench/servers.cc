@@ -27,6 +27,7 @@
 #include <sched.h>
 
 #include "bench/failure.h"
+#include "bench/processes.h"
 #include "bench/resp.h"
 
 namespace starling::bench {
@@ -495,21 +496,7 @@ double Server::cpu_us() const {
   }
   const double own =
       static_cast<double>(time.tv_sec) * 1e6 + static_cast<double>(time.tv_nsec) / 1e3;
-  // The fields after the name, which may contain any character: state is field 3, cutime and cstime
-  // are 16 and 17.
-  const std::string stat = text_of_file(fmt::format("/proc/{}/stat", process_));
-  std::istringstream fields(stat.substr(std::min(stat.rfind(')') + 1, stat.size())));
-  std::string skipped;
-  for (int field = 3; field < 16; ++field) {
-    fields >> skipped;
-  }
-  double children = 0;
-  for (int field = 16; field <= 17; ++field) {
-    double ticks = 0;
-    fields >> ticks;
-    children += ticks;
-  }
-  return own + children * 1e6 / static_cast<double>(sysconf(_SC_CLK_TCK));
+  return own + cpu_us_of_children(process_);
 }
 
 std::uint64_t Server::resident_bytes() const {
@@ -554,7 +541,8 @@ void Server::settle(std::chrono::milliseconds patience, std::size_t peers) const
   while (SteadyClock::now() < end) {
     std::this_thread::sleep_for(look);
     const double after = cpu_us();
-    if (after - before < quiet * static_cast<double>(std::chrono::microseconds(look).count())) {
+    if (after - before < quiet * static_cast<double>(std::chrono::microseconds(look).count()) &&
+        !has_children(process_) && !waits_for_disk(process_)) {
       return;
     }
     before = after;

@@ -1,9 +1,10 @@
-// Medians and quartiles of a handful of repetitions.
+// Means, medians and quartiles of a handful of repetitions.
 #pragma once
 
 #include <algorithm>
 #include <cmath>
 #include <cstddef>
+#include <numeric>
 #include <utility>
 #include <vector>
 
@@ -31,5 +32,10 @@ inline Spread spread_of(std::vector<double> values) {
 }
 
 inline double median_of(std::vector<double> values) { return spread_of(std::move(values)).median; }
+
+// Requires a value.
+inline double mean_of(const std::vector<double>& values) {
+  return std::accumulate(values.begin(), values.end(), 0.0) / static_cast<double>(values.size());
+}
 
 }  // namespace starling::bench

@@ -56,12 +56,12 @@ Report run_threads(const Context& context, const ThreadsOptions& options) {
                                         {"pipeline", pipeline},
                                         {"without_per_second", gain.base},
                                         {"with_per_second", gain.other},
-                                        {"ratio", gain.ratio.median}});
+                                        {"ratio", gain.ratio_of_means()}});
       table.rows.push_back({name, fmt::format("{:.0f}", gain.base),
                             fmt::format("{:.0f}", gain.other),
-                            fmt::format("{:.2f}", gain.ratio.median),
+                            fmt::format("{:.2f}", gain.ratio_of_means()),
                             fmt::format("{:.2f}-{:.2f}", gain.ratio.q1, gain.ratio.q3)});
-      say_progress(fmt::format("{}: {:.2f} times as many", name, gain.ratio.median));
+      say_progress(fmt::format("{}: {:.2f} times as many", name, gain.ratio_of_means()));
     }
   }
   report.tables.push_back(std::move(table));

@@ -100,6 +100,7 @@ def scenario_bench_measures_nodes(lab):
     for type_ in result["types"]:
         numbers(type_["kvd"], "resident_bytes", "table_bytes", "state_bytes", "disk_bytes", "metadata_bytes")
         numbers(type_["redis"], "resident_bytes", "disk_bytes")
+        numbers(type_, "disk_ratio", "least_disk_ratio")
     result = results(lab, "memory", "-k", "1000", "--idle", "0", "--only", "counter")
     check_equal([type_["type"] for type_ in result["types"]], ["counter"], "rows with --only")
 
@@ -145,7 +146,7 @@ def scenario_bench_all_judges_targets(lab):
     result = results(lab, "all", "--trial", "--most-busy", "100", "--report", lab.path / "report")
     targets = {target["name"]: target for target in result["targets"]}
     cell = next(cell for cell in result["redis"]["cells"] if cell["name"] == "INCR P16")
-    ratio = cell["ratio"]["cpu"]["median"]
+    ratio = cell["redis"]["cpu_us_per_op"] / cell["kvd"]["cpu_us_per_op"]
     name = "INCR -P 16: CPU of Redis to kvd"
     check_equal(targets[name], {"name": name, "value": ratio, "at_least": 1.2, "met": ratio >= 1.2}, "a target for speed")
     numbers(result["converge"]["cpu"]["redis"]["pipelined"], "alone_us_per_op", "accepting_us_per_op", "peers_us_per_op")
@@ -160,6 +161,7 @@ def scenario_bench_all_judges_targets(lab):
     check_equal(targets["SET P1: with an I/O thread to without"]["at_least"], 1.6, "a target for threads")
     check_equal(targets["counter: disk of kvd to Redis"]["at_most"], 1.2, "a target for the disk")
     check_contains((lab.path / "report" / "all.html").read_text(), "with two peers to CPU alone", "the page")
+    check_contains((lab.path / "report" / "all.html").read_text(), " %, converge ", "the load of other programs in each part")
 
     with subprocess.Popen(["sh", "-c", "while :; do :; done"]) as other_program:
         try:
@@ -168,6 +170,17 @@ def scenario_bench_all_judges_targets(lab):
             other_program.kill()
     check_equal((done.returncode, done.stdout, list((lab.path / "refused").iterdir())), (1, "", []), "code and figures on a busy machine")
     check_contains(done.stderr, "the machine was busy at the start", "the reason")
+
+
+def scenario_bench_awaits_the_rewrite_of_redis(lab):
+    """kvbench waits for the child process of Redis, whose CPU time counts only after its end"""
+    need_program("redis-server", "redis-server")
+    redis, log = lab.path / "redis", lab.path / "redis.log"
+    flags = "--auto-aof-rewrite-min-size 24kb --rdb-key-save-delay 6000000"  # one rewrite of 6 s, after the first run
+    redis.write_text(f'#!/bin/sh\nexec redis-server "$@" {flags} --loglevel notice --logfile "{log}"\n')
+    redis.chmod(0o755)
+    results(lab, "redis", "--redis", redis, "--commands", "SET", "-P", "1", "--pairs", "2", "-n", "200", "-k", "1", "-c", "5")
+    check_contains(log.read_text(), "AOF rewrite finished successfully", "the log of Redis")
 
 
 def scenario_bench_prints_markdown(lab):
