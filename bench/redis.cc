@@ -54,7 +54,7 @@ struct Mode {
 struct Side {
   std::vector<double> per_second;
   std::vector<double> cpu_us_per_op;
-  double cpu_us = 0;
+  double cpu_us = 0;  // also between the runs, but without refills
   Histogram latency_us;
   std::uint64_t replies = 0;
   std::uint64_t errors = 0;
@@ -94,14 +94,16 @@ void run_side(const Server& server, RespLoad load, const Workload& workload, std
   const auto [report, cpu_us_per_op] = cost_of(server, load, workload.commands(seed));
   side.per_second.push_back(report.per_second());
   side.cpu_us_per_op.push_back(cpu_us_per_op);
-  side.cpu_us += cpu_us_per_op * static_cast<double>(report.replies);
   side.latency_us.merge(report.latency_us);
   side.replies += report.replies;
   side.first_error = side.errors == 0 ? report.first_error : side.first_error;
   side.errors += report.errors;
   if (workload.removes) {
+    const double before_us = server.cpu_us();
     fill(server, std::min(report.replies, workload.preload_count), workload.preload());
+    server.checkpoint();
     server.settle();
+    side.cpu_us -= server.cpu_us() - before_us;
   }
 }
 
@@ -109,12 +111,16 @@ void run_side(const Server& server, RespLoad load, const Workload& workload, std
 void run_pairs(const RedisOptions& options, const RespLoad& load, const Workload& workload,
                const Pair& servers, Cell& cell) {
   const std::size_t before = cell.sides[0].per_second.size();
+  const std::array before_us{servers[0]->cpu_us(), servers[1]->cpu_us()};
   for (std::size_t pair = before; pair < before + options.pairs; ++pair) {
     // Alternate the server that runs first, so that a drift in machine speed favours neither.
     for (const std::size_t turn : {std::size_t{0}, std::size_t{1}}) {
       const std::size_t side = (turn + pair) % 2;
       run_side(*servers[side], load, workload, 100 + pair, cell.sides[side]);
     }
+  }
+  for (const std::size_t side : {std::size_t{0}, std::size_t{1}}) {
+    cell.sides[side].cpu_us += servers[side]->cpu_us() - before_us[side];
   }
   std::vector<double> throughput;
   std::vector<double> cpu;
@@ -380,6 +386,7 @@ class Comparison {
     if (workload.needs_preload || options_.preload) {
       for (const Server* server : servers) {
         fill(*server, workload.preload_count, workload.preload());
+        server->checkpoint();
         server->settle();
       }
     }
