@@ -58,7 +58,7 @@ BORDERS = [
 ]
 # storage/rocksdb/ is reached by its own files, by the composition root and shell, by benchmarks and by tests outside sim.
 ROCKSDB_STORE_USERS = ["storage/rocksdb/", "server/node", "server/driver", "server/main", "server/backup_conversion", "bench/", "tests/storage/",
-                       "tests/server/", "tests/e2e/"]
+                       "server/state_rewrite", "tests/server/", "tests/e2e/"]
 # The functions of the commands are reached through the table.
 COMMANDS_USERS = ["server/resp/commands/", "server/resp/table/registry", "tests/"]
 

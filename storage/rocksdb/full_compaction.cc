@@ -90,7 +90,9 @@ StoreResult<void> FullCompaction::compact(const Range& range) {
   rocksdb::CompactRangeOptions how;
   how.exclusive_manual_compaction = false;
   how.allow_write_stall = true;  // do not wait for a quiet moment
-  how.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForceOptimized;
+  // kForceOptimized would write fewer rows twice. But beside other compactions it leaves tables
+  // out, and says OK [RocksDB 7.8.3].
+  how.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForce;
   const rocksdb::Slice first = slice(range.first);
   const rocksdb::Slice last = range.last ? slice(*range.last) : rocksdb::Slice();
   const auto status = database_.CompactRange(how, &first, range.last ? &last : nullptr);

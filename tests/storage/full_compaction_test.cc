@@ -85,6 +85,14 @@ TEST_CASE("a full compaction writes each table again, and compresses it more") {
   site.check_rows_after_restart();
 }
 
+TEST_CASE("a full compaction leaves no table out while other compactions run") {
+  CompactionSite site;
+  site.options.state_file_bytes = site.store->state_bytes() / 3;  // one range
+  site.check_rows_after_restart();  // RocksDB then writes the ingested tables again, one by one
+  must(site.compact());
+  CHECK(site.store->state_bytes() < 150 * CompactionSite::all_rows);
+}
+
 TEST_CASE("a full compaction drops deleted rows, but not those of a snapshot") {
   CompactionSite site;
   const Rows before = site.rows;
