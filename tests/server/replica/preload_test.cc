@@ -117,6 +117,22 @@ TEST_CASE("a preload keeps the writes that come while it runs, with or without a
   }
 }
 
+TEST_CASE("the walk before a preload reads large values in several jobs") {
+  PreloadCluster a;
+  for (const std::string& key : names(0, 40)) {
+    a.run(set(key, std::string(1U << 20U, 'x')));
+  }
+  a.checkpoint();
+  a.keeps_snapshot_jobs = true;
+  a.start_again();
+  int jobs = 0;
+  for (; a.snapshot_jobs.at(0).second->params().kind == replica::SnapshotJobKind::keys; ++jobs) {
+    CHECK(a.snapshot_jobs.at(0).second->params().saves_cold_reads);
+    a.run_snapshot_job();
+  }
+  CHECK(jobs == 3);
+}
+
 TEST_CASE("a preload leaves a quarter of memory free") {
   constexpr std::uint64_t memory = 1U << 20U;
   PreloadCluster a;

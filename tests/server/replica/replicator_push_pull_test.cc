@@ -329,8 +329,10 @@ TEST_CASE("a node whose memory is full takes nothing in, says credit 0, and goes
   cluster.sent.clear();
   cluster.run_ms(3000);
   CHECK(cluster.messages<wire::Push>("a", "b").empty());  // no useless traffic
+  CHECK(cluster.view("b").last_checkpoint_failed);
   cluster.at("b").store->fail_checkpoints = false;
   REQUIRE(cluster.converge(60'000));
+  CHECK_FALSE(cluster.view("b").last_checkpoint_failed);
   CHECK(cluster.view("b").table_bytes <= small.memory_bytes);
 }
 
