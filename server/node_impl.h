@@ -118,6 +118,7 @@ class Node::Impl final : public net::Core, public Doors, public resp::Backend {
   void guard_pages();
   void publish_snapshot();
   void shrink_idle_log();
+  void shrink_idle_state();
   void sweep();
   void note_faults();
   void watch_signals();
@@ -199,6 +200,8 @@ class Node::Impl final : public net::Core, public Doors, public resp::Backend {
   double requests_per_second = 0;  // of both doors
   std::uint64_t log_position_at_sweep = 0;
   int sweeps_without_writes = 0;
+  std::uint64_t state_position_at_sweep = 0;
+  std::uint64_t sweeps_without_checkpoints = 0;
   double cpu_seconds_at_sweep = 0;
   double cpu_cores = 0;
   mutable std::uint64_t memory_peak_bytes = 0;  // the peak that INFO has shown last

@@ -302,6 +302,17 @@ void Node::Impl::shrink_idle_log() {
   }
 }
 
+// Compactions wait during a load, and the next checkpoint ends that. An idle node writes none.
+void Node::Impl::shrink_idle_state() {
+  constexpr std::uint64_t idle_sweeps = 60;  // so bursts of writes share one compaction
+  const std::uint64_t position = store->state_position();
+  if (position != std::exchange(state_position_at_sweep, position)) {
+    sweeps_without_checkpoints = 0;
+  } else if (++sweeps_without_checkpoints % idle_sweeps == 0) {
+    checkpoints.run([this] { store->compact_after_load(); });
+  }
+}
+
 void Node::Impl::sweep() {
   tell_service_manager("WATCHDOG=1");
   client_door->sweep();
@@ -321,6 +332,7 @@ void Node::Impl::sweep() {
                                 counters.peer_bytes_received + counters.peer_bytes_sent;
   freed_memory.after_second(cpu_cores, rate(traffic, traffic_at_sweep));
   shrink_idle_log();
+  shrink_idle_state();
   resp_commands_per_second = rate(counters.resp_commands, commands_at_sweep);
   constexpr double kib = 1024;
   resp_kib_received_per_second = rate(counters.resp_bytes_received, received_at_sweep) / kib;

@@ -24,6 +24,7 @@ starling_library(starling_rocksdb
     rocksdb/ballast.cc
     rocksdb/checkpoint_file.cc
     rocksdb/compaction_room.cc
+    rocksdb/compaction_trigger.cc
     rocksdb/directory.cc
     rocksdb/errors.cc
     rocksdb/footer_check.cc

@@ -138,7 +138,7 @@ bool CompactionRoom::is_tight() const {
 
 bool CompactionRoom::can_spare(std::uint64_t bytes) const {
   free_space_.ask_again();
-  return !is_lacking() && !is_tight() && free_space_.has_room(bytes + checkpoint_bytes_);
+  return !is_short() && free_space_.has_room(bytes + checkpoint_bytes_);
 }
 
 void CompactionRoom::checkpoint_arrived(rocksdb::DB& database) {

@@ -23,7 +23,8 @@ namespace starling {
 //
 // With this class a compaction fails before it uses the reserve. The next one waits until it has a
 // chance: the disk has clearly more room, a checkpoint has brought deletes, or much time has
-// passed. Other errors of the disk make it wait, too, but less.
+// passed. Other errors of the disk make it wait, too, but less. A full compaction is not necessary,
+// so its failure has no effect on later ones, or on writes.
 //
 // For one database. Compactions call from RocksDB's threads, one at a time; all other calls may
 // come from any thread.
@@ -43,8 +44,8 @@ class CompactionRoom final : public rocksdb::EventListener {
   // True if the next compaction may lack room. Clients can write faster than compactions run, so
   // writes must end before one fails. Deletes of a part of the data then suffice to make room.
   [[nodiscard]] bool is_tight() const;
-  // True if a compaction that is not necessary may write so many bytes. The failure of such a
-  // compaction has no effect on later ones, or on writes.
+  [[nodiscard]] bool is_short() const { return is_lacking() || is_tight(); }
+  // True if the disk has room for so many bytes that are not necessary.
   [[nodiscard]] bool can_spare(std::uint64_t bytes) const;
   // The bytes that the next checkpoint will need. Compactions leave them free.
   // Each write calls this. An ordered store would wait for all cache misses of the write before.

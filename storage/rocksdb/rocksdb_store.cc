@@ -362,6 +362,8 @@ std::shared_ptr<void> RocksDbStore::delay_compactions() const {
   return parts_->state->delay_compactions();
 }
 
+void RocksDbStore::compact_after_load() { parts_->state->compact_after_load(); }
+
 StoreResult<void> RocksDbStore::begin_full_compaction() {
   return parts_->state->begin_full_compaction();
 }

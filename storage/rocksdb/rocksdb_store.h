@@ -61,6 +61,8 @@ class RocksDbStore final : public Store {
   // Like `snapshot`, but it may show later checkpoints. It is for reads that only fill the cache: a
   // compaction that begins beside an older snapshot keeps the old rows, and runs a second time.
   [[nodiscard]] std::unique_ptr<Snapshot> latest_rows() const;
+  // Begins the compaction that has waited during a load, if there is one. Any thread.
+  void compact_after_load();
   // Writes the whole state again in the background, as small as it can be. The result is empty
   // while that runs. Runs on: core strand.
   [[nodiscard]] StoreResult<void> begin_full_compaction();

@@ -25,12 +25,6 @@
 namespace starling {
 namespace {
 
-constexpr int usual_trigger = 4;  // new files that begin a compaction; the default of RocksDB
-constexpr std::uint64_t max_level0_files = 12;
-constexpr int more_level0_files = 8;  // before a compaction and before a stall, if it can wait
-// While a compaction lacks room, deletes must still reach the state: they are what it waits for.
-constexpr std::uint64_t max_level0_files_on_full_disk = 200;
-
 // RocksDB takes a folder without CURRENT for a new database, and deletes all other files at the
 // next open. That is right only for a folder without tables, which a crash in the first start may
 // leave.
@@ -152,63 +146,8 @@ StoreResult<void> StateDatabase::open_database() {
   if (auto begun = leave_sequence_zero(); !begun) {
     return begun;
   }
-  trigger_ = options.level0_file_num_compaction_trigger;
-  choose_trigger(0);
+  trigger_.after_open(*database_);
   return read_position();
-}
-
-// A compaction writes the whole next level again, however small the new files are. So under load it
-// waits for more of them, until they are as large as the older ones. Each file makes reads slower,
-// so this holds only for a state that fits into the cache: the memtable then answers nearly all
-// reads.
-bool StateDatabase::can_compaction_wait() {
-  constexpr std::chrono::seconds under_load(15);
-  rocksdb::ColumnFamilyMetaData state;
-  database_->GetColumnFamilyMetaData(&state);
-  const std::uint64_t new_bytes = state.levels.front().size;
-  const std::uint64_t old_bytes = state.size - new_bytes;
-  const bool is_small = old_bytes < options_.file_bytes / 4;
-  allows_more_files_ = !is_small && state.size <= options_.block_cache->GetCapacity();
-  return allows_more_files_ && new_bytes < old_bytes &&
-         std::chrono::steady_clock::now() < last_ingestion_ + under_load;
-}
-
-// True if the new files delete a large part of all rows. Scans pass over their tombstones one by
-// one, and an idle node writes no more files. While the deletes go on, a compaction would write
-// rows that the next checkpoints delete. So it then waits until half of the rows are gone. Records
-// behind W always bring another checkpoint.
-bool StateDatabase::has_many_tombstones(std::uint64_t last_deletes) const {
-  constexpr std::uint64_t many = 4096;
-  rocksdb::ColumnFamilyMetaData state;
-  database_->GetColumnFamilyMetaData(&state);
-  std::uint64_t tombstones = 0;
-  for (const rocksdb::SstFileMetaData& file : state.levels.front().files) {
-    tombstones += file.being_compacted ? 0 : file.num_deletions;
-  }
-  const bool deletes_go_on = last_deletes >= many && log_.bounds().last > position_;
-  std::uint64_t rows = 0;  // that are left
-  return tombstones >= many &&
-         database_->GetIntProperty(rocksdb::DB::Properties::kEstimateNumKeys, &rows) &&
-         tombstones > (deletes_go_on ? rows : rows / 4);
-}
-
-// RocksDB compacts from four new files on. While the disk lacks room, deletes must not wait for so
-// many, because writes wait for them.
-void StateDatabase::choose_trigger(std::uint64_t deletes) {
-  const int usual = can_compaction_wait() ? usual_trigger + more_level0_files : least_trigger();
-  set_trigger(lacks_room() || has_many_tombstones(deletes) ? 1 : usual);
-}
-
-// A delay stays well below the number of files at which checkpoints stall.
-int StateDatabase::least_trigger() const {
-  return delays_.use_count() > 1 ? 2 * usual_trigger : usual_trigger;
-}
-
-void StateDatabase::set_trigger(int files) {
-  if (std::exchange(trigger_, files) != files) {
-    // After an error the option counts all the same.
-    (void)database_->SetOptions({{"level0_file_num_compaction_trigger", std::to_string(files)}});
-  }
 }
 
 void StateDatabase::close_database() {
@@ -333,9 +272,7 @@ StoreResult<void> StateDatabase::ingest(const std::vector<std::string>& files,
         refused(fmt::format("a checkpoint at {} must wait: the log is durable only up to {}",
                             position, log_.synced())));
   }
-  if (trigger_ < least_trigger() && !lacks_room()) {
-    set_trigger(least_trigger());  // or the new file would begin a compaction, whatever it has
-  }
+  trigger_.before_checkpoint(*database_);
   errors_->ingestion_begins(files);
   const auto status = add_files(files, position);
   if (!status.ok()) {
@@ -346,8 +283,7 @@ StoreResult<void> StateDatabase::ingest(const std::vector<std::string>& files,
     (void)database_->EnableFileDeletions(/*force=*/false);
   }
   room_->checkpoint_arrived(*database_);
-  choose_trigger(deletes);
-  last_ingestion_ = std::chrono::steady_clock::now();
+  trigger_.after_checkpoint(*database_, deletes, log_.bounds().last > position_);
   hit(options_.failpoint, "checkpoint ingested");
   return {};
 }
@@ -397,10 +333,14 @@ bool StateDatabase::stalled() const {
   database_->GetProperty(rocksdb::DB::Properties::kNumFilesAtLevelPrefix + "0", &level0_files);
   database_->GetIntProperty(rocksdb::DB::Properties::kEstimatePendingCompactionBytes,
                             &pending_bytes);
-  const std::uint64_t usual = max_level0_files + (allows_more_files_ ? more_level0_files : 0);
-  const std::uint64_t most = lacks_room ? max_level0_files_on_full_disk : usual;
+  const std::uint64_t most = trigger_.most_files();
   return (std::stoull("0" + level0_files) > most && level0_checkpoints(*database_) > most) ||
          (!lacks_room && pending_bytes > options_.pending_compaction_limit_bytes);
+}
+
+void StateDatabase::compact_after_load() {
+  const auto reader = latest_rows();  // the state is not replaced while it has a reader
+  trigger_.after_load(*database_);
 }
 
 StoreResult<void> StateDatabase::begin_full_compaction() {

@@ -2,7 +2,6 @@
 #pragma once
 
 #include <atomic>
-#include <chrono>
 #include <condition_variable>
 #include <cstdint>
 #include <filesystem>
@@ -20,6 +19,7 @@
 #include "storage/disk/segment_log.h"
 #include "storage/rocksdb/background_errors.h"
 #include "storage/rocksdb/compaction_room.h"
+#include "storage/rocksdb/compaction_trigger.h"
 #include "storage/rocksdb/free_space.h"
 #include "storage/rocksdb/full_compaction.h"
 #include "storage/rocksdb/state_reader.h"
@@ -62,9 +62,10 @@ class StateDatabase : public StateReader {
   [[nodiscard]] StoreResult<std::unique_ptr<CheckpointWriter>> begin_checkpoint(
       std::uint64_t position);
   [[nodiscard]] bool stalled() const;
-  [[nodiscard]] std::shared_ptr<void> delay_compactions() const { return delays_; }
+  [[nodiscard]] std::shared_ptr<void> delay_compactions() const { return trigger_.delay(); }
+  void compact_after_load();
   // True if a compaction lacks disk space, or will soon. The state must not grow then.
-  [[nodiscard]] bool lacks_room() const { return room_->is_lacking() || room_->is_tight(); }
+  [[nodiscard]] bool lacks_room() const { return room_->is_short(); }
   // The bytes that the next checkpoints will write, if so many in the log are behind W.
   [[nodiscard]] std::uint64_t checkpoint_bytes(std::uint64_t log_bytes) const;
 
@@ -96,12 +97,6 @@ class StateDatabase : public StateReader {
   [[nodiscard]] StoreResult<void> leave_sequence_zero();
   [[nodiscard]] StoreResult<void> read_position();
   [[nodiscard]] std::optional<std::uint64_t> position_of(const rocksdb::Snapshot& snapshot) const;
-  // `deletes`: of the newest file.
-  void choose_trigger(std::uint64_t deletes);
-  void set_trigger(int files);
-  [[nodiscard]] int least_trigger() const;
-  [[nodiscard]] bool can_compaction_wait();
-  [[nodiscard]] bool has_many_tombstones(std::uint64_t last_deletes) const;
   // Makes all rows of the file and the position visible and durable together, or none of them.
   [[nodiscard]] StoreResult<void> ingest(const std::vector<std::string>& files,
                                          std::uint64_t position, std::uint64_t deletes);
@@ -114,6 +109,7 @@ class StateDatabase : public StateReader {
   Options options_;
   std::shared_ptr<BackgroundErrors> errors_;
   std::shared_ptr<CompactionRoom> room_;
+  CompactionTrigger trigger_{*room_, options_.file_bytes, options_.block_cache->GetCapacity()};
   std::unique_ptr<rocksdb::Env> env_;
   std::unique_ptr<FullCompaction> full_compaction_;  // the latest one
   // Ties W to a new snapshot. An ingestion holds it only at its begin and at its end.
@@ -122,11 +118,6 @@ class StateDatabase : public StateReader {
   std::optional<rocksdb::SequenceNumber> sequence_before_ingestion_;  // while one runs
   bool has_checkpoint_ = false;
   std::atomic<std::uint64_t> position_ = 0;
-  int trigger_ = 0;  // so many new files begin a compaction
-  // Compactions are delayed while this has another owner.
-  const std::shared_ptr<void> delays_ = std::make_shared<char>();
-  std::chrono::steady_clock::time_point last_ingestion_;
-  std::atomic<bool> allows_more_files_ = false;    // see `can_compaction_wait`
   std::atomic<bool> writing_ = false;              // only one checkpoint is written at a time
   std::atomic<std::uint64_t> incoming_bytes_ = 0;  // of that checkpoint that are written already
 };

@@ -143,6 +143,29 @@ TEST_CASE(
   CHECK(happens_within(std::chrono::seconds(30), is_compacted));
 }
 
+TEST_CASE("a compaction waits for new files of three times the state, or for the end of the load") {
+  TempDir dir;
+  RocksDbOptions options;
+  options.state_file_bytes = 1 << 20;
+  const auto store = open(dir / "data", options);
+  Changes rows = rows_of_round(0);
+  rows[std::string(meta_prefix) + "z"] = "overlaps all other tables";
+  checkpoint(*store, 0, rows);
+  must(store->begin_full_compaction());
+  const auto is_compacted = [&] { return tables_of(dir / "data") == 1; };
+  REQUIRE(happens_within(std::chrono::seconds(30),
+                         [&] { return store->full_compaction_result() && is_compacted(); }));
+  const Changes half(rows.begin(), std::next(rows.begin(), state_rows / 2));
+  for (int i = 0; i < 5; ++i) {
+    checkpoint(*store, 0, half);
+  }
+  std::this_thread::sleep_for(std::chrono::milliseconds(300));
+  CHECK(tables_of(dir / "data") == 6);
+  SUBCASE("the load goes on") { checkpoint(*store, 0, rows); }
+  SUBCASE("the load has ended") { store->compact_after_load(); }
+  CHECK(happens_within(std::chrono::seconds(30), is_compacted));
+}
+
 const std::string object = encode_object_prefix(0, {0, "s"});
 const std::string behind_object = object + "\xFF";
 
