@@ -1,6 +1,7 @@
 // Functions for tests of the store on disk: open it, read and change its files.
 #pragma once
 
+#include <chrono>
 #include <filesystem>
 #include <fstream>
 #include <iterator>
@@ -17,6 +18,17 @@ namespace starling::test {
 inline std::unique_ptr<RocksDbStore> open(const std::filesystem::path& path,
                                           const RocksDbOptions& options = {}) {
   return must(RocksDbStore::open(path, options));
+}
+
+inline StoreResult<void> await_full_compaction(const RocksDbStore& store) {
+  REQUIRE(happens_within(std::chrono::seconds(120),
+                         [&] { return store.full_compaction_result().has_value(); }));
+  return *store.full_compaction_result();
+}
+
+inline StoreResult<void> compact_fully(RocksDbStore& store) {
+  must(store.begin_full_compaction());
+  return await_full_compaction(store);
 }
 
 inline std::string refusal(const std::filesystem::path& path, const RocksDbOptions& options = {}) {

@@ -49,15 +49,8 @@ struct CompactionSite {
     }
     checkpoint(*store, 0, changes);
   }
-  [[nodiscard]] StoreResult<void> await_end() const {
-    REQUIRE(happens_within(std::chrono::seconds(120),
-                           [&] { return store->full_compaction_result().has_value(); }));
-    return *store->full_compaction_result();
-  }
-  [[nodiscard]] StoreResult<void> compact() const {
-    must(store->begin_full_compaction());
-    return await_end();
-  }
+  [[nodiscard]] StoreResult<void> await_end() const { return await_full_compaction(*store); }
+  [[nodiscard]] StoreResult<void> compact() const { return compact_fully(*store); }
   void check_rows_after_restart() {
     store.reset();
     store = open(dir / "data", options);

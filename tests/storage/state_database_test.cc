@@ -54,18 +54,15 @@ void checkpoint_round(Store& store, int round) { checkpoint(store, 0, rows_of_ro
 
 std::size_t tables_of(const fs::path& data) { return files_in(data / "state", ".sst").size(); }
 
+// Leaves no work for compactions, because a later start must find the same tables.
 void fill_many_tables(const fs::path& data, const RocksDbOptions& options = small_tables()) {
-  const auto store = open(data, options);
+  auto store = open(data, options);
   for (int round = 0; round < 5; ++round) {
     checkpoint_round(*store, round);
   }
-  // Wait until there are no more compactions, because a later start must find the same tables.
-  std::vector<fs::path> before;
-  REQUIRE(happens_within(std::chrono::seconds(30), [&] {
-    std::this_thread::sleep_for(std::chrono::milliseconds(200));
-    const auto now = files_in(data / "state", ".sst");
-    return std::exchange(before, now) == now && now.size() > 40;
-  }));
+  must(compact_fully(*store));
+  store.reset();
+  REQUIRE(tables_of(data) > 40);
 }
 
 TEST_CASE("a checkpoint that deletes most rows begins a compaction") {
@@ -151,10 +148,9 @@ TEST_CASE("a compaction waits for new files of three times the state, or for the
   Changes rows = rows_of_round(0);
   rows[std::string(meta_prefix) + "z"] = "overlaps all other tables";
   checkpoint(*store, 0, rows);
-  must(store->begin_full_compaction());
+  must(compact_fully(*store));
   const auto is_compacted = [&] { return tables_of(dir / "data") == 1; };
-  REQUIRE(happens_within(std::chrono::seconds(30),
-                         [&] { return store->full_compaction_result() && is_compacted(); }));
+  REQUIRE(happens_within(std::chrono::seconds(30), is_compacted));
   const Changes half(rows.begin(), std::next(rows.begin(), state_rows / 2));
   for (int i = 0; i < 5; ++i) {
     checkpoint(*store, 0, half);
