@@ -541,8 +541,9 @@ void Server::settle(std::chrono::milliseconds patience, std::size_t peers) const
   while (SteadyClock::now() < end) {
     std::this_thread::sleep_for(look);
     const double after = cpu_us();
+    const bool rewrites = options_.kind == ServerKind::redis && has_children(process_);
     if (after - before < quiet * static_cast<double>(std::chrono::microseconds(look).count()) &&
-        !has_children(process_) && !waits_for_disk(process_)) {
+        !rewrites && !waits_for_disk(process_)) {
       return;
     }
     before = after;

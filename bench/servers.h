@@ -123,8 +123,8 @@ class Server {
   [[nodiscard]] double metric(std::string_view name) const;
 
   // Waits until the server has finished its background work, that is, uses at most 3 % of a core
-  // for a tenth of a second, and 0.3 % for the heartbeats of each peer. It must also have no child
-  // process, and not wait for the disk. Gives up after `patience`.
+  // for a tenth of a second, and 0.3 % for the heartbeats of each peer. It must not wait for the
+  // disk, and Redis must have no child process. Gives up after `patience`.
   void settle(std::chrono::milliseconds patience = usual_patience, std::size_t peers = 0) const;
   // Makes kvd write all changes into a checkpoint, and waits for its end. By itself kvd would begin
   // it seconds later, when the measurement has ended. Does nothing for Redis.
