@@ -55,7 +55,9 @@ std::vector<FullCompaction::Range> FullCompaction::ranges() const {
   rocksdb::ColumnFamilyMetaData state;
   database_.GetColumnFamilyMetaData(&state);
   const auto& files = state.levels.back().files;
-  std::vector<Range> all(1);
+  // RocksDB compacts only down to the last level that has files when it is asked. So it misses the
+  // rows of a young state if another compaction moves them on, and a second pass finds them.
+  std::vector<Range> all(files.empty() ? 2 : 1);
   std::uint64_t bytes = 0;
   for (std::size_t i = 0; i + 1 < files.size(); ++i) {
     if (bytes += files[i].size; bytes >= enough) {

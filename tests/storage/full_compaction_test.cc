@@ -86,6 +86,27 @@ TEST_CASE("a full compaction leaves no table out while other compactions run") {
   CHECK(site.store->state_bytes() < 150 * CompactionSite::all_rows);
 }
 
+TEST_CASE("a full compaction follows the rows that the first compaction moves out of level 0") {
+  CompactionSite site;
+  site.options.state_file_bytes = RocksDbOptions().state_file_bytes;
+  site.store = open(site.dir / "new", site.options);
+  const auto let_compaction_run = [] {
+    std::this_thread::sleep_for(std::chrono::milliseconds(200));
+  };
+  checkpoint(*site.store, 0, {{std::string(meta_prefix) + "z", "overlaps the first table"}});
+  let_compaction_run();
+  site.disk.files->hold_compactions(true);
+  while (files_in(site.dir / "new" / "state", ".sst").size() < 4) {
+    site.write(0, CompactionSite::all_rows);
+  }
+  let_compaction_run();
+  must(site.store->begin_full_compaction());
+  let_compaction_run();
+  site.disk.files->hold_compactions(false);
+  must(site.await_end());
+  CHECK(site.store->state_bytes() < 150 * CompactionSite::all_rows);
+}
+
 TEST_CASE("a full compaction drops deleted rows, but not those of a snapshot") {
   CompactionSite site;
   const Rows before = site.rows;
