@@ -50,19 +50,26 @@ void StateLender::release_files(LentSnapshot& lent) {
   }
 }
 
-// Links keep the files that a compaction has replaced. So they end soon after the last piece, which
-// may have been lost, and at once if the disk is short of room.
+// No message ends a transfer, but the heartbeats of the peer show its result. A peer that replaces
+// a damaged state may have all entries from the begin.
+bool StateLender::has_entries_of(std::uint64_t node, const LentSnapshot& lent) const {
+  return lent.applied.leq(replicator_.durable_at(node)) && !mutant("log_kept_after_copy");
+}
+
+// A snapshot keeps old rows, and links keep the files that a compaction has replaced. So they end
+// soon after the last slice, which may have been lost. Links end at once if the disk is short of
+// room.
 void StateLender::release_idle(Now now) {
-  const auto is_idle = [&](const LentSnapshot& lent, std::uint64_t for_us) {
-    return lent.used_us + for_us < now.monotonic_us;
-  };
-  for (auto& [node, lent] : lent_) {
-    if (is_idle(lent, lent.has_sent_all ? longest_pause_us : idle_lent_us) ||
-        !store_.has_room_to_grow(0)) {
+  for (auto next = lent_.begin(); next != lent_.end();) {
+    auto& [node, lent] = *next;
+    const bool is_sent = lent.has_sent_all && lent.used_us + longest_pause_us < now.monotonic_us;
+    const bool ends =
+        (is_sent && has_entries_of(node, lent)) || lent.used_us + idle_lent_us < now.monotonic_us;
+    if (is_sent || ends || !store_.has_room_to_grow(0)) {
       release_files(lent);
     }
+    next = ends ? lent_.erase(next) : std::next(next);
   }
-  std::erase_if(lent_, [&](const auto& lent) { return is_idle(lent.second, idle_lent_us); });
 }
 
 void StateLender::end_all() {
@@ -149,6 +156,7 @@ void StateLender::send(const Replicator::StateQuestion& question,
     lent_[question.node] = {.snapshot = done.files ? nullptr : done.snapshot,
                             .files = done.files,
                             .position = done.snapshot->position(),
+                            .applied = std::move(done.applied),
                             .id = id,
                             .used_us = now.monotonic_us,
                             .only = std::move(only)};
@@ -172,7 +180,7 @@ void StateLender::send(const Replicator::StateQuestion& question,
 std::uint64_t StateLender::needed_position(std::uint64_t most_log_bytes) {
   std::uint64_t oldest = UINT64_MAX;
   for (auto& [node, lent] : lent_) {
-    if (lent.outlived_log) {
+    if (lent.outlived_log || has_entries_of(node, lent)) {
       continue;
     }
     if (store_.log_bytes(lent.position) <= most_log_bytes) {

@@ -7,6 +7,7 @@
 #include <set>
 #include <vector>
 
+#include "crdt/version_vector.h"
 #include "server/replica/base/clock.h"
 #include "server/replica/base/config.h"
 #include "server/replica/base/lazy_free.h"
@@ -29,12 +30,12 @@ class StateLender {
               const SealedOrigins& ends, Replicator& replicator, SnapshotQueue& jobs,
               PendingEffects& pending);
 
-  // Answers the requests of peers, and releases snapshots that were not read for five minutes.
+  // Answers the requests of peers, and releases snapshots that no peer reads any more.
   void run(LazyFree& garbage, Now now);
   void end_all();
   // A peer that has copied a snapshot then needs the log behind it. Returns the position of the
-  // oldest snapshot, or the largest number if there is none. Ignores snapshots with more than
-  // `most_log_bytes` of log behind them.
+  // oldest snapshot, or the largest number if there is none. Ignores snapshots whose entries the
+  // peer has on its disk, and those with more than `most_log_bytes` of log behind them.
   [[nodiscard]] std::uint64_t needed_position(std::uint64_t most_log_bytes);
 
   [[nodiscard]] std::uint64_t bytes_sent() const { return bytes_sent_; }
@@ -45,6 +46,7 @@ class StateLender {
     std::shared_ptr<const Snapshot> snapshot;
     std::shared_ptr<const StateFiles> files;
     std::uint64_t position = 0;  // in the log; the files may be of a later checkpoint
+    VersionVector applied;       // V at that position
     std::uint64_t id = 0;
     std::uint64_t used_us = 0;
     std::shared_ptr<const RowNumbers> only;  // the rows that the peer has requested
@@ -52,6 +54,7 @@ class StateLender {
     bool outlived_log = false;  // too much was written since: no log is kept for this peer
   };
 
+  [[nodiscard]] bool has_entries_of(std::uint64_t node, const LentSnapshot& lent) const;
   void release_idle(Now now);
   void release_files(LentSnapshot& lent);
   void answer(Replicator::StateQuestion question, Now now);

@@ -61,6 +61,8 @@ constexpr std::array all = {
            "pull_over_narrow_link", 0},
     Mutant{"rows_asked_early", "a slice of a state is requested again while it is on the link",
            "state_over_narrow_link", 0},
+    Mutant{"log_kept_after_copy", "a state that a peer has copied still holds back the log",
+           "log_after_copy", 0},
     Mutant{"clock_stays_ahead", "a restart goes on from a time when the clock was ahead",
            "clock_once_ahead", 0},
     Mutant{"hint_believed", "expiry deletes a key without looking at its deadline again", "", 50},

@@ -53,6 +53,21 @@ void dies_during_first_copy(Stage& stage) {
   stage.expect_redis(n1, "DBSIZE", std::int64_t{20});
 }
 
+void log_after_copy(Stage& stage) {
+  const NodeIndex n0 = stage.node();
+  stage.fill(n0, 20);
+  cut_log(stage, n0);
+  const NodeIndex n1 = stage.node();
+  stage.settle();
+  expect_taken_over(stage, n1);
+  stage.fill(n0, 20);
+  stage.run(3 * second);  // until n0 knows that n1 has synced
+  stage.checkpoint(n0);
+  stage.run(2 * second);
+  stage.expect(stage.cluster().disk(n0).bounds().first > stage.view(n0).state_position, "R5.7",
+               "n0 keeps a log that no member needs");
+}
+
 // The node whose state is read crashes in between, and its snapshot is lost.
 template <Source source>
 void source_dies(Stage& stage) {
@@ -136,6 +151,8 @@ constexpr std::array of_copies = {
     Scenario{"dies_during_first_copy",
              "a new node that crashes at any row of its copy gets all of it",
              dies_during_first_copy<small_slices>},
+    Scenario{"log_after_copy", "the source of a state cuts its log once the copy has ended",
+             log_after_copy},
     Scenario{"source_dies", "state transfer begins anew if its source crashes",
              source_dies<small_slices>},
     Scenario{"written_during_file_copy", "a write survives the copy of files",

@@ -185,6 +185,42 @@ TEST_CASE("the log keeps to its budget while another node copies the state (R7.4
   CHECK(cluster.text("b", get("last")) == "v");
 }
 
+TEST_CASE("the source of a state keeps its snapshot only until the peer has the copy") {
+  Config config;
+  config.log_budget_bytes = 4u << 10;
+  config.checkpoint_bytes = 4u << 10;
+  TestCluster cluster;
+  const auto write = [&] {
+    for (int i = 0; i < 200; ++i) {
+      cluster.ask("a", set("key" + std::to_string(i % 50), std::string(100, 'x')));
+      cluster.run_ms(20);
+    }
+  };
+  cluster.add("a", {}, config);
+  write();
+  cluster.restart("a");  // otherwise it would push truncated entries from memory
+  SUBCASE("the copy ends, so later writes cause no warning") {
+    cluster.add("b", {"a"}, config);
+    cluster.run_ms(3000);
+    REQUIRE(cluster.view("b").state_syncs == 1);
+    write();
+    CHECK_FALSE(cluster.said("a", "--log-budget"));
+    cluster.run_ms(40'000);
+  }
+  SUBCASE("the last slice is lost, and the peer never asks again") {
+    bool is_sent = false;
+    cluster.network = [&](const std::string&, const std::string&, wire::PeerMessage& message) {
+      is_sent = is_sent || std::holds_alternative<wire::StateRows>(message);
+      return !is_sent;
+    };
+    cluster.add("b", {"a"}, config);
+    cluster.run_ms(290'000);
+    CHECK(cluster.at("a").store->open_snapshots() == 1);
+    cluster.run_ms(20'000);
+  }
+  CHECK(cluster.at("a").store->open_snapshots() == 0);
+}
+
 TEST_CASE("the log does not outgrow its budget where the same keys are written again and again") {
   Config config;
   config.log_budget_bytes = 4u << 10;

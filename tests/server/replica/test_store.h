@@ -36,8 +36,12 @@ class CountingRows final : public RowIterator {
 class CountingSnapshot final : public Snapshot {
  public:
   CountingSnapshot(std::unique_ptr<Snapshot> snapshot, std::uint64_t& reads, std::uint64_t& scans,
-                   std::uint64_t& steps)
-      : snapshot_(std::move(snapshot)), reads_(reads), scans_(scans), steps_(steps) {}
+                   std::uint64_t& steps, std::shared_ptr<void> token)
+      : snapshot_(std::move(snapshot)),
+        reads_(reads),
+        scans_(scans),
+        steps_(steps),
+        token_(std::move(token)) {}
 
   std::uint64_t position() const override { return snapshot_->position(); }
   StoreResult<std::optional<std::string>> get(std::string_view key) const override {
@@ -58,6 +62,7 @@ class CountingSnapshot final : public Snapshot {
   std::uint64_t& reads_;
   std::uint64_t& scans_;
   std::uint64_t& steps_;
+  std::shared_ptr<void> token_;
 };
 
 class TestStore final : public Store {
@@ -74,6 +79,8 @@ class TestStore final : public Store {
   mutable std::uint64_t scanned_rows = 0;
   std::uint64_t failed_checkpoints = 0;
   std::uint64_t side_files = 0;  // with the failures
+
+  [[nodiscard]] auto open_snapshots() const { return snapshot_token_.use_count() - 1; }
 
   // The store as the next process finds it, after a power cut if requested.
   [[nodiscard]] std::unique_ptr<TestStore> restarted(bool after_power_cut = false) {
@@ -103,7 +110,7 @@ class TestStore final : public Store {
   }
   std::unique_ptr<Snapshot> snapshot() const override {
     return std::make_unique<CountingSnapshot>(store_->snapshot(), snapshot_reads, scans,
-                                              scanned_rows);
+                                              scanned_rows, snapshot_token_);
   }
   StoreResult<std::unique_ptr<CheckpointWriter>> begin_checkpoint(std::uint64_t position) override {
     if (fail_checkpoints) {
@@ -133,6 +140,7 @@ class TestStore final : public Store {
   bool has_room(std::uint64_t bytes) const override { return !full && bytes <= room_bytes; }
 
  private:
+  std::shared_ptr<void> snapshot_token_ = std::make_shared<char>();  // each snapshot has a copy
   std::unique_ptr<MemoryStore> store_ = std::make_unique<MemoryStore>();
 };
 
