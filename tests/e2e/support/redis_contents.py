@@ -64,7 +64,7 @@ READERS = {
 }
 
 
-def contents(*addresses):
+def contents(*addresses, functions=True):
     """(database, key) -> (value, deadline), and the name of each function library -> its code. Other types are left out."""
     found = {}
     for address in addresses:
@@ -74,7 +74,7 @@ def contents(*addresses):
                 kind, deadline = door.run(["TYPE", key], ["PEXPIRETIME", key])
                 if kind[1] in READERS:  # a master that has given the slot away answers MOVED
                     found[db, key] = (READERS[kind[1]](door, key), minutes(deadline))
-        for library in map(pairs, door.ok("FUNCTION LIST WITHCODE")):
+        for library in map(pairs, door.ok("FUNCTION LIST WITHCODE") if functions else []):
             found[library[b"library_name"]] = library[b"library_code"]
         door.close()
     return found

@@ -1,0 +1,189 @@
+"""The steps of docs/upgrade.md, with the programs of an older version from $STARLING_OLD_BIN. `./dev upgrade` builds them.
+
+Without that variable both versions are the current one. A Redis gets the same writes, and tells which data the nodes must have.
+"""
+
+import concurrent.futures
+import contextlib
+import os
+import pathlib
+import random
+import subprocess
+import threading
+import time
+
+from harness import BIN, PATIENCE, check, check_contains, check_equal, count_up, cut_off, eventually
+from redis_contents import Door, check_same, contents
+from resp_client import is_error
+from rewrite_scenarios import rewrite
+from servers import Redis
+
+OLD, NEW = pathlib.Path(os.environ.get("STARLING_OLD_BIN", BIN)), BIN
+FLAGS = ("--checkpoint-bytes", "256K", "--log-budget", "1MiB")
+
+# {key} makes many small objects. Collections without it grow large.
+WRITES = [
+    "SET text{key} {text}", "APPEND text{key} {n}", "SET session{key} {text} EXAT {later}", "PERSIST session{key}",
+    "INCRBY counter{key} {n}", "SET counter{key} {n}", "EXPIREAT counter{key} {later}",
+    "HSET hash{key} {few} {text}", "HINCRBY hash{key} count {n}", "HDEL hash{key} {few}", "EXPIREAT hash{key} {later}",
+    "SADD set{key} {few} {n}", "SREM set{key} {few}",
+    "ZADD zset{key} {n} {few}", "ZINCRBY zset{key} 0.5 {few}", "ZPOPMIN zset{key}",
+    "LPUSH list{key} {text} {n}", "RPOP list{key}", "LTRIM list{key} 0 3",
+    "DEL text{key} counter{key} hash{key} set{key} zset{key} list{key}",
+    "HSET hash {n} {text}", "HINCRBY hash count{key} 1", "HDEL hash {n}", "SADD set {n}", "SREM set {n}",
+    "ZADD zset {key} {n}", "ZREM zset {n}", "RPUSH list {n} {text}", "LPUSH list {n}", "LPOP list",
+]
+
+
+def door_of(node):
+    return contextlib.closing(Door(node.doors["resp"]))
+
+
+def start(node, version):
+    node.program = version / "kvd"
+    node.start()
+    eventually(node.is_ready, f"{node.name} is ready")
+    return node
+
+
+def new_node(lab, name, version, *join):
+    return start(lab.prepare(name, *FLAGS, join=join), version)
+
+
+def converge(*nodes):
+    for node in nodes:
+        eventually(lambda: count_up(node) == len(nodes) - 1, f"{node.name} sees the others")
+    nodes[0].wait_converged()
+
+
+class Model:
+    """Sends each write to a node and to Redis."""
+
+    def __init__(self, redis):
+        self.redis, self.random = redis, random.Random(1)
+        self.later = (int(time.time()) // 60 + 600) * 60
+
+    def run(self, node, commands):
+        with door_of(node) as ours, contextlib.closing(Door(self.redis.address)) as theirs:
+            for command, actual, expected in zip(commands, ours.run(*commands), theirs.run(*commands)):
+                check_equal(actual, expected, f"the reply of {node.name} to {str(command)[:80]}")
+
+    def write(self, node):
+        below = self.random.randrange
+        self.run(node, [write.format(key=below(100), few=below(5), n=below(5000), text="x" * below(1, 200), later=self.later)
+                        for write in self.random.choices(WRITES, k=3000)])
+
+    def fill(self, node, megabytes):
+        self.run(node, [["SET", f"blob{i}", self.random.randbytes(100_000)] for i in range(10 * megabytes)])
+
+    def check(self, *nodes):
+        converge(*nodes)
+        expected = contents(self.redis.address, functions=False)
+        for node in nodes:
+            check_same(contents(node.doors["resp"], functions=False), expected, f"the data of {node.name}")
+
+    def write_everywhere(self, *nodes):
+        """Each node changes the keys that the others have written."""
+        for node in nodes:
+            converge(*nodes)
+            self.write(node)
+        self.check(*nodes)
+
+    @contextlib.contextmanager
+    def load_on(self, *nodes):
+        """The nodes increment one counter at the same time."""
+        end = threading.Event()
+
+        def count(node):
+            with door_of(node) as ours, contextlib.closing(Door(self.redis.address)) as theirs:
+                while not end.wait(0.001):
+                    ours.ok("INCR visits")
+                    theirs.ok("INCR visits")
+
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            clients = pool.map(count, nodes)
+            try:
+                yield
+            finally:
+                end.set()
+            list(clients)  # raises their errors
+
+
+def check_streams_wait_for(old, new):
+    with door_of(old) as old_door, door_of(new) as new_door:
+        if is_error(old_door.run("XLEN events")[0]):
+            check_contains(str(new_door.run("XADD events 1-1 f v")), f"{old.name} has not said so: upgrade it", "XADD")
+
+
+def scenario_rolling_upgrade(lab):
+    """three nodes are upgraded in turn under load, one after a kill -9; new types wait for the last, and the old kvctl still works"""
+    with Redis() as redis:
+        model = Model(redis)
+        a = new_node(lab, "a", OLD)
+        _, b, c = nodes = [a, new_node(lab, "b", OLD, a), new_node(lab, "c", OLD, a)]
+        model.write_everywhere(*nodes)
+        for node, end in ((a, a.stop), (b, b.kill), (c, c.stop)):
+            if node is c:
+                check_streams_wait_for(c, a)
+            with model.load_on(*(other for other in nodes if other is not node)):
+                model.write(node)
+                end()
+                start(node, NEW)
+            model.write_everywhere(*nodes)
+        model.run(a, ["XADD events 1-1 f v", "SET greeting hello"])
+        model.check(*nodes)
+        a.ok("verify")
+        said = subprocess.check_output([OLD / "kvctl", "-n", c.doors["client"], "get", "greeting"], timeout=PATIENCE)
+        check_equal(said, b"hello\n", "the answer to the old kvctl")
+
+
+def scenario_going_back(lab):
+    """the old kvd reads the tables and the log of the new one, also after BGREWRITEAOF and a kill -9"""
+    with Redis() as redis:
+        model = Model(redis)
+        a = new_node(lab, "a", OLD)
+        model.write(a)
+        a.kill()
+        model.write_everywhere(start(a, NEW))
+        check_equal(rewrite(a), ("ok", 1, 0), "the rewrite")
+        model.write(a)
+        a.kill()
+        model.write_everywhere(start(a, OLD))
+
+
+def scenario_transfers_between_versions(lab):
+    """each version copies a large state from the other, and takes over its state after the log has left it behind"""
+    for source_version, member_version in sorted({(OLD, NEW), (NEW, OLD)}):
+        with Redis() as redis:
+            model = Model(redis)
+            source = new_node(lab, f"source{len(lab.nodes)}", source_version)
+            model.write(source)
+            model.fill(source, megabytes=40)  # enough for a copy of files
+            source.digest()  # writes a checkpoint
+            member = new_node(lab, f"member{len(lab.nodes)}", member_version, source)
+            source.restart()  # version 0.1.0 would keep its log for five minutes after a transfer
+            model.write_everywhere(member, source)
+            transfers = member.log().count("rows were different")
+            with cut_off(member):
+                model.run(member, ["SET apart 1"])
+                model.write(source)
+                model.fill(source, megabytes=10)
+                eventually(lambda: source.metrics()["starling_log_bytes"] < 5_000_000, "the log has left the member behind")
+            model.check(member, source)
+            check(member.log().count("rows were different") > transfers, "the member has taken over the state")
+
+
+def scenario_conflicts_between_versions(lab):
+    """both versions merge concurrent writes to the same result"""
+    with Redis() as first, Redis() as second:
+        old = new_node(lab, "old", OLD)
+        new = new_node(lab, "new", NEW, old)
+        converge(old, new)
+        one, other = Model(first), Model(second)
+        other.random.seed(2)
+        with cut_off(new):
+            one.write(old)
+            other.write(new)
+        converge(old, new)
+        check_same(contents(new.doors["resp"]), contents(old.doors["resp"], functions=False), "the data of both")
+        check_equal(new.digest(), old.digest(), "the digests")
