@@ -243,7 +243,7 @@ Subcommand add_all(CLI::App& app) {
   auto options = std::make_shared<AllOptions>();
   CLI::App* all = app.add_subcommand("all",
                                      "Speed, replication, memory and scale against their targets, "
-                                     "on a quiet machine: 40 minutes.");
+                                     "on a quiet machine: 50 minutes.");
   all->add_option("--most-busy", options->most_busy_percent,
                   "Give no figures if other programs use more percent of all processors")
       ->check(CLI::Range(0.0, 100.0))

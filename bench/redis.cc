@@ -101,9 +101,7 @@ void run_side(const Server& server, RespLoad load, const Workload& workload, std
   if (workload.removes) {
     const double before_us = server.cpu_us();
     fill(server, std::min(report.replies, workload.preload_count), workload.preload());
-    server.checkpoint();
-    server.settle();
-    side.cpu_us -= server.cpu_us() - before_us;
+    side.cpu_us -= cpu_us_when_quiet(server) - before_us;
   }
 }
 

@@ -51,17 +51,18 @@ void check_answered(const Server& server, const RespLoadReport& load) {
   }
 }
 
+double cpu_us_when_quiet(const Server& server) {
+  server.checkpoint();
+  server.settle();
+  return server.cpu_us();
+}
+
 LoadCost cost_of(const Server& server, const RespLoad& load, const NextCommand& next) {
-  const auto cpu_us_when_quiet = [&] {
-    server.checkpoint();
-    server.settle();
-    return server.cpu_us();
-  };
   double before = 0;
   double after = 0;
   RespLoadReport sent = run_resp_load(server.port(), load, next,
-                                      {.connected = [&] { before = cpu_us_when_quiet(); },
-                                       .answered = [&] { after = cpu_us_when_quiet(); }});
+                                      {.connected = [&] { before = cpu_us_when_quiet(server); },
+                                       .answered = [&] { after = cpu_us_when_quiet(server); }});
   const auto replies = static_cast<double>(std::max<std::uint64_t>(sent.replies, 1));
   return {std::move(sent), (after - before) / replies};
 }

@@ -62,6 +62,9 @@ void say_progress(const std::string& line);
 // Throws Failure if the server has refused a command of this load.
 void check_answered(const Server& server, const RespLoadReport& load);
 
+// The CPU time of the server after a checkpoint and the work that follows from it.
+[[nodiscard]] double cpu_us_when_quiet(const Server& server);
+
 struct LoadCost {
   RespLoadReport sent;
   double cpu_us_per_op = 0;  // of the server
