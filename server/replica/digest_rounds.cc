@@ -30,12 +30,28 @@ void DigestRounds::begin(const ClientRequest& request, Now now) {
   const std::uint64_t patience_us =
       deadline_ms == 0 ? digest_patience_us : deadline_ms * 1000 / 10 * 9;
   round.until_us = now.monotonic_us + patience_us;
-  round.asked.insert(node_);
   for (const Link* link : replicator_.links()) {
-    round.asked.insert(link->node);
+    ask(*link, last_round_, round, now);
   }
-  replicator_.request_digests(last_round_, patience_us / 1000);
   wait(last_round_, round.until_us);
+}
+
+void DigestRounds::ask(const Link& link, std::uint64_t number, DigestRound& round, Now now) {
+  round.asked[link.node].insert(link.connection);
+  replicator_.request_digest(link.connection, {number, (round.until_us - now.monotonic_us) / 1000});
+}
+
+// A question ends with its connection. Two nodes that have dialled each other close one of their
+// connections, so this happens without any fault.
+void DigestRounds::ask_again(Now now) {
+  for (auto& [number, round] : rounds_) {
+    for (const Link* link : replicator_.links()) {
+      if (round.awaits(link->node) && !round.asked.at(link->node).contains(link->connection) &&
+          now.monotonic_us < round.until_us) {
+        ask(*link, number, round, now);
+      }
+    }
+  }
 }
 
 void DigestRounds::forget(const std::set<RequestId>& clients) {
@@ -44,6 +60,7 @@ void DigestRounds::forget(const std::set<RequestId>& clients) {
 
 void DigestRounds::run(Now now) {
   take_messages(now);
+  ask_again(now);
   walk(now);
 }
 
@@ -168,15 +185,12 @@ std::vector<DigestRound> DigestRounds::take_finished(Now now) {
   if (rounds_.empty()) {
     return finished;
   }
-  std::set<std::uint64_t> here{node_};
-  for (const Link* link : replicator_.links()) {
-    here.insert(link->node);
-  }
+  const std::vector<const Link*> links = replicator_.links();
   for (auto it = rounds_.begin(); it != rounds_.end();) {
     const DigestRound& round = it->second;
-    const bool awaited = std::ranges::any_of(round.asked, [&](std::uint64_t node) {
-      return here.contains(node) && !round.answers.contains(node);
-    });
+    const bool awaited =
+        !round.answers.contains(node_) ||
+        std::ranges::any_of(links, [&](const Link* link) { return round.awaits(link->node); });
     if (awaited && round.failure.empty() && now.monotonic_us < round.until_us) {
       pending_.wake_at(round.until_us);
       ++it;

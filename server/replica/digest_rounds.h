@@ -28,9 +28,13 @@ struct DigestRound {
   RequestId client = 0;
   std::uint64_t client_request = 0;
   std::uint64_t until_us = 0;
-  std::map<std::uint64_t, wire::DigestReply> answers;  // by node
-  std::string failure;                                 // why this node has no digest
-  std::set<std::uint64_t> asked;                       // nodes
+  std::map<std::uint64_t, wire::DigestReply> answers;     // by node
+  std::string failure;                                    // why this node has no digest
+  std::map<std::uint64_t, std::set<ConnectionId>> asked;  // by peer
+
+  [[nodiscard]] bool awaits(std::uint64_t peer) const {
+    return asked.contains(peer) && !answers.contains(peer);
+  }
 };
 
 // The state of a digest that is computed over one snapshot, slice by slice.
@@ -82,6 +86,8 @@ class DigestRounds {
     VersionVector seen;       // V at that time: the digest must cover it
   };
 
+  void ask(const Link& link, std::uint64_t number, DigestRound& round, Now now);
+  void ask_again(Now now);
   void take_messages(Now now);
   void wait(std::variant<Replicator::DigestQuestion, std::uint64_t> who, std::uint64_t until_us);
   void walk(Now now);

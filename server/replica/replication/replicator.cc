@@ -448,12 +448,8 @@ const Link* Replicator::link_to(std::uint64_t node) const {
   return found == links_.end() ? nullptr : &found->second;
 }
 
-void Replicator::request_digests(std::uint64_t id, std::uint64_t wait_ms) {
-  for (const auto& [connection, link] : links_) {
-    if (link.greeted) {
-      say(connection, wire::DigestRequest{id, wait_ms});
-    }
-  }
+void Replicator::request_digest(ConnectionId from, wire::DigestRequest request) {
+  say(from, request);
 }
 
 std::vector<Replicator::DigestQuestion> Replicator::take_digest_questions() {

@@ -143,6 +143,25 @@ TEST_CASE("another node's question ends with the time of the client behind it") 
   CHECK(cluster.snapshot_jobs.empty());
 }
 
+TEST_CASE("a question that has ended with its connection is asked on the next one") {
+  TestCluster cluster;
+  add_with_keys(cluster, "a", 95);
+  cluster.add("b", {"a"});
+  REQUIRE(cluster.converge());
+  DigestClients clients(cluster);
+  int questions = 0;
+  cluster.network = [&](const std::string&, const std::string&, wire::PeerMessage& message) {
+    return !std::holds_alternative<wire::DigestRequest>(message) || ++questions > 1;
+  };
+  cluster.keeps_snapshot_jobs = true;
+  const auto status = clients.ask("a", 60'000);
+  cluster.restart("b");
+  cluster.run_ms(3000);
+  run_snapshot_jobs(cluster);
+  CHECK(questions == 2);
+  CHECK(clients.answer("a", status));
+}
+
 TEST_CASE("a node that connects after the question is not equal until it has answered") {
   TestCluster cluster;
   add_with_keys(cluster, "a", 95);
