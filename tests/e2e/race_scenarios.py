@@ -121,7 +121,7 @@ def scenario_everything_at_once(lab):
 
 
 def scenario_transfers_beside_snapshots(lab):
-    """a member copies the state, falls behind the log and joins it, beside writes, cold reads, backups and verifications"""
+    """a member copies the state, falls behind the log and joins it, beside writes, cold reads, rewrites, backups and verifications"""
     flags = ("--checkpoint-age", "200", "--checkpoint-bytes", "256K", "--memory", "32MiB", "--log-budget", "1MiB")
     a = lab.node("a", *flags)
 
@@ -148,6 +148,12 @@ def scenario_transfers_beside_snapshots(lab):
         done = b.kvctl("verify", "-o", "json")
         check('"damaged":[],"diverged":[]' in done.stdout, f"verify says {done.stdout} {done.stderr}")
 
+    def rewrites(i):
+        r = client_of(a if i % 2 else b)
+        r.bgrewriteaof()
+        r.info("persistence")
+        time.sleep(0.5)
+
     def joins(i):
         before = b.log().count("rows were different")
         with cut_off(b):
@@ -155,7 +161,7 @@ def scenario_transfers_beside_snapshots(lab):
             eventually(lambda: any(member.get("below_log") for member in a.status()["members"]), "the log of a has left b behind")
         eventually(lambda: b.log().count("rows were different") > before, "b has joined the state of a")
 
-    for do in (writes, reads, snapshots, joins):
+    for do in (writes, reads, snapshots, rewrites, joins):
         users.add(do)
     users.join()
     a.wait_converged(120)

@@ -54,13 +54,18 @@ void checkpoint_round(Store& store, int round) { checkpoint(store, 0, rows_of_ro
 
 std::size_t tables_of(const fs::path& data) { return files_in(data / "state", ".sst").size(); }
 
-// Leaves no work for compactions, because a later start must find the same tables.
+// Many tables in the last level, and a newer one over them. Leaves no work for compactions, because
+// a later start must find the same tables.
 void fill_many_tables(const fs::path& data, const RocksDbOptions& options = small_tables()) {
   auto store = open(data, options);
-  for (int round = 0; round < 5; ++round) {
-    checkpoint_round(*store, round);
+  Changes rows = rows_of_round(4);
+  Changes newer;
+  for (int i = 1; i < state_rows; i += state_rows / 10) {
+    newer.insert(rows.extract(row_key(i)));
   }
+  checkpoint(*store, 0, rows);
   must(compact_fully(*store));
+  checkpoint(*store, 0, newer);
   store.reset();
   REQUIRE(tables_of(data) > 40);
 }
