@@ -44,6 +44,7 @@ class CompactionRoom final : public rocksdb::EventListener {
   // True if the next compaction may lack room. Clients can write faster than compactions run, so
   // writes must end before one fails. Deletes of a part of the data then suffice to make room.
   [[nodiscard]] bool is_tight() const;
+  // True if a compaction has lacked room, or the next one may.
   [[nodiscard]] bool is_short() const { return is_lacking() || is_tight(); }
   // True if the disk has room for so many bytes that are not necessary.
   [[nodiscard]] bool can_spare(std::uint64_t bytes) const;

@@ -81,9 +81,8 @@ bool CompactionTrigger::can_wait(const rocksdb::ColumnFamilyMetaData& state) {
   const std::uint64_t old_bytes = state.size - new_bytes;
   const bool is_small = old_bytes < file_bytes_ / 4;
   allows_more_files_ = !is_small && state.size <= cache_bytes_;
-  const std::uint64_t most_new_bytes = room_.can_spare(4 * state.size) ? 3 * old_bytes : old_bytes;
-  return allows_more_files_ && new_bytes < most_new_bytes &&
-         std::chrono::steady_clock::now() < last_checkpoint_ + under_load;
+  return allows_more_files_ && std::chrono::steady_clock::now() < last_checkpoint_ + under_load &&
+         new_bytes < (room_.can_spare(4 * state.size) ? 3 * old_bytes : old_bytes);
 }
 
 // A delay stays well below the number of files at which checkpoints stall.

@@ -1,10 +1,11 @@
 #include "storage/rocksdb/full_compaction.h"
 
+#include <algorithm>
 #include <chrono>
 #include <system_error>
 
 #include <fmt/format.h>
-#include <rocksdb/metadata.h>
+#include <rocksdb/table_properties.h>
 
 #include "storage/rocksdb/errors.h"
 #include "storage/rocksdb/slice.h"
@@ -38,9 +39,12 @@ std::optional<StoreResult<void>> FullCompaction::result() const {
 
 StoreResult<void> FullCompaction::run() {
   set_compression("kZSTD");
+  for (const Table& table : tables_in({})) {
+    last_old_table_ = std::max(last_old_table_, table.file_number);
+  }
   StoreResult<void> done;
   for (const Range& range : ranges()) {
-    if (done = compact(range); !done) {
+    if (done = rewrite(range); !done) {
       break;
     }
   }
@@ -55,9 +59,7 @@ std::vector<FullCompaction::Range> FullCompaction::ranges() const {
   rocksdb::ColumnFamilyMetaData state;
   database_.GetColumnFamilyMetaData(&state);
   const auto& files = state.levels.back().files;
-  // RocksDB compacts only down to the last level that has files when it is asked. So it misses the
-  // rows of a young state if another compaction moves them on, and a second pass finds them.
-  std::vector<Range> all(files.empty() ? 2 : 1);
+  std::vector<Range> all(1);
   std::uint64_t bytes = 0;
   for (std::size_t i = 0; i + 1 < files.size(); ++i) {
     if (bytes += files[i].size; bytes >= enough) {
@@ -69,21 +71,55 @@ std::vector<FullCompaction::Range> FullCompaction::ranges() const {
   return all;
 }
 
-std::uint64_t FullCompaction::bytes_of(const Range& range) const {
-  std::vector<rocksdb::LiveFileMetaData> files;
-  database_.GetLiveFilesMetaData(&files);
-  std::uint64_t bytes = 0;
-  for (const rocksdb::LiveFileMetaData& file : files) {
-    if (file.largestkey >= range.first && (!range.last || file.smallestkey <= *range.last)) {
-      bytes += file.size;
-    }
+// Rows that move down to the last level make RocksDB write most of its tables again. Only the rest
+// needs a second compaction. kForceOptimized promises the same, but beside other compactions it
+// leaves tables out, and says OK [RocksDB 7.8.3].
+StoreResult<void> FullCompaction::rewrite(const Range& range) {
+  if (auto moved = compact(range, rocksdb::BottommostLevelCompaction::kSkip); !moved) {
+    return moved;
   }
-  return bytes;
+  std::vector<Table> rest = tables_in(range);
+  std::erase_if(rest, [&](const Table& table) {
+    return table.level + 1 < database_.NumberLevels() || is_rewritten(table);
+  });
+  if (rest.empty()) {
+    return {};
+  }
+  std::ranges::sort(rest, {}, &Table::smallestkey);
+  return compact({rest.front().smallestkey, rest.back().largestkey},
+                 rocksdb::BottommostLevelCompaction::kForce);
 }
 
-StoreResult<void> FullCompaction::compact(const Range& range) {
+std::vector<FullCompaction::Table> FullCompaction::tables_in(const Range& range) const {
+  std::vector<Table> tables;
+  database_.GetLiveFilesMetaData(&tables);
+  std::erase_if(tables, [&](const Table& table) {
+    return table.largestkey < range.first || (range.last && table.smallestkey > *range.last);
+  });
+  return tables;
+}
+
+// False in doubt. A new table may come from a compaction that began earlier, with LZ4.
+bool FullCompaction::is_rewritten(const Table& table) const {
+  const rocksdb::Range keys(table.smallestkey, table.largestkey);
+  rocksdb::TablePropertiesCollection by_path;
+  if (table.file_number <= last_old_table_ ||
+      !database_.GetPropertiesOfTablesInRange(database_.DefaultColumnFamily(), &keys, 1, &by_path)
+           .ok()) {
+    return false;
+  }
+  const auto found = by_path.find(table.db_path + table.name);
+  return found != by_path.end() && found->second->compression_name == "ZSTD";
+}
+
+StoreResult<void> FullCompaction::compact(const Range& range,
+                                          rocksdb::BottommostLevelCompaction last_level) {
   const std::string doing = "compacting " + database_.GetName();
-  if (const std::uint64_t bytes = bytes_of(range); !room_.can_spare(bytes)) {
+  std::uint64_t bytes = 0;
+  for (const Table& table : tables_in(range)) {
+    bytes += table.size;
+  }
+  if (!room_.can_spare(bytes)) {
     return std::unexpected(StoreError{
         StoreError::Code::no_space,
         fmt::format("{} needs room for {} MiB, and the disk is too full; free space and try again",
@@ -92,9 +128,7 @@ StoreResult<void> FullCompaction::compact(const Range& range) {
   rocksdb::CompactRangeOptions how;
   how.exclusive_manual_compaction = false;
   how.allow_write_stall = true;  // do not wait for a quiet moment
-  // kForceOptimized would write fewer rows twice. But beside other compactions it leaves tables
-  // out, and says OK [RocksDB 7.8.3].
-  how.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForce;
+  how.bottommost_level_compaction = last_level;
   const rocksdb::Slice first = slice(range.first);
   const rocksdb::Slice last = range.last ? slice(*range.last) : rocksdb::Slice();
   const auto status = database_.CompactRange(how, &first, range.last ? &last : nullptr);

@@ -1,4 +1,4 @@
-// Writes the whole state again, as small as it can be (decision 0061).
+// Writes the whole state again, to free disk space (decision 0061).
 #pragma once
 
 #include <cstdint>
@@ -9,6 +9,7 @@
 #include <vector>
 
 #include <rocksdb/db.h>
+#include <rocksdb/metadata.h>
 
 #include "storage/rocksdb/compaction_room.h"
 #include "storage/store.h"
@@ -30,6 +31,7 @@ class FullCompaction {
   [[nodiscard]] std::optional<StoreResult<void>> result() const;
 
  private:
+  using Table = rocksdb::LiveFileMetaData;
   struct Range {
     std::string first;
     std::optional<std::string> last;  // inclusive; empty: up to the end
@@ -39,12 +41,16 @@ class FullCompaction {
 
   [[nodiscard]] StoreResult<void> run();
   [[nodiscard]] std::vector<Range> ranges() const;
-  [[nodiscard]] std::uint64_t bytes_of(const Range& range) const;
-  [[nodiscard]] StoreResult<void> compact(const Range& range);
+  [[nodiscard]] StoreResult<void> rewrite(const Range& range);
+  [[nodiscard]] std::vector<Table> tables_in(const Range& range) const;
+  [[nodiscard]] bool is_rewritten(const Table& table) const;
+  [[nodiscard]] StoreResult<void> compact(const Range& range,
+                                          rocksdb::BottommostLevelCompaction last_level);
   void set_compression(const char* name);
 
   rocksdb::DB& database_;
   CompactionRoom& room_;
+  std::uint64_t last_old_table_ = 0;  // the highest file number at the begin
   std::shared_future<StoreResult<void>> result_;
 };
 

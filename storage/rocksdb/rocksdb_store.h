@@ -63,7 +63,7 @@ class RocksDbStore final : public Store {
   [[nodiscard]] std::unique_ptr<Snapshot> latest_rows() const;
   // Begins the compaction that has waited during a load, if there is one. Any thread.
   void compact_after_load();
-  // Writes the whole state again in the background, as small as it can be. The result is empty
+  // Writes the whole state again in the background, to free disk space. The result is empty
   // while that runs. Runs on: core strand.
   [[nodiscard]] StoreResult<void> begin_full_compaction();
   [[nodiscard]] std::optional<StoreResult<void>> full_compaction_result() const;

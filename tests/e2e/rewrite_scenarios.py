@@ -1,4 +1,4 @@
-"""BGREWRITEAOF makes the data of a node as small as it can be."""
+"""BGREWRITEAOF compacts and compresses the data of a node."""
 
 import contextlib
 import os

@@ -1,10 +1,14 @@
 // A full compaction makes the state small, and loses nothing whatever happens meanwhile.
+#include <algorithm>
 #include <atomic>
 #include <chrono>
 #include <filesystem>
+#include <iterator>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <random>
+#include <set>
 #include <string>
 #include <thread>
 
@@ -76,6 +80,28 @@ TEST_CASE("a full compaction writes each table again, and compresses it more") {
     CHECK(happens_within(std::chrono::seconds(30), [&] { return !exists(table); }));
   }
   site.check_rows_after_restart();
+}
+
+TEST_CASE("a full compaction writes a table only once if new rows have rewritten it") {
+  CompactionSite site;
+  site.options.state_file_bytes = RocksDbOptions().state_file_bytes;
+  site.check_rows_after_restart();
+  must(site.compact());  // so no other compaction writes a table
+  site.write(0, 10);
+  std::set<std::filesystem::path> tables;
+  std::mutex mutex;
+  const auto note_tables = [&] {
+    const std::lock_guard lock(mutex);
+    std::ranges::copy(files_in(site.dir / "data" / "state", ".sst"),
+                      std::inserter(tables, tables.end()));
+    return tables.size();
+  };
+  const std::size_t before = note_tables();
+  site.disk.files->before_syncs(note_tables);
+  const auto result = site.compact();
+  site.store.reset();
+  must(result);
+  CHECK(tables.size() == before + 1);
 }
 
 TEST_CASE("a full compaction leaves no table out while other compactions run") {

@@ -139,7 +139,7 @@ inline constexpr CommandFacts server_facts[] = {
      "Begins a checkpoint", ReplyShape::status, {},
      "[SCHEDULE]"},
     {"bgrewriteaof", 1, admin | noscript | no_async_loading, 0, 0, 0, Group::server, "1.0.0",
-     "Begins to make the data on this node's disk as small as it can be", ReplyShape::status, {},
+     "Begins to compact and compress the data on this node's disk", ReplyShape::status, {},
      ""},
     {"role", 1, noscript | loading | stale | fast, 0, 0, 0, Group::server, "2.8.12",
      "The replication role of the server", ReplyShape::array, {},
