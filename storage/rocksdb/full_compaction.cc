@@ -79,9 +79,9 @@ StoreResult<void> FullCompaction::rewrite(const Range& range) {
     return moved;
   }
   std::vector<Table> rest = tables_in(range);
-  std::erase_if(rest, [&](const Table& table) {
-    return table.level + 1 < database_.NumberLevels() || is_rewritten(table);
-  });
+  const int last_level = rest.empty() ? 0 : std::ranges::max(rest, {}, &Table::level).level;
+  std::erase_if(
+      rest, [&](const Table& table) { return table.level < last_level || is_rewritten(table); });
   if (rest.empty()) {
     return {};
   }
