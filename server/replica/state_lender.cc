@@ -51,7 +51,7 @@ void StateLender::release_files(LentSnapshot& lent) {
 }
 
 // No message ends a transfer, but the heartbeats of the peer show its result. A peer that replaces
-// a damaged state may have all entries from the begin.
+// a damaged state may have all entries before it begins.
 bool StateLender::has_entries_of(std::uint64_t node, const LentSnapshot& lent) const {
   return lent.applied.leq(replicator_.durable_at(node)) && !mutant("log_kept_after_copy");
 }

@@ -50,7 +50,7 @@ class FullCompaction {
 
   rocksdb::DB& database_;
   CompactionRoom& room_;
-  std::uint64_t last_old_table_ = 0;  // the highest file number at the begin
+  std::uint64_t last_old_table_ = 0;  // the highest file number at the start
   std::shared_future<StoreResult<void>> result_;
 };
 

@@ -448,9 +448,7 @@ const Link* Replicator::link_to(std::uint64_t node) const {
   return found == links_.end() ? nullptr : &found->second;
 }
 
-void Replicator::request_digest(ConnectionId from, wire::DigestRequest request) {
-  say(from, request);
-}
+void Replicator::request_digest(ConnectionId to, wire::DigestRequest request) { say(to, request); }
 
 std::vector<Replicator::DigestQuestion> Replicator::take_digest_questions() {
   return std::exchange(digest_questions_, {});

@@ -195,7 +195,7 @@ class Replicator {
   [[nodiscard]] bool promises_changed();  // since the last call: persist them before any send
 
   // -- digests of all connected members --
-  void request_digest(ConnectionId from, wire::DigestRequest request);
+  void request_digest(ConnectionId to, wire::DigestRequest request);
   struct DigestAnswer {
     std::uint64_t node = 0;
     wire::DigestReply reply;
