@@ -5,7 +5,6 @@ Each kvd gets a copy of the same data: strings of 240 digits, far more than its 
 """
 
 import argparse
-import contextlib
 import pathlib
 import shutil
 import time
@@ -18,11 +17,7 @@ FLAGS = ("--memory", "256MiB")
 
 
 def state_mb(node: Node) -> int:
-    total = 0
-    for table in (node.data / "state").glob("*.sst"):
-        with contextlib.suppress(FileNotFoundError):
-            total += table.stat().st_size
-    return total // 10**6
+    return int(node.table_bytes()) // 10**6
 
 
 def cpu_us_when_quiet(node: Node) -> float:

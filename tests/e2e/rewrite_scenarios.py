@@ -1,6 +1,5 @@
 """BGREWRITEAOF compacts and compresses the data of a node."""
 
-import contextlib
 import os
 import random
 import shutil
@@ -21,14 +20,6 @@ def fill(node):
         for first in range(0, KEYS, 100):
             client.ask(b"MSET", *(word for i in range(first, first + 100) for word in (b"%d" % i, value(i))))
     return node.digest()  # writes a checkpoint
-
-
-def table_bytes(node):
-    total = 0
-    for table in (node.data / "state").glob("*.sst"):
-        with contextlib.suppress(FileNotFoundError):
-            total += table.stat().st_size
-    return total
 
 
 def persistence(node):
@@ -54,9 +45,9 @@ def scenario_rewrite_frees_the_disk(lab):
     check_equal(persistence(a)["aof_last_rewrite_time_sec"], "-1", "the time before the first rewrite")
     check_equal(rewrite(a), ("ok", 1, 0), "the rewrite of an empty node")
     digest = fill(a)
-    before = table_bytes(a)
+    before = a.table_bytes()
     check_equal(rewrite(a), ("ok", 2, 0), "the rewrite")
-    eventually(lambda: table_bytes(a) < 0.6 * before, "hexadecimal digits take half of their bytes")
+    eventually(lambda: a.table_bytes() < 0.6 * before, "hexadecimal digits take half of their bytes")
     check_equal(a.digest(), digest, "the digest")
     check_contains(a.log(), "BGREWRITEAOF has ended", "the log")
     with speaks(a) as client:
@@ -64,7 +55,7 @@ def scenario_rewrite_frees_the_disk(lab):
         client.ask(b"DEL", *(b"%d" % i for i in range(100, KEYS)))
         client.ask(b"BGREWRITEAOF")
     check_equal(await_end(a), ("ok", 4, 0), "two rewrites in a row")
-    eventually(lambda: table_bytes(a) < 0.03 * before, "the deleted values have left the disk")
+    eventually(lambda: a.table_bytes() < 0.03 * before, "the deleted values have left the disk")
     a.restart()
     with speaks(a) as client:
         check_equal(client.ask(b"MGET", b"99", b"100"), [value(99), None], "a key that stays, and a deleted one")

@@ -233,6 +233,14 @@ class Node:
     def log_tail(self):
         return f"--- end of the log of {self.name}:\n" + "\n".join(self.log().splitlines()[-15:])
 
+    def table_bytes(self):
+        """The size of the tables on the disk, with those that a compaction still writes."""
+        total = 0
+        for table in (self.data / "state").glob("*.sst"):
+            with contextlib.suppress(FileNotFoundError):
+                total += table.stat().st_size
+        return total
+
     def peak_memory_mib(self):
         """The peak memory of the running process (VmHWM)."""
         status = pathlib.Path(f"/proc/{self.process.pid}/status").read_text()
