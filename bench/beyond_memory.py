@@ -1,10 +1,12 @@
 #!/usr/bin/env python3
 """How long do commands on large collections take if these are larger than memory, or if another node writes them?
 
-usage: beyond_memory.py [ELEMENTS] [MEMORY]    a hash, a sorted set, a set, a list and a stream of so many elements
-                                               (1,000,000) in nodes with --memory MEMORY (256MiB)
+usage: beyond_memory.py [ELEMENTS] [MEMORY] [SECONDS_PER_COMMAND]
+       a hash, a sorted set, a set, a list and a stream of so many elements
+       (1,000,000) in nodes with --memory MEMORY (256MiB)
 """
 
+import functools
 import pathlib
 import random
 import statistics
@@ -20,7 +22,6 @@ from harness import Lab  # noqa: E402
 from resp_client import Connection, is_error  # noqa: E402
 
 VALUE = "x" * 40
-SECONDS = 2
 
 
 def send_all(client: Connection, lines: Iterable[str]) -> None:
@@ -48,10 +49,10 @@ def fill(client: Connection, elements: int) -> None:
         send_all(client, (f"XADD stream {i + 1}-1 f {VALUE}" for i in numbers))
 
 
-def measure(client: Connection, name: str, line: Callable[[], str]) -> None:
+def measure_for(client: Connection, name: str, line: Callable[[], str], seconds: float) -> None:
     """The first time may read a whole collection, so it stands apart."""
     first = milliseconds(client, line())
-    end = time.monotonic() + SECONDS
+    end = time.monotonic() + seconds
     times: list[float] = []
     while time.monotonic() < end or len(times) < 10:
         times.append(milliseconds(client, line()))
@@ -59,7 +60,8 @@ def measure(client: Connection, name: str, line: Callable[[], str]) -> None:
     print(f"{name:34} first {first:8.2f}   p50 {percentiles[49]:6.2f}   p99 {percentiles[98]:6.2f}   most {max(times):7.2f} ms", flush=True)
 
 
-def main(elements: str = "1000000", memory: str = "256MiB") -> None:
+def main(elements: str = "1000000", memory: str = "256MiB", seconds: str = "2") -> None:
+    measure = functools.partial(measure_for, seconds=float(seconds))
     count = int(elements)
 
     def some() -> int:

@@ -38,7 +38,7 @@ def main(keys: str = "4000000", memory: str = "64MiB") -> None:
         measure(node, "SET, into an empty node", count, 64, count, "SET", "k__rand_int__", VALUE)
         measure(node, "HSET of a quarter as many", count // 4, 64, count // 4, "HSET", "h__rand_int__", "field", VALUE)
         time.sleep(5)  # checkpoint and compaction
-        for pipeline, commands in ((1, 100_000), (16, 300_000)):
+        for pipeline, commands in ((1, min(count, 100_000)), (16, min(count, 300_000))):
             measure(node, "GET", commands, pipeline, count, "GET", "k__rand_int__")
             measure(node, "HGET", commands, pipeline, count // 4, "HGET", "h__rand_int__", "field")
             measure(node, "SET", commands, pipeline, count, "SET", "k__rand_int__", VALUE)

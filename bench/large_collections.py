@@ -133,7 +133,7 @@ def start(options, directory):
         command = [options.kvd, "--data", directory + "/data", "--name", "bench", "--resp", f"127.0.0.1:{port}",
                    "--client", f"127.0.0.1:{free_port()}", "--peer", f"127.0.0.1:{free_port()}",
                    "--http", f"127.0.0.1:{free_port()}", "--memory", options.memory]
-    process = subprocess.Popen(["taskset", "-c", "0"] + command, stdout=open(directory + "/out", "w"), stderr=subprocess.STDOUT)
+    process = subprocess.Popen(["taskset", "-c", str(min(os.sched_getaffinity(0)))] + command, stdout=open(directory + "/out", "w"), stderr=subprocess.STDOUT)
     for _ in range(300):
         try:
             if Client(port).ask("PING") == b"PONG":
@@ -171,7 +171,7 @@ def main():
     options = parser.parse_args()
     directory = tempfile.mkdtemp(prefix="starling-large-")
     process, port = start(options, directory)
-    os.sched_setaffinity(0, {1})
+    os.sched_setaffinity(0, {max(os.sched_getaffinity(0))})
     try:
         client = Client(port)
         fill(client, options.elements)

@@ -76,18 +76,20 @@ def catch_up(title: str, a: Node, b: Node, keys: int, joins: bool) -> None:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--keys", type=int, default=4_000_000)
-    keys = parser.parse_args().keys
+    parser.add_argument("--kvd-flag", action="append", default=[], help="one more flag of the nodes, such as --kvd-flag=--io-threads=1")
+    options = parser.parse_args()
+    keys, flags = options.keys, FLAGS + options.kvd_flag
     print("| Event | Its time, s | Most memory, MiB | Longest write, s |\n|---|---|---|---|")
     with Lab() as lab:
-        a = lab.node("a", *FLAGS)
+        a = lab.node("a", *flags)
         load(a, keys * 3 // 4, STRING)
         load(a, keys // 4, "HSET hash:# a 1 b 2")
         time.sleep(UNTIL_CHECKPOINT)
-        b = lab.prepare("b", *FLAGS, join=[a])
+        b = lab.prepare("b", *flags, join=[a])
         b.launch()
         measure("a new member copies the state", b, lambda: b.await_ready_line(3600), writes=False)
-        catch_up("it gets 400,000 keys from the log", a, b, 400_000, joins=False)
-        catch_up("it joins a state with a million more", a, b, 1_000_000, joins=True)
+        catch_up(f"it gets {keys // 10:,} keys from the log", a, b, keys // 10, joins=False)
+        catch_up(f"it joins a state with {keys // 4:,} more", a, b, keys // 4, joins=True)
         a.kill()
         ask(b, "-n 1 SET key 1")
         measure("`FLUSHDB` of another database, with one key", b, lambda: ask(b, "-n 1 FLUSHDB"))

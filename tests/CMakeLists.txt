@@ -311,7 +311,8 @@ add_test(NAME e2e_cluster COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run
 add_test(NAME e2e_doors COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run
   door_scenarios overload_scenarios resp_scenarios config_scenarios bad_input_scenarios trace_scenarios)
 add_test(NAME e2e_operation COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run
-  deploy_scenarios monitoring_scenarios page_scenarios backup_scenarios file_backup_scenarios operator_scenarios dev_scenarios)
+  deploy_scenarios monitoring_scenarios page_scenarios backup_scenarios file_backup_scenarios operator_scenarios dev_scenarios
+  runner_scenarios)
 add_test(NAME e2e_disk COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run disk_scenarios damage_scenarios file_copy_scenarios format_scenarios power_scenarios memory_scenarios
   preload_scenarios rewrite_scenarios upgrade_scenarios)
 add_test(NAME e2e_dataset COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run dataset_scenarios)
@@ -325,19 +326,20 @@ add_test(NAME e2e_failover COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run failover_
 add_test(NAME e2e_tls COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run tls_scenarios user_scenarios)
 # Checks the form of kvbench's output, not its figures.
 add_test(NAME e2e_bench COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run bench_scenarios)
-set_tests_properties(e2e_cluster e2e_doors e2e_operation e2e_faults e2e_disk e2e_dataset e2e_redis_clients e2e_failover e2e_tls e2e_bench PROPERTIES
-  LABELS e2e TIMEOUT 1500
+add_test(NAME e2e_bench_scripts COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run -j 4 bench_script_scenarios)  # they mostly sleep
+set_tests_properties(e2e_cluster e2e_doors e2e_operation e2e_faults e2e_disk e2e_dataset e2e_redis_clients e2e_failover e2e_tls e2e_bench
+  e2e_bench_scripts PROPERTIES LABELS e2e TIMEOUT 1500 SKIP_RETURN_CODE 77
   ENVIRONMENT STARLING_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
-set_tests_properties(e2e_faults_tls PROPERTIES LABELS e2e TIMEOUT 1500
+set_tests_properties(e2e_faults_tls PROPERTIES LABELS e2e TIMEOUT 1500 SKIP_RETURN_CODE 77
   ENVIRONMENT "STARLING_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY};STARLING_TLS=1")
 set_tests_properties(e2e_dataset PROPERTIES PROCESSORS 2 TIMEOUT 1800)
 starling_test_target(e2e_cluster e2e_doors e2e_operation e2e_disk e2e_dataset e2e_redis_clients e2e_failover e2e_tls NEEDS kvd kvctl)
 starling_test_target(e2e_faults e2e_faults_tls NEEDS kvd kvctl fault_shim)
-starling_test_target(e2e_bench NEEDS kvbench kvd kvctl)
+starling_test_target(e2e_bench e2e_bench_scripts NEEDS kvbench kvd kvctl)
 
 # The test suite of Redis, without its slow units.
 add_test(NAME e2e_redis_suite COMMAND ${PROJECT_SOURCE_DIR}/tests/redis_suite/run.py --quick)
-set_tests_properties(e2e_redis_suite PROPERTIES LABELS e2e TIMEOUT 1500
+set_tests_properties(e2e_redis_suite PROPERTIES LABELS e2e TIMEOUT 1500 SKIP_RETURN_CODE 77
   ENVIRONMENT STARLING_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 starling_test_target(e2e_redis_suite NEEDS kvd)
 

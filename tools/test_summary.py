@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
-"""Reads CTest's JUnit file; prints what the tests measured or skipped, the end of each failed test's output, and one
-line, 'N passed, N failed'.
+"""Reads CTest's JUnit file; prints what the tests measured or skipped, the end of each failed test's output, and the
+lines 'N skipped, N repeated' and 'N passed, N failed'.
 
-A doctest executable counts as many tests as it has cases. Anything else, and an executable that died, counts as one.
+A doctest executable counts as many tests as it has cases, and a program that ends with those two lines as many as it says.
+Anything else, and an executable that died, counts as one.
 Exits 1 unless something passed and nothing failed.
 """
 
@@ -13,11 +14,12 @@ import xml.etree.ElementTree
 COLOURS = re.compile(r"\x1b\[[0-9;]*m")
 # Output of a test besides its result: a doctest MESSAGE, the lines below a scenario, the totals of the differential test.
 MESSAGE = re.compile(r"MESSAGE: (.*)")
-SCENARIO = re.compile(r"(ok  |SKIP) +[\d.]+ s  (.*)")
+SCENARIO = re.compile(r"(ok  |SKIP|LATE) +[\d.]+ s  (.*)")
 TOTALS = re.compile(r"\d+ commands, \d+ differences")
 # Lines that tell why a test failed.
 TELLING = re.compile(r"ERROR: |FAIL|Failed: |Traceback|runtime error|Sanitizer")
-DOCTEST = re.compile(r"test cases:\s*\d+\s*\|\s*(\d+) passed\s*\|\s*(\d+) failed")
+DOCTEST = re.compile(r"test cases:\s*\d+\s*\|\s*(\d+) passed\s*\|\s*(\d+) failed\s*\|\s*(\d+) skipped")
+OWN_COUNTS = re.compile(r"^(\d+) skipped, (\d+) repeated\n(\d+) passed, (\d+) failed$", re.MULTILINE)
 
 
 def output_of(case):
@@ -29,8 +31,8 @@ def figures(case):
     scenario = None
     for line in output_of(case).splitlines():
         if found := SCENARIO.match(line):
-            scenario = found[2]
-            if found[1] == "SKIP":
+            scenario = None if found[1] == "LATE" else found[2]
+            if found[1] in ("SKIP", "LATE"):
                 yield line
         elif scenario and line.startswith("  "):
             yield f"{scenario}: {line.strip()}"
@@ -55,15 +57,20 @@ def failure(case):
 
 
 def count(case):
-    """(passed, failed) of one CTest test."""
-    succeeded = case.get("status") == "run"
-    summary = DOCTEST.search(output_of(case))
-    if not summary:
-        return (1, 0) if succeeded else (0, 1)
-    passed, failed = int(summary[1]), int(summary[2])
+    """(passed, failed, skipped, repeated) of one CTest test."""
+    ran_nothing = case.find("skipped[@message='SKIP_RETURN_CODE=77']") is not None
+    succeeded = case.get("status") == "run" or ran_nothing
+    output = output_of(case)
+    if summaries := OWN_COUNTS.findall(output):
+        skipped, repeated, passed, failed = map(int, summaries[-1])
+    elif summary := DOCTEST.search(output):
+        returned = output.count("MESSAGE: SKIP: ")  # doctest counts these cases as passed
+        passed, failed, skipped, repeated = int(summary[1]) - returned, int(summary[2]), int(summary[3]) + returned, 0
+    else:
+        passed, failed, skipped, repeated = int(succeeded and not ran_nothing), 0, int(ran_nothing), 0
     if not succeeded and failed == 0:  # the cases passed, the process did not: a leak, a crash at exit
         failed = 1
-    return passed, failed
+    return passed, failed, skipped, repeated
 
 
 def main():
@@ -79,8 +86,9 @@ def main():
                 print(line)
     except (OSError, xml.etree.ElementTree.ParseError) as error:
         print(f"no test results: {error}")
-        counts = [(0, 1)]
-    passed, failed = sum(c[0] for c in counts), sum(c[1] for c in counts)
+        counts = [(0, 1, 0, 0)]
+    passed, failed, skipped, repeated = (sum(c[i] for c in counts) for i in range(4))
+    print(f"{skipped} skipped, {repeated} repeated")
     print(f"{passed} passed, {failed} failed")
     return 0 if passed and not failed else 1
 

@@ -38,6 +38,7 @@ class RoamingCluster(Server):
         self.connections = []
         self.away = None  # the node that is cut off
         self.done = collections.Counter()  # moves and faults, by name
+        self.wiped = []  # names of the members that were replaced
 
     def __enter__(self):
         self.lab.__enter__()
@@ -110,7 +111,8 @@ class RoamingCluster(Server):
 
     def _wipe(self, node):
         self._heal()
-        self.node.wait_converged()
+        self.node.wait_converged(absent=self.wiped)
+        self.wiped.append(node.name)
         node.kill()
         shutil.rmtree(node.data)
         node.join = [other.doors["peer"] for other in self.nodes if other is not node]

@@ -152,7 +152,7 @@ def scenario_forgotten_and_saved(lab):
         check(refused.returncode != 0 and "--force" in refused.stderr, f"c, which is cut off, forgets a: {refused.stderr}")
     eventually(lambda: "kvctl salvage" in c.kvctl("status").stdout, "c says what to do")
     check(c.kvctl("incr", "visits").returncode != 0, "c takes writes that nobody will ever have")
-    eventually(lambda: c.kvctl("salvage", a.doors["client"]).returncode == 0, "what only c has is saved", seconds=60)
+    eventually(lambda: c.kvctl("salvage", a.doors["client"]).returncode == 0, "what only c has is saved")
     c.ok("salvage", b.doors["client"])  # a second salvage changes nothing
     a.wait_converged()
     for node in nodes[:2]:

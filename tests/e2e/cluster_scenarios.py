@@ -141,7 +141,7 @@ def scenario_a_member_replaced(lab):
     b.kill()
     shutil.rmtree(b.data)
     b.start()
-    b.wait_converged()
+    b.wait_converged(absent=["b"])
     check_equal(b.ok("get", "k"), "v", "k on the new b")
     of_b = lambda: [s for s in a.metrics() if s.startswith('starling_peer_connected{peer="b"')]
     eventually(lambda: len(of_b()) == 2, "there is a series for the old b and one for the new")
@@ -179,7 +179,7 @@ def scenario_a_copy_whose_entries_are_not_accepted(lab):
     third = lab.node("third", join=[a])
     copy.restart("--join", third.doors["peer"])
     copy.ok("set", "of the copy", "2")
-    eventually(lambda: "stalled" in third.status(), "the third node meets entries that it cannot accept", seconds=60)
+    eventually(lambda: "stalled" in third.status(), "the third node meets entries that it cannot accept")
     check_contains(third.fails(6, "wait", "converged", "--timeout", "1s"), "are not accepted", "message")
     copy.stop()
     third.wait_converged()

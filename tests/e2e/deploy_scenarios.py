@@ -3,12 +3,12 @@
 import json
 import re
 import shlex
-import shutil
 import subprocess
 import threading
 import time
 
 from harness import BIN, ROOT, Skip, check, check_contains, check_equal, eventually, need_redis_py, run_kvctl
+from servers import current_server
 from tls_scenarios import redis_cli
 
 FOLDER = ROOT / "deploy" / "kubernetes"
@@ -98,13 +98,16 @@ def scenario_manifests(lab):
 
 
 def scenario_only_tests_are_insecure(lab):
-    """--insecure stands in docker/ and deploy/ only in the overlay for tests, which can be built, and in the image's command for tests"""
+    """--insecure stands in docker/ and deploy/ only in the overlay for tests, and in the image's command for tests"""
     files = [path for folder in ("docker", "deploy") for path in (ROOT / folder).rglob("*") if path.is_file() and path.suffix != ".md"]
     insecure = {path if path.parent.name == "docker" else path.parent for path in files if "--insecure" in path.read_text(errors="replace")}
     check_equal(insecure, {TEST_OVERLAY, ROOT / "docker" / "Dockerfile"}, "places with --insecure")
-    if not shutil.which("kubectl"):
-        return "kubectl is not installed, so the overlay was not built"
-    built = subprocess.run(["kubectl", "kustomize", TEST_OVERLAY], capture_output=True, text=True, timeout=60)
+
+
+def scenario_overlay_for_tests(lab):
+    """kubectl builds the overlay for tests, which needs no secrets, and kvd accepts its flags"""
+    kubectl = current_server("kubernetes-client-1.32", "kubectl")
+    built = subprocess.run([kubectl, "kustomize", TEST_OVERLAY], capture_output=True, text=True, timeout=60)
     check_equal(built.returncode, 0, f"kubectl kustomize: {built.stderr}")
     (stateful,) = [each["spec"] for each in need_yaml().safe_load_all(built.stdout) if each["kind"] == "StatefulSet"]
     for name in names_of_pods(stateful):

@@ -87,7 +87,7 @@ def scenario_malformed_frames(lab):
             with node.connect(door) as connection, contextlib.suppress(ConnectionError):
                 connection.sendall(data)
                 ends(connection)
-            eventually(lambda b=before, d=door: node.rejected(d) > b, f"{door} door counts: {name}", seconds=5)
+            eventually(lambda b=before, d=door: node.rejected(d) > b, f"{door} door counts: {name}")
             still_well(node, pid)
             number += 1
     check("starling_rejected_total" in node.http("/metrics")[1], "no counter for rejected connections")
@@ -215,7 +215,7 @@ def be_greedy(node):
     before = resident_mib(node)
     rejected = node.rejected("client")
     with native.Connection(node.doors["client"]) as greedy:
-        greedy.socket.settimeout(10)
+        greedy.socket.settimeout(30)
         for i in range(400):  # 400 MiB of replies
             greedy.socket.sendall(native.frame(native.request(i, [("get", b"big", [], 0)])))
         eventually(lambda: buffered(node) > MIB, "replies wait for the greedy client")

@@ -2,7 +2,6 @@
 
 import contextlib
 import itertools
-import json
 import os
 import queue
 import re
@@ -104,21 +103,13 @@ class Client:
 
 
 def clients_of(lab, programs=PROGRAMS):
-    """name -> command without the port and the hosts; those whose programs are not installed are left out"""
-    found, missing = {}, []
+    """name -> command without the port and the hosts"""
     clients = {"redis-py": python_client, "ioredis": node_client("ioredis.mjs"), "redis": node_client("node_redis.mjs")}
     if programs == PROGRAMS:
         clients |= {"redigo": go_client("redigo"), "redis-rb": ruby_client, "java": java_client}
     else:
         clients |= {"redisc": go_client("redisc"), "phpredis": php_client}
-    for name, command in clients.items():
-        try:
-            found[name] = command(lab, programs)
-        except Skip as reason:
-            missing.append(reason)
-    if missing and (os.environ.get("CI") == "true" or not found):
-        raise missing[0]
-    return found, [f"without {reason}" for reason in missing]
+    return {name: command(lab, programs) for name, command in clients.items()}
 
 
 def python_client(_, programs):
@@ -178,25 +169,26 @@ def promised(way):
 def lose_nodes(lab, nodes, way, port, hosts, prefix=(), programs=PROGRAMS):
     """Clients write all the time while their node is killed, and later while both others hang. Each must go on within the time
     that the page promises, and every node must have all acknowledged lines at the end."""
-    commands, remarks = clients_of(lab, programs)
+    commands, remarks = clients_of(lab, programs), []
     after_kill, after_hang = promised(way)
     clients = {name: Client([*prefix, *command, port, *hosts], name) for name, command in commands.items()}
     try:
         for client in clients.values():
             client.goes_on()
-        # A client leaves for good if the node takes a second to answer, so a long wait does not help.
-        eventually(lambda: json.loads(nodes[0].http("/health")[1])["load"]["resp_clients"] >= len(clients),
-                   "all clients use the first node", seconds=5)  # fmt: skip
+        # A client leaves for good if the node takes a second to answer.
+        with contextlib.closing(Connection(nodes[0].doors["resp"], 2)) as first:
+            others = first.ask(b"CLIENT", b"LIST").count(b"\n") - 1
+        check_in_time(others >= len(clients), "all clients use the first node")
         nodes[0].kill()
         pauses = {name: client.pause_until_it_goes_on(after_kill) for name, client in clients.items()}
-        remarks.insert(0, f"pauses after a kill: {pauses}")
+        remarks.append(f"pauses after a kill: {pauses}")
         nodes[0].start()
         eventually(lambda: count_up(nodes[0]) == 2, "the killed node is back")
         if after_hang:
             for node in nodes[1:]:  # the clients are at one of these
                 node.process.send_signal(signal.SIGSTOP)
             pauses = {name: client.pause_until_it_goes_on(after_hang) for name, client in clients.items()}
-            remarks.insert(1, f"pauses after a hang: {pauses}")
+            remarks.append(f"pauses after a hang: {pauses}")
     finally:
         for node in nodes[1:]:
             node.process.send_signal(signal.SIGCONT)
@@ -311,8 +303,7 @@ def scenario_a_cut_cable(lab):
     """a command that is sent while the connection breaks counts as acknowledged only once a node has it"""
     node = lab.node("a")
     redis = need_redis_py().Redis.from_url(f"redis://{node.doors['resp']}", decode_responses=True)
-    commands, remarks = clients_of(lab)
-    for name, command in commands.items():
+    for name, command in clients_of(lab).items():
         cable = Cable(node.doors["resp"])
         host, port = cable.listener.getsockname()
         client = subprocess.Popen([*command, str(port), host], stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL,
@@ -330,7 +321,6 @@ def scenario_a_cut_cable(lab):
             client.kill()
             client.communicate()
             cable.close()
-    return "\n".join(remarks)
 
 
 def scenario_haproxy(lab):

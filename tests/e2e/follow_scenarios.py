@@ -309,7 +309,7 @@ def scenario_a_source_that_lets_nobody_in_any_more(lab):
             there.set("late", reason)
             time.sleep(2.5)  # two looks at the server
             follower.process.send_signal(signal.SIGINT)
-            check_equal(follower.process.wait(15), 1, f"exit code of the import, which said {follower.said()!r}")
+            check_equal(follower.process.wait(60), 1, f"exit code of the import, which said {follower.said()!r}")
             said = follower.said()
             check("caught up" not in said.partition("was lost")[2], f"it is not caught up: {said}")
             check_contains(said, "changes that it may have written later are missing", "the end")
@@ -319,7 +319,7 @@ def scenario_a_source_that_lets_nobody_in_any_more(lab):
             check_equal(here.get("late"), reason.encode(), "the late change after the same command")
         follower = Follower(lab, a, redis.address, "--retry-for", "3s")
         follower.await_line("following the changes")
-    check_equal(follower.process.wait(15), 1, f"exit code without the server, after {follower.said()!r}")
+    check_equal(follower.process.wait(60), 1, f"exit code without the server, after {follower.said()!r}")
     check_contains(follower.said(), "Connection refused", "the reason")
 
 

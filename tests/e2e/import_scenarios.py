@@ -8,7 +8,7 @@ import shutil
 import subprocess
 import time
 
-from harness import BIN, check, check_contains, check_equal, eventually, free_address, need_redis_py, run_kvctl
+from harness import BIN, check, check_contains, check_equal, eventually, free_address, need_program, need_redis_py, run_kvctl
 from resp_client import encoded
 
 
@@ -119,9 +119,9 @@ def scenario_packed_files_and_append_only_files(lab):
         packed = lab.path / "dump"
         packed.write_bytes(gzip.compress(dump.read_bytes()))
         check_loaded(packed)
-        if shutil.which("zstd"):
-            subprocess.run(["zstd", "-qf", dump, "-o", packed], check=True)
-            check_loaded(packed)
+        need_program("zstd", "zstd")
+        subprocess.run(["zstd", "-qf", dump, "-o", packed], check=True)
+        check_loaded(packed)
         aof = folder / "appendonlydir"
         check_loaded(aof)
         check_loaded(next(aof.glob("*.manifest")))

@@ -11,7 +11,7 @@ import threading
 import time
 
 from harness import BIN, PATIENCE, PIPE_PATIENCE, TooLate, check, check_contains, check_equal, check_in_time, eventually, free_address
-from harness import read_ndjson, run_kvctl
+from harness import Failed, read_ndjson, run_kvctl
 from resp_client import Connection, is_error
 from terminal import Terminal
 
@@ -45,7 +45,8 @@ def scenario_exit_codes(lab):
     check_equal(run_kvctl("-n", nobody, "health").returncode, 6, "health of a dead port")
     check_equal(run_kvctl("-n", f"{nobody},{a.doors['client']}", "get", "text").stdout, "abc\n", "the second address")
     started = time.monotonic()
-    black_hole = run_kvctl("-n", "192.0.2.1:7001", "-t", "1s", "get", "k")
+    with socket.create_server(("127.0.0.1", 0), backlog=0) as full, socket.create_connection(full.getsockname()):
+        black_hole = run_kvctl("-n", f"127.0.0.1:{full.getsockname()[1]}", "-t", "1s", "get", "k")
     check(black_hole.returncode in (4, 5), f"an address that never answers: {black_hole.returncode}")
     check_in_time(time.monotonic() - started < 5, "kvctl does not keep to its timeout")
     # The peer door answers, so kvctl reports a wrong port. The other two wait for the end of a line, so kvctl times out.
@@ -545,7 +546,7 @@ def scenario_endless_replies(lab):
         read = []
         while not read or until not in read[-1]:
             if not select.select([process.stdout], [], [], PATIENCE)[0]:
-                raise TooLate(f"{process.args} says {read}, without {until}")
+                raise Failed(f"{process.args} says {read}, without {until}")
             read.append(process.stdout.readline())
             check(read[-1], f"{process.args} has ended after {read[:-1]}")
         return read

@@ -4,7 +4,7 @@ import contextlib
 import fcntl
 import subprocess
 
-from harness import BIN, PIPE_PATIENCE, ROOT, Failed, TooLate, need_program
+from harness import BIN, PIPE_PATIENCE, ROOT, Failed, need_program
 from redis_py_scenarios import await_cluster_nodes
 
 PROGRAMS = ROOT / "tests" / "npm"
@@ -56,7 +56,7 @@ def run(lab, program, *arguments, flags=()):
                 elif line.startswith("ok: "):
                     steps += 1
                 else:
-                    raise (TooLate if line.startswith("late: ") else Failed)(line + process.stdout.read())
+                    raise Failed(line + process.stdout.read())
             if process.wait(PIPE_PATIENCE) != 0:
                 raise Failed(f"{program} ended with {process.returncode}")
         finally:

@@ -108,7 +108,7 @@ def scenario_page_compares(lab):
     b.kill()
     shutil.rmtree(b.data)
     b.start()
-    a.wait_converged()
+    a.wait_converged(absent=["b"])
     with Browser() as browser:
         def compare(part):
             browser.run("document.getElementById('compare').click()")

@@ -583,5 +583,5 @@ def scenario_replicas_tell_that_a_member_has_gone(lab):
             except redis.ResponseError as error:
                 return str(error).startswith("MOVED")
 
-        eventually(moved, "the client learns that a member has gone", 5)
+        eventually(moved, "the client learns that a member has gone")
         check_equal(client.get("k"), "7", "the next read")

@@ -9,7 +9,7 @@ import stat
 import subprocess
 import time
 
-from harness import BIN, PATIENCE, TooLate, check, check_contains, check_equal, check_in_time, eventually, free_address, need_program
+from harness import BIN, PATIENCE, check, check_contains, check_equal, check_in_time, eventually, free_address, need_program, promptly
 from harness import need_root
 from resp_client import Connection
 
@@ -238,18 +238,15 @@ def scenario_signals(lab):
     start = time.monotonic()
     a.stop()
     check_in_time(time.monotonic() - start < 10, "a clean stop takes too long")
-    eventually(lambda: b.status()["members"][0]["state"] == "down", "b notices at once", seconds=3)
+    promptly(lambda: b.status()["members"][0]["state"] == "down", "b notices at once", seconds=3)
     a.start()
     a.process.send_signal(signal.SIGINT)
-    check_equal(a.process.wait(10), 0, "exit code after SIGINT")
+    check_equal(a.process.wait(PATIENCE), 0, "exit code after SIGINT")
     a.start()
     a.ok("batch", "-", stdin="".join(f"set k{i} {'v' * 1000}\n" for i in range(20_000)), timeout=300)
     a.process.send_signal(signal.SIGTERM)
     a.process.send_signal(signal.SIGTERM)
-    try:
-        a.process.wait(5)
-    except subprocess.TimeoutExpired:
-        raise TooLate("a second SIGTERM does not end the node") from None
+    promptly(lambda: not a.alive(), "a second SIGTERM ends the node", seconds=5)
     a.start()
     check_equal(a.ok("get", "k19999"), "v" * 1000, "a key after SIGTERM twice")
     for _ in range(5):  # in the middle of a start
@@ -257,7 +254,7 @@ def scenario_signals(lab):
         a.launch()
         time.sleep(0.02)
         a.process.send_signal(signal.SIGTERM)
-        check(a.process.wait(15) in (0, -signal.SIGTERM), "exit code after SIGTERM while starting")
+        check(a.process.wait(PATIENCE) in (0, -signal.SIGTERM), "exit code after SIGTERM while starting")
     a.start()
     check_equal(a.ok("get", "k"), "v", "k")
 

@@ -1,6 +1,6 @@
 """The steps of docs/upgrade.md, with the programs of an older version from $STARLING_OLD_BIN. `./dev upgrade` builds them.
 
-Without that variable both versions are the current one. A Redis gets the same writes, and tells which data the nodes must have.
+Without that variable the scenarios are skipped. A Redis gets the same writes, and tells which data the nodes must have.
 """
 
 import concurrent.futures
@@ -12,9 +12,8 @@ import subprocess
 import threading
 import time
 
-from harness import BIN, PATIENCE, check, check_contains, check_equal, count_up, cut_off, eventually
+from harness import BIN, PATIENCE, SkipAnywhere, check, check_contains, check_equal, count_up, cut_off, eventually
 from redis_contents import Door, check_same, contents
-from resp_client import is_error
 from rewrite_scenarios import rewrite
 from servers import Redis
 
@@ -47,6 +46,8 @@ def start(node, version):
 
 
 def new_node(lab, name, version, *join):
+    if OLD.resolve() == NEW.resolve():
+        raise SkipAnywhere("STARLING_OLD_BIN names no older version; `./dev upgrade` builds the releases and runs this")
     return start(lab.prepare(name, *FLAGS, join=join), version)
 
 
@@ -109,10 +110,15 @@ class Model:
             list(clients)  # raises their errors
 
 
-def check_streams_wait_for(old, new):
-    with door_of(old) as old_door, door_of(new) as new_door:
-        if is_error(old_door.run("XLEN events")[0]):
-            check_contains(str(new_door.run("XADD events 1-1 f v")), f"{old.name} has not said so: upgrade it", "XADD")
+def check_streams_beside(old, new, model):
+    """Streams wait for the upgrade of a member that does not know them."""
+    if subprocess.check_output([old.program, "--version"], text=True).split()[-1] == "0.1.0":
+        with door_of(new) as client:
+            check_contains(str(client.run("XADD mixed 1-1 f v")), f"{old.name} has not said so: upgrade it", "XADD")
+    else:
+        model.run(new, ["XADD mixed 1-1 f v"])
+        new.wait_converged()
+        model.run(old, ["XRANGE mixed - +"])
 
 
 def scenario_rolling_upgrade(lab):
@@ -124,7 +130,7 @@ def scenario_rolling_upgrade(lab):
         model.write_everywhere(*nodes)
         for node, end in ((a, a.stop), (b, b.kill), (c, c.stop)):
             if node is c:
-                check_streams_wait_for(c, a)
+                check_streams_beside(c, a, model)
             with model.load_on(*(other for other in nodes if other is not node)):
                 model.write(node)
                 end()
@@ -153,7 +159,7 @@ def scenario_going_back(lab):
 
 def scenario_transfers_between_versions(lab):
     """each version copies a large state from the other, and takes over its state after the log has left it behind"""
-    for source_version, member_version in sorted({(OLD, NEW), (NEW, OLD)}):
+    for source_version, member_version in ((OLD, NEW), (NEW, OLD)):
         with Redis() as redis:
             model = Model(redis)
             source = new_node(lab, f"source{len(lab.nodes)}", source_version)

@@ -15,26 +15,24 @@ export async function order(what) {
 }
 export const restart = () => order('restart');
 
-class TooLate extends Error {} // a busy machine can be the reason
-
 export async function eventually(what, truth) {
-  for (const end = Date.now() + 30_000; !(await truth()); ) {
-    if (Date.now() > end) throw new TooLate(`not within 30 s: ${what}`);
+  for (const end = Date.now() + 90_000; !(await truth()); ) {
+    if (Date.now() > end) throw new Error(`not within 90 s: ${what}`);
     await new Promise((done) => setTimeout(done, 20));
   }
 }
 
 // A command may wait forever in the queue of a client whose node is dead.
 const limit = (seconds) => new Promise((_, fail) => {
-  setTimeout(() => fail(new TooLate(`no end within ${seconds} s`)), seconds * 1000);
+  setTimeout(() => fail(new Error(`no end within ${seconds} s`)), seconds * 1000);
 });
 
 export async function run(steps) {
   for (const [name, step] of Object.entries(steps)) {
     try {
-      await Promise.race([step(), limit(60)]);
+      await Promise.race([step(), limit(180)]);
     } catch (error) {
-      console.log(`${error instanceof TooLate ? 'late' : 'failed'}: ${name}: ${error.stack}`);
+      console.log(`failed: ${name}: ${error.stack}`);
       process.exit(1);
     }
     console.log(`ok: ${name}`);

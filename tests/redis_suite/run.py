@@ -2,7 +2,8 @@
 """Runs the test suite of Redis 7.0.15 against kvd. Prints a line for each unit and each failure, then 'N passed, N failed'.
 
 The suite is Debian's source of redis-server, and is downloaded once into build/. hooks.tcl makes it start kvd. skipped.txt names
-the tests that kvd does not pass, each with its reason. Some tests depend on timing, so a unit that fails runs again, alone.
+the tests that kvd does not pass, each with its reason. Some tests depend on timing, so a unit that fails runs again, alone,
+unless it hung or lost its server. The summary counts these repeats.
 """
 
 import argparse
@@ -44,6 +45,7 @@ class Outcome:
     passed: int
     skipped: set
     failures: list  # the text of each
+    may_repeat: bool
 
 
 def download():
@@ -54,12 +56,12 @@ def download():
         uris = subprocess.run(["apt-get", "download", "--print-uris", "redis-server"], capture_output=True, text=True)
         folder = re.match(r"'(.*)/", uris.stdout)
         if not folder:
-            raise harness.SkipAnywhere("apt knows no source of redis-server; run `apt-get update`")
+            raise harness.Skip("apt knows no source of redis-server; run `apt-get update`")
         with tempfile.TemporaryDirectory(dir=archive.parent) as place:
             command = ["/usr/lib/apt/apt-helper", "download-file", f"{folder[1]}/{ARCHIVE}", f"{place}/{ARCHIVE}", f"SHA256:{SHA256}"]
             done = subprocess.run(command, capture_output=True, text=True)
             if done.returncode != 0:
-                raise harness.SkipAnywhere(f"{ARCHIVE} cannot be downloaded: {done.stderr.strip()}")
+                raise harness.Skip(f"{ARCHIVE} cannot be downloaded: {done.stderr.strip()}")
             os.rename(f"{place}/{ARCHIVE}", archive)
     return archive
 
@@ -110,6 +112,7 @@ def read_outcome(unit, output):
         passed=sum(kind == "ok" for kind, _ in reports),
         skipped={text.strip() for kind, text in reports if kind == "skip"},
         failures=[text.strip() for kind, text in reports if kind in ("err", "exception", "TIMEOUT")],
+        may_repeat=not re.search(r"\[TIMEOUT\]|I/O error reading reply|connection refused", output),
     )
     if not outcome.failures and (outcome.passed == 0 or "All tests passed" not in output):
         outcome.failures.append(f"the unit did not run to its end: {output[-1000:]}")
@@ -136,8 +139,9 @@ def main():
         harness.need_program("tclsh", "tcl")
         archive = download()
     except harness.Skip as reason:
-        print(f"SKIP    0.0 s  the test suite of Redis: {reason}")  # as tests/e2e/run prints it
-        return 1 if os.environ.get("CI") and not isinstance(reason, harness.SkipAnywhere) else 0
+        is_needed = os.environ.get("CI") == "true"
+        print(f"{'FAIL' if is_needed else 'SKIP'}    0.0 s  the test suite of Redis: {reason}")  # as tests/e2e/run prints it
+        return harness.summarize(passed=0, failed=int(is_needed), skipped=int(not is_needed), repeated=0)
 
     skipped = read_skipped()
     units = options.units or (QUICK_UNITS if options.quick else SLOW_UNITS + QUICK_UNITS)
@@ -152,16 +156,18 @@ def main():
 
     with concurrent.futures.ThreadPoolExecutor(options.jobs) as pool:
         outcomes = list(pool.map(run, units))
+    repeated = 0
     for i, unit in enumerate(units):
         for _ in range(options.attempts - 1):
-            if outcomes[i].failures:
-                print(f"again {unit}: {outcomes[i].failures[0].splitlines()[0][:200]}", flush=True)
+            if outcomes[i].failures and outcomes[i].may_repeat:
+                repeated += 1
+                print(f"LATE    0.0 s  {unit}: {outcomes[i].failures[0].splitlines()[0][:200]}", flush=True)
                 outcomes[i] = run(unit)
         report(outcomes[i], skipped.get(unit, set()))
     failed = sum(len(outcome.failures) for outcome in outcomes)
-    print(f"{sum(len(outcome.skipped) for outcome in outcomes)} skipped for the reasons in skipped.txt")
-    print(f"{sum(outcome.passed for outcome in outcomes)} passed, {failed} failed")
-    return 1 if failed else 0
+    skips = sum(len(outcome.skipped) for outcome in outcomes)
+    print(f"SKIP    0.0 s  {skips} tests, for the reasons in skipped.txt")
+    return harness.summarize(sum(outcome.passed for outcome in outcomes), failed, skips, repeated)
 
 
 if __name__ == "__main__":

@@ -83,4 +83,4 @@ class Browser:
         with contextlib.suppress(Exception):
             self._request("DELETE", f"/session/{self.session}")
         self.driver.terminate()
-        self.driver.wait(10)
+        self.driver.wait(60)

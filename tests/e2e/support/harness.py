@@ -23,6 +23,8 @@ BIN = pathlib.Path(os.environ.get("STARLING_BIN", ROOT / "build" / "bin")).absol
 PATIENCE = int(os.environ.get("STARLING_PATIENCE", 30))  # seconds: generous, because the machine may be busy
 IS_SLOW = "STARLING_PATIENCE" in os.environ  # kvctl gets longer timeouts, too
 PIPE_PATIENCE = 60
+HANG_TIMEOUT = 3 * PATIENCE  # a longer wait is a hang, even on a busy machine
+EXIT_SKIPPED = 77  # of a test program that could run nothing
 
 
 class Skip(Exception):
@@ -38,7 +40,7 @@ class Failed(AssertionError):
 
 
 class TooLate(Failed):
-    """Something has not happened in time. A busy machine can be the reason."""
+    """A bound on time was missed, and a busy machine can be the reason. Only this failure repeats a scenario."""
 
 
 def check(truth, message):
@@ -66,7 +68,7 @@ def shown(value):
     return text if len(text) < 2000 else text[:1000] + " … " + text[-900:]
 
 
-def eventually(truth, what, seconds=PATIENCE, step=0.05):
+def eventually(truth, what, seconds=HANG_TIMEOUT, step=0.05):
     """Waits until truth() returns a true value, and returns that."""
     end = time.monotonic() + seconds
     while True:
@@ -74,8 +76,23 @@ def eventually(truth, what, seconds=PATIENCE, step=0.05):
         if value:
             return value
         if time.monotonic() > end:
-            raise TooLate(f"not within {seconds} s: {what}")
+            raise Failed(f"not within {seconds} s: {what}")
         time.sleep(step)
+
+
+def promptly(truth, what, seconds):
+    """Like `eventually`, with a bound on time."""
+    start = time.monotonic()
+    eventually(truth, what)
+    check_in_time(time.monotonic() - start <= seconds, f"not within {seconds} s: {what}")
+
+
+def summarize(passed, failed, skipped, repeated):
+    """Prints the last lines of a test program, and returns its exit code."""
+    print(f"{skipped} skipped, {repeated} repeated\n{passed} passed, {failed} failed")
+    if failed or not passed + skipped:
+        return 1
+    return 0 if passed else EXIT_SKIPPED
 
 
 def need_root(why):
@@ -275,23 +292,18 @@ class Node:
         check("digest" in status, f"{self.name} has no digest: {status['reasons']}")
         return status["digest"], status["cells"]
 
-    def wait_converged(self, seconds=PATIENCE):
-        """Waits until all members that this node reaches are equal; others may be away."""
-
-        def wait():
-            return self.kvctl("wait", "converged", "--all", "-o", "json", "--timeout", f"{seconds}s", timeout=seconds + 30)
-
-        def misses_a_running_node(told):
-            missed = set(told["unreachable"]) - set(told["members"])  # a replaced member has the name of its successor
-            return any(node.name in missed and node.alive() for node in self.lab.nodes)
-
-        done = wait()
-        for attempt in range(5):  # a member that has just started, or whose link was just healed, may not be connected yet
-            if done.returncode != 9 or (attempt > 0 and not misses_a_running_node(json.loads(done.stdout))):
-                break
-            time.sleep(1)
-            done = wait()
-        check(done.returncode in (0, 9), f"kvctl wait converged on {self.name}: {done.returncode}: {done.stderr}")
+    def wait_converged(self, seconds=HANG_TIMEOUT, absent=()):
+        """Waits until all members are equal, except those named in `absent`, which must be unreachable.
+        A node that lost its directory leaves an absent member of its name."""
+        end = time.monotonic() + seconds
+        while True:
+            done = self.kvctl("wait", "converged", "--all", "-o", "json", "--timeout", f"{seconds}s", timeout=seconds + 30)
+            check(done.returncode in (0, 9), f"kvctl wait converged on {self.name}: {done.returncode}: {done.stderr}")
+            unreachable = sorted(json.loads(done.stdout)["unreachable"])
+            if unreachable == sorted(absent):
+                return
+            check(time.monotonic() < end, f"members that {self.name} does not reach: expected {sorted(absent)}, got {unreachable}")
+            time.sleep(0.3)  # a member that has just started, or whose link was just healed, may not be connected yet
 
     def export(self):
         """(db, key) -> (type, value): lists of a set are sorted, parts of large collections joined; b64 stays."""
@@ -299,7 +311,7 @@ class Node:
 
     # -- admin door --
 
-    def http(self, path, timeout=10):
+    def http(self, path, timeout=PATIENCE):
         """(status, body)"""
         scheme = "https" if self.certificate else "http"
         context = tls_context(self.certificate) if self.certificate else None
@@ -339,7 +351,7 @@ class Node:
         prefix = f'starling_rejected_total{{door="{door}"'
         return sum(value for name, value in self.metrics().items() if name.startswith(prefix))
 
-    def connect(self, door="client", timeout=10):
+    def connect(self, door="client", timeout=PATIENCE):
         host, port = self.doors[door].rsplit(":", 1)
         return socket.create_connection((host, int(port)), timeout)
 

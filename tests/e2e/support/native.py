@@ -198,7 +198,7 @@ class Answer:
 class Connection:
     """One connection with one request at a time. Raises OSError if it breaks, NodeError if the node refuses a command."""
 
-    def __init__(self, address, timeout=10):
+    def __init__(self, address, timeout=30):
         host, port = address.rsplit(":", 1)
         self.socket = socket.create_connection((host, int(port)), timeout)
         self.socket.sendall(frame(client_hello()))

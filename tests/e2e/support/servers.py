@@ -7,10 +7,10 @@ import tempfile
 import harness
 
 
-def current_server(name):
-    """The program of a server that `./dev test` installs from conda-forge, such as "redis-server-8.8"."""
+def current_server(name, program=None):
+    """The program of a package that `./dev test` installs from conda-forge, such as "redis-server-8.8"."""
     folder = harness.BIN.parent / "servers"
-    program = folder / name / "bin" / name.rpartition("-")[0]
+    program = folder / name / "bin" / (program or name.rpartition("-")[0])
     if not program.exists():
         reason = folder / f"{name}.missing"
         why = reason.read_text().strip() if reason.exists() else "`./dev deps servers` installs it with micromamba"

@@ -9,7 +9,7 @@ import struct
 import termios
 import time
 
-from harness import BIN, PATIENCE, Failed, TooLate, eventually
+from harness import BIN, HANG_TIMEOUT, Failed, eventually
 
 
 class Terminal:
@@ -27,11 +27,11 @@ class Terminal:
 
     def until(self, part):
         """Reads the output up to the next `part`, and returns the bytes before it."""
-        end = time.monotonic() + PATIENCE  # `kvctl top` never falls silent
+        end = time.monotonic() + HANG_TIMEOUT  # `kvctl top` never falls silent
         while part not in self.said:
             left = end - time.monotonic()
             if left <= 0 or not select.select([self.file], [], [], left)[0]:
-                raise TooLate(f"kvctl says {self.said[-4000:]}, without {part}")
+                raise Failed(f"kvctl says {self.said[-4000:]}, without {part}")
             try:
                 self.said += os.read(self.file, 4096)
             except OSError:
