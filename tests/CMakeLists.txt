@@ -249,7 +249,6 @@ starling_test(test_node LABEL unit
     node/metrics_test.cc
     node/node_test.cc
     node/resp_door_test.cc
-    node/late_client_test.cc
     node/send_queue_test.cc
     node/socket_set_test.cc
     node/tls_connection_test.cc

@@ -70,12 +70,12 @@ class ClientDoor {
   resp::Server* users_ = nullptr;
   resp::RequestTraces* traces_ = nullptr;
   std::uint64_t users_generation_ = 0;
+  resp::LoadShedder load_shedder_;  // outlives the sessions
   std::unordered_map<Serial, std::unique_ptr<ClientSession>> sessions_;
   // Removed sessions. A session may be removed during a call from its own connection, so it is
   // destroyed later.
   std::vector<std::unique_ptr<ClientSession>> graveyard_;
   std::vector<Serial> answered_;  // sessions to flush at the end of this tick
-  resp::LoadShedder load_shedder_;
   Serial last_serial_ = 0;
   std::size_t lingering_ = 0;
   std::size_t held_ = 0;

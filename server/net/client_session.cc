@@ -54,7 +54,8 @@ ClientSession::ClientSession(ClientDoor& door, std::uint32_t serial,
     : door_(door),
       serial_(serial),
       connection_(std::move(connection)),
-      since_us_(door.core_.now_us()) {}
+      since_us_(door.core_.now_us()),
+      load_(door.load_shedder_) {}
 
 void ClientSession::start() { connection_->start(*this); }
 
@@ -63,6 +64,7 @@ void ClientSession::received(std::string_view bytes) {
   if (state_ == State::greeting && reader_.buffered() == 0) {
     begins_as_tls_ = tls::is_hello(bytes.front());
   }
+  load_.received(bytes.size());
   reader_.feed(bytes);
   decode();
   door_.account(*this);
@@ -318,12 +320,11 @@ bool ClientSession::is_paused(const wire::Request& request) const {
 
 // True if the node is overloaded and the request has waited for too long to be served.
 bool ClientSession::is_too_late(const wire::Request& request) {
-  resp::LoadShedder& shedder = door_.load_shedder_;
-  if (!shedder.is_on() || !std::ranges::all_of(request.commands, is_ordinary)) {
+  if (!load_.is_shed() || !std::ranges::all_of(request.commands, is_ordinary)) {
     return false;
   }
   const std::uint64_t now_us = door_.core_.now_us();
-  return shedder.refuses(now_us - std::min(now_us, connection_->ready_since_us()));
+  return load_.refuses(now_us - std::min(now_us, connection_->ready_since_us()));
 }
 
 void ClientSession::reply(replica::RequestId id, wire::Response response) {
@@ -362,7 +363,9 @@ void ClientSession::flush(std::uint64_t now_us) {
   if (state_ == State::gone) {
     return;
   }
-  late_client_.answered(door_.load_shedder_, *connection_, connection_->ready_since_us(), now_us);
+  if (load_.wants_sample(now_us)) {
+    load_.sample(reader_.buffered(), connection_->unread(), now_us);
+  }
   connection_->flush();
   if (state_ == State::gone) {
     return;  // the write failed and ended the session

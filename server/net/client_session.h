@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "server/net/client_door.h"
-#include "server/net/late_client.h"
+#include "server/resp/load_shedder.h"
 #include "wire/frame.h"
 
 namespace starling::net {
@@ -105,7 +105,7 @@ class ClientSession final : public ConnectionHandler {
     std::unique_ptr<resp::TracedRequest> request;
   };
   std::vector<Traced> traced_;
-  LateClient late_client_;
+  resp::LoadShedder::Client load_;
 };
 
 }  // namespace starling::net

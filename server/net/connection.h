@@ -78,8 +78,11 @@ class Connection {
   // During a call of `received`: the bytes have waited since this moment (monotonic) at the
   // longest. 0: unknown.
   [[nodiscard]] virtual std::uint64_t ready_since_us() const { return 0; }
-  // True if the other end has sent bytes that the session has not received yet.
-  [[nodiscard]] virtual bool has_unread() const { return false; }
+  // The bytes that have arrived and that the session has not received yet.
+  [[nodiscard]] virtual std::size_t unread() const { return 0; }
+  // True if a client has closed its socket, so that output is discarded. The handler still gets the
+  // bytes that had arrived, and then `ended`.
+  [[nodiscard]] virtual bool is_reset() const { return false; }
   virtual void pause_reading() = 0;
   virtual void resume_reading() = 0;
   // Sends the unsent bytes and then closes the sending direction. Goes on reading, because closing

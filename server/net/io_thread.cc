@@ -60,11 +60,13 @@ class NearEnd;
 
 // The state of a connection that both threads use.
 struct Shared {
-  NearEnd* near = nullptr;              // used only by the core strand; null after `close`
-  std::atomic<std::size_t> unsent = 0;  // bytes given to the thread but not yet to the socket
-  std::atomic<std::size_t> unread = 0;  // bytes received but not yet processed by the core
-  std::atomic<bool> stalled = false;    // reading is paused because `unread` is too large
-  std::atomic<bool> awaited = false;    // the core wants a `sent` message when all is sent
+  NearEnd* near = nullptr;                 // used only by the core strand; null after `close`
+  std::atomic<std::size_t> unsent = 0;     // bytes given to the thread but not yet to the socket
+  std::atomic<std::size_t> unread = 0;     // bytes received but not yet processed by the core
+  std::atomic<std::size_t> in_socket = 0;  // unread bytes there, while `stalled`
+  std::atomic<bool> is_reset = false;
+  std::atomic<bool> stalled = false;  // reading is paused because `unread` is too large
+  std::atomic<bool> awaited = false;  // the core wants a `sent` message when all is sent
 };
 
 // A message from the I/O thread to the core. The core sends `resumed` to itself, to process the
@@ -109,6 +111,8 @@ class FarEnd final : public ConnectionHandler {
       shared_->stalled = false;
       socket_->resume_reading();
     }
+    shared_->in_socket = shared_->stalled ? socket_->unread() : 0;
+    shared_->is_reset = socket_->is_reset();
     note_unsent(size);
   }
 
@@ -188,7 +192,8 @@ class NearEnd final : public Connection {
   [[nodiscard]] std::size_t unsent() const override { return out_.size() + shared_->unsent; }
   void call_when_sent() override { shared_->awaited = true; }
   [[nodiscard]] std::uint64_t ready_since_us() const override { return ready_since_us_; }
-  [[nodiscard]] bool has_unread() const override { return shared_->unread > 0; }
+  [[nodiscard]] std::size_t unread() const override { return shared_->unread + shared_->in_socket; }
+  [[nodiscard]] bool is_reset() const override { return shared_->is_reset; }
   void pause_reading() override { paused_ = true; }
   void resume_reading() override {
     if (std::exchange(paused_, false) && !delayed_.empty()) {

@@ -4,7 +4,6 @@
 #include <string>
 #include <utility>
 
-#include "server/net/late_client.h"
 #include "server/resp/session/session.h"
 
 namespace starling::net {
@@ -55,7 +54,7 @@ class RespConnection final : public ConnectionHandler, public ReadBatch::Client 
     door_.counters_.resp_bytes_received += bytes.size();
     ++door_.counters_.resp_reads;
     progress_us_ = now();
-    late_client_.received(bytes.size());
+    session_.load().received(bytes.size());
     ready_since_us_ = connection_->ready_since_us();
     session_.add_input(bytes);
     door_.add_to_batch(*this, bytes.size());
@@ -117,13 +116,15 @@ class RespConnection final : public ConnectionHandler, public ReadBatch::Client 
       return;
     }
     // Without a reply, the rest of a large request is all that the client sends.
-    if (now_us != 0 && !session_.output().empty()) {
-      late_client_.answered(door_.server_.load_shedder(), *connection_, session_.ready_since_us(),
-                            now_us, session_.input_bytes() > 0);
+    if (now_us != 0 && !session_.output().empty() && session_.load().wants_sample(now_us)) {
+      session_.load().sample(session_.input_bytes(), connection_->unread(), now_us);
     }
     send();
     if (state_ == State::gone) {
       return;  // the write failed and ended the connection
+    }
+    if (connection_->is_reset()) {
+      session_.lose_replies();
     }
     constexpr std::size_t most_of_stranger = 16 << 10;
     if (session_.needs_login() && connection_->unsent() > most_of_stranger) {
@@ -308,7 +309,6 @@ class RespConnection final : public ConnectionHandler, public ReadBatch::Client 
   std::uint64_t progress_us_ = 0;     // when the client last sent bytes
   std::uint64_t took_us_ = 0;         // when the client last read replies
   std::size_t unsent_before_ = 0;
-  LateClient late_client_;
 };
 
 RespDoor::RespDoor(resp::Backend& backend, const resp::Options& options, const Limits& limits,

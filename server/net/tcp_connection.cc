@@ -137,7 +137,8 @@ class Stream final : public SocketSet::Member, public std::enable_shared_from_th
       flush();
       return;
     }
-    const auto sent = count_sent(::send(socket_, bytes.data(), bytes.size(), MSG_NOSIGNAL));
+    const auto sent =
+        count_sent(::send(socket_, bytes.data(), bytes.size(), MSG_NOSIGNAL), bytes.size());
     if (sent && *sent < bytes.size()) {
       out_.take(std::exchange(bytes, {}));
       drop_sent(*sent);
@@ -148,9 +149,11 @@ class Stream final : public SocketSet::Member, public std::enable_shared_from_th
 
   [[nodiscard]] std::size_t unsent() const { return out_.size(); }
   [[nodiscard]] std::uint64_t ready_since_us() const { return sockets_.ready_since_us(); }
-  [[nodiscard]] bool has_unread() const {
+  [[nodiscard]] bool is_reset() const { return is_reset_; }
+  [[nodiscard]] std::size_t unread() const {
     int bytes = 0;
-    return !closed_ && ::ioctl(socket_, FIONREAD, &bytes) == 0 && bytes > 0;
+    return !closed_ && ::ioctl(socket_, FIONREAD, &bytes) == 0 ? static_cast<std::size_t>(bytes)
+                                                               : 0;
   }
 
   // A pause rarely lasts longer than a tick, so the socket stays armed until it has something to
@@ -215,7 +218,7 @@ class Stream final : public SocketSet::Member, public std::enable_shared_from_th
   // now, they would overwrite the newer values. The rest of a long pipeline is not abandoned,
   // because some clients close their sending side behind it and go on reading.
   [[nodiscard]] bool is_abandoned() const {
-    return reads() && !has_backlog_ && !finishing_ && handler_->serves_client() && has_unread() &&
+    return reads() && !has_backlog_ && !finishing_ && handler_->serves_client() && unread() > 0 &&
            has_timed_out(socket_, has_sent_);
   }
   // True if the connection should report a hang-up, once, although reading is paused.
@@ -239,7 +242,7 @@ class Stream final : public SocketSet::Member, public std::enable_shared_from_th
     const std::uint64_t until_us = monotonic_time_us() + read_per_turn_us;
     for (std::size_t read = 0; reads() && read < read_per_turn;) {
       const ssize_t n = ::recv(socket_, buffer.data(), buffer.size(), 0);
-      if (n == 0) {
+      if (n == 0 || (n < 0 && note_reset(errno))) {
         ended_ = true;
         handler_->ended();
         return;
@@ -265,13 +268,25 @@ class Stream final : public SocketSet::Member, public std::enable_shared_from_th
   // Sends once, as much as the socket takes. A loop would not end while a client reads as fast as
   // the server writes.
   void send_some() {
-    if (const auto sent = out_.empty() ? 0 : count_sent(send_front(socket_, out_))) {
+    if (const auto sent = out_.empty() ? 0 : count_sent(send_front(socket_, out_), out_.size())) {
       drop_sent(*sent);
     }
   }
 
+  // A client may close its socket right behind its requests. They must still run, so the reset that
+  // answers the first reply is no failure. True if `error` is such a reset.
+  [[nodiscard]] bool note_reset(int error) {
+    const bool is_reset = (error == EPIPE || error == ECONNRESET) && !finishing_ &&
+                          handler_ != nullptr && handler_->serves_client();
+    is_reset_ = is_reset_ || is_reset;
+    return is_reset;
+  }
+
   // Takes the result of a system call. Returns nothing if the connection has failed.
-  [[nodiscard]] std::optional<std::size_t> count_sent(ssize_t result) {
+  [[nodiscard]] std::optional<std::size_t> count_sent(ssize_t result, std::size_t offered) {
+    if (result < 0 && note_reset(errno)) {
+      return offered;
+    }
     if (result < 0 && !is_for_later(errno)) {
       fail();
       return std::nullopt;
@@ -322,6 +337,7 @@ class Stream final : public SocketSet::Member, public std::enable_shared_from_th
   SendQueue out_;
   bool waits_writable_ = false;
   bool has_sent_ = false;
+  bool is_reset_ = false;
   bool paused_ = false;
   bool has_backlog_ = false;  // this side has left bytes in the socket
   bool ended_ = false;
@@ -343,7 +359,8 @@ class Handle final : public Connection {
   void send(std::string& bytes) override { stream_->send(bytes); }
   std::size_t unsent() const override { return stream_->unsent(); }
   std::uint64_t ready_since_us() const override { return stream_->ready_since_us(); }
-  bool has_unread() const override { return stream_->has_unread(); }
+  std::size_t unread() const override { return stream_->unread(); }
+  bool is_reset() const override { return stream_->is_reset(); }
   void pause_reading() override { stream_->pause_reading(); }
   void resume_reading() override { stream_->resume_reading(); }
   void finish() override { stream_->finish(); }

@@ -422,7 +422,8 @@ class TlsHandle final : public Connection {
   void send(std::string& bytes) override { stream_->send(bytes); }
   std::size_t unsent() const override { return stream_->unsent(); }
   std::uint64_t ready_since_us() const override { return stream_->connection().ready_since_us(); }
-  bool has_unread() const override { return stream_->connection().has_unread(); }
+  std::size_t unread() const override { return stream_->connection().unread(); }
+  bool is_reset() const override { return stream_->connection().is_reset(); }
   void pause_reading() override { stream_->pause_reading(); }
   void resume_reading() override { stream_->resume_reading(); }
   void finish() override { stream_->finish(); }

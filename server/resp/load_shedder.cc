@@ -5,74 +5,64 @@
 
 namespace starling::resp {
 
-void LoadShedder::answered(Client& client, std::uint64_t waited_us, bool has_sent_more) {
-  ++answers_;
-  impatient_ += has_sent_more ? 1 : 0;
-  if (has_sent_more && waited_us > rule_.late_us) {
-    const bool is_counted = std::exchange(client.late_in_round, round_) == round_;
-    late_clients_ += is_counted ? 0 : 1;
-    met_again_ = met_again_ || is_counted;
-    is_tick_late_ = true;
+void LoadShedder::Client::sample(std::size_t buffered_bytes, std::size_t unread_bytes,
+                                 std::uint64_t now_us) {
+  constexpr unsigned least_peaks = 10;
+  constexpr std::uint64_t least_delay_us = 2'000'000;
+  const std::size_t backlog = buffered_bytes + unread_bytes;
+  if (const std::uint64_t elapsed_us = now_us - sampled_us_; elapsed_us >= sample_period_us) {
+    const std::uint64_t served = received_bytes_ - buffered_bytes - served_bytes_;
+    const bool had_grown = std::exchange(has_grown_, backlog > peak_bytes_);
+    if (has_grown_ || !had_grown) {  // a single sample without growth is noise
+      peaks_ = has_grown_ ? peaks_ + 1 : 0;
+      peak_bytes_ = backlog;
+    }
+    served_bytes_ += served;
+    sampled_us_ = now_us;
+    set_unbounded(peaks_ >= least_peaks && backlog > served * least_delay_us / elapsed_us);
+  }
+  if (backlog == 0) {
+    peaks_ = 0;
+    set_unbounded(false);
+  }
+  if (is_unbounded_ && shedder_.is_on_) {
+    episode_ = shedder_.episode_;
   }
 }
 
-// Judges the clients of a round, because a tick serves only some of them. A round takes a quarter
-// of a second. With slow commands the node reaches few clients in that time, so the round goes on
-// while it meets only late clients that it has not counted yet.
+bool LoadShedder::Client::refuses(std::uint64_t waited_us) {
+  if (!is_shed() || waited_us <= shedder_.late_us_) {
+    return false;
+  }
+  ++shedder_.refused_;
+  shedder_.has_refused_ = true;
+  return true;
+}
+
+void LoadShedder::Client::set_unbounded(bool is_unbounded) {
+  shedder_.unbounded_clients_ -= std::exchange(is_unbounded_, is_unbounded) ? 1 : 0;
+  shedder_.unbounded_clients_ += is_unbounded ? 1 : 0;
+}
+
 void LoadShedder::end_tick(std::uint64_t now_us) {
-  if (std::exchange(is_tick_late_, false) && late_clients_ > rule_.clients) {
-    late_since_us_ = late_since_us_ == 0 ? now_us : late_since_us_;
-    late_until_us_ = now_us;
+  constexpr std::size_t most_of_import = 32;  // connections
+  // Refusals keep backlogs short, and so hide whether they would still grow.
+  constexpr std::uint64_t longest_episode_us = 60'000'000;
+  // To read a socket and to send the replies takes about 10 µs, however many requests come at once.
+  // If the requests of many clients waited for a short time only, the node would do little else.
+  constexpr std::uint64_t late_per_client_us = 200;
+  if (std::exchange(has_refused_, false)) {
+    last_refusal_us_ = now_us;
   }
-  const std::uint64_t quarter = now_us / (rule_.patience_us / 4);
-  if (std::exchange(quarter_, quarter) == quarter) {
-    return;
-  }
-  const bool met_new = late_clients_ > std::exchange(late_clients_before_, late_clients_);
-  if (!is_on_ && met_new && !met_again_ && late_clients_ <= rule_.clients) {
-    return;
-  }
-  if (is_on_) {
-    look_for_end(now_us);
-  } else {
-    look_for_overload(now_us);
-  }
-  ++round_;
-  late_clients_ = late_clients_before_ = 0;
-  met_again_ = false;
-}
-
-void LoadShedder::look_for_overload(std::uint64_t now_us) {
-  if (!is_allowed_ || late_clients_ <= rule_.clients) {
-    late_since_us_ = 0;
-    return;
-  }
-  if (late_until_us_ >= late_since_us_ + rule_.patience_us) {
+  if (!is_allowed_ || unbounded_clients_ <= most_of_import) {
+    is_on_ = is_on_ &&
+             now_us < std::min(last_refusal_us_ + sample_period_us, began_us_ + longest_episode_us);
+  } else if (!is_on_) {
     is_on_ = true;
-    // To read a socket and to send the replies takes about 10 µs, however many requests come at
-    // once. If the requests of many clients waited for a short time only, the node would do little
-    // else.
-    constexpr std::uint64_t of_client_us = 200;
-    rule_.target_us = std::max(rule_.target_us, late_clients_ * of_client_us);
-    look_us_ = now_us;
-    refused_before_ = refused_;
-    answers_ = impatient_ = 0;
+    ++episode_;
+    late_us_ = unbounded_clients_ * late_per_client_us;
+    began_us_ = last_refusal_us_ = now_us;
   }
-}
-
-// Ends when nothing had to be refused, or when only clients are left that wait for their replies.
-void LoadShedder::look_for_end(std::uint64_t now_us) {
-  if (now_us < look_us_ + rule_.patience_us) {
-    return;
-  }
-  constexpr std::uint64_t few = 50;  // one answer in so many
-  if (refused_ == refused_before_ || impatient_ * few < answers_) {
-    is_on_ = false;
-    late_since_us_ = 0;
-  }
-  look_us_ = now_us;
-  refused_before_ = refused_;
-  answers_ = impatient_ = 0;
 }
 
 }  // namespace starling::resp

@@ -2,6 +2,7 @@
 
 import select
 import signal
+import socket
 import subprocess
 import threading
 import time
@@ -13,6 +14,7 @@ from resp_client import Connection, encoded, is_error
 # A command that takes the node about a millisecond, with a short reply.
 BIG = 4_000_000  # bytes, so many that any machine is too slow for the crowd
 HEAVY = encoded([b"BITCOUNT", b"big"])
+GROWTH = 14  # seconds, after which a node has noticed backlogs that grow
 
 
 class Crowd:
@@ -76,6 +78,7 @@ def scenario_overload(lab):
     crowd = Crowd(node)
     try:
         eventually(crowd.refused, "the node refuses a part of the requests")
+        check_equal(type(one.ask(b"BITCOUNT", b"big")), int, "the reply to a client that waits for it")
         check_equal(one.ask(b"PING"), (b"+", b"PONG"), "PING")
         check_equal(one.ask(b"EVAL", b"return redis.call('SET', KEYS[1], 'v')", b"1", b"k"), (b"+", b"OK"), "EVAL")
         for command in ([b"MULTI"], [b"GET", b"k"], [b"BITCOUNT", b"big"]):
@@ -111,12 +114,46 @@ def scenario_long_pipelines(lab):
                 check_equal(replies.read(5 * 6_000).count(b"+OK\r\n"), 6_000, "writes of a pipeline")
 
     sockets = [node.connect("resp", PATIENCE) for _ in range(50)]
-    for sock in sockets:  # alone, because all first pipelines together may take longer than a second
-        load(sock, 0.02)
     with ThreadPoolExecutor(len(sockets)) as threads:
         list(threads.map(lambda sock: load(sock, 3), sockets))
     for sock in sockets:
         sock.close()
+
+
+def scenario_shared_connections(lab):
+    """fifty connections, each shared by thirty callers that wait for their replies, are not refused"""
+    node = lab.node("a")
+    Connection(node.doors["resp"], 2).ask(b"SETRANGE", b"big", b"%d" % BIG, b"x")
+    idle = {node.connect("resp"): 30 for _ in range(50)}
+    end = time.monotonic() + GROWTH
+    while time.monotonic() < end:
+        for sock in filter(idle.get, idle):
+            sock.sendall(HEAVY)
+            idle[sock] -= 1
+        for sock in select.select(list(idle), [], [], 0.002)[0]:
+            replies = sock.recv(1 << 16)
+            check(replies and b"-" not in replies, f"replies: {replies[:100]}")
+            idle[sock] += replies.count(b"\n")
+    for sock in idle:
+        sock.close()
+
+
+def scenario_closed_pipeline(lab):
+    """all writes of a client that closes its socket without reading run, also behind commands that take long"""
+    slow = encoded([b"INCR", b"n"]) + encoded([b"EVAL", b"for i = 1, 3e6 do end", b"0"]) + encoded([b"GET", b"n"])
+    for flags in ((), ("--io-threads", "2")):
+        node = lab.node(f"n{len(flags)}", *flags)
+        observer = Connection(node.doors["resp"], 2)
+        for has_unread_reply in (False, True):  # then the socket closes with a reset
+            observer.ask(b"DEL", b"n")
+            with node.connect("resp") as sock:
+                sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+                sock.sendall(slow * 5)
+                if has_unread_reply:
+                    select.select([sock], [], [], PATIENCE)
+                sock.sendall(encoded([b"INCR", b"n"]) * 1000)
+            eventually(lambda: observer.ask(b"GET", b"n") == b"1005", "all increments have run")
+            eventually(lambda: observer.ask(b"CLIENT", b"LIST").count(b"\n") == 1, "the connection ends")
 
 
 def scenario_pause_holds_native_clients(lab):
@@ -163,14 +200,10 @@ def scenario_overload_waits(lab):
     one.ask(b"SETRANGE", b"big", b"%d" % BIG, b"x")
     crowd = Crowd(node)
     try:
-        time.sleep(2)  # twice as long as an overload has to last
+        time.sleep(GROWTH)
         eventually(lambda: any(crowd.received.values()), "the node answers somebody")
         check_equal(crowd.refused(), 0, "refused requests")
-    finally:
-        crowd.close()
-    check_equal(one.ask(b"CONFIG", b"SET", b"overload", b"refuse"), (b"+", b"OK"), "CONFIG SET")
-    crowd = Crowd(node)
-    try:
+        check_equal(one.ask(b"CONFIG", b"SET", b"overload", b"refuse"), (b"+", b"OK"), "CONFIG SET")
         eventually(crowd.refused, "the node refuses a part of the requests")
     finally:
         crowd.close()

@@ -129,7 +129,6 @@ struct Remote {
   std::string written;  // not flushed yet
   std::string sent;     // flushed, and taken by the socket
   bool stuck = false;   // the socket takes no bytes
-  bool has_unread = false;
   bool paused = false;
   bool finished = false;
   bool closed = false;
@@ -163,7 +162,6 @@ class FakeConnection final : public net::Connection {
     }
   }
   std::size_t unsent() const override { return remote_->written.size(); }
-  bool has_unread() const override { return remote_->has_unread; }
   void pause_reading() override { remote_->paused = true; }
   void resume_reading() override { remote_->paused = false; }
   void finish() override {

@@ -1,6 +1,6 @@
 // A session under overload: which requests of a late pipeline are refused, and how they count.
+#include <list>
 #include <string>
-#include <vector>
 
 #include <doctest/doctest.h>
 
@@ -15,14 +15,18 @@ const std::string try_again =
 class OverloadedServer : public TestServer {
  public:
   OverloadedServer() : TestServer({}, resp::Options{}) {
-    std::vector<resp::LoadShedder::Client> crowd(50);
-    for (std::uint64_t now_us = 1; now_us < 2'000'000; now_us += 100'000) {
-      for (auto& client : crowd) {
-        server.load_shedder().answered(client, 100'000, true);
-      }
-      server.load_shedder().end_tick(now_us);
+    std::list<resp::LoadShedder::Client> crowd;
+    while (crowd.size() < 50) {
+      crowd.emplace_back(server.load_shedder());
     }
-    REQUIRE(server.load_shedder().is_on());
+    for (std::uint64_t second = 1; second <= 11; ++second) {
+      for (auto& client : crowd) {
+        client.sample(0, second, second * 1'000'000);
+      }
+      session.load().sample(0, second, second * 1'000'000);
+      server.load_shedder().end_tick(second * 1'000'000);
+    }
+    REQUIRE(session.load().is_shed());
   }
 
   // The replies to bytes that have waited for 50 ms.

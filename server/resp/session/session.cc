@@ -189,10 +189,6 @@ void Session::serve() {
         break;
     }
     done += parser_.consumed();
-    if (std::exchange(was_too_late_, false)) {
-      done += refuse_following(std::string_view(in_).substr(done));
-      expected = 0;
-    }
   }
   drop_input(done);
   if (closing_) {

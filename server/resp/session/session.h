@@ -69,8 +69,7 @@ class Session {
   }
   // Runs the waiting command again, and those behind it.
   void resume();
-  // When the first of the latest requests may have arrived (monotonic; 0: unknown).
-  [[nodiscard]] std::uint64_t ready_since_us() const { return ready_since_us_; }
+  [[nodiscard]] LoadShedder::Client& load() { return load_; }
   [[nodiscard]] std::string& output() { return out_; }
   void flushed() { flush_pending_ = false; }  // the door takes the output
   // True if there will be no more output: close the connection after the last byte.
@@ -86,6 +85,8 @@ class Session {
   // none of them waits for an event that may never happen. True if a command waits for one now; the
   // session then ends.
   [[nodiscard]] bool hang_up();
+  // The client has closed both directions. Its remaining requests run, except for plain reads.
+  void lose_replies() { replies_are_lost_ = true; }
   // Delays further commands, because the client has too many unread replies.
   void hold_back(bool held);
   [[nodiscard]] bool is_held_back() const { return held_back_; }
@@ -229,10 +230,9 @@ class Session {
   [[nodiscard]] std::size_t prefetch(std::string_view bytes);
   void answered(std::size_t offset);
   // -- overload (session_overload.cc) --
-  // Answers the error if the node is overloaded, and the command has waited for too long.
+  // Answers the error if the node is overloaded, and the command has waited for too long. Also
+  // true for a read whose reply nobody would get.
   [[nodiscard]] bool is_too_late(const Command& command);
-  // Refuses the requests at the front of `bytes` in the same way. Returns their size.
-  [[nodiscard]] std::size_t refuse_following(std::string_view bytes);
   // -- traces (session_traces.cc) --
   void begin_trace(const Command& command);
   void end_trace();
@@ -285,6 +285,7 @@ class Session {
   void end(Offence offence);
 
   Server& server_;
+  LoadShedder::Client load_{server_.load_shedder()};
   bool has_all_rights_ = false;  // no command needs a check
   bool logged_in_ = false;
   bool is_provisional_ = false;  // see Users::is_provisional
@@ -310,7 +311,7 @@ class Session {
   unsigned fetches_ = 0;            // how often this request has waited for the disk
   bool takes_long_ = false;         // this request must run as a long command
   bool has_told_monitors_ = false;  // of this request, which waits for an element
-  bool was_too_late_ = false;       // the last request
+  bool replies_are_lost_ = false;
   bool runs_script_ = false;
   bool may_take_turns_ = false;
   struct Exec {  // the state of an EXEC over all of its runs
