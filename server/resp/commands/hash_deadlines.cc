@@ -325,7 +325,9 @@ void hsetex(Call& call) {
   object->create(ObjectType::hash);
   bool deleted = false;
   for (std::size_t i = options->first; i < call.size(); i += 2) {
-    const auto kept = options->keeps ? object->field_deadline(call[i]) : std::nullopt;
+    // A deleted field may have left its deadline behind.
+    const bool keeps = options->keeps && CountedRegister::field(*object, call[i]).exists();
+    const auto kept = keeps ? object->field_deadline(call[i]) : std::nullopt;
     (void)CountedRegister::assign_field(*object, call[i], call[i + 1]);
     if (const auto at = options->at ? options->at : kept) {
       deleted = expire_field(call, *object, call[i], *at) == was_deleted || deleted;
