@@ -92,6 +92,7 @@ struct Entry {
   std::vector<Op> ops;  // never empty
   // The context of its trace, which every node passes on as it is; empty if no trace is recorded.
   std::string trace;
+  bool is_blocking_pop = false;  // written by BLPOP or the like (decision 0021)
 
   [[nodiscard]] std::uint64_t last() const { return first + ops.size() - 1; }
   [[nodiscard]] Dot dot(std::size_t op) const { return {origin, first + op}; }

@@ -19,6 +19,8 @@ enum EntryFlag : std::uint8_t { has_op_id = 1, has_extensions = 2, has_seals = 4
 inline constexpr std::uint64_t expired_tag = 2;
 // An extension with the context of the trace to which the write belongs.
 inline constexpr std::uint64_t trace_tag = 4;
+// An extension without bytes that marks the entry of a blocking pop.
+inline constexpr std::uint64_t blocking_pop_tag = 6;
 
 // The low bits of an op's first byte; the high bits are flags.
 enum class EntryOpCode : std::uint8_t {

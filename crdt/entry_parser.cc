@@ -96,6 +96,7 @@ class EntryParser {
       }
     }
     mark_expired(entry.ops);
+    entry.is_blocking_pop = is_blocking_pop_;
     entry.trace.clear();
     if (!trace_.empty()) {
       entry.trace = trace_;
@@ -213,6 +214,8 @@ class EntryParser {
         expired_ = bytes;
       } else if (tag == trace_tag) {
         trace_ = bytes;
+      } else if (tag == blocking_pop_tag) {
+        is_blocking_pop_ = true;
       } else if ((tag & 1) != 0) {
         return false;
       }
@@ -357,6 +360,7 @@ class EntryParser {
   const OriginStream& stream_;
   std::vector<Origin> defined_;
   std::size_t used_ = 0;  // number of origins in `defined_` that were used so far
+  bool is_blocking_pop_ = false;
   bool unknown_op_ = false;
   bool grown_;
 };

@@ -47,10 +47,12 @@ class EntryWriter {
   std::size_t write_fields(const Entry& entry, std::string& to) {
     const VersionVector seen = fresh_deps(entry);
     const bool expires = std::ranges::any_of(entry.ops, deletes_expired);
+    const unsigned extensions =
+        (expires ? 1U : 0U) + (entry.trace.empty() ? 0U : 1U) + (entry.is_blocking_pop ? 1U : 0U);
     ByteWriter out(to);
     put_u8(out, entry_version);
     put_u8(out, static_cast<std::uint8_t>((entry.op_id ? has_op_id : 0) |
-                                          (expires || !entry.trace.empty() ? has_extensions : 0) |
+                                          (extensions > 0 ? has_extensions : 0) |
                                           (seen.seals().empty() ? 0 : has_seals)));
     put_varint(out, entry.ops.size());
     put_be(out, entry.hlc);
@@ -65,14 +67,18 @@ class EntryWriter {
       put_varint(out, entry.op_id->sequence);
       put_bytes(out, entry.outcome);
     }
-    if (expires || !entry.trace.empty()) {
-      put_varint(out, (expires ? 1U : 0U) + (entry.trace.empty() ? 0U : 1U));
+    if (extensions > 0) {
+      put_varint(out, extensions);
       if (expires) {
         write_expired(out, entry.ops);
       }
       if (!entry.trace.empty()) {
         put_varint(out, trace_tag);
         put_bytes(out, entry.trace);
+      }
+      if (entry.is_blocking_pop) {
+        put_varint(out, blocking_pop_tag);
+        put_varint(out, 0);
       }
     }
     write_ops(out, entry);

@@ -15,7 +15,8 @@
 
 namespace starling {
 
-// Nodes share the entries of a group by slots. A bit of a mask stands for a slot.
+// Version 0.2.0 delivers the entries of a group by slots, and its cells must stay readable. A bit
+// of a mask stands for a slot.
 using StreamSlots = std::uint64_t;
 inline constexpr StreamSlots all_stream_slots = std::numeric_limits<StreamSlots>::max();
 [[nodiscard]] unsigned stream_slot(const StreamId& id);  // 0 to 63

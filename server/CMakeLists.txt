@@ -254,6 +254,7 @@ starling_library(starling_resp
     resp/scripting/script_output.cc
     resp/scripting/scripts.cc
     resp/session/native_commands.cc
+    resp/session/queue_turn.cc
     resp/session/rows_ahead.cc
     resp/session/session.cc
     resp/session/session_data.cc
@@ -305,7 +306,7 @@ starling_library(starling_resp
     resp/users_file.cc
   DEPS starling_crdt starling_glob starling_replica starling_replies starling_scripts starling_rdb starling_trace_context lib::json)
 # sim_mutants replaces this object of the library (tests/sim/CMakeLists.txt).
-set_source_files_properties(resp/session/waiters.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+set_source_files_properties(resp/session/take_or_wait.cc resp/session/waiters.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 # The threads of long commands.
 starling_library(starling_turns

@@ -22,9 +22,11 @@ namespace starling::wire {
 // could not understand the new one. All other additions use the feature level
 // (docs/peer-protocol.md, "Versions").
 inline constexpr std::uint32_t protocol_version = 1;
-// The features that this program knows: 1 adds the data of format 2 (storage/store.h).
+// The features that this program knows: 1 adds the data of format 2 (storage/store.h), and 2
+// marks the entries of blocking pops.
 inline constexpr std::uint32_t format_2_feature = 1;
-inline constexpr std::uint32_t feature_level = format_2_feature;
+inline constexpr std::uint32_t marked_pops_feature = 2;
+inline constexpr std::uint32_t feature_level = marked_pops_feature;
 
 // ---------------------------------------------------------------- peers (R6)
 

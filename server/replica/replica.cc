@@ -269,6 +269,11 @@ std::uint64_t Replica::Impl::rank(const ObjectKey& key) const {
       [&](const Link* link) { return link->ready && weight(link->node) > weight(node_); }));
 }
 
+std::uint32_t Replica::Impl::feature_level(std::uint64_t node) const {
+  const auto level = replicator_.features().find(node);
+  return level == replicator_.features().end() ? 0 : level->second;
+}
+
 std::uint64_t Replica::Impl::live_members() const {
   return 1 + static_cast<std::uint64_t>(std::ranges::count_if(replicator_.links(), &Link::ready));
 }
@@ -322,6 +327,9 @@ KeyspaceEvents& Replica::keyspace_events() { return impl_->group().keyspace_even
 Channels& Replica::channels() { return impl_->channels(); }
 std::uint64_t Replica::rank(const ObjectKey& key) const { return impl_->rank(key); }
 std::uint64_t Replica::live_members() const { return impl_->live_members(); }
+std::uint32_t Replica::feature_level(std::uint64_t node) const {
+  return impl_->feature_level(node);
+}
 std::uint64_t Replica::round_trip_us() const { return impl_->round_trip_us(); }
 bool Replica::is_alone() const { return impl_->is_alone(); }
 std::uint64_t Replica::horizon_ms(Now now) { return impl_->horizon_ms(now); }

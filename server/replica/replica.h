@@ -169,6 +169,8 @@ class Replica {
   [[nodiscard]] std::uint64_t rank(const ObjectKey& key) const;
   // Counts this node, too.
   [[nodiscard]] std::uint64_t live_members() const;
+  // The level that a member has announced; 0 if it is not known.
+  [[nodiscard]] std::uint32_t feature_level(std::uint64_t node) const;
   [[nodiscard]] std::uint64_t round_trip_us() const;  // see Replicator
   [[nodiscard]] bool is_alone() const;                // as Transaction::alone
   // Unix ms: entries that this node has not seen yet were written then or later, on all nodes. 0 if

@@ -74,6 +74,7 @@ class Replica::Impl {
   [[nodiscard]] std::uint64_t node() const { return node_; }
   [[nodiscard]] std::uint64_t rank(const ObjectKey& key) const;
   [[nodiscard]] std::uint64_t live_members() const;
+  [[nodiscard]] std::uint32_t feature_level(std::uint64_t node) const;
   [[nodiscard]] std::uint64_t round_trip_us() const { return replicator_.round_trip_us(); }
   [[nodiscard]] bool is_alone() const { return replicator_.members().size() == 1; }
   [[nodiscard]] std::uint64_t horizon_ms(Now now) { return hlc_unix_ms(replicator_.horizon(now)); }

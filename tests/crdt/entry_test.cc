@@ -275,6 +275,16 @@ TEST_CASE("an entry tells which of its ops delete an expired key, and older node
   CHECK(bytes.substr(13, 4) == std::string{1, 2, 1, 1});
 }
 
+TEST_CASE("the entry of a blocking pop has an extension that older nodes skip") {
+  OriginStream stream;
+  Entry entry = entry_with(stream, Remove{});
+  entry.is_blocking_pop = true;
+  const std::string bytes = encode_entry(entry, stream);
+  CHECK(bytes.substr(13, 3) == std::string("\1\6\0", 3));
+  OriginStream fresh;
+  CHECK(decode_entry(bytes, self, fresh).value() == entry);
+}
+
 TEST_CASE("an entry carries the context of its trace, and one without a trace has no extension") {
   OriginStream stream;
   Entry entry = entry_with(stream, Assign{"v"});

@@ -19,14 +19,13 @@ FLAGS = {
     "small": ["--checkpoint-age", "50", "--memory", "32MiB"],
     "slow": ["--long-cells", "2", "--turn-us", "0"],
 }
-_BLOCKING_POPS = set(b"BLPOP BRPOP BLMPOP BLMOVE BRPOPLPUSH BZPOPMIN BZPOPMAX BZMPOP".split())
 
 
 def differs_in_a_cluster(command):
-    """Nodes share a queue among their waiting clients (decision 0021), and put their tag into the IDs that they make.
+    """Nodes read each stream of XREADGROUP in a turn of its own (decision 0021), and put their tag into the IDs that they make.
     ENTRIESREAD can make the lag of a group negative, which a member of a cluster shows as 0."""
     name, *words = map(bytes.upper, command)
-    return (name in _BLOCKING_POPS or (name == b"XREADGROUP" and b"BLOCK" in words) or b"ENTRIESREAD" in words
+    return ((name == b"XREADGROUP" and b"BLOCK" in words) or b"ENTRIESREAD" in words
             or (name == b"XADD" and any(word.endswith(b"*") for word in words)))
 
 

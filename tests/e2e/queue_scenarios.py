@@ -10,14 +10,17 @@ from resp_client import is_nil
 from resp_scenarios import speaks
 
 JOBS = 10_000
-MOST_TWICE = JOBS / 20  # some in ten thousand, unless the machine lets a node stand still for 60 ms
+MOST_TWICE = JOBS / 20  # some in ten thousand, unless the machine lets a node stand still for 40 ms
 
 
 def _work(node, done, pause=0.0):
     """Takes jobs until a job tells it to stop."""
     with speaks(node) as connection:
         while True:
-            job = connection.ask(b"BLPOP", b"jobs", b"30")[1]
+            reply = connection.ask(b"BLPOP", b"jobs", b"5")
+            if is_nil(reply):  # another node keeps the turn
+                continue
+            job = reply[1]
             if job == b"end":
                 connection.ask(b"RPUSH", b"jobs", b"end")
                 return
@@ -88,7 +91,7 @@ def scenario_consumer_group_on_three_nodes(lab):
 
 
 def scenario_consumer_group_with_a_backlog(lab):
-    """two nodes share entries that were there before their consumers came"""
+    """two nodes take turns at entries that were there before their consumers came"""
     nodes = lab.cluster("a", "b")
     backlog = 2000
     with speaks(nodes[0]) as producer:
@@ -186,3 +189,61 @@ def scenario_queue_pushed_elsewhere(lab):
             check_equal(got, [b"1", b"2", b"3"], "elements")
     check_in_time(slowest < 1, f"an element and a client met after {slowest:.2f} s")
     return f"the slowest after {slowest * 1000:.0f} ms"
+
+
+def _ask(connection, line):
+    return connection.ask(*line.encode().split())
+
+
+def _catch_up(connection, other):
+    connection.ask(b"SESSION", other.ask(b"SESSION"))
+
+
+def scenario_only_consumer_gets_order(lab):
+    """the only consumer gets Redis's order while it moves between nodes, and others remove, claim and read other groups"""
+    kinds = (  # add, take, the job in its reply, commands at another node
+        ("RPUSH l {}", "BLPOP l 0.01", lambda reply: reply[1], ["LREM l 1 {last}", "LTRIM l 0 -2"]),
+        ("LPUSH m {}", "BLMOVE m done RIGHT LEFT 5", lambda reply: reply, ["LREM m 1 {last}"]),
+        ("ZADD z {0} {0}", "BZPOPMIN z 5", lambda reply: reply[1], ["ZREM z {last}"]),
+        ("XADD s {0}-1 job {0}", "XREADGROUP GROUP g only COUNT 1 BLOCK 20 STREAMS s >", lambda reply: reply[0][1][0][1][1],
+         ["XREADGROUP GROUP other c COUNT 2 BLOCK 1 STREAMS s >", "XCLAIM s g c 0 {job}-1", "XTRIM s MINID {job}"]),
+    )
+    with contextlib.ExitStack() as stack:
+        pool = [stack.enter_context(speaks(node)) for node in lab.cluster("a", "b", "c")]
+        other = pool[0]
+        for group in ("g", "other"):
+            _ask(other, f"XGROUP CREATE s {group} 0 MKSTREAM")
+        for add, take, job_of, disturbances in kinds:
+            for job in range(60):
+                _ask(other, add.format(job))
+            for job, at in enumerate([1] * 6 + [2] * 4 + [0, 1, 2] * 2):
+                _catch_up(pool[at], other)
+                check_equal(job_of(_ask(pool[at], take)), b"%d" % job, take)
+                other = pool[at - 1]
+                _catch_up(other, pool[at])
+                for line in disturbances:
+                    _ask(other, line.format(job=job, last=59 - 2 * job))
+
+
+def scenario_followers_get_no_old_entries(lab):
+    """entries that a restore or a copy writes again do not reach a client that follows the stream at another node"""
+    a, b = lab.cluster("a", "b")
+    backup = str(lab.path / "one.backup")
+    with speaks(a) as writer, speaks(b) as follower:
+        for number in range(1, 21):
+            _ask(writer, f"XADD s {number}-1 f v")
+        _ask(writer, "COPY s spare")
+        a.ok("backup", backup)
+        _catch_up(follower, writer)
+        check_equal(len(_ask(follower, "XREAD STREAMS s 0")[0][1]), 20, "entries")
+        for change in ("XTRIM s MAXLEN 5", "XDEL s 7-1", "DEL s", "COPY spare s REPLACE", "FLUSHALL"):
+            _ask(writer, change)
+            a.ok("restore", backup)
+            _catch_up(follower, writer)
+            check_equal(_ask(follower, "XLEN s"), 20, f"entries after {change} and a restore")
+            check(is_nil(_ask(follower, "XREAD STREAMS s 20-1")), f"old entries after {change} and a restore")
+        with cut_off(a):
+            _ask(writer, "XADD s 21-1 f late")
+            _ask(follower, "XADD s 22-1 f v")
+            _ask(follower, "XREAD STREAMS s 20-1")
+        check_equal(_ask(follower, "XREAD BLOCK 20000 STREAMS s 22-1")[0][1], [[b"21-1", [b"f", b"late"]]], "a late entry")

@@ -32,7 +32,7 @@ constexpr std::string_view no_dumps =
 constexpr std::string_view a_part_of_hll =
     "does not work on a HyperLogLog, which is no string here";
 constexpr std::string_view shared_queue =
-    "while clients wait on several nodes, they may get another element than the first";
+    "nodes with waiting clients take turns, and two may rarely get the same element";
 
 constexpr Remark remarks[] = {
     // data

@@ -87,7 +87,7 @@ if(STARLING_MUTANTS)
   set_target_properties(sim_mutants PROPERTIES EXCLUDE_FROM_ALL ON)
   add_mutants(starling_crdt)
   add_mutants(starling_replica)
-  add_mutants(starling_resp resp/session/waiters.cc)
+  add_mutants(starling_resp resp/session/take_or_wait.cc resp/session/waiters.cc)
 endif()
 
 if(NOT STARLING_SANITIZE)  # as kvd

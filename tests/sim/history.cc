@@ -191,19 +191,15 @@ const Written* History::lacking(const VersionVector& seen, const VersionVector& 
 void History::link(Written& written, const std::vector<wire::Result>& results) {
   const Entry& entry = written.entry;
   std::vector<std::string> positions;
-  std::vector<std::string> removed;
   for (const Op& op : entry.ops) {
     const CellKind kind = op.key.cell.kind();
     const bool is_placed = kind == CellKind::list_element || kind == CellKind::stream_entry;
     if (is_placed && std::holds_alternative<Assign>(op.change)) {
       positions.emplace_back(op.key.cell.subkey());
-    } else if ((kind == CellKind::list_element || kind == CellKind::scored_member) &&
-               std::holds_alternative<Remove>(op.change)) {
-      removed.emplace_back(op.key.cell.subkey());
     }
   }
   written.id = oracle_.add_entry({entry.origin, entry.first, entry.last(), entry.deps, entry.hlc,
-                                  entry.op_id, results, std::move(positions), std::move(removed)});
+                                  entry.op_id, results, std::move(positions)});
   if (entry.op_id) {
     by_op_id_[*entry.op_id].push_back(written.id);
   }

@@ -51,7 +51,6 @@ struct OracleEntry {
   std::vector<wire::Result> results;  // of the request, as first answered
   // Positions of the list elements, and subkeys of the stream entries, that it added, in its order.
   std::vector<std::string> positions{};
-  std::vector<std::string> taken{};  // list elements and members that it removed
 };
 
 // The specification. Each command adds *atoms*, for example "this value was set", and removes

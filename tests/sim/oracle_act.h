@@ -72,15 +72,8 @@ class Act {
   // because it replaces them. False if no register rises, and so nothing is written.
   bool count_in(const HyperLogLog& more);
   [[nodiscard]] std::vector<std::string> positions() const;
-  // The elements that this entry removes; empty if none. The last one may go with its key.
-  template <typename Elements>
-  [[nodiscard]] std::string taken_of(const Elements& elements) const {
-    if (view_.pending == no_entry || elements.empty()) {
-      return {};
-    }
-    const auto& taken = oracle_.entries_[view_.pending].taken;
-    return !taken.empty() ? taken.front() : elements.size() == 1 ? elements.begin()->first : "";
-  }
+  // False for a command without an entry, such as a blocking pop that has timed out.
+  [[nodiscard]] bool has_entry() const { return view_.pending != no_entry; }
   [[nodiscard]] std::vector<std::string> elements() const;
   [[nodiscard]] std::vector<std::string> fields() const;
 

@@ -67,15 +67,14 @@ class ListCommand : public OracleCommand {
       return element.value;
     });
   }
-  // Nodes share the elements, so any of them may be answered (decision 0021).
+  // Takes the first element, whatever other nodes do (decision 0021).
   Result blpop() {
     return of_type(ObjectType::list, [&]() -> Result {
       const auto& list = act_.object().list;
-      const auto element = list.find(act_.taken_of(list));
-      if (element == list.end()) {
+      if (list.empty() || !act_.has_entry()) {
         return Nil{};
       }
-      const auto [position, taken] = *element;
+      const auto [position, taken] = *list.begin();
       remove({position});
       return std::vector<std::string>{words_.at(1), taken.value};
     });

@@ -213,13 +213,13 @@ class SortedSetCommand : public OracleCommand {
   }
   Result bzpopmin() {
     return of_type(ObjectType::sorted_set, [&]() -> Result {
-      const std::string member = act_.taken_of(act_.object().members);
-      const auto score = score_of(member);
-      if (!score) {
+      const auto order = in_order();
+      if (order.empty() || !act_.has_entry()) {
         return Nil{};
       }
+      const auto& [score, member] = order.front();
       remove_member(member);
-      return std::vector<std::string>{words_.at(1), member, text_of(*score)};
+      return std::vector<std::string>{words_.at(1), member, text_of(score)};
     });
   }
 

@@ -44,15 +44,6 @@ void shared_by_distant_nodes(Stage& stage) {
   stage.cluster().network.weather.delay_min_us = 40 * ms;
   stage.cluster().network.weather.delay_max_us = 42 * ms;
   stage.run(2 * second);  // the nodes measure the new delay
-  // A node learns of other takers only once it takes from the key itself.
-  for (std::size_t turn = 0; turn < 2 * nodes.size(); ++turn) {
-    const NodeIndex node = nodes.at(turn % nodes.size());
-    const Answer client = stage.begin(node, "BLPOP q 0");
-    stage.run(10 * ms);
-    (void)stage.redis(node, "RPUSH q first");
-    stage.run(400 * ms);
-    expect_served(stage, {client});
-  }
   std::array<Answer, nodes.size()> clients;
   for (int job = 0; job < 12; ++job) {
     for (const NodeIndex node : nodes) {
@@ -60,11 +51,50 @@ void shared_by_distant_nodes(Stage& stage) {
         clients.at(node) = stage.begin(node, "BLPOP q 0");
       }
     }
-    (void)stage.redis(nodes[0], "RPUSH q job");
+    stage.run(10 * ms);
+    (void)stage.redis(nodes.at(static_cast<std::size_t>(job) % nodes.size()), "RPUSH q job");
     stage.run(400 * ms);
     const auto takers = std::ranges::count_if(clients, [](auto& one) { return one->has_value(); });
     stage.expect(takers == 1, "sharing", std::to_string(takers) + " clients have got one element");
   }
+}
+
+void expect_element(Stage& stage, const Answer& client, const std::string& key,
+                    const std::string& element) {
+  expect_served(stage, {client});
+  stage.expect(
+      !client->has_value() || (*client)->results.front() == wire::Result(std::vector{key, element}),
+      "order", "the only consumer has not got " + element + " of " + key);
+}
+
+void only_consumer(Stage& stage) {
+  const std::array nodes{stage.node(), stage.node(), stage.node()};
+  stage.settle();
+  (void)stage.redis(nodes[0], "RPUSH q 0 1 2 3 4 5 6 7 8 9 10 11 x0 x1 x2 x3 x4 x5");
+  stage.run(10 * ms);
+  for (std::size_t move = 0; move < 6; ++move) {
+    const NodeIndex here = nodes.at((move + 1) % nodes.size());
+    const Answer first = stage.begin(here, move % 2 == 0 ? "BLPOP q 0" : "BLPOP q 0.001");
+    stage.run(move % 2 == 0 ? 100 * ms : 10 * ms);
+    expect_element(stage, first, "q", std::to_string(2 * move));
+    (void)stage.redis(nodes.at(move % nodes.size()), "LREM q 0 x" + std::to_string(move));
+    stage.run(5 * ms);
+    const Answer next = stage.begin(here, "BLPOP q 0");
+    stage.run(move == 0 ? 5 * ms : 100 * ms);  // at first no other node has taken anything
+    expect_element(stage, next, "q", std::to_string(2 * move + 1));
+  }
+}
+
+void keys_by_priority(Stage& stage) {
+  const NodeIndex here = stage.node();
+  const NodeIndex there = stage.node();
+  stage.settle();
+  (void)stage.redis(here, "RPUSH low a");
+  (void)stage.redis(there, "RPUSH high b");
+  stage.run(5 * ms);
+  const Answer client = stage.begin(here, "BLPOP high low 0");
+  stage.run(100 * ms);
+  expect_element(stage, client, "high", "b");
 }
 
 void came_with_a_state(Stage& stage) {
@@ -127,6 +157,13 @@ constexpr std::array of_waiting = {
     Scenario{"shared_by_distant_nodes",
              "of the clients that wait at three nodes 40 ms apart, one gets each element",
              shared_by_distant_nodes},
+    Scenario{
+        "only_consumer",
+        "the only consumer gets a list in order while it moves, and other nodes remove elements",
+        only_consumer},
+    Scenario{"keys_by_priority",
+             "a blocking pop takes from its first key, whichever node has pushed there",
+             keys_by_priority},
     Scenario{"came_with_a_state", "a client gets an element that came by state transfer",
              came_with_a_state},
     Scenario{"copies_of_clients",

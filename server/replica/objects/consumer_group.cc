@@ -100,14 +100,10 @@ void ConsumerGroup::remove_all(const std::string& prefix) {
 
 // ---------------------------------------------------------------- the group
 
-DeliveredEntries ConsumerGroup::known(const StreamId& upto, StreamSlots slots) const {
-  return {upto, tx_.context(), slots};
-}
+DeliveredEntries ConsumerGroup::known(const StreamId& upto) const { return {upto, tx_.context()}; }
 
 DeliveredEntries ConsumerGroup::skipped(const StreamId& last) const {
-  return last > Stream(object_).state().last
-             ? DeliveredEntries{last, std::nullopt, all_stream_slots}
-             : known(last, all_stream_slots);
+  return last > Stream(object_).state().last ? DeliveredEntries{last, std::nullopt} : known(last);
 }
 
 void ConsumerGroup::write(bool by_reader) {
@@ -268,7 +264,6 @@ bool ConsumerGroup::sees_committed_deliveries() const {
 }
 
 ConsumerGroup::Delivery ConsumerGroup::read(const Read& read, const Stream::Visit& visit) {
-  constexpr std::size_t most_passed = 1000;  // entries of other nodes
   constexpr std::size_t most_delivered_before = 4096;
   const bool committed = sees_committed_deliveries();
   const bool may_stop = read.may_stop && committed && tx_.group_starts() != nullptr;
@@ -276,32 +271,21 @@ ConsumerGroup::Delivery ConsumerGroup::read(const Read& read, const Stream::Visi
   const StreamId from = start();
   std::optional<StreamId> first_new;
   StreamId reached = from;
-  StreamSlots ours = 0;
-  StreamSlots of_others = 0;
-  std::size_t passed = 0;
   bool to_end = true;
   bool has_stopped = false;
   std::vector<StreamId> ids;
   Stream(object_).for_each(from, last_stream_id, [&](const StreamId& id, const DottedCell& entry) {
     reached = id;
     if (group_.has_delivered(id, entry)) {
-      // A read that has met only entries of other nodes could not go on behind them.
-      if (may_stop && ++delivered_before >= most_delivered_before && (!first_new || !ids.empty())) {
+      if (may_stop && ++delivered_before >= most_delivered_before) {
         has_stopped = true;
         to_end = false;
       }
       return to_end;
     }
     first_new = first_new.value_or(id);
-    // The first new entry of a slot decides about the slot, because the group remembers one ID for
-    // all entries of a slot.
-    const StreamSlots slot = StreamSlots{1} << stream_slot(id);
-    if (((ours | of_others) & slot) == 0) {
-      (!read.may_deliver || read.may_deliver(id, entry) ? ours : of_others) |= slot;
-    }
-    if ((of_others & slot) != 0) {
-      to_end = ++passed < most_passed;
-      return to_end;
+    if (ids.empty() && read.may_deliver && !read.may_deliver(entry)) {
+      return false;
     }
     ids.push_back(id);
     to_end = visit(id, entry) && ids.size() != read.count;
@@ -328,11 +312,11 @@ ConsumerGroup::Delivery ConsumerGroup::read(const Read& read, const Stream::Visi
     }
   }
   // The count misses late entries and concurrent reads. It is exact again once nothing is left.
-  if (!tx_.alone() && of_others == 0 && (to_end || reached == progress.state.last)) {
+  if (!tx_.alone() && (to_end || reached == progress.state.last)) {
     group_.entries_read = static_cast<std::int64_t>(progress.state.added);
   }
   see_consumer(read.consumer);
-  group_.add(known(to_end ? std::max(reached, last) : reached, ~of_others));
+  group_.add(known(to_end ? std::max(reached, last) : reached));
   write(true);
   return {ids.size(), has_stopped};
 }
@@ -427,7 +411,7 @@ StreamId ConsumerGroup::delivered_upto() const {
 }
 
 void ConsumerGroup::pass_over(const StreamId& upto) {
-  group_.add(known(upto, all_stream_slots));
+  group_.add(known(upto));
   write(false);
 }
 

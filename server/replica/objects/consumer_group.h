@@ -66,8 +66,9 @@ class ConsumerGroup {
     std::string_view consumer;
     std::uint64_t count = 0;  // 0: all
     bool keeps = true;        // the entries become pending; false: NOACK
-    // Tells whether this node may deliver the entry, or leaves it to another node.
-    std::function<bool(const StreamId& id, const DottedCell& entry)> may_deliver;
+    // Gets the first new entry. False: the read delivers nothing, because it is not this node's
+    // turn.
+    std::function<bool(const DottedCell& entry)> may_deliver;
     // The read may end after some thousand entries that were delivered before. Later reads go on
     // behind these entries.
     bool may_stop = false;
@@ -103,7 +104,7 @@ class ConsumerGroup {
   void remove_all(const std::string& prefix);
   void write(bool by_reader);
   // The entries up to `upto` that this node knows now.
-  [[nodiscard]] DeliveredEntries known(const StreamId& upto, StreamSlots slots) const;
+  [[nodiscard]] DeliveredEntries known(const StreamId& upto) const;
   [[nodiscard]] DeliveredEntries skipped(const StreamId& last) const;
   [[nodiscard]] StreamId start() const;
   void note_start(const StreamId& from);

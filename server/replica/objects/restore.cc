@@ -231,8 +231,7 @@ class Restore {
       }
     }
     Stream stream(object_);
-    std::int64_t restored = 0;
-    StreamId first = last_stream_id;
+    std::map<StreamId, StreamEntry> missing;
     const std::map<StreamId, std::string> apart = entries_apart(stream);
     for (std::size_t i = 0; i < items_.size(); i += 2) {
       const StreamId id = stream_id(items_[i]);
@@ -243,18 +242,31 @@ class Restore {
       if (const auto here = apart.find(id); here != apart.end() && here->second == items_[i + 1]) {
         continue;
       }
-      ++restored;
-      first = std::min(first, id);
-      if (writes_) {
-        stream.put(id, decode_stream_entry(items_[i + 1]), {.base = Presence::absent});
-      }
+      missing.emplace(id, decode_stream_entry(items_[i + 1]));
+    }
+    if (writes_ && !missing.empty()) {
+      put_entries(stream, missing);
     }
     for (const auto& [name, delivered] : groups) {
-      if (restored > 0 && first <= delivered) {
+      if (!missing.empty() && missing.begin()->first <= delivered) {
         ConsumerGroup(object_, name).pass_over(delivered);
       }
     }
-    return restored;
+    return std::ssize(missing);
+  }
+
+  // The state comes first, so that other nodes do not take the entries for late ones of XADD
+  // (StreamArrivals).
+  static void put_entries(Stream& stream, const std::map<StreamId, StreamEntry>& entries) {
+    StreamState state = stream.state();
+    if (const auto& [id, entry] = *entries.rbegin(); id > state.last) {
+      state.last = id;
+      state.added = entry.number;
+    }
+    stream.set_state(state);
+    for (const auto& [id, entry] : entries) {
+      stream.put(id, entry, {.base = Presence::absent});
+    }
   }
 
   std::int64_t state() {

@@ -117,6 +117,8 @@ class Transaction {
   // the transaction.
   void belongs_to(std::string_view trace) { trace_ = trace; }
   [[nodiscard]] std::string_view trace() const { return trace_; }
+  void mark_as_blocking_pop() { is_blocking_pop_ = true; }
+  [[nodiscard]] bool is_blocking_pop() const { return is_blocking_pop_; }
   // `rules` must outlive the transaction. Without rules it may write everything.
   void set_feature_rules(const FeatureRules& rules) { feature_rules_ = &rules; }
   [[nodiscard]] StreamTag stream_tag() const { return alone_ ? 0 : feature_rules_->tag; }
@@ -363,6 +365,7 @@ class Transaction {
   // Changes that the overlay has and `ops_` has not. No inner map is empty.
   std::map<ObjectKey, std::map<CellName, Change>> hidden_;
   bool is_hiding_ = false;
+  bool is_blocking_pop_ = false;
   std::optional<std::int64_t> expires_through_ms_;
   std::size_t bytes_ = 0;
   // The change of the counts by a pending op; nullopt if `seen` does not tell enough.

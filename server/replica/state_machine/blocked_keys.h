@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <string>
 #include <string_view>
 #include <unordered_map>
 #include <utility>
@@ -11,7 +12,6 @@
 
 #include "crdt/cell_key.h"
 #include "crdt/entry.h"
-#include "crdt/small_vector.h"
 #include "crdt/stream_group.h"
 #include "server/replica/base/object_key_hash.h"
 
@@ -20,17 +20,28 @@ namespace starling::replica {
 // Runs on: core strand.
 class BlockedKeys {
  public:
+  enum class Effect : std::uint8_t {
+    changed,
+    removed,  // an element of a list or sorted set, by any command but a blocking pop
+    took,     // a blocking pop, or a delivery to a consumer of a group
+  };
+  struct Write {
+    std::uint64_t node = 0;  // the node whose client wrote
+    Effect effect = Effect::changed;
+    std::string group{};  // of a delivery
+
+    friend bool operator==(const Write&, const Write&) = default;
+  };
   struct Written {
     ObjectKey key;
-    std::uint64_t node = 0;  // the node whose client wrote
-    bool took = false;       // the write removed an element, or delivered entries to a consumer
+    Write write{};
   };
 
   void await(const ObjectKey& key) { awaited_.try_emplace(key); }
   void forget(const ObjectKey& key) { awaited_.erase(key); }
   [[nodiscard]] bool is_awaited(const ObjectKey& key) const { return awaited_.contains(key); }
 
-  void wrote(const Op& op, std::uint64_t node) {
+  void wrote(const Entry& entry, const Op& op) {
     if (awaited_.empty()) {
       return;
     }
@@ -43,18 +54,20 @@ class BlockedKeys {
     if (kind == CellKind::stream_state && !subkey.empty() && !subkey.starts_with(group_prefix)) {
       return;  // a consumer or a pending entry, which is nothing to wait for
     }
-    // Any other removal may make a list visible, because objects of two types may lie under one
-    // key.
-    const auto* const assign = std::get_if<Assign>(&op.change);
-    const bool took =
-        assign != nullptr
-            ? kind == CellKind::stream_state && is_stream_delivery(subkey, assign->bytes)
-            : std::holds_alternative<Remove>(op.change) &&
-                  (kind == CellKind::list_element || kind == CellKind::scored_member);
-    const std::pair what(node, took);
-    if (std::ranges::find(found->second, what) == found->second.end()) {
-      found->second.push_back(what);
-      written_.push_back({op.key.object, node, took});
+    Write write{entry.origin.node};
+    if (const auto* const assign = std::get_if<Assign>(&op.change)) {
+      if (kind == CellKind::stream_state && is_stream_delivery(subkey, assign->bytes)) {
+        write.effect = Effect::took;
+        write.group = subkey.substr(1);
+      }
+    } else if (entry.is_blocking_pop) {
+      write.effect = Effect::took;
+    } else if (kind == CellKind::list_element || kind == CellKind::scored_member) {
+      write.effect = Effect::removed;
+    }
+    if (std::ranges::find(found->second, write) == found->second.end()) {
+      found->second.push_back(write);
+      written_.push_back({op.key.object, std::move(write)});
     }
   }
   // After a state transfer: an element may have been added to any key.
@@ -65,7 +78,7 @@ class BlockedKeys {
       written_.push_back({key});
     }
   }
-  // The writes since the last call, each combination of key, node and `took` once.
+  // The writes since the last call, without repetitions.
   [[nodiscard]] std::vector<Written> take() {
     for (const Written& written : written_) {
       if (const auto found = awaited_.find(written.key); found != awaited_.end()) {
@@ -76,8 +89,7 @@ class BlockedKeys {
   }
 
  private:
-  using Noted = SmallVector<std::pair<std::uint64_t, bool>, 2>;
-  std::unordered_map<ObjectKey, Noted, ObjectKeyHash> awaited_;
+  std::unordered_map<ObjectKey, std::vector<Write>, ObjectKeyHash> awaited_;
   std::vector<Written> written_;
 };
 

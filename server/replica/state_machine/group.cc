@@ -169,6 +169,7 @@ std::expected<void, wire::Error> Group::write(Transaction& transaction,
   if (!transaction.trace().empty()) {
     own_entry_.trace = transaction.trace();
   }
+  own_entry_.is_blocking_pop = transaction.is_blocking_pop();
   if (!tells) {
     append_own_entry();
     return {};
@@ -200,6 +201,7 @@ void Group::append_own_entry() {
   entry.op_id.reset();
   entry.outcome.clear();
   entry.trace.clear();
+  entry.is_blocking_pop = false;
   constexpr std::size_t most_kept = 4096;
   if (entry.ops.capacity() > most_kept || entry.outcome.capacity() > most_kept) {
     free_buffer(entry);

@@ -68,9 +68,11 @@ Sibling take_value(Entry& entry, std::size_t i) {
   if (tracked_keys_.any()) {
     track(entry, op);
   }
-  blocked_keys_.wrote(op, entry.origin.node);
-  if (entry.origin != self_) {
-    stream_arrivals_.wrote(op);
+  blocked_keys_.wrote(entry, op);
+  if (kill != nullptr) {
+    stream_arrivals_.killed(op.key.object, kill->level);
+  } else if (entry.origin != self_) {
+    stream_arrivals_.wrote(op, entry.origin.node);
   }
   group_starts_.wrote(op);
   if (!has_format_2_ && needs_format_2(op, entry.origin == self_ && !recovering_)) {

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <unordered_map>
 #include <utility>
 #include <variant>
@@ -19,6 +20,9 @@ namespace starling::replica {
 // An entry of another node may arrive behind entries with greater IDs that a client has read. So a
 // client that goes on reading asks here which entries have come since. Only the newest ones are
 // kept, and only of streams that clients read.
+//
+// A restore or a copy writes old entries again, and these are no arrivals. Its node first writes a
+// state whose last ID covers them. XADD never gives an ID that is covered in this way.
 // Runs on: core strand.
 class StreamArrivals {
  public:
@@ -44,19 +48,24 @@ class StreamArrivals {
       read_in_round_ = 0;
     }
   }
-  // `op`: of another node.
-  void wrote(const Op& op) {
-    if (op.key.cell.kind() != CellKind::stream_entry ||
-        !std::holds_alternative<Assign>(op.change)) {
-      return;
-    }
-    constexpr std::size_t most_each = 4096;
-    if (const auto stream = streams_.find(op.key.object); stream != streams_.end()) {
-      std::deque<Arrival>& arrivals = stream->second.arrivals;
-      arrivals.push_back({++last_, stream_id(op.key.cell.subkey())});
-      if (arrivals.size() > most_each) {
-        arrivals.pop_front();
+  // `node`: the other node that has written the op.
+  void wrote(const Op& op, std::uint64_t node) {
+    const auto* const assign = std::get_if<Assign>(&op.change);
+    if (assign != nullptr && !streams_.empty() &&
+        object_type(op.key.cell.kind()) == ObjectType::stream) {
+      if (const auto stream = streams_.find(op.key.object); stream != streams_.end()) {
+        note(stream->second, op.key.cell, *assign, node);
       }
+    }
+  }
+  // After a delete or a flush by any node, IDs may begin anew.
+  void killed(const ObjectKey& key, ScopeLevel level) {
+    if (level != ScopeLevel::key) {
+      for (auto& [name, stream] : streams_) {
+        stream.last_ids.clear();
+      }
+    } else if (const auto stream = streams_.find(key); stream != streams_.end()) {
+      stream->second.last_ids.clear();
     }
   }
   // Those after the arrival with this number, with an ID up to `most`, in the order of arrival.
@@ -79,8 +88,23 @@ class StreamArrivals {
   static constexpr std::size_t recent_streams = 10'000;
   struct Stream {
     std::deque<Arrival> arrivals;
-    std::uint64_t round = 0;  // in which it was read last
+    std::uint64_t round = 0;                     // in which it was read last
+    std::map<std::uint64_t, StreamId> last_ids;  // in the latest state that each node has written
   };
+
+  void note(Stream& stream, const CellName& cell, const Assign& assign, std::uint64_t node) {
+    constexpr std::size_t most_each = 4096;
+    if (cell.kind() == CellKind::stream_state && cell.subkey().empty()) {
+      stream.last_ids[node] = decode_stream_state(assign.bytes).value_or(StreamState{}).last;
+    } else if (cell.kind() == CellKind::stream_entry &&
+               stream_id(cell.subkey()) > stream.last_ids[node]) {
+      stream.arrivals.push_back({++last_, stream_id(cell.subkey())});
+      if (stream.arrivals.size() > most_each) {
+        stream.arrivals.pop_front();
+      }
+    }
+  }
+
   std::unordered_map<ObjectKey, Stream, ObjectKeyHash> streams_;
   std::uint64_t round_ = 1;  // ends when `recent_streams` streams have been read in it
   std::size_t read_in_round_ = 0;

@@ -95,60 +95,56 @@ std::optional<std::vector<GroupRead>> group_reads(Call& call, const StreamReadOp
   return reads;
 }
 
-// A client that waits shares the entries with the clients of other nodes, slot by slot.
-ConsumerGroup::Delivery read_share(ConsumerGroup& group, ConsumerGroup::Read read,
-                                   Waiters::Turn& turn, const Stream::Visit& visit) {
-  std::optional<unsigned> slot_of_others;
-  read.may_stop = true;  // a command that may wait is never a long command
-  read.may_deliver = [&](const StreamId& id, const DottedCell& entry) {
-    const Sibling& written = entry.siblings().front();
-    const auto patience = turn.patience({group.name() + stream_subkey(id), written.dot.origin.node,
-                                         written.hlc, std::to_string(stream_slot(id))});
-    const bool is_ours = patience == 0u;
-    if (patience && !is_ours) {
-      slot_of_others = stream_slot(id);
-    }
-    return is_ours;
-  };
-  const ConsumerGroup::Delivery ours = group.read(read, visit);
-  if (ours.entries > 0 || !slot_of_others) {
-    return ours;
-  }
-  // This node has delivered all of its entries. It takes over one slot, since a node that was
-  // only late for a moment is about to deliver the rest itself: the last slot, which that node
-  // reaches last.
-  read.may_deliver = [&](const StreamId& id, const DottedCell&) {
-    return stream_slot(id) == *slot_of_others;
-  };
-  const ConsumerGroup::Delivery theirs = group.read(read, visit);
-  return {theirs.entries, ours.has_stopped || theirs.has_stopped};
-}
-
-// The entries that the group has not delivered yet.
-ConsumerGroup::Delivery read_new(Waiters& waiters, const ObjectKey& key, ConsumerGroup& group,
-                                 const ConsumerGroup::Read& read, bool waits, EntryList& entries) {
+// The entries that the group has not delivered yet. A client that may wait gets them in the turn of
+// this node; `deferral` is the earliest one of its streams.
+ConsumerGroup::Delivery read_new(const Call& call, const ObjectKey& key, ConsumerGroup& group,
+                                 ConsumerGroup::Read read, bool waits, EntryList& entries,
+                                 std::optional<Deferral>& deferral) {
   const auto add = [&](const StreamId& id, const DottedCell& cell) {
     return entries.add(id, cell);
   };
-  Waiters::Turn turn(waiters, key);
-  const auto delivery = waits ? read_share(group, read, turn, add) : group.read(read, add);
-  if (delivery.entries == 0) {
-    turn.pass();
-  } else if (waits) {
-    waiters.took(key);
+  if (!waits) {
+    return group.read(read, add);
+  }
+  Waiters& waiters = call.server.waiters();
+  const QueueName queue{key, group.name()};
+  std::optional<Deferral> later;
+  read.may_stop = true;  // a command that may wait is never a long command
+  read.may_deliver = [&](const DottedCell& entry) {
+    later = waiters.ask_for_turn(call.session, queue, [&] { return entry.winner(); });
+    return !later;
+  };
+  const ConsumerGroup::Delivery delivery = group.read(read, add);
+  if (later) {
+    deferral = deferral && deferral->until_us < later->until_us ? deferral : later;
+  } else if (delivery.entries > 0) {
+    waiters.took(queue);
+  } else if (!delivery.has_stopped && !call.tx->must_retry()) {
+    waiters.found_empty(queue);
   }
   return delivery;
 }
 
-// The one stream that is offered to a waiting client. Answers the error if its group is gone.
-std::optional<std::vector<GroupRead>> offered_read(Call& call, const ObjectKey& key,
-                                                   const std::string& group) {
-  Object object = call.object(key.key);
-  if (!ConsumerGroup(object, group).exists()) {
-    answer_gone(call, object);
-    return std::nullopt;
+// A waiting client reads the stream that it is offered, or all if it has waited for the turn of
+// this node. Answers the error if a group is gone.
+std::optional<std::vector<GroupRead>> offered_reads(Call& call, const StreamReadOptions& options) {
+  const Waiters& waiters = call.server.waiters();
+  std::vector<GroupRead> reads;
+  if (waiters.is_deferred(call.session)) {
+    for (const std::string_view key : call.args.subspan(options.keys, options.streams)) {
+      reads.push_back({key, std::nullopt});
+    }
+  } else {
+    reads.push_back({waiters.offered()->key, std::nullopt});
   }
-  return std::vector<GroupRead>{{key.key, std::nullopt}};
+  for (const GroupRead& read : reads) {
+    Object object = call.object(read.key);
+    if (!ConsumerGroup(object, std::string(call[options.group])).exists()) {
+      answer_gone(call, object);
+      return std::nullopt;
+    }
+  }
+  return reads;
 }
 
 void xreadgroup(Call& call) {
@@ -158,11 +154,8 @@ void xreadgroup(Call& call) {
   }
   const std::string group_name(call[options->group]);
   const bool waits = options->timeout_ms && call.may_wait;
-  Waiters& waiters = call.server.waiters();
-  const bool has_waited = waiters.offered() != nullptr;
-  const ObjectKey offered = has_waited ? *waiters.offered() : ObjectKey{};
-  const auto reads =
-      has_waited ? offered_read(call, offered, group_name) : group_reads(call, *options);
+  const bool has_waited = call.server.waiters().offered() != nullptr;
+  const auto reads = has_waited ? offered_reads(call, *options) : group_reads(call, *options);
   if (!reads) {
     return;
   }
@@ -171,6 +164,7 @@ void xreadgroup(Call& call) {
       options->count == 0 && has_waited ? most_after_waiting : options->count;
   StreamReadReply found(call);
   bool is_unfinished = false;
+  std::optional<Deferral> deferral;
   for (const GroupRead& read : *reads) {
     Object object = call.object(read.key);
     ConsumerGroup group(object, group_name);
@@ -181,8 +175,8 @@ void xreadgroup(Call& call) {
       continue;
     }
     const auto delivery =
-        read_new(waiters, object.key(), group, {call[options->consumer], count, options->keeps, {}},
-                 waits, entries);
+        read_new(call, object.key(), group, {call[options->consumer], count, options->keeps, {}},
+                 waits, entries, deferral);
     is_unfinished = is_unfinished || delivery.has_stopped;
     if (delivery.entries > 0) {
       found.add(read.key, entries);
@@ -197,7 +191,8 @@ void xreadgroup(Call& call) {
     for (std::size_t i = 0; i < options->streams; ++i) {
       keys.push_back({call.db, call[options->keys + i]});
     }
-    wait_for_keys(call, keys, ObjectType::stream, *options->timeout_ms, {.group = group_name});
+    wait_for_keys(call, keys, ObjectType::stream, *options->timeout_ms, {.group = group_name},
+                  std::move(deferral));
   } else {
     call.reply.nil_array();
   }

@@ -54,12 +54,9 @@ void rpushx(Call& call) { push(call, ListEnd::right, true); }
 
 // Takes elements from one end. Nodes that are cut off from each other may return the same element,
 // as with SPOP.
-std::vector<List::Element> take(Object& object, ListEnd end, std::size_t count,
-                                std::size_t passed = 0) {
+std::vector<List::Element> take(Object& object, ListEnd end, std::size_t count) {
   List list(object);
-  auto elements = list.ends(end, passed + (count == 1 ? 1 : std::min(count, list.size())));
-  elements.erase(elements.begin(),
-                 elements.begin() + static_cast<std::ptrdiff_t>(std::min(passed, elements.size())));
+  auto elements = list.ends(end, count == 1 ? 1 : std::min(count, list.size()));
   list.remove(elements);
   return elements;
 }
@@ -113,12 +110,11 @@ std::optional<ListEnd> end_at(const Call& call, std::size_t argument) {
   return std::nullopt;
 }
 
-void reply_taken(Call& call, Object& object, std::string_view key, const PopOptions& options,
-                 std::size_t passed = 0) {
+void reply_taken(Call& call, Object& object, std::string_view key, const PopOptions& options) {
   call.reply.array(2);
   call.reply.bulk(key);
-  reply_values(call, take(object, options.from_first ? ListEnd::left : ListEnd::right,
-                          options.count, passed));
+  reply_values(call,
+               take(object, options.from_first ? ListEnd::left : ListEnd::right, options.count));
 }
 
 void lmpop(Call& call) {
@@ -141,7 +137,7 @@ void lmpop(Call& call) {
 
 // If source and target are the same list, the element is pushed before it is popped, so that a list
 // with one element is not deleted.
-void move(Call& call, ListEnd from, ListEnd to, std::size_t passed = 0) {
+void move(Call& call, ListEnd from, ListEnd to) {
   auto source = list_at(call, call[1]);
   if (!source) {
     return;
@@ -150,11 +146,10 @@ void move(Call& call, ListEnd from, ListEnd to, std::size_t passed = 0) {
     call.reply.nil();
     return;
   }
-  auto elements = List(*source).ends(from, 1 + passed);
+  const auto elements = List(*source).ends(from, 1);
   if (elements.empty()) {
     return;  // the transaction answers the error
   }
-  elements.erase(elements.begin(), elements.end() - 1);
   if (call[1] == call[2]) {
     List(*source).take_in(to, elements.front());
     List(*source).remove(elements);
@@ -184,16 +179,10 @@ void rpoplpush(Call& call) { move(call, ListEnd::right, ListEnd::left); }
 Taking taking_from(ListEnd end) {
   Taking taking;
   taking.type = ObjectType::list;
-  taking.next = [end](Object& object, std::size_t count) {
-    std::vector<Offered> next;
-    for (List::Element& element : List(object).ends(end, count)) {
-      const CellName cell(CellKind::list_element, element.position);
-      const Sibling* written = object.transaction().dotted(object.key(), cell).winner();
-      next.push_back({std::move(element.position),
-                      written == nullptr ? 0 : written->dot.origin.node,
-                      written == nullptr ? 0 : written->hlc});
-    }
-    return next;
+  taking.first = [end](Object& object) {
+    const auto elements = List(object).ends(end, 1);
+    return CellName(CellKind::list_element,
+                    elements.empty() ? std::string() : elements.front().position);
   };
   return taking;
 }
@@ -206,8 +195,8 @@ void pop_or_wait(Call& call, ListEnd end) {
   Taking taking = taking_from(end);
   taking.keys.assign(call.args.begin() + 1, call.args.end() - 1);
   taking.timeout_ms = *timeout;
-  taking.take = [&](Object& object, std::string_view key, std::size_t passed) {
-    const auto elements = take(object, end, 1, passed);
+  taking.take = [&](Object& object, std::string_view key) {
+    const auto elements = take(object, end, 1);
     call.reply.array(2);
     call.reply.bulk(key);
     call.reply.bulk(elements.empty() ? std::string() : elements.front().value);
@@ -227,8 +216,8 @@ void blmpop(Call& call) {
   Taking taking = taking_from(options->from_first ? ListEnd::left : ListEnd::right);
   taking.keys = options->keys;
   taking.timeout_ms = *timeout;
-  taking.take = [&](Object& object, std::string_view key, std::size_t passed) {
-    reply_taken(call, object, key, *options, passed);
+  taking.take = [&](Object& object, std::string_view key) {
+    reply_taken(call, object, key, *options);
   };
   take_or_wait(call, taking);
 }
@@ -242,9 +231,7 @@ void move_or_wait(Call& call, ListEnd from, ListEnd to, std::size_t timeout_at) 
   taking.keys = {call[1]};
   taking.timeout_ms = *timeout;
   taking.answers_element = true;
-  taking.take = [&](Object&, std::string_view, std::size_t passed) {
-    move(call, from, to, passed);
-  };
+  taking.take = [&](Object&, std::string_view) { move(call, from, to); };
   take_or_wait(call, taking);
 }
 

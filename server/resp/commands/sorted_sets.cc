@@ -217,13 +217,13 @@ void zscan(Call& call) {
 
 using Direction = ScoreOrder::Direction;
 
-ScoredMembers pop(Object& object, std::size_t count, Direction direction, std::size_t passed = 0) {
+ScoredMembers pop(Object& object, std::size_t count, Direction direction) {
   ScoredMembers popped;
   object.transaction().by_score(object.key(), [&](const ScoreOrder& index) {
     if (!object.transaction().step(std::min(count, index.size()))) {
       return;
     }
-    index.for_each(passed, count, direction, [&](const ScoreOrder::Entry& entry) {
+    index.for_each(0, count, direction, [&](const ScoreOrder::Entry& entry) {
       popped.push_back({entry.score, std::string(entry.member)});
       object.transaction().step(0);
     });
@@ -262,9 +262,9 @@ void zpopmin(Call& call) { pop_from_one(call, Direction::up); }
 void zpopmax(Call& call) { pop_from_one(call, Direction::down); }
 
 void reply_popped_members(Call& call, Object& object, std::string_view key,
-                          const PopOptions& options, std::size_t passed = 0) {
+                          const PopOptions& options) {
   const auto popped =
-      pop(object, options.count, options.from_first ? Direction::up : Direction::down, passed);
+      pop(object, options.count, options.from_first ? Direction::up : Direction::down);
   call.reply.array(2);
   call.reply.bulk(key);
   call.reply.array(popped.size());
@@ -298,21 +298,13 @@ void zmpop(Call& call) {
 Taking taking_from(Direction direction) {
   Taking taking;
   taking.type = ObjectType::sorted_set;
-  taking.next = [direction](Object& object, std::size_t count) {
-    std::vector<Offered> next;
+  taking.first = [direction](Object& object) {
+    std::string member;
     object.transaction().by_score(object.key(), [&](const ScoreOrder& index) {
-      index.for_each(0, count, direction, [&](const ScoreOrder::Entry& entry) {
-        next.push_back({std::string(entry.member), 0, 0});
-      });
+      index.for_each(0, 1, direction,
+                     [&](const ScoreOrder::Entry& entry) { member = entry.member.view(); });
     });
-    for (Offered& member : next) {
-      const CellName cell(CellKind::scored_member, member.name);
-      if (const Sibling* base = object.transaction().dotted(object.key(), cell).winner()) {
-        member.writer = base->dot.origin.node;
-        member.written = base->hlc;
-      }
-    }
-    return next;
+    return CellName(CellKind::scored_member, member);
   };
   return taking;
 }
@@ -325,8 +317,8 @@ void pop_or_wait(Call& call, Direction direction) {
   Taking taking = taking_from(direction);
   taking.keys.assign(call.args.begin() + 1, call.args.end() - 1);
   taking.timeout_ms = *timeout;
-  taking.take = [&](Object& object, std::string_view key, std::size_t passed) {
-    const auto popped = pop(object, 1, direction, passed);
+  taking.take = [&](Object& object, std::string_view key) {
+    const auto popped = pop(object, 1, direction);
     call.reply.array(3);
     call.reply.bulk(key);
     call.reply.bulk(popped.empty() ? std::string() : popped.front().member);
@@ -347,8 +339,8 @@ void bzmpop(Call& call) {
   Taking taking = taking_from(options->from_first ? Direction::up : Direction::down);
   taking.keys = options->keys;
   taking.timeout_ms = *timeout;
-  taking.take = [&](Object& object, std::string_view key, std::size_t passed) {
-    reply_popped_members(call, object, key, *options, passed);
+  taking.take = [&](Object& object, std::string_view key) {
+    reply_popped_members(call, object, key, *options);
   };
   take_or_wait(call, taking);
 }

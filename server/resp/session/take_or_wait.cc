@@ -4,10 +4,22 @@
 #include <limits>
 #include <utility>
 
+#include "crdt/mutants.h"
 #include "crdt/string.h"
 #include "server/resp/session/session.h"
 
 namespace starling::resp {
+namespace {
+
+void take_in_turn(Call& call, const Taking& taking, replica::Object& object, std::string_view key) {
+  taking.take(object, key);
+  if (call.may_wait && !call.tx->must_retry() && !call.tx->alone()) {
+    call.tx->mark_as_blocking_pop();
+    call.server.waiters().took({object.key()});
+  }
+}
+
+}  // namespace
 
 std::optional<std::int64_t> timeout_ms(const Call& call, std::size_t argument) {
   const auto seconds = parse_long(call[argument]);
@@ -25,7 +37,7 @@ std::optional<std::int64_t> timeout_ms(const Call& call, std::size_t argument) {
 }
 
 void wait_for_keys(Call& call, const std::vector<ObjectKey>& keys, ObjectType type,
-                   std::int64_t timeout_ms, StreamWait streams) {
+                   std::int64_t timeout_ms, StreamWait streams, std::optional<Deferral> deferral) {
   if (call.tx->must_retry()) {
     return;  // the keys may have elements
   }
@@ -39,20 +51,26 @@ void wait_for_keys(Call& call, const std::vector<ObjectKey>& keys, ObjectType ty
     waiters.wait(call.session, keys, type, ends ? std::optional(deadline_us) : std::nullopt,
                  std::move(streams));
   }
+  waiters.defer(call.session, std::move(deferral));
   call.session.ask_again(Session::Awaits::element);
 }
 
 void take_or_wait(Call& call, const Taking& taking) {
   Waiters& waiters = call.server.waiters();
   const ObjectKey* const offered = waiters.offered();
+  const bool tries_all = offered == nullptr || waiters.is_deferred(call.session);
   std::vector<ObjectKey> keys;
+  std::optional<Deferral> deferral;
   for (const std::string_view name : taking.keys) {
     keys.push_back({call.db, name});
-    if (offered != nullptr && *offered != keys.back()) {
+    if ((deferral && !mutant("later_key_overtakes")) || (!tries_all && *offered != keys.back())) {
       continue;
     }
     replica::Object object = call.object(name);
     if (!object.exists()) {
+      if (!call.tx->must_retry()) {
+        waiters.found_empty({keys.back()});
+      }
       continue;
     }
     if (!object.is(taking.type)) {
@@ -62,10 +80,13 @@ void take_or_wait(Call& call, const Taking& taking) {
       call.wrong_type();
       return;
     }
-    const auto next = [&](std::size_t count) { return taking.next(object, count); };
-    if (const auto passed = call.may_wait ? waiters.choose(keys.back(), next) : 0) {
-      waiters.took(keys.back());
-      taking.take(object, name, *passed);
+    if (call.may_wait) {
+      deferral = waiters.ask_for_turn(call.session, {keys.back()}, [&] {
+        return call.tx->dotted(object.key(), taking.first(object)).winner();
+      });
+    }
+    if (!deferral) {
+      take_in_turn(call, taking, object, name);
       return;
     }
   }
@@ -73,7 +94,7 @@ void take_or_wait(Call& call, const Taking& taking) {
     taking.answers_element ? call.reply.nil() : call.reply.nil_array();
     return;
   }
-  wait_for_keys(call, keys, taking.type, taking.timeout_ms);
+  wait_for_keys(call, keys, taking.type, taking.timeout_ms, {}, std::move(deferral));
 }
 
 }  // namespace starling::resp

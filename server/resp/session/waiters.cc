@@ -1,31 +1,17 @@
 #include "server/resp/session/waiters.h"
 
 #include <algorithm>
+#include <bit>
 #include <iterator>
-#include <limits>
 
 #include "crdt/mutants.h"
-#include "server/replica/base/splitmix.h"
+#include "server/replica/state_machine/blocked_keys.h"
 #include "server/resp/session/session.h"
 
 namespace starling::resp {
 namespace {
 
-// A node leaves an element to other nodes for at most this long, and for one round trip to each of
-// them. Between nodes in one place, an element and a waiting client meet within 100 ms
-// (docs/semantics.md).
-constexpr std::uint64_t longest_us = 60'000;
-// The limit of that wait, however long the round trips are.
-constexpr std::uint64_t longest_distant_us = 1'000'000;
-// A node counts as taking from a key for this long after its last element.
-constexpr std::uint64_t remembered_us = 10'000'000;
 constexpr std::size_t most_idle = 10'000;
-// A node looks at this many elements to find one that it may take.
-constexpr std::size_t most_looked_at = 64;
-
-std::uint64_t weight(const std::string& name, std::uint64_t node) {
-  return replica::splitmix64(hash_key(name) ^ replica::splitmix64(node));
-}
 
 }  // namespace
 
@@ -43,7 +29,8 @@ void Waiters::wait(Session& session, const std::vector<ObjectKey>& keys, ObjectT
     deadlines_.emplace(*deadline_us, ticket);
     backend_.wake_by(*deadline_us);
   }
-  waits_.emplace(ticket, Wait{&session, keys, type, deadline_us, std::move(streams)});
+  waits_.emplace(ticket, Wait{&session, keys, type, deadline_us, std::move(streams),
+                              backend_.now().monotonic_us});
 }
 
 void Waiters::leave(const Session& session) {
@@ -57,6 +44,11 @@ void Waiters::leave(const Session& session) {
   tickets_.erase(held);
   if (wait.deadline_us) {
     deadlines_.erase({*wait.deadline_us, ticket});
+  }
+  if (wait.deferral) {
+    deferrals_.erase({wait.deferral->until_us, ticket});
+    offer_again(wait);  // to the clients behind this one
+    backend_.want_tick(0);
   }
   const std::uint64_t now_us = backend_.now().monotonic_us;
   for (const ObjectKey& name : wait.keys) {
@@ -99,13 +91,12 @@ Waiters::Key& Waiters::remember(const ObjectKey& name, std::uint64_t now_us) {
 
 void Waiters::forget_idle(std::uint64_t now_us) {
   while (!idle_.empty() &&
-         (idle_.size() > most_idle || idle_.front().first + remembered_us <= now_us)) {
+         (idle_.size() > most_idle || idle_.front().first + QueueTurn::remembered_us <= now_us)) {
     const auto [since_us, name] = std::move(idle_.front());
     idle_.pop_front();
     const auto key = keys_.find(name);
     if (key != keys_.end() && key->second.waiting.empty() && key->second.idle_us == since_us) {
       backend_.replica().blocked_keys().forget(name);
-      again_.erase({key->second.again_us, name});
       keys_.erase(key);
     }
   }
@@ -113,16 +104,25 @@ void Waiters::forget_idle(std::uint64_t now_us) {
 
 // ---------------------------------------------------------------- offers
 
-void Waiters::note(const replica::BlockedKeys::Written& written, std::uint64_t now_us) {
-  const auto found = keys_.find(written.key);
-  if (found == keys_.end()) {
-    return;
-  }
-  if (written.took && written.node != backend_.replica().node()) {
-    found->second.takers[written.node] = now_us;
-  }
-  if (!written.took && !found->second.waiting.empty()) {
-    ready_.push_back(written.key);
+void Waiters::note_writes(std::uint64_t now_us) {
+  using Effect = replica::BlockedKeys::Effect;
+  replica::Replica& replica = backend_.replica();
+  for (const auto& [name, write] : replica.blocked_keys().take()) {
+    const auto key = keys_.find(name);
+    if (key == keys_.end()) {
+      continue;
+    }
+    if (write.effect != Effect::changed && write.node != replica.node()) {
+      // Any removal of an older version may be a blocking pop.
+      const bool is_older = replica.feature_level(write.node) < wire::marked_pops_feature;
+      if (write.effect == Effect::took || is_older || mutant("removal_takes_turn")) {
+        turn_of(key->second, write.group, now_us).taken_elsewhere(now_us, is_older);
+      }
+    }
+    // Even a removal may make a list visible, because objects of two types may lie under one key.
+    if (!key->second.waiting.empty() && (ready_.empty() || ready_.back() != name)) {
+      ready_.push_back(name);
+    }
   }
 }
 
@@ -170,7 +170,7 @@ bool Waiters::offer_to_line(const ObjectKey& name, ObjectType type) {
       case nothing:
         break;
       case element:
-        if (type != ObjectType::stream) {
+        if (type != ObjectType::stream && !passes_over(*next, name)) {
           return true;
         }
         break;
@@ -192,15 +192,15 @@ void Waiters::hold_up(const ObjectKey& name) {
   }
 }
 
-void Waiters::offer_again(const ObjectKey& name, std::uint64_t at_us) {
-  const std::uint64_t now_us = backend_.now().monotonic_us;
-  Key& key = remember(name, now_us);
-  if ((key.again_us <= now_us || at_us < key.again_us) && !mutant("left_for_ever")) {
-    again_.erase({key.again_us, name});
-    key.again_us = at_us;
-    again_.emplace(at_us, name);
-    backend_.wake_by(at_us);
+void Waiters::offer_again(const Wait& wait) {
+  if (wait.deferral && !mutant("left_for_ever")) {
+    ready_.insert(ready_.end(), wait.keys.begin(), wait.keys.end());
   }
+}
+
+bool Waiters::passes_over(Ticket ticket, const ObjectKey& key) const {
+  const auto wait = waits_.find(ticket);
+  return wait != waits_.end() && wait->second.deferral && wait->second.deferral->key != key;
 }
 
 void Waiters::serve() {
@@ -209,14 +209,13 @@ void Waiters::serve() {
   }
   const std::uint64_t now_us = backend_.now().monotonic_us;
   for (;;) {
-    for (const auto& written : backend_.replica().blocked_keys().take()) {
-      note(written, now_us);
-    }
-    while (!again_.empty() && again_.begin()->first <= now_us) {
-      ready_.push_back(again_.begin()->second);
-      again_.erase(again_.begin());
+    note_writes(now_us);
+    while (!deferrals_.empty() && deferrals_.begin()->first <= now_us) {
+      offer_again(waits_.at(deferrals_.begin()->second));
+      deferrals_.erase(deferrals_.begin());
     }
     while (!deadlines_.empty() && deadlines_.begin()->first <= now_us) {
+      offer_again(waits_.at(deadlines_.begin()->second));
       ended_.emplace_back(deadlines_.begin()->second, End::timeout);
       deadlines_.erase(deadlines_.begin());
     }
@@ -240,8 +239,8 @@ void Waiters::serve() {
   if (!deadlines_.empty()) {
     backend_.wake_by(deadlines_.begin()->first);
   }
-  if (!again_.empty()) {
-    backend_.wake_by(again_.begin()->first);
+  if (!deferrals_.empty()) {
+    backend_.wake_by(deferrals_.begin()->first);
   }
 }
 
@@ -255,109 +254,78 @@ void Waiters::serve_all() {
   serve();
 }
 
-// ---------------------------------------------------------------- sharing between nodes
+// ---------------------------------------------------------------- turns of nodes
 
-std::uint64_t Waiters::patience_us(const ObjectKey& key, const Offered& offered) const {
+QueueTurn& Waiters::turn_of(Key& key, const std::string& group, std::uint64_t now_us) {
+  if (std::has_single_bit(key.turns.size()) && !key.turns.contains(group)) {  // groups come and go
+    std::erase_if(key.turns, [&](const auto& one) { return one.second.is_idle(now_us); });
+  }
+  return key.turns[group];
+}
+
+std::optional<Deferral> Waiters::ask_for_turn(const Session& session, const QueueName& queue,
+                                              const First& first) {
   const replica::Replica& replica = backend_.replica();
-  const std::uint64_t self = replica.node();
+  if (replica.live_members() == 1) {
+    return std::nullopt;
+  }
+  const replica::Now now = backend_.now();
+  note_writes(now.monotonic_us);
+  const Sibling* const written = first();
+  const std::uint64_t written_ms = written == nullptr ? 0 : hlc_unix_ms(written->hlc);
+  const Wait* const wait = hold(session) ? &waits_.at(tickets_.at(&session)) : nullptr;
+  QueueTurn& turn = turn_of(remember(queue.key, now.monotonic_us), queue.group, now.monotonic_us);
+  const std::uint64_t at_us =
+      turn.plan({.rank = replica.rank(queue.key),
+                 .members = replica.live_members(),
+                 .round_trip_us = mutant("round_trip_ignored") ? 0 : replica.round_trip_us(),
+                 .has_just_come = wait != nullptr && !wait->deferral,
+                 .is_own = written != nullptr && written->dot.origin.node == replica.node(),
+                 .age_us = (now.unix_ms - std::min(written_ms, now.unix_ms)) * 1000},
+                now.monotonic_us);
+  // The only consumer must not time out beside an element.
+  const bool is_last_chance = wait != nullptr && wait->deadline_us &&
+                              *wait->deadline_us <= now.monotonic_us &&
+                              !turn.was_taken_elsewhere_after(wait->since_us);
+  if (at_us <= now.monotonic_us || is_last_chance) {
+    return std::nullopt;
+  }
+  return Deferral{queue.key, at_us};
+}
+
+void Waiters::took(const QueueName& queue) {
   const std::uint64_t now_us = backend_.now().monotonic_us;
-  bool known = false;        // true if this node takes from the key
-  std::uint64_t others = 0;  // number of other nodes that take from it
-  std::uint64_t before = 0;
-  const std::string& share = offered.share.empty() ? offered.name : offered.share;
-  if (const auto found = keys_.find(key); found != keys_.end()) {
-    for (const auto& [node, last_us] : found->second.takers) {
-      if (last_us + remembered_us > now_us) {
-        known = known || node == self;
-        others += node != self ? 1 : 0;
-        before += weight(share, node) > weight(share, self) ? 1 : 0;
-      }
+  turn_of(remember(queue.key, now_us), queue.group, now_us).taken_here(now_us);
+}
+
+void Waiters::found_empty(const QueueName& queue) {
+  if (const auto key = keys_.find(queue.key); key != keys_.end()) {
+    if (const auto turn = key->second.turns.find(queue.group); turn != key->second.turns.end()) {
+      turn->second.found_empty();
     }
   }
-  if (others > 0) {
-    return before == 0 ? 0 : turns_us(before, others);
-  }
-  // If this node does not take from the key yet, the node of the writer goes first, because a
-  // client may wait there.
-  return known || offered.writer == self ? 0
-                                         : turns_us(1 + replica.rank(key), replica.live_members());
 }
 
-// The element must reach the node whose turn it is, and the removal must come back.
-std::uint64_t Waiters::turns_us(std::uint64_t before, std::uint64_t turns) const {
-  const std::uint64_t round_trip_us =
-      mutant("round_trip_ignored") ? 0 : backend_.replica().round_trip_us();
-  return std::min(before * (longest_us / turns + round_trip_us), longest_distant_us);
+void Waiters::defer(const Session& session, std::optional<Deferral> deferral) {
+  const Ticket ticket = tickets_.at(&session);
+  Wait& wait = waits_.at(ticket);
+  if (wait.deferral) {
+    deferrals_.erase({wait.deferral->until_us, ticket});
+  }
+  if (wait.deferral && deferral && wait.deferral->key != deferral->key &&
+      wait.type != ObjectType::stream) {
+    ready_.push_back(
+        wait.deferral->key);  // the clients behind this one need deferrals of their own
+  }
+  if (deferral) {
+    deferrals_.emplace(deferral->until_us, ticket);
+    backend_.wake_by(deferral->until_us);
+  }
+  wait.deferral = std::move(deferral);
 }
 
-bool Waiters::is_shared(const ObjectKey& key) const {
-  const auto found = keys_.find(key);
-  return found != keys_.end() && std::ranges::any_of(found->second.takers, [&](const auto& taker) {
-           return taker.first != backend_.replica().node() &&
-                  taker.second + remembered_us > backend_.now().monotonic_us;
-         });
-}
-
-Waiters::Turn::Turn(Waiters& waiters, const ObjectKey& key)
-    : waiters_(waiters),
-      key_(key),
-      now_(waiters.backend_.now()),
-      again_us_(std::numeric_limits<std::uint64_t>::max()) {}
-
-std::optional<std::uint64_t> Waiters::Turn::patience(const Offered& offered) {
-  const std::uint64_t patience = waiters_.patience_us(key_, offered);
-  // Measures by the clock of the writer, which may be ahead, and by this node's clock since it
-  // first saw the element.
-  std::uint64_t since_us = now_.monotonic_us;
-  if (const auto known = waiters_.keys_.find(key_); known != waiters_.keys_.end()) {
-    const auto seen = known->second.left.find(offered.name);
-    since_us = seen == known->second.left.end() ? since_us : seen->second;
-  }
-  const std::uint64_t written_ms = std::min(hlc_unix_ms(offered.written), now_.unix_ms);
-  const std::uint64_t lain_us =
-      std::max(now_.monotonic_us - since_us, (now_.unix_ms - written_ms) * 1000);
-  if (lain_us >= patience) {
-    return patience;
-  }
-  left_.emplace(offered.name, since_us);
-  again_us_ = std::min(again_us_, now_.monotonic_us + patience - lain_us);
-  return std::nullopt;
-}
-
-void Waiters::Turn::pass() {
-  if (!left_.empty()) {
-    waiters_.offer_again(key_, again_us_);
-    waiters_.keys_.at(key_).left = std::move(left_);
-  }
-}
-
-// Takes in order, unless several nodes take from the key. Elements of other nodes are taken from
-// the far end, because their owners reach those last (like thieves in Blumofe, Leiserson 1999).
-std::optional<std::size_t> Waiters::choose(const ObjectKey& name, const Next& next) {
-  const bool shared = is_shared(name);
-  auto offered = next(shared ? most_looked_at : 1);
-  if (!shared && !offered.empty() && patience_us(name, offered.front()) > 0) {
-    offered = next(most_looked_at);  // all of them begin to wait for their node at the same time
-  }
-  Turn turn(*this, name);
-  std::optional<std::size_t> allowed;
-  std::uint64_t least = std::numeric_limits<std::uint64_t>::max();
-  for (std::size_t i = 0; i < offered.size() && least > 0; ++i) {
-    const auto patience = turn.patience(offered[i]);
-    if (patience && (shared ? *patience <= least : i == 0)) {
-      allowed = i;
-      least = *patience;
-    }
-  }
-  if (!allowed) {
-    turn.pass();
-  }
-  return allowed;
-}
-
-void Waiters::took(const ObjectKey& key) {
-  const std::uint64_t now_us = backend_.now().monotonic_us;
-  remember(key, now_us).takers[backend_.replica().node()] = now_us;
+bool Waiters::is_deferred(const Session& session) const {
+  return hold(session) && waits_.at(tickets_.at(&session)).deferral.has_value();
 }
 
 }  // namespace starling::resp

@@ -15,22 +15,26 @@
 #include <vector>
 
 #include "crdt/cell_key.h"
-#include "crdt/hybrid_clock.h"
+#include "crdt/dotted_cell.h"
 #include "crdt/stream.h"
 #include "server/replica/base/object_key_hash.h"
-#include "server/replica/state_machine/blocked_keys.h"
 #include "server/resp/backend.h"
+#include "server/resp/session/queue_turn.h"
 
 namespace starling::resp {
 
 class Session;
 
-// An element that a command would take: of a list or of a sorted set.
-struct Offered {
-  std::string name;
-  std::uint64_t writer = 0;  // the node that wrote it
-  Hlc written = 0;
-  std::string share{};  // all elements of a share belong to the same node; empty: the name
+// A list, a sorted set, or one consumer group of a stream.
+struct QueueName {
+  ObjectKey key;
+  std::string group{};
+};
+
+// A key has an element for a client, but this node's turn has not come yet.
+struct Deferral {
+  ObjectKey key;
+  std::uint64_t until_us = 0;
 };
 
 // The position of a client that waits for entries of streams.
@@ -45,11 +49,8 @@ struct StreamWait {
 // now may. A ready key is offered to the waiting clients in the order of their arrival, until
 // nothing is left (as in Redis).
 //
-// Nodes that take from the same key share its elements, so that two nodes rarely take the same one.
-// Each element belongs to one of the nodes that took something lately (rendezvous hashing), and
-// this node takes it at once. The other nodes leave it alone for a while, the next in rank for the
-// shortest time, and longer if nodes are far apart. So a single consumer gets all elements in
-// order, at whichever node it waits, and no client waits for a node that has gone (decision 0021).
+// Nodes that take from the same queue take turns (QueueTurn), so that two of them rarely take the
+// same element.
 // Runs on: core strand.
 class Waiters {
  public:
@@ -77,29 +78,17 @@ class Waiters {
   // The key that is being offered; null if the command runs for the first time.
   [[nodiscard]] const ObjectKey* offered() const { return offered_; }
 
-  // -- sharing between nodes --
-  // Returns the next `count` elements that the command would take.
-  using Next = std::function<std::vector<Offered>(std::size_t count)>;
-  // The index of the element that this node may take now. nullopt if there is none yet; the key is
-  // then offered again later.
-  [[nodiscard]] std::optional<std::size_t> choose(const ObjectKey& key, const Next& next);
-  void took(const ObjectKey& key);
-  // The same for a command that looks at one element after the other.
-  class Turn {
-   public:
-    Turn(Waiters& waiters, const ObjectKey& key);
-    // How long the element had to be left to other nodes; nullopt if that time is not over.
-    [[nodiscard]] std::optional<std::uint64_t> patience(const Offered& offered);
-    // Nothing was taken. The key is offered again when another node has had its turn.
-    void pass();
-
-   private:
-    Waiters& waiters_;
-    ObjectKey key_;
-    replica::Now now_;
-    std::map<std::string, std::uint64_t> left_;
-    std::uint64_t again_us_;
-  };
+  // -- turns of nodes --
+  // Returns the write of the first element; null if it is not known.
+  using First = std::function<const Sibling*()>;
+  // nullopt if the client may take the first element of the queue now.
+  [[nodiscard]] std::optional<Deferral> ask_for_turn(const Session& session, const QueueName& queue,
+                                                     const First& first);
+  void took(const QueueName& queue);
+  void found_empty(const QueueName& queue);
+  // Offers the waiting client its keys again when the deferral ends. nullopt: it found no element.
+  void defer(const Session& session, std::optional<Deferral> deferral);
+  [[nodiscard]] bool is_deferred(const Session& session) const;
 
  private:
   using Ticket = std::uint64_t;  // in the order of arrival
@@ -109,31 +98,28 @@ class Waiters {
     ObjectType type = ObjectType::none;
     std::optional<std::uint64_t> deadline_us;
     StreamWait streams;
+    std::uint64_t since_us = 0;
+    std::optional<Deferral> deferral{};
   };
   struct Key {
     std::map<ObjectType, std::set<Ticket>> waiting;
-    // For each node the time when it last took something.
-    std::map<std::uint64_t, std::uint64_t> takers;
-    // Elements that are left to other nodes, and since when.
-    std::map<std::string, std::uint64_t> left;
-    bool held_up = false;        // true if the key is in `held_up_`
-    std::uint64_t again_us = 0;  // time of the next offer; 0: none is planned
-    std::uint64_t idle_us = 0;   // when the last waiting client left
+    std::map<std::string, QueueTurn> turns;  // by QueueName::group
+    bool held_up = false;                    // true if the key is in `held_up_`
+    std::uint64_t idle_us = 0;               // when the last waiting client left
   };
 
-  void note(const replica::BlockedKeys::Written& written, std::uint64_t now_us);
+  void note_writes(std::uint64_t now_us);
   // False if no client at all can be served now.
   bool offer(const ObjectKey& key);
   bool offer_to_line(const ObjectKey& key, ObjectType type);
   void hold_up(const ObjectKey& key);
-  void offer_again(const ObjectKey& key, std::uint64_t at_us);
+  void offer_again(const Wait& wait);  // if it is deferred
+  // True if the client leaves this key to those behind it, because it waits for the turn of
+  // another.
+  [[nodiscard]] bool passes_over(Ticket ticket, const ObjectKey& key) const;
   [[nodiscard]] std::optional<Ticket> next_in_line(const ObjectKey& key, ObjectType type,
                                                    Ticket behind) const;
-  [[nodiscard]] std::uint64_t patience_us(const ObjectKey& key, const Offered& offered) const;
-  // The wait for an element: `turns` nodes may take it in turn, and `before` of them come first.
-  [[nodiscard]] std::uint64_t turns_us(std::uint64_t before, std::uint64_t turns) const;
-  // True if several nodes have taken from the key lately. Otherwise elements are taken in order.
-  [[nodiscard]] bool is_shared(const ObjectKey& key) const;
+  static QueueTurn& turn_of(Key& key, const std::string& group, std::uint64_t now_us);
   Key& remember(const ObjectKey& key, std::uint64_t now_us);
   void forget_idle(std::uint64_t now_us);
 
@@ -143,8 +129,7 @@ class Waiters {
   std::unordered_map<const Session*, Ticket> tickets_;
   std::unordered_map<ObjectKey, Key, replica::ObjectKeyHash> keys_;
   std::set<std::pair<std::uint64_t, Ticket>> deadlines_;
-  // Times at which other nodes have had their turn.
-  std::set<std::pair<std::uint64_t, ObjectKey>> again_;
+  std::set<std::pair<std::uint64_t, Ticket>> deferrals_;
   std::vector<std::pair<Ticket, End>> ended_;
   std::vector<ObjectKey> ready_;
   std::vector<ObjectKey> held_up_;  // ready keys with a client that could not be served

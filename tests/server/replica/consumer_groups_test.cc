@@ -39,13 +39,11 @@ void on_group(TestGroup& node, const std::function<void(ConsumerGroup&)>& work) 
 
 // The milliseconds of the delivered IDs.
 std::string read(TestGroup& node, std::string_view consumer, std::uint64_t count = 0,
-                 StreamSlots slots = all_stream_slots) {
+                 bool has_turn = true) {
   std::string text;
   on_group(node, [&](ConsumerGroup& group) {
     text.clear();
-    const auto may = [&](const StreamId& id, const DottedCell&) {
-      return (slots >> stream_slot(id) & 1) != 0;
-    };
+    const auto may = [&](const DottedCell&) { return has_turn; };
     (void)group.read({consumer, count, true, may}, [&](const StreamId& id, const DottedCell&) {
       text += std::to_string(id.ms) + " ";
       return true;
@@ -88,7 +86,7 @@ TEST_CASE("an entry that arrives late is delivered like a new one") {
   CHECK(read(a, "c").empty());
 }
 
-TEST_CASE("two nodes that share a group deliver each entry once") {
+TEST_CASE("two nodes that take turns at a group deliver each entry once") {
   TestGroup a(1);
   TestGroup b(2);
   on_group(a, [](ConsumerGroup& group) { group.create({}, StreamGroup::unknown); });
@@ -97,13 +95,12 @@ TEST_CASE("two nodes that share a group deliver each entry once") {
     add_to(a, {i, 0});
   }
   b.pull_from(a);
-  constexpr StreamSlots half = 0xFFFF'FFFF;
-  while (!read(a, "a", 3, half).empty()) {
+  while (!read(a, "a", 3).empty()) {
+    CHECK(read(b, "b", 2, false).empty());
+    b.pull_from(a);
+    (void)read(b, "b", 2);
+    a.pull_from(b);
   }
-  while (!read(b, "b", 2, ~half).empty()) {
-  }
-  a.pull_from(b);
-  b.pull_from(a);
   CHECK(read(a, "a").empty());
   CHECK(read(b, "b").empty());
   const std::string shared = pending(a);
