@@ -349,6 +349,7 @@ starling_library(starling_node
     service_manager.cc
     state_rewrite.cc
     tls_files.cc
+    user_files.cc
     worker.cc
     http/admin_server.cc
     http/daemons.cc

@@ -34,6 +34,12 @@ void AccessTools::refused_login(std::string_view remote) {
   rejections_.note(Door::resp, Rejection::login, remote, "wrong user or password");
 }
 
+void AccessTools::audit(std::string_view action, std::string_view user, std::string_view remote) {
+  log_.info("audit", {{"action", std::string(action)},
+                      {"user", std::string(user)},
+                      {"remote", std::string(remote)}});
+}
+
 std::expected<std::string, std::string> AccessTools::read_users() {
   return read_users_file(users_file_);
 }

@@ -40,6 +40,7 @@
 #include "server/state_rewrite.h"
 #include "server/tls_files.h"
 #include "server/traces/node_traces.h"
+#include "server/user_files.h"
 #include "server/worker.h"
 #include "storage/rocksdb/rocksdb_store.h"
 
@@ -167,7 +168,9 @@ class Node::Impl final : public net::Core, public Doors, public resp::Backend {
   Worker transfer{"transfer", Worker::Rank::stands_back};
   std::optional<Fetcher> fetcher;
   std::unique_ptr<traces::NodeTraces> tracing;  // null without --traces
-  AccessTools access_tools{loop, rejections, config.acl_file};
+  AccessTools access_tools{loop, log, rejections, config.acl_file};
+  UserFiles user_files{log, config.acl_file, config.default_password_file};
+  std::string pending_security_files;  // a sentence, if a reload has found other paths
   std::optional<net::ClientDoor> client_door;
   std::optional<net::PeerDoor> peer_door;
   std::optional<net::RespDoor> resp_door;

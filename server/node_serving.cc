@@ -220,6 +220,10 @@ resp::NodeFacts Node::Impl::facts() const {
   facts.executable = std::filesystem::read_symlink("/proc/self/exe", unknown).string();
   facts.rewrites = state_rewrite->facts();
   facts.config_file = config.file;
+  facts.security_file_problems = user_files.problems();
+  facts.security_file_problems.push_back(tls_files ? tls_files->problem() : "");
+  facts.security_file_problems.push_back(pending_security_files);
+  std::erase(facts.security_file_problems, "");
   facts.memory_bytes = usage.resident_bytes;
   // The kernel updates its peak only now and then, so it may be lower than the present value. The
   // figure of INFO must never fall.
@@ -320,6 +324,9 @@ void Node::Impl::sweep() {
   peer_door->sweep();
   if (tls_files && tls_files->look()) {
     renew_certificates();
+  }
+  if (!first_users) {
+    user_files.check(resp_door->server().users());
   }
   note_faults();
   const double seconds = std::chrono::duration<double>(sweep_interval).count();

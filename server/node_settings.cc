@@ -3,6 +3,7 @@
 #include <chrono>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "server/config_rewrite.h"
 #include "server/http/pages.h"
@@ -15,6 +16,11 @@ namespace {
 std::string_view find_text(const GivenValues& given, std::string_view flag) {
   const auto found = given.find(flag);
   return found == given.end() ? std::string_view() : found->second.text;
+}
+
+std::vector<std::string> security_files_of(const Config& config) {
+  const TlsConfig tls = config.tls.value_or(TlsConfig());
+  return {config.acl_file, config.default_password_file, tls.certificate, tls.key, tls.authority};
 }
 
 }  // namespace
@@ -99,6 +105,13 @@ void Node::Impl::reload() {
 void Node::Impl::read_config_again() {
   auto wanted = parse_command_line(config.args, {host_name(), system_memory_bytes});
   if (wanted) {
+    pending_security_files.clear();
+    if (security_files_of(*wanted) != security_files_of(config)) {
+      pending_security_files =
+          config.file.string() +
+          " names other files for users or TLS than this node uses; restart the node";
+      log.warning("a security file is not in force", {{"problem", pending_security_files}});
+    }
     unsaved_settings.clear();
     take_over(std::move(*wanted));
   } else {

@@ -122,8 +122,10 @@ bool TlsFiles::reload() {
   if (auto loaded = load(); !loaded) {
     log_.warning("the new certificates are not used, the old ones stay: mend the files",
                  {{"error", loaded.error()}});
+    problem_ = loaded.error();
     return false;
   }
+  problem_.clear();
   log_.info("certificates loaded", {{"certificate", config_.certificate}});
   return true;
 }

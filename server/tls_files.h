@@ -41,6 +41,8 @@ class TlsFiles {
   [[nodiscard]] bool look();
   // The same, but reads the files even if they look unchanged.
   [[nodiscard]] bool reload();
+  // The reason why the present files are not used; empty if they are.
+  [[nodiscard]] const std::string& problem() const { return problem_; }
 
  private:
   struct Stamp {
@@ -59,6 +61,7 @@ class TlsFiles {
   Log& log_;
   Rejections& rejections_;
   Doors doors_;
+  std::string problem_;
   bool names_cluster_ = false;  // the certificate in use; a single node does not need it
   bool is_signed_ = false;      // an authority of --tls-ca has signed the certificate in use
   Stamps loaded_;               // of the files at the last attempt to load them

@@ -48,6 +48,7 @@ class Examination {
     }
     if (auto redis = open_redis_door(session_)) {
       look_at_load(*redis);
+      look_at_security_files(*redis);
       look_at_client_limit(*redis);
       look_at_directory(*redis);
     } else {
@@ -180,6 +181,20 @@ class Examination {
                         refused),
             "send a part of them to other members, or use faster processors; CONFIG RESETSTAT "
             "begins a new count");
+  }
+
+  void look_at_security_files(RedisConnection& redis) {
+    const auto info = redis.call({"INFO", "server"});
+    if (!info) {
+      unchecked("the security files", info.error());
+      return;
+    }
+    constexpr std::string_view field = "\nsecurity_file_problem_";
+    for (std::string_view rest = info->text; rest.contains(field);) {
+      rest.remove_prefix(rest.find(field) + field.size());
+      rest.remove_prefix(rest.find(':') + 1);
+      trouble(fmt::format("a security file is not in force: {}", rest.substr(0, rest.find('\r'))));
+    }
   }
 
   void look_at_client_limit(RedisConnection& redis) {

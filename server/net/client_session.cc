@@ -253,6 +253,7 @@ void ClientSession::on_request(wire::Request request, std::size_t bytes) {
     has_refused_ = true;
     return;
   }
+  audit(request);
   in_flight_.push_back(++last_request_);
   ++door_.counters_.client_requests;
   ++door_.counters_.requests_in_flight;
@@ -261,6 +262,28 @@ void ClientSession::on_request(wire::Request request, std::size_t bytes) {
   door_.core_.step(replica::ClientRequest{request_id(serial_, last_request_), std::move(request),
                                           std::move(trace)},
                    bytes);
+}
+
+// Logs the request before it runs, because its client may be gone when the outcome is known. A
+// restore has many requests, and gets one line.
+void ClientSession::audit(const wire::Request& request) {
+  resp::AccessTools* const tools = user_ ? door_.users_->options().access_tools : nullptr;
+  if (tools == nullptr) {
+    return;
+  }
+  for (const wire::Command& command : request.commands) {
+    if (command.code == wire::CommandCode::forget) {
+      constexpr std::size_t longest = 1024;
+      std::string action = command.number == 1 ? "request to forget --force" : "request to forget";
+      for (const std::string& name : command.args) {
+        action.append(" ").append(name);
+      }
+      tools->audit(action.substr(0, longest), user_->name, connection_->remote());
+    } else if (command.code == wire::CommandCode::restore && command.number != 1 &&
+               !std::exchange(has_restored_, true)) {
+      tools->audit("request to restore", user_->name, connection_->remote());
+    }
+  }
 }
 
 std::string ClientSession::begin_trace(const wire::Request& request) {

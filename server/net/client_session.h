@@ -67,6 +67,7 @@ class ClientSession final : public ConnectionHandler {
   void log_in(const wire::ClientHello& hello);
   void logged_in(const resp::Logins::Result& result);
   void welcome();
+  void audit(const wire::Request& request);
   void on_request(wire::Request request, std::size_t bytes);
   // Returns the trace that the writes of the request carry; empty if it is not recorded.
   [[nodiscard]] std::string begin_trace(const wire::Request& request);
@@ -91,6 +92,7 @@ class ClientSession final : public ConnectionHandler {
   bool has_refused_ = false;     // requests that came too late; their errors are not flushed yet
   bool lingers_ = false;         // included in the door's lingering_
   bool begins_as_tls_ = false;
+  bool has_restored_ = false;
   std::uint64_t since_us_;     // time of the connection; in `leaving`, time of the last message
   std::uint64_t read_us_ = 0;  // when the client last read, or had little to read
   std::size_t unsent_at_sweep_ = 0;

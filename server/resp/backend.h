@@ -45,6 +45,7 @@ struct NodeFacts {
   std::uint64_t durable_until_unix_s = 0;  // everything accepted up to then is on disk
   std::uint64_t native_requests_shed = 0;  // refused because of overload
   RewriteFacts rewrites;
+  std::vector<std::string> security_file_problems;  // of files whose content is not in force
   // The following figures belong to the RESP door alone.
   std::uint64_t bytes_received = 0;
   std::uint64_t bytes_sent = 0;

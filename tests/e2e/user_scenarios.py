@@ -422,3 +422,46 @@ def scenario_old_password_at_a_new_node(lab):
     with contextlib.suppress(Closed, ConnectionError):
         check(False, f"a connection with the old password got {early.ask(b'SET', b'k', b'v')}")
     connection(b, b"new")
+
+
+def scenario_security_files_not_in_force(lab):
+    """the log and kvctl doctor name a file of users or a password file until its content is in force"""
+    users, password = lab.path / "users.acl", password_file(lab)
+    users.write_text("user app on >first-secret ~app:* +@read -keys\nuser former on >x +ping\n")
+    flags = ("--acl-file", users, "--default-password-file", password)
+    node = lab.prepare("a").start(*flags)
+
+    def doctor():
+        said = node.kvctl("doctor", env=login_by_environment("default", "top")).stdout
+        check_contains(said, "serves clients", "kvctl doctor")
+        return said
+
+    for text, user in (("user app on >first-secret ~app:* +@read -keys\n", "former"), ("user app on >next-secret ~app:* +@read -keys\n", "app")):
+        users.write_text(text)
+        if user == "app":
+            node.restart(*flags)
+        eventually(lambda: f"in the user {user}; ACL LOAD" in doctor(), "kvctl doctor names the user")
+        check_contains(node.log(), f"in the user {user}; ACL LOAD", "the log")
+        check_equal(connection(node, b"top").ask(b"ACL", b"LOAD"), OK, "ACL LOAD")
+        eventually(lambda: "not in force" not in doctor(), "the file is in force")
+    password.write_text("third-secret\n")
+    eventually(lambda: "lacks the password of --default-password-file" in doctor(), "kvctl doctor names the password file")
+    check("-secret" not in node.log(), "the log has a password")
+
+
+def scenario_audit_lines(lab):
+    """flushes, restores, forgets and changes of users leave one line each in the log, with the user"""
+    a, b = lab.cluster("a", "b")
+    connection(a).ask(*b"ACL SETUSER ada on >her-secret ~* &* +@all".split())
+    ada, login = connection(a, b"ada", b"her-secret"), login_by_environment("ada", "her-secret")
+    ada.ask(b"MSET", b"k", b"v", b"l", b"w")
+    a.ok("backup", lab.path / "one.backup")
+    ada.ask(b"EVAL", b"redis.call('FLUSHALL') for i = 1, 3e6 do end", b"0")
+    ada.ask(b"FUNCTION", b"FLUSH")
+    a.ok("restore", lab.path / "one.backup", env=login)
+    b.stop()
+    a.ok("forget", "--force", "b", env=login)
+    ada.ask(b"CONFIG", b"SET", b"requirepass", b"new-secret")
+    for action in ("FLUSHALL", '"FUNCTION FLUSH"', '"request to restore"', '"request to forget --force b"', '"ACL SETUSER default"'):
+        check_equal(a.log().count(f"action={action} user=ada remote="), 1, f"lines about {action}")
+    check("-secret" not in a.log(), "the log has a password")

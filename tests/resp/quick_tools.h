@@ -31,6 +31,9 @@ class QuickTools final : public resp::AccessTools {
     }
   }
   void refused_login(std::string_view) override { ++refused_logins; }
+  void audit(std::string_view action, std::string_view user, std::string_view) override {
+    audited.push_back(std::string(user).append(": ").append(action));
+  }
   [[nodiscard]] std::string users_file() const override { return file_name; }
   [[nodiscard]] std::expected<std::string, std::string> read_users() override { return file; }
   [[nodiscard]] std::expected<void, std::string> write_users(std::string_view text) override {
@@ -40,6 +43,7 @@ class QuickTools final : public resp::AccessTools {
 
   bool delays = false;  // keys are ready when the test calls the functions in `delayed`
   std::vector<std::function<void()>> delayed;
+  std::vector<std::string> audited;
   int derived = 0;
   int refused_logins = 0;
   std::string file_name;

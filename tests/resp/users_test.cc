@@ -319,7 +319,8 @@ TEST_CASE("wrong passwords slow down their own address only") {
     return session.output();
   };
   for (int i = 0; i < 5; ++i) {
-    CHECK(log_in("10.0.0.1:" + std::to_string(i), "wrong").starts_with("-WRONGPASS"));
+    CHECK(log_in("10.0.0.1:" + std::to_string(i), "wrong" + std::to_string(i))
+              .starts_with("-WRONGPASS"));
   }
   CHECK(server.tools.refused_logins == 5);
   CHECK(log_in("10.0.0.1:9", "pw").empty());  // it waits
@@ -329,6 +330,54 @@ TEST_CASE("wrong passwords slow down their own address only") {
   const auto& entry = server.redis.server.users().denials().entries().front();
   CHECK(entry.reason == "auth");
   CHECK(entry.count == 5);
+}
+
+TEST_CASE("stale passwords delay nobody, and guesses over many names are throttled") {
+  ServerWithUsers server;
+  server.redis.ask("ACL SETUSER u0 on >new +ping");
+  const auto log_in = [&](int user, const std::string& password) {
+    resp::Session session(server.redis.server, "10.0.0.1:1", "server");
+    session.received(request({"AUTH", "u" + std::to_string(user), password}));
+    server.redis.server.resume();
+    return session.output();
+  };
+  for (int i = 0; i < 200; ++i) {
+    REQUIRE(log_in(i % 20, "old").starts_with("-WRONGPASS"));
+  }
+  CHECK(log_in(0, "new") == "+OK\r\n");
+  server.redis.ask("ACL SETUSER u0 >old");
+  CHECK(log_in(0, "old") == "+OK\r\n");
+  for (int user = 20; user < 36; ++user) {
+    REQUIRE(log_in(user, "guess").starts_with("-WRONGPASS"));
+  }
+  CHECK(log_in(36, "guess").empty());
+}
+
+TEST_CASE("ACL LOAD opens no node that needs a login") {
+  for (const std::string rule : {">secret", "off"}) {
+    ServerWithUsers server;
+    server.redis.ask("ACL SETUSER default " + rule);
+    server.tools.file_name = "users.acl";
+    server.tools.file = "user app on >pw +@read\n";
+    CHECK(server.redis.ask("ACL LOAD") == "OK");
+    server.tools.file = "user default on nopass ~* +@all\n";
+    CHECK(server.redis.ask("ACL LOAD").contains("would open all nodes"));
+    CHECK(Guest(server.redis).says("GET k").hears().starts_with("-NOAUTH"));
+    CHECK(Guest(server.redis).says("AUTH app pw").hears() == "OK");
+  }
+}
+
+TEST_CASE("changes of users and flushes are logged with their user, unless they do not happen") {
+  ServerWithUsers server;
+  server.redis.ask("ACL SETUSER ada on >pw ~* +@all");
+  Guest ada(server.redis);
+  for (const char* line :
+       {"AUTH ada pw", "FLUSHALL NEVER", "ACL SETUSER x nonsense", "ACL DELUSER nobody", "MULTI",
+        "FLUSHALL", "DISCARD", "MULTI", "SELECT 2", "FLUSHDB", "EXEC", "ACL DELUSER ada"}) {
+    (void)ada.says(line).hears();
+  }
+  CHECK(server.tools.audited == std::vector<std::string>{"default: ACL SETUSER ada",
+                                                         "ada: FLUSHDB 2", "ada: ACL DELUSER ada"});
 }
 
 TEST_CASE("a file of Redis's users is taken over, and written back") {

@@ -29,6 +29,8 @@ class AccessTools {
 
   // Counts a refused login, and writes it to the log of the node.
   virtual void refused_login(std::string_view remote) = 0;
+  // Writes to the log of the node that a user has done something, such as "ACL DELUSER app".
+  virtual void audit(std::string_view action, std::string_view user, std::string_view remote) = 0;
 
   // The file of ACL LOAD and ACL SAVE; empty if there is none.
   [[nodiscard]] virtual std::string users_file() const = 0;

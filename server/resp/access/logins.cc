@@ -5,6 +5,7 @@
 #include <optional>
 #include <set>
 #include <utility>
+#include <vector>
 
 #include "server/resp/server.h"
 
@@ -51,13 +52,17 @@ void Logins::ask(std::string_view remote, std::string_view user, std::string_vie
   }
   forget_old();
   const std::string host(remote.substr(0, remote.rfind(':')));
-  Address& address = addresses_[host];
-  if (address.waiting.size() >= most_waiting) {
-    done({nullptr, true});
+  Attempt attempt{std::string(user), users_.keys().digest(password), std::move(done), {}};
+  if (!known_wrong_.empty() && known_wrong_.contains(fingerprint(host, attempt))) {
+    attempt.done({});
     return;
   }
-  address.waiting.push_back(
-      {std::string(user), users_.keys().digest(password), std::move(done), {}});
+  Address& address = addresses_[host];
+  if (address.waiting.size() >= most_waiting) {
+    attempt.done({nullptr, true});
+    return;
+  }
+  address.waiting.push_back(std::move(attempt));
   go_on();
 }
 
@@ -158,10 +163,49 @@ void Logins::finish(const std::string& host) {
     attempt.done({user});
     return;
   }
-  address.failures = is_recent ? address.failures + 1 : 1;
-  address.failed_at_us = now;
-  address.free_at_us = now + pause_after(address.failures);
-  attempt.done({});
+  refuse(host, attempt, is_recent);
+}
+
+// Also refuses the waiting attempts with the same user and password.
+void Logins::refuse(const std::string& host, const Attempt& attempt, bool has_failed_lately) {
+  Address& address = addresses_.at(host);
+  if (!has_failed_lately) {
+    address.failures = 0;
+    address.failed_users.clear();
+  }
+  const bool is_new_user =
+      address.failed_users.size() < most_stale_users &&
+      address.failed_users.insert(std::hash<std::string>()(attempt.user)).second;
+  address.failed_at_us = now_us();
+  if (!is_new_user || !has_failed_lately) {
+    address.free_at_us = address.failed_at_us + pause_after(++address.failures);
+  }
+  if (known_wrong_.size() >= most_known_wrong) {
+    known_wrong_.clear();
+  }
+  known_wrong_.insert(fingerprint(host, attempt));
+  std::vector<Done> refused{attempt.done};
+  for (Attempt& other : std::exchange(address.waiting, {})) {
+    if (other.user == attempt.user && other.digest == attempt.digest) {
+      refused.push_back(std::move(other.done));
+    } else {
+      address.waiting.push_back(std::move(other));
+    }
+  }
+  for (const Done& done : refused) {
+    done({});
+  }
+}
+
+// A change of the user may make the password right, so it changes the fingerprint, too.
+std::string Logins::fingerprint(const std::string& host, const Attempt& attempt) {
+  std::string context = host + " ";
+  if (const auto user = users_.find(attempt.user); user && user->enabled) {
+    for (const Password& password : user->passwords) {
+      context += password.text();
+    }
+  }
+  return users_.keys().fingerprint(attempt.digest, context + " " + attempt.user);
 }
 
 }  // namespace starling::resp

@@ -7,6 +7,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -21,6 +22,10 @@ class Users;
 // keep others waiting. After five wrong passwords within a minute, the next attempts from that
 // address wait: 0.2 s, 0.4 s, up to 5 s each. That also holds for a right password, or its quick
 // answer would tell it.
+//
+// Clients with a stale password are not guessing, and must not fill the queue. So a password that
+// was wrong before is refused at once and does not count again. Nor does the first wrong password
+// of each further user, since one rotation may leave many of them stale.
 // Runs on: core strand.
 class Logins {
  public:
@@ -42,6 +47,8 @@ class Logins {
  private:
   static constexpr std::size_t most_waiting = 64;  // from one address
   static constexpr std::size_t most_addresses = 10'000;
+  static constexpr std::size_t most_stale_users = 32;  // of one address
+  static constexpr std::size_t most_known_wrong = 10'000;
 
   struct Attempt {
     std::string user;
@@ -52,6 +59,7 @@ class Logins {
   struct Address {
     std::deque<Attempt> waiting;
     unsigned failures = 0;
+    std::set<std::size_t> failed_users;  // hashes of their names
     std::uint64_t failed_at_us = 0;
     std::uint64_t free_at_us = 0;  // the next attempt waits until then
   };
@@ -61,12 +69,15 @@ class Logins {
   void forget_old();
   void check(const std::string& host);
   void finish(const std::string& host);
+  void refuse(const std::string& host, const Attempt& attempt, bool has_failed_lately);
+  [[nodiscard]] std::string fingerprint(const std::string& host, const Attempt& attempt);
 
   Server& server_;
   Users& users_;
   Addresses addresses_;
-  std::string last_;      // the address that had the latest turn
-  bool derives_ = false;  // a key is being derived
+  std::set<std::string> known_wrong_;  // fingerprints
+  std::string last_;                   // the address that had the latest turn
+  bool derives_ = false;               // a key is being derived
 };
 
 }  // namespace starling::resp

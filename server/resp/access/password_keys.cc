@@ -53,19 +53,19 @@ std::string Password::text() const {
 
 bool is_digest(std::string_view text) { return text.size() == 64 && is_hexadecimal(text); }
 
-std::string PasswordKeys::name_of(std::string_view digest, std::string_view salt) {
+std::string PasswordKeys::fingerprint(std::string_view digest, std::string_view context) {
   if (secret_.empty()) {
     secret_ = tools_->random_digits(64);
   }
-  return tools_->digest(secret_ + ":" + std::string(salt) + ":" + std::string(digest));
+  return tools_->digest(secret_ + ":" + std::string(context) + ":" + std::string(digest));
 }
 
 std::string PasswordKeys::new_salt(std::string_view user) {
-  return name_of(user, "salt").substr(0, salt_digits);
+  return fingerprint(user, "salt").substr(0, salt_digits);
 }
 
 std::optional<std::string> PasswordKeys::find(std::string_view digest, std::string_view salt) {
-  const auto found = keys_.find(name_of(digest, salt));
+  const auto found = keys_.find(fingerprint(digest, salt));
   return found == keys_.end() ? std::nullopt : std::optional(found->second);
 }
 
@@ -73,7 +73,7 @@ void PasswordKeys::remember(std::string_view digest, std::string_view salt, std:
   if (keys_.size() >= most_keys) {
     keys_.clear();  // clients that connect again cost a derivation each
   }
-  keys_.insert_or_assign(name_of(digest, salt), std::move(key));
+  keys_.insert_or_assign(fingerprint(digest, salt), std::move(key));
 }
 
 }  // namespace starling::resp

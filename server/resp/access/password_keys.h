@@ -51,10 +51,11 @@ class PasswordKeys {
   [[nodiscard]] std::optional<std::string> find(std::string_view digest, std::string_view salt);
   void remember(std::string_view digest, std::string_view salt, std::string key);
 
+  // Stands for a password in a context, and tells nothing outside of this process.
+  [[nodiscard]] std::string fingerprint(std::string_view digest, std::string_view context);
+
  private:
   static constexpr std::size_t most_keys = 10'000;
-
-  [[nodiscard]] std::string name_of(std::string_view digest, std::string_view salt);
 
   AccessTools* tools_;
   std::string secret_;

@@ -62,6 +62,9 @@ bool with_users(Call& call, Access access, const std::function<void(UserStore&)>
   Backend& backend = call.server.backend();
   const auto outcome =
       backend.replica().run(run, {.writes = access == Access::write}, backend.now());
+  if (outcome.refusal || outcome.ran != replica::Replica::ExecStatus::done) {
+    call.session.discard_audit();
+  }
   if (outcome.refusal) {
     const bool is_loading = outcome.refusal->code == wire::ErrorCode::not_ready;
     call.reply.error((is_loading ? "LOADING " : "ERR ") + outcome.refusal->message);
@@ -107,6 +110,7 @@ bool change_user(Call& call, std::string_view name, std::span<const std::string>
                          (texts == versions.end() || texts->second.size() == 1);
     if (problem.empty() && !only_try && !is_same) {
       store.write(user);
+      call.session.audit("ACL SETUSER " + user.name);
     }
   });
   if (!problem.empty() && problem != "waits") {

@@ -98,6 +98,9 @@ void server_section(Report& out) {
   out.line("multiplexing_api", "epoll");
   out.line("executable", out.facts.executable);
   out.line("config_file", out.facts.config_file);
+  for (std::size_t i = 0; i < out.facts.security_file_problems.size(); ++i) {
+    out.line("security_file_problem_" + std::to_string(i), out.facts.security_file_problems[i]);
+  }
   out.line("io_threads_active", out.facts.io_threads > 0 ? 1 : 0);
   out.line("hz", 10);
   out.line("configured_hz", 10);

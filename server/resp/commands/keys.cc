@@ -11,6 +11,7 @@
 #include "server/replica/objects/keyspace.h"
 #include "server/resp/commands/families.h"
 #include "server/resp/server.h"
+#include "server/resp/session/session.h"
 #include "server/resp/values/each_key.h"
 #include "server/resp/values/element_scan.h"
 #include "server/resp/values/expire_time.h"
@@ -246,6 +247,7 @@ bool flush_option(const Call& call) {
 void flushdb(Call& call) {
   if (flush_option(call)) {
     replica::kill_database(*call.tx, call.db);
+    call.session.audit("FLUSHDB " + std::to_string(call.db));
     call.reply.ok();
   }
 }
@@ -253,6 +255,7 @@ void flushdb(Call& call) {
 void flushall(Call& call) {
   if (flush_option(call)) {
     flush_users_keys(*call.tx);
+    call.session.audit("FLUSHALL");
     call.reply.ok();
   }
 }

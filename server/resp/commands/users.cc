@@ -57,6 +57,7 @@ void deluser(Call& call) {
     for (const std::string_view name : names) {
       if (const auto found = users.find(name); found != users.end()) {
         store.remove(name);
+        call.session.audit("ACL DELUSER " + std::string(name));
         users.erase(found);
         ++removed;
       }
@@ -160,6 +161,31 @@ bool has_users_file(const Call& call) {
   return false;
 }
 
+// False if the file would open a cluster that needs a login. Such a cluster keeps its user
+// `default` if the file has none, where Redis resets it.
+bool replace_users(UserStore& store, UserMap users) {
+  const UserMap before = users_of(store.read());
+  const User& present = before.at(std::string(name_of_default_user));
+  const User& next =
+      users.emplace(present.name, present.is_open() ? User::usual_default() : present)
+          .first->second;
+  if (next.is_open() && !present.is_open()) {
+    return false;
+  }
+  for (const auto& [name, user] : before) {
+    if (!users.contains(name)) {
+      store.remove(name);
+    }
+  }
+  for (const auto& [name, user] : users) {
+    const auto known = before.find(name);
+    if (known == before.end() || known->second.describe() != user.describe()) {
+      store.write(user);
+    }
+  }
+  return true;
+}
+
 void load_users(Call& call) {
   if (!has_users_file(call)) {
     return;
@@ -185,24 +211,22 @@ void load_users(Call& call) {
     refuse(users.error());
     return;
   }
-  const User usual = User::usual_default();
-  users->emplace(usual.name, usual);
+  bool is_replaced = false;
   const auto replace = [&](UserStore& store) {
-    const auto before = users_of(store.read());
-    for (const auto& [name, user] : before) {
-      if (!users->contains(name)) {
-        store.remove(name);
-      }
-    }
-    for (const auto& [name, user] : *users) {
-      const auto known = before.find(name);
-      if (known == before.end() || known->second.describe() != user.describe()) {
-        store.write(user);
-      }
+    is_replaced = replace_users(store, *users);
+    if (is_replaced) {
+      call.session.audit("ACL LOAD");
     }
   };
-  if (with_users(call, Access::write, replace)) {
+  if (!with_users(call, Access::write, replace)) {
+    return;
+  }
+  if (is_replaced) {
     call.reply.ok();
+  } else {
+    refuse(
+        "its user 'default' needs no password, which would open all nodes to everybody; change "
+        "that line, or first run ACL SETUSER default on nopass");
   }
 }
 

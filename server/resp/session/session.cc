@@ -318,6 +318,10 @@ void Session::answered(std::size_t offset) {
     out_.resize(offset);
     error("ERR " + too_much());
   }
+  for (const auto& [action, by] : audited_) {
+    server_.options().access_tools->audit(action, by, remote_);
+  }
+  audited_.clear();
   asked_since_us_ = 0;
   fetches_ = 0;
   exec_ = {};

@@ -154,6 +154,10 @@ class Session {
   [[nodiscard]] std::uint64_t now_us() const { return now_.monotonic_us; }  // of its latest start
   // Adds a keyspace event of the running command. It is published only if the writes are kept.
   void queue_event(KeyEvent event) { events_.push_back(std::move(event)); }
+  // Notes an action for the log of the node, with the present user. It is logged when the request
+  // is answered, unless its writes are discarded.
+  void audit(std::string action);
+  void discard_audit() { audited_.clear(); }
   // Runs a command for `script`. Returns false if the script must stop.
   [[nodiscard]] bool run_in_script(const Call& script, const Command& command,
                                    std::span<const std::string_view> args, ReplyWriter& reply);
@@ -333,6 +337,11 @@ class Session {
   std::uint64_t asked_since_us_ = 0;
   std::uint64_t data_since_us_ = 0;
   std::vector<KeyEvent> events_;  // of the running command, until its writes are kept
+  struct Audited {
+    std::string action;
+    std::string user;
+  };
+  std::vector<Audited> audited_;  // of the running request
   ScriptOutput script_output_;
   replica::Now now_;  // end of the previous request, or arrival of the input
   struct Long;

@@ -250,6 +250,9 @@ void Session::took(const replica::Replica::Outcome& outcome,
 }
 
 void Session::tell_events(bool kept) {
+  if (!kept) {
+    discard_audit();
+  }
   if (!events_.empty()) {
     const auto events = std::exchange(events_, {});
     if (kept) {

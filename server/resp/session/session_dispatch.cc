@@ -214,6 +214,9 @@ void Session::run_and_count(Call& call, Handler handler) {
   counts.latency.note(took_us);
   if (errors_ > errors_before && !call.reply.error_at(reply_begin).empty()) {
     ++counts.failed;  // EXEC does not fail with one of its commands
+  } else if (call.facts.group == Group::scripting &&
+             (call.facts.name.ends_with("|flush") || call.facts.name.ends_with("|restore"))) {
+    audit(upper_case(call[0]) + " " + upper_case(call[1]));
   }
   server_.latency_monitor().note(call.facts, took_us, now_.unix_ms);
   if (!call.facts.has(flag::skip_slowlog)) {

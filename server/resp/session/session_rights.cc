@@ -105,6 +105,14 @@ void Session::note_denial(std::string_view reason, std::string_view context,
                                   .unix_ms = now.unix_ms});
 }
 
+void Session::audit(std::string action) {
+  // A script may repeat a flush any number of times.
+  if (server_.options().access_tools != nullptr &&
+      std::ranges::find(audited_, action, &Audited::action) == audited_.end()) {
+    audited_.push_back({std::move(action), user_->name});
+  }
+}
+
 bool Session::is_forbidden(const Command& command, Args args) {
   server_.users().refresh();  // the users may have changed in this tick
   if (has_all_rights_ || closing_) {
