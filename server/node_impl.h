@@ -30,6 +30,7 @@
 #include "server/net/acceptor.h"
 #include "server/net/asio_loop.h"
 #include "server/net/client_door.h"
+#include "server/net/dialer.h"
 #include "server/net/peer_door.h"
 #include "server/net/resp_door.h"
 #include "server/node.h"
@@ -146,6 +147,7 @@ class Node::Impl final : public net::Core, public Doors, public resp::Backend {
   std::optional<TlsFiles> tls_files;  // empty: no door speaks TLS
   net::AsioLoop loop{context, socket_set};
   net::TlsLoop tls_loop{context, tls_limits(config)};
+  net::Dialer dialer{context, socket_set, std::chrono::seconds(3)};
   net::IoThreads io;
   net::IoThreads no_io;  // connections to peers are few and stay on the strand
   std::vector<std::unique_ptr<net::Connection>> shutdown_callers;  // closed after the store

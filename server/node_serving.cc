@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "server/host.h"
-#include "server/net/dialer.h"
 #include "server/node_impl.h"
 #include "server/resp/access/native_rights.h"
 #include "server/service_manager.h"
@@ -16,7 +15,6 @@ namespace {
 
 using std::chrono::milliseconds;
 
-constexpr milliseconds dial_timeout{3'000};
 constexpr milliseconds sweep_interval{1'000};
 
 // A client does not know the working directory of the node.
@@ -70,16 +68,15 @@ wire::ServerHello Node::Impl::server_hello() const {
 }
 
 void Node::Impl::dial(replica::Dial one) {
-  net::dial(context, one.address, dial_timeout, socket_set,
-            {&tls_loop, tls_files ? tls_files->doors().peer : nullptr},
-            [this, id = one.dial](net::Dialed dialed) {
-              if (dialed && !stopping) {
-                peer_door->dialed(id, std::move(*dialed));
-              } else {
-                ++counters.peer_dials_failed;
-                driver->step(replica::DialFailed{id, dialed ? "" : dialed.error()});
-              }
-            });
+  dialer.dial(one.address, {&tls_loop, tls_files ? tls_files->doors().peer : nullptr},
+              [this, id = one.dial](net::Dialed dialed) {
+                if (dialed && !stopping) {
+                  peer_door->dialed(id, std::move(*dialed));
+                } else {
+                  ++counters.peer_dials_failed;
+                  driver->step(replica::DialFailed{id, dialed ? "" : dialed.error()});
+                }
+              });
 }
 
 void Node::Impl::flush() {

@@ -15,8 +15,8 @@
 namespace starling {
 
 // Starts a thread that blocks all signals; the core's thread handles them. `name` appears in
-// `top -H` and has at most 15 letters. Throws if the system refuses the thread, so call it only
-// while the node starts.
+// `top -H` and has at most 15 letters. Throws if the system refuses the thread, which a caller
+// must catch once the node has started.
 [[nodiscard]] std::thread start_thread(const char* name, Task body);
 
 // Asks Linux for short time slices for the calling thread. When it wakes up on a busy core, it then

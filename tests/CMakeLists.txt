@@ -241,6 +241,7 @@ starling_test(test_node LABEL unit
   SOURCES
     node/address_test.cc
     node/config_test.cc
+    node/dialer_test.cc
     node/doors_test.cc
     node/driver_test.cc
     node/gathering_test.cc

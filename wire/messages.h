@@ -139,6 +139,7 @@ struct Heartbeat {
   std::uint64_t deadline_clock_ms = 0;  // as in Hello
   std::vector<ProcessClock> clocks;
   Echo echo;
+  std::vector<std::uint64_t> linked{};  // the nodes to which the sender is connected
   friend bool operator==(const Heartbeat&, const Heartbeat&) = default;
 };
 

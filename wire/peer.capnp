@@ -136,6 +136,7 @@ struct Heartbeat {
   sentUs @10 :UInt64;   # on the sender's monotonic clock; 0: it sends no echo
   heardUs @11 :UInt64;  # the echo: sentUs of the latest heartbeat from the receiver; 0: none came
   heldUs @12 :UInt64;   # the time since that heartbeat came
+  linked @13 :List(UInt64);  # the nodes to which the sender is connected
 }
 
 struct MemberFacts {

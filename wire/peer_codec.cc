@@ -185,7 +185,7 @@ struct PeerEncoder {
   std::string operator()(const Heartbeat& beat) const {
     const std::size_t words = capnp::sizeInWords<schema::Heartbeat>() + words_of(beat.applied) +
                               words_of(beat.durable) + words_of(beat.stable) +
-                              words_of_clocks(beat.clocks);
+                              words_of_clocks(beat.clocks) + beat.linked.size();
     return build_frame<Root>(words, [&](auto root) {
       auto out = root.initHeartbeat();
       put_vector(beat.applied, [&](auto bytes) { out.setApplied(bytes); });
@@ -202,6 +202,9 @@ struct PeerEncoder {
       out.setHeldUs(beat.echo.held_us);
       if (!beat.clocks.empty()) {
         put(out.initClocks(list_size(beat.clocks.size())), beat.clocks);
+      }
+      if (!beat.linked.empty()) {
+        out.setLinked(kj::arrayPtr(beat.linked.data(), beat.linked.size()));
       }
     });
   }
@@ -469,6 +472,11 @@ class PeerDecoder {
     out.deadline_clock_ms = in.getDeadlineClockMs();
     out.clocks = clocks(in.getClocks());
     out.echo = {in.getSentUs(), in.getHeardUs(), in.getHeldUs()};
+    const auto linked = in.getLinked();
+    out.linked.resize(checker_.count(linked.size(), max_members));
+    for (kj::uint i = 0; i < out.linked.size(); ++i) {
+      out.linked[i] = linked[i];
+    }
     return out;
   }
 

@@ -97,14 +97,15 @@ std::vector<CommandSpec> cluster_commands() {
        .group = "Cluster",
        .summary = "wait no more for members that will not return",
        .positionals = {{.name = "NODE", .repeated = true}},
-       .options = {{"--force", "", "also on a node that misses most of the others"}},
-       .details = "For nodes that are away for good, or came back with an empty disk, which makes "
-                  "them new ones. No log is kept for them any more, and `kvctl status` and /health "
-                  "leave them out; all members hear of it. It cannot be taken back: one that "
-                  "returns all the same is refused. `kvctl salvage` saves the writes that only it "
-                  "has. A node "
-                  "that misses most of the others may only be cut off, and refuses; say --force to "
-                  "the last one that is left.",
+       .options = {{"--force", "", "also if another member hears it, or this node misses most"}},
+       .details =
+           "For nodes that are away for good, or came back with an empty disk, which makes "
+           "them new ones. No log is kept for them any more, and `kvctl status` and /health "
+           "leave them out; all members hear of it. It cannot be taken back: one that "
+           "returns all the same is refused. `kvctl salvage` saves the writes that only it "
+           "has. A node "
+           "that misses most of the others may only be cut off, and refuses; say --force to "
+           "the last one that is left. A member that another one still hears needs --force, too.",
        .examples = "kvctl forget south",
        .run = run_forget},
       {.name = "salvage",

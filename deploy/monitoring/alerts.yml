@@ -24,7 +24,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: '{{ $labels.instance }} does not reach {{ $labels.peer }}'
-          description: 'Both go on and converge later. Check the network and the process. `kvctl forget` removes a member that will not return.'
+          description: 'Both go on and converge later. Check the network and the process. `kvctl status` says whether other members hear it.'
       - alert: StarlingReplicationLag
         expr: starling_peer_behind_ops > 10000 and starling_peer_connected == 1
         for: 5m

@@ -1,75 +1,50 @@
 #include "server/net/dialer.h"
 
+#include <algorithm>
+#include <mutex>
 #include <utility>
 
-#include <asio/connect.hpp>
-#include <asio/ip/tcp.hpp>
 #include <asio/post.hpp>
 #include <asio/steady_timer.hpp>
 
-#include "server/net/address.h"
-#include "server/net/resolve.h"
+#include "server/worker.h"
 
 namespace starling::net {
 namespace {
 
 using asio::ip::tcp;
 
-// A connection attempt. Its pending Asio operations keep it alive.
+// A connection attempt to one IP address. Its pending Asio operations keep it alive.
 class Attempt : public ConnectionHandler, public std::enable_shared_from_this<Attempt> {
  public:
   Attempt(asio::io_context& context, SocketSet& sockets, DialTls tls,
           std::move_only_function<void(Dialed)> done)
       : context_(context),
-        resolver_(context),
         socket_(context),
         timer_(context),
         sockets_(sockets),
         tls_(std::move(tls)),
         done_(std::move(done)) {}
 
-  void begin(const std::string& text, std::chrono::milliseconds timeout) {
-    text_ = text;
+  void begin(const tcp::endpoint& endpoint, std::chrono::milliseconds timeout) {
+    endpoint_ = endpoint;
     timeout_ = timeout;
-    const auto address = parse_address(text);
-    if (!address) {
-      asio::post(socket_.get_executor(), [self = shared_from_this(), why = address.error()] {
-        self->end(std::unexpected("the address " + why));
-      });
-      return;
-    }
     timer_.expires_after(timeout);
     timer_.async_wait([self = shared_from_this()](std::error_code error) {
       if (!error) {
         self->end(std::unexpected("no answer in time"));
       }
     });
-    resolve(resolver_, *address,
-            [self = shared_from_this()](std::error_code failed,
-                                        const tcp::resolver::results_type& found) {
-              if (failed) {
-                self->end(std::unexpected("the name cannot be resolved: " + failed.message()));
-              } else {
-                self->connect(found);
-              }
-            });
+    socket_.async_connect(endpoint, [self = shared_from_this()](std::error_code error) {
+      if (error) {
+        self->end(std::unexpected(error.message()));
+      } else {
+        self->connected();
+      }
+    });
   }
 
  private:
-  void connect(const tcp::resolver::results_type& endpoints) {
-    if (!done_) {
-      return;  // the attempt has timed out
-    }
-    asio::async_connect(socket_, endpoints,
-                        [self = shared_from_this()](std::error_code error, const tcp::endpoint&) {
-                          if (error) {
-                            self->end(std::unexpected(error.message()));
-                          } else {
-                            self->connected();
-                          }
-                        });
-  }
-
   void connected() {
     auto connection = tcp_connection(std::move(socket_), sockets_);
     if (!tls_.rules) {
@@ -91,7 +66,8 @@ class Attempt : public ConnectionHandler, public std::enable_shared_from_this<At
     if (tls_.rules->allow_plain && done_ && !connection_->speaks_tls()) {
       auto done = std::exchange(done_, nullptr);
       timer_.cancel();
-      dial(context_, text_, timeout_, sockets_, {}, std::move(done));
+      std::make_shared<Attempt>(context_, sockets_, DialTls{}, std::move(done))
+          ->begin(endpoint_, timeout_);
       return;
     }
     end(std::unexpected("the TLS handshake failed: it " +
@@ -104,7 +80,6 @@ class Attempt : public ConnectionHandler, public std::enable_shared_from_this<At
     }
     auto done = std::exchange(done_, nullptr);
     timer_.cancel();
-    resolver_.cancel();
     connection_.reset();
     std::error_code ignored;
     socket_.close(ignored);  // no effect after success: the socket was moved
@@ -112,12 +87,11 @@ class Attempt : public ConnectionHandler, public std::enable_shared_from_this<At
   }
 
   asio::io_context& context_;
-  tcp::resolver resolver_;
   tcp::socket socket_;
   asio::steady_timer timer_;
   SocketSet& sockets_;
   DialTls tls_;
-  std::string text_;
+  tcp::endpoint endpoint_;
   std::chrono::milliseconds timeout_{};
   std::unique_ptr<Connection> connection_;  // during the TLS handshake
   std::move_only_function<void(Dialed)> done_;
@@ -125,10 +99,114 @@ class Attempt : public ConnectionHandler, public std::enable_shared_from_this<At
 
 }  // namespace
 
-void dial(asio::io_context& context, const std::string& address, std::chrono::milliseconds timeout,
-          SocketSet& sockets, DialTls tls, std::move_only_function<void(Dialed)> done) {
-  std::make_shared<Attempt>(context, sockets, std::move(tls), std::move(done))
-      ->begin(address, timeout);
+// A lookup cannot be cancelled, and a node that stops does not wait for it.
+struct Dialer::Lifetime {
+  std::mutex mutex;
+  bool has_ended = false;
+};
+
+Dialer::Found Dialer::system_lookup(const Address& address) {
+  asio::io_context context;
+  std::error_code error;
+  const auto found = tcp::resolver(context).resolve(address.host, std::to_string(address.port),
+                                                    tcp::resolver::numeric_service, error);
+  return error ? std::unexpected(error) : Found(Endpoints(found.begin(), found.end()));
+}
+
+Dialer::Dialer(asio::io_context& context, SocketSet& sockets, std::chrono::milliseconds timeout,
+               Lookup lookup)
+    : context_(context),
+      sockets_(sockets),
+      timeout_(timeout),
+      lookup_(std::move(lookup)),
+      lifetime_(std::make_shared<Lifetime>()) {}
+
+Dialer::~Dialer() {
+  const std::lock_guard lock(lifetime_->mutex);
+  lifetime_->has_ended = true;
+}
+
+void Dialer::dial(const std::string& text, DialTls tls, Done done) {
+  const auto address = parse_address(text);
+  if (!address) {
+    asio::post(context_, [done = std::move(done), why = address.error()]() mutable {
+      done(std::unexpected("the address " + why));
+    });
+    return;
+  }
+  std::error_code is_name;
+  const auto ip = asio::ip::make_address(address->host, is_name);
+  if (!is_name) {
+    try_next({std::move(tls), std::move(done), {tcp::endpoint(ip, address->port)}});
+    return;
+  }
+  std::vector<Request>& waiting = names_[text].waiting;
+  waiting.push_back({std::move(tls), std::move(done)});
+  if (waiting.size() == 1) {
+    look_up(text, *address);
+  }
+}
+
+void Dialer::look_up(const std::string& text, const Address& address) {
+  const auto report = [this, text, lifetime = lifetime_](const Found& found) {
+    const std::lock_guard lock(lifetime->mutex);
+    if (!lifetime->has_ended) {
+      asio::post(context_, [this, text, found] { looked_up(text, found); });
+    }
+  };
+  try {
+    start_thread("lookup", [report, lookup = lookup_, address] {
+      report(lookup(address));
+    }).detach();
+  } catch (const std::system_error& refusal) {
+    report(std::unexpected(refusal.code()));
+  }
+}
+
+void Dialer::looked_up(const std::string& text, Found found) {
+  Name& name = names_.at(text);
+  const std::string error = found ? "it has no address" : found.error().message();
+  if (found) {
+    name.endpoints = std::move(*found);
+    std::ranges::sort(name.endpoints);
+  } else if (found.error() == asio::error::host_not_found) {
+    name.endpoints.clear();
+  }
+  for (Request& request : std::exchange(name.waiting, {})) {
+    if (name.endpoints.empty()) {
+      request.done(std::unexpected("the name cannot be resolved: " + error));
+      continue;
+    }
+    // Each dial begins with another address, because one may accept connections and never answer.
+    request.untried = name.endpoints;
+    const auto first = static_cast<std::ptrdiff_t>(name.dials++ % name.endpoints.size());
+    std::ranges::rotate(request.untried, request.untried.begin() + first);
+    try_next(std::move(request));
+  }
+}
+
+void Dialer::try_next(Request request) {
+  const tcp::endpoint endpoint = request.untried.front();
+  request.untried.erase(request.untried.begin());
+  DialTls tls = request.tls;
+  auto done = [this, request = std::move(request)](Dialed dialed) mutable {
+    if (dialed) {
+      request.done(std::move(dialed));
+      return;
+    }
+    request.errors.insert(dialed.error());
+    if (!request.untried.empty()) {
+      try_next(std::move(request));
+      return;
+    }
+    std::string errors;
+    for (const std::string& error : request.errors) {
+      errors.append(errors.empty() ? "" : "; ").append(error);
+    }
+    request.done(std::unexpected(errors));
+  };
+  std::make_shared<Attempt>(context_, sockets_, std::move(tls), std::move(done))
+      ->begin(endpoint, timeout_);
 }
 
 }  // namespace starling::net

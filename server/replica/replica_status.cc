@@ -19,8 +19,8 @@ std::string size_text(std::uint64_t bytes) {
                              : std::to_string(bytes) + " bytes";
 }
 
-// Describes the cost of a member that is away and the command that ends it (R9.3).
-std::string cost_of(const PeerView& away) {
+// Describes the cost of a member that is away (R9.3).
+std::string cost_of(const PeerView& away, const std::string& advice) {
   return away.name + " is away" +
          (away.dial_problem.empty() ? "" : " (" + away.address + ": " + away.dial_problem + ")") +
          ": " +
@@ -30,7 +30,18 @@ std::string cost_of(const PeerView& away) {
          (away.tombstone_bytes > 0
               ? ", and " + size_text(away.tombstone_bytes) + " of deleted counters"
               : "") +
-         "; if it will not return, say `kvctl forget " + away.name + "`";
+         "; " + advice;
+}
+
+// A node that misses most members cannot know whether they still hear each other.
+std::string advice_about(const PeerView& away, const std::vector<PeerView>& peers) {
+  if (!away.sign_of_life.empty()) {
+    return away.sign_of_life + ", so check the network";
+  }
+  const auto missed = std::ranges::count(peers, false, &PeerView::connected);
+  return missed > 1 && 2 * missed > std::ssize(peers)
+             ? "this node may be cut off, so check the network"
+             : "if it will not return, say `kvctl forget " + away.name + "`";
 }
 
 std::string not_joined(const Replicator& replicator) {
@@ -312,7 +323,7 @@ void Replica::Impl::note_peers(View& view) const {
     if (peer.cut) {
       view.degraded_reasons.push_back("the link to " + peer.name + " is cut on purpose");
     } else if (!peer.connected && !is_refused) {
-      view.degraded_reasons.push_back(cost_of(peer));
+      view.degraded_reasons.push_back(cost_of(peer, advice_about(peer, view.peers)));
     }
   }
   // A node whose first start had no --join serves at once, also if a later start has it.

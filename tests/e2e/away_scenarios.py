@@ -158,3 +158,18 @@ def scenario_forgotten_and_saved(lab):
     for node in nodes[:2]:
         check_equal(node.ok("get", "visits"), "16", f"visits on {node.name}")
         check_equal(node.ok("set-members", "basket"), "bread\neggs", f"basket on {node.name}")
+
+
+def scenario_forget_spares_a_member_that_others_hear(lab):
+    """if only one link is down, no output suggests kvctl forget, and the command needs --force"""
+    _, b, c = lab.cluster("a", "b", "c")
+    b.ok("partition", "c")
+    eventually(lambda: "a is connected to it" in c.kvctl("status", "--no-digest").stdout, "c knows that a hears b")
+    for command in ("status", "doctor", "health"):
+        said = c.kvctl(command)
+        check("kvctl forget" not in said.stdout + said.stderr, f"kvctl {command} suggests to forget b: {said.stdout}")
+    refused = c.kvctl("forget", "b")
+    check(refused.returncode != 0 and "a is connected to it" in refused.stderr, f"kvctl forget: {refused}")
+    b.ok("set", "k", "v")
+    c.ok("forget", "--force", "b")
+    eventually(lambda: not b.is_ready(), "b learns that it is forgotten")

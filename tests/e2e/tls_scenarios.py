@@ -302,6 +302,7 @@ def scenario_renewed_certificates(lab):
     whole = certificate.read_text()
     certificate.write_text(whole[:200])
     eventually(lambda: "the new certificates are not used" in a.log(), "a damaged file is named")
+    check_contains(a.kvctl("doctor").stdout, "a security file is not in force", "kvctl doctor")
     check_equal(redis_py(a, authority.client).ping(), True, "with a damaged file the old certificate stays")
     certificate.write_text(whole + whole[:200])
     eventually(lambda: "certificate number 2 is cut off" in a.log(), "a damaged second certificate is named")

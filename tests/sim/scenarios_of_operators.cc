@@ -187,7 +187,25 @@ void traced_write(Stage& stage) {
   stage.start(n0);
 }
 
+void one_link_is_down(Stage& stage) {
+  (void)stage.node();
+  const NodeIndex alive = stage.node();
+  const NodeIndex here = stage.node();
+  stage.settle();
+  stage.cluster().network.block(alive, here);
+  stage.cluster().network.block(here, alive);
+  stage.run(20 * second);
+  const wire::Result result =
+      stage.ask(here, {wire::CommandCode::forget, 0, "", {stage.cluster().name(alive)}, 0});
+  stage.expect(std::holds_alternative<wire::Error>(result), "R8.2",
+               "a member that another one hears was forgotten");
+  stage.heal();
+  stage.settle();
+}
+
 constexpr std::array of_operators = {
+    Scenario{"one_link_is_down", "a member that another one hears is not forgotten without --force",
+             one_link_is_down},
     Scenario{"refused_keeps_its_log",
              "a refused node keeps the writes that only it has, whatever its log budget",
              refused_keeps_its_log},

@@ -82,7 +82,8 @@ std::vector<std::pair<std::string, PeerMessage>> peer_messages() {
                               .ready = true,
                               .deadline_clock_ms = 1'790'000'000'001,
                               .clocks = {{b, 1'790'000'060'000}},
-                              .echo = {.sent_us = 21, .heard_us = 22, .held_us = 23}}},
+                              .echo = {.sent_us = 21, .heard_us = 22, .held_us = 23},
+                              .linked = {24, 25}}},
       {"member_facts", MemberFacts{.members = {member}}},
       {"digest_request", DigestRequest{.id = 4, .wait_ms = 2500}},
       {"digest_reply",
@@ -191,7 +192,7 @@ void check(const Messages& messages) {
 // A message that was sent once must be readable for ever. STARLING_PRINT_GOLDEN=1 prints the lines
 // for new messages, and for messages with a new field. In the second case the old line stays, too.
 TEST_CASE("messages of version 1 are read and written as ever") {
-  constexpr std::size_t others = 12;  // lines of the next tests
+  constexpr std::size_t others = 13;  // lines of the next tests
   CHECK(std::size(golden) ==
         std::variant_size_v<PeerMessage> + std::variant_size_v<ClientMessage> + others);
   check(peer_messages());
@@ -248,6 +249,10 @@ TEST_CASE("a message from before it got a field is read without it") {
   REQUIRE(without_echo);
   CHECK(std::get<Heartbeat>(*without_echo).clocks.size() == 1);
   CHECK(std::get<Heartbeat>(*without_echo).echo == Echo{});
+  const auto without_links =
+      decode_peer(unhex(kept_as("heartbeat, before it had links")).substr(frame_header_size));
+  REQUIRE(without_links);
+  CHECK(std::get<Heartbeat>(*without_links).linked.empty());
   const auto greeting =
       decode_client(unhex(kept_as("client_hello, before it had a user")).substr(frame_header_size));
   REQUIRE(greeting);

@@ -144,7 +144,8 @@ class RandomMessages {
             maybe(),
             number(),
             clocks(),
-            {number(), number(), number()}};
+            {number(), number(), number()},
+            {number(), number()}};
   }
   wire::MemberFacts fill(const wire::MemberFacts&) { return {members()}; }
   wire::DigestRequest fill(const wire::DigestRequest&) { return {number(), number()}; }

@@ -37,13 +37,16 @@ std::optional<Failure> await_last_node(const FollowContext& context, const std::
       return std::nullopt;
     }
     if (member->is_away()) {
+      // The node suggests it only for a member that no other one hears.
+      const std::string forget = fmt::format("`kvctl forget {}`", name);
+      const bool may_forget = std::ranges::any_of(
+          status.reasons, [&](const std::string& reason) { return reason.contains(forget); });
       return import_failure(
           fmt::format("import: the last run wrote to the node {}, which is away; it may have later "
                       "changes, which would count twice when it returns",
                       name),
-          fmt::format("run the same command again when {0} is back with its directory, or after "
-                      "`kvctl forget {0}`",
-                      name));
+          fmt::format("run the same command again when {} is back with its directory{}", name,
+                      may_forget ? ", or after " + forget : ""));
     }
     if (context.is_stopped() || std::chrono::steady_clock::now() > end) {
       return import_failure(

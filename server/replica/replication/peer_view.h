@@ -23,6 +23,7 @@ struct PeerView {
   bool cut = false;                   // disconnected by `kvctl partition`
   Breaker breaker = Breaker::closed;  // open: it answers too late, and other members are asked
   std::string dial_problem;           // if not connected: why the last attempt failed
+  std::string sign_of_life;           // if not connected: why it may run all the same
   std::uint64_t behind_ops = 0;       // ops that this node has and the member lacks
   std::uint64_t ahead_ops = 0;        // ops that the member has and this node lacks
   std::optional<Heard> heard;         // the last message; empty: none since the start

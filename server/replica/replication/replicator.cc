@@ -283,6 +283,7 @@ void Replicator::on(Link& link, const wire::Heartbeat& message, Now now) {
   }
   note_clocks(link, {message.clock_ms, steady_clock_ms(message), message.clocks, delay_us}, now);
   link.members_hash = message.members_hash;
+  link.linked = message.linked;
   note_horizon(link, message.hlc);
   group_.clock().observe(message.hlc, group_.stamp_ms(now));
   wants_tick_ = true;
@@ -345,6 +346,12 @@ void Replicator::say_heartbeat(Link& link, bool ready, Now now) {
   heartbeat.deadline_clock_ms = static_cast<std::uint64_t>(group_.deadline_clocks().now_ms(now));
   heartbeat.clocks = group_.deadline_clocks().to_tell(now);
   heartbeat.echo = link.round_trip.echo(now.monotonic_us);
+  for (const auto& [connection, other] : links_) {
+    if (other.greeted && heartbeat.linked.size() < wire::max_members) {
+      heartbeat.linked.push_back(other.node);
+    }
+  }
+  link.told_linked = heartbeat.linked.size();
   say(link.connection, std::move(heartbeat));
 }
 
@@ -385,9 +392,10 @@ void Replicator::send_due(Now now, bool ready) {
       link.members_sent_us = now.monotonic_us;
       say(connection, wire::MemberFacts{members_.all()});
     }
-    // All heartbeats are due at the same moments, so that one tick sends them.
+    // All heartbeats are due at the same moments, so that one tick sends them. A lost link is
+    // told at once, because `kvctl forget` may follow the stop of a node immediately.
     const std::uint64_t period = now.monotonic_us / interval_us;
-    if (period > link.last_heartbeat_us / interval_us) {
+    if (period > link.last_heartbeat_us / interval_us || links_.size() < link.told_linked) {
       say_heartbeat(link, ready, now);
     }
     due((period + 1) * interval_us);

@@ -49,10 +49,12 @@ struct Link {
   std::string resp_address;
   bool ready = false;
   std::uint32_t feature_level = 0;
-  VersionVector applied;  // V of the peer, as last reported
-  bool may_offer = true;  // `applied` may cover ops that this node lacks
-  VersionVector durable;  // D of the peer, as last reported
-  VersionVector floor;    // ops up to here were not in its log when it connected
+  std::vector<std::uint64_t> linked;  // the nodes to which the peer is connected, as last reported
+  std::size_t told_linked = 0;        // the number of ours in the last heartbeat
+  VersionVector applied;              // V of the peer, as last reported
+  bool may_offer = true;              // `applied` may cover ops that this node lacks
+  VersionVector durable;              // D of the peer, as last reported
+  VersionVector floor;                // ops up to here were not in its log when it connected
   std::uint64_t last_heard_us = 0;
   std::uint64_t last_heartbeat_us = 0;  // sent
   std::int64_t clock_skew_ms = 0;
@@ -421,6 +423,11 @@ class Replicator {
   [[nodiscard]] std::expected<std::vector<wire::Member>, std::string> away_with_name(
       std::string_view name) const;
   [[nodiscard]] std::string misses_most() const;
+  // The link of a member that is connected to this node; null if none says so.
+  [[nodiscard]] const Link* link_that_hears(std::uint64_t node) const;
+  // The reason to think that a member without a link to this node still runs; empty if there is
+  // none.
+  [[nodiscard]] std::string sign_of_life(std::uint64_t node) const;
   void forget_long_away(Now now);
   [[nodiscard]] bool is_long_away(std::uint64_t node, Now now) const;
   [[nodiscard]] bool others_miss(std::uint64_t node, Now now);

@@ -146,6 +146,29 @@ std::expected<std::vector<wire::Member>, std::string> Replicator::away_with_name
   return away;
 }
 
+const Link* Replicator::link_that_hears(std::uint64_t node) const {
+  for (const auto& [connection, link] : links_) {
+    if (std::ranges::find(link.linked, node) != link.linked.end() &&
+        !mutant("forgets_heard_member")) {
+      return &link;
+    }
+  }
+  return nullptr;
+}
+
+std::string Replicator::sign_of_life(std::uint64_t node) const {
+  if (const Link* const link = link_that_hears(node)) {
+    return link->name + " is connected to it";
+  }
+  for (const wire::Member& member : members_.all()) {
+    if (member.state == wire::MemberState::active && member.node != node_ &&
+        !is_linked(member.node) && link_that_hears(member.node) != nullptr) {
+      return member.name + " runs out of reach of this node, and may be connected to it";
+    }
+  }
+  return {};
+}
+
 std::string Replicator::forget(const std::vector<std::string>& names, bool force) {
   std::vector<wire::Member> away;
   for (const std::string& name : names) {
@@ -157,6 +180,12 @@ std::string Replicator::forget(const std::vector<std::string>& names, bool force
   }
   if (std::string problem = misses_most(); !problem.empty() && !force) {
     return problem;
+  }
+  for (const wire::Member& member : away) {
+    if (const std::string sign = sign_of_life(member.node); !sign.empty() && !force) {
+      return member.name + " may still serve clients: " + sign +
+             "; repair the network or stop that node first, or expel it for good with --force";
+    }
   }
   for (const wire::Member& member : away) {
     forget(member, "forgotten");
@@ -258,6 +287,7 @@ std::vector<PeerView> Replicator::views(Now now) const {
     }
     if (!view.connected) {
       view.behind_ops = missing_ops(group_.applied(), durable_at(member.node));
+      view.sign_of_life = sign_of_life(member.node);
       const auto dial = dials_.find(member.peer_address);
       view.dial_problem = dial == dials_.end() ? "" : dial->second.why;
     }
