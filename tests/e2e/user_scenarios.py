@@ -198,8 +198,8 @@ def scenario_slow_logins(lab):
     connection(a).ask(b"ACL", b"SETUSER", b"x", b"on", b">pw", b"~*", b"+@all")
     other = connection(a)
     guesses = [Connection(a.doors["resp"], 2) for _ in range(50)]
-    for guess in guesses:
-        guess.socket.sendall(b"AUTH x wrong\r\n")
+    for number, guess in enumerate(guesses):
+        guess.socket.sendall(b"AUTH x wrong%d\r\n" % number)
     slowest = 0
     for _ in range(200):
         begin = time.monotonic()

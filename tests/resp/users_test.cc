@@ -342,7 +342,7 @@ TEST_CASE("stale passwords delay nobody, and guesses over many names are throttl
     return session.output();
   };
   for (int i = 0; i < 200; ++i) {
-    REQUIRE(log_in(i % 20, "old").starts_with("-WRONGPASS"));
+    REQUIRE(log_in(i % 20, "old").starts_with("-WRONGPASS") == (i < 100));  // later ones wait
   }
   CHECK(log_in(0, "new") == "+OK\r\n");
   server.redis.ask("ACL SETUSER u0 >old");

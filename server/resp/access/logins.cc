@@ -53,8 +53,8 @@ void Logins::ask(std::string_view remote, std::string_view user, std::string_vie
   forget_old();
   const std::string host(remote.substr(0, remote.rfind(':')));
   Attempt attempt{std::string(user), users_.keys().digest(password), std::move(done), {}};
-  if (!known_wrong_.empty() && known_wrong_.contains(fingerprint(host, attempt))) {
-    attempt.done({});
+  if (const std::string print = fingerprint(host, attempt); known_wrong_.contains(print)) {
+    refuse_again(print, std::move(attempt.done));
     return;
   }
   Address& address = addresses_[host];
@@ -78,6 +78,7 @@ void Logins::forget_old() {
 
 // The address after the latest one goes first.
 void Logins::go_on() {
+  send_due_refusals();
   while (!derives_ && !addresses_.empty()) {
     const std::uint64_t now = now_us();
     std::erase_if(addresses_, [&](const auto& entry) {
@@ -183,8 +184,9 @@ void Logins::refuse(const std::string& host, const Attempt& attempt, bool has_fa
   if (known_wrong_.size() >= most_known_wrong) {
     known_wrong_.clear();
   }
-  known_wrong_.insert(fingerprint(host, attempt));
-  std::vector<Done> refused{attempt.done};
+  const std::string print = fingerprint(host, attempt);
+  known_wrong_.emplace(print, 1);
+  std::vector<Done> refused;
   for (Attempt& other : std::exchange(address.waiting, {})) {
     if (other.user == attempt.user && other.digest == attempt.digest) {
       refused.push_back(std::move(other.done));
@@ -192,8 +194,32 @@ void Logins::refuse(const std::string& host, const Attempt& attempt, bool has_fa
       address.waiting.push_back(std::move(other));
     }
   }
-  for (const Done& done : refused) {
+  attempt.done({});
+  for (Done& done : refused) {
+    refuse_again(print, std::move(done));
+  }
+}
+
+// The pause slows a client that connects again after each refusal.
+void Logins::refuse_again(const std::string& fingerprint, Done done) {
+  constexpr std::uint64_t pause_us = 2'000'000;
+  constexpr std::size_t most_refusals = 10'000;
+  if (++known_wrong_[fingerprint] <= free_failures || refusals_.size() >= most_refusals) {
     done({});
+    return;
+  }
+  refusals_.emplace_back(now_us() + pause_us, std::move(done));
+  server_.backend().wake_by(refusals_.front().first);
+}
+
+void Logins::send_due_refusals() {
+  while (!refusals_.empty() && refusals_.front().first <= now_us()) {
+    const Done done = std::move(refusals_.front().second);
+    refusals_.pop_front();
+    done({});
+  }
+  if (!refusals_.empty()) {
+    server_.backend().wake_by(refusals_.front().first);
   }
 }
 

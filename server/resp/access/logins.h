@@ -10,6 +10,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "server/resp/access/user.h"
 
@@ -24,9 +25,9 @@ class Users;
 // answer would tell it.
 //
 // Clients with a stale password are not guessing, and must not fill the queue. So a password that
-// was wrong before is refused at once and does not count again. Nor does the first wrong password
-// of each further user, since one rotation may leave many of them stale.
-// Runs on: core strand.
+// was wrong before is refused outside of the queue and does not count again. Nor does the first
+// wrong password of each further user, since one rotation may leave many of them stale. Runs on:
+// core strand.
 class Logins {
  public:
   struct Result {
@@ -70,14 +71,17 @@ class Logins {
   void check(const std::string& host);
   void finish(const std::string& host);
   void refuse(const std::string& host, const Attempt& attempt, bool has_failed_lately);
+  void refuse_again(const std::string& fingerprint, Done done);
+  void send_due_refusals();
   [[nodiscard]] std::string fingerprint(const std::string& host, const Attempt& attempt);
 
   Server& server_;
   Users& users_;
   Addresses addresses_;
-  std::set<std::string> known_wrong_;  // fingerprints
-  std::string last_;                   // the address that had the latest turn
-  bool derives_ = false;               // a key is being derived
+  std::map<std::string, unsigned> known_wrong_;          // how often, by fingerprint
+  std::deque<std::pair<std::uint64_t, Done>> refusals_;  // of repetitions, and when they are due
+  std::string last_;                                     // the address that had the latest turn
+  bool derives_ = false;                                 // a key is being derived
 };
 
 }  // namespace starling::resp
