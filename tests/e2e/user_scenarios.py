@@ -436,8 +436,8 @@ def scenario_security_files_not_in_force(lab):
         check_contains(said, "serves clients", "kvctl doctor")
         return said
 
-    for text, user in (("user app on >first-secret ~app:* +@read -keys\n", "former"), ("user app on >next-secret ~app:* +@read -keys\n", "app")):
-        users.write_text(text)
+    for secret, user in (("first-secret", "former"), ("next-secret", "app")):
+        users.write_text(f"user app on >{secret} ~app:* +@read -keys\n")
         if user == "app":
             node.restart(*flags)
         eventually(lambda: f"in the user {user}; ACL LOAD" in doctor(), "kvctl doctor names the user")
