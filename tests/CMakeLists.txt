@@ -193,6 +193,7 @@ starling_test(test_resp LABEL unit
     resp/random_commands_test.cc
     resp/scripts_test.cc
     resp/long_scripts_test.cc
+    resp/discarded_runs_test.cc
     resp/sets_test.cc
     resp/sort_test.cc
     resp/sorted_sets_test.cc
@@ -234,8 +235,9 @@ add_dependencies(unit_tests compatibility_docs)
 
 starling_test(test_scripts LABEL unit
   SOURCES
+    scripts/interpreter_test.cc
     scripts/libraries_test.cc
-  DEPS starling_scripts_libraries)
+  DEPS starling_scripts)
 
 starling_test(test_node LABEL unit
   SOURCES

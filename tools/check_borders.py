@@ -42,7 +42,8 @@ BORDERS = [
     ("wire/", ["crdt/", "wire/"]),
     *((f"server/replica/{room}/", OUTSIDE_THE_CORE + [f"server/replica/{other}/" for other in (room, *below)])
       for room, below in CORE_ROOMS.items()),
-    ("server/scripts/libraries/", ["server/scripts/libraries/"]),
+    ("server/scripts/libraries/", ["server/scripts/libraries/", "server/scripts/lua/"]),
+    ("server/scripts/lua/", ["server/scripts/lua/"]),
     ("server/replica/", [*OUTSIDE_THE_CORE, "server/replica/"]),
     ("server/scripts/", ["server/scripts/", "server/resp/protocol/reply_writer.h", "server/resp/protocol/quoted_words.h"]),
     *((f"server/resp/{room}/", OUTSIDE_RESP + [f"server/resp/{other}" for other in (f"{room}/", *others)])
@@ -77,6 +78,7 @@ HOMES = [
     ("OpenSSL", r"openssl/", ["wire/tls/", "tests/tls/"]),
     ("GnuTLS", r"gnutls/", ["server/http/"]),
     ("Lua", r"lua5\.1/|lua.*\.h(pp)?$|lauxlib\.h$", ["server/scripts/", "tests/scripts/"]),
+    ("the internals of Lua", r"l(do|gc|state|string|table)\.h$", ["server/scripts/lua/"]),
     ("doctest and rapidcheck", r"doctest|rapidcheck", ["tests/"]),
     ("Google Benchmark", r"benchmark/", ["bench/"]),
 ]

@@ -27,6 +27,7 @@ class Heap {
   };
 
   [[nodiscard]] std::size_t used() const { return used_; }
+  [[nodiscard]] std::size_t limit() const { return limit_; }
 
   [[nodiscard]] bool has_room(std::size_t bytes) const {
     return !is_limited_ || (used_ <= limit_ && bytes <= limit_ - used_);

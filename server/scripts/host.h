@@ -42,6 +42,9 @@ class Host {
   };
   // Decides whether the script may continue. Called after about every 1,000 steps of Lua.
   [[nodiscard]] virtual Next look() = 0;
+  // Called before a step that cannot be rolled back. Returns false to stop the script, if it might
+  // have to run again after that step.
+  [[nodiscard]] virtual bool allow_irreversible_step() { return true; }
   [[nodiscard]] virtual std::string why_killed() const = 0;
 };
 

@@ -6,6 +6,8 @@
 
 #include <lua5.1/lua.hpp>
 
+#include "server/scripts/lua/hooks.h"
+#include "server/scripts/lua/undo_log.h"
 #include "server/scripts/running.h"
 #include "server/scripts/sandbox.h"
 #include "server/scripts/values.h"
@@ -16,6 +18,17 @@ namespace {
 std::string text_of_top(lua_State* lua) {
   const char* const text = lua_tostring(lua, -1);
   return text == nullptr ? "" : text;
+}
+
+// The reply for the error on top of the stack, which has no place in the script.
+std::string unlocated_error(lua_State* lua, std::string_view script) {
+  std::string text =
+      lua_isstring(lua, -1) != 0 ? text_of_top(lua).substr(0, 100) : "execution failure";
+  if (text == "not enough memory") {
+    text += ": the limit of Lua is " + std::to_string(running(lua).heap.limit() >> 20U) +
+            " MiB; work on less data at a time";
+  }
+  return "ERR Error running script " + std::string(script) + ", " + text;
 }
 
 // Error handler: adds the place of an error, as in {err = text, source = "@user_script", line = 3}.
@@ -121,7 +134,9 @@ int end_script(lua_State* lua, Running::End how) {
 
 class Interpreter::Impl {
  public:
-  Impl(Sandbox kind, const Limits& limits) : running_(limits.memory), kind_(kind) {
+  Impl(Sandbox kind, const Limits& limits, std::uint64_t random_seed)
+      : running_(limits.memory), kind_(kind), kept_random_(random_seed) {
+    running_.random = random_seed;
     static_assert(offsetof(Running, heap) == 0);
     lua_ = lua_newstate(Heap::allocate, &running_.heap);
     lua_pushcfunction(lua_, open);
@@ -166,9 +181,8 @@ class Interpreter::Impl {
     const std::size_t used = memory();
     auto registered = register_functions(code, host);
     constexpr std::size_t much = 8U << 20U;
-    if (memory() >
-        used + much) {  // Lua frees nothing when memory is short, so functions would fail
-      lua_gc(lua_, LUA_GCCOLLECT, 0);
+    if (memory() > used + much) {
+      collect_garbage();
     }
     return registered;
   }
@@ -185,7 +199,7 @@ class Interpreter::Impl {
     if (lua_pcall(lua_, 1, 0, 0) != 0) {  // for example, no memory was left for the answer
       if (running_.end == Running::End::none) {
         reply.cut(before);
-        reply.error("ERR Error running script " + std::string(run.name) + ", " + text_of_top(lua_));
+        reply.error(unlocated_error(lua_, run.name));
       }
       lua_pop(lua_, 1);
     }
@@ -193,6 +207,17 @@ class Interpreter::Impl {
     return running_.end != Running::End::stopped;
   }
 
+  void end_transaction(bool kept) {
+    if (kept) {
+      undo_log::commit(lua_);
+      kept_random_ = running_.random;
+    } else {
+      undo_log::roll_back(lua_);
+      running_.random = kept_random_;
+    }
+  }
+
+  void collect_garbage() { lua_gc(lua_, LUA_GCCOLLECT, 0); }
   [[nodiscard]] std::size_t memory() const { return running_.heap.used(); }
 
  private:
@@ -204,6 +229,7 @@ class Interpreter::Impl {
   };
 
   void begin(Host& host) {
+    hooks::set_memory_limit(lua_, running_.heap.limit());
     running_.host = &host;
     running_.thread = lua_;
     running_.end = Running::End::none;
@@ -276,7 +302,9 @@ class Interpreter::Impl {
       lua_setfield(lua, 3, "ARGV");
       lua_rawgeti(lua, LUA_REGISTRYINDEX, job.run.function);
     }
+    undo_log::start_recording(lua);
     const bool failed = lua_pcall(lua, is_function ? 2 : 0, 1, 2) != 0;
+    undo_log::stop_recording(lua);
     const Running::End end = running(lua).end;
     if (end == Running::End::stopped) {
       return 0;
@@ -293,9 +321,7 @@ class Interpreter::Impl {
 
   static void answer_error(lua_State* lua, const Job& job, bool killed) {
     if (!lua_istable(lua, -1)) {  // memory was short, or the error handler failed
-      const char* const text = lua_tostring(lua, -1);
-      job.reply.error("ERR Error running script " + std::string(job.run.name) + ", " +
-                      std::string(text == nullptr ? "execution failure" : text).substr(0, 100));
+      job.reply.error(unlocated_error(lua, job.run.name));
       return;
     }
     std::string text = killed ? "ERR " + job.host.why_killed() : field(lua, "err");
@@ -316,6 +342,7 @@ class Interpreter::Impl {
 
   Running running_;
   Sandbox kind_;
+  std::uint64_t kept_random_;
   lua_State* lua_ = nullptr;
   // References in Lua's registry. They are made once: to push a C function may need memory, and an
   // error outside of a protected call ends the process.
@@ -327,8 +354,8 @@ class Interpreter::Impl {
   int loading_ = 0;
 };
 
-Interpreter::Interpreter(Sandbox kind, const Limits& limits)
-    : impl_(std::make_unique<Impl>(kind, limits)) {}
+Interpreter::Interpreter(Sandbox kind, const Limits& limits, std::uint64_t random_seed)
+    : impl_(std::make_unique<Impl>(kind, limits, random_seed)) {}
 Interpreter::~Interpreter() = default;
 
 std::expected<Interpreter::Function, std::string> Interpreter::compile(std::string_view code,
@@ -343,6 +370,8 @@ void Interpreter::forget(Function function) { impl_->forget(function); }
 bool Interpreter::run(const Run& run, Host& host, resp::ReplyWriter& reply) {
   return impl_->run(run, host, reply);
 }
+void Interpreter::end_transaction(bool kept) { impl_->end_transaction(kept); }
+void Interpreter::collect_garbage() { impl_->collect_garbage(); }
 std::size_t Interpreter::memory() const { return impl_->memory(); }
 
 }  // namespace starling::scripts

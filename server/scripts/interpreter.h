@@ -17,7 +17,7 @@
 namespace starling::scripts {
 
 // One Lua state for many scripts. The tables that they share are read-only.
-// Debian's liblua5.1-c++ throws a Lua error as a C++ exception, so the destructors of our frames
+// Lua is built as C++ and throws an error as an exception, so the destructors of our frames
 // run. Our own exceptions must not cross a frame of Lua. One script runs at a time. Its Host may
 // pause the script and run other code, which must not use the same interpreter.
 class Interpreter {
@@ -25,7 +25,7 @@ class Interpreter {
   struct Limits {
     std::size_t memory = 128U << 20U;
   };
-  Interpreter(Sandbox kind, const Limits& limits);
+  Interpreter(Sandbox kind, const Limits& limits, std::uint64_t random_seed);
   ~Interpreter();
   Interpreter(const Interpreter&) = delete;
   Interpreter& operator=(const Interpreter&) = delete;
@@ -51,6 +51,11 @@ class Interpreter {
   // stopped the function; `reply` may then have a part of an answer.
   [[nodiscard]] bool run(const Run& run, Host& host, resp::ReplyWriter& reply);
 
+  // Keeps or takes back the effects that the runs since the last call had inside Lua: on variables
+  // of libraries, on the settings of cjson and on math.random.
+  void end_transaction(bool kept);
+
+  void collect_garbage();
   [[nodiscard]] std::size_t memory() const;
 
  private:

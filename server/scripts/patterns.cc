@@ -12,6 +12,7 @@
 
 #include <lua5.1/lua.hpp>
 
+#include "server/scripts/lua/hooks.h"
 #include "server/scripts/running.h"
 
 namespace starling::scripts {
@@ -533,9 +534,10 @@ int string_rep(lua_State* lua) {
     lua_pushliteral(lua, "");
     return 1;
   }
-  if (!running(lua).heap.has_room(text.size() * static_cast<std::size_t>(times))) {
-    lua_pushliteral(lua, "not enough memory");
-    return lua_error(lua);
+  const std::size_t size = text.size() * static_cast<std::size_t>(times);
+  hooks::make_room(lua, size);
+  if (!running(lua).heap.has_room(size)) {
+    hooks::raise_memory_error(lua);
   }
   luaL_Buffer out;
   luaL_buffinit(lua, &out);

@@ -26,7 +26,7 @@ struct Running {
   enum class End : std::uint8_t { none, stopped, killed } end = End::none;
   std::vector<RegisteredFunction>* registered = nullptr;  // null: no library is loaded
   std::vector<std::string_view> words;                    // of the command that is called
-  std::uint64_t random = 0x1234abcd330e;
+  std::uint64_t random = 0;
   int comparisons = 0;  // of table.sort since it last looked at the time
 };
 

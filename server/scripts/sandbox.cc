@@ -11,6 +11,8 @@
 #include <lua5.1/lua.hpp>
 
 #include "server/scripts/libraries/libraries.h"
+#include "server/scripts/lua/hooks.h"
+#include "server/scripts/lua/undo_log.h"
 #include "server/scripts/patterns.h"
 #include "server/scripts/redis_library.h"
 #include "server/scripts/running.h"
@@ -123,6 +125,7 @@ int pairs(lua_State* lua) {
 
 // Like Redis, returns only the text of an error table that redis.call has thrown.
 int pcall(lua_State* lua) {
+  luaL_checkany(lua, 1);
   const int arguments = lua_gettop(lua);
   lua_pushboolean(lua, 1);
   lua_insert(lua, 1);
@@ -179,6 +182,12 @@ int look_first(lua_State* lua) {
 // The first upvalue is Lua's own coroutine.resume, the first argument a coroutine.
 int resume(lua_State* lua) {
   look_at_time(lua);
+  lua_State* const coroutine = lua_tothread(lua, 1);
+  luaL_argcheck(lua, coroutine != nullptr, 1, "coroutine expected");
+  hooks::grow_stack(lua, coroutine, lua_gettop(lua));
+  if (undo_log::is_older(coroutine) && !running(lua).host->allow_irreversible_step()) {
+    return end_script(lua, Running::End::stopped);
+  }
   struct Inside {
     Inside(Running& run, lua_State* thread) : run(run), before(std::exchange(run.thread, thread)) {}
     ~Inside() { run.thread = before; }
@@ -189,7 +198,7 @@ int resume(lua_State* lua) {
   };
   int results = 0;
   {
-    const Inside inside(running(lua), lua_tothread(lua, 1));
+    const Inside inside(running(lua), coroutine);
     results = lua_tocfunction(lua, lua_upvalueindex(1))(lua);
   }
   go_on_ending(lua);

@@ -1,6 +1,7 @@
 """Lua scripts and functions on several nodes."""
 
 import contextlib
+import hashlib
 import time
 
 from harness import check, check_equal, check_in_time, cut_off, eventually
@@ -76,3 +77,41 @@ def scenario_an_endless_script_stops_nobody(lab):
         check_equal(other.ask(b"SCRIPT", b"KILL"), OK, "SCRIPT KILL")
         check("killed by user" in str(script.read()), "the script says why it ended")
         eventually(lambda: other.ask(b"GET", b"there") == b"1", "writes of the other node arrive")
+
+
+def scenario_evalsha_after_many_texts(lab):
+    """EVALSHA finds the first and the last of 5,000 texts of EVAL, also at another node after its restart"""
+    a, b = lab.cluster("a", "b")
+    texts = [b"return %d" % number for number in range(5000)]
+    with speaks(a) as on_a:
+        on_a.send([b"EVAL", text, b"0"] for text in texts)
+        check_equal([on_a.read() for _ in texts], list(range(len(texts))), "the replies to EVAL")
+    a.wait_converged()
+    for node in (a, b.restart()):
+        with speaks(node) as client:
+            for number in (0, 1000, len(texts) - 1):
+                sha = hashlib.sha1(texts[number]).hexdigest().encode()
+                check_equal(client.ask(b"EVALSHA", sha, b"0"), number, f"EVALSHA at {node.name}")
+
+
+def scenario_random_numbers_differ(lab):
+    """math.random differs between nodes, scripts and functions, and after SCRIPT FLUSH and a restart"""
+    a, b = lab.cluster("a", "b")
+    draw = b"return math.random(1e9) .. ' ' .. math.random(1e9)"
+
+    def numbers_of(node):
+        with speaks(node) as client:
+            client.ask(b"FUNCTION", b"LOAD", b"#!lua name=l\nredis.register_function('f', function() %s end)" % draw)
+            client.ask(b"SCRIPT", b"FLUSH")
+            return [client.ask(b"EVAL", draw, b"0"), client.ask(b"FCALL", b"f", b"0")]
+
+    numbers = numbers_of(a) + numbers_of(a) + numbers_of(b) + numbers_of(a.restart())
+    check_equal(len(set(numbers)), 8, f"different replies among {numbers}")
+
+
+def scenario_one_denial_of_a_long_script(lab):
+    """ACL LOG counts the denial of a script once, although the script runs again"""
+    with speaks(lab.node("a")) as on_a:
+        check_equal(on_a.ask(b"ACL", b"SETUSER", b"default", b"-get"), OK, "ACL SETUSER")
+        on_a.ask(b"EVAL", b"redis.pcall('GET', 'k') for i = 1, 2e7 do end", b"0")
+        check_equal([entry[:2] for entry in on_a.ask(b"ACL", b"LOG")], [[b"count", 1]], "ACL LOG")

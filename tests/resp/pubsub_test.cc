@@ -205,7 +205,7 @@ TEST_CASE("those who would hold too much unsent are cut off, not left with a gap
     room.redis.ask({"PUBLISH", "a", message});
   }
   // 64 MiB hold seven messages of 8 MiB with their overhead.
-  CHECK(room.redis.ask("EXEC") == "[3, 3, 1]");
+  CHECK(room.redis.ask("EXEC") == "[3, 3, 3]");  // the messages are sent at its end
   CHECK(room.listener.closing());
   CHECK(room.listener.output().size() < room.redis.server.options().max_push_bytes);
 }
@@ -222,7 +222,7 @@ TEST_CASE("a subscriber that gets little stays when others get too much, and the
   redis.ask({"PUBLISH", "a", std::string((1u << 20) - 100, 'm')});
   redis.ask({"PUBLISH", "a", std::string(200, 'm')});
   redis.ask({"PUBLISH", "b", std::string(200, 'm')});
-  CHECK(redis.ask("EXEC") == "[1, 0, 1]");
+  CHECK(redis.ask("EXEC") == "[1, 1, 1]");
   CHECK(busy.closing());
   CHECK_FALSE(quiet.closing());
   REQUIRE(redis.backend.logged.size() == 1);

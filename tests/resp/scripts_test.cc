@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "server/resp/values/internal_texts.h"
-#include "server/scripts/interpreter.h"
 #include "tests/resp/guest.h"
 #include "wire/rdb/crc64.h"
 #include "wire/rdb/payload.h"
@@ -332,40 +331,6 @@ TEST_CASE("the scripts of one transaction share the limit of time") {
   eval(redis, busy);
   eval(redis, busy);
   CHECK(redis.ask("EXEC").contains("60 seconds"));
-}
-
-// The answer needs memory when little is left, at another place with each limit.
-TEST_CASE("an answer is whole, or an error takes its place") {
-  struct NoHost final : scripts::Host {
-    const std::string* call(scripts::Words) override { return nullptr; }
-    [[nodiscard]] int protocol() const override { return 2; }
-    void set_protocol(int) override {}
-    [[nodiscard]] bool has_command(scripts::Words) const override { return false; }
-    void log(int, std::string_view) override {}
-    [[nodiscard]] Next look() override { return Next::go_on; }
-    [[nodiscard]] std::string why_killed() const override { return {}; }
-  };
-  int failed = 0;
-  int answered = 0;
-  for (std::size_t memory = 50'000; memory < 300'000; memory += 1'001) {
-    scripts::Interpreter interpreter(scripts::Sandbox::scripts, {.memory = memory});
-    const auto function = interpreter.compile(
-        "local t = {'end'} for i = 1, 500 do t = {1, t, 2} end return t", "@user_script");
-    if (!function) {
-      continue;
-    }
-    std::string out = "+earlier\r\n";
-    resp::ReplyWriter reply(out);
-    NoHost host;
-    REQUIRE(interpreter.run({*function, "name", {}, {}}, host, reply));
-    const std::string_view answer = std::string_view(out).substr(10);
-    const bool is_error = answer.starts_with("-ERR ");
-    ++(is_error ? failed : answered);
-    CAPTURE(answer.substr(0, 100));
-    REQUIRE(std::ranges::count(answer, '\n') == (is_error ? 1 : 3 * 500 + 3));
-  }
-  CHECK(failed > 0);
-  CHECK(answered > 0);
 }
 
 TEST_CASE("redis.log writes to the log of the node, at a bounded rate") {

@@ -56,8 +56,8 @@ Functions::~Functions() = default;
 std::expected<std::vector<scripts::RegisteredFunction>, std::string> Functions::run_code(
     std::string_view code) {
   if (!interpreter_) {
-    interpreter_ = std::make_unique<scripts::Interpreter>(scripts::Sandbox::functions,
-                                                          scripts::Interpreter::Limits{});
+    interpreter_ = std::make_unique<scripts::Interpreter>(
+        scripts::Sandbox::functions, scripts::Interpreter::Limits{}, server_.backend().random());
   }
   LoadingHost host(server_.backend());
   // The first line is left empty, so that errors name the right one.
@@ -68,6 +68,32 @@ void Functions::forget(const Library& library) {
   for (const auto& function : library.functions) {
     interpreter_->forget(function.function);
   }
+}
+
+void Functions::retire(Call& call, Named library) {
+  if (call.tx->empty() || retired_.contains(library.name)) {
+    forget(library.library);
+  } else {
+    retired_.emplace(std::move(library.name), std::move(library.library));
+    call.session.script_output().note_lua_changes();
+  }
+}
+
+void Functions::end_transaction(bool kept) {
+  if (interpreter_) {
+    interpreter_->end_transaction(kept);
+  }
+  if (retired_.empty()) {
+    return;
+  }
+  for (auto& [name, library] : std::exchange(retired_, {})) {
+    if (!kept) {
+      std::swap(library, libraries_[name]);
+    }
+    forget(library);
+  }
+  name_functions();
+  fresh_at_.reset();
 }
 
 void Functions::name_functions() {
@@ -98,8 +124,8 @@ bool Functions::refresh(Call& call) {
       libraries_.emplace(name, Library{code, std::move(*functions)});
     }
   }
-  for (const auto& [name, library] : before) {
-    forget(library);
+  for (auto& [name, library] : before) {
+    retire(call, {name, std::move(library)});
   }
   name_functions();
   // The writes of this transaction may be discarded.
@@ -144,10 +170,10 @@ std::expected<Functions::Named, std::string> Functions::compile(std::string_view
   return library;
 }
 
-void Functions::keep(InternalTexts& texts, Named library) {
+void Functions::keep(Call& call, InternalTexts& texts, Named library) {
   texts.set(library.name, library.library.code);
   if (const auto before = libraries_.find(library.name); before != libraries_.end()) {
-    forget(before->second);
+    retire(call, {before->first, std::move(before->second)});
     libraries_.erase(before);
   }
   libraries_.emplace(std::move(library.name), std::move(library.library));
@@ -191,11 +217,16 @@ void Functions::call(Call& call) {
   (void)interpreter_->run(
       {function.function, function.name, rest.first(count), rest.subspan(count)}, host, call.reply);
   constexpr std::size_t much = 64U << 20U;
-  if (interpreter_->memory() > much) {
+  if (interpreter_->memory() <= much || call.tx->error() || call.tx->must_retry()) {
+    return;
+  }
+  interpreter_->collect_garbage();
+  if (interpreter_->memory() > much) {  // the variables of libraries leave too little for a run
     constexpr std::size_t blocks = 1U << 20U;
     call.tx->discard(std::shared_ptr(std::move(interpreter_)), blocks);
     by_name_.clear();
     libraries_.clear();
+    retired_.clear();
     fresh_at_.reset();
   }
 }
@@ -226,7 +257,7 @@ void Functions::load(Call& call) {
   }
   call.reply.bulk(library->name);
   InternalTexts texts(*call.tx, InternalTexts::functions);
-  keep(texts, std::move(*library));
+  keep(call, texts, std::move(*library));
 }
 
 void Functions::remove(Call& call) {
@@ -419,7 +450,7 @@ void Functions::restore(Call& call) {
     texts.clear();
   }
   for (Named& library : libraries) {
-    keep(texts, std::move(library));
+    keep(call, texts, std::move(library));
   }
   fresh_at_.reset();
   call.reply.ok();

@@ -41,6 +41,8 @@ class Functions {
   [[nodiscard]] bool declares_no_writes(Call& call);
   // The functions of all libraries. Loads libraries that have changed on any node.
   [[nodiscard]] std::size_t count(Call& call);
+  // Keeps or takes back the changes that a transaction has made to libraries and their variables.
+  void end_transaction(bool kept);
   // Bytes that Lua uses for libraries on this node.
   [[nodiscard]] std::size_t memory() const { return interpreter_ ? interpreter_->memory() : 0; }
 
@@ -58,17 +60,20 @@ class Functions {
   // Loads libraries that have changed on any node. Returns false if the transaction has failed.
   bool refresh(Call& call);
   void forget(const Library& library);
+  // Forgets a library, unless the transaction that has replaced or deleted it is discarded.
+  void retire(Call& call, Named library);
   void name_functions();
   std::expected<std::vector<scripts::RegisteredFunction>, std::string> run_code(
       std::string_view code);
   // Loads the code. Refuses functions that one of `others` has already. The error text is Redis's.
   std::expected<Named, std::string> compile(std::string_view code, const Libraries& others,
                                             bool replaces);
-  void keep(InternalTexts& texts, Named library);
+  void keep(Call& call, InternalTexts& texts, Named library);
 
   Server& server_;
   std::unique_ptr<scripts::Interpreter> interpreter_;
   Libraries libraries_;
+  Libraries retired_;  // as they were before the open transaction
   std::map<std::string, const scripts::RegisteredFunction*, std::less<>> by_name_;  // lower case
   std::optional<std::uint64_t> fresh_at_;  // WatchedKeys::internal_writes() at the last refresh
   std::string reply_;

@@ -20,7 +20,9 @@ ScriptHost::ScriptHost(Call& call, std::optional<ScriptInTurns>& in_turns, std::
       reads_only_(reads_only),
       callers_db_(call.session.db),
       writer_(reply),
-      begun_us_(in_turns ? in_turns->since_us : call.session.data_since_us()) {}
+      begun_us_(in_turns ? in_turns->since_us : call.session.data_since_us()) {
+  call.session.script_output().note_lua_changes();
+}
 
 ScriptHost::~ScriptHost() { call_.session.db = callers_db_; }
 
@@ -54,12 +56,18 @@ scripts::Host::Next ScriptHost::look() {
   if (in_turns_) {
     return in_turns_->turns.should_yield() ? yield() : Next::go_on;
   }
-  if (ran_us >= most_at_once_us && call_.session.may_take_turns()) {
-    call_.tx->limit_steps(0);  // the script takes too long, and runs again cooperatively
-    (void)call_.tx->step();
-    return Next::stop;
+  return ran_us >= most_at_once_us && restart_cooperatively() ? Next::stop : Next::go_on;
+}
+
+bool ScriptHost::allow_irreversible_step() { return in_turns_ || !restart_cooperatively(); }
+
+bool ScriptHost::restart_cooperatively() {
+  if (!call_.session.may_take_turns()) {
+    return false;
   }
-  return Next::go_on;
+  call_.tx->limit_steps(0);
+  (void)call_.tx->step();
+  return true;
 }
 
 // Like Redis by default, leaves out debug and verbose lines.
@@ -80,6 +88,9 @@ scripts::Host::Next ScriptHost::yield() {
     return Next::stop;
   }
   if (std::exchange(in_turns_->killed, false)) {
+    if (call_.session.is_dry_run()) {  // the real run would need a second kill
+      call_.tx->fail({StoreError::Code::stopped, why_killed()});
+    }
     return Next::kill;
   }
   if (replica.applied() != before) {

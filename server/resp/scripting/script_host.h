@@ -48,12 +48,15 @@ class ScriptHost final : public scripts::Host {
   [[nodiscard]] bool may_call(scripts::Words words) const override;
   void log(int level, std::string_view text) override;
   [[nodiscard]] Next look() override;
+  [[nodiscard]] bool allow_irreversible_step() override;
   [[nodiscard]] std::string why_killed() const override {
     return "Script killed by user with SCRIPT KILL...";
   }
 
  private:
   [[nodiscard]] std::uint64_t now_us() const;
+  // Makes the script run again cooperatively. False if it cannot.
+  [[nodiscard]] bool restart_cooperatively();
   [[nodiscard]] Next yield();
   [[nodiscard]] const Command* find(scripts::Words words) const;
   // Returns Redis's error text if the script may not run the command; else empty.

@@ -47,6 +47,13 @@ void ScriptOutput::log(bool warns, std::string_view line) {
   }
 }
 
+void ScriptOutput::deny(DenialLog::Entry denial) {
+  constexpr std::size_t max_denials = 128;
+  if (denials_.size() < max_denials) {
+    denials_.push_back(std::move(denial));
+  }
+}
+
 ScriptOutput::Counts& ScriptOutput::counts_of(const CommandFacts* facts) {
   const auto found = std::ranges::find(counts_, facts, &Counts::facts);
   return found != counts_.end() ? *found : counts_.emplace_back(Counts{facts});
@@ -95,13 +102,26 @@ void ScriptOutput::take_counts(bool runs_again) {
 void ScriptOutput::take_lines(bool runs_again) {
   monitored_bytes_ = 0;
   const auto monitored = std::exchange(monitored_, {});
-  const auto logged = std::exchange(logged_, {});
-  const std::size_t unlogged = std::exchange(unlogged_, 0);
+  auto denials = std::exchange(denials_, {});
   if (runs_again) {
     return;
   }
   for (const std::string& line : monitored) {
     server_.monitors().tell(line);
+  }
+  for (DenialLog::Entry& denial : denials) {
+    server_.users().denials().note(std::move(denial));
+  }
+}
+
+void ScriptOutput::take_lua_changes(bool kept) {
+  has_lua_changes_ = false;
+  server_.scripts().end_transaction(kept);
+  server_.functions().end_transaction(kept);
+  const auto logged = std::exchange(logged_, {});
+  const std::size_t unlogged = std::exchange(unlogged_, 0);
+  if (!kept) {
+    return;
   }
   for (const LogLine& line : logged) {
     server_.script_log().write(line.warns, line.text);

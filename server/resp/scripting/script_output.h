@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "server/resp/access/denial_log.h"
 #include "server/resp/backend.h"
 #include "server/resp/events/pubsub.h"
 #include "server/resp/statistics.h"
@@ -49,6 +50,9 @@ class ScriptOutput {
   [[nodiscard]] std::size_t message_bytes() const { return message_bytes_; }
   void monitor(std::string line);
   void log(bool warns, std::string_view line);
+  void deny(DenialLog::Entry denial);
+  // The state of Lua has changes that `end_transaction` must keep or take back.
+  void note_lua_changes() { has_lua_changes_ = true; }
   // A command of the script has run. `error` is its reply, or empty.
   void count_call(const CommandFacts& facts, std::string_view error);
   // A command could not run. `facts` is null if it is unknown.
@@ -58,15 +62,19 @@ class ScriptOutput {
     return !last_error_.empty() && error.starts_with(last_error_);
   }
 
-  // A script has ended. If it runs again, its lines and counts are discarded.
+  // A script has ended. If it runs again, its counts and its lines for MONITOR and ACL LOG are
+  // discarded.
   void end_script(bool runs_again) {
-    if (!counts_.empty() || !logged_.empty()) {
+    if (!counts_.empty()) {
       take_lines(runs_again);
       take_counts(runs_again);
     }
   }
-  // Messages are published only if the writes of the request are kept.
-  void send_messages(bool kept) {
+  // Messages, log lines and changes inside Lua are kept only with the writes of the request.
+  void end_transaction(bool kept) {
+    if (has_lua_changes_) {
+      take_lua_changes(kept);
+    }
     if (!messages_.empty()) {
       take_messages(kept);
     }
@@ -89,9 +97,12 @@ class ScriptOutput {
   void count_error(std::string_view error);
   void take_lines(bool runs_again);
   void take_counts(bool runs_again);
+  void take_lua_changes(bool kept);
   void take_messages(bool kept);
 
   Server& server_;
+  bool has_lua_changes_ = false;
+  std::vector<DenialLog::Entry> denials_;
   std::vector<Message> messages_;
   std::size_t message_bytes_ = 0;
   std::vector<std::string> monitored_;

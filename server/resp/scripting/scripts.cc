@@ -1,6 +1,5 @@
 #include "server/resp/scripting/scripts.h"
 
-#include <numeric>
 #include <utility>
 
 #include "crdt/string.h"
@@ -11,9 +10,9 @@
 namespace starling::resp {
 namespace {
 
-constexpr std::size_t most_texts_of_eval = 1000;
 constexpr std::size_t most_compiled = 4096;
-constexpr std::size_t much_memory = 32U << 20U;  // of Lua or of texts: both begin anew
+constexpr std::size_t much_memory = 32U << 20U;  // of Lua, which then begins anew
+constexpr std::size_t max_compiled_text_bytes = 8U << 20U;
 
 constexpr std::string_view no_script = "NOSCRIPT No matching script. Please use EVAL.";
 
@@ -42,6 +41,7 @@ Scripts::~Scripts() = default;
 void Scripts::forget_all() {
   by_text_.clear();
   scripts_.clear();
+  text_bytes_ = 0;
   interpreter_.reset();
 }
 
@@ -61,16 +61,13 @@ Scripts::BySha::value_type* Scripts::compile(Call& call, std::string_view text) 
     call.reply.error("ERR " + head.error());
     return nullptr;
   }
-  const auto add_size = [](std::size_t bytes, const auto& known) {
-    return bytes + known.second.text.size();
-  };
   if (scripts_.size() >= most_compiled || (interpreter_ && interpreter_->memory() > much_memory) ||
-      std::accumulate(scripts_.begin(), scripts_.end(), text.size(), add_size) > much_memory) {
+      text_bytes_ + text.size() > max_compiled_text_bytes) {
     forget_all();
   }
   if (!interpreter_) {
-    interpreter_ = std::make_unique<scripts::Interpreter>(scripts::Sandbox::scripts,
-                                                          scripts::Interpreter::Limits{});
+    interpreter_ = std::make_unique<scripts::Interpreter>(
+        scripts::Sandbox::scripts, scripts::Interpreter::Limits{}, server_.backend().random());
   }
   const auto function = interpreter_->compile(text.substr(head->size), "@user_script");
   if (!function) {
@@ -80,6 +77,7 @@ Scripts::BySha::value_type* Scripts::compile(Call& call, std::string_view text) 
   const auto sha = scripts::sha1_hex(text);
   const auto added =
       scripts_.emplace(scripts::view(sha), Script{std::string(text), *head, *function});
+  text_bytes_ += text.size();
   by_text_.emplace(added.first->second.text, &*added.first);
   return &*added.first;
 }
@@ -125,6 +123,12 @@ void Scripts::run(Call& call, BySha::value_type& script) {
   }
 }
 
+void Scripts::end_transaction(bool kept) {
+  if (interpreter_) {
+    interpreter_->end_transaction(kept);
+  }
+}
+
 // ---------------------------------------------------------------- commands
 
 void Scripts::eval(Call& call) {
@@ -135,11 +139,8 @@ void Scripts::eval(Call& call) {
   if (script == nullptr) {
     return;
   }
-  if (!is_known(call, *script) && !call.tx->error()) {
-    InternalTexts texts(*call.tx, InternalTexts::scripts);
-    if (texts.count() < most_texts_of_eval && call[1].size() <= max_element_bytes) {
-      texts.set(script->first, call[1]);
-    }
+  if (!is_known(call, *script) && !call.tx->error() && call[1].size() <= max_element_bytes) {
+    InternalTexts(*call.tx, InternalTexts::scripts).set(script->first, call[1]);
   }
   run(call, *script);
 }

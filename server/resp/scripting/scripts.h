@@ -54,6 +54,9 @@ class Scripts {
   // cooperative script may be running.
   [[nodiscard]] static bool declares_no_writes(const Call& call);
 
+  // Keeps or takes back the changes that the scripts of a transaction have made inside Lua.
+  void end_transaction(bool kept);
+
   // Bytes that Lua uses for scripts on this node.
   [[nodiscard]] std::size_t memory() const { return interpreter_ ? interpreter_->memory() : 0; }
 
@@ -114,7 +117,8 @@ class Scripts {
 
   Server& server_;
   std::unique_ptr<scripts::Interpreter> interpreter_;
-  BySha scripts_;
+  BySha scripts_;               // the compiled ones; InternalTexts has all
+  std::size_t text_bytes_ = 0;  // of `scripts_`
   std::unordered_map<std::string_view, BySha::value_type*> by_text_;  // in `scripts_`
   std::string reply_;  // to the latest command of a script
   std::optional<ScriptInTurns> in_turns_;

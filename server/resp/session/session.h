@@ -162,8 +162,11 @@ class Session {
   [[nodiscard]] bool run_in_script(const Call& script, const Command& command,
                                    std::span<const std::string_view> args, ReplyWriter& reply);
   [[nodiscard]] bool runs_script() const { return runs_script_; }
-  // True if PUBLISH must wait for the end of the request, because the request may run again.
-  [[nodiscard]] bool holds_messages() const { return runs_script_ || exec_.holds_messages; }
+  // True if PUBLISH must wait for the end of the request, because its run may be discarded.
+  [[nodiscard]] bool holds_messages() const {
+    return runs_script_ || exec_.holds_messages || exec_.is_dry_run;
+  }
+  [[nodiscard]] bool is_dry_run() const { return exec_.is_dry_run; }
   // True if a script that takes long may be stopped and run again cooperatively.
   [[nodiscard]] bool may_take_turns() const { return may_take_turns_; }
   // The time when the running command or EXEC began to work on data (monotonic).
@@ -271,6 +274,11 @@ class Session {
   void start_long(const Command& command, Args args, std::span<const Queued> queued = {});
   void run_queued(replica::Transaction& transaction, std::span<const Queued> commands,
                   ReplyWriter& reply);
+  // Commands such as CONFIG SET cannot be taken back. So an EXEC with one first tries its other
+  // commands, and discards their effects. Returns the outcome if that run has failed.
+  [[nodiscard]] std::optional<replica::Replica::Outcome> dry_run(
+      std::span<const Queued> commands, const replica::Replica::ExecOptions& demand,
+      replica::Now now);
   void run_script_in_turns(Call& call, replica::Yielder& turns);
   bool take_turn();
   [[nodiscard]] bool awaits_backfill() const {
@@ -320,6 +328,8 @@ class Session {
   bool may_take_turns_ = false;
   struct Exec {  // the state of an EXEC over all of its runs
     bool holds_messages = false;
+    bool is_dry_run = false;
+    std::optional<std::uint8_t> first_db;
     std::size_t counted = 0;  // so many commands are in the statistics, and monitors have them
     bool is_repeat = false;   // the running command is one of these
   };

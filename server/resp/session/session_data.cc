@@ -35,17 +35,11 @@ bool is_publish(const Session::Queued& queued) {
   return queued.command->facts->name == "publish" || queued.command->facts->name == "spublish";
 }
 
-// Only a command on data can stop an EXEC.
-bool publishes_before_data(std::span<const Session::Queued> commands) {
-  return std::any_of(std::ranges::find_if(commands, is_publish), commands.end(),
-                     [](const Session::Queued& queued) { return queued.command->on_data; });
-}
-
 // True if a run of EXEC that is discarded leaves nothing of this command behind.
 bool is_repeatable(const Session::Queued& queued) {
   const std::string_view name = queued.command->facts->name;
   return queued.command->on_data || name == "select" || is_publish(queued) || name == "ping" ||
-         name == "echo";
+         name == "echo" || name == "time";
 }
 
 }  // namespace
@@ -167,22 +161,54 @@ void Session::run_queued(replica::Transaction& transaction, std::span<const Queu
     }
   }
   reply.array(commands.size());
-  const std::uint8_t first_db = db;
+  exec_.first_db = db;
   for (std::size_t i = 0; i < commands.size() && !transaction.error(); ++i) {
     const Queued& queued = commands[i];
-    const auto args = views(queued.args);
-    if (!has_all_rights_ && has_become_forbidden(*queued.command->facts, args, reply)) {
+    if (exec_.is_dry_run && !is_repeatable(queued)) {
       continue;
     }
-    Call call{server_, *this, *queued.command->facts, args, reply, &transaction, db};
-    exec_.is_repeat = i < exec_.counted;
-    run_within(transaction, call, queued.command->run);
+    const auto args = views(queued.args);
+    exec_.is_repeat = exec_.is_dry_run || i < exec_.counted;
+    if (has_all_rights_ || !has_become_forbidden(*queued.command->facts, args, reply)) {
+      Call call{server_, *this, *queued.command->facts, args, reply, &transaction, db};
+      run_within(transaction, call, queued.command->run);
+    }
     exec_.is_repeat = false;
-    if (transaction.must_retry()) {
+    if (transaction.must_retry() && !exec_.is_dry_run) {
       exec_.counted = std::max(exec_.counted, i);
-      db = first_db;
     }
   }
+}
+
+std::optional<replica::Replica::Outcome> Session::dry_run(
+    std::span<const Queued> commands, const replica::Replica::ExecOptions& demand,
+    replica::Now now) {
+  if (std::ranges::all_of(commands, is_repeatable) ||
+      std::ranges::none_of(commands, is_repeatable)) {
+    return std::nullopt;
+  }
+  std::string bytes;
+  ReplyWriter reply(bytes);
+  reply.set_protocol(protocol());
+  reply.limit(server_.options().max_reply_bytes);
+  bool has_passed = false;
+  exec_.is_dry_run = true;
+  auto outcome = server_.backend().replica().run(
+      [&](replica::Transaction& transaction) {
+        run_queued(transaction, commands, reply);
+        if (!transaction.fits_entry()) {
+          transaction.fail(replica::entry_too_large(transaction.op_count()));
+        }
+        has_passed = !transaction.error() && !transaction.must_retry();
+        transaction.fail({StoreError::Code::stopped, "a dry run"});
+      },
+      demand, now);
+  exec_.is_dry_run = false;
+  tell_events(false);
+  if (long_) {  // the real run has the whole limit of time
+    server_.scripts().in_turns()->since_us = server_.backend().now().monotonic_us;
+  }
+  return has_passed ? std::nullopt : std::optional(std::move(outcome));
 }
 
 bool Session::run_on_data(std::span<const Queued> commands) {
@@ -209,16 +235,20 @@ bool Session::run_on_data(std::span<const Queued> commands) {
   };
   const bool may_run_again = std::ranges::all_of(commands, is_repeatable);
   demand.backfills = may_run_again ? &backfills_ : nullptr;
-  exec_.holds_messages = has_scripts || (may_run_again && publishes_before_data(commands));
+  exec_.holds_messages = has_scripts || may_run_again;
   may_take_turns_ = has_scripts && server_.options().start_long;
   if (takes_long_ || (may_take_turns_ && !may_run_again)) {
     return start_in_turns();
   }
   server_.near_caches().tell_changes(0);
   data_since_us_ = now_.monotonic_us;
-  const auto outcome = backend.replica().run(
-      [&](replica::Transaction& transaction) { run_queued(transaction, commands, reply_); }, demand,
-      now_);
+  const auto failure = dry_run(commands, demand, now_);
+  const auto outcome = failure ? *failure
+                               : backend.replica().run(
+                                     [&](replica::Transaction& transaction) {
+                                       run_queued(transaction, commands, reply_);
+                                     },
+                                     demand, now_);
   if (outcome.ran == replica::Replica::ExecStatus::takes_long) {
     out_.resize(offset);
     tell_events(false);
@@ -259,7 +289,10 @@ void Session::tell_events(bool kept) {
       server_.key_events().tell(events);
     }
   }
-  script_output_.send_messages(kept);
+  script_output_.end_transaction(kept);
+  if (!kept) {
+    db = exec_.first_db.value_or(db);
+  }
 }
 
 // Converts an error of the core to one that Redis clients understand.

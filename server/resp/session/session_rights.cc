@@ -97,12 +97,17 @@ void Session::users_changed() {
 void Session::note_denial(std::string_view reason, std::string_view context,
                           std::string_view object, std::string_view user) {
   const replica::Now now = server_.backend().now();
-  server_.users().denials().note({.reason = reason,
-                                  .context = context,
-                                  .object = std::string(object),
-                                  .user = std::string(user),
-                                  .client = client_line(*this, now.monotonic_us),
-                                  .unix_ms = now.unix_ms});
+  DenialLog::Entry denial{.reason = reason,
+                          .context = context,
+                          .object = std::string(object),
+                          .user = std::string(user),
+                          .client = client_line(*this, now.monotonic_us),
+                          .unix_ms = now.unix_ms};
+  if (context == "lua") {
+    script_output_.deny(std::move(denial));
+  } else if (!exec_.is_repeat) {
+    server_.users().denials().note(std::move(denial));
+  }
 }
 
 void Session::audit(std::string action) {

@@ -60,6 +60,9 @@ void Session::run_script_in_turns(Call& call, replica::Yielder& turns) {
   auto demand = demand_of(mine.command, mine.words);
   demand.writes = true;
   mine.outcome = server_.scripts().run_in_turns(turns, call, begun.monotonic_us, [&] {
+    if (auto failure = dry_run(mine.queued, demand, begun)) {
+      return std::move(*failure);
+    }
     return backend.replica().run(
         [&](replica::Transaction& transaction) {
           if (mine.queued.empty()) {
@@ -70,6 +73,9 @@ void Session::run_script_in_turns(Call& call, replica::Yielder& turns) {
         },
         demand, begun);
   });
+  if (mine.outcome.ran != replica::Replica::ExecStatus::done) {
+    tell_events(false);  // at once, because the session may be ending
+  }
   (void)backend.replica().run([](replica::Transaction&) {}, {}, begun);  // asks for a tick
 }
 

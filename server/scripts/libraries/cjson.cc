@@ -6,6 +6,7 @@
 
 #include "server/scripts/libraries/json.h"
 #include "server/scripts/libraries/libraries.h"
+#include "server/scripts/lua/undo_log.h"
 
 namespace starling::scripts {
 namespace {
@@ -20,6 +21,7 @@ JsonSettings& settings_of(lua_State* lua) {
 // Missing arguments become nil, which leaves a setting as it is.
 void take_arguments(lua_State* lua, int count) {
   luaL_argcheck(lua, lua_gettop(lua) <= count, count + 1, "found too many arguments");
+  undo_log::save_userdata(lua, lua_upvalueindex(1));
   lua_settop(lua, count);
 }
 
