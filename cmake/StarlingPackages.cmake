@@ -1,6 +1,5 @@
-# The packages that `./dev package` makes with CPack: starling and starling-dev for Debian, and a tarball for the root
-# directory of other distributions.
-set(CPACK_GENERATOR DEB TGZ)
+# The packages that `./dev package` makes with CPack: starling and starling-dev for Debian.
+set(CPACK_GENERATOR DEB)
 set(CPACK_PACKAGE_NAME starling)
 set(CPACK_PACKAGE_VENDOR Starling)
 file(STRINGS ${PROJECT_SOURCE_DIR}/deploy/package/debian/maintainer CPACK_PACKAGE_CONTACT)

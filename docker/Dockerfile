@@ -27,7 +27,7 @@ RUN ldd /image/usr/local/bin/kvd /image/usr/local/bin/kvctl | grep -o '/[^ ]*\.s
 RUN mkdir -p /data/starling
 
 FROM scratch
-ARG VERSION=0.2.0
+ARG VERSION=0.3.0
 LABEL org.opencontainers.image.title="Starling" \
       org.opencontainers.image.description="A node of Starling, a replicated key-value store whose values are CRDTs" \
       org.opencontainers.image.version="${VERSION}" \
