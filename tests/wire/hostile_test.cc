@@ -194,10 +194,15 @@ TEST_CASE("one list of empty values referred to many times is refused") {
 
 TEST_CASE("a deep chain of pointers is not followed") {
   const Words chain(100'000, struct_pointer(0, 0, 1));
-  decode_whatever(message_of(chain));
-  decode_whatever(request_with(0, 0, list_pointer(0, composite, 99'999), chain));
-  Words cycle = {struct_pointer(0, 0, 1), struct_pointer(-2, 0, 1), struct_pointer(-1, 0, 1)};
-  decode_whatever(message_of(cycle));
+  check_malformed(message_of(chain));
+  check_malformed(
+      message_of({struct_pointer(0, 0, 1), struct_pointer(-1, 0, 1), struct_pointer(-1, 0, 1)}));
+
+  // In a field of a later version, the chain would exceed the nesting limit if it were read.
+  Words request = {struct_pointer(0, 1, 1), 2, struct_pointer(0, 2, 16), 1, 0};
+  request.resize(request.size() + 15);
+  request.insert(request.end(), chain.begin(), chain.end());
+  CHECK(decode_client(message_of(request)).value() == decode_client(request_with(0, 0, 0)).value());
 }
 
 TEST_CASE("text without its end is refused") {
