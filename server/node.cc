@@ -45,6 +45,9 @@ std::expected<void, std::string> Node::Impl::open() {
   if (!sockets) {
     return std::unexpected(sockets.error());
   }
+  if (sockets->resp) {
+    resp_address = told_address(config, *sockets->resp, config.advertise_resp);
+  }
   ready_line = "ready name=" + config.name + " client=" + address_of(sockets->client) +
                " peer=" + address_of(sockets->peer) + " resp=" + address_of(sockets->resp) +
                " http=" + address_of(sockets->http);
@@ -124,6 +127,7 @@ void Node::Impl::build_resp_door(const net::ClientDoor::Limits& clients) {
   options.long_cells = config.long_cells;
   options.allow_debug = config.allow_faults;
   options.as_cluster = config.redis_cluster;
+  options.member_address = resp_address;
   if (config.advertise_resp) {
     options.told_address = net::to_string(*config.advertise_resp);
   }

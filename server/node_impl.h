@@ -158,6 +158,7 @@ class Node::Impl final : public net::Core, public Doors, public resp::Backend {
   std::string default_password;  // of --default-password-file
   std::uint64_t node_id = 0;
   std::uint16_t resp_port = 0;
+  std::string resp_address;  // as advertised to the members
   std::uint64_t open_files_limit = 0;
   std::chrono::steady_clock::time_point started = std::chrono::steady_clock::now();
   const std::uint64_t system_memory_bytes = usable_memory_bytes();

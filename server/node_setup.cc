@@ -17,7 +17,8 @@ std::uint64_t table_memory(std::uint64_t memory, std::uint64_t caches) {
   return memory > caches + least ? memory - caches : least;
 }
 
-// The address at which others reach a door.
+}  // namespace
+
 std::string told_address(const Config& config, const net::ListenSocket& door,
                          const std::optional<net::Address>& given) {
   net::Address told = door.address();
@@ -30,8 +31,6 @@ std::string told_address(const Config& config, const net::ListenSocket& door,
   }
   return net::to_string(told);
 }
-
-}  // namespace
 
 std::uint64_t random_number() {
   std::uint64_t number = 0;

@@ -17,6 +17,10 @@ namespace starling {
 
 [[nodiscard]] std::uint64_t random_number();
 
+// The address at which others reach a listener.
+[[nodiscard]] std::string told_address(const Config& config, const net::ListenSocket& door,
+                                       const std::optional<net::Address>& given);
+
 // Divides the open files between the doors, so that many connections at one leave the others
 // theirs.
 struct FileBudget {

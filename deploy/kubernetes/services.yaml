@@ -1,4 +1,4 @@
-# For clients: any node that is ready.
+# For clients: each connection goes to any node that is ready.
 apiVersion: v1
 kind: Service
 metadata:
@@ -6,6 +6,19 @@ metadata:
 spec:
   selector:
     app.kubernetes.io/name: starling
+  ports:
+    - {name: resp, port: 6380, targetPort: resp}
+    - {name: client, port: 7001, targetPort: client}
+---
+# For job queues and other programs that need all their connections at one node.
+apiVersion: v1
+kind: Service
+metadata:
+  name: starling-single
+spec:
+  selector:
+    app.kubernetes.io/name: starling
+    statefulset.kubernetes.io/pod-name: starling-0
   ports:
     - {name: resp, port: 6380, targetPort: resp}
     - {name: client, port: 7001, targetPort: client}

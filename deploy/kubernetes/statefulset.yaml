@@ -9,6 +9,8 @@ spec:
   serviceName: starling-peers
   # All nodes start at once, because new nodes wait for each other. An update still restarts one node after the other.
   podManagementPolicy: Parallel
+  # A restarted node is ready before it has the writes that it missed. The next one waits so long.
+  minReadySeconds: 30
   selector:
     matchLabels:
       app.kubernetes.io/name: starling
@@ -17,7 +19,7 @@ spec:
       labels:
         app.kubernetes.io/name: starling
     spec:
-      terminationGracePeriodSeconds: 90
+      terminationGracePeriodSeconds: 100
       automountServiceAccountToken: false
       securityContext:
         runAsNonRoot: true
@@ -76,10 +78,13 @@ spec:
             httpGet: {path: /livez, port: http, scheme: HTTPS}
             periodSeconds: 10
             timeoutSeconds: 5
-          readinessProbe:
-            httpGet: {path: /readyz, port: http, scheme: HTTPS}
+          readinessProbe:  # all disks fill together, and reads and deletes must still reach a node
+            httpGet: {path: "/readyz?for=reads", port: http, scheme: HTTPS}
             periodSeconds: 2
             timeoutSeconds: 5
+          lifecycle:
+            preStop:  # the node serves until the services have dropped it
+              sleep: {seconds: 10}
           resources:  # kvd uses half of the memory limit for its tables and caches
             requests: {cpu: 500m, memory: 1Gi}
             limits: {memory: 1Gi}

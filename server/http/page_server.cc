@@ -196,7 +196,8 @@ Page PageServer::page(const Request& request) {
     return livez(parts_.board.get());
   }
   if (path == "/readyz") {
-    return readyz(parts_.board.get());
+    return request.argument("for") == "reads" ? readyz_for_reads(parts_.board.get())
+                                              : readyz(parts_.board.get());
   }
   return path == "/health" ? health(facts()) : metrics(facts(), parts_.rejections);
 }

@@ -342,6 +342,14 @@ Page readyz(const Answer& answer) {
   return page;
 }
 
+Page readyz_for_reads(const Answer& answer) {
+  const NodeStatus* const status = answer.snapshot.get();
+  if (status != nullptr && status->view.serves_reads && !status->stopping && answer.age <= silent) {
+    return {.body = "ready for reads\n"};
+  }
+  return readyz(answer);
+}
+
 Page health(const Facts& facts) {
   const NodeStatus* snapshot = facts.answer.snapshot.get();
   std::vector<std::string> reasons = reasons_not_ready(facts.answer);

@@ -32,6 +32,8 @@ struct Facts {
 // Readiness: 200 if a load balancer should send clients to this node. It does not depend on a
 // majority of nodes.
 [[nodiscard]] Page readyz(const SnapshotBoard::Answer& answer);
+// The same, but a full disk does not count.
+[[nodiscard]] Page readyz_for_reads(const SnapshotBoard::Answer& answer);
 [[nodiscard]] Page health(const Facts& facts);
 // Names the certificates that end within 30 days, or have ended.
 [[nodiscard]] std::vector<std::string> ending_certificates(

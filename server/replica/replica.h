@@ -36,6 +36,7 @@ namespace starling::replica {
 // Figures for health, status and metrics.
 struct View {
   bool ready = false;
+  bool serves_reads = false;  // also with a disk that takes no writes
   std::vector<std::string> not_ready_reasons;
   std::vector<std::string> degraded_reasons;
   bool has_damaged_data = false;

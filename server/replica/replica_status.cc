@@ -183,9 +183,8 @@ std::vector<std::string> Replica::Impl::client_addresses() const {
 
 View Replica::Impl::view(Now now) const {
   View view = figures(now);
-  view.ready = readiness_.joined() && !readiness_.stopping() && !checkpoints_.started_full() &&
-               replicator_.refused_for_good().empty() && !view.has_damaged_data &&
-               checkpoints_.failure().empty();
+  view.serves_reads = !readiness_.cannot_serve() && !view.has_damaged_data;
+  view.ready = view.serves_reads && !checkpoints_.started_full() && checkpoints_.failure().empty();
   note_membership(view);
   note_state_transfer(view);
   note_storage(view);

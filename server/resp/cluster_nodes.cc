@@ -61,27 +61,30 @@ std::vector<ClusterNode> cluster_nodes(Server& server, const Session& session) {
   struct Candidate {
     ClusterNode node;
     bool serves;
-    unsigned near;
+    int near;
+    std::string name;
   };
   std::vector<Candidate> candidates;
-  const auto add = [&](ClusterNode node, bool serves) {
+  const auto add = [&](ClusterNode node, bool serves, std::string_view advertised,
+                       std::string name) {
     const auto has_its_address = [&](const Candidate& one) {
       return one.node.host == node.host && one.node.port == node.port;
     };
     if (std::ranges::any_of(candidates, has_its_address)) {
       return;
     }
-    const unsigned near = shared_parts(node.host, client);
-    candidates.push_back({std::move(node), serves, near});
+    const auto near = static_cast<int>(shared_parts(split_address(advertised).host, client));
+    candidates.push_back({std::move(node), serves, near, std::move(name)});
   };
-  add(node_at(view.node, told.empty() ? session.local() : told, true), view.ready);
+  add(node_at(view.node, told.empty() ? session.local() : told, true), view.ready,
+      server.options().member_address, backend.facts().name);
   for (const replica::PeerView& peer : view.peers) {
     if (peer.connected && peer.ready && !peer.resp_address.empty()) {
-      add(node_at(peer.node, peer.resp_address, false), true);
+      add(node_at(peer.node, peer.resp_address, false), true, peer.resp_address, peer.name);
     }
   }
-  std::ranges::sort(candidates, std::greater<>(), [](const Candidate& one) {
-    return std::tuple(one.serves, one.near, one.node.is_asked, one.node.id);
+  std::ranges::sort(candidates, std::less<>(), [](const Candidate& one) {
+    return std::tuple(!one.serves, -one.near, one.name, one.node.id);
   });
   std::vector<ClusterNode> nodes;
   for (Candidate& one : candidates) {

@@ -29,8 +29,7 @@ struct ClusterNode {
 
 // The nodes that serve clients and that this node is connected to. The first one is the nearest to
 // the client: it shares the most leading parts of its address with the client. Of equally near
-// nodes the one that the client has asked comes first. So the answer is the same at each node if
-// the addresses tell them apart, and a client that asks another node stays where it is.
+// nodes the one with the least name comes first. So connected nodes give a client the same master.
 // Nodes that share an address, as behind a proxy, are named once. Never empty.
 [[nodiscard]] std::vector<ClusterNode> cluster_nodes(Server& server, const Session& session);
 

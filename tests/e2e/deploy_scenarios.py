@@ -76,9 +76,10 @@ def scenario_manifests(lab):
     ports = {port["name"]: port["containerPort"] for port in container["ports"]}
     check_equal(stateful["selector"]["matchLabels"], labels, "labels of the pods")
     check_equal(found["PodDisruptionBudget", "starling"]["spec"]["selector"]["matchLabels"], labels, "the budget's pods")
-    for name in ("starling", "starling-peers"):
+    one_pod = {**labels, "statefulset.kubernetes.io/pod-name": names_of_pods(stateful)[0]}
+    for name, selector in (("starling", labels), ("starling-peers", labels), ("starling-single", one_pod)):
         service = found["Service", name]["spec"]
-        check_equal(service["selector"], labels, f"pods of the service {name}")
+        check_equal(service["selector"], selector, f"pods of the service {name}")
         for port in service["ports"]:
             check_equal(ports[port["targetPort"]], port["port"], f"port {port['name']} of {name}")
     check(("Service", stateful["serviceName"]) in found, "the service of the single nodes exists")
@@ -91,6 +92,9 @@ def scenario_manifests(lab):
 
     names = names_of_pods(stateful)
     secrets = make_secrets(lab)
+    check_contains(run_kvctl("cert", "show", secrets / "tls.crt").stdout, "starling-single", "the hosts of the certificate")
+    after_signal = stateful["template"]["spec"]["terminationGracePeriodSeconds"] - container["lifecycle"]["preStop"]["sleep"]["seconds"]
+    check(after_signal > 60, "a stop has time for a write that takes a minute")
     for name in names:
         check_flags(name, [flag.replace("/etc/starling", str(secrets)) for flag in flags_of_pod(stateful, name)])
     (join,) = [arg.removeprefix("--join=") for arg in container["args"] if arg.startswith("--join=")]

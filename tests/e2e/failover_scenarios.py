@@ -15,6 +15,7 @@ import threading
 import time
 
 from certificates import Authority
+from deploy_scenarios import container_of, manifests
 from harness import (
     PATIENCE, ROOT, Failed, Skip, check, check_contains, check_equal, check_in_time, count_up, eventually, free_address, need_program,
     need_redis_py, need_root,
@@ -384,6 +385,33 @@ def scenario_haproxy_and_clients_for_redis_cluster(lab):
         return lose_nodes(lab, nodes, "HAProxy", port, [host], programs=CLUSTER_PROGRAMS)
 
 
+def fill_disk(node, disk, free_mib=4):
+    with open(disk / "filler", "wb") as file:
+        space = os.statvfs(disk)
+        os.posix_fallocate(file.fileno(), 0, space.f_bavail * space.f_frsize - (free_mib << 20))
+    eventually(lambda: not node.is_ready(), f"{node.name} is not ready")
+
+
+def scenario_all_disks_full(lab):
+    """with all disks full, reads and deletes pass HAProxy, and the nodes pass the probe of Kubernetes; a node without data does not"""
+    disks = {name: lab.tmpfs(f"disk-{name}", 96) for name in "abc"}
+    nodes = machines(lab, **disks)
+    nodes[0].ok("set", "k", "v")
+    nodes[0].wait_converged()
+    probe = container_of(manifests()["StatefulSet", "starling"]["spec"])["readinessProbe"]["httpGet"]["path"]
+    for node in nodes:
+        fill_disk(node, disks[node.name], free_mib=14)
+        check_equal(node.http(probe)[0], 200, f"the probe at {node.name}")
+    with proxy(lab, nodes) as front:
+        eventually(lambda: all(f"starling/{name} is DOWN" in (lab.path / "haproxy.log").read_text() for name in disks), "HAProxy notices")
+        with contextlib.closing(Connection(front, 2)) as client:
+            check_equal([client.ask(b"GET", b"k"), client.ask(b"DEL", b"k")], [b"v", 1], "a read and a delete")
+    new = lab.prepare("new", "--join", free_address())
+    new.launch()
+    eventually(lambda: new.is_live() and "starting" not in new.http(probe)[1], "the new node has started")
+    check_equal(new.http(probe)[0], 503, "the probe at a node that has not caught up")
+
+
 def scenario_haproxy_and_a_full_disk(lab):
     """HAProxy sends clients away from a node that is not ready, and back when it is"""
     redis = need_redis_py()
@@ -398,10 +426,7 @@ def scenario_haproxy_and_a_full_disk(lab):
                 return redis.Redis(host, int(port)).info("server")["node_name"]
 
         eventually(lambda: used() == "a", "HAProxy uses the first node")
-        with open(disk / "filler", "wb") as file:
-            space = os.statvfs(disk)
-            os.posix_fallocate(file.fileno(), 0, space.f_bavail * space.f_frsize - (4 << 20))
-        eventually(lambda: not nodes[0].is_ready(), "a is not ready")
+        fill_disk(nodes[0], disk)
         check_contains(nodes[0].http("/readyz")[1], "disk", "the reason")
         eventually(lambda: used() == "b", "HAProxy uses the second node")
         (disk / "filler").unlink()

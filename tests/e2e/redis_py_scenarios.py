@@ -536,7 +536,7 @@ def scenario_pooled_connections(lab):
 
 
 def scenario_redis_cluster(lab):
-    """RedisCluster uses the node that it asked; made again, it uses another one when that dies"""
+    """RedisCluster uses the master; made again, it uses another one when that dies"""
     redis = need_redis_py()
     a, b = lab.cluster("a", "b", flags=["--redis-cluster"])
     await_cluster_nodes(a, b)
@@ -560,6 +560,24 @@ def scenario_redis_cluster(lab):
     check(other.set("later", 1), "a write at b")
     check_equal([node.name for node in other.get_primaries()], [b.doors["resp"]], "the node that is left")
     check_equal(other.get("k7"), "7", "a key at b")
+
+
+def scenario_one_master(lab):
+    """all nodes give a client the same master, also if they advertise host names, and after that master has stopped"""
+    nodes = []
+    for name in "bac":
+        nodes.append(lab.prepare(name, "--redis-cluster", join=nodes[:1]))
+        nodes[-1].start("--advertise", nodes[-1].doors["peer"].replace("127.0.0.1", "localhost"))
+    b, a, c = nodes
+
+    def master_at(node):
+        with contextlib.closing(Connection(node.doors["resp"], 2)) as client:
+            return f"127.0.0.1:{client.ask(b'CLUSTER', b'SLOTS')[0][2][1]}"
+
+    for running in ([a, b, c], [b, c]):
+        await_cluster_nodes(*running)
+        check_equal({master_at(node) for node in running}, {running[0].doors["resp"]}, "the masters")
+        running[0].stop()
 
 
 def scenario_replicas_tell_that_a_member_has_gone(lab):

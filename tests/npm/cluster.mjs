@@ -8,7 +8,7 @@ const split = (address) => ({ host: address.split(':')[0], port: Number(address.
 const quietly = (work) => work().then(() => true, () => false);
 
 await run({
-  async ioredis_uses_the_node_that_it_asked() {
+  async ioredis_uses_the_master() {
     const cluster = new Cluster([split(a)]).on('error', () => {}).on('node error', () => {});
     const pipe = times(50, (i) => cluster.set(`io:${i}`, i));
     assert.deepEqual(await Promise.all(pipe), times(50, () => 'OK'));
@@ -26,7 +26,7 @@ await run({
     io.disconnect();
     await order('start');
   },
-  async redis_uses_the_node_that_it_asked() {
+  async redis_uses_the_master() {
     const rootNodes = [{ url: `redis://${a}` }];
     const cluster = createCluster({ rootNodes, useReplicas: true }).on('error', () => {}).on('node-error', () => {});
     await cluster.connect();
