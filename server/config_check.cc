@@ -15,7 +15,8 @@ namespace {
 std::optional<std::string> problem_of_certificates(const Config& config) {
   Log log;
   Rejections rejections(log);
-  const auto files = TlsFiles::open(*config.tls, config.cluster, log, rejections);
+  const auto files =
+      TlsFiles::open(*config.tls, config.cluster, !config.join.empty(), log, rejections);
   return files ? std::nullopt : std::optional("TLS: " + files.error());
 }
 

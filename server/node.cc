@@ -22,7 +22,7 @@ std::expected<void, std::string> Node::Impl::open() {
                 {{"clients", std::to_string(files.clients)}});
   }
   if (config.tls) {
-    auto files = TlsFiles::open(*config.tls, config.cluster, log, rejections);
+    auto files = TlsFiles::open(*config.tls, config.cluster, !config.join.empty(), log, rejections);
     if (!files) {
       return std::unexpected("TLS: " + files.error());
     }

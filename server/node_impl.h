@@ -126,7 +126,7 @@ class Node::Impl final : public net::Core, public Doors, public resp::Backend {
   void watch_signals();
   [[nodiscard]] replica::RunningSettings settings() const;
   void use_certificates();
-  [[nodiscard]] NodeStatus::Certificates certificates() const;
+  void check_certificates();
   void renew_certificates();
   [[nodiscard]] std::optional<http::HttpTls> http_tls() const;
   void watch_reloads();
@@ -145,6 +145,7 @@ class Node::Impl final : public net::Core, public Doors, public resp::Backend {
   Rejections rejections{log};
   SnapshotBoard board;
   std::optional<TlsFiles> tls_files;  // empty: no door speaks TLS
+  std::vector<std::string> certificate_warnings;
   net::AsioLoop loop{context, socket_set};
   net::TlsLoop tls_loop{context, tls_limits(config)};
   net::Dialer dialer{context, socket_set, std::chrono::seconds(3)};

@@ -180,7 +180,9 @@ void Node::Impl::publish_snapshot() {
   snapshot->requests_per_second = requests_per_second;
   snapshot->cpu_cores = cpu_cores;
   snapshot->faults = faults.faults();
-  snapshot->certificates = certificates();
+  if (tls_files) {
+    snapshot->certificates = tls_files->expiries();
+  }
   board.publish(std::move(snapshot));
 }
 
@@ -218,7 +220,6 @@ resp::NodeFacts Node::Impl::facts() const {
   facts.rewrites = state_rewrite->facts();
   facts.config_file = config.file;
   facts.security_file_problems = user_files.problems();
-  facts.security_file_problems.push_back(tls_files ? tls_files->problem() : "");
   facts.security_file_problems.push_back(pending_security_files);
   std::erase(facts.security_file_problems, "");
   facts.memory_bytes = usage.resident_bytes;
@@ -319,8 +320,8 @@ void Node::Impl::sweep() {
   client_door->sweep();
   resp_door->sweep();
   peer_door->sweep();
-  if (tls_files && tls_files->look()) {
-    renew_certificates();
+  if (tls_files) {
+    check_certificates();
   }
   if (!first_users) {
     user_files.check(resp_door->server().users());

@@ -32,9 +32,6 @@ void Node::Impl::use_certificates() {
   if (!tls_files) {
     return;
   }
-  for (const std::string& reason : http::ending_certificates(certificates())) {
-    log.warning(reason);
-  }
   core->change(settings());
   const TlsFiles::Doors& doors = tls_files->doors();
   for (const auto& [acceptor, rules] :
@@ -46,18 +43,31 @@ void Node::Impl::use_certificates() {
   }
 }
 
-NodeStatus::Certificates Node::Impl::certificates() const {
-  return tls_files
-             ? NodeStatus::Certificates{{config.tls->certificate,
-                                         tls_files->doors().certificate_ends},
-                                        {config.tls->authority, tls_files->doors().authority_ends}}
-             : NodeStatus::Certificates();
+void Node::Impl::check_certificates() {
+  if (tls_files->look()) {
+    renew_certificates();
+  }
+  const replica::Now now = loop.now();
+  auto warnings =
+      tls_files->warnings(std::chrono::sys_seconds(std::chrono::seconds(now.unix_ms / 1000)),
+                          !core->view(now).peers.empty());
+  if (warnings == certificate_warnings) {
+    return;
+  }
+  for (const std::string& warning : warnings) {
+    if (std::ranges::count(certificate_warnings, warning) == 0) {
+      log.warning(warning);
+    }
+  }
+  certificate_warnings = std::move(warnings);
+  core->change(settings());
 }
 
 replica::RunningSettings Node::Impl::settings() const {
   replica::RunningSettings settings = running_settings(config);
   if (tls_files) {
-    const auto ends = tls_files->doors().certificate_ends.time_since_epoch();
+    settings.certificate_warnings = certificate_warnings;
+    const auto ends = tls_files->expiries().front().expiry.time_since_epoch();
     settings.certificate_ends_ms =
         static_cast<std::uint64_t>(std::chrono::milliseconds(ends).count());
   }
@@ -76,6 +86,7 @@ std::optional<http::HttpTls> Node::Impl::http_tls() const {
     return std::nullopt;
   }
   return http::HttpTls{.pems = tls_files->doors().pems,
+                       .verifier = tls_files->doors().client->context,
                        .clients = config.tls->clients,
                        .allow_plain = config.tls->allow_plain};
 }

@@ -26,11 +26,14 @@ struct NodeStatus {
   replica::View view;
   ShellCounters counters;
   double requests_per_second = 0;
-  // The ends of the certificates of this node: file name and time. Empty without TLS.
-  using Certificates = std::vector<std::pair<std::string, std::chrono::sys_seconds>>;
-  Certificates certificates;
-  std::deque<Fault> faults;  // the latest first
-  double cpu_cores = 0;      // CPU use of the last second: 1.5 means one and a half cores
+  struct CertificateFile {  // the earliest times among its certificates
+    std::string path;
+    std::chrono::sys_seconds renewal;
+    std::chrono::sys_seconds expiry;
+  };
+  std::vector<CertificateFile> certificates;  // empty without TLS
+  std::deque<Fault> faults;                   // the latest first
+  double cpu_cores = 0;  // CPU use of the last second: 1.5 means one and a half cores
 };
 
 // Passes the node status from the core strand to the HTTP thread. The core creates a status only

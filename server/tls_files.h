@@ -8,17 +8,20 @@
 #include <filesystem>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "server/config.h"
 #include "server/log.h"
 #include "server/metrics.h"
 #include "server/net/tls_connection.h"
+#include "server/node_status.h"
+#include "wire/tls/certificate.h"
 #include "wire/tls/context.h"
 
 namespace starling {
 
-// Reads the files again when they change. If the new ones do not fit together, the node goes on
-// with the old ones; the first file of a pair may have been replaced a moment before the second.
+// Reads the files again when they change. If a handshake would refuse the new ones, the node keeps
+// the old ones and tries again: an owner may be corrected, or a certificate may become valid.
 // Runs on: core strand.
 class TlsFiles {
  public:
@@ -27,22 +30,26 @@ class TlsFiles {
     std::shared_ptr<const net::TlsRules> resp;
     std::shared_ptr<const net::TlsRules> peer;
     tls::Pems pems;  // for the HTTP door
-    std::chrono::sys_seconds certificate_ends{};
-    std::chrono::sys_seconds authority_ends{};
   };
 
-  // The error names the file and the remedy.
+  // The error names the file and the remedy. A node that `joins` needs a certificate that members
+  // accept, while a single one may have a certificate for servers only.
   [[nodiscard]] static std::expected<TlsFiles, std::string> open(const TlsConfig& config,
                                                                  const std::string& cluster,
-                                                                 Log& log, Rejections& rejections);
+                                                                 bool joins, Log& log,
+                                                                 Rejections& rejections);
 
   [[nodiscard]] const Doors& doors() const { return doors_; }
   // Looks at the files, and returns true if there are new doors. Call it once a second.
   [[nodiscard]] bool look();
   // The same, but reads the files even if they look unchanged.
   [[nodiscard]] bool reload();
-  // The reason why the present files are not used; empty if they are.
-  [[nodiscard]] const std::string& problem() const { return problem_; }
+
+  // The certificate's file, and then that of the CAs if it is another one.
+  [[nodiscard]] std::vector<NodeStatus::CertificateFile> expiries() const;
+  // Sentences for /health: certificates that expire soon, and files that are not in force.
+  [[nodiscard]] std::vector<std::string> warnings(std::chrono::sys_seconds now,
+                                                  bool has_members) const;
 
  private:
   struct Stamp {
@@ -52,8 +59,10 @@ class TlsFiles {
   };
   using Stamps = std::array<Stamp, 3>;
 
-  TlsFiles(TlsConfig config, std::string cluster, Log& log, Rejections& rejections);
+  TlsFiles(TlsConfig config, std::string cluster, bool joins, Log& log, Rejections& rejections);
   [[nodiscard]] std::expected<void, std::string> load();
+  [[nodiscard]] std::expected<void, std::string> admit(const tls::Pems& pems,
+                                                       const tls::Context& peers);
   [[nodiscard]] Stamps stamps() const;
 
   TlsConfig config_;
@@ -61,10 +70,17 @@ class TlsFiles {
   Log& log_;
   Rejections& rejections_;
   Doors doors_;
-  std::string problem_;
-  bool names_cluster_ = false;  // the certificate in use; a single node does not need it
-  bool is_signed_ = false;      // an authority of --tls-ca has signed the certificate in use
-  Stamps loaded_;               // of the files at the last attempt to load them
+  struct Watched {
+    std::string path;
+    tls::Certificate certificate;
+  };
+  std::vector<Watched> watched_;
+  bool must_suit_members_;
+  std::string member_problem_;  // why members would refuse the certificate in use
+  std::string refusal_;         // of the present files; empty if they are in force
+  unsigned looks_ = 0;
+  bool is_signed_ = false;  // an authority of --tls-ca has signed the certificate in use
+  Stamps loaded_;           // of the files at the last attempt to load them
   Stamps seen_;
 };
 

@@ -325,7 +325,7 @@ add_test(NAME e2e_redis_clients COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run
   follow_scenarios follow_resume_scenarios redis_cluster_scenarios import_scenarios import_loss_scenarios source_scenarios
   current_server_scenarios)
 add_test(NAME e2e_failover COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run failover_scenarios)
-add_test(NAME e2e_tls COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run tls_scenarios user_scenarios)
+add_test(NAME e2e_tls COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run tls_scenarios pki_scenarios user_scenarios)
 # Checks the form of kvbench's output, not its figures.
 add_test(NAME e2e_bench COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run bench_scenarios)
 add_test(NAME e2e_bench_scripts COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run -j 4 bench_script_scenarios)  # they mostly sleep

@@ -117,19 +117,8 @@ class Examination {
     if (view.certificate_expires.empty()) {
       return;
     }
-    std::tm date{};
-    if (strptime(view.certificate_expires.c_str(), "%Y-%m-%dT%H:%M:%S", &date) == nullptr) {
-      return;
-    }
-    const auto left =
-        std::chrono::system_clock::from_time_t(timegm(&date)) - std::chrono::system_clock::now();
-    const auto days = std::chrono::floor<std::chrono::days>(left).count();
-    if (days < 30) {
-      trouble(fmt::format("the certificate of {} ends in {} days", view.name, days),
-              "renew it, for example by `kvctl cert sign`; the node notices the new files");
-    } else {
-      fine(fmt::format("the certificate is valid for {} days", days));
-    }
+    // The reasons of the node name a certificate that expires soon.
+    fine("the certificate expires at " + view.certificate_expires);
   }
 
   void look_at_clock() {

@@ -87,7 +87,9 @@ groups:
           summary: 'The log of {{ $labels.instance }} has {{ $value | humanizePercentage }} of its budget'
           description: 'It keeps operations for a member that is away. Beyond the budget that member has to copy the whole state.'
       - alert: StarlingCertificateEnds
-        expr: starling_tls_certificate_expiry_time_seconds - time() < 14 * 86400
+        expr: >  # the second line is for nodes before 0.3.0
+          (starling_tls_certificate_expiry_time_seconds - time() and starling_tls_certificate_renewal_time_seconds < time())
+          or (starling_tls_certificate_expiry_time_seconds - time() < 14 * 86400 unless starling_tls_certificate_renewal_time_seconds)
         labels: {severity: warning}
         annotations:
           summary: 'The certificate of {{ $labels.instance }} ends in {{ $value | humanizeDuration }}'

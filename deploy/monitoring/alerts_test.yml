@@ -34,7 +34,9 @@ tests:
       - {series: 'starling_log_bytes{instance="bad"}', values: '95x60'}
       - {series: 'starling_log_budget_bytes{instance="good"}', values: '100x60'}
       - {series: 'starling_log_budget_bytes{instance="bad"}', values: '100x60'}
-      - {series: 'starling_tls_certificate_expiry_time_seconds{instance="good"}', values: '8640000x60'}
+      - {series: 'starling_tls_certificate_expiry_time_seconds{instance="good"}', values: '90000x60'}
+      - {series: 'starling_tls_certificate_renewal_time_seconds{instance="good"}', values: '80000x60'}
+      - {series: 'starling_tls_certificate_renewal_time_seconds{instance="bad"}', values: '0x60'}
       - {series: 'starling_tls_certificate_expiry_time_seconds{instance="bad"}', values: '90000x60'}
     promql_expr_test:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})

@@ -147,6 +147,7 @@ void AdminServer::Impl::renew_certificates() {
     return std::exchange(new_tls, std::nullopt);
   }();
   if (renewed) {
+    options.tls = renewed;
     daemons.renew_certificates(std::move(*renewed));
   }
 }

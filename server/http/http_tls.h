@@ -11,6 +11,7 @@ namespace starling::http {
 
 struct HttpTls {
   tls::Pems pems;
+  tls::Context verifier;  // that of the other ports for clients, so that all have the same rules
   // `required`: /health and /metrics need the certificate of a client. Probes for /livez and
   // /readyz rarely have one.
   tls::Ask clients = tls::Ask::required;

@@ -307,22 +307,6 @@ void write_rejections(MetricsText& text, const Rejections& rejections, const Nod
 
 }  // namespace
 
-std::vector<std::string> ending_certificates(const NodeStatus::Certificates& certificates) {
-  constexpr std::chrono::days notice{30};
-  std::vector<std::string> reasons;
-  for (const auto& [file, ends] : certificates) {
-    const auto left = ends - std::chrono::system_clock::now();
-    if (left < notice) {
-      const auto days = std::chrono::floor<std::chrono::days>(left).count();
-      reasons.push_back(
-          "the certificate in " + file +
-          (days < 0 ? " has expired" : " expires in " + std::to_string(days) + " days") +
-          ": replace the file, which needs no restart");
-    }
-  }
-  return reasons;
-}
-
 Page livez(const Answer& answer) {
   if (answer.snapshot && answer.age > stuck) {
     return {.status = 503, .body = "the core has not answered for 30 seconds\n"};
@@ -356,7 +340,6 @@ Page health(const Facts& facts) {
   if (snapshot != nullptr) {
     const auto& degraded = snapshot->view.degraded_reasons;
     reasons.insert(reasons.end(), degraded.begin(), degraded.end());
-    std::ranges::move(ending_certificates(snapshot->certificates), std::back_inserter(reasons));
   }
   const bool draining = snapshot != nullptr && snapshot->stopping;
   JsonWriter json;
@@ -411,8 +394,15 @@ Page metrics(const Facts& facts, const Rejections& rejections) {
   if (snapshot != nullptr && !snapshot->certificates.empty()) {
     text.gauge("starling_tls_certificate_expiry_time_seconds",
                "When a certificate of this node ends, since the Unix epoch.");
-    for (const auto& [file, ends] : snapshot->certificates) {
-      text.sample(static_cast<std::uint64_t>(ends.time_since_epoch().count()), {{"file", file}});
+    for (const auto& file : snapshot->certificates) {
+      text.sample(static_cast<std::uint64_t>(file.expiry.time_since_epoch().count()),
+                  {{"file", file.path}});
+    }
+    text.gauge("starling_tls_certificate_renewal_time_seconds",
+               "When a certificate enters the last tenth of its lifetime, since the Unix epoch.");
+    for (const auto& file : snapshot->certificates) {
+      text.sample(static_cast<std::uint64_t>(file.renewal.time_since_epoch().count()),
+                  {{"file", file.path}});
     }
   }
   write_rejections(text, rejections, snapshot);

@@ -35,9 +35,6 @@ struct Facts {
 // The same, but a full disk does not count.
 [[nodiscard]] Page readyz_for_reads(const SnapshotBoard::Answer& answer);
 [[nodiscard]] Page health(const Facts& facts);
-// Names the certificates that end within 30 days, or have ended.
-[[nodiscard]] std::vector<std::string> ending_certificates(
-    const NodeStatus::Certificates& certificates);
 // The faults since the start, in JSON.
 [[nodiscard]] Page faults(const SnapshotBoard::Answer& answer);
 [[nodiscard]] Page metrics(const Facts& facts, const Rejections& rejections);

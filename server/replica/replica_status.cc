@@ -199,6 +199,8 @@ View Replica::Impl::view(Now now) const {
                                     " stored cells did not decode and were left alone");
   }
   note_peers(view);
+  view.degraded_reasons.insert(view.degraded_reasons.end(), config_.certificate_warnings.begin(),
+                               config_.certificate_warnings.end());
   return view;
 }
 

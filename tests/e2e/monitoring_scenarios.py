@@ -37,6 +37,6 @@ def scenario_metrics_of_alerts_and_dashboard(lab):
 
     a, _ = lab.cluster("a", "b")
     told = names_in(a.http("/metrics")[1])
-    told.add("starling_tls_certificate_expiry_time_seconds")  # of nodes with a certificate
+    told |= {f"starling_tls_certificate_{kind}_time_seconds" for kind in ("expiry", "renewal")}  # of nodes with a certificate
     wanted = names_in("\n".join(queries)) | names_in((FOLDER / "alerts.yml").read_text())
     check_equal(sorted(wanted - told), [], "metrics that no node has")

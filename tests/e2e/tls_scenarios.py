@@ -87,7 +87,7 @@ def scenario_node_clients_with_tls(lab):
     check_equal(done.stdout, "ok\n", f"tls.mjs: {done.stderr}")
 
 
-def say(address, text, seconds=5):
+def say(address, text, seconds=30):
     """Everything that a door answers to these bytes, until it closes the connection."""
     host, port = address.split(":")
     with socket.create_connection((host, int(port)), seconds) as connection:
@@ -146,18 +146,16 @@ def scenario_wrong_certificates(lab):
     for command in ([*sign, "b", "--cluster", "other"], ["faketime", "2020-01-01", *sign, "c", "--days", "2"]):
         done = subprocess.run([*command, "--dir", authority.directory], capture_output=True, text=True, timeout=30)
         check_equal(done.returncode, 0, f"{command}: {done.stderr}")
-    expired = authority.directory / "c"
-    cases = (
-        ("b", authority.directory / "b", 'does not name \\"starling\\"', "name of the cluster"),
-        ("c", expired, "has expired", "it has expired"),
-        ("d", mixed, "authority that is not known here", "does not know the authority"),
-    )
-    for name, directory, here, there in cases:
-        node = lab.prepare(name, *tls_flags(directory), join=[a])
-        node.launch()
-        eventually(lambda n=node, text=there: text in n.log(), f"{name} hears why it is refused")
-        eventually(lambda text=here: "door=peer reason=tls" in a.log() and text in a.log(), f"a says why it refuses {name}")
-        node.kill()
+    for name, reason in (("b", "does not name"), ("c", "has expired")):
+        node = lab.prepare(name, *tls_flags(authority.directory / name), join=[a])
+        check_contains(node.refuses_to_start(1), reason, f"the start of {name}")
+    d = lab.prepare("d", *tls_flags(lab.path / "foreign"), join=[a])
+    shutil.copytree(stranger.sign("d"), lab.path / "foreign")
+    shutil.copy(mixed / "ca.crt", lab.path / "foreign")
+    d.launch()
+    eventually(lambda: "does not know the authority" in d.log(), "d logs why it is refused")
+    eventually(lambda: re.search("door=peer reason=tls.*authority that is not known here", a.log()), "a logs why it refuses d")
+    d.kill()
     check_equal(count_up(a), 0, "members")
 
 
@@ -283,7 +281,7 @@ def served_until(address, context):
 
 
 def scenario_renewed_certificates(lab):
-    """a node takes renewed certificates without a restart, and says a month ahead that one ends"""
+    """a node takes renewed certificates without a restart"""
     authority = Authority(lab)
     a = authority.node(lab, "a")
     client = redis_py(a, authority.client)
@@ -294,9 +292,9 @@ def scenario_renewed_certificates(lab):
     authority.cert("sign", "a", "--days", "20")
     for door in ("resp", "client", "http"):
         eventually(lambda d=door: served_until(a.doors[d], context) != before, f"the {door} door shows the new certificate")
-    eventually(lambda: "expires in 19 days" in a.http("/health")[1], "/health names the end")
-    ends = [value for name, value in a.metrics().items() if name.startswith("starling_tls_certificate_expiry") and "tls.crt" in name]
-    check(len(ends) == 1 and 19 < (ends[0] - time.time()) / 86_400 <= 20, f"the metric: {ends}")
+    check_equal(a.status()["reasons"], [], "reasons with a fresh certificate of a short lifetime")
+    metric = f'starling_tls_certificate_expiry_time_seconds{{file="{authority.directory}/a/tls.crt"}}'
+    eventually(lambda: 19 < (a.metrics()[metric] - time.time()) / 86_400 <= 20, "the metric has the new time")
     check_equal(client.ping(), True, "a connection that was open")
     certificate = authority.directory / "a" / "tls.crt"
     whole = certificate.read_text()

@@ -332,27 +332,6 @@ TEST_CASE("only a loop that is stuck for long is a reason to restart") {
         503);
 }
 
-TEST_CASE("a certificate that ends within a month is a reason, and its end a metric") {
-  using std::chrono::days;
-  const auto now = std::chrono::floor<std::chrono::seconds>(std::chrono::system_clock::now());
-  NodeStatus status = ready_status();
-  status.certificates = {{"new.crt", now + days(31)},
-                         {"old.crt", now + days(3) + std::chrono::hours(1)},
-                         {"ca.crt", now - days(1)}};
-  Facts facts;
-  facts.answer = answer(status);
-  const std::string text = health(facts).body;
-  CHECK_FALSE(text.contains("new.crt"));
-  CHECK(text.contains("the certificate in old.crt expires in 3 days"));
-  CHECK(text.contains("the certificate in ca.crt has expired"));
-  CHECK(readyz(facts.answer).status == 200);
-  test::ReadableLog log;
-  const Rejections rejections(log.log);
-  CHECK(metrics(facts, rejections)
-            .body.contains("starling_tls_certificate_expiry_time_seconds{file=\"new.crt\"} " +
-                           std::to_string((now + days(31)).time_since_epoch().count())));
-}
-
 TEST_CASE("lag is a metric for each peer") {
   test::ReadableLog log;
   const Rejections rejections(log.log);

@@ -25,7 +25,7 @@ struct CertificateBench {
             .key = directory / "tls.key",
             .authority = directory / "ca.crt"};
   }
-  [[nodiscard]] auto open() { return TlsFiles::open(config(), "c1", log.log, rejections); }
+  [[nodiscard]] auto open() { return TlsFiles::open(config(), "c1", false, log.log, rejections); }
 
   test::TempDir directory;
   tls::Issued authority = test::authority();
@@ -54,7 +54,7 @@ TEST_CASE("changed certificates are loaded once they fit together and lie still"
   CHECK_FALSE(files->look());
   CHECK(files->look());
   CHECK(files->doors().client != before);
-  CHECK(files->doors().certificate_ends < files->doors().authority_ends);
+  CHECK(files->expiries().front().expiry < files->expiries().back().expiry);
   CHECK_FALSE(files->look());
 }
 
@@ -64,9 +64,20 @@ TEST_CASE("a new certificate that the members would refuse is not used") {
   REQUIRE(files);
   bench.write(test::pems_of(bench.authority, {"a.starling", "ac1"}));
   CHECK_FALSE(files->reload());
-  CHECK(bench.log.text().contains("does not name the cluster"));
+  CHECK(bench.log.text().contains("does not name"));
   bench.write(test::pems_of(bench.authority, {"A.C1"}));
   CHECK(files->reload());
+}
+
+TEST_CASE("a certificate is reported in the last tenth of its lifetime") {
+  using namespace std::chrono_literals;
+  CertificateBench bench;
+  bench.write(test::pems_of(bench.authority, {"a.c1"}, std::chrono::days(4)));  // since yesterday
+  const auto files = bench.open();
+  const auto expiry = files.value().expiries().front().expiry;
+  CHECK(files->warnings(expiry - 13h, true).empty());
+  CHECK(files->warnings(expiry - 11h, true).at(0).contains("tls.crt expires in under 12 h"));
+  CHECK(files->warnings(expiry, true).at(0).contains("tls.crt has expired"));
 }
 
 TEST_CASE("a wrong file is named at the start, and an open key is warned of") {

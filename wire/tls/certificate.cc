@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <arpa/inet.h>
 #include <array>
-#include <ctime>
 #include <utility>
 
 #include <openssl/rand.h>
@@ -16,8 +15,6 @@ namespace starling::tls {
 namespace {
 
 constexpr std::string_view begin_of_certificate = "-----BEGIN CERTIFICATE-----";
-
-void free_list(STACK_OF(X509) * list) { sk_X509_free(list); }  // a macro, which has no address
 
 std::string text_in(const BioOwner& bio) {
   char* bytes = nullptr;
@@ -66,14 +63,6 @@ std::vector<std::string> names_of(const X509* certificate) {
     }
   }
   return names;
-}
-
-std::chrono::sys_seconds time_of(const ASN1_TIME* time) {
-  std::tm parts{};
-  if (ASN1_TIME_to_tm(time, &parts) != 1) {
-    return {};
-  }
-  return std::chrono::sys_seconds(std::chrono::seconds(::timegm(&parts)));
 }
 
 bool add_extension(X509* certificate, const X509* issuer, int kind, const std::string& value) {
@@ -166,26 +155,23 @@ std::expected<std::vector<Certificate>, std::string> read_certificates(std::stri
   return found;
 }
 
-bool is_signed_by(std::string_view certificate, std::string_view authorities) {
-  const std::vector<X509Owner> chain = read_x509s(certificate);
-  const std::unique_ptr<X509_STORE, Freer<&X509_STORE_free>> trusted(X509_STORE_new());
-  const std::unique_ptr<STACK_OF(X509), Freer<&free_list>> between(sk_X509_new_null());
-  const std::unique_ptr<X509_STORE_CTX, Freer<&X509_STORE_CTX_free>> check(X509_STORE_CTX_new());
-  if (chain.empty() || !trusted || !between || !check) {
-    return false;
+std::string complete_chain(std::string chain, std::string_view authorities) {
+  std::vector<X509Owner> links = read_x509s(chain);
+  std::vector<X509Owner> unused = read_x509s(authorities);
+  while (!links.empty()) {
+    const auto issuer = std::ranges::find_if(unused, [&](const X509Owner& one) {
+      return X509_check_issued(one.get(), links.back().get()) == X509_V_OK &&
+             X509_cmp_current_time(X509_get0_notAfter(one.get())) > 0;
+    });
+    if (issuer == unused.end() || X509_self_signed(issuer->get(), 0) == 1) {
+      break;
+    }
+    chain += "\n" + pem_of(issuer->get());
+    links.push_back(std::move(*issuer));
+    unused.erase(issuer);
   }
-  for (const X509Owner& authority : read_x509s(authorities)) {
-    X509_STORE_add_cert(trusted.get(), authority.get());
-  }
-  for (const X509Owner& one : chain) {
-    sk_X509_push(between.get(), one.get());
-  }
-  X509_STORE_set_flags(trusted.get(), X509_V_FLAG_PARTIAL_CHAIN | X509_V_FLAG_NO_CHECK_TIME);
-  const bool is_signed =
-      X509_STORE_CTX_init(check.get(), trusted.get(), chain.front().get(), between.get()) == 1 &&
-      X509_verify_cert(check.get()) == 1;
   ERR_clear_error();
-  return is_signed;
+  return chain;
 }
 
 bool names_cluster(const std::vector<std::string>& names, std::string_view cluster) {

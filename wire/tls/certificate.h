@@ -22,8 +22,8 @@ struct Certificate {
 [[nodiscard]] std::expected<std::vector<Certificate>, std::string> read_certificates(
     std::string_view pem);
 
-// True if the first certificate of a PEM text leads to one of the authorities. Dates do not count.
-[[nodiscard]] bool is_signed_by(std::string_view certificate, std::string_view authorities);
+// Appends the intermediate certificates from `authorities` that the chain in a PEM text lacks.
+[[nodiscard]] std::string complete_chain(std::string chain, std::string_view authorities);
 
 // True if a certificate with these names is that of a node of the cluster: one of them is "shop" or
 // ends in ".shop". As in DNS, capitals make no difference.

@@ -129,27 +129,8 @@ void Channel::Impl::fail() {
 
 std::string Channel::Impl::refusal_of_certificate() const {
   const long result = SSL_get_verify_result(ssl.get());
-  switch (result) {
-    case X509_V_ERR_HOSTNAME_MISMATCH:
-    case X509_V_ERR_IP_ADDRESS_MISMATCH:
-      return "has a certificate that does not name \"" + name + "\"";
-    case X509_V_ERR_CERT_HAS_EXPIRED:
-      return "has a certificate that has expired";
-    case X509_V_ERR_CERT_NOT_YET_VALID:
-      return "has a certificate that is not valid yet; compare the clocks";
-    case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY:
-    case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT:
-    case X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE:
-    case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
-    case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
-      return "has a certificate of an authority that is not known here";
-    case X509_V_ERR_INVALID_PURPOSE:
-      return "has a certificate that is not made for this purpose (a node needs client and server "
-             "authentication)";
-    default:
-      return std::string("has a certificate that is refused: ") +
-             X509_verify_cert_error_string(result);
-  }
+  return is_unknown_issuer(result) ? "has a certificate of an authority that is not known here"
+                                   : "has a certificate that " + certificate_problem(result, name);
 }
 
 std::string Channel::Impl::reason() const {

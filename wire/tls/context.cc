@@ -1,5 +1,6 @@
 #include "wire/tls/context.h"
 
+#include <algorithm>
 #include <cerrno>
 #include <cstring>
 #include <fstream>
@@ -100,6 +101,48 @@ int verify_mode(Ask ask) {
   return SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT;
 }
 
+// A resumption checks no certificate, so a ticket carries the time at which the client's chain
+// expires. The tickets of a resumed session inherit it.
+int write_expiry_to_ticket(SSL* ssl, void*) {
+  const auto* const chain = SSL_get0_verified_chain(ssl);
+  if (chain == nullptr) {
+    return 1;
+  }
+  auto expiry = std::chrono::sys_seconds::max();
+  for (int i = 0; i < sk_X509_num(chain); ++i) {
+    expiry = std::min(expiry, time_of(X509_get0_notAfter(sk_X509_value(chain, i))));
+  }
+  return SSL_SESSION_set1_ticket_appdata(SSL_get_session(ssl), &expiry, sizeof expiry);
+}
+
+SSL_TICKET_RETURN check_expiry_of_ticket(SSL*, SSL_SESSION* session, const unsigned char*,
+                                         std::size_t, SSL_TICKET_STATUS status, void*) {
+  if (status != SSL_TICKET_SUCCESS && status != SSL_TICKET_SUCCESS_RENEW) {
+    return SSL_TICKET_RETURN_IGNORE_RENEW;
+  }
+  auto expiry = std::chrono::sys_seconds::max();
+  void* data = nullptr;
+  std::size_t size = 0;
+  if (SSL_SESSION_get0_ticket_appdata(session, &data, &size) == 1 && size == sizeof expiry) {
+    std::memcpy(&expiry, data, size);
+  }
+  if (expiry <= std::chrono::floor<std::chrono::seconds>(std::chrono::system_clock::now())) {
+    return SSL_TICKET_RETURN_IGNORE_RENEW;
+  }
+  return status == SSL_TICKET_SUCCESS ? SSL_TICKET_RETURN_USE : SSL_TICKET_RETURN_USE_RENEW;
+}
+
+void free_list(STACK_OF(X509) * list) { sk_X509_free(list); }  // a macro, which has no address
+
+// Notes an unknown CA, and lets the verification continue with its other checks.
+int note_unknown_issuer(int is_valid, X509_STORE_CTX* check) {
+  if (is_valid == 0 && is_unknown_issuer(X509_STORE_CTX_get_error(check))) {
+    static_cast<Verification*>(X509_STORE_CTX_get_app_data(check))->has_trusted_ca = false;
+    return 1;
+  }
+  return is_valid;
+}
+
 void apply(SSL_CTX* context, const Rules& rules) {
   SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION);
   SSL_CTX_set_options(context, SSL_OP_NO_COMPRESSION | SSL_OP_NO_RENEGOTIATION |
@@ -110,8 +153,10 @@ void apply(SSL_CTX* context, const Rules& rules) {
   SSL_CTX_set_verify(context, verify_mode(rules.certificate), nullptr);
   X509_VERIFY_PARAM* param = SSL_CTX_get0_param(context);
   X509_VERIFY_PARAM_set_flags(param, X509_V_FLAG_PARTIAL_CHAIN);  // ca.crt may be an intermediate
-  // Only its DNS names count. The subject of a client's certificate may be any text.
-  X509_VERIFY_PARAM_set_hostflags(param, X509_CHECK_FLAG_NEVER_CHECK_SUBJECT);
+  // Only its DNS names count. The subject of a client's certificate may be any text, and
+  // *.example is no node of the cluster db.example.
+  X509_VERIFY_PARAM_set_hostflags(
+      param, X509_CHECK_FLAG_NEVER_CHECK_SUBJECT | X509_CHECK_FLAG_NO_WILDCARDS);
   if (!rules.cluster.empty()) {
     X509_VERIFY_PARAM_set1_host(param, rules.cluster.c_str(), 0);
     X509_VERIFY_PARAM_add1_host(param, ("." + rules.cluster).c_str(), 0);
@@ -123,6 +168,8 @@ void apply(SSL_CTX* context, const Rules& rules) {
     constexpr unsigned char purpose[] = "starling";
     SSL_CTX_set_session_id_context(context, purpose, sizeof purpose);
     SSL_CTX_set_timeout(context, ticket_life_s);
+    SSL_CTX_set_session_ticket_cb(context, &write_expiry_to_ticket, &check_expiry_of_ticket,
+                                  nullptr);
   } else {
     SSL_CTX_set_options(context, SSL_OP_NO_TICKET);
   }
@@ -163,6 +210,33 @@ std::expected<Context, std::string> Context::make(const Pems& pems, const Rules&
     }
   }
   return Context(std::move(context), rules.cluster);
+}
+
+Verification Context::verify(std::string_view chain, Role role) const {
+  const std::vector<X509Owner> links = read_x509s(chain);
+  const std::unique_ptr<STACK_OF(X509), Freer<&free_list>> shown(sk_X509_new_null());
+  const std::unique_ptr<X509_STORE_CTX, Freer<&X509_STORE_CTX_free>> check(X509_STORE_CTX_new());
+  if (links.empty() || !shown || !check ||
+      X509_STORE_CTX_init(check.get(), SSL_CTX_get_cert_store(get()), links.front().get(),
+                          shown.get()) != 1) {
+    return {.problem = "cannot be read: " + take_error()};
+  }
+  for (const X509Owner& link : links) {
+    sk_X509_push(shown.get(), link.get());
+  }
+  X509_STORE_CTX_set_default(check.get(), role == Role::client ? "ssl_client" : "ssl_server");
+  X509_VERIFY_PARAM* const param = X509_STORE_CTX_get0_param(check.get());
+  X509_VERIFY_PARAM_set1(param, SSL_CTX_get0_param(get()));
+  X509_VERIFY_PARAM_set_auth_level(param, SSL_CTX_get_security_level(get()));
+  Verification result{.has_trusted_ca = true};
+  X509_STORE_CTX_set_app_data(check.get(), &result);
+  X509_STORE_CTX_set_verify_cb(check.get(), &note_unknown_issuer);
+  if (X509_verify_cert(check.get()) != 1) {
+    result.problem = (X509_STORE_CTX_get_error_depth(check.get()) > 0 ? "has a CA that " : "") +
+                     certificate_problem(X509_STORE_CTX_get_error(check.get()), cluster_);
+  }
+  ERR_clear_error();
+  return result;
 }
 
 }  // namespace starling::tls

@@ -5,6 +5,7 @@
 #include <expected>
 #include <memory>
 #include <string>
+#include <string_view>
 
 struct ssl_ctx_st;
 
@@ -35,12 +36,22 @@ struct Rules {
   bool resumption = false;
 };
 
+enum class Role : std::uint8_t { client, server };
+
+struct Verification {
+  bool has_trusted_ca = false;
+  std::string problem{};  // any other reason for a refusal, such as "has expired"
+};
+
 // Copies share one immutable OpenSSL context, and any thread may use them.
 class Context {
  public:
   // The error is a sentence that names the wrong part.
   [[nodiscard]] static std::expected<Context, std::string> make(const Pems& pems,
                                                                 const Rules& rules);
+
+  // Checks a chain in PEM form as a handshake would if the other end showed it in this role.
+  [[nodiscard]] Verification verify(std::string_view chain, Role role) const;
 
   [[nodiscard]] ssl_ctx_st* get() const { return context_.get(); }
   [[nodiscard]] const std::string& cluster() const { return cluster_; }

@@ -23,7 +23,8 @@ struct RunningSettings {
   std::chrono::seconds away_limit{0};
   // A node that lacks writes of a member delays the deletion of expired keys for so long (R4.4).
   std::chrono::seconds expiry_wait{300};
-  std::uint64_t certificate_ends_ms = 0;  // Unix time, for `status`; 0: the node has none
+  std::uint64_t certificate_ends_ms = 0;            // Unix time, for `status`; 0: the node has none
+  std::vector<std::string> certificate_warnings{};  // for `status`
 };
 
 struct Config : RunningSettings {
