@@ -81,7 +81,7 @@ def scenario_redis_with_resp3(lab):
 
 
 def scenario_clients_that_only_speak_to_a_cluster(lab):
-    """`Cluster` of ioredis and createCluster of redis: they use the node that they asked, and another one when it dies"""
+    """`Cluster` of ioredis and createCluster of redis: they use the master, and another one when it dies"""
     return run(lab, "cluster.mjs", flags=["--redis-cluster"])
 
 
