@@ -97,6 +97,7 @@ starling_library(starling_replica
     replica/objects/stream.cc
     replica/objects/transaction.cc
     replica/objects/transaction_hidden.cc
+    replica/objects/transaction_memory.cc
     replica/objects/transaction_order.cc
     replica/objects/transaction_walks.cc
     replica/replication/catch_up.cc

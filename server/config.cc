@@ -246,6 +246,19 @@ std::string_view exposure(const Config& config, std::string_view flag) {
   return {};
 }
 
+void read_memory_limits(Reader& reader, const Host& host, Config& config) {
+  constexpr std::uint64_t mib = 1u << 20;
+  constexpr std::uint64_t max_bytes = std::uint64_t{16} << 40;
+  config.memory_bytes = std::max(host.memory_bytes / 2, 32 * mib);
+  reader.size("--memory", config.memory_bytes, 32 * mib, max_bytes);
+  reader.size("--max-value", config.max_value_bytes, 1024, largest_max_value_bytes);
+  // The write of one value must fit. 256 MiB are enough for the largest entry.
+  const std::uint64_t min_bytes = std::max(4 * config.max_value_bytes, 8 * mib);
+  config.command_memory_bytes =
+      std::max({config.memory_bytes / 4, std::min(config.memory_bytes, 256 * mib), min_bytes});
+  reader.size("--command-memory", config.command_memory_bytes, min_bytes, max_bytes);
+}
+
 // Checks rules between several flags.
 void check_doors(Reader& reader, const Config& config) {
   const std::array<std::pair<const char*, const std::optional<net::Address>*>, 4> doors{
@@ -402,9 +415,7 @@ std::expected<Config, std::string> configure(GivenValues given, const Host& host
     }
   }
   constexpr std::uint64_t mib = 1u << 20;
-  config.memory_bytes = std::max(host.memory_bytes / 2, 32 * mib);
-  reader.size("--memory", config.memory_bytes, 32 * mib, std::uint64_t{16} << 40);
-  reader.size("--max-value", config.max_value_bytes, 1024, largest_max_value_bytes);
+  read_memory_limits(reader, host, config);
   config.preloads = !reader.toggle("--no-preload");
   reader.number("--conflict-lines", config.conflict_lines, 0, 100'000);
   reader.number("--max-clients", config.max_clients, 1, 1'000'000);

@@ -58,6 +58,11 @@ struct Config {
   std::uint64_t memory_bytes = 0;
   bool preloads = true;
   std::uint64_t max_value_bytes = 8u << 20;
+  std::uint64_t command_memory_bytes = 256u << 20;
+  // Of the process with one running command (docs/sizing.md).
+  [[nodiscard]] std::uint64_t memory_bound() const {
+    return memory_bytes / 2 * 3 + (60u << 20) + command_memory_bytes;
+  }
   std::uint64_t max_clients = 10'000;
   std::uint64_t io_threads = 0;
   std::uint64_t conflict_lines = 10'000;

@@ -23,7 +23,7 @@ void read(const Snapshot& snapshot, const std::string& prefix) {
   // The memtable loads no more of an object at once.
   constexpr replica::MemTable::Limits limits;
   for (std::size_t count = 1, bytes = 0; rows->valid(); ++count, rows->next()) {
-    bytes += rows->value().size();
+    bytes += rows->key().size() - prefix.size() + rows->value().size();
     if (limits.is_large(count, bytes)) {
       break;
     }

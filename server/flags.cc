@@ -31,6 +31,7 @@ constexpr std::array table{
          Flag::Kind::while_running},
     Flag{"--memory", "SIZE", "Bound for tables and caches; default: half of what there is"},
     Flag{"--no-preload", "", "After a start, read each key from the disk only when it is used"},
+    Flag{"--command-memory", "SIZE", "Working memory of one command; default: follows --memory"},
     Flag{"--max-value", "SIZE", "Largest value; default: 8M"},
     Flag{"--conflict-lines", "N", "Latest lines of the conflict journal to keep; default: 10000"},
     Flag{"--max-clients", "N", "So many native clients, and so many Redis clients; default: 10000",

@@ -8,7 +8,7 @@
 
 namespace starling {
 
-void FreedMemory::after_second(double busy_cores, double traffic_bytes) {
+void FreedMemory::after_second(double busy_cores, double traffic_bytes, double headroom_bytes) {
   if (mi_option_set == nullptr || mi_collect == nullptr) {
     return;
   }
@@ -19,7 +19,11 @@ void FreedMemory::after_second(double busy_cores, double traffic_bytes) {
   // With a delay mimalloc returns a page only when one near it is freed later.
   constexpr long while_idle_ms = 0;
   const bool is_busy = busy_cores > busy || traffic_bytes > much_traffic;
-  mi_option_set(mi_option_decommit_delay, is_busy ? while_busy_ms : while_idle_ms);
+  constexpr double freed_in_a_second = 192 << 20;  // by commands on large values
+  constexpr long of_segments_ms = 500;             // the default of mimalloc
+  const bool has_room = headroom_bytes > freed_in_a_second;
+  mi_option_set(mi_option_decommit_delay, is_busy && has_room ? while_busy_ms : while_idle_ms);
+  mi_option_set(mi_option_segment_decommit_delay, has_room ? of_segments_ms : 0);
   idle_seconds_ = is_busy ? 0 : idle_seconds_ + 1;
   // A large checkpoint counts as load. A small one has ended six seconds after the load.
   if (idle_seconds_ == 2 || idle_seconds_ == 6) {

@@ -13,7 +13,7 @@ namespace starling {
 
 // A checkpoint frees what the writes of the next second need, and to get it again from the system
 // costs a page fault for every 4 KiB. So a busy node keeps freed memory for a while. Once it has
-// been idle for some seconds, it returns all of it.
+// been idle for some seconds, it returns all of it. A node near its memory bound keeps none.
 // Does nothing in a program without mimalloc. Runs on: core strand.
 class FreedMemory {
  public:
@@ -23,8 +23,9 @@ class FreedMemory {
   void add(Worker& worker) { workers_.push_back(&worker); }
 
   // Called once a second with the processor time that the process took in it, in cores, and the
-  // bytes that it has sent and received.
-  void after_second(double busy_cores, double traffic_bytes);
+  // bytes that it has sent and received. `headroom_bytes`: the distance of the process to its
+  // bound.
+  void after_second(double busy_cores, double traffic_bytes, double headroom_bytes);
 
  private:
   void collect();

@@ -123,6 +123,7 @@ void Node::Impl::build_doors(const FileBudget& files) {
 void Node::Impl::build_resp_door(const net::ClientDoor::Limits& clients) {
   resp::Options options;
   options.max_value_bytes = config.max_value_bytes;
+  options.lua.memory = std::min(options.lua.memory, config.command_memory_bytes);
   options.max_clients = clients.clients;
   options.long_cells = config.long_cells;
   options.allow_debug = config.allow_faults;

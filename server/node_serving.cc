@@ -335,7 +335,9 @@ void Node::Impl::sweep() {
   const std::uint64_t traffic = counters.client_bytes_received + counters.client_bytes_sent +
                                 counters.resp_bytes_received + counters.resp_bytes_sent +
                                 counters.peer_bytes_received + counters.peer_bytes_sent;
-  freed_memory.after_second(cpu_cores, rate(traffic, traffic_at_sweep));
+  const double headroom = static_cast<double>(config.memory_bound()) -
+                          static_cast<double>(process_usage().resident_bytes);
+  freed_memory.after_second(cpu_cores, rate(traffic, traffic_at_sweep), headroom);
   shrink_idle_log();
   shrink_idle_state();
   resp_commands_per_second = rate(counters.resp_commands, commands_at_sweep);

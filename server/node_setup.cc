@@ -113,6 +113,7 @@ replica::Config replica_config(const Config& config, const Sockets& sockets,
   out.memory_bytes = table_memory(config.memory_bytes, cache_bytes);
   out.preloads = config.preloads;
   out.max_value_bytes = config.max_value_bytes;
+  out.command_memory_bytes = config.command_memory_bytes;
   out.conflict_lines = config.conflict_lines;
   out.allow_faults = config.allow_faults;
   out.random_seed = random_number();

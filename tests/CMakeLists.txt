@@ -169,6 +169,7 @@ starling_test(test_resp LABEL unit
     resp/cold_keys_test.cc
     resp/command_table_test.cc
     resp/command_info_test.cc
+    resp/command_memory_test.cc
     resp/cluster_test.cc
     resp/connection_test.cc
     resp/crdt_commands_test.cc
@@ -316,7 +317,7 @@ add_test(NAME e2e_operation COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run
   deploy_scenarios monitoring_scenarios page_scenarios backup_scenarios file_backup_scenarios operator_scenarios dev_scenarios
   runner_scenarios tarball_scenarios)
 add_test(NAME e2e_disk COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run disk_scenarios damage_scenarios file_copy_scenarios format_scenarios power_scenarios memory_scenarios
-  preload_scenarios rewrite_scenarios upgrade_scenarios)
+  command_memory_scenarios preload_scenarios rewrite_scenarios upgrade_scenarios)
 add_test(NAME e2e_dataset COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run dataset_scenarios)
 # Clients and tools that were written for Redis.
 add_test(NAME e2e_redis_clients COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run

@@ -16,6 +16,7 @@ namespace starling::replica {
 namespace {
 
 constexpr std::size_t max_cells_shown = 1000;
+constexpr std::size_t max_bytes_read = 8u << 20;
 constexpr std::size_t max_losers_shown = 10;
 
 std::string number(const Total& total) {
@@ -66,14 +67,17 @@ StoreResult<Explainer::Found> Explainer::find(const ObjectKey& key) {
     }
     found.types = object.types();
   }
+  std::size_t bytes = 0;
   const auto walked =
       group_.memtable().for_each(key, CellName::first_at(CellKind{0}), CellKind{0xFF},
                                  [&](const CellName& name, const CellValue& value) {
-                                   if (found.cells.size() == max_cells_shown) {
+                                   if (found.cells.size() == max_cells_shown ||
+                                       (bytes > max_bytes_read && is_element(name.kind()))) {
                                      found.truncated = true;
                                      return MemTable::Walk::stop;
                                    }
                                    found.cells.push_back({name, value});
+                                   bytes += name.subkey().size() + heap_size(value);
                                    return MemTable::Walk::on;
                                  });
   if (!walked) {
@@ -105,7 +109,7 @@ StoreResult<std::string> Explainer::why(const ObjectKey& key) {
   }
   sentences_of(key, found->cells, visible, sentences);
   if (found->truncated) {
-    sentences.push_back("Only the first " + std::to_string(max_cells_shown) +
+    sentences.push_back("Only the first " + std::to_string(found->cells.size()) +
                         " parts are told of.");
   }
   journal_sentences(key, *found, sentences);

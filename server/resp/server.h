@@ -52,11 +52,12 @@ struct Options {
   std::size_t databases = 16;
   std::size_t max_reply_bytes = max_reply_of(64u << 20);
   std::size_t max_push_bytes = 64u << 20;  // of one tick (PushBudget)
-  bool allow_debug = false;                // DEBUG is for tests
-  bool as_cluster = false;                 // answers as a Redis Cluster of one shard
-  std::string member_address;              // under which the members name this node to clients
-  std::string told_address;                // for clients; empty: the address that they have used
-  std::size_t max_long_commands = 4;       // at a time; more of them wait
+  scripts::Interpreter::Limits lua = {};
+  bool allow_debug = false;           // DEBUG is for tests
+  bool as_cluster = false;            // answers as a Redis Cluster of one shard
+  std::string member_address;         // under which the members name this node to clients
+  std::string told_address;           // for clients; empty: the address that they have used
+  std::size_t max_long_commands = 4;  // at a time; more of them wait
   // A command that looks at more cells runs cooperatively. Without `start_long` it runs like any
   // other.
   std::size_t long_cells = 4096;

@@ -158,7 +158,7 @@ TEST_CASE("a script that writes or publishes without end stops at the size of an
   TestServer redis;
   const std::string limit =
       "-ERR the script would write or publish more than 64 MiB at once; split it";
-  for (const std::string command : {"'SET', KEYS[1]", "'PUBLISH', KEYS[1]"}) {
+  for (const std::string command : {"'SET', KEYS[1] .. i", "'PUBLISH', KEYS[1]"}) {
     CAPTURE(command);
     CHECK(
         redis.ask({"EVAL",

@@ -51,10 +51,11 @@ struct Config : RunningSettings {
   // A new member gets a state of at least this size as files (decision 0057).
   std::uint64_t file_copy_bytes = 32u << 20;
   std::uint64_t max_value_bytes = 8u << 20;
-  std::optional<std::size_t> hold_bytes;  // for tests; see `hold_capacity`
-  std::uint64_t window_bytes = 0;         // entries in flight to one peer; 0: see `window`
-  std::size_t waiting_bytes = 0;          // waiting requests; 0: see `most_waiting`
-  std::size_t conflict_lines = 10'000;    // lines in the conflict journal (--conflict-lines)
+  std::size_t command_memory_bytes = 1u << 30;  // --command-memory
+  std::optional<std::size_t> hold_bytes;        // for tests; see `hold_capacity`
+  std::uint64_t window_bytes = 0;               // entries in flight to one peer; 0: see `window`
+  std::size_t waiting_bytes = 0;                // waiting requests; 0: see `most_waiting`
+  std::size_t conflict_lines = 10'000;          // lines in the conflict journal (--conflict-lines)
   bool allow_faults = false;
   // The source of the node id of a new directory, and of the nonce and the jitter of each start.
   std::uint64_t random_seed = 0;

@@ -28,6 +28,13 @@ StoreError stopped() {
   return {StoreError::Code::stopped, "nobody waits for the rest of the answer"};
 }
 
+StoreError out_of_command_memory(std::size_t limit) {
+  return {StoreError::Code::too_large,
+          "the command needs more than " + std::to_string(limit >> 20) +
+              " MiB of memory (--command-memory); nothing was written. Work on less at a time, or "
+              "raise the limit"};
+}
+
 StoreError damaged_row() {
   return {StoreError::Code::corruption,
           "a row of the state database has a damaged key; the disk is likely damaged"};
@@ -483,7 +490,7 @@ StoreResult<std::optional<MemTable::StoredCells>> MemTable::stored_cells(
   const auto snapshot = this->rows();
   const auto rows = snapshot->scan(from, prefix_end(from));
   for (std::size_t bytes = 0; rows->valid(); rows->next()) {
-    bytes += rows->value().size();
+    bytes += rows->key().size() - from.size() + rows->value().size();
     if (limits_.is_large(stored.size() + 1, bytes)) {
       return std::nullopt;
     }
@@ -514,6 +521,7 @@ StoreResult<ObjectEntry*> MemTable::load_stored(ObjectEntry& entry) {
     join_stored(entry, std::move(**stored));
   }
   entry.loaded = true;
+  loaded_bytes_ += ObjectTable::bytes_each + entry.bytes;
   return &entry;
 }
 

@@ -52,6 +52,8 @@ namespace starling::replica {
 [[nodiscard]] StoreError damaged_row();
 // The error for a long command that gets no further turn.
 [[nodiscard]] StoreError stopped();
+// The error for a command that needs more than `limit` bytes of working memory.
+[[nodiscard]] StoreError out_of_command_memory(std::size_t limit);
 
 // All cells of an object are in one sorted map, each at most once. A read takes the cell from
 // there, or from the disk. A write changes the cell in place and marks it dirty. If a checkpoint is
@@ -67,7 +69,13 @@ class MemTable {
     std::size_t whole_object_rows = 4096;
     // A kill of an object with more cells in memory than this does not look at each of them.
     std::size_t wholesale_cells = 1000;
-    std::size_t backfill_cells = 1024;  // of one step
+    std::size_t backfill_cells = 1024;     // of one step
+    std::size_t command_bytes = 1u << 30;  // the working memory of one command
+
+    // Indexes may keep half of the memtable. A larger one lives as long as its command.
+    [[nodiscard]] constexpr std::size_t max_index_bytes() const {
+      return memory_bytes / 2 + command_bytes;
+    }
 
     // True if an object is not loaded as a whole, after its first `rows` rows with `bytes` bytes.
     // If several objects of many bytes do not fit into memory together, each write would read one
@@ -75,7 +83,9 @@ class MemTable {
     [[nodiscard]] constexpr bool is_large(std::size_t rows, std::size_t bytes) const {
       constexpr std::size_t few_rows = 16;
       constexpr std::size_t many_bytes = 1u << 20;
-      return rows > whole_object_rows || (rows > few_rows && bytes > many_bytes);
+      constexpr std::size_t rows_of_string = 3;
+      return rows > whole_object_rows || (rows > few_rows && bytes > many_bytes) ||
+             (rows > rows_of_string && bytes > 4 * many_bytes);
     }
     // A collection of at most so many cells is read and written in packed form.
     [[nodiscard]] constexpr std::size_t plain_cells() const {
@@ -89,6 +99,7 @@ class MemTable {
   MemTable(const MemTable&) = delete;
   MemTable& operator=(const MemTable&) = delete;
 
+  [[nodiscard]] const Limits& limits() const { return limits_; }
   // Notes that the state database is empty.
   void begin_empty() { stored_.begin_empty(); }
   // For FilterWalk.
@@ -302,6 +313,13 @@ class MemTable {
   void drop_dead_cells();
   // Drops clean objects and cells until the memtable is within its bound.
   void evict();
+  // The same within a command, which may load any number of objects. Evicts only if `next` is not
+  // in memory, so references into the object that the command works on stay valid.
+  void evict_before_load(const ObjectKey& next) {
+    if (loaded_bytes_ > limits_.memory_bytes / 16) [[unlikely]] {
+      evict_unless_loaded(next);
+    }
+  }
   // The bytes that all evictions together have freed.
   [[nodiscard]] std::uint64_t evicted_bytes() const { return evicted_bytes_; }
   // Dropped structures that take long to free.
@@ -393,6 +411,7 @@ class MemTable {
   // instead.
   bool evict_packed(bool spare);
   bool evict_clean(bool spare);
+  void evict_unless_loaded(const ObjectKey& object);
   void evict_beside_changes(std::size_t goal);
   bool evict_clean_cells(ObjectEntry& entry, std::size_t goal);
   // Drops the least recently used indexes until all together have at most `goal` bytes.
@@ -540,7 +559,8 @@ class MemTable {
   Kept kept_;
   std::size_t kept_bytes_ = 0;
   std::uint64_t evicted_bytes_ = 0;
-  std::size_t undecided_ = 0;  // objects of the live generation
+  std::size_t loaded_bytes_ = 0;  // of whole objects, since the last call of `evict`
+  std::size_t undecided_ = 0;     // objects of the live generation
   std::size_t frozen_undecided_ = 0;
   LazyFree garbage_;
   Backfills backfills_{limits_.backfill_cells};

@@ -30,6 +30,7 @@ bool MemTable::evict_clean(bool spare) {
 // Evicts clean cells only (R5.3), object by object. Objects that were used since the last pass
 // get a second chance (CLOCK; Corbato 1968). An evicted object comes back with one range read.
 void MemTable::evict() {
+  loaded_bytes_ = 0;
   const std::size_t before = bytes();
   if (before <= limits_.memory_bytes) {
     return;
@@ -67,6 +68,13 @@ void MemTable::evict() {
   if (now > limits_.memory_bytes) {
     const std::size_t excess = now - limits_.memory_bytes;
     evict_indexes(index_bytes() - std::min(excess, index_bytes()));
+  }
+}
+
+void MemTable::evict_unless_loaded(const ObjectKey& object) {
+  if (missing_rows(object)) {
+    evict();
+    (void)garbage_.take();  // the tick may be far from its end
   }
 }
 

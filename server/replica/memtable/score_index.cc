@@ -182,6 +182,7 @@ struct ScoreIndexBuilder::Parts {
     constexpr std::size_t run_members = 2048;
     unsorted.emplace_back(*ScoreView(base, totals).score(), member);
     ++members;
+    name_bytes += member.size();
     if (unsorted.size() == run_members) {
       end_run();
     }
@@ -197,6 +198,7 @@ struct ScoreIndexBuilder::Parts {
     std::ranges::pop_heap(runs, is_later);
     Run& run = runs.back();
     index.put(run.back().second, run.back().first);
+    name_bytes -= run.back().second.size();
     run.pop_back();
     --members;
     if (run.empty()) {
@@ -212,6 +214,7 @@ struct ScoreIndexBuilder::Parts {
   Run unsorted;
   std::vector<Run> runs;  // a heap
   std::size_t members = 0;
+  std::size_t name_bytes = 0;
 };
 
 ScoreIndexBuilder::ScoreIndexBuilder() : parts_(std::make_unique<Parts>()) {
@@ -222,11 +225,17 @@ ScoreIndexBuilder::~ScoreIndexBuilder() = default;
 
 std::size_t ScoreIndexBuilder::size() const { return parts_->members + parts_->increments.size(); }
 
+std::size_t ScoreIndexBuilder::bytes() const {
+  constexpr std::size_t bytes_each = 88;
+  return (size() + parts_->increments.size()) * bytes_each + parts_->name_bytes;
+}
+
 void ScoreIndexBuilder::increments(const CellName& name, const CellValue& value) {
   if (is_present(value)) {
     parts_->increments.emplace_back(CellName(CellKind::scored_member, name.subkey()),
                                     std::get<OriginTotals>(value));
     parts_->next = parts_->increments.begin();
+    parts_->name_bytes += name.subkey().size();
   }
 }
 
@@ -241,6 +250,7 @@ void ScoreIndexBuilder::member(const CellName& name, const CellValue& value) {
   const bool both = next != end && next->first == name;
   parts_->add(name.subkey(), std::get<DottedCell>(value), both ? next->second : none);
   if (both) {
+    parts_->name_bytes -= name.subkey().size();
     next = parts_->increments.erase(next);
   }
 }
@@ -251,6 +261,7 @@ bool ScoreIndexBuilder::fill(ScoreIndex& index, std::int64_t& members) {
     if (members-- <= 0) {
       return false;
     }
+    parts_->name_bytes -= increments.front().first.subkey().size();
     parts_->add(increments.front().first.subkey(), none, increments.front().second);
   }
   if (Parts::Run& few = parts_->unsorted;

@@ -78,7 +78,8 @@ class ScoreIndexBuilder {
   // After the last cell: moves up to `members` into the index, and counts them down. Returns true
   // if none is left.
   [[nodiscard]] bool fill(ScoreIndex& index, std::int64_t& members);
-  [[nodiscard]] std::size_t size() const;  // the cells that it still holds
+  [[nodiscard]] std::size_t size() const;   // the cells that it still holds
+  [[nodiscard]] std::size_t bytes() const;  // that these will take in the index
 
  private:
   struct Parts;

@@ -81,6 +81,9 @@ StoreResult<ScoreIndex*> ScoreIndexes::get(const ObjectKey& object, Yielder* tur
     const auto updated = update(
         *cached, turns, [this](Cached& one, BackfillStep& step) { return build(one, step); });
     if (!updated) {
+      if (updated.error().code == StoreError::Code::too_large) {
+        drop_unless_pinned(object);
+      }
       return std::unexpected(updated.error());
     }
   }
@@ -96,11 +99,15 @@ StoreResult<ScoreIndex*> ScoreIndexes::get(const ObjectKey& object, Yielder* tur
 // The builder may get an old score of a member that changes meanwhile. That member is pending.
 StoreResult<bool> ScoreIndexes::build(Cached& cached, BackfillStep& step) {
   auto& builder = cached.index.builder;
-  while (cached.unread) {
+  // Once this is true, the builder misses members, and stays as it is.
+  const auto is_too_large = [&] { return builder->bytes() > cells_.limits().max_index_bytes(); };
+  while (cached.unread && !is_too_large()) {
     const bool reads_totals = cached.unread->kind == CellKind::scored_totals;
     auto has_all =
         cells_.for_next(step, cached.unread, [&](const CellName& name, const CellValue& value) {
-          reads_totals ? builder->increments(name, value) : builder->member(name, value);
+          if (!is_too_large()) {
+            reads_totals ? builder->increments(name, value) : builder->member(name, value);
+          }
         });
     if (!has_all.value_or(false)) {
       return has_all;
@@ -108,6 +115,9 @@ StoreResult<bool> ScoreIndexes::build(Cached& cached, BackfillStep& step) {
     if (reads_totals) {
       cached.unread = {CellKind::scored_member};
     }
+  }
+  if (builder && is_too_large()) {
+    return std::unexpected(out_of_command_memory(cells_.limits().command_bytes));
   }
   if (builder && builder->fill(cached.index.scores, step.cells)) {
     builder.reset();

@@ -24,8 +24,7 @@ struct ScoreIndexState {
   [[nodiscard]] std::size_t size() const { return scores.size() + (builder ? builder->size() : 0); }
   [[nodiscard]] std::size_t allocations() const { return size(); }
   [[nodiscard]] std::size_t bytes() const {
-    constexpr std::size_t bytes_in_builder = 64;
-    return scores.bytes() + (builder ? builder->size() * bytes_in_builder : 0);
+    return scores.bytes() + (builder ? builder->bytes() : 0);
   }
 };
 

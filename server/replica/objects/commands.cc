@@ -313,7 +313,8 @@ class Execution {
       tx_.for_each(object_.key(), CellName::first_at(CellKind::set_element), CellKind::set_element,
                    [&](const CellName& name, const CellValue&) {
                      members.emplace_back(name.subkey());
-                     return MemTable::Walk::on;
+                     return tx_.charge(name.subkey().size()) ? MemTable::Walk::on
+                                                             : MemTable::Walk::stop;
                    });
     }
     std::ranges::sort(members);
@@ -349,7 +350,8 @@ class Execution {
                      if (is_present(value)) {
                        names.emplace_back(name.subkey());
                      }
-                     return MemTable::Walk::on;
+                     return tx_.charge(name.subkey().size()) ? MemTable::Walk::on
+                                                             : MemTable::Walk::stop;
                    });
     }
     std::ranges::sort(names);
@@ -357,7 +359,8 @@ class Execution {
     names.erase(repeated.begin(), repeated.end());
     std::vector<std::string> flat;
     for (std::string& name : names) {
-      if (auto text = CountedRegister::field(object_, name).text()) {
+      if (auto text = CountedRegister::field(object_, name).text();
+          text && tx_.charge(text->size())) {
         flat.push_back(std::move(name));
         flat.push_back(std::move(*text));
       }

@@ -148,7 +148,9 @@ class KeyWalk {
 }  // namespace
 
 KeyPage scan(Transaction& transaction, std::uint8_t db, std::uint64_t cursor, std::size_t count) {
+  constexpr std::size_t max_page_bytes = 8u << 20;
   KeyPage page;
+  std::size_t bytes = 0;
   std::size_t left = std::max<std::size_t>(count, 1);
   std::size_t strangers = 0;
   std::size_t hidden = 0;
@@ -165,8 +167,9 @@ KeyPage scan(Transaction& transaction, std::uint8_t db, std::uint64_t cursor, st
     place = walk.place();
     const bool is_stranger = walk.of_other_database();
     if (auto key = walk.take()) {
+      bytes += key->key.size();
       page.keys.push_back(std::move(*key));
-      left -= left > 0 ? 1 : 0;
+      left = left > 0 && bytes < max_page_bytes ? left - 1 : 0;
     } else if (is_stranger) {
       strangers = std::min(strangers + 1, max_strangers);
     } else {

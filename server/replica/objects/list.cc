@@ -97,8 +97,9 @@ std::vector<List::Match> List::find(std::string_view value, ListEnd end, std::si
   const auto look = [&](std::size_t number, std::string_view position, std::string_view element) {
     if (element == value) {
       found.push_back({number, std::string(position)});
+      tx_.charge(position.size());
     }
-    return found.size() < most;
+    return found.size() < most && !tx_.error();
   };
   std::size_t number = 0;
   if (end == ListEnd::left) {
@@ -114,7 +115,7 @@ std::vector<List::Match> List::find(std::string_view value, ListEnd end, std::si
     number = size - compared;
     for_each(number, compared - near, [&](auto position, auto element) {
       (void)look(number++, position, element);
-      return true;
+      return !tx_.error();
     });
     std::ranges::reverse(std::span(found).subspan(found_near));
     found.resize(std::min(most, found.size()));
@@ -126,7 +127,7 @@ std::vector<List::Element> List::elements(std::size_t first, std::size_t count) 
   std::vector<Element> elements;
   for_each(first, count, [&](std::string_view position, std::string_view value) {
     elements.push_back({std::string(position), std::string(value)});
-    return true;
+    return tx_.charge(sizeof(Element) + value.size());
   });
   return elements;
 }
@@ -201,6 +202,35 @@ void List::remove(std::span<const Element> elements) {
     tx_.remove(object_.cell(CellKind::list_element, element.position), {.base = Presence::present});
   }
   object_.settle_list(elements.size());
+}
+
+void List::trim(std::size_t first, std::size_t count) {
+  const std::size_t behind = size() - first - count;
+  std::string head = first > 0 ? position(0) : std::string();
+  std::string tail = position(first + count);
+  remove_from(std::move(head), first);
+  remove_from(std::move(tail), behind);
+}
+
+void List::remove_from(std::string position, std::size_t count) {
+  constexpr std::size_t max_batch = 1000;
+  while (count > 0) {
+    std::vector<CellName> names;
+    tx_.for_each(object_.key(), {CellKind::list_element, position}, CellKind::list_element,
+                 [&](const CellName& name, const CellValue&) {
+                   names.push_back(name);
+                   return names.size() < std::min(count, max_batch) ? MemTable::Walk::on
+                                                                    : MemTable::Walk::stop;
+                 });
+    for (const CellName& name : names) {
+      tx_.remove({object_.key(), name}, {.base = Presence::present});
+    }
+    count -= names.size();
+    if (names.empty() || count == 0 || !tx_.end_part()) {
+      return;
+    }
+    position = names.back().subkey();
+  }
 }
 
 bool List::pop(ListEnd end, const std::function<void(std::string_view value)>& see) {

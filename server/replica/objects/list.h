@@ -53,6 +53,8 @@ class List {
   // on that side. Returns false if there is no room for a position between them.
   [[nodiscard]] bool insert(const std::string& before, const std::string& after, Payload value);
   void remove(std::span<const Element> elements);
+  // Removes all elements but these, which must be at least one. Keeps none of the others in memory.
+  void trim(std::size_t first, std::size_t count);
   // Shows the element at this end to `see`, then removes it. Returns false if the list is empty.
   bool pop(ListEnd end, const std::function<void(std::string_view value)>& see);
   // Adds an element to this end that was removed from this list or from another one.
@@ -65,6 +67,7 @@ class List {
   [[nodiscard]] Subkey last(ListEnd end) const;
   // Visits the last `count` elements backwards, until the visitor returns false.
   void for_each_back(std::size_t count, const Visit& visit) const;
+  void remove_from(std::string position, std::size_t count);
   void add(std::string_view position, Payload&& value);
 
   Object& object_;

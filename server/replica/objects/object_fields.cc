@@ -26,7 +26,7 @@ std::vector<std::pair<std::string, std::int64_t>> Object::field_deadlines() cons
         if (const auto at = deadline_of(std::get<DottedCell>(value), tx_.memtable().offsets())) {
           found.emplace_back(name.subkey(), *at);
         }
-        return MemTable::Walk::on;
+        return tx_.charge(name.subkey().size()) ? MemTable::Walk::on : MemTable::Walk::stop;
       });
   std::erase_if(found, [&](const auto& one) {  // some may be left of deleted fields
     return !CountedRegister::field(*this, one.first).exists();

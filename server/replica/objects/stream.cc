@@ -306,7 +306,7 @@ void for_each_apart(
       visit(least, entry);
       least = next_stream_id(least).value_or(last_stream_id);
     }
-    return true;
+    return !stream.has_failed();
   });
 }
 

@@ -56,6 +56,7 @@ class Stream {
   // These return the number of removed IDs.
   std::uint64_t remove(std::span<const StreamId> ids);
   std::uint64_t trim(const StreamTrim& rule);
+  [[nodiscard]] bool has_failed() const { return tx_.error().has_value(); }
 
  private:
   struct Last {

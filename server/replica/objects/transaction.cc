@@ -36,14 +36,6 @@ std::size_t weight(const CellKey& key, const Change& change) {
 
 }  // namespace
 
-StoreError entry_too_large(std::size_t ops) {
-  return {StoreError::Code::too_large,
-          ops > max_ops_per_entry
-              ? "the request would write more than " + std::to_string(max_ops_per_entry) +
-                    " cells at once; split it"
-              : "the request would write an entry of more than 64 MiB; split it"};
-}
-
 MemTable::Visit collect_counters(std::vector<CellName>& names) {
   return [&names](const CellName& name, const CellValue& value) {
     if (!is_totals(name.kind())) {
@@ -75,6 +67,7 @@ const CellValue& Transaction::below(const ObjectKey& object, const CellName& nam
   if (error_) {
     return empty_cell(name.kind());
   }
+  prepare_read(object);
   const auto value = memtable_.read(object, name);
   if (!value) {
     error_ = value.error();
@@ -99,6 +92,7 @@ MemTable::Look Transaction::look(const ObjectKey& object) {
   if (has_changed(object)) {
     return look_at_changed(object);
   }
+  prepare_read(object);
   const auto seen = memtable_.look(object);
   if (!seen) {
     error_ = seen.error();
@@ -195,7 +189,7 @@ bool Transaction::spend(std::size_t steps) {
 
 void Transaction::stop_too_large() {
   if (!error_ && spend(SIZE_MAX)) {
-    fail(entry_too_large(ops_.size()));
+    fail(too_large());
   }
 }
 
@@ -211,7 +205,7 @@ bool Transaction::step(std::size_t steps) {
 }
 
 bool Transaction::end_part() {
-  if (long_run_ != nullptr && walks_ == 0 && !ops_.empty()) {
+  if (writes_parts() && walks_ == 0 && !ops_.empty()) {
     write_part();
   }
   return step();
@@ -241,7 +235,7 @@ void Transaction::together(const std::function<void()>& write) {
 
 void Transaction::part() {
   constexpr std::size_t most_bytes = 256u << 10;
-  if (spend(1) && long_run_ != nullptr && walks_ == 0 &&
+  if (spend(1) && writes_parts() && walks_ == 0 &&
       (ops_.size() >= long_run_->ops_per_part() || bytes_ >= most_bytes)) {
     if (mutant("part_drops_op")) {
       ops_.pop_back();
@@ -285,7 +279,7 @@ void Transaction::emit(CellKey&& key, What&& change) {
 template <typename What>
 void Transaction::emit_later_put(CellKey&& key, What&& change, Seen seen) {
   constexpr std::size_t most_pending = 1024;
-  if (!fits_entry()) [[unlikely]] {  // further ops would only take memory
+  if (error_ || !fits_entry()) [[unlikely]] {  // further ops would only take memory
     stop_too_large();
     return;
   }
@@ -370,6 +364,7 @@ Counts Transaction::count_pending(const ObjectKey& object) {
 Counts Transaction::counts(const ObjectKey& object) {
   Counts counts = pending_.have(ops_, object) ? count_pending(object) : Counts{};
   if (!error_ && !killed(object)) {
+    prepare_read(object);
     if (const auto known = memtable_.counts(object)) {
       counts += *known;
     } else {
@@ -430,6 +425,9 @@ void Transaction::put(const CellKey& key, CellValue value, Seen seen) {
 
 void Transaction::assign(CellKey key, Payload bytes, Seen seen) {
   prepare_write(key);
+  if (!overlay_.empty()) {
+    drop_overwritten_value(key);
+  }
   emit_later_put(std::move(key), Assign{std::move(bytes)}, seen);
 }
 

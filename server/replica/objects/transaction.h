@@ -27,9 +27,6 @@ class Transaction;
 // The most bytes of the ops of an entry. The rest is for its header and the names of origins.
 inline constexpr std::size_t max_entry_payload = max_entry_size - (64u << 10);
 
-// The error for ops that do not fit into an entry, by their bytes or by their number.
-[[nodiscard]] StoreError entry_too_large(std::size_t ops);
-
 // A visitor that adds the names of visible counter cells to `names`.
 [[nodiscard]] MemTable::Visit collect_counters(std::vector<CellName>& names);
 
@@ -72,6 +69,22 @@ class Transaction {
 
   [[nodiscard]] const std::optional<StoreError>& error() const { return error_; }
 
+  // -- memory (transaction_memory.cc) --
+  // Call this before each command of a client. From then on --command-memory bounds the copies of
+  // that command together with the ops of the entry. The node's own writes have no such limit.
+  void begin_command() {
+    is_limited_ = true;
+    if (charged_bytes_ > 0) {
+      end_copies();
+    }
+  }
+  // Call this before the command keeps a copy of `bytes`, such as an element in a vector. If there
+  // is no room, the transaction fails, and the result is false. A long command that has written a
+  // part is never refused.
+  bool charge(std::size_t bytes);
+  // The copy is freed before the end of the command.
+  void uncharge(std::size_t bytes);
+
   // -- long commands --
   // Stops the command when it reads more cells than this. Then `too_long` is true, and the command
   // runs again as a long command. So it must have no effects outside the transaction before its
@@ -87,6 +100,8 @@ class Transaction {
   [[nodiscard]] bool is_long() const { return long_run_ != nullptr; }
   // Like `step`, but a long command first writes its ops so far, so that it can pause.
   bool end_part();
+  // For a command that may still be refused after its first write: even a long one has no parts.
+  void keep_in_one_entry() { has_parts_ = false; }
   // Begins a new entry after a pause, because other commands may have written meanwhile. Requires
   // that no ops are left to write.
   void start_anew(std::uint64_t first, Hlc hlc, std::int64_t now_ms);
@@ -259,8 +274,10 @@ class Transaction {
   }
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
   [[nodiscard]] bool fits_entry() const {
-    return bytes_ <= max_entry_payload && ops_.size() <= max_ops_per_entry;
+    return bytes_ <= max_entry_payload && ops_.size() <= max_ops_per_entry && fits_memory();
   }
+  // The error for ops that do not fit, by their bytes, their number or their memory.
+  [[nodiscard]] StoreError too_large() const;
   // Moves the ops out, to be written as an entry. The transaction gets the memory of `ops`, which
   // must be empty, in return. A long command that is stopped then may still call the transaction,
   // so nothing here may refer to these ops any more.
@@ -282,6 +299,17 @@ class Transaction {
  private:
   // Counts cells against `limit_steps`. Returns false if the limit is reached.
   bool spend(std::size_t steps);
+  [[nodiscard]] bool writes_parts() const { return long_run_ != nullptr && has_parts_; }
+  [[nodiscard]] bool fits_memory() const;
+  bool index_fits(std::size_t bytes);  // the transaction fails if it does not
+  void end_copies();
+  void drop_overwritten_value(const CellKey& key);
+  // Called before each read that may load the object.
+  void prepare_read(const ObjectKey& object) {
+    if (walks_ == 0) {
+      memtable_.evict_before_load(object);
+    }
+  }
   // Stops a command whose ops have outgrown their entry. It runs again as a long command if it may.
   void stop_too_large();
   void note_written();
@@ -352,6 +380,9 @@ class Transaction {
   std::optional<StoreError> error_;
   std::optional<std::size_t> steps_left_;
   bool too_long_ = false;
+  bool has_parts_ = true;
+  bool is_limited_ = false;
+  std::size_t charged_bytes_ = 0;
   LongRun* long_run_ = nullptr;
   unsigned walks_ = 0;  // nested walks and calls of `together`; no pause is allowed meanwhile
   bool alone_ = false;

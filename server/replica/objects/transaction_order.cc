@@ -25,12 +25,12 @@ ScoreIndex Transaction::few_scores(const ObjectKey& object) {
   for_each_stored(object, CellKind::scored_totals,
                   [&](const CellName& name, const CellValue& value) {
                     builder.increments(name, value);
-                    return MemTable::Walk::on;
+                    return index_fits(builder.bytes()) ? MemTable::Walk::on : MemTable::Walk::stop;
                   });
   for_each_stored(object, CellKind::scored_member,
                   [&](const CellName& name, const CellValue& value) {
                     builder.member(name, value);
-                    return MemTable::Walk::on;
+                    return index_fits(builder.bytes()) ? MemTable::Walk::on : MemTable::Walk::stop;
                   });
   ScoreIndex index;
   std::int64_t all = INT64_MAX;
@@ -132,7 +132,9 @@ std::string Transaction::position(const ObjectKey& object, ListEnd end, std::siz
   if (!unread) {
     return changes.position(few_positions(object), end, number);
   }
-  if (!memtable_.positions().may_defer(object) && !spend(*unread)) {
+  constexpr std::size_t bytes_each = 40;
+  if (!index_fits(number * bytes_each) ||
+      (!memtable_.positions().may_defer(object) && !spend(*unread))) {
     return {};
   }
   Yielder* const in_turns = turns();

@@ -14,6 +14,7 @@ void Transaction::for_each(const ObjectKey& object, const CellName& first, CellK
     return;
   }
   settle(object);
+  prepare_read(object);
   if (Overlay::Object* const overlay = overlay_.find(object)) {
     for_each_changed(object, *overlay, first, last, visit);
   } else if (!killed(object)) {

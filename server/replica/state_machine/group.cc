@@ -98,12 +98,18 @@ std::expected<Group::Executed, wire::Error> Group::execute(const wire::Request& 
     memtable_.prefetch_at(i, commands, [](const wire::Command& command) {
       return hash_key(command.db, command.key);
     });
+    if (commands[i].code != wire::CommandCode::restore) {  // every backup must fit every node
+      transaction.begin_command();
+    }
     wire::Result result = run_command(transaction, commands[i], limits_.commands);
     answer_bytes += result_bytes(result);
     if (answer_bytes > max_answer_bytes) {
       return std::unexpected(
           wire::Error{wire::ErrorCode::too_large,
                       "the answer would have more than 64 MiB; ask for less at a time, or export"});
+    }
+    if (answer_bytes > limits_.memtable.command_bytes) {
+      return std::unexpected(client_error(out_of_command_memory(limits_.memtable.command_bytes)));
     }
     if (auto* error = std::get_if<wire::Error>(&result)) {
       return std::unexpected(std::move(*error));
@@ -156,7 +162,7 @@ std::expected<void, wire::Error> Group::write(Transaction& transaction,
                                               const std::optional<OpId>& op_id,
                                               std::string_view outcome, bool tells) {
   if (!transaction.fits_entry() || transaction.bytes() + outcome.size() > max_entry_payload) {
-    return std::unexpected(client_error(entry_too_large(transaction.op_count())));
+    return std::unexpected(client_error(transaction.too_large()));
   }
   if (!mutant("clock_stands")) {
     clock_.reach(transaction.hlc());

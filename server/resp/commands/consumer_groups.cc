@@ -270,8 +270,9 @@ void xpending(Call& call) {
   const auto add = [&](const StreamId& id, const PendingEntry& entry) {
     if (idle_ms(now, entry.delivered_ms) >= least_idle) {
       found.emplace_back(id, entry);
+      call.tx->charge(entry.consumer.size());
     }
-    return std::cmp_less(found.size(), count);
+    return std::cmp_less(found.size(), count) && !call.tx->error();
   };
   if (count > 0 && at + 3 < call.size()) {
     named.group.for_each_pending_of(call[at + 3], range->first, range->last, add);

@@ -37,59 +37,64 @@ std::string dump_of(Object object) {
     deadlines.emplace(field, replica::to_wall(at, object.transaction().memtable().offsets()));
   }
   DumpWriter dump(type == ObjectType::hyperloglog ? ObjectType::string : type, !deadlines.empty());
+  const auto add = [&](std::string_view part) {
+    const bool fits = object.transaction().charge(part.size());
+    if (fits) {
+      dump.add(part);
+    }
+    return fits;
+  };
   switch (type) {
     case ObjectType::string:
     case ObjectType::hyperloglog:
-      dump.add(text_of(object));
+      add(text_of(object));
       break;
     case ObjectType::list: {
       const List list(object);
-      list.for_each(0, list.size(), [&](std::string_view, std::string_view value) {
-        dump.add(value);
-        return true;
-      });
+      list.for_each(0, list.size(),
+                    [&](std::string_view, std::string_view value) { return add(value); });
       break;
     }
     case ObjectType::stream: {
       const replica::Stream stream(object);
-      dump.add({});
-      dump.add(encode_stream_state(stream.state()));
+      add({});
+      add(encode_stream_state(stream.state()));
       replica::for_each_apart(stream, {}, last_stream_id,
                               [&](const StreamId& id, const StreamEntry& entry) {
-                                dump.add(stream_subkey(id));
-                                dump.add(encode_stream_entry(entry));
+                                add(stream_subkey(id));
+                                add(encode_stream_entry(entry));
                               });
       break;
     }
     case ObjectType::mv_register: {
       const auto values =
           mv_values(object.transaction().dotted(object.cell(CellKind::mv_register)));
-      dump.add(values.empty() ? std::string() : values.back());  // the sibling that COPY takes
+      add(values.empty() ? std::string() : values.back());  // the sibling that COPY takes
       break;
     }
     case ObjectType::flag:
     case ObjectType::none:
-      dump.add({});
+      add({});
       break;
     case ObjectType::set:
     case ObjectType::hash:
     case ObjectType::sorted_set:
       // In the order of their hashes: members of an older version take no other.
       for_each_element(object, type, [&](const Element& element) {
-        dump.add(element.name);
+        add(element.name);
         if (type == ObjectType::hash) {
-          dump.add(element.text());
+          add(element.text());
           if (!deadlines.empty()) {
             const auto at = deadlines.find(element.name);
-            dump.add(dumped_deadline(at == deadlines.end() ? 0 : at->second));
+            add(dumped_deadline(at == deadlines.end() ? 0 : at->second));
           }
         } else if (type == ObjectType::sorted_set) {
-          dump.add(dumped_score(element.score()));
+          add(dumped_score(element.score()));
         }
       });
       break;
   }
-  return dump.finish();
+  return object.transaction().error() ? std::string() : dump.finish();
 }
 
 namespace {

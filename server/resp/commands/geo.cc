@@ -322,7 +322,8 @@ std::vector<Found> found_in(const Object& object, const GeoSearch& search) {
       index.for_each(first, end - first, ScoreOrder::Direction::up,
                      [&](const ScoreOrder::Entry& entry) {
                        const GeoPlace place = geo_place(entry.score);
-                       if (found.size() < enough && search.area.holds(place)) {
+                       if (found.size() < enough && search.area.holds(place) &&
+                           object.transaction().charge(sizeof(Found) + entry.member.size())) {
                          found.push_back({std::string(entry.member), entry.score, place,
                                           geo_distance_m(search.area.center, place)});
                        }

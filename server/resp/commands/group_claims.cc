@@ -216,11 +216,11 @@ void xautoclaim(Call& call) {
   StreamId next;  // 0-0: there are no more
   Claim claim(call, named, {*idle, now_ms(call), std::nullopt, only_ids});
   std::vector<StreamId> removed;
-  named.group.for_each_pending(*first, last_stream_id,
-                               [&](const StreamId& id, const PendingEntry& pending) {
-                                 seen.emplace_back(id, pending);
-                                 return std::cmp_less_equal(seen.size(), looks);
-                               });
+  named.group.for_each_pending(
+      *first, last_stream_id, [&](const StreamId& id, const PendingEntry& pending) {
+        seen.emplace_back(id, pending);
+        return call.tx->charge(pending.consumer.size()) && std::cmp_less_equal(seen.size(), looks);
+      });
   for (const auto& [id, pending] : seen) {
     if (count == 0 || looks == 0) {
       next = id;

@@ -97,9 +97,9 @@ struct PendingSample {
   std::int64_t size = 0;
   std::vector<std::pair<StreamId, PendingEntry>> first;
 
-  void add(const StreamId& id, const PendingEntry& entry, std::uint64_t most) {
+  void add(const Call& call, const StreamId& id, const PendingEntry& entry, std::uint64_t most) {
     ++size;
-    if (most == 0 || first.size() < most) {
+    if ((most == 0 || first.size() < most) && call.tx->charge(entry.consumer.size())) {
       first.emplace_back(id, entry);
     }
   }
@@ -127,8 +127,8 @@ void reply_group_in_full(Call& call, const ConsumerGroup& group, std::uint64_t c
   std::map<std::string, PendingSample> of_consumers;
   const auto consumers = group.consumers();
   group.for_each_pending({}, last_stream_id, [&](const StreamId& id, const PendingEntry& entry) {
-    of_group.add(id, entry, count);
-    of_consumers[entry.consumer].add(id, entry, count);
+    of_group.add(call, id, entry, count);
+    of_consumers[entry.consumer].add(call, id, entry, count);
     return true;
   });
   call.reply.map(7);

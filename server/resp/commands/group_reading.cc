@@ -31,7 +31,7 @@ void read_history(const Call& call, ConsumerGroup& group, const Stream& stream,
   if (const auto first = next_stream_id(after)) {
     const auto add = [&](const StreamId& id, const PendingEntry& entry) {
       again.emplace_back(id, entry);
-      return again.size() != options.count;
+      return call.tx->charge(entry.consumer.size()) && again.size() != options.count;
     };
     group.for_each_pending_of(call[options.consumer], *first, last_stream_id, add);
   }

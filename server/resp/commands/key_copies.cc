@@ -28,6 +28,7 @@ void write_elements(const Object& from, Object& to, CellKind kind, const Payload
   std::vector<std::pair<std::string, Payload>> elements;
   for_each_in_order(from, from.type(), [&](const Element& element) {
     elements.emplace_back(element.name, payload(element));
+    from.transaction().charge(element.bytes());
   });
   to.clear_for(from.type());
   for (auto& [name, bytes] : elements) {
@@ -60,6 +61,7 @@ void copy_stream(Object from, Object& to) {
   replica::for_each_apart(source, {}, last_stream_id,
                           [&](const StreamId& id, const StreamEntry& entry) {
                             entries.emplace_back(id, encode_stream_entry(entry));
+                            from.transaction().charge(entries.back().second.size());
                           });
   to.clear_for(ObjectType::stream);
   replica::Stream target(to);

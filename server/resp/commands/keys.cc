@@ -211,7 +211,7 @@ void keys(Call& call) {
   const Glob pattern(call[1]);
   std::vector<std::string> found;
   for_each_key(call, call.db, [&](std::string key) {
-    if (pattern.matches(key)) {
+    if (pattern.matches(key) && call.tx->charge(key.size())) {
       found.push_back(std::move(key));
     }
   });

@@ -60,8 +60,8 @@ class LongestCommon {
       : a_(a), b_(b), lengths_((a.size() + 1) * (b.size() + 1)) {
     for (std::size_t i = 1; i <= a.size(); ++i) {
       for (std::size_t j = 1; j <= b.size(); ++j) {
-        at(i, j) =
-            a[i - 1] == b[j - 1] ? at(i - 1, j - 1) + 1 : std::max(at(i - 1, j), at(i, j - 1));
+        at(i, j) = a[i - 1] == b[j - 1] ? static_cast<std::uint16_t>(at(i - 1, j - 1) + 1)
+                                        : std::max(at(i - 1, j), at(i, j - 1));
       }
     }
   }
@@ -94,16 +94,16 @@ class LongestCommon {
   }
 
  private:
-  [[nodiscard]] std::uint32_t& at(std::size_t i, std::size_t j) {
+  [[nodiscard]] std::uint16_t& at(std::size_t i, std::size_t j) {
     return lengths_[i * (b_.size() + 1) + j];
   }
-  [[nodiscard]] std::uint32_t at(std::size_t i, std::size_t j) const {
+  [[nodiscard]] std::uint16_t at(std::size_t i, std::size_t j) const {
     return lengths_[i * (b_.size() + 1) + j];
   }
 
   std::string_view a_;
   std::string_view b_;
-  std::vector<std::uint32_t> lengths_;
+  std::vector<std::uint16_t> lengths_;  // the shorter string has at most 4,096 bytes
 };
 
 void lcs(Call& call) {
@@ -125,6 +125,9 @@ void lcs(Call& call) {
       (a.size() + 1) * (b.size() + 1) > most_pairs) {
     call.reply.error("ERR the strings are too long for LCS: the product of their lengths may be " +
                      std::to_string(most_pairs));
+    return;
+  }
+  if (!call.tx->charge((a.size() + 1) * (b.size() + 1) * sizeof(std::uint16_t))) {
     return;
   }
   const LongestCommon common(a, b);

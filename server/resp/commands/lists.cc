@@ -52,19 +52,25 @@ void rpush(Call& call) { push(call, ListEnd::right, false); }
 void lpushx(Call& call) { push(call, ListEnd::left, true); }
 void rpushx(Call& call) { push(call, ListEnd::right, true); }
 
-// Takes elements from one end. Nodes that are cut off from each other may return the same element,
-// as with SPOP.
-std::vector<List::Element> take(Object& object, ListEnd end, std::size_t count) {
+// Takes elements from one end. Partitioned nodes may return the same element, as with SPOP.
+// The reply comes first, because nothing may be removed if it is too large.
+void pop_many(Call& call, Object& object, ListEnd end, std::size_t count) {
   List list(object);
-  auto elements = list.ends(end, count == 1 ? 1 : std::min(count, list.size()));
-  list.remove(elements);
-  return elements;
-}
-
-void reply_values(Call& call, const std::vector<List::Element>& elements) {
+  auto elements = list.ends(end, count);
+  if (call.tx->error()) {
+    return;
+  }
   call.reply.array(elements.size());
   for (const List::Element& element : elements) {
     call.reply.bulk(element.value);
+  }
+  list.remove(elements);
+  call.tx->discard(std::move(elements), elements.size());
+}
+
+void pop_one(Call& call, Object& object, ListEnd end) {
+  if (!List(object).pop(end, [&](std::string_view value) { call.reply.bulk(value); })) {
+    call.reply.nil();
   }
 }
 
@@ -87,13 +93,8 @@ void pop(Call& call, ListEnd end) {
     many ? call.reply.nil_array() : call.reply.nil();
     return;
   }
-  if (many) {
-    auto elements = take(*object, end, static_cast<std::size_t>(*count));
-    reply_values(call, elements);
-    call.tx->discard(std::move(elements), elements.size());
-  } else if (!List(*object).pop(end, [&](std::string_view value) { call.reply.bulk(value); })) {
-    call.reply.nil();
-  }
+  many ? pop_many(call, *object, end, static_cast<std::size_t>(*count))
+       : pop_one(call, *object, end);
 }
 
 void lpop(Call& call) { pop(call, ListEnd::left); }
@@ -113,8 +114,7 @@ std::optional<ListEnd> end_at(const Call& call, std::size_t argument) {
 void reply_taken(Call& call, Object& object, std::string_view key, const PopOptions& options) {
   call.reply.array(2);
   call.reply.bulk(key);
-  reply_values(call,
-               take(object, options.from_first ? ListEnd::left : ListEnd::right, options.count));
+  pop_many(call, object, options.from_first ? ListEnd::left : ListEnd::right, options.count);
 }
 
 void lmpop(Call& call) {
@@ -196,10 +196,9 @@ void pop_or_wait(Call& call, ListEnd end) {
   taking.keys.assign(call.args.begin() + 1, call.args.end() - 1);
   taking.timeout_ms = *timeout;
   taking.take = [&](Object& object, std::string_view key) {
-    const auto elements = take(object, end, 1);
     call.reply.array(2);
     call.reply.bulk(key);
-    call.reply.bulk(elements.empty() ? std::string() : elements.front().value);
+    pop_one(call, object, end);
   };
   take_or_wait(call, taking);
 }
@@ -349,17 +348,10 @@ void ltrim(Call& call) {
   }
   if (object->exists()) {
     const ListRange range = range_in(*object, *start, *stop);
-    const auto size = static_cast<std::size_t>(length(*object));
     if (range.count == 0) {
       object->erase();
     } else {
-      List list(*object);
-      auto removed = list.elements(0, range.first);
-      const std::size_t behind = range.first + range.count;
-      const auto rest = list.elements(behind, size - behind);
-      removed.insert(removed.end(), rest.begin(), rest.end());
-      list.remove(removed);
-      call.tx->discard(std::move(removed), size - range.count);
+      List(*object).trim(range.first, range.count);
     }
   }
   call.reply.ok();

@@ -30,8 +30,10 @@ std::optional<Object> set_at(Call& call, std::string_view key) {
 void reply_set(const Call& call, const Strings& names) {
   call.reply.set(names.size());
   for (const std::string& name : names) {
+    if (!call.tx->step()) {
+      return;
+    }
     call.reply.bulk(name);
-    call.tx->step();
   }
 }
 
@@ -168,8 +170,8 @@ void spop(Call& call) {
     return;
   }
   const Strings chosen = Chooser(call, *object, ObjectType::set).different(count);
+  reply_set(call, chosen);  // first, because nothing may be removed if the reply is too large
   remove_elements(*object, ObjectType::set, chosen);
-  reply_set(call, chosen);
 }
 
 void srandmember(Call& call) {
@@ -237,6 +239,8 @@ Strings intersection(const std::vector<Object>& sets,
       }
       if (is_in_all(name)) {
         found.push_back(std::move(name));
+      } else {
+        smallest.transaction().uncharge(name.size());
       }
     }
   }
@@ -253,6 +257,7 @@ Strings set_union(const std::vector<Object>& sets) {
     for_each_element(set, ObjectType::set, [&](const Element& element) {
       if (known.emplace(element.name).second) {
         found.emplace_back(element.name);
+        set.transaction().charge(sizeof(std::string) + 2 * element.name.size());
       }
     });
   }

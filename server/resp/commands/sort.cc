@@ -103,14 +103,17 @@ std::vector<std::string> elements_of(const Object& object, const SortRequest& re
     const List list(mine);
     list.for_each(0, list.size(), [&](std::string_view, std::string_view value) {
       elements.emplace_back(value);
-      return true;
+      return object.transaction().charge(value.size());
     });
   } else if (object.type() == ObjectType::sorted_set && !request.in_order) {
     object.transaction().by_score(object.key(), [&](const ScoreOrder& index) {
       if (object.transaction().step(index.size())) {
-        index.for_each(
-            0, index.size(), ScoreOrder::Direction::up,
-            [&](const ScoreOrder::Entry& entry) { elements.emplace_back(entry.member); });
+        index.for_each(0, index.size(), ScoreOrder::Direction::up,
+                       [&](const ScoreOrder::Entry& entry) {
+                         if (object.transaction().charge(entry.member.size())) {
+                           elements.emplace_back(entry.member);
+                         }
+                       });
       }
     });
   } else if (object.exists()) {
@@ -144,6 +147,9 @@ std::optional<std::vector<Weighed>> weigh(const Call& call, std::vector<std::str
   for (std::string& element : elements) {
     Weighed one{std::move(element)};
     auto by = request.by ? look_up(call, *request.by, one.element) : std::optional(one.element);
+    if (!call.tx->charge(request.by_text && by ? by->size() : 0)) {
+      break;
+    }
     if (request.by_text) {
       one.text = std::move(by);
     } else if (by) {
@@ -181,6 +187,31 @@ void store_list(const Call& call, std::string_view key, const std::vector<std::s
     List(target).push(ListEnd::right, std::vector<std::string_view>(values.begin(), values.end()));
   }
   call.reply.integer(static_cast<std::int64_t>(values.size()));
+}
+
+// Answers or stores the values of the GET patterns.
+void output_sorted(const Call& call, std::span<const std::string> elements,
+                   const SortRequest& request) {
+  std::vector<std::string> stored;
+  if (!request.target) {
+    call.reply.array(elements.size() * request.get.size());
+  }
+  for (const std::string& element : elements) {
+    for (const std::string_view pattern : request.get) {
+      auto value = look_up(call, pattern, element);
+      if (request.target) {
+        call.tx->charge(stored.emplace_back(std::move(value).value_or("")).size());
+      } else {
+        value ? call.reply.bulk(*value) : call.reply.nil();
+      }
+      if (!call.tx->step(0) || !call.reply.fits(1)) {
+        return;
+      }
+    }
+  }
+  if (request.target) {
+    store_list(call, *request.target, stored);
+  }
 }
 
 void sort(Call& call) {
@@ -222,25 +253,7 @@ void sort(Call& call) {
   if (request->get.empty()) {
     request->get.emplace_back("#");
   }
-  std::vector<std::optional<std::string>> reply_values;
-  for (std::size_t i = first; i < first + count; ++i) {
-    for (const std::string_view pattern : request->get) {
-      reply_values.push_back(look_up(call, pattern, elements[i]));
-    }
-  }
-  if (request->target) {
-    std::vector<std::string> values;
-    for (auto& value : reply_values) {
-      values.push_back(std::move(value).value_or(""));
-    }
-    store_list(call, *request->target, values);
-    return;
-  }
-  call.reply.array(reply_values.size());
-  for (const auto& value : reply_values) {
-    value ? call.reply.bulk(*value) : call.reply.nil();
-    call.tx->step(0);
-  }
+  output_sorted(call, std::span(elements).subspan(first, count), *request);
 }
 
 }  // namespace

@@ -41,6 +41,7 @@ struct Source {
     for_each_element(object, object.type(), [&](const Element& element) {
       const bool scored = object.type() == ObjectType::sorted_set;
       members.push_back({scored ? element.score() : 1.0, std::string(element.name)});
+      object.transaction().charge(element.name.size());
     });
     return members;
   }
@@ -175,6 +176,7 @@ ScoredMembers union_of(const Combination& combination) {
       const double score = or_zero(source.weight * member.score);
       const auto [at, fresh] = scores.try_emplace(std::move(member.member), score);
       if (!fresh) {
+        source.object.transaction().uncharge(at->first.size());
         at->second = combine_scores(at->second, score, combination.aggregate);
       }
     }
@@ -183,8 +185,10 @@ ScoredMembers union_of(const Combination& combination) {
   members.reserve(scores.size());
   replica::Transaction& tx = combination.sources.front().object.transaction();
   for (const auto& [name, score] : scores) {
+    if (!tx.charge(name.size()) || !tx.step()) {
+      break;
+    }
     members.push_back({score, name});
-    tx.step();
   }
   tx.discard(std::move(scores), members.size());
   return members;

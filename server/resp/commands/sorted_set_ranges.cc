@@ -207,7 +207,9 @@ ScoredMembers members_in(const Object& object, const Range& range, Direction dir
     }
     members.reserve(wanted.count);
     index.for_each(wanted.first, wanted.count, direction, [&](const Entry& entry) {
-      members.push_back({entry.score, std::string(entry.member)});
+      if (object.transaction().charge(entry.member.size())) {
+        members.push_back({entry.score, std::string(entry.member)});
+      }
       object.transaction().step(0);
     });
   });

@@ -217,18 +217,20 @@ void zscan(Call& call) {
 
 using Direction = ScoreOrder::Direction;
 
-ScoredMembers pop(Object& object, std::size_t count, Direction direction) {
+// The caller removes them after its reply, because nothing may be removed if that is too large.
+ScoredMembers first_members(const Object& object, std::size_t count, Direction direction) {
   ScoredMembers popped;
   object.transaction().by_score(object.key(), [&](const ScoreOrder& index) {
     if (!object.transaction().step(std::min(count, index.size()))) {
       return;
     }
     index.for_each(0, count, direction, [&](const ScoreOrder::Entry& entry) {
-      popped.push_back({entry.score, std::string(entry.member)});
+      if (object.transaction().charge(entry.member.size())) {
+        popped.push_back({entry.score, std::string(entry.member)});
+      }
       object.transaction().step(0);
     });
   });
-  remove_scored(object, popped);
   return popped;
 }
 
@@ -247,15 +249,17 @@ void pop_from_one(Call& call, Direction direction) {
   if (!object) {
     return;
   }
-  const auto popped = object->exists() ? pop(*object, static_cast<std::size_t>(*count), direction)
-                                       : ScoredMembers{};
+  const auto popped = object->exists()
+                          ? first_members(*object, static_cast<std::size_t>(*count), direction)
+                          : ScoredMembers{};
   if (call.size() == 3 || popped.empty()) {
     reply_scored(call, popped, true);
-    return;
+  } else {
+    call.reply.array(2);  // flat in RESP3, too
+    call.reply.bulk(popped.front().member);
+    call.reply.number(popped.front().score);
   }
-  call.reply.array(2);  // flat in RESP3, too
-  call.reply.bulk(popped.front().member);
-  call.reply.number(popped.front().score);
+  remove_scored(*object, popped);
 }
 
 void zpopmin(Call& call) { pop_from_one(call, Direction::up); }
@@ -264,7 +268,7 @@ void zpopmax(Call& call) { pop_from_one(call, Direction::down); }
 void reply_popped_members(Call& call, Object& object, std::string_view key,
                           const PopOptions& options) {
   const auto popped =
-      pop(object, options.count, options.from_first ? Direction::up : Direction::down);
+      first_members(object, options.count, options.from_first ? Direction::up : Direction::down);
   call.reply.array(2);
   call.reply.bulk(key);
   call.reply.array(popped.size());
@@ -273,6 +277,7 @@ void reply_popped_members(Call& call, Object& object, std::string_view key,
     call.reply.bulk(scored.member);
     call.reply.number(scored.score);
   }
+  remove_scored(object, popped);
 }
 
 void zmpop(Call& call) {
@@ -318,11 +323,12 @@ void pop_or_wait(Call& call, Direction direction) {
   taking.keys.assign(call.args.begin() + 1, call.args.end() - 1);
   taking.timeout_ms = *timeout;
   taking.take = [&](Object& object, std::string_view key) {
-    const auto popped = pop(object, 1, direction);
+    const auto popped = first_members(object, 1, direction);
     call.reply.array(3);
     call.reply.bulk(key);
     call.reply.bulk(popped.empty() ? std::string() : popped.front().member);
     call.reply.number(popped.empty() ? 0 : popped.front().score);
+    remove_scored(object, popped);
   };
   take_or_wait(call, taking);
 }

@@ -118,6 +118,12 @@ void sort_numbered(std::span<ReplyWriter::Part> parts) {
 
 std::string number_text(double value) { return format_score(value); }
 
+void ReplyWriter::overflow() {
+  if (!std::exchange(overflowed_, true) && on_overflow_) {
+    on_overflow_();
+  }
+}
+
 void ReplyWriter::header(char type, std::size_t count) {
   append_number_line(out_, type, static_cast<std::int64_t>(count));
 }
@@ -240,8 +246,9 @@ void ReplyWriter::push(std::size_t parts) {
 }
 
 void ReplyWriter::parts(const ReplyWriter& other) {
-  overflowed_ = overflowed_ || other.overflowed_;
-  if (fits(other.out_.size())) {
+  if (other.overflowed_) {
+    overflow();
+  } else if (fits(other.out_.size())) {
     out_.append(other.out_);
   }
 }

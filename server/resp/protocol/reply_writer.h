@@ -35,6 +35,16 @@ class ReplyWriter {
     overflowed_ = false;
   }
   [[nodiscard]] bool overflowed() const { return overflowed_; }
+  // Called for parts whose size depends on data. If they do not fit, the reply has overflowed.
+  bool fits(std::size_t bytes) {
+    if (bytes > end_ - std::min(end_, out_.size())) [[unlikely]] {
+      overflow();
+    }
+    return !overflowed_;
+  }
+  void overflow();
+  // Sets a function that is called when a reply overflows, so that its command can stop.
+  void on_overflow(std::function<void()> stop) { on_overflow_ = std::move(stop); }
   // The bytes in the buffer, and a way back to an earlier number of them: takes back an unfinished
   // reply.
   [[nodiscard]] std::size_t size() const { return out_.size(); }
@@ -88,17 +98,13 @@ class ReplyWriter {
   void header(char type, std::size_t count);
   void aggregate(char type, std::size_t count, std::size_t parts);
   void make_room(std::size_t part_bytes);
-  // Called for parts whose size depends on data.
-  [[nodiscard]] bool fits(std::size_t bytes) {
-    overflowed_ = overflowed_ || bytes > end_ - std::min(end_, out_.size());
-    return !overflowed_;
-  }
 
   std::string& out_;
   std::size_t end_ = std::numeric_limits<std::size_t>::max();
   bool overflowed_ = false;
   std::size_t announced_ = 0;  // parts of a large aggregate, before the first of them is written
   std::function<void(std::string_view)> hear_error_;
+  std::function<void()> on_overflow_;
   Protocol protocol_ = Protocol::resp2;
   std::string unsorted_;  // parts while they are sorted; keeps its memory while it is small
 };

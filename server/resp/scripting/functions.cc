@@ -57,7 +57,7 @@ std::expected<std::vector<scripts::RegisteredFunction>, std::string> Functions::
     std::string_view code) {
   if (!interpreter_) {
     interpreter_ = std::make_unique<scripts::Interpreter>(
-        scripts::Sandbox::functions, scripts::Interpreter::Limits{}, server_.backend().random());
+        scripts::Sandbox::functions, server_.options().lua, server_.backend().random());
   }
   LoadingHost host(server_.backend());
   // The first line is left empty, so that errors name the right one.

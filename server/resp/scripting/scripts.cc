@@ -11,7 +11,6 @@ namespace starling::resp {
 namespace {
 
 constexpr std::size_t most_compiled = 4096;
-constexpr std::size_t much_memory = 32U << 20U;  // of Lua, which then begins anew
 constexpr std::size_t max_compiled_text_bytes = 8U << 20U;
 
 constexpr std::string_view no_script = "NOSCRIPT No matching script. Please use EVAL.";
@@ -38,6 +37,9 @@ std::optional<std::size_t> count_of_keys(const Call& call) {
 Scripts::Scripts(Server& server) : server_(server) {}
 Scripts::~Scripts() = default;
 
+// Lua then begins anew.
+bool Scripts::holds_much_memory() const { return memory() > server_.options().lua.memory / 4; }
+
 void Scripts::forget_all() {
   by_text_.clear();
   scripts_.clear();
@@ -61,13 +63,13 @@ Scripts::BySha::value_type* Scripts::compile(Call& call, std::string_view text) 
     call.reply.error("ERR " + head.error());
     return nullptr;
   }
-  if (scripts_.size() >= most_compiled || (interpreter_ && interpreter_->memory() > much_memory) ||
+  if (scripts_.size() >= most_compiled || holds_much_memory() ||
       text_bytes_ + text.size() > max_compiled_text_bytes) {
     forget_all();
   }
   if (!interpreter_) {
     interpreter_ = std::make_unique<scripts::Interpreter>(
-        scripts::Sandbox::scripts, scripts::Interpreter::Limits{}, server_.backend().random());
+        scripts::Sandbox::scripts, server_.options().lua, server_.backend().random());
   }
   const auto function = interpreter_->compile(text.substr(head->size), "@user_script");
   if (!function) {
@@ -118,7 +120,7 @@ void Scripts::run(Call& call, BySha::value_type& script) {
   (void)interpreter_->run(
       {script.second.function, script.first, rest.first(count), rest.subspan(count)}, host,
       call.reply);
-  if (interpreter_->memory() > much_memory) {
+  if (holds_much_memory()) {
     free_interpreter(*call.tx);
   }
 }

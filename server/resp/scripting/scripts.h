@@ -111,6 +111,7 @@ class Scripts {
   BySha::value_type* find(Call& call, std::string_view sha);
   [[nodiscard]] bool is_known(Call& call, BySha::value_type& script);
   void run(Call& call, BySha::value_type& script);
+  [[nodiscard]] bool holds_much_memory() const;
   void forget_all();
   void free_interpreter(replica::Transaction& transaction);
   [[nodiscard]] bool runs_function() const;

@@ -105,15 +105,16 @@ wire::Result NativeCommands::run(replica::Transaction& transaction, const wire::
   std::string out;
   ReplyWriter reply(out);
   reply.limit(server_.options().max_reply_bytes);
+  reply.on_overflow([&] {
+    transaction.fail(
+        {StoreError::Code::too_large, "the reply would have more than " +
+                                          std::to_string(server_.options().max_reply_bytes) +
+                                          " bytes; ask for less at a time"});
+  });
   Call call{server_, session, *found->facts, words, reply, &transaction, command.db};
   found->run(call);
   if (const auto& error = transaction.error()) {
     return replica::client_error(*error);
-  }
-  if (reply.overflowed()) {
-    return wire::Error{ErrorCode::too_large, "the reply would have more than " +
-                                                 std::to_string(server_.options().max_reply_bytes) +
-                                                 " bytes; ask for less at a time"};
   }
   if (out.starts_with('-')) {
     return error_of(out);

@@ -45,6 +45,7 @@ Session::~Session() {
 }
 
 void Session::hear_errors_of(ReplyWriter& reply) {
+  reply.on_overflow([this] { refuse_large_reply(); });
   reply.report_errors_to([this](std::string_view text) {
     if (exec_.is_repeat || (transaction_ != nullptr && transaction_->must_retry())) {
       return;

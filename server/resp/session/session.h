@@ -288,6 +288,7 @@ class Session {
   void fetch(std::string row, const CommandFacts& facts, Args args);
   void refuse(const wire::Error& error);
   [[nodiscard]] std::string too_much() const;
+  void refuse_large_reply();
   void hear_errors_of(ReplyWriter& reply);
   void tell_monitors(const Call& call);
   void run_and_count(Call& call, Handler handler);

@@ -57,8 +57,17 @@ std::string Session::too_much() const {
 }
 
 // If the reply is too large to be sent, the writes of the command are discarded, too.
+void Session::refuse_large_reply() {
+  if (transaction_ != nullptr && !transaction_->error()) {
+    // The node has built the reply, so the reply counts towards the tick although it is not sent.
+    server_.backend().want_tick(server_.options().max_reply_bytes);
+    transaction_->fail({StoreError::Code::stopped, too_much()});
+  }
+}
+
 void Session::run_within(replica::Transaction& transaction, Call& call, Handler handler) {
   call.tx = transaction_ = &transaction;
+  transaction.begin_command();
   if (traced_) {
     transaction.belongs_to(traced_->carried);
   }
@@ -71,11 +80,6 @@ void Session::run_within(replica::Transaction& transaction, Call& call, Handler 
   run_and_count(call, handler);
   if (tells) {
     key_events.note(call, before, events_);
-  }
-  if (call.reply.overflowed() && !transaction.error()) {
-    // The node has built the reply, so the reply counts towards the tick although it is not sent.
-    server_.backend().want_tick(server_.options().max_reply_bytes);
-    transaction.fail({StoreError::Code::stopped, too_much()});
   }
   transaction_ = nullptr;
 }
@@ -191,13 +195,14 @@ std::optional<replica::Replica::Outcome> Session::dry_run(
   ReplyWriter reply(bytes);
   reply.set_protocol(protocol());
   reply.limit(server_.options().max_reply_bytes);
+  reply.on_overflow([this] { refuse_large_reply(); });
   bool has_passed = false;
   exec_.is_dry_run = true;
   auto outcome = server_.backend().replica().run(
       [&](replica::Transaction& transaction) {
         run_queued(transaction, commands, reply);
         if (!transaction.fits_entry()) {
-          transaction.fail(replica::entry_too_large(transaction.op_count()));
+          transaction.fail(transaction.too_large());
         }
         has_passed = !transaction.error() && !transaction.must_retry();
         transaction.fail({StoreError::Code::stopped, "a dry run"});
@@ -269,6 +274,9 @@ void Session::took(const replica::Replica::Outcome& outcome,
   if (outcome.refusal) {
     awaits_ = Awaits::nothing;
     out_.resize(offset);
+    if (reply_.overflowed()) {
+      out_.shrink_to_fit();
+    }
     reply_.limit(server_.options().max_reply_bytes);
     refuse(*outcome.refusal);
   } else if (outcome.ran == replica::Replica::ExecStatus::wait) {

@@ -31,6 +31,8 @@ bool Session::run_in_script(const Call& script, const Command& command, Args arg
     server_.near_caches().remember(*this, call);
   }
   const KeysBefore before = tells ? key_events.look(call) : KeysBefore{};
+  reply.on_overflow([this] { refuse_large_reply(); });
+  transaction.begin_command();
   runs_script_ = true;
   command.run(call);
   runs_script_ = false;
@@ -41,9 +43,6 @@ bool Session::run_in_script(const Call& script, const Command& command, Args arg
     script_output_.monitor(Monitors::line(call, server_.backend().now().unix_ms, "lua"));
   }
   script_output_.count_call(*command.facts, reply.error_at(0));
-  if (reply.overflowed() && !transaction.error()) {
-    transaction.fail({StoreError::Code::stopped, too_much()});
-  }
   if (transaction.bytes() + script_output_.message_bytes() > max_entry_size &&
       !transaction.error()) {
     transaction.fail({StoreError::Code::stopped,

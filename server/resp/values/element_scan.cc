@@ -90,11 +90,6 @@ struct ScanPage {
   bool in_order = false;
 };
 
-std::size_t stored_bytes(const Element& element) {
-  const Sibling* written = element.base.winner();
-  return element.name.size() + (written == nullptr ? 0 : written->bytes.size());
-}
-
 // Redis answers a small collection whole, with cursor 0, whatever COUNT says. Programs rely on that
 // and end at the first page without a match. Redis does so for elements of up to 64 bytes. Here
 // their sum counts, so that large elements still come in pages.
@@ -108,7 +103,7 @@ ScanPage scan_page(const Object& object, ObjectType type, std::uint32_t first,
   std::size_t bytes = 0;
   const auto count = [&](const Element& element) {
     page.found += options.matches(element) ? 1 : 0;
-    bytes += stored_bytes(element);
+    bytes += element.bytes();
   };
   if (object.size(type) <= static_cast<std::int64_t>(most_in_order)) {
     for_each_element(object, type, count, page.places);

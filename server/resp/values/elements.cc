@@ -41,7 +41,7 @@ void for_each_cell(const Object& object, CellKind kind, Places places,
                    const MemTable::Visit& visit) {
   object.transaction().for_each(object.key(), CellName::first_at(kind, places.first), kind,
                                 [&](const CellName& name, const CellValue& value) {
-                                  if (name.place() > places.last) {
+                                  if (name.place() > places.last || object.transaction().error()) {
                                     return MemTable::Walk::stop;
                                   }
                                   return is_present(value) ? visit(name, value)
@@ -61,6 +61,11 @@ void Element::reply_text(ReplyWriter& reply) const {
   }
 }
 
+std::size_t Element::bytes() const {
+  const Sibling* written = base.winner();
+  return name.size() + (written == nullptr ? 0 : written->bytes.size());
+}
+
 double Element::score() const { return ScoreView(base, increments).score().value_or(0); }
 
 // ---------------------------------------------------------------- iteration
@@ -72,17 +77,22 @@ void for_each_element(const Object& object, ObjectType type, const VisitElement&
   }
   // Few elements have increments, so these are collected first and matched with the registers.
   std::map<CellName, OriginTotals> totals;
+  const auto bytes_of = [](const CellName& name) {
+    return sizeof(OriginTotals) + name.subkey().size();
+  };
   const CellKind base_kind = register_kind(type);
   if (const auto kind = totals_kind(type)) {
     for_each_cell(object, *kind, places, [&](const CellName& name, const CellValue& value) {
       totals.emplace_hint(totals.end(), CellName(base_kind, name.subkey()),
                           std::get<OriginTotals>(value));
+      object.transaction().charge(bytes_of(name));
       return MemTable::Walk::on;
     });
   }
   auto next_total = totals.begin();
   const auto pass_until = [&](const CellName* name) {
-    for (; next_total != totals.end() && (name == nullptr || next_total->first < *name);
+    for (; next_total != totals.end() && !object.transaction().error() &&
+           (name == nullptr || next_total->first < *name);
          ++next_total) {
       visit({next_total->first.subkey(), no_base, next_total->second});
     }
@@ -95,12 +105,23 @@ void for_each_element(const Object& object, ObjectType type, const VisitElement&
     return MemTable::Walk::on;
   });
   pass_until(nullptr);
+  for (const auto& [name, sums] : totals) {
+    object.transaction().uncharge(bytes_of(name));
+  }
 }
 
 std::vector<std::string> element_names(const Object& object, ObjectType type, Places places) {
   std::vector<std::string> names;
   for_each_element(
-      object, type, [&](const Element& element) { names.emplace_back(element.name); }, places);
+      object, type,
+      [&](const Element& element) {
+        names.emplace_back(element.name);
+        object.transaction().charge(element.name.size());
+      },
+      places);
+  if (object.transaction().error()) {
+    names.clear();
+  }
   return names;
 }
 
@@ -203,11 +224,14 @@ void for_each_in_order(const Object& object, ObjectType type, const VisitElement
       object, type,
       [&](const Element& element) {
         elements.push_back({std::string(element.name), element.base, element.increments});
+        object.transaction().charge(element.bytes());
       },
       places);
   sort_copies(elements, type);
   for (ElementCopy& element : elements) {
-    visit({element.name, element.base, element.increments});
+    const Element view{element.name, element.base, element.increments};
+    object.transaction().uncharge(view.bytes());
+    visit(view);
     free_buffer(element);  // the caller may keep a copy, and the value may be large
   }
 }

@@ -26,7 +26,8 @@ struct Element {
 
   [[nodiscard]] std::string text() const;  // the value of a hash field
   void reply_text(ReplyWriter& reply) const;
-  [[nodiscard]] double score() const;  // of a member of a sorted set
+  [[nodiscard]] double score() const;       // of a member of a sorted set
+  [[nodiscard]] std::size_t bytes() const;  // of the name and the value
 };
 using VisitElement = std::function<void(const Element&)>;
 
@@ -47,6 +48,7 @@ void for_each_cell(const replica::Object& object, CellKind kind, Places places,
 // incremented and so has no register.
 void for_each_element(const replica::Object& object, ObjectType type, const VisitElement& visit,
                       Places places = {});
+// Charges the transaction for the names.
 [[nodiscard]] std::vector<std::string> element_names(const replica::Object& object, ObjectType type,
                                                      Places places = {});
 

@@ -121,8 +121,14 @@ std::optional<std::string> Chooser::one() {
   if (size_ > few) {
     return pick();
   }
-  auto all = element_names(object_, type_);
-  return all.empty() ? std::nullopt : std::optional(std::move(all[below(all.size())]));
+  std::optional<std::string> chosen;
+  std::uint64_t before = below(static_cast<std::uint64_t>(size_));
+  for_each_element(object_, type_, [&](const Element& element) {
+    if (before-- == 0) {
+      chosen = element.name;
+    }
+  });
+  return chosen;
 }
 
 std::vector<std::string> Chooser::different(std::uint64_t count) {
@@ -143,7 +149,7 @@ std::vector<std::string> Chooser::different(std::uint64_t count) {
   std::unordered_set<std::string> known;
   while (chosen.size() < count && !object_.transaction().error()) {
     std::string name = pick();
-    if (known.insert(name).second) {
+    if (known.insert(name).second && call_.tx->charge(2 * name.size())) {
       chosen.push_back(std::move(name));
     }
   }
@@ -161,6 +167,7 @@ std::optional<std::vector<std::string>> Chooser::any(std::uint64_t count) {
   while (chosen.size() < count && (one_by_one || !all.empty()) && !object_.transaction().error()) {
     chosen.push_back(one_by_one ? pick() : all[below(all.size())]);
     bytes += chosen.back().size();
+    call_.tx->charge(chosen.back().size());
     if (bytes > most_chosen_bytes) {
       return std::nullopt;
     }

@@ -20,7 +20,9 @@ void reply_scored(const Call& call, const ScoredMembers& members, bool with_scor
     if (with_scores) {
       call.reply.number(scored.score);
     }
-    call.tx->step(0);
+    if (!call.tx->step(0)) {
+      return;
+    }
   }
 }
 
@@ -28,6 +30,9 @@ void remove_scored(Object& object, const ScoredMembers& members) {
   std::vector<std::string> names;
   names.reserve(members.size());
   for (const Scored& scored : members) {
+    if (!object.transaction().charge(scored.member.size())) {
+      return;
+    }
     names.push_back(scored.member);
   }
   remove_elements(object, ObjectType::sorted_set, names);

@@ -68,6 +68,7 @@ std::optional<StreamReadOptions> stream_read_options(const Call& call) {
 StreamReadReply::StreamReadReply(const Call& call) : writer_(bytes_) {
   writer_.set_protocol(call.reply.protocol());
   writer_.limit(call.server.options().max_reply_bytes);
+  writer_.on_overflow([&call] { call.reply.overflow(); });
 }
 
 void StreamReadReply::add(std::string_view key, const EntryList& entries) {

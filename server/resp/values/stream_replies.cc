@@ -14,17 +14,20 @@ void reply_entry(ReplyWriter& reply, const StreamId& id, const StreamEntry& entr
   }
 }
 
-EntryList::EntryList(const Call& call, std::uint64_t most) : writer_(bytes_), most_(most) {
+EntryList::EntryList(const Call& call, std::uint64_t most)
+    : tx_(*call.tx), writer_(bytes_), most_(most) {
   writer_.set_protocol(call.reply.protocol());
   writer_.limit(call.server.options().max_reply_bytes);
+  writer_.on_overflow([&call] { call.reply.overflow(); });
 }
 
 bool EntryList::add(const StreamId& id, const DottedCell& cell) {
+  const std::size_t before = bytes_.size();
   for (const StreamEntry& entry : stream_entries(cell)) {
     reply_entry(writer_, id, entry);
     ++entries_;
   }
-  return ++ids_ != most_ && !writer_.overflowed();
+  return tx_.charge(bytes_.size() - before) && ++ids_ != most_;
 }
 
 StreamReader EntryList::add_next(const ObjectKey& key, const replica::Stream& stream,
@@ -65,7 +68,9 @@ void EntryList::add_removed(const StreamId& id) {
 
 void EntryList::write(ReplyWriter& reply) const {
   reply.array(entries_);
-  reply.parts(writer_);
+  if (!tx_.error()) {
+    reply.parts(writer_);
+  }
 }
 
 }  // namespace starling::resp

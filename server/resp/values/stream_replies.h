@@ -36,6 +36,7 @@ class EntryList {
   void write(ReplyWriter& reply) const;
 
  private:
+  replica::Transaction& tx_;
   std::string bytes_;
   ReplyWriter writer_;
   std::uint64_t most_;
