@@ -312,7 +312,7 @@ add_test(NAME e2e_cluster COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run
   start_scenarios semantics_scenarios session_scenarios kvctl_scenarios cluster_scenarios expiry_scenarios away_scenarios
   ended_field_scenarios notification_scenarios queue_scenarios script_scenarios)
 add_test(NAME e2e_doors COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run
-  door_scenarios overload_scenarios resp_scenarios config_scenarios bad_input_scenarios trace_scenarios)
+  busy_scenarios door_scenarios overload_scenarios resp_scenarios config_scenarios bad_input_scenarios trace_scenarios)
 add_test(NAME e2e_operation COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run
   deploy_scenarios monitoring_scenarios page_scenarios backup_scenarios file_backup_scenarios operator_scenarios dev_scenarios
   runner_scenarios tarball_scenarios)

@@ -140,6 +140,7 @@ struct Heartbeat {
   std::vector<ProcessClock> clocks;
   Echo echo;
   std::vector<std::uint64_t> linked{};  // the nodes to which the sender is connected
+  std::uint64_t open_write_us = 0;      // age of the oldest command that may still write; 0: none
   friend bool operator==(const Heartbeat&, const Heartbeat&) = default;
 };
 

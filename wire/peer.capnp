@@ -137,6 +137,7 @@ struct Heartbeat {
   heardUs @11 :UInt64;  # the echo: sentUs of the latest heartbeat from the receiver; 0: none came
   heldUs @12 :UInt64;   # the time since that heartbeat came
   linked @13 :List(UInt64);  # the nodes to which the sender is connected
+  openWriteUs @14 :UInt64;  # the age of the oldest command that may still write; 0: none runs
 }
 
 struct MemberFacts {

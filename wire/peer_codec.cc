@@ -200,6 +200,7 @@ struct PeerEncoder {
       out.setSentUs(beat.echo.sent_us);
       out.setHeardUs(beat.echo.heard_us);
       out.setHeldUs(beat.echo.held_us);
+      out.setOpenWriteUs(beat.open_write_us);
       if (!beat.clocks.empty()) {
         put(out.initClocks(list_size(beat.clocks.size())), beat.clocks);
       }
@@ -477,6 +478,7 @@ class PeerDecoder {
     for (kj::uint i = 0; i < out.linked.size(); ++i) {
       out.linked[i] = linked[i];
     }
+    out.open_write_us = in.getOpenWriteUs();
     return out;
   }
 

@@ -44,6 +44,7 @@ void write_peers(JsonWriter& json, const replica::View& view) {
     json.key("breaker").value(replica::name(peer.breaker));
     json.key("behind_ops").value(peer.behind_ops);
     json.key("ahead_ops").value(peer.ahead_ops);
+    json.key("stalled_ms").value(peer.stall.longest_ms());
     json.key("last_heard_ms");
     peer.heard ? json.value(peer.heard->ms_ago) : json.null();
     json.key("clock_skew_ms");
@@ -111,6 +112,9 @@ void write_peer_metrics(MetricsText& text, const replica::View& view) {
   per_peer(text, view, [](const PeerView& p) { return p.behind_ops; });
   text.gauge("starling_peer_ahead_ops", "Operations this member has that are not here yet.");
   per_peer(text, view, [](const PeerView& p) { return p.ahead_ops; });
+  text.gauge("starling_peer_stalled_seconds",
+             "Time for which replication from or to this connected member has made no progress.");
+  per_peer(text, view, [](const PeerView& p) { return p.stall.longest_ms() / 1000; });
   text.gauge("starling_peer_last_heard_seconds",
              "Time since this member was last heard; absent if it never was since the start.");
   per_heard_peer(text, view, &PeerView::Heard::ms_ago);

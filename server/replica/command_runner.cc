@@ -160,13 +160,16 @@ bool CommandRunner::execute(const ClientRequest& request, Now now) {
 
 bool CommandRunner::is_unlocked(const wire::Request& request) {
   KeyLocks& locks = group_.locks();
-  return !locks.any() || std::ranges::all_of(request.commands, [&](const wire::Command& command) {
-    if (command.code == wire::CommandCode::redis || command.code == wire::CommandCode::redis_read) {
-      return group_.redis() == nullptr || group_.redis()->keys_are_unlocked(command);
-    }
-    return locks.allows(command.db, command.key,
-                        wire::is_write(command.code) ? KeyLocks::Use::write : KeyLocks::Use::read);
-  });
+  return locks.is_idle() ||
+         std::ranges::all_of(request.commands, [&](const wire::Command& command) {
+           if (command.code == wire::CommandCode::redis ||
+               command.code == wire::CommandCode::redis_read) {
+             return group_.redis() == nullptr || group_.redis()->keys_are_unlocked(command);
+           }
+           return locks.allows(
+               command.db, command.key,
+               wire::is_write(command.code) ? KeyLocks::Use::write : KeyLocks::Use::read);
+         });
 }
 
 Replica::Outcome CommandRunner::run(const Replica::CommandFn& work,

@@ -54,7 +54,8 @@ Effects Replica::Impl::end_tick(Now now) {
   pending_.reset_wake(now);
   group_->deadline_clocks().follow(now);
   Effects effects;
-  const bool released = group_->locks().take_released();
+  const std::uint64_t releases = group_->locks().releases();
+  const bool released = std::exchange(lock_releases_, releases) != releases;
   if (transfer_.take_finished() || released || group_->has_more_to_admit()) {
     group_->admit_held(group_->stamp_ms(now));
   }
@@ -246,6 +247,7 @@ void Replica::Impl::expire(Now now) {
     // No key can expire now. Trying again at once would keep the processor busy.
     constexpr std::uint64_t later_us = 100'000;
     pending_.wake_at(now.monotonic_us + (mutant("expiry_spins") ? 1 : later_us));
+    expiry_wait_.leave();
     return;
   }
   const std::int64_t now_ms = expiry_ms(now);
@@ -253,6 +255,8 @@ void Replica::Impl::expire(Now now) {
       mutant("expires_at_once") ? 0 : replicator_.catch_up().expiry_lag_ms();
   const auto stepped = expiry_.step(*group_, [&](const ObjectKey& key) { return rank(key); },
                                     {now, now_ms, now_ms - lag_ms});
+  expiry_wait_.set_blocked(group_->locks(),
+                           stepped && expiry_.is_blocked() && !mutant("expiry_starves"));
   if (!stepped) {
     pending_.report(Severity::error, "keys could not be expired: " + stepped.error().message);
   }
@@ -314,6 +318,11 @@ void Replica::prefetch(std::uint8_t db, std::span<const PrefetchHint> asked) con
 Replica::Outcome Replica::run_cooperatively(const CommandFn& work, const ExecOptions& demand,
                                             Now now, Yielder& turns) {
   return impl_->run_cooperatively(work, demand, now, turns);
+}
+std::unique_ptr<OpenWrites::Guard> Replica::open_write(Now now) {
+  Group& group = impl_->group();
+  return std::make_unique<OpenWrites::Guard>(
+      group.open_writes(), OpenWrites::Start{group.clock().last(), now.monotonic_us});
 }
 void Replica::request_checkpoint() { impl_->request_checkpoint(); }
 bool Replica::wants_no_turns() const { return impl_->wants_no_turns(); }

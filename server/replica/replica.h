@@ -26,6 +26,7 @@
 #include "server/replica/state_machine/blocked_keys.h"
 #include "server/replica/state_machine/key_locks.h"
 #include "server/replica/state_machine/keyspace_events.h"
+#include "server/replica/state_machine/open_writes.h"
 #include "server/replica/state_machine/stream_arrivals.h"
 #include "server/replica/state_machine/tracked_keys.h"
 #include "server/replica/state_machine/watched_keys.h"
@@ -153,6 +154,8 @@ class Replica {
   // keys that it reads and writes. If it is refused, a part of its writes may remain.
   [[nodiscard]] Outcome run_cooperatively(const CommandFn& work, const ExecOptions& demand, Now now,
                                           Yielder& turns);
+  // A command that pauses and may write holds the result from before its first turn until its end.
+  [[nodiscard]] std::unique_ptr<OpenWrites::Guard> open_write(Now now);
   // True if a state transfer waits for the end of all long commands: begin no other.
   [[nodiscard]] bool wants_no_turns() const;
   [[nodiscard]] const Backfills& backfills() const;

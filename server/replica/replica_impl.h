@@ -100,7 +100,8 @@ class Replica::Impl {
   }
 
   [[nodiscard]] bool wants_tick() const {
-    return pending_.wants_tick() || replicator_.wants_tick();
+    return pending_.wants_tick() || replicator_.wants_tick() ||
+           lock_releases_ != group_->locks().releases();
   }
   [[nodiscard]] bool tick_full() const {
     return group_->record_bytes() >= tick_bytes || pending_.reply_bytes() >= tick_reply_bytes;
@@ -160,6 +161,7 @@ class Replica::Impl {
   void note_state_transfer(View& view) const;
   void note_storage(View& view) const;
   void note_peers(View& view) const;
+  void note_stalls(View& view) const;
   [[nodiscard]] std::string status(Now now, const DigestRound* round) const;
 
   Store& store_;
@@ -186,7 +188,10 @@ class Replica::Impl {
   SalvageSession salvage_;
   CommandRunner runner_;
   WaitingRequests waiting_;
+  LockWait requests_wait_;
   Expiry expiry_;
+  LockWait expiry_wait_;
+  std::uint64_t lock_releases_ = 0;  // at the last tick
   std::uint64_t commands_ = 0;
   std::size_t dirty_bytes_ = 0;  // at the end of the last tick
 };

@@ -73,8 +73,10 @@ void Replica::Impl::retry_waiting(Now now) {
   if (const auto until_us = waiting_.blocked_until_us(group_->applied());
       until_us > now.monotonic_us) {
     pending_.wake_at(*until_us);
+    requests_wait_.leave();
     return;
   }
+  bool is_blocked = false;
   for (std::size_t left = waiting_.size(); left > 0; --left) {
     WaitingRequests::Waiting waiting = waiting_.take();
     const bool seen = waiting.request.request.token.leq(group_->applied());
@@ -93,10 +95,12 @@ void Replica::Impl::retry_waiting(Now now) {
       if (tick_full()) {
         pending_.want_tick();  // the next tick continues
       }
+      is_blocked = is_blocked || (seen && !group_->full());
       pending_.wake_at(waiting.until_us);
       wait(std::move(waiting.request), waiting.until_us);
     }
   }
+  requests_wait_.set_blocked(group_->locks(), is_blocked && !mutant("native_requests_starve"));
 }
 
 }  // namespace starling::replica

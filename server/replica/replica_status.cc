@@ -141,6 +141,7 @@ void write_peer(JsonWriter& json, const PeerView& peer, const wire::Member* memb
   json.key("breaker").value(name(peer.breaker));
   json.key("behind_ops").value(peer.behind_ops);
   json.key("ahead_ops").value(peer.ahead_ops);
+  json.key("stalled_ms").value(peer.stall.longest_ms());
   json.key("log_bytes").value(peer.log_bytes);
   json.key("below_log").value(peer.below_log);
   json.key("residue_bytes").value(peer.tombstone_bytes);
@@ -201,6 +202,7 @@ View Replica::Impl::view(Now now) const {
   note_peers(view);
   view.degraded_reasons.insert(view.degraded_reasons.end(), config_.certificate_warnings.begin(),
                                config_.certificate_warnings.end());
+  note_stalls(view);
   return view;
 }
 
@@ -334,6 +336,28 @@ void Replica::Impl::note_peers(View& view) const {
   }
   for (std::string& clock : wrong_clocks(view.peers)) {
     view.degraded_reasons.push_back(std::move(clock));
+  }
+}
+
+void Replica::Impl::note_stalls(View& view) const {
+  constexpr std::uint64_t reported_ms = 5000;
+  const auto stalled = [](const std::string& way, std::uint64_t ms) {
+    return way + " has made no progress for " + std::to_string(ms / 1000) + " s: ";
+  };
+  const char* const cause =
+      group_->locks().entries_wait()
+          ? "a long command or script locks the keys; see CLIENT LIST and SCRIPT KILL"
+          : "check the disk, the memory and the log of this node";
+  for (const PeerView& peer : view.peers) {
+    if (peer.stall.inbound_ms >= reported_ms && !view.state_sync) {
+      view.degraded_reasons.push_back(
+          stalled("replication from " + peer.name, peer.stall.inbound_ms) + cause);
+    }
+    if (peer.stall.outbound_ms >= reported_ms && peer.ready) {
+      view.degraded_reasons.push_back(
+          stalled("replication to " + peer.name, peer.stall.outbound_ms) +
+          "run `kvctl doctor` at that member");
+    }
   }
 }
 

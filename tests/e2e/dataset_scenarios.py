@@ -9,6 +9,7 @@ import threading
 import time
 
 import expected_state
+from busy_clients import BusyClients
 from harness import BIN, ROOT, Skip, check, check_equal, count_up, eventually, read_ndjson
 
 PACKAGES = 60_000  # at least
@@ -73,12 +74,13 @@ def scenario_package_lists(lab):
     editor.edit("after", batches=20)
 
     phases.end("edit once more")
-    healed = time.monotonic()
-    three.ok("heal")
-    for node in nodes:
-        eventually(lambda n=node: count_up(n) == 2, f"{node.name} sees all", step=0.01)
-    one.wait_converged(LONG)  # compares the digests of all three
-    converge_seconds = time.monotonic() - healed
+    with BusyClients(three, long_reads(base_path)) as load:
+        healed = time.monotonic()
+        three.ok("heal")
+        for node in nodes:
+            eventually(lambda n=node: count_up(n) == 2, f"{node.name} sees all", step=0.01)
+        one.wait_converged(LONG)  # compares the digests of all three
+        converge_seconds = time.monotonic() - healed
     phases.end("heal and converge")
     digest = one.digest()
 
@@ -114,13 +116,23 @@ def scenario_package_lists(lab):
             f"{editor.commands} edits on the cut-off node, {KILLS} kill -9 of node one and 1 of node two",
             f"import of {lines - base_lines} lines through the kills: {import_seconds:.1f} s, "
             f"{complaints.strip().splitlines()[-1]}",
-            f"converged {converge_seconds:.2f} s after healing; {wire.bytes / 1e6:.1f} MB between the nodes",
+            f"converged {converge_seconds:.2f} s after healing, beside {load.answers} long reads and scripts; "
+            f"{wire.bytes / 1e6:.1f} MB between the nodes",
             f"peak memory of a node: {peak:.0f} MiB with --memory 256MiB, {cold_peak:.0f} MiB cold with 64MiB",
             f"{len(expected)} keys with {digest[1]} cells are right on all three nodes, "
             "read from a cold start with --memory 64MiB",
             phases.text(),
         ]
     )
+
+
+def long_reads(path):
+    """Readers and scripts for the sets of the input with the most members."""
+    with open(path, encoding="utf-8") as file:
+        sets = {key: len(value) for (_, key), (kind, value) in read_ndjson(file).items() if kind == "set"}
+    keys = [key.encode() for key in sorted(sets, key=sets.get)[-8:]]
+    check(sum(sorted(sets.values())[-8:]) > 4096, "the sets are too small for a long command")
+    return [(b"SUNION", *keys)] * 4 + [(b"EVAL", b"return #redis.call('SUNION', unpack(KEYS))", b"8", *keys)] * 2
 
 
 class Phases:

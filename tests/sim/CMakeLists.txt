@@ -42,6 +42,7 @@ starling_library(starling_simulator
     scenarios_of_expiry.cc
     scenarios_of_catching_up.cc
     scenarios_of_clocks.cc
+    scenarios_of_busy_nodes.cc
     scenarios_of_operators.cc
     scenarios_of_origins.cc
     scenarios_of_preloads.cc

@@ -34,6 +34,29 @@ class EqualDigests final : public Checker {
   std::map<std::string, Digest> digests_;  // by encoded V
 };
 
+class KeepsPromisedTime final : public Checker {
+ public:
+  KeepsPromisedTime() : Checker("R6.2", "an entry is later than the heartbeats before it") {}
+
+  void said(NodeHistory& node, const wire::PeerMessage& message) override {
+    if (const auto* heartbeat = std::get_if<wire::Heartbeat>(&message)) {
+      const std::uint64_t ops = heartbeat->applied.at(node.self);
+      promises_[node.self] = {ops, heartbeat->hlc};
+    }
+  }
+  void born(const Birth& birth) override {
+    checked();
+    const auto [ops, hlc] = promises_[birth.first.origin];
+    if (birth.entry != nullptr && birth.first.n > ops && birth.entry->entry.hlc <= hlc) {
+      complain(birth.node.name + " writes " + history().shown(birth.first) +
+               " with a time that its heartbeats have passed");
+    }
+  }
+
+ private:
+  std::map<Origin, std::pair<std::uint64_t, Hlc>> promises_;  // the own ops so far, and the time
+};
+
 class BoundedMemory final : public Checker {
  public:
   BoundedMemory() : Checker("I8", "the hold buffer stays within its bound") {}
@@ -172,6 +195,7 @@ class BoundedWaiting final : public Checker {
 Checkers checkers_of_peers() {
   Checkers all;
   all.push_back(std::make_unique<EqualDigests>());
+  all.push_back(std::make_unique<KeepsPromisedTime>());
   all.push_back(std::make_unique<BoundedMemory>());
   all.push_back(std::make_unique<BoundedLinks>());
   all.push_back(std::make_unique<BoundedWaiting>());

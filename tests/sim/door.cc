@@ -190,7 +190,7 @@ class Door::LongCommand final : public FiberCommand {
  public:
   LongCommand(Door& door, CommandFn work, Clock clock, const Pace& pace)
       : FiberCommand(std::move(work), std::move(clock), pace,
-                     [&door, most = door.random_.between(2, 40)] {
+                     [&door, most = door.in_turns_->is_steady ? 4 : door.random_.between(2, 40)] {
                        return static_cast<std::size_t>(door.random_.between(1, most));
                      }),
         door_(door),
@@ -224,7 +224,8 @@ class Door::LongCommand final : public FiberCommand {
   }
   void wait() {
     const std::uint64_t most_us = std::min(pause_us_, door_.in_turns_->longest_pause_us);
-    const std::uint64_t delay_us = door_.random_.between(200, most_us);
+    const std::uint64_t delay_us = door_.in_turns_->is_steady ? door_.in_turns_->longest_pause_us
+                                                              : door_.random_.between(200, most_us);
     due_us_ = door_.shell_.now().monotonic_us + delay_us;
     door_.shell_.wake(delay_us);
   }
@@ -332,7 +333,8 @@ void Door::ask(replica::RequestId id, const wire::Request& request) {
   }
   const bool several = request.commands.size() > 1;
   // A connection that stays open may have said WATCH, which counts for EXEC.
-  if (several && request.id == 0 && random_.chance(0.5) && fits_a_script(request)) {
+  const bool is_steady = in_turns_ && in_turns_->is_steady;
+  if (several && request.id == 0 && (is_steady || random_.chance(0.5)) && fits_a_script(request)) {
     put_request(bytes, as_script(request.commands));
     pending.by_script = true;
   } else if (several) {

@@ -22,6 +22,8 @@ struct InTurns {
   std::size_t long_cells = 4;                  // a command that looks at more cells is long
   std::size_t ops_per_part = 4;                // number of ops in an entry
   std::uint64_t longest_pause_us = 1'500'000;  // between two turns; may change
+  // For scenarios: each pause is the longest, each turn is short, and transactions become scripts.
+  bool is_steady = false;
 };
 
 // The progress of a long command.

@@ -35,6 +35,7 @@ void play_row(Stage& stage, const SemanticsRow& row);
 [[nodiscard]] std::span<const Scenario> scenarios_of_conflicts();
 [[nodiscard]] std::span<const Scenario> scenarios_of_expiry();
 [[nodiscard]] std::span<const Scenario> scenarios_of_clocks();
+[[nodiscard]] std::span<const Scenario> scenarios_of_busy_nodes();
 [[nodiscard]] std::span<const Scenario> scenarios_of_origins();
 [[nodiscard]] std::span<const Scenario> scenarios_of_operators();
 [[nodiscard]] std::span<const Scenario> scenarios_of_tombstones();

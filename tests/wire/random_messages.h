@@ -145,7 +145,8 @@ class RandomMessages {
             number(),
             clocks(),
             {number(), number(), number()},
-            {number(), number()}};
+            {number(), number()},
+            number()};
   }
   wire::MemberFacts fill(const wire::MemberFacts&) { return {members()}; }
   wire::DigestRequest fill(const wire::DigestRequest&) { return {number(), number()}; }

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <utility>
 
+#include "crdt/mutants.h"
 #include "server/replica/base/clock.h"
 
 namespace starling::replica {
@@ -14,15 +15,6 @@ constexpr std::int64_t round_trip_ms = 500;
 
 std::uint64_t in_us(std::chrono::microseconds duration) {
   return static_cast<std::uint64_t>(duration.count());
-}
-
-// The number of ops that both vectors cover.
-std::uint64_t common_ops(const VersionVector& one, const VersionVector& other) {
-  std::uint64_t ops = 0;
-  for (const auto& component : one.components()) {
-    ops += std::min(component.n, other.at(component.origin));
-  }
-  return ops;
 }
 
 }  // namespace
@@ -40,41 +32,36 @@ std::uint64_t SendTimes::of(std::uint64_t clock_ms, std::uint64_t opened_us, std
 void CatchUp::greeted(std::uint64_t node) {
   Progress& member = members_[node];
   member.goal_us.reset();
-  member.first_ops = 0;
-  member.awaits_heartbeat = true;
   member.has_stopped = false;
 }
 
-void CatchUp::heard(std::uint64_t node, const VersionVector& applied, std::uint64_t sent_us) {
+void CatchUp::heard(std::uint64_t node, const VersionVector& applied, std::uint64_t as_of_us) {
   const auto known = members_.find(node);
   if (known == members_.end()) {
     return;
   }
   Progress& member = known->second;
-  if (std::exchange(member.awaits_heartbeat, false)) {
+  if (!mutant("busy_counts_as_absent")) {
+    member.is_connected = true;
     member.waited_us = 0;
   }
   reach(member);
   if (!member.goal_us || !member.goal.leq(applied)) {
     member.goal = applied;
-    member.goal_us = sent_us;
+    member.goal_us = as_of_us;
     reach(member);
   }
 }
 
-// The first report may be far ahead. The wait for it begins again as long as entries arrive.
 void CatchUp::reach(Progress& member) const {
-  if (!member.goal_us) {
-    return;
-  }
-  if (member.goal.leq(applied_)) {
+  if (member.goal_us && member.goal.leq(applied_)) {
     member.reached_us = std::max(member.reached_us, std::exchange(member.goal_us, {}));
-    member.first_ops.reset();
-  } else if (member.first_ops) {
-    if (const std::uint64_t ops = common_ops(member.goal, applied_); ops > *member.first_ops) {
-      member.first_ops = ops;
-      member.waited_us = 0;
-    }
+  }
+}
+
+void CatchUp::disconnected(std::uint64_t node) {
+  if (const auto known = members_.find(node); known != members_.end()) {
+    known->second.is_connected = false;
   }
 }
 
@@ -104,17 +91,22 @@ std::vector<std::uint64_t> CatchUp::update(const Members& members, bool copies_s
       continue;
     }
     Progress& member = members_[facts.node];
+    const auto lag_behind_report = [&] {
+      const auto age_ms = static_cast<std::int64_t>((now_us - *member.reached_us) / 1000);
+      expiry_lag_ms_ = std::max(expiry_lag_ms_, age_ms + round_trip_ms);
+    };
     if (!is_behind(member, now_us)) {
       member.waited_us = 0;
       if (!member.has_stopped && config_.expiry_wait.count() > 0) {
-        const auto age_ms = static_cast<std::int64_t>((now_us - *member.reached_us) / 1000);
-        expiry_lag_ms_ = std::max(expiry_lag_ms_, age_ms + round_trip_ms);
+        lag_behind_report();
       }
       continue;
     }
     const bool was_short = member.waited_us < long_us;
     member.waited_us += passed_us;
-    if (member.waited_us < in_us(config_.expiry_wait)) {
+    if (member.is_connected && member.reached_us) {
+      lag_behind_report();
+    } else if (member.is_connected || member.waited_us < in_us(config_.expiry_wait)) {
       delays_expiry_ = true;
       if (was_short && member.waited_us >= long_us) {
         waited_long.push_back(facts.node);

@@ -29,8 +29,8 @@ class SendTimes {
 // Each heartbeat reports the V of its sender. This node has reached a report once its own V covers
 // that one. It is behind a member if the latest report that it has reached is older than five
 // heartbeats: the member is away, or its entries are still on their way.
-// A node that is behind must not delete expired keys, because the missing entries may have moved
-// their deadlines.
+// The missing entries may have moved deadlines. So expiry deletes only keys that had expired at the
+// time of the reached reports. It stops waiting only for a member that is unreachable.
 // Runs on: core strand.
 class CatchUp {
  public:
@@ -38,10 +38,12 @@ class CatchUp {
   CatchUp(std::uint64_t node, const VersionVector& applied, const Config& config)
       : node_(node), applied_(applied), config_(config) {}
 
-  // A Hello is no report, because nothing tells its age. The first heartbeat behind it begins the
-  // wait anew; a link that carries only Hellos does not.
+  // A Hello is no report, because nothing tells its age. A member counts as connected from its
+  // first heartbeat; a link that carries only Hellos does not keep expiry waiting.
   void greeted(std::uint64_t node);
-  void heard(std::uint64_t node, const VersionVector& applied, std::uint64_t sent_us);
+  // `applied` covers all writes of the member that have begun before `as_of_us`.
+  void heard(std::uint64_t node, const VersionVector& applied, std::uint64_t as_of_us);
+  void disconnected(std::uint64_t node);
   // The member has ended in order. Nothing is left to wait for if this node has all of `applied`.
   void stopped(std::uint64_t node, const VersionVector& applied);
   // Call this in each tick, before `delays_expiry`. `copies_state`: a state transfer is under way,
@@ -50,7 +52,8 @@ class CatchUp {
   std::vector<std::uint64_t> update(const Members& members, bool copies_state,
                                     std::uint64_t now_us);
 
-  // True while this node is behind a member and has waited for it less than `--expiry-wait`.
+  // True while this node waits for a member that is unreachable, or of which it has reached no
+  // report.
   [[nodiscard]] bool delays_expiry() const { return delays_expiry_; }
   // Expiry may delete only keys whose deadline is so long ago. A write that a member has made just
   // before the deadline would otherwise survive the delete, and lose the deadline. 0 if this node
@@ -60,12 +63,10 @@ class CatchUp {
  private:
   struct Progress {
     VersionVector goal;                       // the oldest report that is not reached yet
-    std::optional<std::uint64_t> goal_us;     // when the member sent it; empty: there is none
+    std::optional<std::uint64_t> goal_us;     // its time; empty: there is none
     std::optional<std::uint64_t> reached_us;  // the same for the latest one that is reached
-    // The ops that this node has of the first report of a connection; empty once that is reached.
-    std::optional<std::uint64_t> first_ops;
-    std::uint64_t waited_us = 0;
-    bool awaits_heartbeat = false;  // the first one of a connection
+    std::uint64_t waited_us = 0;              // behind the member, since its last heartbeat
+    bool is_connected = false;
     bool has_stopped = false;
   };
 

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -14,6 +15,12 @@ struct PeerView {
     std::uint64_t ms_ago = 0;
     std::int64_t clock_skew_ms = 0;  // at that time
   };
+  // The time for which one side has lacked writes of the other without applying any of them.
+  struct Stall {
+    std::uint64_t inbound_ms = 0;   // this node lacks them
+    std::uint64_t outbound_ms = 0;  // the member lacks them
+    [[nodiscard]] std::uint64_t longest_ms() const { return std::max(inbound_ms, outbound_ms); }
+  };
   std::uint64_t node = 0;
   std::string name;
   std::string address;
@@ -26,7 +33,8 @@ struct PeerView {
   std::string sign_of_life;           // if not connected: why it may run all the same
   std::uint64_t behind_ops = 0;       // ops that this node has and the member lacks
   std::uint64_t ahead_ops = 0;        // ops that the member has and this node lacks
-  std::optional<Heard> heard;         // the last message; empty: none since the start
+  Stall stall;
+  std::optional<Heard> heard;                  // the last message; empty: none since the start
   std::optional<std::uint64_t> round_trip_us;  // empty: no echo came on this connection
   // Entries in Push messages, including answers to pulls, since this process started.
   std::uint64_t bytes_sent = 0;

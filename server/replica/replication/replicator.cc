@@ -262,10 +262,10 @@ bool Replicator::knows_clocks(Now now) const {
 
 void Replicator::follow_members(bool copies_state, Now now) {
   for (const std::uint64_t node : catch_up_.update(members_, copies_state, now.monotonic_us)) {
-    event(Severity::info, "expired keys are not deleted until the writes of " +
-                              members_.find(node)->name + " arrive, for at most " +
-                              std::to_string(config_.expiry_wait.count()) +
-                              " s (--expiry-wait); reads hide them");
+    event(Severity::info,
+          "expired keys are not deleted until the writes of " + members_.find(node)->name +
+              " arrive, or it has been unreachable for " +
+              std::to_string(config_.expiry_wait.count()) + " s (--expiry-wait); reads hide them");
   }
 }
 
@@ -274,7 +274,9 @@ void Replicator::on(Link& link, const wire::Heartbeat& message, Now now) {
       link.send_times.of(steady_clock_ms(message), link.opened_us, now.monotonic_us);
   const std::uint64_t delay_us =
       link.round_trip.heard(message.echo, now.monotonic_us).value_or(now.monotonic_us - sent_us);
-  catch_up_.heard(link.node, message.applied, sent_us);
+  catch_up_.heard(link.node, message.applied, sent_us - std::min(sent_us, message.open_write_us));
+  link.inbound_stall.update(message.applied, group_.applied(), sent_us);
+  link.outbound_stall.update(group_.applied(), message.applied, sent_us);
   note_vectors(link, message.applied, message.durable);
   link.ready = message.ready;
   consider_join_goal(message.ready, message.applied);
@@ -311,6 +313,10 @@ void Replicator::note_horizon(const Link& link, Hlc hlc) {
 // All later entries of this node have a greater timestamp. Before the node has heard the clocks of
 // others, its own clock may be wrong, and the promise would keep it so.
 Hlc Replicator::promised_time(Now now) {
+  if (const auto* open = group_.open_writes().oldest();
+      open != nullptr && !mutant("horizon_passes_script")) {
+    return open->promised;
+  }
   const bool is_alone = members_.size() == 1 && links_.empty();
   return is_alone || (!heard_clocks_.empty() && knows_clocks(now))
              ? group_.clock().tick(group_.stamp_ms(now))
@@ -352,6 +358,10 @@ void Replicator::say_heartbeat(Link& link, bool ready, Now now) {
     }
   }
   link.told_linked = heartbeat.linked.size();
+  if (const auto* open = group_.open_writes().oldest();
+      open != nullptr && !mutant("expiry_passes_script")) {
+    heartbeat.open_write_us = now.monotonic_us - open->monotonic_us;
+  }
   say(link.connection, std::move(heartbeat));
 }
 

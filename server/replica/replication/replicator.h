@@ -27,6 +27,7 @@
 #include "server/replica/replication/push_pace.h"
 #include "server/replica/replication/round_trip.h"
 #include "server/replica/replication/seal_promises.h"
+#include "server/replica/replication/stall_timer.h"
 #include "server/replica/state_machine/group.h"
 
 namespace starling::replica {
@@ -62,6 +63,8 @@ struct Link {
   PeerClock deadline_clock;
   RoundTrip round_trip;
   SendTimes send_times;
+  StallTimer inbound_stall;
+  StallTimer outbound_stall;
   std::uint64_t told_clocks = 0;  // revision of our deadline clocks that the peer has
   std::uint64_t members_hash = 0;
   std::uint64_t members_sent_us = 0;

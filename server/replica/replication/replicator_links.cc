@@ -160,7 +160,12 @@ Replicator::Links::iterator Replicator::lose(Links::iterator it) {
     past.received_bytes += link.received_bytes;
   }
   channels_.lost(link.connection);
-  return links_.erase(it);
+  const std::uint64_t node = link.node;
+  const auto next = links_.erase(it);
+  if (!is_linked(node)) {
+    catch_up_.disconnected(node);
+  }
+  return next;
 }
 
 // Parts of a message count as signs of life, because an entry of 64 MiB on a slow link takes longer

@@ -19,13 +19,16 @@ constexpr std::size_t bytes_per_step = 256u << 10;
 constexpr std::size_t max_turns = 30'000;  // further due keys wait in the index
 constexpr std::uint64_t rank_us = 300'000;
 constexpr std::uint64_t step_us = 2'000;
-constexpr std::uint64_t locked_us = 10'000;
+constexpr std::uint64_t backfill_us = 10'000;
 constexpr std::uint64_t idle_us = 1'000'000;
 constexpr std::int64_t shared_cursor_ms = 2000;  // clocks that differ by less may share a cursor
 
 }  // namespace
 
 StoreResult<void> Expiry::step(Group& group, const Rank& rank, const Time& time) {
+  if (std::exchange(releases_, group.locks().releases()) != group.locks().releases()) {
+    retry_locked();
+  }
   if (const auto next = group.memtable().expiry_queue().next_deadline(); next && *next < next_ms_) {
     next_ms_ = *next;  // a command has set an earlier deadline than those before
     due_us_ = std::min(due_us_, time.now.monotonic_us + std::max(wait_us(time.due_ms), step_us));
@@ -46,18 +49,29 @@ StoreResult<void> Expiry::step(Group& group, const Rank& rank, const Time& time)
   return done;
 }
 
+void Expiry::retry_locked() {
+  for (Turn& turn : std::exchange(locked_, {})) {
+    turns_.emplace(0, std::move(turn));
+    due_us_ = 0;
+  }
+}
+
+bool Expiry::is_blocked() const {
+  return !locked_.empty() || turns_.contains(0) || (large_ && large_->is_locked);
+}
+
 // Does the work of one step, and of those that expiry is behind.
 StoreResult<void> Expiry::expire_due(Group& group, const Rank& rank, const Time& time) {
   for (;; --steps_behind_) {
     if (auto found = find_due(group, rank, time); !found) {
       return found;
     }
-    if (turns_.empty()) {
+    if (turns_.empty() && locked_.empty()) {
       steps_behind_ = 0;
       backfills_ = {};
       return {};
     }
-    if (turns_.begin()->first > time.now.monotonic_us) {
+    if (turns_.empty() || turns_.begin()->first > time.now.monotonic_us) {
       return {};  // the steps are kept, because the hash may be locked now
     }
     auto done = expire_keys(group, time);
@@ -68,7 +82,7 @@ StoreResult<void> Expiry::expire_due(Group& group, const Rank& rank, const Time&
 }
 
 StoreResult<void> Expiry::find_due(Group& group, const Rank& rank, const Time& time) {
-  if (turns_.size() >= max_turns) {
+  if (turns_.size() + locked_.size() >= max_turns) {
     return {};
   }
   auto due = group.memtable().expiry_queue().take_due(time.due_ms, keys_per_step);
@@ -89,11 +103,12 @@ std::vector<Expiry::Turn> Expiry::take_turns(Group& group, Now now) {
   while (mine.size() < most && !turns_.empty() && turns_.begin()->first <= now.monotonic_us) {
     Turn turn = std::move(turns_.begin()->second);
     turns_.erase(turns_.begin());
-    if (group.locks().allows(turn.key.db, turn.key.key, KeyLocks::Use::write) &&
-        !group.memtable().backfills().any_of(turn.key)) {
-      mine.push_back(std::move(turn));
+    if (!group.locks().allows(turn.key.db, turn.key.key, KeyLocks::Use::write)) {
+      locked_.push_back(std::move(turn));
+    } else if (group.memtable().backfills().any_of(turn.key)) {
+      turns_.emplace(now.monotonic_us + backfill_us, std::move(turn));
     } else {
-      turns_.emplace(now.monotonic_us + locked_us, std::move(turn));
+      mine.push_back(std::move(turn));
     }
   }
   return mine;
@@ -229,8 +244,9 @@ void Expiry::follow_up(Group& group, Findings findings, const Time& time) {
 // many counters takes more than one entry. Clients never see a part of it: the key stays expired
 // until the last entry, which also deletes the deadline.
 StoreResult<void> Expiry::expire_part(Group& group, const Time& time) {
-  const auto& [key, from] = *large_;
-  if (!group.locks().allows(key.db, key.key, KeyLocks::Use::write)) {
+  auto& [key, from, is_locked] = *large_;
+  is_locked = !group.locks().allows(key.db, key.key, KeyLocks::Use::write);
+  if (is_locked) {
     return {};
   }
   std::optional<CellName> next;

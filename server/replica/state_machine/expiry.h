@@ -33,6 +33,8 @@ class Expiry {
   [[nodiscard]] StoreResult<void> step(Group& group, const Rank& rank, const Time& time);
   // The monotonic time at which the next step may find work.
   [[nodiscard]] std::uint64_t due_us() const { return due_us_; }
+  // True from the moment that a lock stops the delete of a key until that delete is written.
+  [[nodiscard]] bool is_blocked() const;
   [[nodiscard]] std::uint64_t expired() const { return expired_; }
 
  private:
@@ -41,9 +43,11 @@ class Expiry {
   struct Large {
     ObjectKey key;
     CellName from;  // counters before this one are reset
+    bool is_locked = false;
   };
   struct Findings;
 
+  void retry_locked();
   [[nodiscard]] StoreResult<void> expire_due(Group& group, const Rank& rank, const Time& time);
   [[nodiscard]] StoreResult<void> find_due(Group& group, const Rank& rank, const Time& time);
   [[nodiscard]] std::vector<Turn> take_turns(Group& group, Now now);
@@ -56,6 +60,8 @@ class Expiry {
   [[nodiscard]] std::uint64_t wait_us(std::int64_t due_ms) const;
 
   std::multimap<std::uint64_t, Turn> turns_;  // by the monotonic time of this node's turn, in us
+  std::vector<Turn> locked_;    // they return to `turns_`, with the time 0, when a lock is released
+  std::uint64_t releases_ = 0;  // KeyLocks::releases at the last step
   std::optional<Large> large_;
   BackfillWaits backfills_;     // of the keys in `turns_`
   std::size_t one_by_one_ = 0;  // the number of keys that are still to be tried one by one

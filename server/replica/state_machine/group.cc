@@ -177,21 +177,21 @@ std::expected<void, wire::Error> Group::write(Transaction& transaction,
   }
   own_entry_.is_blocking_pop = transaction.is_blocking_pop();
   if (!tells) {
-    append_own_entry();
+    append_own_entry(transaction.hlc());
     return {};
   }
   const std::vector<ObjectKey> expired = tell(own_entry_, /*is_own=*/true);
-  append_own_entry();
+  append_own_entry(transaction.hlc());
   tell_expired(expired);
   return {};
 }
 
-void Group::append_own_entry() {
+void Group::append_own_entry(Hlc hlc) {
   OriginStream& stream = streams_[self_];
   Entry& entry = own_entry_;
   entry.origin = self_;
   entry.first = stream.n + 1;
-  entry.hlc = clock_.last();
+  entry.hlc = mutant("stamped_at_the_end") || mutant("clock_stands") ? clock_.last() : hlc;
   entry.deps = mutant("deps_behind") ? durable_ : applied_;
   if (mutant("deps_ahead")) {
     for (const auto& seen : applied_.components()) {
@@ -218,9 +218,8 @@ void Group::append_own_entry() {
 }
 
 void Group::seal(Seal ended, std::uint64_t unix_ms) {
-  (void)clock_.tick(unix_ms);
   own_entry_.ops.emplace_back(CellKey(), std::move(ended));
-  append_own_entry();
+  append_own_entry(clock_.tick(unix_ms));
 }
 
 // Answers a retry: writes get their stored results, and reads run again.

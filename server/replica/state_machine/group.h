@@ -26,6 +26,7 @@
 #include "server/replica/state_machine/key_locks.h"
 #include "server/replica/state_machine/keyspace_events.h"
 #include "server/replica/state_machine/log_index.h"
+#include "server/replica/state_machine/open_writes.h"
 #include "server/replica/state_machine/record.h"
 #include "server/replica/state_machine/retry_answers.h"
 #include "server/replica/state_machine/stream_arrivals.h"
@@ -108,6 +109,7 @@ class Group {
     Admission admission = Admission::duplicate;
     std::uint64_t entries = 0;  // applied, including held ones that became ready
     std::string problem;        // if stalled: the reason, for people
+    bool is_locked = false;     // the rest waits for a long command
   };
   [[nodiscard]] Admitted admit(Run run, std::uint64_t unix_ms);
   // Holds back all entries of peers during a state transfer (R5.5).
@@ -206,6 +208,7 @@ class Group {
   [[nodiscard]] StreamArrivals& stream_arrivals() { return stream_arrivals_; }
   [[nodiscard]] KeyspaceEvents& keyspace_events() { return changes_; }
   [[nodiscard]] KeyLocks& locks() { return locks_; }
+  [[nodiscard]] OpenWrites& open_writes() { return open_writes_; }
   [[nodiscard]] const MemTable& memtable() const { return memtable_; }
   [[nodiscard]] const ConflictJournal& conflicts() const { return conflicts_; }
   [[nodiscard]] HybridClock& clock() { return clock_; }
@@ -259,7 +262,7 @@ class Group {
                                                        std::string_view outcome = {},
                                                        bool tells = false);
   // Completes `own_entry_`, logs it and applies it.
-  void append_own_entry();
+  void append_own_entry(Hlc hlc);
   // True if the op adds an element that exists already, or sets the score that a member has. Such
   // an op is an entry for other nodes, but no change for WATCH.
   [[nodiscard]] bool changes_nothing(const Entry& entry, const Op& op);
@@ -314,6 +317,7 @@ class Group {
   GroupStarts group_starts_;
   KeyspaceEvents changes_;
   KeyLocks locks_;
+  OpenWrites open_writes_;
   ConflictJournal conflicts_;
   RetryAnswers answers_{store_};
   bool has_tombstones_ = false;     // the disk has counter tombstones

@@ -42,24 +42,27 @@ std::uint64_t Group::admit_held(std::uint64_t unix_ms) {
   std::uint64_t entries = 0;
   const std::size_t bytes_before = held_.bytes();
   has_more_to_admit_ = false;
+  bool is_locked = false;
   for (bool moved = true; moved;) {
     moved = false;
     for (const Origin& origin : held_.origins()) {
       while (auto next = held_.take(origin, applied_.at(origin) + 1)) {
         const Admitted admitted = admit_one(std::move(*next), unix_ms);
         entries += admitted.entries;
+        is_locked = is_locked || admitted.is_locked;
         if (admitted.admission == Admission::applied) {
           moved = true;
         } else if (admitted.admission != Admission::duplicate) {
           break;
         }
-        if (held_.bytes() + step_bytes < bytes_before) {
-          has_more_to_admit_ = held_.bytes() > 0;
+        if (held_.bytes() > 0 && held_.bytes() + step_bytes < bytes_before) {
+          has_more_to_admit_ = true;
           return entries;
         }
       }
     }
   }
+  locks_.set_entries_wait(is_locked);
   return entries;
 }
 
@@ -71,7 +74,9 @@ Group::Admitted Group::admit_one(Run run, std::uint64_t unix_ms) {
     return admitted;
   }
   const auto hold = [&](Run rest) {
-    const bool held = held_.hold(std::move(rest));
+    const bool held = admitted.is_locked
+                          ? held_.hold_ready(std::move(rest), applied_.at(origin) + 1)
+                          : held_.hold(std::move(rest));
     admitted.admission = admitted.entries > 0 ? Admission::applied
                          : held               ? Admission::held
                                               : Admission::dropped;
@@ -124,6 +129,8 @@ Group::Admitted Group::admit_one(Run run, std::uint64_t unix_ms) {
       return stall("this node has more of a process that has ended than the others agreed on");
     }
     if (!locks_.allow(parsed.entry)) {
+      admitted.is_locked = true;
+      locks_.set_entries_wait(true);
       return hold(std::move(run));
     }
     if (admitted.entries++ % prefetched_entries == 0) {

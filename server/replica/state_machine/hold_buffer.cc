@@ -14,14 +14,27 @@ std::size_t size_of(const Run& run) { return run.entries.size() + 256; }
 }  // namespace
 
 bool HoldBuffer::hold(Run run) {
+  const std::size_t charge = size_of(run);
+  return insert(std::move(run), charge);
+}
+
+bool HoldBuffer::hold_ready(Run run, std::uint64_t next) {
+  if (holds(run.origin, next) || mutant("large_run_starves")) {
+    return hold(std::move(run));
+  }
+  const std::size_t charge = std::min(size_of(run), capacity_ / 64 + 1);
+  return insert(std::move(run), charge);
+}
+
+bool HoldBuffer::insert(Run&& run, std::size_t charge) {
   const Origin origin = run.origin;
   const std::uint64_t first = run.first;
   const auto known = queues_.find(origin);
   const bool replaces = known != queues_.end() && known->second.runs.contains(first);
-  if (replaces && known->second.runs.at(first).last >= run.last) {
+  if (replaces && known->second.runs.at(first).run.last >= run.last) {
     return true;
   }
-  if (size_of(run) + (mutant("hold_first_come") ? bytes_ : 0) > capacity_) {
+  if (charge + (mutant("hold_first_come") ? bytes_ : 0) > capacity_) {
     note_drop(run);
     return false;
   }
@@ -29,9 +42,9 @@ bool HoldBuffer::hold(Run run) {
     remove(known, first);
   }
   Queue& queue = queues_[origin];
-  queue.bytes += size_of(run);
-  bytes_ += size_of(run);
-  queue.runs.emplace(first, std::move(run));
+  queue.bytes += charge;
+  bytes_ += charge;
+  queue.runs.emplace(first, Slot{std::move(run), charge});
   bool is_held = true;
   while (bytes_ > capacity_ && !mutant("hold_unbounded")) {
     const auto longest =
@@ -93,13 +106,13 @@ std::vector<Origin> HoldBuffer::origins() const {
 }
 
 Run HoldBuffer::remove(Queues::iterator queue, std::uint64_t first) {
-  Run run = std::move(queue->second.runs.extract(first).mapped());
-  queue->second.bytes -= size_of(run);
-  bytes_ -= size_of(run);
+  Slot slot = std::move(queue->second.runs.extract(first).mapped());
+  queue->second.bytes -= slot.charge;
+  bytes_ -= slot.charge;
   if (queue->second.runs.empty()) {
     queues_.erase(queue);
   }
-  return run;
+  return std::move(slot.run);
 }
 
 void HoldBuffer::note_drop(const Run& run) {

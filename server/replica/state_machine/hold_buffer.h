@@ -21,6 +21,9 @@ class HoldBuffer {
 
   // False if this run was dropped.
   bool hold(Run run);
+  // The same for a run that waits only for a lock. One such run of each origin is kept whatever its
+  // size, because a busy node has another lock by the time it comes again.
+  bool hold_ready(Run run, std::uint64_t next);
   // Removes and returns the first run of this origin, if it begins at or before `next`.
   [[nodiscard]] std::optional<Run> take(const Origin& origin, std::uint64_t next);
   // True if the buffer has a run of this origin that begins at or before `next`.
@@ -38,12 +41,17 @@ class HoldBuffer {
   [[nodiscard]] std::uint64_t runs_dropped() const { return runs_dropped_; }
 
  private:
+  struct Slot {
+    Run run;
+    std::size_t charge = 0;  // the bytes that count against the capacity
+  };
   struct Queue {
-    std::map<std::uint64_t, Run> runs;  // by first dot; never empty
+    std::map<std::uint64_t, Slot> runs;  // by first dot; never empty
     std::size_t bytes = 0;
   };
   using Queues = std::map<Origin, Queue>;
 
+  bool insert(Run&& run, std::size_t charge);
   Run remove(Queues::iterator queue, std::uint64_t first);
   void note_drop(const Run& run);
 

@@ -14,4 +14,33 @@ bool KeyLocks::allow(const Entry& entry) const {
   });
 }
 
+void KeyLocks::set_entries_wait(bool wait) {
+  releases_ += entries_wait_ && !wait ? 1 : 0;
+  entries_wait_ = wait && !mutant("entries_starve");
+}
+
+void LockWait::block(KeyLocks& locks) {
+  if (std::exchange(locks_, &locks) == nullptr) {
+    ++locks.blocked_;
+  }
+}
+
+bool LockWait::enqueue(KeyLocks& locks) {
+  if (ticket_ == 0) {
+    leave();
+    locks_ = &locks;
+    ticket_ = ++locks.last_ticket_;
+    locks.queue_.insert(ticket_);
+  }
+  return !locks.entries_wait_ && (locks.blocked_ == 0 || mutant("writers_starve")) &&
+         (*locks.queue_.begin() == ticket_ || mutant("long_commands_overtake"));
+}
+
+void LockWait::remove() {
+  KeyLocks& locks = *std::exchange(locks_, nullptr);
+  locks.blocked_ -= ticket_ == 0 ? 1 : 0;
+  locks.queue_.erase(std::exchange(ticket_, 0));
+  locks.releases_ += locks.blocked_ == 0 && !locks.queue_.empty() ? 1 : 0;
+}
+
 }  // namespace starling::replica

@@ -60,7 +60,10 @@ void conflicts(Call& call) {
 // stops there and goes on from there later misses no entry, whatever the nodes were cut off from.
 void horizon(Call& call) {
   Backend& backend = call.server.backend();
-  call.reply.bulk(stream_id_text({backend.replica().horizon_ms(backend.now()), 0}));
+  // The rest of a transaction or script writes as of its start.
+  const std::uint64_t own_ms = call.tx != nullptr ? hlc_unix_ms(call.tx->hlc()) : UINT64_MAX;
+  call.reply.bulk(
+      stream_id_text({std::min(backend.replica().horizon_ms(backend.now()), own_ms), 0}));
 }
 
 // Without an argument, returns a token for everything that this connection may have seen. With a

@@ -75,17 +75,6 @@ class Scripts {
   [[nodiscard]] bool is_busy(std::uint64_t now_us) const {
     return in_turns_ && busy_after_ms > 0 && (now_us - in_turns_->since_us) / 1000 >= busy_after_ms;
   }
-  // A script that takes long needs all keys, so it waits until no other long command runs. It asks
-  // for its turn again and again. Long commands that arrived later let it go first.
-  void ask_for_turn(std::uint64_t since_us, std::uint64_t now_us) {
-    if (now_us >= next_.until_us || since_us <= next_.since_us) {
-      next_ = {since_us, now_us + turn_asked_us};
-    }
-  }
-  [[nodiscard]] bool goes_first(std::uint64_t since_us, std::uint64_t now_us) const {
-    return now_us < next_.until_us && next_.since_us < since_us;
-  }
-  static constexpr std::uint64_t turn_asked_us = 100'000;  // the script may have gone since then
   [[nodiscard]] std::string_view busy() const;  // the error; requires a cooperative script
   std::uint64_t busy_after_ms = 5000;           // busy-reply-threshold
 
@@ -123,11 +112,6 @@ class Scripts {
   std::unordered_map<std::string_view, BySha::value_type*> by_text_;  // in `scripts_`
   std::string reply_;  // to the latest command of a script
   std::optional<ScriptInTurns> in_turns_;
-  struct Next {
-    std::uint64_t since_us = 0;
-    std::uint64_t until_us = 0;
-  };
-  Next next_;  // the script that waits for its turn
 };
 
 }  // namespace starling::resp

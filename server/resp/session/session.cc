@@ -122,6 +122,7 @@ void Session::serve() {
     ready_since_us_ = 0;
   }
   if (held_back_) {
+    lock_wait_.leave();
     ready_since_us_ = 0;
     waits_ = runs_when_read_ = true;
     return;
@@ -229,6 +230,9 @@ void Session::request(Args args) {
   } else {
     execute(args);
   }
+  if (awaits_ != Awaits::lock && awaits_ != Awaits::rows) {
+    lock_wait_.leave();
+  }
   if (long_) {
     return;  // a long command is still running
   }
@@ -282,6 +286,7 @@ Session::Awaits Session::take_offered() {
   behind_ = in_;
   const auto args = std::exchange(unanswered_, {});
   request(views(args));
+  lock_wait_.leave();  // Waiters waits for its clients
   const Awaits awaits = std::exchange(awaits_, Awaits::element);
   if (awaits == Awaits::nothing) {
     awaits_ = awaits;
@@ -367,6 +372,7 @@ void Session::unwatch() {
 
 void Session::close() {
   closing_ = true;
+  lock_wait_.leave();
   server_.waiters().leave(*this);
 }
 

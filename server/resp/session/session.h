@@ -40,7 +40,8 @@ class Session {
     nothing,
     node,     // a pause, a full memory or a full queue to a peer; it runs again in later ticks
     pause,    // a write in a pause; it runs again in later ticks, unless its client has gone
-    keys,     // one of its keys has a lock or a backfill; it runs again in later ticks
+    keys,     // one of its keys has a backfill; it runs again in later ticks
+    lock,     // it waits for long commands (KeyLocks); it runs again in later ticks
     others,   // it waits for other nodes, perhaps for ever; it runs again in later ticks
     turn,     // it has done a part of its search; it goes on in the next tick
     token,    // SESSION waits for writes of other nodes; it runs again in later ticks
@@ -270,6 +271,9 @@ class Session {
   // False if a long command has locked a key of this command, or if it must wait for another
   // script.
   [[nodiscard]] bool may_touch_keys(const CommandFacts& facts, Args args) const;
+  // True if the request has to wait for a lock or a backfill first; it then runs again later.
+  [[nodiscard]] bool waits_for_keys(const CommandFacts& facts, Args args);
+  void wait_for_lock();
   // `queued`: the commands of EXEC.
   void start_long(const Command& command, Args args, std::span<const Queued> queued = {});
   void run_queued(replica::Transaction& transaction, std::span<const Queued> commands,
@@ -355,6 +359,7 @@ class Session {
   std::vector<Audited> audited_;  // of the running request
   ScriptOutput script_output_;
   replica::Now now_;  // end of the previous request, or arrival of the input
+  replica::LockWait lock_wait_;
   struct Long;
   std::unique_ptr<Long> long_;  // the long command, if one runs
 };

@@ -84,9 +84,20 @@ void Session::run_within(replica::Transaction& transaction, Call& call, Handler 
   transaction_ = nullptr;
 }
 
-void Session::run_on_data(const Command& command, Args args) {
-  if (awaits_backfill() || !may_touch_keys(*command.facts, args)) {
+bool Session::waits_for_keys(const CommandFacts& facts, Args args) {
+  if (awaits_backfill()) {
     awaits_ = Awaits::keys;
+    return true;
+  }
+  if (!may_touch_keys(facts, args)) {
+    wait_for_lock();
+    return true;
+  }
+  return false;
+}
+
+void Session::run_on_data(const Command& command, Args args) {
+  if (waits_for_keys(*command.facts, args)) {
     return;
   }
   if (takes_long_) {
@@ -220,8 +231,7 @@ bool Session::run_on_data(std::span<const Queued> commands) {
   replica::Replica::ExecOptions demand;
   bool has_scripts = false;
   for (const Queued& queued : commands) {
-    if (awaits_backfill() || !may_touch_keys(*queued.command->facts, views(queued.args))) {
-      awaits_ = Awaits::keys;
+    if (waits_for_keys(*queued.command->facts, views(queued.args))) {
       return false;
     }
     has_scripts = has_scripts || runs_scripts(*queued.command->facts);
@@ -283,7 +293,7 @@ void Session::took(const replica::Replica::Outcome& outcome,
     awaits_ = Awaits::node;  // memory is short
   } else if (outcome.ran == replica::Replica::ExecStatus::would_block) {
     out_.resize(offset);  // EXEC needs a backfill, or its script needs a locked key
-    awaits_ = Awaits::keys;
+    awaits_ = awaits_ == Awaits::lock ? Awaits::lock : Awaits::keys;
   }
 }
 

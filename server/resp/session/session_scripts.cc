@@ -20,7 +20,7 @@ bool Session::run_in_script(const Call& script, const Command& command, Args arg
     return true;
   }
   if (!server_.scripts().in_turns() && !may_touch_keys(*command.facts, args)) {
-    awaits_ = Awaits::keys;
+    wait_for_lock();
     transaction.fail({StoreError::Code::would_block, ""});
     return false;
   }

@@ -27,6 +27,25 @@ bool needs_all_keys(const CommandFacts& facts) {
   return runs_scripts(facts) || facts.name == "exec";
 }
 
+// True if the command can run beside the long commands that are running.
+bool has_room_for_long(Server& server, const CommandFacts& facts) {
+  replica::Replica& replica = server.backend().replica();
+  if (server.long_commands() >= server.options().max_long_commands || replica.wants_no_turns() ||
+      server.scripts().in_turns()) {
+    return false;
+  }
+  if (needs_all_keys(facts)) {
+    return !replica.locks().any();
+  }
+  return !takes_keys(facts) || !replica.locks().has_flush();  // no flush while a key is locked
+}
+
+// Such a command learns only at its end whether its reply fits.
+bool replies_while_writing(const CommandFacts& facts) {
+  return facts.name == "xreadgroup" || facts.name == "xclaim" || facts.name == "xautoclaim" ||
+         facts.name == "hgetdel" || facts.name == "hgetex";
+}
+
 bool names_database(const CommandFacts& facts) {
   return facts.name == "select" || facts.name == "move" || facts.name == "copy";
 }
@@ -69,6 +88,10 @@ Session::Long::Long(Session& session, const Command& runs, Args said)
       locks(session.server_.backend().replica().locks()),
       running(session.server_.long_commands()) {
   ++running;
+  if (runs.facts->has(flag::write) || needs_all_keys(*runs.facts)) {
+    Backend& backend = session.server_.backend();
+    open_write = backend.replica().open_write(backend.now());
+  }
   if (needs_all_keys(*runs.facts)) {  // until it ends nobody writes
     keys.emplace_back();
     patterns.emplace_back();
@@ -99,30 +122,18 @@ Session::Long::~Long() {
   --running;
 }
 
+void Session::wait_for_lock() {
+  awaits_ = Awaits::lock;
+  lock_wait_.block(server_.backend().replica().locks());
+}
+
 void Session::start_long(const Command& command, Args args, std::span<const Queued> queued) {
-  Scripts& scripts = server_.scripts();
-  const std::uint64_t now_us = server_.backend().now().monotonic_us;
-  const bool is_script = needs_all_keys(*command.facts);
-  const bool locked = scripts.in_turns() || server_.backend().replica().locks().any();
-  if (is_script && locked) {
-    scripts.ask_for_turn(asked_since_us_, now_us);
-  }
-  if (server_.long_commands() >= server_.options().max_long_commands ||
-      server_.backend().replica().wants_no_turns()) {
-    awaits_ = Awaits::node;
+  if (!lock_wait_.enqueue(server_.backend().replica().locks()) ||
+      !has_room_for_long(server_, *command.facts)) {
+    constexpr std::uint64_t retry_us = 100'000;  // a client before this one may disconnect
+    server_.backend().wake_by(server_.backend().now().monotonic_us + retry_us);
+    wait_for_lock();
     return;
-  }
-  if (!is_script && takes_keys(*command.facts) && server_.backend().replica().locks().has_flush()) {
-    awaits_ = Awaits::keys;  // no database is killed while a key is locked
-    return;
-  }
-  if (is_script ? locked : scripts.in_turns() || scripts.goes_first(asked_since_us_, now_us)) {
-    awaits_ = Awaits::keys;
-    server_.backend().wake_by(now_us + Scripts::turn_asked_us);
-    return;
-  }
-  if (is_script) {
-    scripts.ask_for_turn(asked_since_us_, 0);  // as if long ago: the others need not wait any more
   }
   long_ = std::make_unique<Long>(*this, command, args);
   long_->queued.assign(queued.begin(), queued.end());
@@ -142,6 +153,9 @@ void Session::start_long(const Command& command, Args args, std::span<const Queu
         }
         mine.outcome = backend.replica().run_cooperatively(
             [&](replica::Transaction& transaction) {
+              if (replies_while_writing(call.facts)) {
+                transaction.keep_in_one_entry();
+              }
               run_within(transaction, call, mine.command.run);
             },
             demand_of(mine.command, mine.words), backend.now(), turns);
@@ -211,7 +225,7 @@ bool Session::take_turn() {
 
 bool Session::may_touch_keys(const CommandFacts& facts, Args args) const {
   const replica::KeyLocks& locks = server_.backend().replica().locks();
-  if (!locks.any()) {
+  if (locks.is_idle()) {
     return true;
   }
   if (facts.group == Group::scripting && !facts.has(flag::allow_busy) &&

@@ -26,6 +26,7 @@ struct Session::Long {
   std::vector<replica::KeyLocks::Pattern> patterns;  // locked, such as w_*
   replica::KeyLocks& locks;
   std::size_t& running;
+  std::unique_ptr<replica::OpenWrites::Guard> open_write;  // null if it only reads
   std::string out;
   ReplyWriter reply = ReplyWriter(out);
   replica::Replica::Outcome outcome;

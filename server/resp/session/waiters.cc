@@ -142,6 +142,7 @@ std::optional<Waiters::Ticket> Waiters::next_in_line(const ObjectKey& name, Obje
 
 bool Waiters::offer(const ObjectKey& name) {
   if (!backend_.replica().locks().allows(name.db, name.key, replica::KeyLocks::Use::write)) {
+    is_blocked_ = true;
     hold_up(name);  // the lock stops all clients in line
     return true;
   }
@@ -178,6 +179,9 @@ bool Waiters::offer_to_line(const ObjectKey& name, ObjectType type) {
       case pause:
         hold_up(name);
         return false;
+      case lock:
+        is_blocked_ = true;
+        [[fallthrough]];
       default:
         hold_up(name);
     }
@@ -251,7 +255,9 @@ void Waiters::serve_all() {
       ready_.push_back(name);
     }
   }
+  is_blocked_ = false;
   serve();
+  lock_wait_.set_blocked(backend_.replica().locks(), is_blocked_);
 }
 
 // ---------------------------------------------------------------- turns of nodes

@@ -124,6 +124,8 @@ class Waiters {
   void forget_idle(std::uint64_t now_us);
 
   Backend& backend_;
+  replica::LockWait lock_wait_;
+  bool is_blocked_ = false;  // a lock has stopped an offer
   Ticket last_ = 0;
   std::map<Ticket, Wait> waits_;
   std::unordered_map<const Session*, Ticket> tickets_;
