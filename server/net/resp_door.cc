@@ -116,8 +116,8 @@ class RespConnection final : public ConnectionHandler, public ReadBatch::Client 
       return;
     }
     // Without a reply, the rest of a large request is all that the client sends.
-    if (now_us != 0 && !session_.output().empty() && session_.load().wants_sample(now_us)) {
-      session_.load().sample(session_.input_bytes(), connection_->unread(), now_us);
+    if (now_us != 0 && !session_.output().empty()) {
+      sample_backlog(now_us);
     }
     send();
     if (state_ == State::gone) {
@@ -173,6 +173,9 @@ class RespConnection final : public ConnectionHandler, public ReadBatch::Client 
     } else if (reads_nothing()) {
       cut_off(Rejection::slow_reader, "it does not read the replies to its commands");
     } else {
+      if (session_.waits() && !session_.may_wait_for_ever() && !session_.is_held_back()) {
+        sample_backlog(now());  // with slow commands a client gets no reply for seconds
+      }
       hold_back();
       trim_buffers();
       door_.account(*this);
@@ -203,6 +206,12 @@ class RespConnection final : public ConnectionHandler, public ReadBatch::Client 
   };
 
   [[nodiscard]] std::uint64_t now() const { return door_.backend_.now().monotonic_us; }
+
+  void sample_backlog(std::uint64_t now_us) {
+    if (session_.load().wants_sample(now_us)) {
+      session_.load().sample(session_.input_bytes(), connection_->unread(), now_us);
+    }
+  }
 
   // The end of a connection must not overtake its requests. With TLS one read may bring both.
   void run_last_requests() {

@@ -7,7 +7,8 @@ namespace starling::resp {
 
 void LoadShedder::Client::sample(std::size_t buffered_bytes, std::size_t unread_bytes,
                                  std::uint64_t now_us) {
-  constexpr unsigned least_peaks = 10;
+  constexpr unsigned least_peaks = 5;  // samples are rare if commands are slow
+  constexpr std::uint64_t least_growth_us = 10'000'000;
   constexpr std::uint64_t least_delay_us = 2'000'000;
   const std::size_t backlog = buffered_bytes + unread_bytes;
   if (const std::uint64_t elapsed_us = now_us - sampled_us_; elapsed_us >= sample_period_us) {
@@ -16,10 +17,13 @@ void LoadShedder::Client::sample(std::size_t buffered_bytes, std::size_t unread_
     if (has_grown_ || !had_grown) {  // a single sample without growth is noise
       peaks_ = has_grown_ ? peaks_ + 1 : 0;
       peak_bytes_ = backlog;
+      first_peak_us_ = peaks_ <= 1 ? now_us : first_peak_us_;
     }
     served_bytes_ += served;
     sampled_us_ = now_us;
-    set_unbounded(peaks_ >= least_peaks && backlog > served * least_delay_us / elapsed_us);
+    set_unbounded(peaks_ >= least_peaks && (is_unbounded_ || has_grown_) &&
+                  now_us >= first_peak_us_ + least_growth_us &&
+                  backlog > served * least_delay_us / elapsed_us);
   }
   if (backlog == 0) {
     peaks_ = 0;

@@ -41,6 +41,7 @@ class LoadShedder {
     std::uint64_t received_bytes_ = 0;
     std::uint64_t served_bytes_ = 0;  // at the last sample
     std::uint64_t sampled_us_ = 0;
+    std::uint64_t first_peak_us_ = 0;
     std::uint64_t episode_ = 0;
     std::size_t peak_bytes_ = 0;  // the greatest backlog since it began to grow
     unsigned peaks_ = 0;          // samples that have raised it

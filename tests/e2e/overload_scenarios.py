@@ -77,7 +77,7 @@ def scenario_overload(lab):
     one.ask(b"SETRANGE", b"big", b"%d" % BIG, b"x")
     crowd = Crowd(node)
     try:
-        eventually(crowd.refused, "the node refuses a part of the requests")
+        eventually(lambda: all(b"-TRYAGAIN" in data for data in crowd.received.values()), "each client of the crowd gets refusals")
         check_equal(type(one.ask(b"BITCOUNT", b"big")), int, "the reply to a client that waits for it")
         check_equal(one.ask(b"PING"), (b"+", b"PONG"), "PING")
         check_equal(one.ask(b"EVAL", b"return redis.call('SET', KEYS[1], 'v')", b"1", b"k"), (b"+", b"OK"), "EVAL")

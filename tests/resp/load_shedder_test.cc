@@ -83,7 +83,7 @@ TEST_CASE_FIXTURE(Overload, "a bounded client is served while others are refused
 
 TEST_CASE_FIXTURE(Overload, "clients are judged anew after a minute of refusals") {
   add(50, 200);
-  CHECK(run(70));
+  CHECK(run(71));
   CHECK_FALSE(run(5));
   CHECK(run(10));
 }

@@ -19,7 +19,7 @@ class OverloadedServer : public TestServer {
     while (crowd.size() < 50) {
       crowd.emplace_back(server.load_shedder());
     }
-    for (std::uint64_t second = 1; second <= 11; ++second) {
+    for (std::uint64_t second = 1; second <= 12; ++second) {
       for (auto& client : crowd) {
         client.sample(0, second, second * 1'000'000);
       }

@@ -6,7 +6,7 @@ namespace starling::resp {
 namespace {
 
 // The active node keeps its turn for `hold_us` after a take, and the first slot begins after
-// `standstill_us`. The difference leaves time for its last take to arrive.
+// `standstill_us`, each plus a round trip. The difference leaves time for its last take to arrive.
 constexpr std::uint64_t hold_us = 25'000;
 constexpr std::uint64_t standstill_us = 40'000;
 // All slots of a round, without round trips.
@@ -33,7 +33,8 @@ std::uint64_t QueueTurn::plan(const Request& request, std::uint64_t now_us) {
   // outlasted a whole round.
   const bool is_due =
       is_in_use
-          ? is_active_ && (!is_contended || request.has_just_come || now_us <= last_us + hold_us)
+          ? is_active_ && (!is_contended || request.has_just_come ||
+                           now_us <= last_us + hold_us + request.round_trip_us)
           : request.is_own || (!request.has_just_come &&
                                request.age_us > standstill_us + round_us +
                                                     (request.members + 1) * request.round_trip_us);
