@@ -132,3 +132,17 @@ def scenario_commands_on_cold_values(lab):
         check_equal(client.ask(b"EXISTS", b"copy0"), 0, "keys of the refused script")
     check(not problems, "\n".join(problems))
     return f"{len(lines)} commands"
+
+
+def scenario_script_on_many_packed_sets(lab):
+    """a script that writes to many packed sets does not keep all of them unpacked"""
+    node = lab.node("a", "--memory", f"{MEMORY_MIB}MiB")
+    members = [b"%d" % i for i in range(100)]
+    with speaks(node) as client:
+        for i in range(14_000):
+            client.ask(b"SADD", b"k%d" % i, *members)
+        script = b"local n = 0 for i = 0, 13999 do n = n + redis.call('SADD', 'k' .. i, 'x') end return n"
+        check_equal(client.ask(b"EVAL", script, b"0"), 14_000, "new members")
+        check_equal([client.ask(b"SCARD", b"k%d" % i) for i in range(0, 14_000, 100)], [101] * 140, "members")
+    check(node.peak_memory_mib() <= BOUND_MIB, f"{node.peak_memory_mib():.0f} MiB")
+    return f"{node.peak_memory_mib():.0f} MiB"

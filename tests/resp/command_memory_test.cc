@@ -85,6 +85,19 @@ TEST_CASE("a cold collection of few large values, or of large names, is not load
   CHECK(redis.backend.replica().view(redis.backend.now()).table_bytes < 4 << 20);
 }
 
+TEST_CASE("DEL works on more counters than its memory holds, unless it must be one entry") {
+  int long_commands = 0;
+  TestServer redis(with_command_memory(1 << 20), counting_long_commands(long_commands));
+  for (int i = 0; i < 12'000; ++i) {
+    redis.ask("HINCRBY h " + std::to_string(i) + " 1");
+  }
+  redis.ask("MULTI");
+  redis.ask("DEL h");
+  check_refused_whole(redis, "EXEC", "--command-memory");
+  CHECK(redis.ask("DEL h") == "1");
+  CHECK(redis.ask("HLEN h") == "0");
+}
+
 TEST_CASE("a transaction logs only the last of its values of a string") {
   TestServer redis(with_command_memory(8 << 20));
   redis.ask("SETBIT active 8000000 1");

@@ -120,7 +120,9 @@ ObjectEntry& MemTable::hold(const ObjectKey& object) {
     return *entry;
   }
   if (packed != nullptr) {
-    return unpack(*packed);
+    ObjectEntry& unpacked = unpack(*packed);
+    loaded_bytes_ += unpacked.bytes;
+    return unpacked;
   }
   const std::uint64_t key_hash = hash_of(object);
   ObjectEntry& made = objects_.add(object, key_hash);

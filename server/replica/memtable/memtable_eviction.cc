@@ -71,8 +71,10 @@ void MemTable::evict() {
   }
 }
 
+// To unpack an object takes as much memory as to load it.
 void MemTable::evict_unless_loaded(const ObjectKey& object) {
-  if (missing_rows(object)) {
+  const PackedObject* const packed = find(object).packed;
+  if (packed != nullptr ? !packed->is_read_in_place() : missing_rows(object).has_value()) {
     evict();
     (void)garbage_.take();  // the tick may be far from its end
   }

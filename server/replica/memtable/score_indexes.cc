@@ -117,7 +117,12 @@ StoreResult<bool> ScoreIndexes::build(Cached& cached, BackfillStep& step) {
     }
   }
   if (builder && is_too_large()) {
-    return std::unexpected(out_of_command_memory(cells_.limits().command_bytes));
+    return std::unexpected(
+        StoreError{StoreError::Code::too_large,
+                   "the index of this sorted set needs more than " +
+                       std::to_string(cells_.limits().max_index_bytes() >> 20) +
+                       " MiB of memory; nothing was written. Raise --command-memory or --memory, "
+                       "or remove members with ZSCAN and ZREM"});
   }
   if (builder && builder->fill(cached.index.scores, step.cells)) {
     builder.reset();

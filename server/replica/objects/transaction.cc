@@ -492,11 +492,24 @@ void Transaction::kill(const ObjectKey& object, bool expired, const CellName& fr
   settle(object);
   // A kill does not remove counters, so each one is reset by name (R3.6).
   std::vector<CellName> totals;
-  for_each(object, std::max(from, CellName::first_at(CellKind::string_totals)), CellKind{0xFF},
-           collect_counters(totals));
-  if (long_run_ != nullptr && totals.size() > long_run_->ops_per_part()) {
-    remove_counted_items(object, totals);
-  }
+  const MemTable::Visit collect = collect_counters(totals);
+  std::optional<CellName> next = std::max(from, CellName::first_at(CellKind::string_totals));
+  const auto collect_batch = [&](const CellName& name, const CellValue& value) {
+    constexpr std::size_t max_batch = 4096;
+    if (writes_parts() && totals.size() > std::max(max_batch, long_run_->ops_per_part())) {
+      next = name;
+      return MemTable::Walk::stop;
+    }
+    const bool stays_in_memory = !writes_parts() && is_totals(name.kind()) && is_present(value);
+    return stays_in_memory && !charge(name.subkey().size()) ? MemTable::Walk::stop
+                                                            : collect(name, value);
+  };
+  do {
+    for_each(object, *std::exchange(next, std::nullopt), CellKind{0xFF}, std::cref(collect_batch));
+    if (writes_parts() && totals.size() > long_run_->ops_per_part()) {
+      remove_counted_items(object, totals);
+    }
+  } while (next && end_part());
   ++walks_;  // no part may end here: a counter would show its increments without its base
   write_hidden(object, true);
   emit({object, {}}, Kill{ScopeLevel::key, expired});

@@ -117,6 +117,7 @@ void Group::apply_ops(Entry& entry, bool saw_all) {
   VersionVector& context = &entry == &own_entry_ ? entry.deps : (op_context_ = entry.deps);
   for (std::size_t first = 0, end = 0; first < ops.size(); first = end) {
     end = first + count_together(ops.subspan(first));
+    memtable_.evict_before_load(ops[first].key.object);
     for (std::size_t i = first; i < end; ++i) {
       if (!has_one_key) {
         memtable_.prefetch_at(i, ops, [](const Op& one) { return hash_key(one.key.object); });
