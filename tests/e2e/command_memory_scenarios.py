@@ -128,6 +128,8 @@ def scenario_commands_on_cold_values(lab):
     node.restart()
     eventually(node.is_ready, "the node is ready")
     with speaks(node) as client, memory_cap(node, 2 * BOUND_MIB):
+        # The node seals its previous run with an entry of its own, which would count as the write of a command.
+        eventually(lambda: client.ask(b"SESSION").startswith(b"01"), "the token has one seal")
         problems = [problem for line in lines for problem in problems_of(node, client, line)]
         check_equal(client.ask(b"EXISTS", b"copy0"), 0, "keys of the refused script")
     check(not problems, "\n".join(problems))
