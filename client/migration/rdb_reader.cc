@@ -11,12 +11,14 @@
 namespace starling::migration {
 namespace {
 
-constexpr std::uint64_t newest_of_redis = 14;
+constexpr std::uint64_t newest_of_redis = 15;
 constexpr std::uint64_t only_of_valkey = 80;
 
 // The bytes that can come in place of a value type.
 enum Opcode : std::uint8_t {
   cron_of_keydb = 64,
+  lru_of_enterprise = 107,
+  hash_template = 242,
   key_metadata = 243,  // in Valkey: a slot that is being moved to the server
   slot_info = 244,
   function = 245,
@@ -42,7 +44,7 @@ class DumpReader {
       return std::unexpected(std::move(wrong));
     }
     rdb::ValueReader values(
-        in_, rdb::origin_of(summary_.version), options_.now_ms, take_,
+        in_, summary_.version, options_.now_ms, take_,
         [this](const std::string& kind, const std::string& key) { leave_out(kind, key); });
     while (in_.good() && !ended_ && !values.enough()) {
       item(values);
@@ -102,10 +104,14 @@ class DumpReader {
         part_.expires_at_ms = std::int64_t{static_cast<std::int32_t>(in_.little<4>())} * 1000;
         return;
       case idle:
+      case lru_of_enterprise:
         lengths(1);
         return;
       case freq:
         (void)in_.byte();
+        return;
+      case hash_template:
+        values.read_hash_template();
         return;
       case function:
         summary_.libraries.push_back(in_.string());
@@ -128,7 +134,14 @@ class DumpReader {
       default:
         break;
     }
-    key(type, values);
+    values.knows(type) ? key(type, values) : refuse(type);
+  }
+
+  void refuse(std::uint8_t type) {
+    in_.fail("Redis has no type " + std::to_string(type) + " in this version: " +
+             (is_of_dragonfly_ ? "the file uses an extension of Dragonfly"
+                               : "the file uses an extension of another server, or is corrupt") +
+             ". Import from the running server with --from-redis, without --follow");
   }
 
   void key(std::uint8_t type, rdb::ValueReader& values) {
@@ -169,6 +182,8 @@ class DumpReader {
     std::string value = in_.string();
     if (name == "redis-ver" || name == "valkey-ver") {
       summary_.redis_version = value;
+    } else if (name == "df-ver") {
+      is_of_dragonfly_ = true;
     } else if (name == "repl-id") {
       summary_.stream = value;
     } else if (name == "repl-stream-db") {
@@ -259,6 +274,7 @@ class DumpReader {
   bool has_incomplete_slots_ = false;
   bool passed_ = false;   // the last key was passed on
   bool is_hash_ = false;  // and is a hash
+  bool is_of_dragonfly_ = false;
   bool ended_ = false;
 };
 

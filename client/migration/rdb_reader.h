@@ -40,7 +40,7 @@ struct RdbOptions {
   std::function<bool(std::uint32_t db, const std::string& key)> is_wanted{};
 };
 
-// Reads versions 1 to 14 of Redis (2.4 to 8.8) and version 80 of Valkey (9). Valkey 7 and 8 and
+// Reads versions 1 to 15 of Redis (2.4 to 8.10) and version 80 of Valkey (9). Valkey 7 and 8 and
 // KeyDB write the versions of Redis. The file may be untrusted: the largest packed value in it
 // bounds the memory, not the lengths that it claims. The checksum is at the end of the file. So
 // read the file once to verify it, and a second time to load it. The error is a sentence with the

@@ -45,6 +45,13 @@ int import_dump_of_redis(Session& session, const Invocation& call, const std::st
   if (!options) {
     return fail(globals, options.error());
   }
+  if (path.ends_with(".dfs") || path.contains(".dfs.")) {  // may pass for a dump with fewer keys
+    return fail(
+        globals,
+        import_failure(
+            fmt::format("import: {} is only one part of a Dragonfly snapshot", path),
+            "import the file that `SAVE RDB` writes, or from the server with --from-redis"));
+  }
   const auto checked = read_dump(source, options->selection, [](const RedisPart&) { return true; });
   if (checked && is_append_only_file(checked->unread) && source.rewind()) {
     return import_append_only_file(session, call, path, std::move(source));
@@ -89,7 +96,7 @@ int import_dump_of_redis(Session& session, const Invocation& call, const std::st
         journal.note({.server = name, .db = 0, .cursor = std::to_string(keys - 1)});
       });
     }
-    if (part.expires_at_ms && *part.expires_at_ms <= now_ms) {
+    if (part.expires_at_ms && *part.expires_at_ms <= now_ms && !options->loader.ignore_ttl) {
       expired += part.first ? 1 : 0;
       return true;
     }

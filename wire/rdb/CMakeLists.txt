@@ -1,6 +1,7 @@
 # The values of Redis in the form of dump files, for imports and for RESTORE.
 starling_library(starling_rdb
   SOURCES
+    hash_template.cc
     input.cc
     packed_values.cc
     payload.cc

@@ -67,7 +67,7 @@ bool read_payload(std::string_view payload, const Part& head, const TakePart& ta
   const std::size_t size = payload.size() - footer_bytes;
   const ReadBytes read = reader_of(payload.substr(0, size));
   Input in(read);
-  ValueReader reader(in, origin_of(footer_number(payload.substr(size, 2))), 0, take, leave_out);
+  ValueReader reader(in, footer_number(payload.substr(size, 2)), 0, take, leave_out);
   const std::uint8_t type = in.byte();
   (void)reader.read(type, head, true);
   return in.good();

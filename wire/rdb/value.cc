@@ -35,7 +35,20 @@ std::string name_of_module(std::uint64_t id) {
 
 }  // namespace
 
+bool ValueReader::knows(std::uint8_t type) const {
+  constexpr std::uint8_t never_used = 8;
+  constexpr std::uint64_t first_with_templates = 15;
+  const std::uint8_t last_of_redis =
+      version_ >= first_with_templates ? array_with_template_id : sparse_array;
+  return type != never_used &&
+         type <= (origin_of(version_) == Origin::valkey ? hash_of_valkey : last_of_redis);
+}
+
 bool ValueReader::read(std::uint8_t type, const Part& head, bool wanted) {
+  if (!knows(type)) {
+    in_.fail("there is no type " + std::to_string(type));
+    return false;
+  }
   clear_part();
   part_.db = head.db;
   part_.key = head.key;
@@ -43,11 +56,11 @@ bool ValueReader::read(std::uint8_t type, const Part& head, bool wanted) {
   part_.first = true;
   wanted_ = wanted;
   passed_ = false;
-  if (origin_ == Origin::valkey && type == hash_of_valkey) {
+  if (origin_of(version_) == Origin::valkey && type == hash_of_valkey) {
     fields_of_valkey();
     return passed_;
   }
-  switch (type) {
+  switch (static_cast<ValueType>(type)) {
     case plain_string:
       begin(Type::string);
       add(in_.string());
@@ -97,6 +110,8 @@ bool ValueReader::read(std::uint8_t type, const Part& head, bool wanted) {
     case stream_1:
     case stream_2:
     case stream_3:
+    case stream_4:
+    case stream_5:
       stream(type);
       break;
     case module:
@@ -109,22 +124,24 @@ bool ValueReader::read(std::uint8_t type, const Part& head, bool wanted) {
           "module can read (of the key \"" +
           part_.key + "\")");
       break;
-    default:
-      if (origin_ == Origin::redis && (type == stream_4 || type == stream_5)) {
-        stream(type);
-      } else if (origin_ == Origin::redis && type == sparse_array) {
-        leave_out("value of the type array");
-        skip_array();
-      } else if (origin_ == Origin::redis && type >= hash_with_deadlines_of_preview &&
-                 type <= listpack_with_deadlines) {
-        const bool is_packed =
-            type == listpack_with_deadlines || type == listpack_with_deadlines_of_preview;
-        is_packed ? packed_fields_with_deadlines(type == listpack_with_deadlines)
-                  : fields_with_deadlines(type);
-      } else {
-        in_.fail("there is no type " + std::to_string(type) + " (of the key \"" + part_.key +
-                 "\"); a newer server has written it");
-      }
+    case sparse_array:
+      leave_out("value of the type array");
+      skip_array();
+      break;
+    case hash_with_deadlines_of_preview:
+    case hash_with_deadlines:
+      fields_with_deadlines(type);
+      break;
+    case listpack_with_deadlines_of_preview:
+    case listpack_with_deadlines:
+      packed_fields_with_deadlines(type == listpack_with_deadlines);
+      break;
+    case listpack_with_template:
+    case listpack_with_template_id:
+    case array_with_template:
+    case array_with_template_id:
+      templated_hash(type);
+      break;
   }
   return passed_;
 }

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -27,15 +28,20 @@ enum class Origin : std::uint8_t { redis, valkey };
 class ValueReader {
  public:
   using LeaveOut = std::function<void(const std::string& kind, const std::string& key)>;
-  ValueReader(Input& in, Origin origin, std::int64_t now_ms, TakePart take, LeaveOut leave_out)
+  ValueReader(Input& in, std::uint64_t version, std::int64_t now_ms, TakePart take,
+              LeaveOut leave_out)
       : in_(in),
-        origin_(origin),
+        version_(version),
         now_ms_(now_ms),
         take_(std::move(take)),
         leave_out_(std::move(leave_out)) {}
 
+  // True if the version has this type. Forks of Redis give other meanings to the higher numbers.
+  [[nodiscard]] bool knows(std::uint8_t type) const;
   // `wanted`: false reads over the value. Returns true if a part was passed on.
   bool read(std::uint8_t type, const Part& head, bool wanted);
+  // Reads the ID and the field names of a template, to which later hashes refer.
+  void read_hash_template();
   // Reads over the data of a module. Each value in it begins with its kind, so no module is needed.
   void skip_module_values();
   [[nodiscard]] bool enough() const { return enough_; }  // `take` has returned false
@@ -56,6 +62,8 @@ class ValueReader {
   void fields_with_deadlines(std::uint8_t type);
   void packed_fields_with_deadlines(bool has_earliest);
   void fields_of_valkey();
+  void templated_hash(std::uint8_t type);
+  const std::vector<std::string>& hash_template(std::uint64_t id);
   void add_packed(const std::string& bytes, Unpack unpack);
   void packed(Type type, Unpack unpack);
   void nodes_of_list(bool has_forms);
@@ -69,10 +77,11 @@ class ValueReader {
   std::string stream_id();
 
   Input& in_;
-  Origin origin_;
+  std::uint64_t version_;
   std::int64_t now_ms_;  // fields whose time is over are left out
   TakePart take_;
   LeaveOut leave_out_;
+  std::map<std::uint64_t, std::vector<std::string>> hash_templates_;
   Part part_;  // under construction
   std::size_t gathered_ = 0;
   bool wanted_ = true;

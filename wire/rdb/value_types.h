@@ -35,6 +35,11 @@ enum ValueType : std::uint8_t {
   stream_4 = 26,  // with the IDs that producers have sent
   stream_5 = 27,  // with pending entries that no consumer owns
   sparse_array = 28,
+  // Hashes whose field names are in a template. DUMP has the template, a file only its ID.
+  listpack_with_template = 29,
+  listpack_with_template_id = 30,
+  array_with_template = 31,
+  array_with_template_id = 32,
 };
 
 }  // namespace starling::rdb
