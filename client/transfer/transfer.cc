@@ -1,5 +1,6 @@
 // import and export: data into and out of a cluster.
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <cstdio>
 #include <cstring>
@@ -103,6 +104,13 @@ TextForm form_of(migration::ByteSource& source) {
   return is_export ? TextForm::exported : TextForm::json;
 }
 
+// True for an export that a tool has indented, or turned into an array.
+bool is_reformatted_export(migration::ByteSource& source) {
+  const auto names = first_record(source.peek(first_bytes_of_text)).names;
+  const auto has = [&](const char* name) { return std::ranges::find(names, name) != names.end(); };
+  return has("key") && has("type") && (has("db") || has("value"));
+}
+
 // Tables and JSON of any shape. Without --key only an object whose names are the keys will do.
 int import_foreign_text(Session& session, const Invocation& call, migration::ByteSource& source,
                         TextForm form, LineImportOptions options) {
@@ -124,6 +132,10 @@ int import_foreign_text(Session& session, const Invocation& call, migration::Byt
     auto header = table.header(shape ? &*shape : nullptr);
     if (!header) {
       return fail(globals, import_failure("import: " + header.error(), "mend the first row"));
+    }
+    if (table.title_lines() > 0) {
+      tell_of_import(fmt::format("skipping the title above the column names, up to line {}",
+                                 table.title_lines()));
     }
     first = {.names = std::move(*header), .is_whole = true};
   } else {
@@ -179,29 +191,43 @@ std::optional<Failure> problem_of_call(const Invocation& call, ImportSource sour
                         "name a file that does not exist yet");
 }
 
-// Empty if the bytes are not those of a packer that kvctl lacks.
-std::string_view foreign_packer(std::string_view first) {
-  if (first.starts_with("BZh") && first.find("1AY&SY") == 4) {
-    return "bzip2";
-  }
-  if (first.starts_with("\3757zXZ")) {
-    return "xz";
-  }
-  return first.starts_with("PK\3\4") ? "zip" : "";
-}
+struct UnsupportedFormat {
+  std::size_t offset;
+  std::string_view magic;
+  std::string_view name;
+  std::string_view advice;
+};
+constexpr std::string_view unpack_first = "unpack it first; kvctl unpacks only gzip and zstd";
+constexpr std::string_view convert_first = "convert its records to CSV or JSON";
+constexpr auto unsupported_formats = std::to_array<UnsupportedFormat>({
+    {257, "ustar", "a tar archive",
+     "unpack it, and name the dump or the folder of the append-only files"},
+    {0, "PK\3\4", "packed with zip", "unpack it first. Save a workbook of a spreadsheet as CSV"},
+    {4, "1AY&SY", "packed with bzip2", unpack_first},
+    {0, "\3757zXZ", "packed with xz", unpack_first},
+    {0, "\4\"M\x18", "packed with lz4", unpack_first},
+    {0, "7z\xBC\xAF", "packed with 7-Zip", unpack_first},
+    {0, "Rar!\x1A", "packed with RAR", unpack_first},
+    {0, "\x1F\x8B", "packed twice", "unpack it once"},
+    {0, "\xD0\xCF\x11\xE0", "a file of Microsoft Office", convert_first},
+    {0, "SQLite format 3", "an SQLite database", convert_first},
+    {0, "PAR1\x15", "a Parquet file", convert_first},
+    {0, "%PDF-", "a PDF document", convert_first},
+    {0, "<?xml", "an XML document", convert_first},
+    {0, "<!DOCTYPE", "a web page", "download the file again"},
+    {0, "Salted__", "encrypted with OpenSSL", "decrypt it first"},
+    {0, "age-encryption.org/", "encrypted with age", "decrypt it first"},
+    {0, "-----BEGIN PGP", "encrypted with PGP", "decrypt it first"},
+    {0, "starling backup ", "a backup of Starling", "load it with `kvctl restore`"},
+});
 
 // Content that is no text of records, although it is no dump and no append-only file either.
 std::optional<Failure> problem_of_text(const std::string& path, migration::ByteSource& source) {
-  constexpr std::size_t magic_of_tar = 257;
   const std::string_view first = source.peek(512);
-  if (first.size() > magic_of_tar && first.substr(magic_of_tar).starts_with("ustar")) {
-    return import_failure(fmt::format("import: {} is a tar archive", path),
-                          "unpack it, and name the dump or the folder of the append-only files");
-  }
-  if (const std::string_view packer = foreign_packer(first); !packer.empty()) {
-    return import_failure(fmt::format("import: {} is packed with {}", path, packer),
-                          "unpack it first; kvctl unpacks only gzip and zstd. Save a workbook of a "
-                          "spreadsheet as CSV");
+  for (const auto& [offset, magic, name, advice] : unsupported_formats) {
+    if (first.size() > offset && first.substr(offset).starts_with(magic)) {
+      return import_failure(fmt::format("import: {} is {}", path, name), std::string(advice));
+    }
   }
   if (first.empty() && source.error().empty()) {
     if (path.contains(".rdb")) {
@@ -237,7 +263,10 @@ std::string problem_of_export(const Invocation& call) {
   if (!call.has("--to-redis")) {
     const bool names_files =
         call.has("--redis-ca") || call.has("--redis-cert") || call.has("--redis-key");
-    return names_files ? "--redis-ca, --redis-cert and --redis-key belong to --to-redis" : "";
+    return names_files ? "--redis-ca, --redis-cert and --redis-key belong to --to-redis"
+           : call.has("--redis-skip-hostname-check")
+               ? "--redis-skip-hostname-check belongs to --to-redis"
+               : "";
   }
   if (!call.args.empty()) {
     return "wants either a file or --to-redis URL";
@@ -294,6 +323,17 @@ int run_import(Session& session, const Invocation& call) {
     return fail(globals, import_usage("import: " + decoded.error()));
   }
   const TextForm form = form_of(*source);
+  if (form == TextForm::table && source->peek(512).contains(std::string(2, '\0'))) {
+    return fail(globals, import_failure(
+                             fmt::format("import: {} is a binary file of an unknown format", path),
+                             "kvctl reads dumps, append-only files, JSON and CSV; convert a text "
+                             "in UTF-32 to UTF-8"));
+  }
+  if (form == TextForm::json && !call.has("--key") && is_reformatted_export(*source)) {
+    JsonRecords json(*source);
+    const NextRecord next = [&](Record& record) { return json.next_exported(record, globals.db); };
+    return import_records(session, std::move(*options), next, *source);
+  }
   if (form != TextForm::exported || call.has("--key")) {
     options->options_shape_keys = true;
     return import_foreign_text(session, call, *source,

@@ -195,6 +195,12 @@ void JsonRecords::read_value(std::string& text) {
 }
 
 bool JsonRecords::next_value(Record& record, bool has_shape) {
+  if (outer_ == Outer::unknown) {
+    skip_blanks();
+    outer_ = peek() == '[' ? Outer::array : has_shape ? Outer::none : Outer::object;
+    at_ += peek() >= 0 && outer_ != Outer::none ? 1 : 0;
+  }
+  record.content = ImportLine();
   skip_blanks();
   const int end = outer_ == Outer::array ? ']' : outer_ == Outer::object ? '}' : -1;
   std::string problem;
@@ -250,13 +256,15 @@ bool JsonRecords::next_value(Record& record, bool has_shape) {
   return true;
 }
 
-bool JsonRecords::next(Record& record, RecordShape* shape, std::uint8_t db) {
-  if (outer_ == Outer::unknown) {
-    skip_blanks();
-    outer_ = peek() == '[' ? Outer::array : shape == nullptr ? Outer::object : Outer::none;
-    at_ += peek() >= 0 && outer_ != Outer::none ? 1 : 0;
+bool JsonRecords::next_exported(Record& record, std::uint8_t db) {
+  const bool has_record = next_value(record, true);
+  if (has_record && record.content) {
+    record.content = parse_ndjson(record.text, db);
   }
-  record.content = ImportLine();
+  return has_record;
+}
+
+bool JsonRecords::next(Record& record, RecordShape* shape, std::uint8_t db) {
   if (!next_value(record, shape != nullptr)) {
     return false;
   }

@@ -25,6 +25,8 @@ class JsonRecords {
 
   // False at the end. `shape` may be null.
   bool next(Record& record, RecordShape* shape, std::uint8_t db);
+  // The same for records that have the form of the lines of an export.
+  bool next_exported(Record& record, std::uint8_t db);
 
  private:
   // Reads the text of the next value within the outer array or object. False at the end.

@@ -189,16 +189,50 @@ std::expected<void, std::string> TableRecords::split(Row& row) const {
 }
 
 // In `id;Name, first name, title` the commas are more, and only --key id tells the separator.
-void TableRecords::choose_separator(std::string_view header, const RecordShape* shape) {
-  const char likely = separator_of(header);
+std::vector<std::string> TableRecords::try_header(std::string_view line, const RecordShape* shape) {
+  const auto names_with = [&](char separator) {
+    separator_ = separator;
+    Row row{.line = 0, .text = trimmed(line), .cells = {}};
+    auto names = split(row) ? names_in(row) : std::vector<std::string>();
+    std::erase(names, "");
+    return names;
+  };
+  if (is_separator_declared_) {
+    return names_with(separator_);
+  }
+  const char likely = separator_of(line);
   for (const char candidate : likely + std::string(separators)) {
-    separator_ = candidate;
-    Row row{.line = 0, .text = trimmed(header), .cells = {}};
-    if (shape != nullptr && split(row) && shape->problem_with(names_in(row)).empty()) {
-      return;
+    if (auto names = names_with(candidate);
+        shape != nullptr && shape->problem_with(names).empty()) {
+      return names;
     }
   }
-  separator_ = likely;
+  return names_with(likely);
+}
+
+// The header is the first line with the wanted columns, or without a shape with several columns. A
+// cell of the data may equal a wanted name, so a title must have a line with fewer cells, or with
+// another separator.
+std::size_t TableRecords::lines_above_header(const RecordShape* shape) {
+  constexpr std::size_t longest_title = 30;
+  std::string_view text = source_.peek(64u << 10);
+  std::size_t fewest_cells = SIZE_MAX;
+  std::string separators_above;
+  for (std::size_t above = 0; above <= longest_title && !text.empty(); ++above) {
+    const std::string_view line = text.substr(0, text.find('\n'));
+    text.remove_prefix(std::min(line.size() + 1, text.size()));
+    const auto names = try_header(line, shape);
+    if (shape != nullptr ? shape->problem_with(names).empty() : names.size() > 1) {
+      const bool has_other_separator = separators_above != std::string(above, separator_);
+      return fewest_cells < names.size() || (has_other_separator && names.size() > 1) ? above : 0;
+    }
+    if (names.empty() && std::ranges::count(line, '"') % 2 != 0) {
+      return 0;  // a name has a line end in it
+    }
+    separators_above += separator_;
+    fewest_cells = std::min(fewest_cells, names.size());
+  }
+  return 0;
 }
 
 std::vector<std::string> TableRecords::names_in(const Row& header) {
@@ -227,10 +261,14 @@ std::expected<std::vector<std::string>, std::string> TableRecords::header(
   }
   if (first.starts_with("sep=") && first.size() > 4 && first[4] != '\n') {
     separator_ = first[4];
+    is_separator_declared_ = true;
     skip_line();
-  } else {
-    choose_separator(first, shape);
   }
+  for (std::size_t left = lines_above_header(shape); left > 0; --left) {
+    skip_line();
+    title_lines_ = lines_;
+  }
+  (void)try_header(next_line(), shape);
   const auto names = row();
   if (!names) {
     return std::unexpected(with_line(names.error().line, names.error().what));

@@ -18,6 +18,7 @@ namespace starling::cli {
 // of , ; and | that the first row has most, or that of a line "sep=;". Cells may be in double
 // quotes, with line ends in them. An empty cell without quotes has no value.
 // Another separator is taken if only that one gives the columns that --key and --value name.
+// A title may stand above the first row.
 class TableRecords {
  public:
   explicit TableRecords(migration::ByteSource& source) : source_(source) {}
@@ -25,6 +26,8 @@ class TableRecords {
   // The names of the columns. `shape` may be null. The error is a sentence with the line.
   [[nodiscard]] std::expected<std::vector<std::string>, std::string> header(
       const RecordShape* shape);
+  // The last line of the title that `header` has skipped; 0 without one.
+  [[nodiscard]] std::uint64_t title_lines() const { return title_lines_; }
   // False at the end.
   bool next(Record& record, RecordShape& shape);
 
@@ -41,14 +44,18 @@ class TableRecords {
   // nullopt at the end.
   std::expected<std::optional<Row>, Problem> row();
   [[nodiscard]] std::expected<void, std::string> split(Row& row) const;
-  void choose_separator(std::string_view header, const RecordShape* shape);
+  // Chooses the separator, unless the file has declared it, and returns the names that it gives.
+  std::vector<std::string> try_header(std::string_view line, const RecordShape* shape);
+  [[nodiscard]] std::size_t lines_above_header(const RecordShape* shape);
   [[nodiscard]] static std::vector<std::string> names_in(const Row& header);
 
   migration::ByteSource& source_;
   char separator_ = ',';
+  bool is_separator_declared_ = false;
   bool is_padded_ = false;  // a blank follows each separator
   std::vector<std::string> names_;
   std::uint64_t lines_ = 0;
+  std::uint64_t title_lines_ = 0;
 };
 
 }  // namespace starling::cli
