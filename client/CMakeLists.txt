@@ -38,11 +38,13 @@ starling_library(starling_migration
     migration/command_parser.cc
     migration/early_expiries.cc
     migration/key_holders.cc
+    migration/keydb_envelopes.cc
     migration/live_source.cc
     migration/plain_changes.cc
     migration/rdb_reader.cc
     migration/redis_cluster.cc
     migration/redis_connection.cc
+    migration/redis_list_source.cc
     migration/redis_source.cc
     migration/redis_stream_source.cc
     migration/redis_url.cc

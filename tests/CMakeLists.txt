@@ -324,7 +324,7 @@ add_test(NAME e2e_redis_clients COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run
   redis_py_scenarios redis_tools_scenarios node_client_scenarios migration_scenarios example_scenarios tutorial_scenarios
   lock_scenarios lua_application_scenarios celery_scenarios rq_scenarios
   follow_scenarios follow_resume_scenarios redis_cluster_scenarios import_scenarios import_loss_scenarios source_scenarios
-  current_server_scenarios)
+  current_server_scenarios other_source_scenarios switch_scenarios)
 add_test(NAME e2e_failover COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run failover_scenarios)
 add_test(NAME e2e_tls COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run tls_scenarios pki_scenarios user_scenarios)
 # Checks the form of kvbench's output, not its figures.

@@ -53,6 +53,7 @@ std::vector<CommandSpec> bulk_commands() {
                    {"--ignore-ttl", "", "load keys that should expire as keys that stay"},
                    {"--redis-ca", "FILE",
                     "authority of a rediss:// server, if the system does not know it"},
+                   {"--redis-skip-hostname-check", "", "accept any certificate of that CA"},
                    {"--redis-cert", "FILE", "certificate to show to it"},
                    {"--redis-key", "FILE", "its key"}},
        .details =
@@ -87,6 +88,7 @@ std::vector<CommandSpec> bulk_commands() {
                     "which one node is enough"},
                    {"--redis-ca", "FILE",
                     "authority of a rediss:// server, if the system does not know it"},
+                   {"--redis-skip-hostname-check", "", "accept any certificate of that CA"},
                    {"--redis-cert", "FILE", "certificate to show to it"},
                    {"--redis-key", "FILE", "its key"}},
        .details = "Reads from consistent cuts of the node. A large collection spans several lines "

@@ -14,7 +14,7 @@ struct KnownKind {
   std::string_view command;
   ChangeKind kind;
 };
-constexpr std::array<KnownKind, 23> known_kinds{{{"SELECT", ChangeKind::select},
+constexpr std::array<KnownKind, 25> known_kinds{{{"SELECT", ChangeKind::select},
                                                  {"MULTI", ChangeKind::begin},
                                                  {"EXEC", ChangeKind::end},
                                                  {"FLUSHDB", ChangeKind::flush},
@@ -25,7 +25,9 @@ constexpr std::array<KnownKind, 23> known_kinds{{{"SELECT", ChangeKind::select},
                                                  {"FCALL", ChangeKind::script},
                                                  {"FUNCTION", ChangeKind::definition},
                                                  {"SCRIPT", ChangeKind::nothing},
+                                                 {"RREPLAY", ChangeKind::envelope},
                                                  {"PING", ChangeKind::nothing},
+                                                 {"REPLPING", ChangeKind::nothing},
                                                  {"REPLCONF", ChangeKind::nothing},
                                                  {"PUBLISH", ChangeKind::nothing},
                                                  {"SPUBLISH", ChangeKind::nothing},
@@ -46,7 +48,7 @@ struct KeyPlaces {
   std::ptrdiff_t last;
   std::size_t step = 1;
 };
-constexpr std::array<KeyPlaces, 23> key_places{
+constexpr std::array<KeyPlaces, 24> key_places{
     {{"DEL", 1, -1},        {"UNLINK", 1, -1},      {"MSET", 1, -1, 2},
      {"MSETNX", 1, -1, 2},  {"RENAME", 1, 2},       {"RENAMENX", 1, 2},
      {"RPOPLPUSH", 1, 2},   {"LMOVE", 1, 2},        {"SMOVE", 1, 2},
@@ -54,7 +56,16 @@ constexpr std::array<KeyPlaces, 23> key_places{
      {"SDIFFSTORE", 1, -1}, {"PFMERGE", 1, -1},     {"PFCOUNT", 1, -1},
      {"BITOP", 2, -1},      {"ZRANGESTORE", 1, 2},  {"GEOSEARCHSTORE", 1, 2},
      {"XGROUP", 2, 2},      {"ZUNIONSTORE", 1, 1},  {"ZINTERSTORE", 1, 1},
-     {"ZDIFFSTORE", 1, 1},  {"MSETEX", 2, -1, 2}}};
+     {"ZDIFFSTORE", 1, 1},  {"MSETEX", 2, -1, 2},   {"LMOVEM", 1, 2}}};
+
+// The other commands that a server passes on, in the forms of `plain_changes`.
+constexpr std::string_view commands_with_leading_key =
+    " APPEND BITFIELD DECR DECRBY EXPIRE EXPIREAT GEOADD GEORADIUS GEORADIUSBYMEMBER GETDEL GETEX"
+    " GETSET HDEL HEXPIRE HEXPIREAT HGETDEL HGETEX HINCRBY HINCRBYFLOAT HMSET HPERSIST HPEXPIRE"
+    " HPEXPIREAT HSET HSETEX INCR INCRBY INCRBYFLOAT LINSERT LPOP LPUSH LPUSHX LREM LSET LTRIM MOVE"
+    " PERSIST PEXPIRE PEXPIREAT PFADD PSETEX RESTORE RESTORE-ASKING RPOP RPUSH RPUSHX SADD SET"
+    " SETBIT SETEX SETRANGE SORT SPOP SREM XACK XACKDEL XADD XCLAIM XDEL XDELEX XNACK XSETID XTRIM"
+    " ZADD ZINCRBY ZPOPMAX ZPOPMIN ZREM ZREMRANGEBYLEX ZREMRANGEBYRANK ZREMRANGEBYSCORE ";
 
 // The kinds of use of the first key of a command and of the other ones.
 struct KnownUses {
@@ -132,6 +143,11 @@ ChangeKind kind_of_change(const std::vector<std::string>& words) {
   const auto* const found =
       std::ranges::find(known_kinds, upper_case(words.front()), &KnownKind::command);
   return found == known_kinds.end() ? ChangeKind::data : found->kind;
+}
+
+bool has_known_keys(const std::string& command) {
+  return commands_with_leading_key.contains(' ' + command + ' ') ||
+         std::ranges::find(key_places, command, &KeyPlaces::command) != key_places.end();
 }
 
 std::vector<std::size_t> keys_of_change(const std::vector<std::string>& words) {

@@ -23,6 +23,7 @@ enum class ChangeKind : std::uint8_t {
   swap,         // SWAPDB
   script,       // EVAL or FCALL, from servers before Redis 5
   definition,   // of a function library
+  envelope,     // RREPLAY of KeyDB, if it could not be unwrapped
   nothing,      // PING, PUBLISH and others that change no data
 };
 [[nodiscard]] ChangeKind kind_of_change(const std::vector<std::string>& words);
@@ -37,6 +38,8 @@ struct KeyName {
   return std::hash<std::string>()(key) + db * 0x9E3779B97F4A7C15u;
 }
 
+// False for a command whose keys the functions below can only guess. `command` is in upper case.
+[[nodiscard]] bool has_known_keys(const std::string& command);
 // The places of the keys among the words of a command of the kind `data`.
 [[nodiscard]] std::vector<std::size_t> keys_of_change(const std::vector<std::string>& words);
 

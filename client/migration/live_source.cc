@@ -103,6 +103,10 @@ LiveSource::Done LiveSource::read_server(const RedisServer& server) {
     if (facts) {
       RedisSource::Options options = options_.source;
       options.page_done = [&](const ScanPosition& at) {
+        if (at.server.empty()) {
+          watch_slots();
+          return;  // a restart would invalidate the cursor unnoticed
+        }
         reached = at;
         counted = keys_;
         pause = Pause(options_.retry_for);

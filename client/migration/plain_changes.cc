@@ -157,6 +157,9 @@ PlainChanges plain_changes(Words words) {
   if (command == "HPEXPIREAT") {
     return one_change(with_fields_last(std::move(words), 1));
   }
+  if (command == "PEXPIREMEMBERAT" && words.size() == 4) {  // of KeyDB; fails for a set
+    return one_change({"HPEXPIREAT", words[1], words[3], "FIELDS", "1", words[2]});
+  }
   if (command == "XADD" || command == "XTRIM") {
     return plain_addition_or_trim(std::move(words));
   }

@@ -133,7 +133,7 @@ std::expected<void, std::string> RedisConnection::greet(const RedisServer& serve
     if (!context) {
       return std::unexpected(std::string(wrong_tls) + context.error());
     }
-    channel_ = tls::Channel::connect(*context, url.host);
+    channel_ = tls::Channel::connect(*context, server.checks_hostname ? url.host : "");
     set_patience(socket_, short_patience);
     while (channel_->state() == tls::Channel::State::greeting) {
       if (!send_encrypted() || !receive()) {
@@ -212,6 +212,8 @@ RedisConnection::~RedisConnection() {
 }
 
 bool RedisConnection::has_timed_out() const { return error_ == no_answer; }
+
+std::string RedisConnection::time_out() { return error_ = no_answer; }
 
 void RedisConnection::ask(const std::vector<std::string_view>& words) {
   out_ += "*" + std::to_string(words.size()) + "\r\n";

@@ -21,6 +21,7 @@ struct RedisServer {
   std::string authority{};
   std::string certificate{};
   std::string key{};
+  bool checks_hostname = true;  // false: any certificate of the CA will do
 };
 
 struct RedisReply {
@@ -63,6 +64,8 @@ class RedisConnection {
   [[nodiscard]] bool is_broken() const { return !error_.empty(); }
   // True if the connection is unusable because a reply did not come in time.
   [[nodiscard]] bool has_timed_out() const;
+  // Makes it so, for a stream that has fallen silent. Returns the error.
+  std::string time_out();
   // A signal handler may shut the socket down to end a `read`.
   [[nodiscard]] int descriptor() const { return socket_; }
 

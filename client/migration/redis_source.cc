@@ -91,6 +91,11 @@ std::expected<ServerFacts, std::string> ask_facts(RedisConnection& redis) {
   return facts;
 }
 
+std::string ask_info(RedisConnection& redis, std::string_view section, std::string_view name) {
+  const auto info = redis.call({"INFO", section});
+  return info ? std::string(fact(info->text, name)) : "";
+}
+
 // ---------------------------------------------------------------- keys
 
 void RedisSource::ask(const std::vector<std::string_view>& words) {
@@ -122,7 +127,9 @@ RedisSource::Done RedisSource::read(const ScanPosition& from) {
   if (!info) {
     return std::unexpected(info.error());
   }
-  for (const auto& [db, keys] : databases(info->text)) {
+  auto dbs = databases(info->text);
+  dbs.try_emplace(0);  // a proxy may list no database
+  for (const auto& [db, keys] : dbs) {
     if (db >= from.db && options_.wants_db(db)) {
       ScanPosition at{from.server, db, db == from.db ? from.cursor : "0"};
       if (auto read = database(at); !read) {
@@ -248,7 +255,7 @@ RedisSource::Done RedisSource::values(std::span<Key> keys) {
   for (Key& key : keys) {
     Key* one = &key;
     while (!key.cursor.empty()) {
-      if (auto read = pages(std::span(&one, 1)); !read) {
+      if (auto read = key.type == "list" ? long_list(key) : pages(std::span(&one, 1)); !read) {
         return read;
       }
     }
@@ -298,15 +305,14 @@ RedisSource::Done RedisSource::pages(std::span<Key*> keys) {
   return {};
 }
 
-// The cursor of a list is the number of elements that were read, that of a stream the first ID.
+// The cursor of a stream is the first ID.
 void RedisSource::ask_value(const Key& key) {
   const std::string_view command = known(key.type)->command;
   const std::string count = std::to_string(page_items);
   if (key.type == "string") {
     ask({command, key.name});
   } else if (key.type == "list") {
-    const std::string last = std::to_string(leading_number(key.cursor) + page_items - 1);
-    ask({command, key.name, key.cursor, last});
+    ask({command, key.name, "0", std::to_string(page_items - 1)});
   } else if (key.type == "stream") {
     ask({command, key.name, key.cursor, "+", "COUNT", count});
   } else {
@@ -314,20 +320,23 @@ void RedisSource::ask_value(const Key& key) {
   }
 }
 
-std::expected<std::optional<RedisPart>, std::string> RedisSource::value_page(Key& key) {
+std::expected<RedisReply, std::string> RedisSource::answer_about(const Key& key) {
   auto reply = answer();
+  if (!reply || !reply->is_error()) {
+    return reply;
+  }
+  if (reply->is_error("WRONGTYPE")) {
+    left_out_.note("key that changed its type meanwhile", key.name);
+  } else if (!has_moved(*reply, key.name)) {
+    return std::unexpected("\"" + key.name + "\": " + reply->text);
+  }
+  return RedisReply{};
+}
+
+std::expected<std::optional<RedisPart>, std::string> RedisSource::value_page(Key& key) {
+  auto reply = answer_about(key);
   if (!reply) {
     return std::unexpected(reply.error());
-  }
-  if (reply->is_error()) {
-    if (!has_moved(*reply, key.name)) {
-      if (!reply->is_error("WRONGTYPE")) {
-        return std::unexpected("\"" + key.name + "\": " + reply->text);
-      }
-      left_out_.note("key that changed its type meanwhile", key.name);
-    }
-    key.cursor.clear();
-    return std::nullopt;
   }
   RedisPart part{.db = db_,
                  .key = key.name,
@@ -349,7 +358,7 @@ std::expected<std::optional<RedisPart>, std::string> RedisSource::value_page(Key
     if (pages) {
       next = reply->parts[0].text == "0" ? "" : reply->parts[0].text;
     } else if (part.items.size() == page_items) {
-      next = std::to_string(leading_number(key.cursor) + page_items);
+      return std::nullopt;  // `long_list` reads it
     }
   }
   key.cursor = std::move(next);

@@ -9,6 +9,7 @@
 #include <set>
 #include <span>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -28,15 +29,18 @@ struct ScanPosition {
 };
 
 struct ServerFacts {
-  std::string run_id{};
+  std::string run_id{};                        // empty: a restart cannot be detected
   std::uint64_t keys = 0;                      // the current number of keys in all databases
   std::map<std::uint32_t, std::uint64_t> dbs;  // and in each
 };
 [[nodiscard]] std::expected<ServerFacts, std::string> ask_facts(RedisConnection& redis);
+// One field of a section of INFO. Empty if the server does not tell it.
+[[nodiscard]] std::string ask_info(RedisConnection& redis, std::string_view section,
+                                   std::string_view name);
 
-// Reads every key that exists throughout the import, as SCAN guarantees. A collection larger than a
-// page may mix old and new elements if it changes meanwhile. For a consistent snapshot, read a dump
-// file or follow the server instead.
+// Reads every key and element that exists throughout the import, as SCAN guarantees. A collection
+// larger than a page may mix old and new elements if it changes meanwhile, but a list never does.
+// For a consistent snapshot, read a dump file or follow the server instead.
 class RedisSource {
  public:
   struct Options {
@@ -84,6 +88,16 @@ class RedisSource {
   Done pages(std::span<Key*> keys);
   void ask_value(const Key& key);
   [[nodiscard]] std::expected<std::optional<RedisPart>, std::string> value_page(Key& key);
+  // The next reply about the key; nil if the key has moved or has another type now.
+  [[nodiscard]] std::expected<RedisReply, std::string> answer_about(const Key& key);
+  struct ListDigest;
+  Done long_list(Key& key);
+  [[nodiscard]] std::expected<RedisPart, std::string> list_range(const Key& key, std::int64_t first,
+                                                                 std::int64_t last);
+  [[nodiscard]] std::expected<ListDigest, std::string> list_pages(Key& key, std::int64_t length,
+                                                                  bool passes_on);
+  Done list_at_once(Key& key);
+  Done list_by_dump(Key& key);
   Done try_deadlines(const std::string& name);
   Done add_field_deadlines(std::span<RedisPart*> hashes);
   Done rest_of_stream(Key& key);

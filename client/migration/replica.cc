@@ -31,7 +31,7 @@ std::string id_in(std::string_view info, std::string_view name) {
 std::expected<StreamPosition, std::string> head_in(std::string_view info) {
   const auto offset = fact_in(info, "\nmaster_repl_offset:");
   if (!offset) {
-    return std::unexpected("INFO replication has no master_repl_offset");
+    return std::unexpected("it cannot be followed: INFO has no master_repl_offset");
   }
   return StreamPosition{id_in(info, "\nmaster_replid:"), leading_number(*offset)};
 }
@@ -110,12 +110,25 @@ void Replica::set_error(std::string error) {
   error_ = std::move(error);
 }
 
-std::expected<void, std::string> Replica::fetch() {
+// A master sends PING every ten seconds, and empty lines while it prepares a copy.
+std::expected<void, std::string> Replica::receive() {
   auto bytes = redis_->stream(between_looks);
   if (!bytes) {
     return std::unexpected(std::move(bytes.error()));
   }
-  bytes_ += *bytes;
+  if (!bytes->empty()) {
+    heard_ = Clock::now();
+    bytes_ += *bytes;
+  } else if (Clock::now() - heard_ > options_.timeout) {
+    return std::unexpected(redis_->time_out());
+  }
+  return {};
+}
+
+std::expected<void, std::string> Replica::fetch() {
+  if (auto received = receive(); !received) {
+    return received;
+  }
   // The server begins its stream at the first acknowledgement after it has noticed the end of the
   // copy.
   const bool waits_for_stream = has_copy_ && received_ + 1 == begin_.offset;
@@ -127,7 +140,7 @@ std::expected<void, std::string> Replica::fetch() {
 
 // The next line without its end. Empty lines keep the connection alive while the server works.
 std::expected<std::string, std::string> Replica::line() {
-  auto end_of_patience = Clock::now() + options_.timeout;
+  heard_ = Clock::now();
   while (!stop_) {
     bytes_.erase(0, std::min(bytes_.find_first_not_of("\r\n"), bytes_.size()));
     if (const std::size_t end = bytes_.find("\r\n"); end != std::string::npos) {
@@ -135,15 +148,8 @@ std::expected<std::string, std::string> Replica::line() {
       bytes_.erase(0, end + 2);
       return line;
     }
-    auto bytes = redis_->stream(between_looks);
-    if (!bytes) {
-      return std::unexpected(std::move(bytes.error()));
-    }
-    if (!bytes->empty()) {
-      end_of_patience = Clock::now() + options_.timeout;
-      bytes_ += *bytes;
-    } else if (Clock::now() > end_of_patience) {
-      return std::unexpected("it does not answer");
+    if (auto received = receive(); !received) {
+      return std::unexpected(std::move(received.error()));
     }
   }
   return std::unexpected("stopped");
@@ -187,8 +193,12 @@ std::expected<Replica::Answer, std::string> Replica::greet(const StreamPosition&
                              : "it does not let us follow it: " + answer->substr(1));
 }
 
+// FAILOVER promotes the first replica whose offset equals that of the master. An offset within a
+// command never does. WAIT still works, because it appends a command to the stream.
 void Replica::acknowledge() {
-  redis_->ask({"REPLCONF", "ACK", std::to_string(applied_)});
+  const std::uint64_t applied = applied_;
+  const std::uint64_t within_command = applied == 0 ? 1 : applied - 1;
+  redis_->ask({"REPLCONF", "ACK", std::to_string(is_shutting_down_ ? applied : within_command)});
   acknowledged_ = Clock::now();
 }
 
@@ -362,16 +372,15 @@ std::expected<StreamPosition, std::string> ask_head(RedisConnection& redis) {
 
 std::expected<std::vector<std::string>, std::string> ask_streams(RedisConnection& redis) {
   const auto info = redis.call({"INFO", "replication"});
-  const auto head = info ? head_in(info->text) : std::unexpected(info.error());
-  if (!head) {
-    return std::unexpected(head.error());
+  if (!info) {
+    return std::unexpected(info.error());
   }
-  return std::vector{head->stream, id_in(info->text, "\nmaster_replid2:")};
+  return std::vector{id_in(info->text, "\nmaster_replid:"), id_in(info->text, "\nmaster_replid2:")};
 }
 
 void note_lost_master(RedisConnection& redis, LeftOut& left_out) {
   const auto info = redis.call({"INFO", "replication"});
-  if (info && info->text.contains("\nmaster_link_status:down")) {
+  if (info && info->text.contains("_link_status:down")) {  // KeyDB numbers its masters
     left_out.note(
         "writes that the source has missed: it is a replica, and its link to its master is down. "
         "Import from the master",

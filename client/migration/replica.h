@@ -34,7 +34,7 @@ class Replica {
  public:
   struct Options {
     std::chrono::milliseconds retry_for{60'000};
-    std::chrono::milliseconds timeout{60'000};
+    std::chrono::milliseconds timeout{60'000};  // a connection that is silent so long is lost
   };
   // Returns once the server has accepted. `from` may be empty.
   [[nodiscard]] static std::expected<std::unique_ptr<Replica>, std::string> start(
@@ -55,6 +55,8 @@ class Replica {
 
   // Tells the server how much is applied, so that WAIT there knows what is safe here.
   void applied(std::uint64_t offset) { applied_ = offset; }
+  // While the server shuts down, it waits for the acknowledgement of its last byte.
+  void set_shutting_down(bool is_so) { is_shutting_down_ = is_so; }
   [[nodiscard]] std::uint64_t received() const { return received_; }
   // False from the moment that the connection is lost until the server goes on with the stream.
   [[nodiscard]] bool is_connected() const { return is_connected_; }
@@ -78,7 +80,8 @@ class Replica {
   std::expected<Answer, std::string> greet(const StreamPosition& from,
                                            std::chrono::milliseconds patience);
   std::expected<std::string, std::string> line();
-  std::expected<void, std::string> fetch();
+  std::expected<void, std::string> receive();
+  std::expected<void, std::string> fetch();  // and acknowledges
   void run();
   std::expected<void, std::string> receive_copy();
   std::expected<void, std::string> receive_changes();
@@ -95,6 +98,8 @@ class Replica {
   Spool copy_;
   Spool changes_;
   std::chrono::steady_clock::time_point acknowledged_{};
+  std::chrono::steady_clock::time_point heard_{};
+  std::atomic<bool> is_shutting_down_{false};
   std::atomic<std::uint64_t> applied_{0};
   std::atomic<std::uint64_t> received_{0};
   std::atomic<bool> stop_{false};
@@ -123,7 +128,7 @@ struct DumpedValue {
 // have no id.
 [[nodiscard]] std::expected<StreamPosition, std::string> ask_head(RedisConnection& redis);
 // The ids with which a replica may go on at the server: that of its stream, and the one that the
-// stream had before a promotion or a restart.
+// stream had before a promotion or a restart. They are empty if the server has no stream.
 [[nodiscard]] std::expected<std::vector<std::string>, std::string> ask_streams(
     RedisConnection& redis);
 // Notes it if the server is a replica whose link to its master is down.

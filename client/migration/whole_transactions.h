@@ -3,10 +3,12 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <utility>
 #include <vector>
 
 #include "client/migration/change.h"
+#include "client/migration/keydb_envelopes.h"
 #include "client/migration/words.h"
 
 namespace starling::migration {
@@ -19,7 +21,24 @@ class WholeTransactions {
     std::vector<std::uint64_t> ends;  // the offset of the last byte of each change
   };
 
-  void add(Words words, std::uint64_t end) {
+  // `before` and `end`: the offsets of the last bytes of the previous change and of this one.
+  void add(Words words, std::uint64_t before, std::uint64_t end) {
+    auto wrapped = is_word(words.front(), "RREPLAY") ? envelopes_.unwrap(words) : std::nullopt;
+    if (!wrapped) {
+      hold(std::move(words), end);
+      return;
+    }
+    for (Words& command : *wrapped) {  // no run can resume within an envelope
+      const bool is_last = &command == &wrapped->back();
+      hold(std::move(command), is_last ? end : before);
+    }
+  }
+  // Removes and returns the changes before the open MULTI.
+  [[nodiscard]] Changes take() { return std::exchange(whole_, {}); }
+  [[nodiscard]] bool is_open() const { return !open_.words.empty(); }
+
+ private:
+  void hold(Words words, std::uint64_t end) {
     const ChangeKind kind = kind_of_change(words);
     const bool stays_open = kind == ChangeKind::begin || (is_open() && kind != ChangeKind::end);
     open_.words.push_back(std::move(words));
@@ -34,11 +53,8 @@ class WholeTransactions {
     open_.words.clear();
     open_.ends.clear();
   }
-  // Removes and returns the changes before the open MULTI.
-  [[nodiscard]] Changes take() { return std::exchange(whole_, {}); }
-  [[nodiscard]] bool is_open() const { return !open_.words.empty(); }
 
- private:
+  KeyDbEnvelopes envelopes_;
   Changes whole_;
   Changes open_;
 };

@@ -16,6 +16,7 @@ target_sources(starling_cli PRIVATE
   redis_target.cc
   selection.cc
   server_import.cc
+  source_settings.cc
   transfer.cc
   follow/change_applier.cc
   follow/change_applier_batches.cc
@@ -27,6 +28,7 @@ target_sources(starling_cli PRIVATE
   follow/follow_notes.cc
   follow/followed_server.cc
   follow/key_sample.cc
+  follow/message_relay.cc
   follow/postponed_deadlines.cc
   follow/run_fence.cc
   text/json_records.cc

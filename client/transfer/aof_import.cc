@@ -148,7 +148,8 @@ class AofImport {
 
   bool take(migration::Words words, migration::WholeTransactions& changes) {
     pace_.wait(loader_.keys() + applier_.changes());
-    changes.add(std::move(words), ++changes_);
+    changes.add(std::move(words), changes_, changes_ + 1);
+    ++changes_;
     auto whole = changes.take();
     for (std::size_t i = 0; i < whole.words.size(); ++i) {
       if (!applier_.take(std::move(whole.words[i]), whole.ends[i])) {

@@ -26,8 +26,9 @@ std::expected<std::vector<std::string>, std::string> ask_libraries(
   if (reply->is_error()) {  // the user may lack the right, but perhaps there is nothing to read
     const auto memory = redis.call({"INFO", "memory"});
     const bool has_count = memory && memory->text.contains("\nnumber_of_libraries:");
-    if (has_count ? !memory->text.contains("\nnumber_of_libraries:0")
-                  : !reply->is_error("ERR unknown command")) {
+    const bool lacks_functions = reply->is_error("ERR unknown command") ||
+                                 reply->is_error("ERR Unknown subcommand");  // Dragonfly
+    if (has_count ? !memory->text.contains("\nnumber_of_libraries:0") : !lacks_functions) {
       return std::unexpected("FUNCTION LIST: " + reply->text);
     }
   }

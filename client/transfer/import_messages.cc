@@ -18,7 +18,14 @@ std::string_view mend_of(std::string_view error) {
     return "name the certificate of that authority with --redis-ca";
   }
   if (error.contains("certificate that does not name")) {
-    return "write the host in the address as the certificate names it";
+    return "write the host in the address as the certificate names it; if it names none, give "
+           "--redis-ca and --redis-skip-hostname-check";
+  }
+  if (error.contains("changes while it is read")) {
+    return "import with --follow or from a dump file, or stop the clients of that list";
+  }
+  if (error.contains("cannot be followed")) {
+    return "stop its writers, and import without --follow";
   }
   if (migration::is_about_access(error)) {
     return "correct the address, the login, its rights or the certificates, and run the command "

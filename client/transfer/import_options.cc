@@ -47,6 +47,7 @@ const std::vector<SourceOption>& source_options() {
        {server, followed, dump, text},
        "does not help with an append-only file, which is always loaded from its beginning"},
       {"--redis-ca", {server, followed}, for_servers},
+      {"--redis-skip-hostname-check", {server, followed}, for_servers},
       {"--redis-cert", {server, followed}, for_servers},
       {"--redis-key", {server, followed}, for_servers}};
   return options;
@@ -150,6 +151,12 @@ std::expected<migration::RedisServer, Failure> redis_server(const Invocation& ca
   if (call.has("--redis-cert") != call.has("--redis-key")) {
     return std::unexpected(import_usage("--redis-cert and --redis-key belong together"));
   }
+  const bool checks_hostname = !call.has("--redis-skip-hostname-check");
+  if (!checks_hostname && !call.has("--redis-ca")) {
+    return std::unexpected(
+        import_usage("--redis-skip-hostname-check needs --redis-ca: anybody can get a certificate "
+                     "from a public CA"));
+  }
   if (!url->has_tls && (call.has("--redis-ca") || call.has("--redis-cert"))) {
     return std::unexpected(import_usage(
         fmt::format("{}: --redis-ca and --redis-cert are for TLS; write rediss://{} for it", option,
@@ -158,7 +165,8 @@ std::expected<migration::RedisServer, Failure> redis_server(const Invocation& ca
   return migration::RedisServer{.url = std::move(*url),
                                 .authority = call.option("--redis-ca"),
                                 .certificate = call.option("--redis-cert"),
-                                .key = call.option("--redis-key")};
+                                .key = call.option("--redis-key"),
+                                .checks_hostname = checks_hostname};
 }
 
 bool Intake::take(migration::RedisPart part) {

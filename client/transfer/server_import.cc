@@ -23,6 +23,7 @@
 #include "client/transfer/import_messages.h"
 #include "client/transfer/import_options.h"
 #include "client/transfer/key_loader.h"
+#include "client/transfer/source_settings.h"
 
 namespace starling::cli {
 namespace {
@@ -155,12 +156,23 @@ class ServerImport {
     if (!journal.good()) {
       return std::unexpected(journal_failure(call_));
     }
-    return copy(journal, *expected_keys);
+    const std::string writes_before = writes_there();
+    auto summary = copy(journal, *expected_keys);
+    const std::string writes = summary && !options_.loader.is_dry ? writes_there() : "";
+    if (!writes.empty() && writes != writes_before) {
+      tell_of_import(
+          "warning: the source is in use. Writes during the copy may be missing, and so may "
+          "elements that have moved between keys; --follow misses none");
+    }
+    return summary;
   }
 
  private:
   [[nodiscard]] std::function<bool(std::uint32_t)> wants_db() const {
     return [this](std::uint32_t db) { return options_.selection.wants(db); };
+  }
+  std::string writes_there() {
+    return migration::ask_info(redis_, "persistence", "rdb_changes_since_last_save");
   }
   std::expected<std::uint64_t, std::string> keys_there() {
     return migration::count_keys(server_, cluster_, wants_db(), redis_patience);
@@ -191,8 +203,9 @@ class ServerImport {
     migration::note_lost_master(redis_, left_out);
     const auto there = keys_there();
     const bool compares = there && takes_all && !goes_on_;
+    const std::uint64_t lost = loader.refused_keys() + intake.left_out().count();
     return Summary{.done = options_.loader.is_dry ? "would import" : "imported",
-                   .keys = source.keys() - loader.refused_keys() - intake.left_out().count(),
+                   .keys = source.keys() - std::min(source.keys(), lost),
                    .keys_there = compares ? std::optional(*there) : std::nullopt,
                    .left_out = std::move(left_out)};
   }
@@ -269,8 +282,14 @@ int import_from_redis(Session& session, const Invocation& call) {
       return fail(globals, import_usage("import: --ignore-ttl, --dry-run and --journal do not go "
                                         "with --follow"));
     }
-    return follow_redis(session, call, *options, *server, *cluster);
+    const auto refusal = refusal_to_follow(*redis);
+    return refusal ? fail(globals, *refusal)
+                   : follow_redis(session, call, *options, *server, *cluster);
   }
+  if (options->loader.is_dry) {
+    report_source_settings(*redis);
+  }
+  warn_of_member_ttls(*redis);
   const auto summary = ServerImport(session, call, *options, *server, *redis, *cluster).run();
   return summary ? report(globals, *options, *summary) : fail(globals, summary.error());
 }

@@ -18,6 +18,7 @@ starling_test(test_client LABEL unit
     redis_changes_test.cc
     redis_reply_test.cc
     redis_url_test.cc
+    replica_test.cc
     selection_test.cc
     slot_imports_test.cc
     fake_server.cc

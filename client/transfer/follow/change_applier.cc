@@ -31,11 +31,16 @@ std::size_t size_of(const std::vector<std::string>& words) {
   return size;
 }
 
-// True for GEOSEARCHSTORE … BYPOLYGON of Valkey, whose result only the source can tell.
-bool needs_source(const std::vector<std::string>& words) {
-  return words.front() == "GEOSEARCHSTORE" && words.size() > 3 &&
-         std::any_of(words.begin() + 3, words.end(),
-                     [](const std::string& word) { return migration::is_word(word, "BYPOLYGON"); });
+// The name of a change whose result only the source can tell. Empty for other changes.
+std::string name_if_opaque(const std::vector<std::string>& words) {
+  if (migration::is_word(words.front(), "LMOVEM", "KEYDB.HRENAME", "KEYDB.MVCCRESTORE")) {
+    return words.front();
+  }
+  const bool has_polygon = words.front() == "GEOSEARCHSTORE" && words.size() > 3 &&
+                           std::any_of(words.begin() + 3, words.end(), [](const std::string& word) {
+                             return migration::is_word(word, "BYPOLYGON");
+                           });
+  return has_polygon ? "GEOSEARCHSTORE BYPOLYGON" : "";
 }
 
 }  // namespace
@@ -85,6 +90,10 @@ bool ChangeApplier::take(std::vector<std::string> words, std::uint64_t end) {
           options_.replaces
               ? "import a dump, or the file after a BGREWRITEAOF at the source"
               : "empty both databases here, and run the same command again with --fresh");
+      return false;
+    case ChangeKind::envelope:
+      failure_ = import_failure("import: a change of KeyDB (RREPLAY) has an unknown format",
+                                "stop the writers, and import a dump or without --follow");
       return false;
     case ChangeKind::script:
       left_out_.note("script, which a server before Redis 5 passes on instead of its effects", "");
@@ -153,15 +162,16 @@ bool ChangeApplier::add_plain(std::vector<std::string> words, bool is_filtered) 
     note_unreachable(words, uses);
     return false;
   }
-  if (const auto kind = migration::foreign_kind_of_change(words.front()); !kind.empty()) {
+  const std::string opaque = name_if_opaque(words);
+  if (const auto kind = migration::foreign_kind_of_change(words.front());
+      !kind.empty() && opaque.empty()) {
     left_out_.note(std::string(kind), words[uses.front().word]);
     return true;
   }
-  if (needs_source(words) && !options_.read) {
-    left_out_.note("GEOSEARCHSTORE BYPOLYGON, whose result only a running source can tell",
-                   words[1]);
+  if (!opaque.empty() && !options_.read) {
+    left_out_.note(opaque + ", whose result only a running source can tell", words[1]);
   }
-  if (needs_source(words) || !std::ranges::all_of(uses, [&](const KeyUse& use) {
+  if (!opaque.empty() || !std::ranges::all_of(uses, [&](const KeyUse& use) {
         return is_ready(use, words[use.word]);
       })) {
     if (!keep_ready_keys(words, uses)) {
@@ -185,9 +195,14 @@ bool ChangeApplier::is_own_key(const KeyUse& use, const std::string& key) const 
          !known_.contains(hash_of(*target_of(use, key), key));
 }
 
-// Names a change in a database that Redis clients do not have here.
+// Names a skipped change if its keys are unknown, or in a database that Redis clients lack here.
 void ChangeApplier::note_unreachable(const std::vector<std::string>& words,
                                      const std::vector<KeyUse>& uses) {
+  const std::string& command = words.front();
+  if (!migration::has_known_keys(command) && migration::foreign_kind_of_change(command).empty()) {
+    left_out_.note(command + ", an unknown command that may change selected keys", "");
+    return;
+  }
   for (const KeyUse& use : uses) {
     if (use.kind != KeyUse::Kind::reads && selection_.wants(use.db, words[use.word])) {
       left_out_.note(

@@ -7,6 +7,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <thread>
 #include <utility>
@@ -108,6 +109,9 @@ class Follower {
       if (auto ended = await_masters()) {
         return ended;
       }
+      context_.tell(
+          "warning: a cluster does not replicate PUBLISH; move subscribers together with the "
+          "writers");
       servers.clear();
       for (const std::string& master : map_.masters()) {
         servers.push_back(cluster_->server_at(master));
@@ -243,21 +247,37 @@ class Follower {
     bool has_goals = true;
     for (const auto& server : servers_) {
       has_goals = (ends ? server->set_goal() : server->look()) && has_goals;
+      if (ends && server->is_unresponsive()) {
+        return server->incomplete();
+      }
       behind += server->bytes_behind();
     }
     has_goal_ = has_goal_ || (ends && has_goals);
+    const migration::LeftOut losses = left_out();
+    if (auto failure = strict_failure(context_.options, losses)) {
+      return failure;
+    }
+    report_new_kinds(losses);
     if (is_caught_up() && !std::exchange(caught_up_, true)) {
-      context_.tell(
-          "caught up; stop the writers of the old server, and then this command with Ctrl-C");
+      context_.tell(fmt::format(
+          "caught up{}; stop the writers of the old server, and then this command with Ctrl-C",
+          losses.empty() ? "" : ", except for the data named above"));
     }
     progress_.show(changes(), changes(),
                    !is_connected() ? "changes; no connection"
                    : behind == 0   ? "changes; up to date"
                                    : "changes; " + human_bytes(behind) + " behind");
-    if (auto failure = strict_failure(context_.options, left_out())) {
-      return failure;
-    }
     return cluster_ ? watch_cluster() : std::nullopt;
+  }
+
+  // The operator has to know of a loss before the switch. The summary has the numbers.
+  void report_new_kinds(const migration::LeftOut& losses) {
+    for (const auto& [what, kind] : losses.kinds()) {
+      if (reported_kinds_.insert(what).second) {
+        context_.tell("warning: leaving out: " + what +
+                      (kind.examples.empty() ? "" : ": \"" + kind.examples.front() + '"'));
+      }
+    }
   }
 
   // After a signal nobody waits for a server that sends nothing more, or for the retries of a lost
@@ -471,6 +491,7 @@ class Follower {
   migration::LeftOut unread_;  // by the last `settle_slots`
   std::string returned_;       // a master that has failed before, and has other slots now
   std::vector<std::unique_ptr<FollowedServer>> servers_;
+  std::set<std::string> reported_kinds_;  // of data that is left out
   Clock::time_point looked_{};
   std::uint64_t received_ = 0;        // bytes of all servers
   Clock::time_point silent_since_{};  // after a signal

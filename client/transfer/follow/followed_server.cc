@@ -11,6 +11,7 @@
 #include "client/cli/terminal.h"
 #include "client/migration/plain_changes.h"
 #include "client/migration/rdb_reader.h"
+#include "client/migration/redis_source.h"
 #include "client/transfer/import_messages.h"
 #include "client/transfer/key_loader.h"
 
@@ -163,6 +164,7 @@ FollowedServer::Ended FollowedServer::start(bool is_fresh) {
   goal_.reset();
   before_.reset();
   head_.reset();
+  unresponsive_since_.reset();
   auto replica = Replica::start(
       server_,
       mark ? migration::StreamPosition{mark->stream, mark->offset} : migration::StreamPosition{},
@@ -331,9 +333,11 @@ FollowedServer::Ended FollowedServer::apply(std::chrono::milliseconds patience) 
   const std::size_t got = replica_->changes().read(buffer.data(), buffer.size(), patience);
   context_.reads += got > 0 ? 1 : 0;
   parser_.feed({buffer.data(), got});
+  std::uint64_t end = first_ + parser_.position() - 1;
   auto words = parser_.next();
   for (; words && *words; words = parser_.next()) {
-    changes_.add(std::move(**words), first_ + parser_.position() - 1);
+    const std::uint64_t before = std::exchange(end, first_ + parser_.position() - 1);
+    changes_.add(std::move(**words), before, end);
   }
   auto [changes, ends] = changes_.take();
   applier_.set_stream(replica_->stream());  // it has a new id if the server was promoted
@@ -347,7 +351,7 @@ FollowedServer::Ended FollowedServer::apply(std::chrono::milliseconds patience) 
   if (!words) {
     return unreachable(words.error());
   }
-  if (!applier_.flush(got == 0)) {
+  if (!applier_.flush(got == 0) || !publish_messages()) {
     return applier_.failure();
   }
   replica_->applied(applier_.applied());
@@ -372,10 +376,36 @@ FollowedServer::Ended FollowedServer::take(migration::Words words, std::uint64_t
     if (auto ended = follow_slot_import(*event, end)) {
       return ended;
     }
+  } else if (is_application_message(words)) {
+    take_message(words);
   } else if (imports_.hold(applier_.db(), words)) {
     words = {"PING"};  // only the offset moves on
   }
   return applier_.take(std::move(words), end) ? std::nullopt : applier_.failure();
+}
+
+// A channel is selected like a key, so imports that run side by side publish no message twice.
+void FollowedServer::take_message(const migration::Words& message) {
+  if (context_.options.selection.wants(applier_.db(), message[1])) {
+    messages_.add(message);
+  } else if (!std::exchange(has_skipped_messages_, true)) {
+    context_.tell(
+        fmt::format("warning: PUBLISH is not passed on for channels that --keys or --db exclude, "
+                    "such as \"{}\"",
+                    message[1]));
+  }
+}
+
+// A subscriber can read the writes that came before a message, and a resumed run repeats none.
+bool FollowedServer::publish_messages() {
+  if (!messages_.has_messages()) {
+    return true;
+  }
+  if (!applier_.flush(true) || !applier_.save_mark()) {
+    return false;
+  }
+  messages_.publish();
+  return true;
 }
 
 FollowedServer::Ended FollowedServer::follow_slot_import(const migration::SlotImportEvent& event,
@@ -531,7 +561,32 @@ bool FollowedServer::look() {
   if (!head && std::exchange(side_error_, head.error()) != head.error() && is_connected()) {
     context_.tell(fmt::format("{} does not say how far it is: {}", address(), head.error()));
   }
+  if (head) {
+    unresponsive_since_.reset();
+    watch_pauses(**redis);
+  } else if (!unresponsive_since_) {
+    unresponsive_since_ = std::chrono::steady_clock::now();
+  }
   return head.has_value();
+}
+
+bool FollowedServer::is_unresponsive() const {
+  return unresponsive_since_ && std::chrono::steady_clock::now() - *unresponsive_since_ >
+                                    context_.options.loader.retry_for + question_patience;
+}
+
+void FollowedServer::watch_pauses(migration::RedisConnection& redis) {
+  using migration::ask_info;
+  replica_->set_shutting_down(!ask_info(redis, "server", "shutdown_in_milliseconds").empty());
+  const std::string state = ask_info(redis, "replication", "master_failover_state");
+  const bool fails_over = !state.empty() && state != "no-failover";
+  if (!std::exchange(is_failing_over_, fails_over) && fails_over) {
+    context_.tell(
+        fmt::format("warning: {} takes no writes during its FAILOVER, and this import cannot "
+                    "become its master. "
+                    "If it has no other replica, run FAILOVER ABORT there",
+                    address()));
+  }
 }
 
 bool FollowedServer::set_goal() {
@@ -550,6 +605,7 @@ std::uint64_t FollowedServer::bytes_behind() const {
 migration::LeftOut FollowedServer::left_out() const {
   migration::LeftOut all = left_out_;
   all.add(applier_.left_out());
+  all.add(messages_.left_out());
   all.add(missing_);
   return all;
 }

@@ -18,6 +18,7 @@
 #include "client/transfer/follow/change_applier.h"
 #include "client/transfer/follow/follow_notes.h"
 #include "client/transfer/follow/key_sample.h"
+#include "client/transfer/follow/message_relay.h"
 #include "client/transfer/import_options.h"
 
 namespace starling::cli {
@@ -86,6 +87,8 @@ class FollowedServer {
   // True if the goal lies behind the last byte that the server has sent.
   [[nodiscard]] bool waits_for_bytes() const { return !goal_ || replica_->received() < *goal_; }
   [[nodiscard]] std::uint64_t received() const { return replica_->received(); }
+  // True if `look` has failed for longer than --retry-for.
+  [[nodiscard]] bool is_unresponsive() const;
   // The end of an import that cannot get the latest changes.
   [[nodiscard]] Failure incomplete() const;
 
@@ -107,6 +110,10 @@ class FollowedServer {
   // Loads the copy once.
   Ended load_copy(bool is_late);
   Ended take(migration::Words words, std::uint64_t end);
+  void take_message(const migration::Words& message);
+  bool publish_messages();
+  // A server pauses its writers while FAILOVER or SHUTDOWN waits for its replicas.
+  void watch_pauses(migration::RedisConnection& redis);
   // `end`: the offset of the last byte of the event.
   Ended follow_slot_import(const migration::SlotImportEvent& event, std::uint64_t end);
   Ended take_over_slots(const std::string& import, std::uint64_t end);
@@ -123,6 +130,9 @@ class FollowedServer {
   migration::RedisServer server_;
   std::string name_;
   ChangeApplier applier_;
+  MessageRelay messages_{context_.session};
+  bool has_skipped_messages_ = false;
+  bool is_failing_over_ = false;
   std::unique_ptr<migration::Replica> replica_;
   migration::CommandParser parser_;
   migration::WholeTransactions changes_;
@@ -134,6 +144,7 @@ class FollowedServer {
   std::string side_error_;                              // the last one that was told
   std::optional<std::uint64_t> head_;                   // of the stream, when we asked last
   std::optional<std::uint64_t> before_;                 // the head when we asked the time before
+  std::optional<std::chrono::steady_clock::time_point> unresponsive_since_;
   std::uint64_t head_at_start_ = 0;
   std::vector<std::string> streams_at_start_;
   std::optional<std::uint64_t> goal_;
