@@ -72,6 +72,7 @@ starling_library(starling_cli
     cli/json.cc
     cli/learning_commands.cc
     cli/line_editor.cc
+    cli/lost_commands.cc
     cli/member_check.cc
     cli/member_comparison.cc
     cli/node_commands.cc

@@ -44,6 +44,7 @@ SAME(stream_put);
 SAME(scan);
 SAME(export_);
 SAME(backup);
+SAME(begin_restore);
 SAME(why);
 SAME(explain);
 SAME(conflicts);

@@ -87,10 +87,12 @@ starling_library(starling_replica
     replica/objects/keyspace.cc
     replica/objects/list.cc
     replica/objects/list_changes.cc
+    replica/objects/lost_values.cc
     replica/objects/object.cc
     replica/objects/object_fields.cc
     replica/objects/overlay.cc
     replica/objects/pending_ops.cc
+    replica/objects/record_comparison.cc
     replica/objects/restore.cc
     replica/objects/score_order.cc
     replica/objects/set_elements.cc
@@ -108,6 +110,7 @@ starling_library(starling_replica
     replica/replication/replicator_links.cc
     replica/replication/replicator_members.cc
     replica/replication/replicator_messages.cc
+    replica/replication/replicator_predecessors.cc
     replica/replication/replicator_pull.cc
     replica/replication/replicator_push.cc
     replica/replication/replicator_seals.cc

@@ -15,7 +15,7 @@ CORE_ROOMS = {
     "replication": ["state_machine", "base"],
     "state_machine": ["checkpoint", "objects", "conflicts", "memtable", "base"],
     "checkpoint": ["conflicts", "memtable", "base"],
-    "objects": ["memtable", "base"],
+    "objects": ["conflicts", "memtable", "base"],
     "conflicts": ["memtable", "base"],
     "memtable": ["base"],
     "base": [],
@@ -29,7 +29,7 @@ RESP_ROOMS = {
 }
 OUTSIDE_RESP = ["crdt/", "wire/rdb/", "wire/editor_text.h", "wire/glob.h", "wire/trace_context.h", "server/replica/",
                 "server/scripts/"]
-OUTSIDE_THE_CORE = ["crdt/", "storage/store.h", "storage/state_files.h", "wire/messages.h", "server/json_writer.h"]
+OUTSIDE_THE_CORE = ["crdt/", "storage/store.h", "storage/state_files.h", "wire/messages.h", "wire/restore.h", "server/json_writer.h"]
 # Which of our files a folder may include. The first prefix that fits a file decides; "" is every folder of ours.
 BORDERS = [
     ("crdt/", ["crdt/"]),

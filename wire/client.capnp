@@ -78,8 +78,8 @@ struct CommandCode {
   const expire :UInt16 = 13;  # number = milliseconds from now -> integer: 1 if the key exists
   const redis :UInt16 = 14;      # args = words of a Redis command that names keys -> bytes: its reply in RESP2
   const redisRead :UInt16 = 15;  # the same for a command that only reads
-  const restore :UInt16 = 16;    # args[0] = a record of a backup; number 1: write nothing
-                                 # -> integer: number of elements that come back
+  const restore :UInt16 = 16;    # args[0] = a record of a backup; bits of number: 1 write nothing, 2 compare
+                                 # -> integer: number of elements that come back; or bytes: the comparison
   # Sets.
   const setAdd :UInt16 = 20;      # args = elements -> integer: number of new elements
   const setRemove :UInt16 = 21;   # args = elements -> integer: number of elements that existed
@@ -113,6 +113,8 @@ struct CommandCode {
   const export :UInt16 = 61;
   const backup :UInt16 = 62;  # args[0] = cursor, args[1] = hashes of known blocks, number = max bytes
                               # -> list: next cursor, time and version vector, blocks
+  const beginRestore :UInt16 = 63;  # args = version vector of a backup, its predecessors; number 1: change nothing
+                                    # -> integer: 1 if the backup is of another cluster
   # Explanations, as JSON.
   const why :UInt16 = 70;
   const explain :UInt16 = 71;

@@ -353,6 +353,7 @@ bool is_known(CommandCode code) {
     STARLING_COMMAND(taken, TAKEN);
     STARLING_COMMAND(salvage, SALVAGE);
     STARLING_COMMAND(adopt, ADOPT);
+    STARLING_COMMAND(begin_restore, BEGIN_RESTORE);
     STARLING_COMMAND(verify, VERIFY);
     STARLING_COMMAND(repair, REPAIR);
 #undef STARLING_COMMAND

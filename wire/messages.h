@@ -80,9 +80,10 @@ struct Hello {
   std::vector<Member> members;
   std::uint64_t clock_ms = 0;
   bool ready = false;  // false: still loading its first copy of the data, serves no clients
-  std::uint64_t deadline_clock_ms = 0;  // the clock for deadlines; 0: clock_ms
-  std::vector<ProcessClock> clocks;     // those of other processes, unless all clocks agree
-  std::string resp_address;             // host:port of its door for Redis clients, or empty
+  std::uint64_t deadline_clock_ms = 0;        // the clock for deadlines; 0: clock_ms
+  std::vector<ProcessClock> clocks;           // those of other processes, unless all clocks agree
+  std::string resp_address;                   // host:port of its door for Redis clients, or empty
+  std::vector<std::uint64_t> predecessors{};  // node ids (R8.3)
   friend bool operator==(const Hello&, const Hello&) = default;
 };
 
@@ -146,6 +147,7 @@ struct Heartbeat {
 
 struct MemberFacts {
   std::vector<Member> members;
+  std::vector<std::uint64_t> predecessors{};  // as in Hello
   friend bool operator==(const MemberFacts&, const MemberFacts&) = default;
 };
 
@@ -277,8 +279,7 @@ enum class CommandCode : std::uint16_t {
   expire = 13,      // number = milliseconds from now -> integer: 1 if the key exists
   redis = 14,       // args = words of a Redis command that names keys -> bytes: its reply in RESP2
   redis_read = 15,  // the same for a command that only reads
-  restore = 16,     // args[0] = a record of a backup; number 1: write nothing -> integer: elements
-                    // that come back (docs/client-protocol.md)
+  restore = 16,     // args[0] = a record of a backup, number = flags -> see wire/restore.h
   // sets
   set_add = 20,      // args = elements -> integer: number of new elements
   set_remove = 21,   // args = elements -> integer: number of elements that existed
@@ -312,6 +313,9 @@ enum class CommandCode : std::uint16_t {
   export_ = 61,
   backup = 62,  // args[0] = cursor, args[1] = hashes of known blocks, number = max bytes -> list:
                 // next cursor, time and V of the snapshot, blocks
+  // args = V of a backup, its predecessors; number 1: change nothing -> integer: 1 if the backup is
+  // of another cluster
+  begin_restore = 63,
   // explanations, as JSON
   why = 70,
   explain = 71,
@@ -416,10 +420,6 @@ struct Ok {
   friend bool operator==(const Ok&, const Ok&) = default;
 };
 using Result = std::variant<Nil, Ok, std::int64_t, std::string, std::vector<std::string>, Error>;
-// Results of `restore` for a record of which nothing comes back, besides 0: all of it is there.
-inline constexpr std::int64_t restore_expired = -1;     // the deadline of the key has passed
-inline constexpr std::int64_t restore_other_type = -2;  // the key holds another type now
-inline constexpr std::int64_t restore_cut_short = -3;   // a changed list has only earlier parts
 
 struct Response {
   std::uint64_t id = 0;

@@ -99,6 +99,7 @@ struct Hello {
   deadlineClockMs @15 :UInt64;  # the clock by which this process writes deadlines; 0: clockMs
   clocks @16 :List(ProcessClock);  # those of other processes, unless all clocks agree
   respAddress @17 :Text;  # host:port of its door for Redis clients, or empty
+  predecessors @18 :List(UInt64);  # nodes of the clusters whose backups were restored into this one
 }
 
 struct Pull {
@@ -142,6 +143,7 @@ struct Heartbeat {
 
 struct MemberFacts {
   members @0 :List(Member);
+  predecessors @1 :List(UInt64);  # as in Hello
 }
 
 struct DigestRequest {

@@ -65,6 +65,12 @@ void put(capnp::List<schema::StreamHash>::Builder out, const std::vector<StreamH
   }
 }
 
+void put_predecessors(auto out, const std::vector<std::uint64_t>& nodes) {
+  if (!nodes.empty()) {
+    out.setPredecessors(kj::arrayPtr(nodes.data(), nodes.size()));
+  }
+}
+
 void put(schema::Hello::Builder out, const Hello& hello) {
   out.setProtocol(hello.protocol);
   out.setFeatureLevel(hello.feature_level);
@@ -90,6 +96,7 @@ void put(schema::Hello::Builder out, const Hello& hello) {
   if (!hello.resp_address.empty()) {
     out.setRespAddress(as_text(hello.resp_address));
   }
+  put_predecessors(out, hello.predecessors);
 }
 
 // The bytes of put_run before the entries.
@@ -128,7 +135,8 @@ struct PeerEncoder {
         words_of(hello.cluster) + words_of(hello.name) + words_of(hello.resp_address) +
         words_of(hello.applied) + words_of(hello.durable) + words_of(hello.floor) +
         words_of(hello.stable) + words_of_members(hello.members) + words_of_clocks(hello.clocks) +
-        1 + hello.hashes.size() * capnp::sizeInWords<schema::StreamHash>();
+        hello.predecessors.size() + 1 +
+        hello.hashes.size() * capnp::sizeInWords<schema::StreamHash>();
     return build_frame<Root>(words, [&](auto root) { put(root.initHello(), hello); });
   }
 
@@ -211,10 +219,12 @@ struct PeerEncoder {
   }
 
   std::string operator()(const MemberFacts& facts) const {
-    const std::size_t words =
-        capnp::sizeInWords<schema::MemberFacts>() + words_of_members(facts.members);
+    const std::size_t words = capnp::sizeInWords<schema::MemberFacts>() +
+                              words_of_members(facts.members) + facts.predecessors.size();
     return build_frame<Root>(words, [&](auto root) {
-      put(root.initMemberFacts().initMembers(list_size(facts.members.size())), facts.members);
+      auto out = root.initMemberFacts();
+      put(out.initMembers(list_size(facts.members.size())), facts.members);
+      put_predecessors(out, facts.predecessors);
     });
   }
 
@@ -354,7 +364,8 @@ class PeerDecoder {
       case schema::PeerMessage::HEARTBEAT:
         return heartbeat(in.getHeartbeat());
       case schema::PeerMessage::MEMBER_FACTS:
-        return MemberFacts{members(in.getMemberFacts().getMembers())};
+        return MemberFacts{members(in.getMemberFacts().getMembers()),
+                           nodes(in.getMemberFacts().getPredecessors())};
       case schema::PeerMessage::DIGEST_REQUEST:
         return DigestRequest{in.getDigestRequest().getId(), in.getDigestRequest().getWaitMs()};
       case schema::PeerMessage::DIGEST_REPLY:
@@ -392,6 +403,14 @@ class PeerDecoder {
       }
       member.state = static_cast<MemberState>(in.getState());
       member.revision = in.getRevision();
+    }
+    return out;
+  }
+
+  std::vector<std::uint64_t> nodes(capnp::List<std::uint64_t>::Reader list) {
+    std::vector<std::uint64_t> out(checker_.count(list.size(), max_members));
+    for (kj::uint i = 0; i < out.size(); ++i) {
+      out[i] = list[i];
     }
     return out;
   }
@@ -438,6 +457,7 @@ class PeerDecoder {
     out.deadline_clock_ms = in.getDeadlineClockMs();
     out.clocks = clocks(in.getClocks());
     out.resp_address = checker_.text(in.getRespAddress(), max_address_size);
+    out.predecessors = nodes(in.getPredecessors());
     return out;
   }
 
@@ -473,11 +493,7 @@ class PeerDecoder {
     out.deadline_clock_ms = in.getDeadlineClockMs();
     out.clocks = clocks(in.getClocks());
     out.echo = {in.getSentUs(), in.getHeardUs(), in.getHeldUs()};
-    const auto linked = in.getLinked();
-    out.linked.resize(checker_.count(linked.size(), max_members));
-    for (kj::uint i = 0; i < out.linked.size(); ++i) {
-      out.linked[i] = linked[i];
-    }
+    out.linked = nodes(in.getLinked());
     out.open_write_us = in.getOpenWriteUs();
     return out;
   }

@@ -23,5 +23,6 @@ target_sources(starling_cli PRIVATE
   node_questions.cc
   record_loader.cc
   restore_command.cc
+  restore_report.cc
   snapshot_copy.cc)
 target_link_libraries(starling_cli PUBLIC starling_backup_files)

@@ -39,18 +39,23 @@ std::vector<CommandSpec> backup_commands() {
        .summary = "bring back what a backup has and the cluster lacks",
        .positionals = {{.name = "DIR|FILE", .kind = ArgKind::file}},
        .options = {{"--keys", "PATTERN", "only keys that match, as in 'user:*'"},
-                   {"--dry-run", "", "write nothing, and name the keys that would come back"},
+                   {"--dry-run", "",
+                    "write nothing; name the keys that would be written, and say how keys differ"},
+                   {"--replace", "", "give keys that differ the value and TTL of the backup"},
+                   {"--ignore-ttl", "",
+                    "restore keys and fields without TTLs, also those that have expired since"},
                    {"--default-user", "",
                     "bring back the user default and its password although the cluster has keys"},
                    {"--kvd", "PATH",
                     "the program that reads a backup of --files; default: the kvd beside kvctl"}},
        .details =
-           "Never takes anything away. Elements of sets, fields of hashes, members of sorted sets "
-           "and entries of streams that are missing come back; a string, counter or list comes "
-           "back if the key does not exist. Expired data stays away. So a second "
-           "run changes nothing, and a run after an interruption goes on. Of a directory the "
-           "newest backup is taken. --db 3 takes only database 3. Reads and checks the whole "
-           "backup before it writes anything.",
+           "Elements of sets, fields of hashes, members of sorted sets and entries of streams that "
+           "are missing come back; a string, counter or list comes back if the key does not exist. "
+           "Keys that still differ from the backup are named, and only --replace overwrites them. "
+           "A second run changes nothing, and a run after an interruption goes on. Of a directory "
+           "the newest backup is taken. --db 3 takes only database 3. Reads and checks the whole "
+           "backup before it writes anything. After the restore of another cluster's backup, this "
+           "cluster refuses the nodes of that one.",
        .examples = "kvctl restore /var/backups/starling --dry-run\n"
                    "kvctl restore /var/backups/starling --keys 'cart:*'\n"
                    "kvctl restore before-upgrade.backup",

@@ -102,8 +102,7 @@ std::string ConcurrentValues::run_of(std::size_t writer, const Value& value) {
   return bytes;
 }
 
-std::expected<std::uint64_t, cli::Failure> ConcurrentValues::restore() {
-  std::uint64_t restored = 0;
+std::optional<cli::Failure> ConcurrentValues::restore() {
   for (const Value& value : std::exchange(taken_, {})) {
     const ObjectKey& object = value.cell.object;
     const auto missing =
@@ -113,13 +112,9 @@ std::expected<std::uint64_t, cli::Failure> ConcurrentValues::restore() {
                                               .args = {value.record},
                                               .number = 1});
     if (!missing) {
-      return std::unexpected(failure_of(missing.error(), "restore", session_));
+      return failure_of(missing.error(), "restore", session_);
     }
     if (*missing <= 0) {
-      continue;
-    }
-    ++restored;
-    if (only_counts_) {
       continue;
     }
     Command adopt{.code = CommandCode::adopt};
@@ -127,10 +122,10 @@ std::expected<std::uint64_t, cli::Failure> ConcurrentValues::restore() {
       adopt.args.push_back(run_of(i, value));
     }
     if (const auto adopted = session_.client().execute({std::move(adopt)}); !adopted) {
-      return std::unexpected(failure_of(adopted.error(), "restore", session_));
+      return failure_of(adopted.error(), "restore", session_);
     }
   }
-  return restored;
+  return std::nullopt;
 }
 
 }  // namespace starling::backup

@@ -4,7 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <expected>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -21,8 +21,7 @@ namespace starling::backup {
 // these entries like salvaged ones.
 class ConcurrentValues {
  public:
-  ConcurrentValues(cli::Session& session, bool only_counts)
-      : session_(session), only_counts_(only_counts) {}
+  explicit ConcurrentValues(cli::Session& session) : session_(session) {}
 
   // False for most records: call `take` only for the others.
   [[nodiscard]] static bool may_hold(const ObjectRecord& record) {
@@ -30,8 +29,8 @@ class ConcurrentValues {
   }
   // Takes what needs several writers, and returns the rest of the record; empty: nothing is left.
   [[nodiscard]] std::string take(const ObjectRecord& record, std::string_view bytes);
-  // Restores what was taken and does not exist. Returns the number of restored values.
-  [[nodiscard]] std::expected<std::uint64_t, cli::Failure> restore();
+  // Restores what was taken and does not exist.
+  [[nodiscard]] std::optional<cli::Failure> restore();
 
  private:
   struct Value {
@@ -49,7 +48,6 @@ class ConcurrentValues {
   [[nodiscard]] std::string run_of(std::size_t writer, const Value& value);
 
   cli::Session& session_;
-  bool only_counts_;
   std::vector<Value> taken_;
   std::vector<Writer> writers_;
 };

@@ -31,6 +31,7 @@ class Conversion {
     index.node = original.node;
     index.time_ms = original.time_ms;
     index.cut = original.cut;
+    index.predecessors = original.predecessors;
     const auto sent = send_files();
     const auto done = sent ? receive_blocks(records) : sent;
     if (!done) {

@@ -31,6 +31,7 @@ class FileCopy {
         known_(earlier),
         pace_(options.mib_per_second << 20) {
     backup_.index().cluster = options.node.cluster;
+    backup_.index().predecessors = options.node.predecessors;
     backup_.index().node = options.node.name;
   }
 

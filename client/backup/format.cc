@@ -186,6 +186,9 @@ std::string encode_index(const Index& index) {
     }
     put_bytes(facts, index.context);
   }
+  if (!index.predecessors.empty()) {
+    put_bytes(facts, index.predecessors);
+  }
   std::string out;
   put_bytes(out, facts);
   for (const IndexEntry& entry : index.blocks) {
@@ -216,6 +219,9 @@ std::optional<Index> decode_index(std::string_view section, Content content) {
       index.files.push_back({read_name(facts), facts.varint()});
     }
     index.context = facts.bytes();
+  }
+  if (!facts.at_end()) {
+    index.predecessors = facts.bytes();
   }
   while (facts.ok() && in.ok() && !in.at_end()) {
     IndexEntry& entry = index.blocks.emplace_back();

@@ -86,6 +86,7 @@ struct Index {
   std::vector<IndexEntry> blocks;
   std::vector<StateFile> files{};  // empty in a backup of records
   std::string context{};           // kvd needs it to read the files
+  std::string predecessors{};      // of the cluster (R8.3): node ids, u64 each
 
   [[nodiscard]] Content content() const {
     return files.empty() ? Content::records : Content::files;

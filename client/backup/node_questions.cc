@@ -2,11 +2,13 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstdlib>
 
 #include <fmt/format.h>
 
 #include "client/cli/output.h"
 #include "client/cli/status_view.h"
+#include "crdt/varint.h"
 
 namespace starling::backup {
 
@@ -44,6 +46,9 @@ Result<NodeFacts> ask_facts(NodeQuestions& node) {
     if (member.is_away()) {
       facts.members_away += (facts.members_away.empty() ? "" : ", ") + member.name;
     }
+  }
+  for (const std::string& id : view.predecessors) {
+    put_be(facts.predecessors, std::uint64_t{std::strtoull(id.c_str(), nullptr, 10)});
   }
   return facts;
 }

@@ -58,6 +58,7 @@ struct NodeFacts {
   std::string members_away;  // "b, c": the node cannot reach these
   // The least number of operations that the node lacks while it takes no writes; else 0.
   std::int64_t stuck_ops = 0;
+  std::string predecessors{};  // as in Index
 };
 // Fails only if no node answers.
 [[nodiscard]] Result<NodeFacts> ask_facts(NodeQuestions& node);

@@ -9,7 +9,7 @@
 #include "client/backup/snapshot_copy.h"
 #include "client/cli/terminal.h"
 #include "crdt/internal_db.h"
-#include "wire/messages.h"
+#include "wire/restore.h"
 
 namespace starling::backup {
 namespace {
@@ -39,25 +39,41 @@ std::size_t entry_bytes(const ObjectRecord& record, std::string_view encoded) {
          (record.key.size() + group) * std::max<std::size_t>(1, record.items.size()) + 32;
 }
 
+wire::RecordComparison comparison_in(const Value& answer) {
+  if (const auto* bytes = std::get_if<std::string>(&answer)) {
+    return wire::RecordComparison::decode(*bytes).value_or(wire::RecordComparison());
+  }
+  const auto* result = std::get_if<std::int64_t>(&answer);
+  return {.result = result == nullptr ? 0 : *result};
+}
+
 }  // namespace
 
-RecordLoader::RecordLoader(cli::Session& session, bool only_counts, OnRestored on_restored)
+RecordLoader::RecordLoader(cli::Session& session, OnKey on_key)
     : session_(session),
-      only_counts_(only_counts),
-      on_restored_(std::move(on_restored)),
+      on_key_(std::move(on_key)),
       client_(patient_options(session)),
       node_(session, client_, "restore",
             session.globals().nodes.size() > 1
                 ? "up to a minute for it, and then goes on at another node of -n"
                 : "up to a minute for it") {}
 
-bool RecordLoader::add(const ObjectRecord& record, std::string_view bytes) {
+bool RecordLoader::add(const ObjectRecord& record, std::string_view bytes, std::int64_t flags,
+                       bool replaces) {
+  const ObjectKey key{record.db, record.key};
+  const bool is_first = std::exchange(last_added_, key) != key;
+  if (is_first && replaces) {
+    request_.commands.push_back(
+        {.code = CommandCode::del, .db = record.db, .key = std::string(record.key)});
+  }
   request_.commands.push_back({.code = CommandCode::restore,
                                .db = record.db,
                                .key = std::string(record.key),
                                .args = {std::string(bytes)},
-                               .number = only_counts_ ? 1 : 0});
-  request_.parts.push_back({record.db, std::string(record.key), record.kind, record.before});
+                               .number = flags});
+  request_.parts.push_back({record.db, std::string(record.key), record.kind, is_first,
+                            (flags & wire::restore_dry_run) == 0, replaces,
+                            request_.commands.size() - 1});
   request_.bytes += entry_bytes(record, bytes);
   if (request_.commands.size() >= request_records || request_.bytes >= request_bytes) {
     send();
@@ -105,55 +121,46 @@ void RecordLoader::settle() {
     }
     return;
   }
-  for (std::size_t i = 0; i < std::min(parts.size(), reply->values.size()); ++i) {
-    const auto* answer = std::get_if<std::int64_t>(&reply->values[i]);
-    count(parts[i], answer == nullptr ? 0 : *answer);
-  }
-}
-
-void RecordLoader::count(const Part& part, std::int64_t answer) {
-  if (!has_key_ || key_.db != part.db || key_.key != part.key) {
-    end_key();
-    has_key_ = true;
-    key_ = part;
-    key_answer_ = answer;
-  } else if (answer > 0) {
-    key_answer_ = std::max<std::int64_t>(key_answer_, 0) + answer;
-  } else if (answer == wire::restore_cut_short ||
-             (!only_counts_ && part.kind == RecordKind::list && answer == 0 && key_answer_ > 0)) {
-    is_cut_short_ = true;
-  }
-  if (part.kind != RecordKind::stream_state && !is_internal(part.db, part.key)) {
-    counts_.elements += static_cast<std::uint64_t>(std::max<std::int64_t>(answer, 0));
-  }
-}
-
-// Scripts, functions and users are no keys.
-void RecordLoader::end_key() {
-  if (!std::exchange(has_key_, false) || is_internal(key_.db, key_.key)) {
-    return;
-  }
-  if (std::exchange(is_cut_short_, false)) {
-    ++counts_.cut_short;
-    cli::print_note(
-        session_.globals(), "restore",
-        fmt::format(
-            "the list \"{}\" of database {} has only a first part of the saved one: a client "
-            "has trimmed it, or changed it during a restore. To return to the saved "
-            "list, delete it and restore again",
-            cli::escaped_key(key_.key), key_.db));
-    if (key_answer_ <= 0) {
-      return;
+  for (const Part& part : parts) {
+    if (part.command < reply->values.size()) {
+      count(part, reply->values[part.command]);
     }
   }
-  if (key_answer_ > 0) {
-    ++counts_.restored;
-    on_restored_(key_.db, key_.key);
-  } else {
-    ++(key_answer_ == wire::restore_expired      ? counts_.expired
-       : key_answer_ == wire::restore_other_type ? counts_.other_type
-                                                 : counts_.unchanged);
+}
+
+void RecordLoader::count(const Part& part, const Value& answer) {
+  const wire::RecordComparison found = comparison_in(answer);
+  if (part.is_first || !outcome_) {
+    end_key();
+    outcome_ = {.db = part.db,
+                .key = part.key,
+                .is_replaced = part.replaces,
+                .is_compared = std::holds_alternative<std::string>(answer),
+                .has_expired = true,
+                .has_other_ttl = found.has_other_ttl,
+                .added = found.size};
   }
+  KeyOutcome& key = *outcome_;
+  if (found.result > 0) {
+    key.is_written = true;
+    key.restored += part.kind == RecordKind::stream_state ? 0 : found.result;
+  } else {
+    key.missing += found.missing;
+  }
+  key.changed += found.changed;
+  key.added = std::max<std::int64_t>(0, key.added - found.equal - found.changed);
+  key.has_expired &= found.result == wire::restore_expired;
+  key.has_other_type |= found.result == wire::restore_other_type;
+  key.is_cut_short |=
+      found.result == wire::restore_cut_short ||
+      (part.writes && part.kind == RecordKind::list && found.result == 0 && key.is_written);
+}
+
+void RecordLoader::end_key() {
+  if (outcome_ && !failure_ && !is_internal(outcome_->db, outcome_->key)) {
+    on_key_(*outcome_);
+  }
+  outcome_.reset();
 }
 
 std::optional<cli::Failure> RecordLoader::finish() {
@@ -162,6 +169,7 @@ std::optional<cli::Failure> RecordLoader::finish() {
     settle();
   }
   end_key();
+  last_added_.reset();
   return failure_;
 }
 

@@ -20,29 +20,44 @@
 
 namespace starling::backup {
 
-// Each key counts once, but a list may be both restored and cut short.
-struct RestoreCounts {
-  std::uint64_t restored = 0;    // keys of which something came back
-  std::uint64_t unchanged = 0;   // all of it is there
-  std::uint64_t expired = 0;     // the deadline has passed
-  std::uint64_t other_type = 0;  // the key holds another type now
-  std::uint64_t elements = 0;    // that came back: values, elements, fields, members, entries
-  std::uint64_t cut_short = 0;   // lists that somebody changed between two of their parts
+// The outcome of all records of a key. Numbers are elements, as in wire::RecordComparison.
+struct KeyOutcome {
+  std::uint8_t db = 0;
+  std::string key;
+  bool is_replaced = false;
+  bool is_compared = false;  // the key existed with this type, and the node can compare
+  bool has_expired = false;
+  bool is_written = false;
+  std::int64_t restored = 0;
+
+  // The differences from the backup that are left.
+  bool has_other_type = false;
+  bool has_other_ttl = false;
+  bool is_cut_short = false;  // a list that somebody changed between two of its parts
+  std::int64_t missing = 0;
+  std::int64_t changed = 0;
+  std::int64_t added = 0;
+
+  [[nodiscard]] bool differs() const {
+    return !has_expired && (has_other_type || has_other_ttl || is_cut_short || missing > 0 ||
+                            changed > 0 || added > 0);
+  }
 };
 
 // Sends several atomic requests at a time. The parts of one key follow each other.
 class RecordLoader {
  public:
-  using OnRestored = std::function<void(std::uint8_t db, const std::string& key)>;
+  using OnKey = std::function<void(const KeyOutcome&)>;
 
-  // `only_counts`: the node writes nothing. `on_restored` hears of each key that comes back.
-  RecordLoader(cli::Session& session, bool only_counts, OnRestored on_restored);
+  // `on_key` does not hear of scripts, functions and users.
+  RecordLoader(cli::Session& session, OnKey on_key);
 
+  // `flags`: see wire/restore.h. `replaces`: deletes the key in the request of its first record.
   // False if the loader has failed. All later calls fail, too.
-  bool add(const ObjectRecord& record, std::string_view bytes);
+  bool add(const ObjectRecord& record, std::string_view bytes, std::int64_t flags,
+           bool replaces = false);
   [[nodiscard]] std::optional<cli::Failure> finish();
 
-  [[nodiscard]] const RestoreCounts& counts() const { return counts_; }
   // For other questions to the node that gets the records.
   [[nodiscard]] NodeQuestions& node() { return node_; }
 
@@ -51,7 +66,10 @@ class RecordLoader {
     std::uint8_t db = 0;
     std::string key;
     RecordKind kind = RecordKind::string;
-    std::uint64_t before = 0;
+    bool is_first = false;  // of its key
+    bool writes = false;
+    bool replaces = false;
+    std::size_t command = 0;  // its index in the request
   };
   struct Request {
     std::vector<Command> commands;
@@ -64,23 +82,18 @@ class RecordLoader {
   };
   void send();
   void settle();
-  void count(const Part& part, std::int64_t answer);
+  void count(const Part& part, const Value& answer);
   void end_key();
 
   cli::Session& session_;
-  bool only_counts_;
-  OnRestored on_restored_;
+  OnKey on_key_;
   Client client_;
   NodeQuestions node_;
   Request request_;
   std::deque<UnderWay> under_way_;
   std::optional<cli::Failure> failure_;
-  // The key whose answers are being counted.
-  Part key_;
-  std::int64_t key_answer_ = 0;  // elements that came back, or the last answer below 0
-  bool has_key_ = false;
-  bool is_cut_short_ = false;
-  RestoreCounts counts_;
+  std::optional<ObjectKey> last_added_;
+  std::optional<KeyOutcome> outcome_;  // of the key whose answers are being counted
 };
 
 }  // namespace starling::backup

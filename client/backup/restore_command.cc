@@ -2,13 +2,13 @@
 #include <cstddef>
 #include <numeric>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
 #include <fmt/format.h>
-#include <nlohmann/json.hpp>
 
 #include "client/backup/cluster_data.h"
 #include "client/backup/commands.h"
@@ -16,16 +16,23 @@
 #include "client/backup/conversion.h"
 #include "client/backup/reading.h"
 #include "client/backup/record_loader.h"
+#include "client/backup/restore_report.h"
 #include "client/backup/snapshot_copy.h"
-#include "client/cli/json.h"
 #include "client/cli/terminal.h"
 #include "client/transfer/follow/follow_notes.h"
 #include "wire/glob.h"
+#include "wire/restore.h"
 
 namespace starling::backup {
 namespace {
 
-using Json = nlohmann::ordered_json;
+ObjectRecord without_ttls(ObjectRecord record) {
+  record.expires_ms = 0;
+  for (std::size_t i = 2; record.kind == RecordKind::hash && i < record.items.size(); i += 3) {
+    record.items[i] = {};
+  }
+  return record;
+}
 
 class RestoreRun {
  public:
@@ -34,9 +41,12 @@ class RestoreRun {
         backup_(backup),
         only_counts_(call.has("--dry-run")),
         wants_default_user_(call.has("--default-user")),
-        concurrent_(session, only_counts_),
-        loader_(session, only_counts_,
-                [this](std::uint8_t db, const std::string& key) { name(db, key); }) {
+        replaces_(call.has("--replace")),
+        ignores_ttl_(call.has("--ignore-ttl")),
+        flags_(only_counts_ ? wire::restore_dry_run : 0),
+        report_(session.globals(), only_counts_, replaces_),
+        concurrent_(session),
+        loader_(session, [this](const KeyOutcome& key) { on_key(key); }) {
     if (call.has("--keys")) {
       pattern_ = call.option("--keys");
       glob_ = Glob(*pattern_);
@@ -62,16 +72,15 @@ class RestoreRun {
                    .cause = {},
                    .advice = pattern_ ? "`*` stands for any text: 'user:*'" : ""});
     }
-    if (const auto refusal = look_at_cluster()) {
-      return fail(session_.globals(), *refusal);
+    for (const auto step :
+         {&RestoreRun::look_at_cluster, &RestoreRun::begin, &RestoreRun::plan_replacements,
+          &RestoreRun::send_keys, &RestoreRun::send_cluster_data}) {
+      if (const auto failure = (this->*step)()) {
+        return fail(session_.globals(), *failure);
+      }
     }
-    const auto sent = send();
-    auto failure = sent ? finish() : std::optional(failure_of(sent.error(), "restore"));
-    if (failure) {
-      return fail(session_.globals(), *failure);
-    }
-    report_cluster_changes();
-    return report();
+    report_.finish(backup_.file().path(), changes_);
+    return cli::exit_ok;
   }
 
  private:
@@ -112,32 +121,92 @@ class RestoreRun {
     return std::nullopt;
   }
 
-  bool add(const ObjectRecord& record, std::string_view bytes) {
-    const bool is_users = record.db == internal_db && record.key == users_key;
-    if (is_users || ConcurrentValues::may_hold(record)) {
-      if (std::string rest = concurrent_.take(record, bytes); !rest.empty()) {
-        users_.push_back(std::move(rest));
-      }
-      return true;
+  // The node learns whose backup this is before the first write, so that even an interrupted
+  // restore keeps the nodes of that cluster out (R8.3).
+  std::optional<cli::Failure> begin() {
+    const auto is_foreign = loader_.node().ask_for<std::int64_t>(
+        {.code = CommandCode::begin_restore,
+         .args = {backup_.index().cut, backup_.index().predecessors},
+         .number = flags_});
+    if (!is_foreign && (is_foreign.error().code != ErrorCode::unsupported || replaces_)) {
+      return failure_of(is_foreign.error(), "restore", session_, loader_.node().is_greeted());
     }
-    return loader_.add(record, bytes);
+    if (!is_foreign) {
+      note(
+          "warning: the node is older than 0.3.0. Keys that it leaves unchanged may differ from "
+          "the backup, and it does not refuse nodes of the backup's cluster; upgrade it and "
+          "restore again");
+      return std::nullopt;
+    }
+    flags_ |= wire::restore_compares;
+    if (*is_foreign != 0) {
+      note(fmt::format("the backup is of another cluster, whose nodes this one {}",
+                       only_counts_ ? "would refuse" : "refuses from now on"));
+    }
+    return std::nullopt;
+  }
+
+  // Only the last record of a key shows that it is equal, so a dry run has to come first.
+  std::optional<cli::Failure> plan_replacements() {
+    is_planning_ = replaces_ && !only_counts_;
+    auto failure = is_planning_ ? send_keys() : std::nullopt;
+    is_planning_ = false;
+    return failure;
+  }
+
+  void on_key(const KeyOutcome& key) {
+    if (!is_planning_) {
+      report_.add(key);
+    } else if (key.differs()) {
+      to_replace_.insert({key.db, key.key});
+    }
+  }
+
+  std::optional<cli::Failure> send_keys() {
+    const auto sent = send();
+    return sent ? loader_.finish() : std::optional(failure_of(sent.error(), "restore"));
+  }
+
+  bool add(const ObjectRecord& record, std::string_view bytes) {
+    if (!ignores_ttl_) {
+      return load(record, bytes);
+    }
+    const ObjectRecord persistent = without_ttls(record);
+    return load(persistent, bytes_of_record(persistent));
+  }
+
+  bool load(const ObjectRecord& record, std::string_view bytes) {
+    const std::int64_t dry_run = flags_ | wire::restore_dry_run;
+    if (is_planning_ || only_counts_) {
+      return loader_.add(record, bytes, dry_run);
+    }
+    const bool is_taken =
+        ConcurrentValues::may_hold(record) && concurrent_.take(record, bytes).empty();
+    return loader_.add(record, bytes, is_taken ? dry_run : flags_,
+                       to_replace_.contains({record.db, record.key}));
   }
 
   // Users come last, because they may take away the rights of this client.
-  std::optional<cli::Failure> finish() {
+  std::optional<cli::Failure> send_cluster_data() {
+    if (only_counts_) {
+      return std::nullopt;
+    }
+    std::vector<std::string> users;
     for (const std::string& bytes : changes_.records) {
-      (void)add(*decode_record(bytes), bytes);
+      if (const ObjectRecord record = *decode_record(bytes); record.key != users_key) {
+        (void)loader_.add(record, bytes, 0);
+      } else if (std::string rest = concurrent_.take(record, bytes); !rest.empty()) {
+        users.push_back(std::move(rest));
+      }
     }
     if (auto failure = loader_.finish()) {
       return failure;
     }
-    const auto values = concurrent_.restore();
-    if (!values) {
-      return values.error();
+    if (auto failure = concurrent_.restore()) {
+      return failure;
     }
-    concurrent_values_ = *values;
-    for (const std::string& bytes : users_) {
-      (void)loader_.add(*decode_record(bytes), bytes);
+    for (const std::string& bytes : users) {
+      (void)loader_.add(*decode_record(bytes), bytes, 0);
     }
     return loader_.finish();
   }
@@ -206,82 +275,20 @@ class RestoreRun {
           return goes_on ? FileResult<void>() : std::unexpected(goes_on.error());
         }
         keys += blocks[block].head.keys;
-        progress.show(keys / passes, keys / passes, only_counts_ ? "compares" : "restores");
+        progress.show(keys / passes, keys / passes,
+                      only_counts_ || is_planning_ ? "compares" : "restores");
       }
     }
     return {};
-  }
-
-  void name(std::uint8_t db, const std::string& key) const {
-    if (!only_counts_) {
-      return;
-    }
-    if (session_.globals().json) {
-      cli::print_line(fmt::format(R"({{"db":{},"key":{}}})", db, cli::json_bytes(key)));
-    } else {
-      cli::print_line(db == 0 ? cli::escaped(key)
-                              : fmt::format("{}  (database {})", cli::escaped(key), db));
-    }
-  }
-
-  void report_cluster_changes() const {
-    for (const std::string& warning : changes_.warnings) {
-      note("warning: " + warning);
-    }
-    const std::string_view verb = only_counts_ ? "would come back" : "came back";
-    if (!changes_.scripts.empty()) {
-      note(fmt::format("scripts that {}: {}", verb, changes_.scripts.size()));
-    }
-    if (!changes_.libraries.empty()) {
-      note(fmt::format("libraries that {}: {}", verb, fmt::join(changes_.libraries, ", ")));
-    }
-    if (!changes_.users.empty()) {
-      note(fmt::format("users that {}: {}", verb, fmt::join(changes_.users, ", ")));
-    }
-    if (changes_.needs_login) {
-      note(fmt::format(
-          "warning: {} a login, because the user default of the backup has a password or is off",
-          only_counts_ ? "after the restore every client would need"
-                       : "from now on every client needs"));
-    }
-  }
-
-  [[nodiscard]] int report() const {
-    RestoreCounts counts = loader_.counts();
-    counts.restored += concurrent_values_;
-    counts.elements += concurrent_values_;
-    if (session_.globals().json) {
-      cli::print_line(Json{{"restored", counts.restored},
-                           {"elements", counts.elements},
-                           {"unchanged", counts.unchanged},
-                           {"expired", counts.expired},
-                           {"other_type", counts.other_type},
-                           {"cut_short", counts.cut_short},
-                           {"file", backup_.file().path()},
-                           {"scripts", changes_.scripts.size()},
-                           {"libraries", changes_.libraries},
-                           {"users", changes_.users},
-                           {"needs_login", changes_.needs_login}}
-                          .dump(-1, ' ', false, Json::error_handler_t::replace));
-      return cli::exit_ok;
-    }
-    std::string text = fmt::format("{} {} keys with {} elements; {} had nothing missing",
-                                   only_counts_ ? "would restore" : "restored", counts.restored,
-                                   counts.elements, counts.unchanged);
-    const auto add = [&](std::uint64_t number, std::string_view what) {
-      text += number == 0 ? "" : fmt::format("; {} {}", number, what);
-    };
-    add(counts.expired, "have expired");
-    add(counts.other_type, "hold another type now and stay as they are");
-    add(counts.cut_short, "lists are not whole, because somebody changed them meanwhile");
-    fmt::print(stderr, "{}\n", text);
-    return cli::exit_ok;
   }
 
   cli::Session& session_;
   const Backup& backup_;
   bool only_counts_;
   bool wants_default_user_;
+  bool replaces_;
+  bool ignores_ttl_;
+  std::int64_t flags_;  // of the command `restore`
   std::optional<std::string> pattern_;
   Glob glob_{"*"};                   // of `pattern_`
   std::optional<std::uint8_t> db_;   // --db; otherwise all
@@ -289,9 +296,10 @@ class RestoreRun {
   std::uint64_t wanted_ = 0;         // records
   std::vector<std::string> cluster_records_;  // the wanted ones of database 255
   ClusterChanges changes_;
-  std::vector<std::string> users_;  // their records
+  bool is_planning_ = false;
+  std::set<ObjectKey> to_replace_;
+  RestoreReport report_;
   ConcurrentValues concurrent_;
-  std::uint64_t concurrent_values_ = 0;  // that came back
   RecordLoader loader_;
 };
 

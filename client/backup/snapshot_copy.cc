@@ -34,6 +34,7 @@ class SnapshotCopy {
 
   std::expected<Index, cli::Failure> run() {
     index_.cluster = options_.node.cluster;
+    index_.predecessors = options_.node.predecessors;
     index_.node = options_.node.name;
     KnownBlocks nothing(nullptr);
     Part opening{.known = std::move(nothing)};
@@ -266,7 +267,7 @@ cli::Failure failure_of(const Error& error, std::string_view command, const cli:
       cli::describe(error, command, session.where(), is_greeted || session.greeted());
   if (error.code == ErrorCode::unsupported) {
     failure.what =
-        fmt::format("{}: this node is of an older version and knows no backups", command);
+        fmt::format("{}: this node is of an older version, which cannot do this", command);
     failure.cause = "the cluster is being upgraded";
     failure.advice = "upgrade the node, or name one of the new version with -n ADDR";
   }

@@ -66,13 +66,32 @@ std::vector<CommandSpec> cluster_commands() {
        .summary = "what lost to a write that had not seen it, newest first",
        .positionals = {{.name = "KEY", .kind = ArgKind::key, .optional = true}},
        .options = {{"--limit", "N", "at most N of them (100)"}},
-       .details =
-           "The journal of the addressed node: what was lost, to what, when and between which "
-           "nodes. "
-           "It survives restarts and keeps the latest 10,000 (kvd --conflict-lines); what lost "
-           "is kept as it begins, up to 64 bytes. With KEY only what happened to that key.",
+       .details = "The journal of the addressed node: what was lost, to what, when and between "
+                  "which nodes. It survives restarts and keeps the latest 10,000 (kvd "
+                  "--conflict-lines), with the first 64 bytes of each value; `kvctl lost` prints "
+                  "whole values. With KEY only what happened to that key.",
        .examples = "kvctl conflicts\nkvctl conflicts greeting --limit 5 -o json",
        .run = run_conflicts},
+      {.name = "lost",
+       .group = "Cluster",
+       .summary = "print the whole values of a key that lost a conflict",
+       .positionals = {{.name = "KEY", .kind = ArgKind::key}, {.name = "ID", .optional = true}},
+       .options = {},
+       .details = "A value that lost stays stored until the next write of its string, field, "
+                  "member or list element. Prints each with its ID; with ID only that value. Exit "
+                  "code 3 if there is none.",
+       .examples = "kvctl lost greeting\nkvctl lost greeting berlin:31622400:7",
+       .run = run_lost},
+      {.name = "promote",
+       .group = "Cluster",
+       .summary = "make a value that lost a conflict the winner",
+       .positionals = {{.name = "KEY", .kind = ArgKind::key}, {.name = "ID", .optional = true}},
+       .options = {},
+       .details =
+           "The value replaces the winner on all nodes, and TTLs stay. If several values have "
+           "lost, name one by its ID from `kvctl lost`. Exit code 3 if it is not stored any more.",
+       .examples = "kvctl promote greeting\nkvctl promote greeting berlin:31622400:7",
+       .run = run_promote},
       {.name = "partition",
        .group = "Cluster",
        .summary = "cut this node off from others",

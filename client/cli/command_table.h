@@ -156,6 +156,8 @@ int run_salvage(Session& session, const Invocation& call);
 int run_why(Session& session, const Invocation& call);
 int run_explain(Session& session, const Invocation& call);
 int run_conflicts(Session& session, const Invocation& call);
+int run_lost(Session& session, const Invocation& call);
+int run_promote(Session& session, const Invocation& call);
 int run_verify(Session& session, const Invocation& call);
 int run_repair(Session& session, const Invocation& call);
 int run_health(Session& session, const Invocation& call);

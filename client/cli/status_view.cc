@@ -56,6 +56,7 @@ std::expected<StatusView, std::string> parse_status(std::string_view json) {
   view.certificate_expires = text(document, "certificate_expires");
   view.cells = number(document, "cells", -1);
   add_texts(document, "reasons", view.reasons);
+  add_texts(document, "predecessors", view.predecessors);
   view.stalled = text(document, "stalled");
   bool equal = true;
   if (const auto members = document.find("members");

@@ -42,6 +42,7 @@ struct StatusView {
   std::int64_t cells = -1;
   std::vector<std::string> reasons;  // why the node is not ready, or problems of a ready node
   std::vector<MemberView> members;
+  std::vector<std::string> predecessors;  // node ids
 };
 
 [[nodiscard]] std::expected<StatusView, std::string> parse_status(std::string_view json);

@@ -5,6 +5,7 @@
 
 #include "server/resp/access/native_rights.h"
 #include "wire/codec.h"
+#include "wire/restore.h"
 #include "wire/tls/channel.h"
 #include "wire/trace_context.h"
 
@@ -279,7 +280,8 @@ void ClientSession::audit(const wire::Request& request) {
         action.append(" ").append(name);
       }
       tools->audit(action.substr(0, longest), user_->name, connection_->remote());
-    } else if (command.code == wire::CommandCode::restore && command.number != 1 &&
+    } else if (command.code == wire::CommandCode::restore &&
+               (command.number & wire::restore_dry_run) == 0 &&
                !std::exchange(has_restored_, true)) {
       tools->audit("request to restore", user_->name, connection_->remote());
     }

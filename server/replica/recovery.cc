@@ -93,7 +93,7 @@ StoreResult<void> check_internal_keys(const Store& store, Group& group) {
 // Each is nullopt if it was never stored (facts.h).
 struct StoredFacts {
   std::optional<std::string> cluster, node, origin, members, features, joined, promises, ends,
-      fence, clocks, damage;
+      fence, clocks, damage, predecessors;
 };
 
 StoreResult<StoredFacts> read_facts(const Store& store) {
@@ -108,7 +108,8 @@ StoreResult<StoredFacts> read_facts(const Store& store) {
                                     {fact_ends, &facts.ends},
                                     {fact_fence, &facts.fence},
                                     {fact_clocks, &facts.clocks},
-                                    {fact_damage, &facts.damage}}) {
+                                    {fact_damage, &facts.damage},
+                                    {fact_predecessors, &facts.predecessors}}) {
     auto stored = store.get_fact(name);
     if (!stored) {
       return std::unexpected(stored.error());
@@ -164,10 +165,12 @@ Replicator::Known known_in(const StoredFacts& facts) {
     ByteReader in(*facts.origin);
     previous = read_origin(in);
   }
-  return {previous, Members::decode(facts.members.value_or("")).value_or(Members()),
+  return {previous,
+          Members::decode(facts.members.value_or("")).value_or(Members()),
           decode_features(facts.features.value_or("")),
           SealPromises::decode(facts.promises.value_or("")).value_or(SealPromises()),
-          facts.fence.value_or("")};
+          facts.fence.value_or(""),
+          decode_node_ids(facts.predecessors.value_or(""))};
 }
 
 }  // namespace

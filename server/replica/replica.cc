@@ -202,6 +202,10 @@ void Replica::Impl::collect_facts(Effects& effects) {
   if (store_.has_room(0) && replicator_.members_changed()) {
     effects.facts.push_back({std::string(fact_members), replicator_.members().encode()});
   }
+  if (store_.has_room(0) && replicator_.predecessors_changed()) {
+    effects.facts.push_back(
+        {std::string(fact_predecessors), encode_node_ids(replicator_.predecessors())});
+  }
   if (replicator_.promises_changed()) {
     effects.facts.push_back({std::string(fact_promises), replicator_.promises().encode()});
   }
@@ -364,6 +368,7 @@ StoreResult<std::string> Replica::why(const ObjectKey& key) { return impl_->expl
 StoreResult<std::string> Replica::explain(const ObjectKey& key) {
   return impl_->explainer().explain(key);
 }
+std::string Replica::node_name(std::uint64_t node) { return impl_->explainer().names()(node); }
 std::string Replica::conflicts(const ConflictQuery& query) {
   return journal_json(impl_->group().conflicts(), query, impl_->explainer().names());
 }

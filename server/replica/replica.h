@@ -180,6 +180,7 @@ class Replica {
   // Unix ms: entries that this node has not seen yet were written then or later, on all nodes. 0 if
   // a member was never heard.
   [[nodiscard]] std::uint64_t horizon_ms(Now now);
+  [[nodiscard]] std::string node_name(std::uint64_t node);
   [[nodiscard]] std::uint64_t node() const;
   // V, which is also the session token.
   [[nodiscard]] const VersionVector& applied() const;

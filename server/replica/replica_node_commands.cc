@@ -5,7 +5,9 @@
 #include <utility>
 #include <vector>
 
+#include "crdt/varint.h"
 #include "server/replica/replica_impl.h"
+#include "wire/restore.h"
 
 namespace starling::replica {
 namespace {
@@ -48,6 +50,39 @@ wire::Result forget_members(Replicator& replicator, const wire::Command& command
     return wire::Error{wire::ErrorCode::bad_request, std::move(problem)};
   }
   return wire::Ok{};
+}
+
+// True if writes of the backup are still on their way to this node. A restore would double them.
+bool awaits_part_of(const VersionVector& cut, const VersionVector& applied,
+                    const Replicator& replicator) {
+  return std::ranges::any_of(replicator.links(), [&](const Link* link) {
+    VersionVector offered = link->applied;
+    offered.meet(cut);
+    return !offered.leq(applied);
+  });
+}
+
+wire::Result prepare_restore(Replicator& replicator, const VersionVector& applied,
+                             const wire::Command& command) {
+  ByteReader in(command.args.size() == 2 ? std::string_view(command.args[0]) : std::string_view());
+  const VersionVector cut = read_version_vector(in);
+  if (command.args.size() != 2 || !in.complete()) {
+    return wire::Error{wire::ErrorCode::bad_request,
+                       "the arguments must be the version vector of a backup and its predecessors"};
+  }
+  if (awaits_part_of(cut, applied, replicator)) {
+    return wire::Error{wire::ErrorCode::busy,
+                       "this node is still catching up with writes that the backup has; run `kvctl "
+                       "wait converged --all` first"};
+  }
+  const NodeIds nodes = replicator.predecessors_of(cut, decode_node_ids(command.args[1]));
+  if (command.number != wire::restore_dry_run && !replicator.add_predecessors(nodes)) {
+    return wire::Error{
+        wire::ErrorCode::too_large,
+        "this cluster has restored backups of too many other nodes; restore into a new cluster, "
+        "and copy the keys from there with `kvctl export` and `kvctl import`"};
+  }
+  return std::int64_t{nodes.empty() ? 0 : 1};
 }
 
 wire::Result salvage_page(SalvageSession& salvage, const wire::Command& command) {
@@ -103,6 +138,8 @@ wire::Result Replica::Impl::answer_at_once(const wire::Command& command, Now now
       return repair();
     case CommandCode::forget:
       return forget_members(replicator_, command);
+    case CommandCode::begin_restore:
+      return prepare_restore(replicator_, group_->applied(), command);
     case CommandCode::salvage:
       return salvage_page(salvage_, command);
     case CommandCode::taken:

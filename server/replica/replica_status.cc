@@ -387,6 +387,11 @@ std::string Replica::Impl::status(Now now, const DigestRound* round) const {
     json.key("digest").value(to_hex(own->digest));
     json.key("cells").value(own->cells);
   }
+  json.key("predecessors").begin_array();
+  for (const std::uint64_t node : replicator_.predecessors()) {
+    json.value(std::to_string(node));
+  }
+  json.end_array();
   json.key("members").begin_array();
   for (const PeerView& peer : view.peers) {
     json.begin_object();

@@ -502,6 +502,7 @@ def scenario_node_goes_away(lab):
         relay(empty.doors["client"], first_mib) as address,  # so that the restore cannot end first
         running_kvctl([address, b.doors["client"]], "restore", file) as kvctl,
     ):
+        check_contains(next_message(kvctl), "the backup is of another cluster", "the first message")
         connection = redis(empty)
         eventually(lambda: ask_all(connection, ["DBSIZE"])[0] > 0, "the restore has begun")
         empty.kill()

@@ -13,6 +13,7 @@ import threading
 import time
 
 from harness import BIN, PATIENCE, SkipAnywhere, check, check_contains, check_equal, count_up, cut_off, eventually
+from recovery_scenarios import check_rebuild
 from redis_contents import Door, check_same, contents
 from rewrite_scenarios import rewrite
 from servers import Redis
@@ -193,3 +194,12 @@ def scenario_conflicts_between_versions(lab):
         converge(old, new)
         check_same(contents(new.doors["resp"]), contents(old.doors["resp"], functions=False), "the data of both")
         check_equal(new.digest(), old.digest(), "the digests")
+
+
+def scenario_old_predecessor(lab):
+    """a rebuilt cluster refuses an old node of the older version, whose newer writes can be saved"""
+    a = new_node(lab, "a", NEW)
+    b = new_node(lab, "b", OLD, a)
+    if b.kvctl("backup", lab.path / "probe.backup").returncode == 7:
+        raise SkipAnywhere("the older version has no backups")
+    check_rebuild(lab, a, b)

@@ -88,6 +88,8 @@ const char* name_of(wire::CommandCode code) {
       return "export";
     case backup:
       return "backup";
+    case begin_restore:
+      return "begin-restore";
     case why:
       return "why";
     case explain:

@@ -95,6 +95,8 @@ constexpr std::array all = {
            "keys_by_priority", 0},
     Mutant{"forgets_heard_member", "a member is forgotten although another one is connected to it",
            "one_link_is_down", 0},
+    Mutant{"predecessor_joins", "a restored cluster accepts a node of the old one",
+           "predecessor_returns", 0},
     Mutant{"copy_stays_old", "clients are not told that another node has changed their copies",
            "copies_of_clients", 0},
     Mutant{"always_unsynced", "--sync always does not wait for the sync", "always_means_always", 0},

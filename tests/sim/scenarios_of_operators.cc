@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "crdt/varint.h"
 #include "tests/sim/scenarios.h"
 #include "tests/sim/stage.h"
 
@@ -203,7 +204,35 @@ void one_link_is_down(Stage& stage) {
   stage.settle();
 }
 
+void predecessor_returns(Stage& stage) {
+  const NodeIndex rebuilt = stage.absent_node();
+  const NodeIndex member = stage.absent_node();
+  const NodeIndex old = stage.node([](replica::Config& config) { config.join.clear(); });
+  stage.set(old, "k", "old");
+  std::string cut;
+  put_version_vector(cut, stage.view(old).applied);
+  const NodeIndex later =
+      stage.node([](replica::Config& config) { config.join = {"n2:7002", "n1:7002"}; });
+  stage.run(5 * second);
+  stage.kill(later);
+  stage.start(rebuilt);
+  stage.start(member);
+  stage.run(5 * second);
+  (void)stage.ask(rebuilt, {wire::CommandCode::begin_restore, 0, "", {cut, ""}, 0});
+  stage.run(second);
+  stage.kill(rebuilt);
+  stage.cut_power(member);
+  stage.start(member);
+  stage.start(later);
+  stage.run(10 * second);
+  stage.expect(stage.view(member).peers.size() == 1 && stage.view(later).peers.size() == 1, "R8.3",
+               "a cluster has merged with its predecessor");
+}
+
 constexpr std::array of_operators = {
+    Scenario{"predecessor_returns",
+             "a restored cluster refuses even a node that joined the old one after the backup",
+             predecessor_returns},
     Scenario{"one_link_is_down", "a member that another one hears is not forgotten without --force",
              one_link_is_down},
     Scenario{"refused_keeps_its_log",

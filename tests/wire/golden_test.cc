@@ -63,7 +63,8 @@ std::vector<std::pair<std::string, PeerMessage>> peer_messages() {
                       .ready = true,
                       .deadline_clock_ms = 1'790'000'000'001,
                       .clocks = {{b, 1'790'000'060'000}},
-                      .resp_address = "10.0.0.1:6380"}},
+                      .resp_address = "10.0.0.1:6380",
+                      .predecessors = {0xC3}}},
       {"push", Push{.run = run, .answers_pull = true}},
       {"pull", Pull{.origin = b, .after = 2, .upto = 9}},
       {"pull_nack", PullNack{.origin = b, .floor = 5}},
@@ -85,7 +86,7 @@ std::vector<std::pair<std::string, PeerMessage>> peer_messages() {
                               .echo = {.sent_us = 21, .heard_us = 22, .held_us = 23},
                               .linked = {24, 25},
                               .open_write_us = 26}},
-      {"member_facts", MemberFacts{.members = {member}}},
+      {"member_facts", MemberFacts{.members = {member}, .predecessors = {0xC3}}},
       {"digest_request", DigestRequest{.id = 4, .wait_ms = 2500}},
       {"digest_reply",
        DigestReply{.id = 4, .applied = seen(), .digest = {.high = 1, .low = 2}, .cells = 3}},
@@ -193,7 +194,7 @@ void check(const Messages& messages) {
 // A message that was sent once must be readable for ever. STARLING_PRINT_GOLDEN=1 prints the lines
 // for new messages, and for messages with a new field. In the second case the old line stays, too.
 TEST_CASE("messages of version 1 are read and written as ever") {
-  constexpr std::size_t others = 13;  // lines of the next tests
+  constexpr std::size_t others = 15;  // lines of the next tests
   CHECK(std::size(golden) ==
         std::variant_size_v<PeerMessage> + std::variant_size_v<ClientMessage> + others);
   check(peer_messages());
@@ -240,6 +241,15 @@ TEST_CASE("a message from before it got a field is read without it") {
   REQUIRE(without_resp);
   CHECK(std::get<Hello>(*without_resp).clocks.size() == 1);
   CHECK(std::get<Hello>(*without_resp).resp_address.empty());
+  const auto of_0_2 =
+      decode_peer(unhex(kept_as("hello, before it had predecessors")).substr(frame_header_size));
+  REQUIRE(of_0_2);
+  CHECK(std::get<Hello>(*of_0_2).predecessors.empty());
+  const auto facts = decode_peer(
+      unhex(kept_as("member_facts, before it had predecessors")).substr(frame_header_size));
+  REQUIRE(facts);
+  CHECK(std::get<MemberFacts>(*facts).members.size() == 1);
+  CHECK(std::get<MemberFacts>(*facts).predecessors.empty());
   const auto heartbeat =
       decode_peer(unhex(kept_as("heartbeat, before it had clocks")).substr(frame_header_size));
   REQUIRE(heartbeat);

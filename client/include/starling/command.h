@@ -48,6 +48,7 @@ enum class CommandCode : std::uint16_t {
   scan = 60,
   export_ = 61,
   backup = 62,
+  begin_restore = 63,
   why = 70,
   explain = 71,
   conflicts = 72,

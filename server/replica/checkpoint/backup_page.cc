@@ -6,6 +6,7 @@
 #include <xxhash.h>
 #include <zstd.h>
 
+#include "crdt/internal_db.h"
 #include "crdt/varint.h"
 
 namespace starling::replica {
@@ -210,7 +211,7 @@ std::optional<BackupPage::Inside> BackupPage::write_object(const SnapshotRow& fi
   if (type == ObjectType::none || done_.error) {
     return std::nullopt;
   }
-  if (!from) {
+  if (!from && !is_internal(object.db, object.key.view())) {
     blocks_.key_began();
   }
   const auto elements = is_large ? kind_of_elements(type) : std::nullopt;

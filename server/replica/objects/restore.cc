@@ -21,6 +21,7 @@
 #include "server/replica/objects/counted_register.h"
 #include "server/replica/objects/hyperloglog.h"
 #include "server/replica/objects/list.h"
+#include "server/replica/objects/record_comparison.h"
 #include "server/replica/objects/set_elements.h"
 #include "server/replica/objects/stream.h"
 
@@ -40,7 +41,7 @@ class Restore {
 
   std::int64_t run() {
     const std::int64_t ends = record_.expires_ms == 0 ? never_expires : local(record_.expires_ms);
-    if (ends <= tx_.now_ms()) {
+    if (ends <= tx_.now_ms() || has_only_expired_fields()) {
       return wire::restore_expired;
     }
     if (!object_.is(type_)) {
@@ -56,6 +57,18 @@ class Restore {
  private:
   [[nodiscard]] std::int64_t local(std::int64_t unix_ms) const {
     return from_wall(unix_ms, tx_.memtable().offsets());
+  }
+
+  [[nodiscard]] std::int64_t field_deadline(std::string_view item) const {
+    return item.empty() ? never_expires : local(ByteReader(item).be<std::int64_t>());
+  }
+
+  [[nodiscard]] bool has_only_expired_fields() const {
+    bool all = record_.kind == RecordKind::hash;
+    for (std::size_t i = 2; all && i < items_.size(); i += 3) {
+      all = field_deadline(items_[i]) <= tx_.now_ms();
+    }
+    return all;
   }
 
   std::int64_t restore() {
@@ -124,8 +137,7 @@ class Restore {
     }
     for (std::size_t i = 0; i < items_.size(); i += 3) {
       const std::string_view name = items_[i];
-      const std::int64_t at = ByteReader(items_[i + 2]).be<std::int64_t>();
-      const std::int64_t ends = items_[i + 2].empty() ? never_expires : local(at);
+      const std::int64_t ends = field_deadline(items_[i + 2]);
       if (ends <= tx_.now_ms() || CountedRegister::field(object_, name).exists()) {
         continue;
       }
@@ -204,23 +216,6 @@ class Restore {
     }
   }
 
-  // Where an ID has several entries, a backup has them under the next free IDs. Returns the entries
-  // of the stream in the range of this record, by the IDs that they have in a backup.
-  std::map<StreamId, std::string> entries_apart(const Stream& stream) const {
-    constexpr std::uint64_t furthest_move = 1024;
-    std::map<StreamId, std::string> apart;
-    if (!existed_ || items_.size() < 2) {
-      return apart;
-    }
-    StreamId from = stream_id(items_.front());
-    from.seq -= std::min(from.seq, furthest_move);
-    for_each_apart(stream, from, stream_id(items_[items_.size() - 2]),
-                   [&](const StreamId& id, const StreamEntry& entry) {
-                     apart.emplace(id, encode_stream_entry(entry));
-                   });
-    return apart;
-  }
-
   // Groups that are here have delivered the entries before they were removed, and do not deliver
   // them again.
   std::int64_t entries() {
@@ -232,7 +227,7 @@ class Restore {
     }
     Stream stream(object_);
     std::map<StreamId, StreamEntry> missing;
-    const std::map<StreamId, std::string> apart = entries_apart(stream);
+    const std::map<StreamId, std::string> apart = entries_apart(object_, record_);
     for (std::size_t i = 0; i < items_.size(); i += 2) {
       const StreamId id = stream_id(items_[i]);
       const CellKey cell = object_.cell(CellKind::stream_entry, items_[i]);
@@ -366,7 +361,14 @@ wire::Result restore_record(Object& object, const wire::Command& command,
       return value_too_large(bytes, limits);
     }
   }
-  return Restore(object, *record, command.number == 1).run();
+  Restore restore(object, *record, (command.number & wire::restore_dry_run) != 0);
+  if ((command.number & wire::restore_compares) == 0 ||
+      object.type() != object_type(record->kind)) {
+    return restore.run();
+  }
+  wire::RecordComparison comparison = compare_record(object, *record);
+  comparison.result = restore.run();
+  return comparison.encode();
 }
 
 }  // namespace starling::replica

@@ -9,8 +9,8 @@ namespace starling::replica {
 // A restore never takes anything away. Elements, fields, members and entries that are missing come
 // back. Everything else comes back only if it does not exist: a string, a list, a flag, a register,
 // a consumer group. So a second restore of the same record writes nothing.
-// `object` is the key of the command, and args[0] the record. Returns the number of elements that
-// came back, or a code such as wire::restore_expired. With `number` = 1 it only counts them.
+// `object` is the key of the command, and args[0] the record. wire/restore.h has the flags and
+// results.
 [[nodiscard]] wire::Result restore_record(Object& object, const wire::Command& command,
                                           const CommandLimits& limits);
 

@@ -87,6 +87,21 @@ std::optional<Members> Members::decode(std::string_view bytes) {
   return in.complete() ? std::optional(std::move(members)) : std::nullopt;
 }
 
+std::string encode_node_ids(const NodeIds& nodes) {
+  std::string out;
+  for (const std::uint64_t node : nodes) {
+    put_be(out, node);
+  }
+  return out;
+}
+
+NodeIds decode_node_ids(std::string_view bytes) {
+  ByteReader in(bytes);
+  NodeIds nodes(bytes.size() / sizeof(std::uint64_t));
+  std::ranges::generate(nodes, [&] { return in.be<std::uint64_t>(); });
+  return nodes;
+}
+
 std::string encode_features(const FeatureLevels& levels) {
   std::string out;
   for (const auto& [node, level] : levels) {

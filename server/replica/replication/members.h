@@ -50,6 +50,10 @@ class Members {
   std::uint64_t hash_ = 0;             // stored, because every tick needs it
 };
 
+using NodeIds = std::vector<std::uint64_t>;
+[[nodiscard]] std::string encode_node_ids(const NodeIds& nodes);
+[[nodiscard]] NodeIds decode_node_ids(std::string_view bytes);
+
 // The feature level that each member has announced, by node id.
 using FeatureLevels = std::map<std::uint64_t, std::uint32_t>;
 [[nodiscard]] std::string encode_features(const FeatureLevels& levels);

@@ -20,6 +20,7 @@ Replicator::Replicator(Group& group, const Config& config, std::uint64_t node, K
       promises_(std::move(known.promises)),
       catch_up_(node, group.applied(), config),
       fence_(std::move(known.fence)),
+      predecessors_(std::move(known.predecessors)),
       random_state_(splitmix64(config.random_seed ^ node)) {
   if (!fence_.empty()) {
     event(Severity::error, fence_);
@@ -103,7 +104,7 @@ void Replicator::received(PeerReceived&& input, Now now) {
   } else if (const auto* heartbeat = std::get_if<wire::Heartbeat>(&input.message)) {
     on(link, *heartbeat, now);
   } else if (const auto* facts = std::get_if<wire::MemberFacts>(&input.message)) {
-    on(link, *facts);
+    on(link, *facts, now);
   } else if (const auto* closed = std::get_if<wire::Closed>(&input.message)) {
     on(link, *closed, now);
   } else if (const auto* question = std::get_if<wire::DigestRequest>(&input.message)) {
@@ -400,7 +401,7 @@ void Replicator::send_due(Now now, bool ready) {
     if (link.members_hash != 0 && link.members_hash != members_hash &&
         now.monotonic_us >= link.members_sent_us + second_us) {
       link.members_sent_us = now.monotonic_us;
-      say(connection, wire::MemberFacts{members_.all()});
+      say(connection, wire::MemberFacts{members_.all(), predecessors_});
     }
     // All heartbeats are due at the same moments, so that one tick sends them. A lost link is
     // told at once, because `kvctl forget` may follow the stop of a node immediately.
@@ -422,6 +423,7 @@ void Replicator::collect(PeerEffects& effects, bool ready, Now now) {
       look_around(now);
     }
     due(look_around_us_);
+    drop_predecessors(now);
     tell_interest();
     push_all(now);
     send_messages(now);

@@ -124,8 +124,8 @@ template <typename Message>
 // cursor and no queue (R6.1, I8).
 // Files: replicator_links.cc has the connections, _hello.cc their first and last message, _push.cc
 // the outgoing and _pull.cc the incoming entries, _members.cc the member list, _seals.cc the ended
-// origins, _messages.cc the published messages. replicator.cc has the parts that they share.
-// Runs on: core strand.
+// origins, _predecessors.cc the clusters of restored backups, _messages.cc the published messages.
+// replicator.cc has the parts that they share. Runs on: core strand.
 class Replicator {
  public:
   // Stored facts from before this start.
@@ -135,6 +135,7 @@ class Replicator {
     FeatureLevels features;
     SealPromises promises;
     std::string fence;  // see refused_for_good
+    NodeIds predecessors;
   };
   Replicator(Group& group, const Config& config, std::uint64_t node, Known known);
 
@@ -189,6 +190,15 @@ class Replicator {
   [[nodiscard]] const std::string& refused_for_good() const { return fence_; }
   void refuse_for_good(const std::string& why);
   [[nodiscard]] bool fence_changed();  // since the last call: persist refused_for_good()
+
+  // -- predecessors: nodes of other clusters whose backups were restored into this one (R8.3) --
+  // The predecessors that the restore of a backup brings; none if it is a backup of this cluster.
+  // `inherited`: the predecessors of the backup's cluster.
+  [[nodiscard]] NodeIds predecessors_of(const VersionVector& cut, const NodeIds& inherited) const;
+  // False, without a change, if they would not fit into a Hello.
+  bool add_predecessors(NodeIds nodes);
+  [[nodiscard]] const NodeIds& predecessors() const { return predecessors_; }
+  [[nodiscard]] bool predecessors_changed();  // since the last call: persist them
 
   // -- ended origins --
   // Seals ended origins as soon as all members have promised (R8.1). Call it before the record is
@@ -346,13 +356,19 @@ class Replicator {
   void on(Link& link, const wire::PullNack& message, Now now);
   void on(Link& link, const wire::Ack& message);
   void on(Link& link, const wire::Heartbeat& message, Now now);
-  void on(Link& link, const wire::MemberFacts& message);
+  void on(Link& link, const wire::MemberFacts& message, Now now);
   void on(Link& link, const wire::Goodbye& message, Now now);
   void on(Link& link, wire::Messages& message);
   void on(Link& link, const wire::Closed& message, Now now);
 
   [[nodiscard]] bool acceptable(Link& link, const wire::Hello& hello, Now now);
   bool refuses_as_outdated(Link& link, const std::string& name, std::uint32_t level, Now now);
+  // Ends the link if one of the two clusters was restored from a backup of the other.
+  bool refuses_as_restored(Link& link, const std::string& name, const wire::MemberFacts& theirs,
+                           Now now);
+  void end_as_restored(Link& link, const std::string& name, bool is_predecessor, Now now);
+  void drop_predecessors(Now now);
+  [[nodiscard]] bool has_member_among(const NodeIds& nodes) const;
   [[nodiscard]] std::string name_conflict(std::uint64_t other) const;
   // A connected process that has the same node id and started later. Null if there is none.
   [[nodiscard]] const Link* later_process(const Link& link) const;
@@ -468,6 +484,8 @@ class Replicator {
   std::set<std::uint64_t> heard_clocks_;  // nodes that were heard since the start
   std::string fence_;
   bool fence_changed_ = false;
+  NodeIds predecessors_;  // sorted; none of them is in `members_`
+  bool predecessors_changed_ = false;
   bool told_full_ = false;
   Links links_;  // a greeted link never goes to a node that is cut
   std::map<std::string, DialState> dials_;

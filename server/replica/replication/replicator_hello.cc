@@ -42,6 +42,7 @@ wire::Hello Replicator::hello(Now now) const {
   hello.deadline_clock_ms = static_cast<std::uint64_t>(group_.deadline_clocks().now_ms(now));
   hello.clocks = group_.deadline_clocks().to_tell(now);
   hello.resp_address = config_.resp_address;
+  hello.predecessors = predecessors_;
   return hello;
 }
 
@@ -67,6 +68,9 @@ bool Replicator::acceptable(Link& link, const wire::Hello& hello, Now now) {
     own_addresses_.insert(link.dialed);
     note_join_to_itself(link.dialed);
     end(link, Reason::self, "this is yourself", now);
+    return false;
+  }
+  if (refuses_as_restored(link, hello.name, {hello.members, hello.predecessors}, now)) {
     return false;
   }
   if (hello.node == node_) {
@@ -150,6 +154,7 @@ void Replicator::on(Link& link, const wire::Hello& message, Now now) {
   link.resp_address = message.resp_address;
   note_clocks(link, {message.clock_ms, steady_clock_ms(message), message.clocks, 0}, now);
   learn(message.members);
+  add_predecessors(message.predecessors);
   note_features(link, message.feature_level);
   note_vectors(link, message.applied, message.durable);
   if (members_.find(link.node) != nullptr) {  // for the reason at note_vectors

@@ -10,9 +10,11 @@
 
 namespace starling::replica {
 
-void Replicator::on(Link& link, const wire::MemberFacts& message) {
-  (void)link;
-  learn(message.members);
+void Replicator::on(Link& link, const wire::MemberFacts& message, Now now) {
+  if (!refuses_as_restored(link, link.name, message, now)) {
+    learn(message.members);
+    add_predecessors(message.predecessors);
+  }
 }
 
 void Replicator::learn(const std::vector<wire::Member>& facts) {

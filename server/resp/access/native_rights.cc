@@ -76,6 +76,7 @@ NeededRight right_for(CommandCode code) {
     case CommandCode::backup:
       return {"dump", KeyUse{.reads = true}};
     case CommandCode::restore:
+    case CommandCode::begin_restore:
       return {"restore"};
     case CommandCode::why:
       return {"crdt.why"};
@@ -164,7 +165,9 @@ std::optional<NativeRefusal> native_refusal(const User& user, const wire::Reques
       return NativeRefusal{no_right(user, "run " + upper_case(facts->name) + " with all keys"),
                            "command", std::string(facts->name)};
     }
-    if (auto refused = refusal_of(user, *facts, args); refused && !right.use_of_all_keys) {
+    const bool has_key = command.code != CommandCode::begin_restore;
+    if (auto refused = refusal_of(user, *facts, args);
+        refused && !right.use_of_all_keys && (has_key || refused->reason == "command")) {
       return refused;
     }
   }

@@ -1,9 +1,12 @@
 // Commands that exist only in a replicated store: why a key has its value, which writes lost a
 // conflict, and what a session has seen.
 #include <array>
+#include <optional>
 #include <string>
+#include <vector>
 
 #include "crdt/stream.h"
+#include "server/replica/objects/lost_values.h"
 #include "server/resp/commands/families.h"
 #include "server/resp/protocol/json_reply.h"
 #include "server/resp/session/session.h"
@@ -54,6 +57,72 @@ void conflicts(Call& call) {
     }
   }
   write_json(call.reply, call.server.backend().replica().conflicts(query));
+}
+
+// "berlin:31622400:7": node, epoch and n of the write.
+std::string id_of(const Call& call, const replica::LostValue& value) {
+  const auto& [origin, n] = value.dot;
+  return call.server.backend().replica().node_name(origin.node) + ":" +
+         std::to_string(origin.epoch) + ":" + std::to_string(n);
+}
+
+// For the arguments `key [id]`. After wrong ones, answers the error and returns nullopt.
+std::optional<std::vector<replica::LostValue>> select_lost(Call& call,
+                                                           const replica::Object& object) {
+  if (call.size() > 3) {
+    call.wrong_arity();
+    return std::nullopt;
+  }
+  auto values = replica::find_lost_values(object);
+  if (call.size() == 3) {
+    std::erase_if(values, [&](const auto& value) { return id_of(call, value) != call[2]; });
+  }
+  return values;
+}
+
+void list_lost(Call& call) {
+  replica::Object object = call.object(call[1]);
+  const auto values = select_lost(call, object);
+  if (!values) {
+    return;
+  }
+  const auto field = [&](std::string_view name, std::string_view text) {
+    call.reply.bulk(name);
+    call.reply.bulk(text);
+  };
+  call.reply.array(values->size());
+  for (const replica::LostValue& value : *values) {
+    call.reply.map(5);
+    field("id", id_of(call, value));
+    field("kind", replica::name(value.kind));
+    field("type", type_name(value.type));
+    field("element", value.name);
+    const std::vector<std::string> texts = replica::read_lost_value(object, value);
+    call.reply.bulk("value");
+    call.reply.array(texts.size());
+    for (const std::string& text : texts) {
+      call.reply.bulk(text);
+    }
+  }
+}
+
+// Answers 1, or 0 if no such value is stored.
+void promote_lost(Call& call) {
+  replica::Object object = call.object(call[1]);
+  const auto values = select_lost(call, object);
+  if (!values) {
+    return;
+  }
+  if (values->size() > 1) {
+    call.reply.error(
+        "ERR " + std::to_string(values->size()) +
+        " values of this key have lost; name one by its ID from CRDT.LOST or `kvctl lost`");
+    return;
+  }
+  if (!values->empty()) {
+    replica::promote(object, values->front());
+  }
+  call.reply.integer(std::ssize(*values));
 }
 
 // Returns an ID below which no entry with an ID made by XADD can appear any more. A reader that
@@ -114,10 +183,9 @@ std::span<const Binding> crdt_commands() {
 }
 std::span<const Binding> crdt_commands_on_data() {
   static constexpr std::array bindings{
-      Binding{"crdt.conflicts", conflicts},
-      Binding{"crdt.explain", explain},
-      Binding{"crdt.horizon", horizon},
-      Binding{"crdt.why", why},
+      Binding{"crdt.conflicts", conflicts},  Binding{"crdt.explain", explain},
+      Binding{"crdt.horizon", horizon},      Binding{"crdt.lost", list_lost},
+      Binding{"crdt.promote", promote_lost}, Binding{"crdt.why", why},
   };
   return bindings;
 }

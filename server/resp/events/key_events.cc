@@ -145,6 +145,9 @@ std::optional<EventRule> find_rule_by_options(const Call& call) {
   if (name == "hgetex" || (name.starts_with('h') && name.contains("expire"))) {
     return EventRule{name, "hexpire", 'h'};
   }
+  if (name == "crdt.promote") {
+    return EventRule{name, "promote", 'g'};
+  }
   if (name == "zadd") {
     return EventRule{name, says(call, "INCR") ? "zincr" : "zadd", 'z'};
   }

@@ -37,7 +37,8 @@ constexpr std::array<Alike, 19> groups{{
      "xgroup|create xgroup|createconsumer "},
     {{"RW update", ""},
      " geoadd setrange expire pexpire expireat pexpireat persist hmset hset zadd lset xadd xsetid "
-     "xack xclaim xgroup|setid hexpire hpexpire hexpireat hpexpireat hpersist hsetex "},
+     "xack xclaim xgroup|setid hexpire hpexpire hexpireat hpexpireat hpersist hsetex "
+     "crdt.promote "},
     {{"RW delete", ""},
      " hdel srem lrem ltrim zrem zremrangebylex zremrangebyrank zremrangebyscore xdel xtrim "
      "xautoclaim xgroup|delconsumer xgroup|destroy "},

@@ -21,6 +21,7 @@
 #include "server/replica/objects/list.h"
 #include "server/replica/objects/restore.h"
 #include "tests/server/replica/test_group.h"
+#include "wire/restore.h"
 
 namespace starling::test {
 namespace {

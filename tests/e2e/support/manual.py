@@ -1,0 +1,48 @@
+"""Runs the commands of the manual as they are written. `names` maps placeholders and example values to those of the test."""
+
+import re
+import shlex
+
+from harness import ROOT, check, check_contains, check_equal, run_kvctl
+
+
+def section(page, heading):
+    """The text up to the next heading."""
+    return re.search(rf"^#+ {re.escape(heading)}\n(.*?)(?=^#|\Z)", (ROOT / "docs" / page).read_text(), re.DOTALL | re.MULTILINE)[1]
+
+
+def commands(text):
+    """The commands of kvctl inside sentences."""
+    return re.findall(r"`(kvctl\s[^`]+)`", text)
+
+
+def with_names(text, names):
+    for name, value in (names or {}).items():
+        text = text.replace(name, str(value))
+    return text
+
+
+def attempt(node, command, names=None):
+    """Goes to `node` unless the command names one."""
+    words = shlex.split(with_names(command, names))[1:]
+    return run_kvctl(*words) if "-n" in words else node.kvctl(*words)
+
+
+def run(node, command, names=None):
+    done = attempt(node, command, names)
+    check_equal(done.returncode, 0, f"{command}: {done.stderr}")
+    return done.stdout + done.stderr
+
+
+def transcript(text):
+    """Each command of the console blocks, with the lines that it prints."""
+    found = re.findall(r"^\$ (.*)\n((?:[^$`].*\n)*)", text, re.MULTILINE)
+    check(found, "the section has no commands")
+    return [(command, output.splitlines()) for command, output in found]
+
+
+def replay(node, text, names=None):
+    for command, lines in transcript(text):
+        output = run(node, command, names).splitlines()
+        for line in lines:
+            check_contains(output, with_names(line, names), command)
