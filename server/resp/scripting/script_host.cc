@@ -87,13 +87,14 @@ scripts::Host::Next ScriptHost::yield() {
     call_.tx->fail({StoreError::Code::stopped, "the client has gone"});
     return Next::stop;
   }
+  const bool is_overtaken = replica.applied() != before;
   if (std::exchange(in_turns_->killed, false)) {
-    if (call_.session.is_dry_run()) {  // the real run would need a second kill
+    if (call_.session.is_dry_run() || is_overtaken) {  // the next run would need a second kill
       call_.tx->fail({StoreError::Code::stopped, why_killed()});
     }
     return Next::kill;
   }
-  if (replica.applied() != before) {
+  if (is_overtaken) {
     call_.tx->fail({StoreError::Code::would_block, ""});
     return Next::stop;
   }
