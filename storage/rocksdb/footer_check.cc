@@ -18,7 +18,6 @@ namespace {
 // little endian | magic u64. The checksums of the two blocks find all other damage.
 constexpr std::size_t footer_size = 53;
 constexpr std::size_t handles_size = 40;
-constexpr std::uint32_t table_version = 5;  // later ones have another footer, with a checksum
 
 bool is_plausible_footer(std::string_view footer, std::uint64_t file_size) {
   ByteReader in(footer);
@@ -31,8 +30,8 @@ bool is_plausible_footer(std::string_view footer, std::uint64_t file_size) {
   };
   const bool metaindex_fits = next_block_fits();
   const bool index_fits = next_block_fits();
-  return version > table_version ||
-         (version == table_version && has_checksums && metaindex_fits && index_fits);
+  return version > table_format_version ||
+         (version == table_format_version && has_checksums && metaindex_fits && index_fits);
 }
 
 class FooterCheck final : public rocksdb::FileSystemWrapper {

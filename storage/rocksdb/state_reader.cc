@@ -6,6 +6,7 @@
 
 #include "crdt/varint.h"
 #include "storage/rocksdb/errors.h"
+#include "storage/rocksdb/footer_check.h"
 #include "storage/rocksdb/object_prefix.h"
 #include "storage/rocksdb/slice.h"
 #include "storage/rocksdb/state_snapshot.h"
@@ -21,6 +22,9 @@ rocksdb::Options state_options(std::shared_ptr<rocksdb::Cache> block_cache) {
   options.stats_dump_period_sec = 0;
   options.stats_persist_period_sec = 0;
   rocksdb::BlockBasedTableOptions table;
+  // Not the defaults, which change: builds with RocksDB 7.8 copy and open these files, too.
+  table.format_version = table_format_version;
+  table.checksum = rocksdb::kXXH3;
   table.block_cache = std::move(block_cache);
   table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(bloom_bits_per_key));
   table.whole_key_filtering = true;  // in addition to the object prefix

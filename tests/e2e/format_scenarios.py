@@ -4,6 +4,7 @@ import tarfile
 
 from golden_directory import GOLDEN
 from harness import check, check_equal, read_ndjson
+from rewrite_scenarios import rewrite
 
 
 def scenario_earlier_directories(lab):
@@ -24,3 +25,15 @@ def scenario_earlier_directories(lab):
         check_equal(node.ok("get", "from now"), "on", "a new key in it")
         node.stop()
     return f"{len(archives)} directories"
+
+
+def scenario_format_of_tables(lab):
+    """checkpoints and compactions write tables of version 5, which every supported RocksDB reads"""
+    node = lab.node("a")
+    node.ok("set", "compacted", "value")
+    rewrite(node)
+    node.ok("set", "ingested", "value")
+    node.digest()
+    node.stop()
+    versions = {int.from_bytes(table.read_bytes()[-12:-8], "little") for table in (node.data / "state").glob("*.sst")}
+    check_equal(versions, {5}, "the versions in the footers")
