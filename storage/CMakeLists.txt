@@ -8,6 +8,7 @@ starling_library(starling_disk
   SOURCES
     disk/errors.cc
     disk/facts.cc
+    disk/folder_exchange.cc
     disk/log_segment.cc
     disk/page_writer.cc
     disk/position_file.cc

@@ -1,8 +1,6 @@
 #include "storage/rocksdb/state_database.h"
 
 #include <algorithm>
-#include <cstdio>
-#include <fcntl.h>
 #include <string>
 #include <system_error>
 #include <utility>
@@ -12,7 +10,7 @@
 #include <rocksdb/cache.h>
 #include <rocksdb/snapshot.h>
 
-#include "storage/disk/small_file.h"
+#include "storage/disk/folder_exchange.h"
 #include "storage/rocksdb/checkpoint_file.h"
 #include "storage/rocksdb/errors.h"
 #include "storage/rocksdb/footer_check.h"
@@ -120,6 +118,9 @@ StoreResult<std::unique_ptr<StateDatabase>> StateDatabase::open(const std::files
                                                                 const FreeSpace& free_space,
                                                                 const SegmentLog& log,
                                                                 Options options) {
+  if (auto recovered = recover_folder_exchange(path); !recovered) {
+    return std::unexpected(recovered.error());
+  }
   std::unique_ptr<StateDatabase> state(
       new StateDatabase(path, std::move(incoming), free_space, log, std::move(options)));
   if (auto opened = state->open_database(); !opened) {
@@ -371,22 +372,15 @@ StoreResult<void> StateDatabase::exchange_with(const std::filesystem::path& fold
   if (readers_ > 0 || writing_) {
     return std::unexpected(StoreError{StoreError::Code::would_block, "the state is being read"});
   }
-  const std::filesystem::path own = where_;
-  StoreResult<void> synced;  // a failure is final (R2.4): a power cut could bring either state
-  const auto exchange = [&]() -> StoreResult<void> {
-    if (::renameat2(AT_FDCWD, folder.c_str(), AT_FDCWD, own.c_str(), RENAME_EXCHANGE) != 0) {
-      return std::unexpected(error_from_errno("exchanging the state with", folder));
-    }
-    synced = sync_directory(own.parent_path());
-    synced = synced ? sync_directory(folder.parent_path()) : synced;
-    return synced;
+  const auto exchange = [&] {
+    close_database();
+    return exchange_folders(where_, folder);
   };
-  close_database();
-  auto exchanged = exchange();
-  auto opened = synced ? open_database() : synced;
+  auto exchanged = exchange();  // a failure is final (R2.4): a power cut could bring either state
+  auto opened = exchanged ? open_database() : exchanged;
   if (exchanged && !opened) {
     exchanged = std::unexpected(opened.error());
-    if (auto back = exchange(); back) {
+    if (exchange()) {
       opened = open_database();
     }
   }

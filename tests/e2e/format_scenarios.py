@@ -1,5 +1,6 @@
 """Data directories that earlier versions have written."""
 
+import shutil
 import tarfile
 
 from golden_directory import GOLDEN
@@ -37,3 +38,19 @@ def scenario_format_of_tables(lab):
     node.stop()
     versions = {int.from_bytes(table.read_bytes()[-12:-8], "little") for table in (node.data / "state").glob("*.sst")}
     check_equal(versions, {5}, "the versions in the footers")
+
+
+def scenario_interrupted_replacement(lab):
+    """a node that crashed between the renames that replace its state starts with the old state, or with the new one"""
+    node = lab.node("a")
+    state, replaced, old = node.data / "state", node.data / "state.replaced", lab.path / "old"
+    for value, crash in (("old", lambda: state.rename(replaced)), ("new", lambda: old.rename(replaced))):
+        node.ok("set", "key", value)
+        node.digest()
+        node.stop()
+        if value == "old":
+            shutil.copytree(state, old)
+        expected = state.stat().st_ino
+        crash()
+        node.start()
+        check_equal((node.ok("get", "key"), state.stat().st_ino, replaced.exists()), (value, expected, False), "value, folder and leftover")
