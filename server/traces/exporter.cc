@@ -97,11 +97,22 @@ std::vector<Span> Exporter::next_batch() {
   return batch;
 }
 
-void Exporter::deliver(const std::vector<Span>& batch) {
+void Exporter::deliver(std::span<const Span> batch) {
+  constexpr int content_too_large = 413;
   const std::string body = to_otlp(resource_, batch);
+  if (body.size() > most_body_bytes_ && batch.size() > 1) {
+    deliver(batch.first(batch.size() / 2));
+    deliver(batch.subspan(batch.size() / 2));
+    return;
+  }
   std::minstd_rand random(std::random_device{}());
   for (auto time = limits_.first_pause;; time = std::min(2 * time, limits_.longest_pause)) {
     const auto answer = line_.send(body, limits_.patience);
+    if (answer && answer->status == content_too_large && batch.size() > 1) {
+      most_body_bytes_ = body.size() / 2;
+      deliver(batch);
+      return;
+    }
     if (!must_retry(answer, batch.size())) {
       return;
     }

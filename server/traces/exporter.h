@@ -10,6 +10,7 @@
 #include <expected>
 #include <functional>
 #include <mutex>
+#include <span>
 #include <string>
 #include <string_view>
 #include <thread>
@@ -62,7 +63,8 @@ class Exporter {
   void run();
   // Returns the next batch; empty if the exporter stops and nothing is left.
   [[nodiscard]] std::vector<Span> next_batch();
-  void deliver(const std::vector<Span>& batch);
+  // Splits a batch that is too large for the collector, or for a proxy before it.
+  void deliver(std::span<const Span> batch);
   // Counts the spans of an answered request. Returns true if it has to be sent again.
   [[nodiscard]] bool must_retry(const std::expected<http::PostAnswer, std::string>& answer,
                                 std::size_t spans);
@@ -79,8 +81,9 @@ class Exporter {
   std::atomic<std::uint64_t> sent_ = 0;
   std::atomic<std::uint64_t> dropped_ = 0;
   std::atomic<bool> lacked_room_ = false;  // since the last answer
-  // Only the thread uses these two.
-  bool fails_ = false;  // the last request
+  // Only the thread uses these three.
+  std::size_t most_body_bytes_ = 1'000'000;  // below the default of nginx
+  bool fails_ = false;                       // the last request
   std::chrono::steady_clock::time_point next_note_{};
 
   std::mutex mutex_;

@@ -200,3 +200,12 @@ def scenario_some_nodes_without_traces(lab):
         a.wait_converged()
         check_equal(a.digest(), b.digest(), "digests")
         check_equal({span.node for span in collector.of_trace(TRACE, 3)}, {"a"}, "nodes that record")
+
+
+def scenario_collector_with_a_size_limit(lab):
+    """a collector that refuses large requests gets all spans in smaller ones"""
+    with Collector() as collector:
+        collector.most_bytes = 10_000
+        with RedisClient(lab.node("a", "--traces", collector.url, "--trace-one-in", "0")) as client:
+            client.pipeline([("CLIENT", "TRACEPARENT", SAMPLED), ("GET", "k")] * 300)
+        check_equal(len(collector.of_trace(TRACE, 300)), 300, "spans")

@@ -36,6 +36,7 @@ class Collector:
 
     def __init__(self, port=0, certificate=None):
         self.spans, self.requests, self.delay, self.status = [], 0, 0, 200
+        self.most_bytes = float("inf")
         self.lock = threading.Lock()
         collector = self
 
@@ -79,6 +80,8 @@ class Collector:
             self.requests += 1
             if path != "/v1/traces" or kind != "application/json":
                 return 404
+            if len(body) > self.most_bytes:
+                return 413
             if self.status == 200:
                 for resource in json.loads(body)["resourceSpans"]:
                     node = texts(resource["resource"]["attributes"])["service.instance.id"]
