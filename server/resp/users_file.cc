@@ -26,7 +26,7 @@ std::expected<std::vector<std::vector<std::string_view>>, std::string> lines_of_
       }
       line.remove_prefix(std::min(space + 1, line.size()));
     }
-    if (words.empty()) {
+    if (words.empty() || words[0].starts_with('#')) {
       continue;
     }
     if (words.size() < 2 || words[0] != "user") {

@@ -156,7 +156,7 @@ def scenario_way_in(lab):
     """locked out: a restart with --default-password-file lets the operator in again; a users file of Redis is taken over"""
     file = lab.path / "users.acl"
     digest = hashlib.sha256(b"password").hexdigest()
-    file.write_text(f"user default off\nuser bob on #{digest} ~* +@all\n")
+    file.write_text(f"# the shop\nuser default off\n  #user old on nopass\nuser bob on #{digest} ~* +@all\n")
     file.chmod(0o644)
     a = lab.node("a", "--acl-file", file)
     check_contains(a.log(), "every user of this machine can read the passwords", "the log")
