@@ -252,6 +252,8 @@ def proxy(lab, nodes, *more, front=None):
     need_program("haproxy", "haproxy")
     text, front = PROXY.read_text(), front or free_address()
     replacements = {"bind 127.0.0.1:6379": f"bind {front}"}
+    if os.geteuid() != 0:
+        replacements["  user haproxy\n  group haproxy\n"] = ""
     for number, node in enumerate(nodes, 1):
         host, port = node.doors["http"].split(":")
         replacements[f"10.0.0.{number}:6380"] = f"{node.doors['resp']} check addr {host} port {port}"
