@@ -1,6 +1,6 @@
 # The image of Starling: kvd, kvctl and the shared libraries they load. No shell, no package manager, no root.
 #   docker build -f docker/Dockerfile -t starling .
-# docker/README.md says how to run it; docker/test builds and tests it without Docker.
+# It needs BuildKit or buildah. docker/README.md says how to run it; docker/test builds and tests it without Docker.
 ARG BASE=debian:12-slim
 
 FROM ${BASE} AS build
@@ -11,20 +11,7 @@ RUN ./dev deps build
 COPY . .
 RUN --mount=type=cache,target=/root/.cache/ccache cmake --preset release -DSTARLING_TESTS=OFF -DSTARLING_BENCH=OFF \
  && cmake --build build --parallel "${JOBS:-$(nproc)}" --target kvd kvctl
-RUN install -D --strip --target-directory /image/usr/local/bin build/bin/kvd build/bin/kvctl \
- && deploy/package/make_docs /docs 0 \
- && install -D -m 644 --target-directory /image/usr/local/share/doc/starling LICENSE /docs/share/doc/starling/third-party-licences.gz
-# The loader and the libraries, each with its package's licence, and with the entry by which scanners know its version.
-RUN ldd /image/usr/local/bin/kvd /image/usr/local/bin/kvctl | grep -o '/[^ ]*\.so[^ ]*' | sort -u >libraries \
- && xargs cp --dereference --parents --target-directory /image <libraries \
- && sed 's,.*/,*/,' libraries | xargs dpkg --search | sed 's/: .*//' | sort -u >packages \
- && mkdir -p /image/var/lib/dpkg/status.d \
- && while read -r package; do \
-      name=${package%%:*}; \
-      install -D -m 644 "/usr/share/doc/$name/copyright" "/image/usr/share/doc/$name/copyright" || exit 1; \
-      dpkg-query --status "$package" >"/image/var/lib/dpkg/status.d/$name" || exit 1; \
-    done <packages
-RUN mkdir -p /data/starling
+RUN docker/make_root build/bin /image && mkdir -p /data/starling
 
 FROM scratch
 ARG VERSION=0.3.0

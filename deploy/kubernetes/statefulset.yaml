@@ -96,7 +96,9 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /var/lib/starling}
             - {name: secrets, mountPath: /etc/starling, readOnly: true}
+            - {name: tmp, mountPath: /tmp}
       volumes:
+        - {name: tmp, emptyDir: {}}  # imports and backups of kvctl spool there
         # README.md says how to make both. kvd notices new certificates by itself.
         - name: secrets
           projected:

@@ -1,4 +1,4 @@
-"""The tarball, installed by the commands of docs/operations.md in a temporary root."""
+"""The tarball, installed by the commands of docs/operations.md, and the files of the image: each in a temporary root."""
 
 import os
 import re
@@ -7,6 +7,7 @@ import subprocess
 import tarfile
 
 from harness import BIN, ROOT, Skip, check, check_equal, need_program, need_root
+from servers import Redis
 
 TOOLS = {"sh": "dash", "tar": "tar", "gzip": "gzip", "id": "coreutils", "install": "coreutils", "useradd": "passwd"}
 LINKS = {"bin": "usr/bin", "lib": "usr/lib", "lib64": "usr/lib64", "usr/local/lib": "lib64"}
@@ -68,3 +69,20 @@ def scenario_tarball(lab):
     check(inside("kvd --version").startswith("kvd "), "the upgrade replaces kvd")
     check_equal(configuration.read_text(), 'name = "mine"\n', "the configuration after an upgrade")
     check_equal(owners_and_modes(before), before, "the files and links of the system")
+
+
+def scenario_files_of_the_image(lab):
+    """with only the files of the image, kvctl follows a Redis and reads other encodings, and OpenSSL has its CAs"""
+    need_root("chroot")
+    root, node = lab.path / "root", lab.node("a")
+    output_of(ROOT / "docker/make_root", BIN, root)
+    kvctl = ["env", "-u", "TMPDIR", "chroot", "--userspec=10001:10001", root, "/usr/local/bin/kvctl", "-n", node.doors["client"]]
+    with Redis("--repl-diskless-sync-delay", "0") as source:
+        output_of("redis-cli", "-u", f"redis://{source.address}", "SET", "followed", "yes")
+        output_of(*kvctl, "import", "--from-redis", source.address, "--follow", "--until-caught-up")
+    check_equal(node.ok("get", "followed"), "yes", "the key of the source")
+    (root / "cities.csv").write_text("id,name\n1,Köln\n", encoding="utf-16")
+    output_of(*kvctl, "import", "/cities.csv", "--key", "id")
+    check_equal(node.ok("hget", "1", "name"), "Köln", "a field of the table")
+    openssl_folder = output_of("openssl", "version", "-d").split('"')[1].lstrip("/")
+    check("BEGIN CERTIFICATE" in (root / openssl_folder / "cert.pem").read_text(), "the default file of OpenSSL has no CA")
