@@ -2,6 +2,8 @@
 
 #include <system_error>
 
+#include "storage/rocksdb/versions.h"
+
 namespace starling {
 
 namespace fs = std::filesystem;
@@ -36,6 +38,9 @@ void BackgroundErrors::OnBackgroundError(rocksdb::BackgroundErrorReason reason,
   const bool manifest = reason == rocksdb::BackgroundErrorReason::kManifestWrite;
   if (!manifest && reason != rocksdb::BackgroundErrorReason::kCompaction) {
     return;
+  }
+  if (rocksdb::DB* const database = open_database_; manifest && database != nullptr) {
+    disable_deletions_after_manifest_failure(*database);
   }
   const std::lock_guard lock(mutex_);
   if (!error->IsBusy()) {  // busy: a compaction that has waited for room (CompactionRoom)

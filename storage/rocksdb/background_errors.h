@@ -1,6 +1,7 @@
 // Errors in RocksDB's own threads.
 #pragma once
 
+#include <atomic>
 #include <filesystem>
 #include <mutex>
 #include <string>
@@ -20,6 +21,8 @@ namespace starling {
 class BackgroundErrors final : public rocksdb::EventListener {
  public:
   explicit BackgroundErrors(std::filesystem::path database) : database_(std::move(database)) {}
+  // After the database has opened; with null after it has closed.
+  void attach(rocksdb::DB* database) { open_database_ = database; }
 
   // The last error, as text for people. Empty if there was none since the last successful
   // compaction.
@@ -41,6 +44,7 @@ class BackgroundErrors final : public rocksdb::EventListener {
 
  private:
   std::filesystem::path database_;
+  std::atomic<rocksdb::DB*> open_database_ = nullptr;
   mutable std::mutex mutex_;  // for the members below
   std::string last_;
   unsigned new_failures_ = 0;  // of the MANIFEST, since the latest ingestion began

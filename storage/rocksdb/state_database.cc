@@ -7,7 +7,6 @@
 #include <vector>
 
 #include <fmt/format.h>
-#include <rocksdb/cache.h>
 #include <rocksdb/snapshot.h>
 
 #include "storage/disk/folder_exchange.h"
@@ -18,6 +17,7 @@
 #include "storage/rocksdb/slice.h"
 #include "storage/rocksdb/state_folder.h"
 #include "storage/rocksdb/state_snapshot.h"
+#include "storage/rocksdb/versions.h"
 #include "storage/rocksdb/warning_log.h"
 
 namespace starling {
@@ -136,13 +136,14 @@ StoreResult<void> StateDatabase::open_database() {
   }
   rocksdb::Options options = database_options();
   options.create_if_missing = *is_new;
-  rocksdb::DB* database = nullptr;
+  OpenedDatabase database = nullptr;
   room_->start();
   const auto status = rocksdb::DB::Open(options, where_, &database);
   if (!status.ok()) {
     return std::unexpected(error_from(status, doing("opening")));
   }
-  database_.reset(database);
+  database_ = std::unique_ptr<rocksdb::DB>(std::exchange(database, nullptr));
+  errors_->attach(database_.get());
   room_->measure(*database_);
   if (auto begun = leave_sequence_zero(); !begun) {
     return begun;
@@ -158,6 +159,7 @@ void StateDatabase::close_database() {
       full_compaction_->cancel();
     }
     (void)database_->Close();  // no data is buffered
+    errors_->attach(nullptr);
     database_.reset();
   }
 }
@@ -184,7 +186,6 @@ StoreResult<void> StateDatabase::read_position() {
   if (!position) {
     return std::unexpected(position.error());
   }
-  has_checkpoint_ = position->has_value();
   position_ = position->value_or(0);
   return {};
 }
@@ -281,7 +282,7 @@ StoreResult<void> StateDatabase::ingest(const std::vector<std::string>& files,
     return std::unexpected(error_from(status, doing("ingesting a checkpoint into")));
   }
   for (unsigned failures = errors_->ingestion_succeeded(); failures > 0; --failures) {
-    (void)database_->EnableFileDeletions(/*force=*/false);
+    enable_deletions_once(*database_);
   }
   room_->checkpoint_arrived(*database_);
   trigger_.after_checkpoint(*database_, deletes, log_.bounds().last > position_);
@@ -300,12 +301,9 @@ rocksdb::Status StateDatabase::add_files(const std::vector<std::string>& files,
   how.allow_global_seqno = true;
   how.write_global_seqno = false;
   how.ingest_behind = false;
-  // A file without a sequence number would appear in snapshots that are taken during its ingestion.
-  // It gets one if it overlaps the state, as with the row of W, or if a snapshot exists.
-  std::optional<rocksdb::ManagedSnapshot> for_numbers;
-  if (!has_checkpoint_ || files.size() > 1) {
-    for_numbers.emplace(database_.get());
-  }
+  // This snapshot protects those that are taken during the ingestion. It forces a sequence number
+  // on the files, and keeps compactions from dropping the rows that the files replace.
+  const rocksdb::ManagedSnapshot before(database_.get());
   std::unique_lock lock(snapshot_mutex_);
   sequence_before_ingestion_ = database_->GetLatestSequenceNumber();
   lock.unlock();
@@ -314,7 +312,6 @@ rocksdb::Status StateDatabase::add_files(const std::vector<std::string>& files,
   lock.lock();
   if (status.ok()) {
     position_ = position;
-    has_checkpoint_ = true;
   }
   sequence_before_ingestion_.reset();
   ingestion_ended_.notify_all();

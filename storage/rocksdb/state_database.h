@@ -11,7 +11,6 @@
 #include <string>
 #include <string_view>
 
-#include <rocksdb/cache.h>
 #include <rocksdb/db.h>
 #include <rocksdb/options.h>
 
@@ -23,6 +22,7 @@
 #include "storage/rocksdb/free_space.h"
 #include "storage/rocksdb/full_compaction.h"
 #include "storage/rocksdb/state_reader.h"
+#include "storage/rocksdb/versions.h"
 #include "storage/state_files.h"
 #include "storage/store.h"
 
@@ -116,7 +116,6 @@ class StateDatabase : public StateReader {
   mutable std::mutex snapshot_mutex_;
   mutable std::condition_variable ingestion_ended_;
   std::optional<rocksdb::SequenceNumber> sequence_before_ingestion_;  // while one runs
-  bool has_checkpoint_ = false;
   std::atomic<std::uint64_t> position_ = 0;
   std::atomic<bool> writing_ = false;              // only one checkpoint is written at a time
   std::atomic<std::uint64_t> incoming_bytes_ = 0;  // of that checkpoint that are written already

@@ -16,6 +16,7 @@
 #include "storage/rocksdb/footer_check.h"
 #include "storage/rocksdb/state_reader.h"
 #include "storage/rocksdb/state_snapshot.h"
+#include "storage/rocksdb/versions.h"
 
 namespace starling {
 namespace {
@@ -44,12 +45,12 @@ class StateFolder final : public Snapshot, private StateReader {
   }
 
   StoreResult<void> open() {
-    rocksdb::DB* database = nullptr;
+    OpenedDatabase database = nullptr;
     const auto status = rocksdb::DB::OpenForReadOnly(folder_options(*env_), where_, &database);
     if (!status.ok()) {
       return std::unexpected(error_from(status, doing("opening")));
     }
-    database_.reset(database);
+    database_ = std::unique_ptr<rocksdb::DB>(std::exchange(database, nullptr));
     const auto position = stored_position(nullptr);
     if (!position) {
       return std::unexpected(position.error());

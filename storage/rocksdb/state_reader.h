@@ -9,10 +9,10 @@
 #include <string_view>
 #include <utility>
 
-#include <rocksdb/cache.h>
 #include <rocksdb/db.h>
 #include <rocksdb/options.h>
 
+#include "storage/rocksdb/versions.h"
 #include "storage/store.h"
 
 namespace starling {
