@@ -26,6 +26,23 @@ include(StarlingFlags)      # language, warnings, sanitizers, ccache, output fol
 include(StarlingLibraries)  # starling_find_libraries: lib::rocksdb, lib::capnp, ...
 include(StarlingTargets)    # starling_library, starling_executable, starling_test
 
+set(libraries asio boost capnp openssl xxhash)
+set(programs capnp capnpc-c++)
+if(NOT STARLING_CLIENT_ONLY)
+  if(NOT CMAKE_SYSTEM_NAME STREQUAL "Linux")
+    message(FATAL_ERROR "Starling needs Linux. On ${CMAKE_SYSTEM_NAME}, run it in a container: docker/README.md")
+  endif()
+  list(APPEND libraries boost_unordered cli11 edit fmt gnutls json lz4 microhttpd mimalloc rocksdb spdlog toml zlib zstd)
+  list(APPEND programs patch)
+  if(STARLING_TESTS)
+    list(APPEND libraries doctest rapidcheck)
+  endif()
+  if(STARLING_BENCH)
+    list(APPEND libraries benchmark)
+  endif()
+endif()
+starling_find_libraries(${libraries} PROGRAMS ${programs})
+
 # Each layer is a target of its own, so that a dependency on a higher layer fails to link.
 # tools/check_borders.py checks the #include lines.
 if(STARLING_CLIENT_ONLY)

@@ -28,6 +28,9 @@ starling_executable(kvbench
     train.cc
     workloads.cc
   DEPS starling_client starling_replica starling_rocksdb lib::cli11 lib::json lib::fmt lib::asio)
+if(NOT STARLING_SANITIZE)
+  target_link_options(kvbench PRIVATE -static-libstdc++ -static-libgcc)
+endif()
 execute_process(COMMAND git -C ${PROJECT_SOURCE_DIR} describe --always --dirty
   OUTPUT_VARIABLE commit OUTPUT_STRIP_TRAILING_WHITESPACE ERROR_QUIET)
 # Set for one file only, so that a new commit recompiles only this file.

@@ -14,10 +14,9 @@ starling_library(starling_client
   DEPS starling_wire starling_tls starling_crdt lib::asio)
 target_include_directories(starling_client PUBLIC
   $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include> $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
-# g++ 12 does not see that Asio frees its coroutine frames with the function that fits their allocation.
-set_source_files_properties(engine_connection.cc PROPERTIES COMPILE_OPTIONS -Wno-mismatched-new-delete)
-# Joined sources make g++ 12 say that its coroutine frames hold types of an anonymous namespace.
-set_target_properties(starling_client PROPERTIES UNITY_BUILD OFF)
+# g++ 12 does not see that Asio frees its coroutine frames with the function that fits their allocation. In joined sources it also
+# says that these frames hold types of an anonymous namespace.
+target_compile_options(starling_client PRIVATE "$<$<CXX_COMPILER_ID:GNU>:-Wno-mismatched-new-delete;-Wno-subobject-linkage>")
 # g++ warns that ThreadSanitizer does not know the fences of Asio's schedulers; it sees the locks beside them.
 if(STARLING_SANITIZE STREQUAL "thread")
   target_compile_options(starling_client PUBLIC $<$<CXX_COMPILER_ID:GNU>:-Wno-tsan>)
@@ -92,14 +91,14 @@ starling_library(starling_cli
     cli/verify.cc
   DEPS starling_client starling_migration starling_tls starling_trace_context lib::cli11 lib::edit lib::json lib::fmt)
 target_compile_definitions(starling_cli PRIVATE STARLING_VERSION="${PROJECT_VERSION}")
+target_compile_options(starling_cli PRIVATE $<$<CONFIG:Release>:-O1>)  # most of it runs once, and it is a fifth of the first build
 
 add_subdirectory(backup)
 add_subdirectory(transfer)
 
 starling_executable(kvctl SOURCES cli/main.cc DEPS starling_cli)
 if(NOT STARLING_SANITIZE)
-  starling_find_libraries(mimalloc)  # an import takes a quarter less processor time
-  target_link_libraries(kvctl PRIVATE lib::mimalloc)
+  target_link_libraries(kvctl PRIVATE lib::mimalloc)  # an import takes a quarter less processor time
   target_link_options(kvctl PRIVATE -static-libstdc++ -static-libgcc)
 endif()
 

@@ -11,7 +11,7 @@ RUN ./dev deps build
 COPY . .
 RUN --mount=type=cache,target=/root/.cache/ccache cmake --preset release -DSTARLING_TESTS=OFF -DSTARLING_BENCH=OFF \
  && cmake --build build --parallel "${JOBS:-$(nproc)}" --target kvd kvctl
-RUN docker/make_root build/bin /image && mkdir -p /data/starling
+RUN docker/make_root build /image && mkdir -p /data/starling
 
 FROM scratch
 ARG VERSION=0.3.0

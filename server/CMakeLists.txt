@@ -158,7 +158,7 @@ starling_library(starling_replica
     replica/state_transfer.cc
     replica/traced_writes.cc
     replica/waiting_requests.cc
-  DEPS starling_crdt starling_storage starling_messages lib::lz4 lib::zstd)
+  DEPS starling_crdt starling_storage starling_messages lib::boost_unordered lib::lz4 lib::zstd)
 
 # The parts of Redis's protocol that scripts use, too.
 starling_library(starling_replies
@@ -166,6 +166,8 @@ starling_library(starling_replies
     resp/protocol/quoted_words.cc
     resp/protocol/reply_writer.cc
   DEPS starling_crdt)
+
+include(StarlingLua)
 
 # cjson, cmsgpack, struct and bit, for Lua scripts.
 starling_library(starling_scripts_libraries
@@ -176,7 +178,7 @@ starling_library(starling_scripts_libraries
     scripts/libraries/json_decode.cc
     scripts/libraries/json_encode.cc
     scripts/libraries/struct.cc
-  DEPS lib::bitop lib::lua)
+  DEPS starling_lua)
 
 # Lua scripts in Redis's sandbox.
 starling_library(starling_scripts
@@ -189,7 +191,7 @@ starling_library(starling_scripts
     scripts/sha1.cc
     scripts/shebang.cc
     scripts/values.cc
-  DEPS starling_replies starling_scripts_libraries lib::lua)
+  DEPS starling_replies starling_scripts_libraries starling_lua)
 
 # Redis's protocol: bytes to requests, requests to commands on the core, replies to bytes.
 starling_library(starling_resp
@@ -334,12 +336,12 @@ starling_library(starling_config
 starling_library(starling_node
   SOURCES
     access_tools.cc
+    allocator.cc
     driver.cc
     fetcher.cc
     fault_log.cc
     first_users.cc
     freed_memory.cc
-    heap_sweep.cc
     host.cc
     log.cc
     metrics.cc
@@ -393,6 +395,7 @@ file(READ http/overview.html STARLING_OVERVIEW)
 configure_file(http/overview_page.h.in ${overview_page} @ONLY)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/http/overview.html)
 target_include_directories(starling_node PRIVATE ${PROJECT_BINARY_DIR}/generated)
+target_include_directories(starling_node SYSTEM PRIVATE ${STARLING_mimalloc_INCLUDE})  # only kvd links the library
 if(STARLING_SANITIZE STREQUAL "thread")  # as in client/CMakeLists.txt
   target_compile_options(starling_node PUBLIC $<$<CXX_COMPILER_ID:GNU>:-Wno-tsan>)
 endif()
@@ -405,7 +408,6 @@ starling_executable(kvd
     main.cc
   DEPS starling_node)
 if(NOT STARLING_SANITIZE)
-  starling_find_libraries(mimalloc)
   target_link_libraries(kvd PRIVATE lib::mimalloc)
   # Packed, relocations take 10 KB instead of 480, all of which the loader reads.
   target_link_options(kvd PRIVATE -static-libstdc++ -static-libgcc -Wl,-z,pack-relative-relocs)

@@ -1,29 +1,22 @@
 #include "server/freed_memory.h"
 
-#include <mimalloc.h>
-
-// Tests and builds with a sanitizer keep their own allocator.
-#pragma weak mi_option_set
-#pragma weak mi_collect
+#include <chrono>
 
 namespace starling {
 
 void FreedMemory::after_second(double busy_cores, double traffic_bytes, double headroom_bytes) {
-  if (mi_option_set == nullptr || mi_collect == nullptr) {
+  if (!has_mimalloc()) {
     return;
   }
   constexpr double busy = 0.3;
   // Large values and state transfers need little CPU, unless each buffer is new memory.
   constexpr double much_traffic = 8 << 20;
-  constexpr long while_busy_ms = 1500;
-  // With a delay mimalloc returns a page only when one near it is freed later.
-  constexpr long while_idle_ms = 0;
-  const bool is_busy = busy_cores > busy || traffic_bytes > much_traffic;
   constexpr double freed_in_a_second = 192 << 20;  // by commands on large values
-  constexpr long of_segments_ms = 500;             // the default of mimalloc
+  const bool is_busy = busy_cores > busy || traffic_bytes > much_traffic;
   const bool has_room = headroom_bytes > freed_in_a_second;
-  mi_option_set(mi_option_decommit_delay, is_busy && has_room ? while_busy_ms : while_idle_ms);
-  mi_option_set(mi_option_segment_decommit_delay, has_room ? of_segments_ms : 0);
+  // An idle node has no delay: with one, mimalloc returns a page only when another is freed later.
+  using namespace std::chrono_literals;
+  set_purge_delays(is_busy && has_room ? 1500ms : 0ms, has_room ? 500ms : 0ms);
   idle_seconds_ = is_busy ? 0 : idle_seconds_ + 1;
   // A large checkpoint counts as load. A small one has ended six seconds after the load.
   if (idle_seconds_ == 2 || idle_seconds_ == 6) {
@@ -37,7 +30,7 @@ void FreedMemory::after_second(double busy_cores, double traffic_bytes, double h
 }
 
 void FreedMemory::collect() {
-  mi_collect(/*force=*/true);  // a few milliseconds for each GiB
+  collect_heap();
   if (!sweep_) {
     sweep_ = std::make_unique<HeapSweep>();
   }
@@ -45,7 +38,7 @@ void FreedMemory::collect() {
     worker->run_on_each_thread([] {
       constexpr std::chrono::milliseconds enough(100);  // bounds the wait of their other tasks
       (void)HeapSweep().run_for(enough);
-      mi_collect(/*force=*/true);
+      collect_heap();
     });
   }
 }

@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/heap_sweep.h"
+#include "server/allocator.h"
 #include "server/loop.h"
 #include "server/worker.h"
 

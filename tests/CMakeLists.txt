@@ -1,6 +1,5 @@
 # Each layer has one doctest program. To add a test file, add its name to the list of its layer.
-# Labels: unit (pure, fast, also run under sanitizers), sim (simulator), e2e (real processes).
-starling_find_libraries(doctest)
+# Labels: unit (pure, fast, also run under sanitizers), sim (simulator), e2e (real processes), core (`./dev test`).
 add_library(doctest_main OBJECT support/doctest_main.cc)
 target_link_libraries(doctest_main PUBLIC lib::doctest)
 add_custom_target(unit_tests)
@@ -310,14 +309,14 @@ add_test(NAME e2e_faults COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run fault_scena
 add_test(NAME e2e_faults_tls COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run fault_scenarios)  # the same with TLS between nodes
 add_test(NAME e2e_cluster COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run
   start_scenarios semantics_scenarios session_scenarios kvctl_scenarios cluster_scenarios expiry_scenarios away_scenarios
-  ended_field_scenarios notification_scenarios queue_scenarios script_scenarios)
+  ended_field_scenarios notification_scenarios queue_scenarios script_scenarios format_scenarios)
 add_test(NAME e2e_doors COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run
   busy_scenarios door_scenarios overload_scenarios resp_scenarios config_scenarios bad_input_scenarios trace_scenarios)
 add_test(NAME e2e_operation COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run
   recovery_scenarios procedure_scenarios
   deploy_scenarios monitoring_scenarios page_scenarios backup_scenarios file_backup_scenarios operator_scenarios dev_scenarios
   runner_scenarios tarball_scenarios)
-add_test(NAME e2e_disk COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run disk_scenarios damage_scenarios file_copy_scenarios format_scenarios power_scenarios memory_scenarios
+add_test(NAME e2e_disk COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run disk_scenarios damage_scenarios file_copy_scenarios power_scenarios memory_scenarios
   command_memory_scenarios preload_scenarios rewrite_scenarios upgrade_scenarios)
 add_test(NAME e2e_dataset COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run dataset_scenarios)
 # Clients and tools that were written for Redis.
@@ -365,3 +364,9 @@ set(differential_tests e2e_redis e2e_redis_in_turns e2e_redis_scripts e2e_redis_
 set_tests_properties(${differential_tests} PROPERTIES LABELS e2e TIMEOUT 1500
   ENVIRONMENT STARLING_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 starling_test_target(${differential_tests} NEEDS command_table_json kvd kvctl)
+
+# `./dev test` runs these, the unit tests and the simulator. They need no clients of other languages, no browser and no proxy.
+set(core_tests e2e_cluster e2e_faults e2e_redis)
+set_property(TEST ${core_tests} resp_in_turns command_docs compatibility_docs simulation_tables metrics_table APPEND PROPERTY LABELS core)
+set_tests_properties(e2e_cluster e2e_redis e2e_redis_clients PROPERTIES COST 1000)  # the longest start first
+starling_test_target(core_tests NEEDS ${core_tests} unit_tests sim)

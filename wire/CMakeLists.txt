@@ -13,7 +13,6 @@ starling_library(starling_glob
     glob.cc)
 
 # peer.capnp -> generated/wire/peer.capnp.{h,c++}
-find_program(CAPNP capnp REQUIRED)
 set(generated_dir ${PROJECT_BINARY_DIR}/generated)
 file(MAKE_DIRECTORY ${generated_dir}/wire)
 set(generated)
@@ -21,8 +20,8 @@ foreach(schema peer client)
   set(stem ${generated_dir}/wire/${schema}.capnp)
   add_custom_command(
     OUTPUT ${stem}.h ${stem}.c++
-    COMMAND ${CAPNP} compile -I/usr/include -oc++:${generated_dir} --src-prefix=${PROJECT_SOURCE_DIR}
-            ${CMAKE_CURRENT_SOURCE_DIR}/${schema}.capnp
+    COMMAND ${STARLING_capnp_PROGRAM} compile -I${STARLING_capnp_INCLUDE} -o${STARLING_capnpc-c++_PROGRAM}:${generated_dir}
+            --src-prefix=${PROJECT_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR}/${schema}.capnp
     DEPENDS ${schema}.capnp
     VERBATIM)
   list(APPEND generated ${stem}.c++)

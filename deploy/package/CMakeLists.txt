@@ -12,7 +12,7 @@ if(TARGET kvbench)
 endif()
 add_custom_command(OUTPUT ${files}/complete
   COMMAND package_texts ${files}/share ${help}
-  COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/make_docs ${files} ${PROJECT_VERSION}
+  COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/make_docs ${files} ${PROJECT_VERSION} ${PROJECT_BINARY_DIR}
   COMMAND ${CMAKE_COMMAND} -E touch ${files}/complete
   DEPENDS package_texts make_docs debian/copyright debian/lintian-overrides debian/maintainer ${help} VERBATIM)
 add_custom_target(package_files ALL DEPENDS ${files}/complete)

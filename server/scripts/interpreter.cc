@@ -4,7 +4,7 @@
 #include <cstddef>
 #include <utility>
 
-#include <lua5.1/lua.hpp>
+#include <lua.hpp>
 
 #include "server/scripts/lua/hooks.h"
 #include "server/scripts/lua/undo_log.h"

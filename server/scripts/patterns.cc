@@ -10,7 +10,7 @@
 #include <cstring>
 #include <string_view>
 
-#include <lua5.1/lua.hpp>
+#include <lua.hpp>
 
 #include "server/scripts/lua/hooks.h"
 #include "server/scripts/running.h"

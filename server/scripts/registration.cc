@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include <lua5.1/lua.hpp>
+#include <lua.hpp>
 
 #include "server/scripts/running.h"
 #include "server/scripts/shebang.h"

@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include <lua5.1/lua.hpp>
+#include <lua.hpp>
 
 #include "server/scripts/heap.h"
 #include "server/scripts/host.h"

@@ -8,7 +8,7 @@
 #include <string_view>
 #include <utility>
 
-#include <lua5.1/lua.hpp>
+#include <lua.hpp>
 
 #include "server/scripts/libraries/libraries.h"
 #include "server/scripts/lua/hooks.h"

@@ -9,7 +9,7 @@
 #include <limits>
 #include <string>
 
-#include <lua5.1/lua.hpp>
+#include <lua.hpp>
 
 #include "server/scripts/running.h"
 

@@ -25,7 +25,6 @@ sys.path.insert(0, str(HERE.parent / "e2e" / "support"))
 import harness  # noqa: E402
 
 ARCHIVE = "redis_7.0.15.orig.tar.gz"
-SHA256 = "4b1dc4ee6d622a09fff9c6777191209750fb5e5a725ef78ea012d6eef4c22982"
 
 # The units about commands. The others test the files, replication, cluster, memory, buffers, ports and shutdown of Redis.
 QUICK_UNITS = """acl acl-v2 auth bitfield expire functions info info-command introspection introspection-2 keyspace latency-monitor
@@ -49,21 +48,11 @@ class Outcome:
 
 
 def download():
-    """The archive lies beside the package redis-server, in the package source that apt uses."""
-    archive = harness.BIN.parent / ARCHIVE
-    if not archive.exists():
-        harness.need_program("apt-get", "apt")
-        uris = subprocess.run(["apt-get", "download", "--print-uris", "redis-server"], capture_output=True, text=True)
-        folder = re.match(r"'(.*)/", uris.stdout)
-        if not folder:
-            raise harness.Skip("apt knows no source of redis-server; run `apt-get update`")
-        with tempfile.TemporaryDirectory(dir=archive.parent) as place:
-            command = ["/usr/lib/apt/apt-helper", "download-file", f"{folder[1]}/{ARCHIVE}", f"{place}/{ARCHIVE}", f"SHA256:{SHA256}"]
-            done = subprocess.run(command, capture_output=True, text=True)
-            if done.returncode != 0:
-                raise harness.Skip(f"{ARCHIVE} cannot be downloaded: {done.stderr.strip()}")
-            os.rename(f"{place}/{ARCHIVE}", archive)
-    return archive
+    command = ["cmake", "-DSOURCE=redis", f"-DFOLDER={harness.BIN.parent}", "-P", harness.ROOT / "cmake" / "StarlingSources.cmake"]
+    done = subprocess.run(command, capture_output=True, text=True)
+    if done.returncode != 0:
+        raise harness.Skip(done.stderr.strip())
+    return harness.BIN.parent / ARCHIVE
 
 
 def unpack(archive, place):

@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include <doctest/doctest.h>
-#include <lua5.1/lua.hpp>
+#include <lua.hpp>
 
 namespace starling::scripts {
 namespace {

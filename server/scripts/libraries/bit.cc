@@ -1,12 +1,11 @@
 // LuaBitOp, without its write past a buffer in bit.tohex(x, -2^31).
 #include <cstdint>
 
-#include <lua5.1/lua.hpp>
-extern "C" {
-#include <lua5.1/lua-bitop.h>
-}
+#include <lua.hpp>
 
 #include "server/scripts/libraries/libraries.h"
+
+extern "C" int luaopen_bit(lua_State* lua);  // the library has no header
 
 namespace starling::scripts {
 namespace {

@@ -2,7 +2,7 @@
 #include <climits>
 #include <new>
 
-#include <lua5.1/lua.hpp>
+#include <lua.hpp>
 
 #include "server/scripts/libraries/json.h"
 #include "server/scripts/libraries/libraries.h"

@@ -12,7 +12,7 @@
 #include <cstdint>
 #include <cstring>
 
-#include <lua5.1/lua.hpp>
+#include <lua.hpp>
 
 #include "server/scripts/libraries/libraries.h"
 #include "server/scripts/libraries/output.h"

@@ -3,7 +3,7 @@
 #include <cstring>
 #include <string_view>
 
-#include <lua5.1/lua.hpp>
+#include <lua.hpp>
 #include <strings.h>
 
 #include "server/scripts/libraries/json.h"

@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <string_view>
 
-#include <lua5.1/lua.hpp>
+#include <lua.hpp>
 
 #include "server/scripts/libraries/json.h"
 #include "server/scripts/libraries/output.h"

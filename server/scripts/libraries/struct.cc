@@ -17,7 +17,7 @@
 #include <cstdint>
 #include <cstring>
 
-#include <lua5.1/lua.hpp>
+#include <lua.hpp>
 
 #include "server/scripts/libraries/libraries.h"
 

@@ -1,4 +1,4 @@
-// Makes mimalloc return the free memory between pages that are in use.
+// Makes mimalloc return free memory to the system. All differences between its versions are here.
 #pragma once
 
 #include <bitset>
@@ -9,12 +9,21 @@
 
 namespace starling {
 
-// mimalloc keeps its pages in segments of 32 MiB. In version 2.0.9, `mi_collect` returns only empty
-// segments to the system. The gaps in any other segment stay resident until a page is allocated
-// there, which an idle node never does. So the sweep allocates blocks in the gaps, the largest
-// first, and then frees them. It does not write to these probes.
+// False in tests and in builds with a sanitizer. All else in this file requires mimalloc.
+[[nodiscard]] bool has_mimalloc();
+
+// How long the allocator keeps free pages, and whole free segments. Only 2.0 has a cache of those.
+void set_purge_delays(std::chrono::milliseconds of_pages, std::chrono::milliseconds of_segments);
+// Returns the free memory of the calling thread's heap. Takes a few milliseconds for each GiB.
+void collect_heap();
+
+// mimalloc 2 keeps its pages in segments of 32 MiB. In version 2.0.9, `mi_collect` returns only
+// empty segments to the system. The gaps in any other segment stay resident until a page is
+// allocated there, which an idle node never does. So the sweep allocates blocks in the gaps, the
+// largest first, and then frees them. It does not write to these probes. Version 3 has no segments,
+// and its sweep is empty.
 //
-// Requires mimalloc. Runs on: the thread whose heap it sweeps.
+// Runs on: the thread whose heap it sweeps.
 class HeapSweep {
  public:
   HeapSweep();
