@@ -9,7 +9,7 @@ import tarfile
 from harness import BIN, ROOT, Skip, check, check_equal, need_program, need_root
 from servers import Redis
 
-TOOLS = {"sh": "dash", "tar": "tar", "gzip": "gzip", "id": "coreutils", "install": "coreutils", "useradd": "passwd"}
+TOOLS = {"sh": "dash", "mawk": "mawk", "tar": "tar", "gzip": "gzip", "id": "coreutils", "install": "coreutils", "useradd": "passwd"}
 LINKS = {"bin": "usr/bin", "lib": "usr/lib", "lib64": "usr/lib64", "usr/local/lib": "lib64"}
 
 
@@ -20,17 +20,19 @@ def output_of(*command):
 
 
 def make_root(root):
-    """A system with a merged /usr, a few tools, and the shared libraries that the programs need."""
+    """A system with a merged /usr, a few tools with their shared libraries, and glibc."""
     for link, target in LINKS.items():
         ((root / link).parent / target).mkdir(parents=True)
         (root / link).symlink_to(target)
+    (root / "proc/self").mkdir(parents=True)
+    (root / "proc/self/exe").symlink_to("/usr/local/bin/kvd")  # the loader takes $ORIGIN from it
     (root / "etc").mkdir()
     (root / "etc/passwd").write_text("root:x:0:0::/:/bin/sh\n")
     (root / "etc/group").write_text("root:x:0:\n")
     for tool, package in TOOLS.items():
         need_program(tool, package)
         shutil.copy(shutil.which(tool), root / "bin")
-    for library in set(re.findall(r"\s/(\S+) \(0x", output_of("ldd", BIN / "kvd", BIN / "kvctl", *(root / "bin").iterdir()))):
+    for library in set(re.findall(r"\s/(\S+) \(0x", output_of("ldd", *(root / "bin").iterdir()))):
         (root / library).parent.mkdir(parents=True, exist_ok=True)
         shutil.copy(f"/{library}", root / library)
 
@@ -44,6 +46,7 @@ def scenario_tarball(lab):
     need_root("chroot")
     if not (BIN.parent / "cmake_install.cmake").exists():
         raise Skip(f"{BIN.parent} is no build folder")
+    need_program("patchelf", "patchelf")
     root = lab.path / "root"
     make_root(root)
     os.chown(root / "usr/local", 0, 50)
@@ -75,7 +78,7 @@ def scenario_files_of_the_image(lab):
     """with only the files of the image, kvctl follows a Redis and reads other encodings, and OpenSSL has its CAs"""
     need_root("chroot")
     root, node = lab.path / "root", lab.node("a")
-    output_of(ROOT / "docker/make_root", BIN, root)
+    output_of(ROOT / "docker/make_root", BIN.parent, root)
     kvctl = ["env", "-u", "TMPDIR", "chroot", "--userspec=10001:10001", root, "/usr/local/bin/kvctl", "-n", node.doors["client"]]
     with Redis("--repl-diskless-sync-delay", "0") as source:
         output_of("redis-cli", "-u", f"redis://{source.address}", "SET", "followed", "yes")
