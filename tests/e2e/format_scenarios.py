@@ -1,11 +1,16 @@
 """Data directories that earlier versions have written."""
 
+import re
 import shutil
 import tarfile
 
 from golden_directory import GOLDEN
-from harness import check, check_equal, read_ndjson
+from harness import check, check_equal
 from rewrite_scenarios import rewrite
+
+
+def lines_of(export):
+    return sorted(re.sub(r"\d{13}", "REMAINING_TTL", export).splitlines())
 
 
 def scenario_earlier_directories(lab):
@@ -16,11 +21,11 @@ def scenario_earlier_directories(lab):
         folder = lab.path / archive.name
         with tarfile.open(archive) as files:
             files.extractall(folder, filter="data")
-        expected = read_ndjson((folder / "export.ndjson").read_text().splitlines())
+        expected = lines_of((folder / "export.ndjson").read_text())
         check(len(expected) > 10, f"{archive.name} holds too little to show anything")
         node = lab.prepare("a", data=folder / "data")
         node.start()
-        check_equal(node.export(), expected, f"what {archive.name} holds")
+        check_equal(lines_of(node.ok("export")), expected, f"what {archive.name} holds")
         node.ok("set", "from now", "on")
         node.restart()
         check_equal(node.ok("get", "from now"), "on", "a new key in it")

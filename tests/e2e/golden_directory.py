@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
-"""Writes tests/golden/directory_1.tar.xz: a data directory of this version, and its export.
+"""Writes tests/golden/directory_NAME.tar.xz: a data directory of the programs in $STARLING_BIN, and its export.
 
-Every later version must open it and read the same (format_scenarios.py). Run it once, when a format is settled:
+Every later version must open it and read the same (format_scenarios.py). Run it once for each release:
 
-  tests/e2e/golden_directory.py        with kvd and kvctl built
+  tests/e2e/golden_directory.py 0.2.0
 """
 
+import sys
 import tarfile
 import tempfile
 
@@ -14,7 +15,6 @@ import harness
 from harness import ROOT, eventually
 
 GOLDEN = ROOT / "tests" / "golden"
-CURRENT = GOLDEN / "directory_1.tar.xz"
 COMMANDS = """SET text "some words"
 SET number 40
 INCRBY number 2
@@ -29,6 +29,12 @@ ZINCRBY zset 1 one
 RPUSH list a b c
 LPUSH list first
 PFADD visitors a b c
+XADD stream 1-1 field one
+XADD stream 2-1 field two
+XGROUP CREATE stream group 0
+XREADGROUP GROUP group reader COUNT 1 STREAMS stream >
+HSET fields kept x expiring y
+HPEXPIREAT fields 4000000000000 FIELDS 1 expiring
 SET gone x
 DEL gone"""
 
@@ -67,15 +73,16 @@ def of_the_format(entry):
 
 
 def main():
+    target = GOLDEN / f"directory_{sys.argv[1]}.tar.xz"
     with harness.Lab() as lab, tempfile.TemporaryDirectory() as folder:
         data, exported = write(lab)
         export = lab.path / "export.ndjson"
         export.write_text(exported)
-        CURRENT.parent.mkdir(exist_ok=True)
-        with tarfile.open(CURRENT, "w:xz") as archive:
+        target.parent.mkdir(exist_ok=True)
+        with tarfile.open(target, "w:xz") as archive:
             archive.add(data, "data", filter=of_the_format)
             archive.add(export, "export.ndjson")
-        print(f"{CURRENT.relative_to(ROOT)}: {CURRENT.stat().st_size} bytes")
+        print(f"{target.relative_to(ROOT)}: {target.stat().st_size} bytes")
 
 
 if __name__ == "__main__":
