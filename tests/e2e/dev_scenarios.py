@@ -87,3 +87,47 @@ def scenario_dev_optimize(lab):
     check_contains(done.stderr, "kvd refused commands", "the reason")
     (lab.path / "broken").unlink()
     check_built(3, "two\n")
+
+
+def dev_with_tools(lab, scripts, *arguments):
+    """Runs a copy of `dev` that finds only these shell scripts and some basic tools."""
+    tools = lab.path / "tools"
+    tools.mkdir()
+    for name in "bash cat dirname env grep ln mktemp nproc readlink rm sed tr true".split():
+        (tools / name).symlink_to(shutil.which(name))
+    for name, script in scripts.items():
+        (tools / name).write_text(f"#!/bin/bash\n{script}\n")
+        (tools / name).chmod(0o755)
+    shutil.copy(ROOT / "dev", lab.path)
+    (lab.path / "cmake").symlink_to(ROOT / "cmake")
+    return subprocess.run([lab.path / "dev", *arguments], capture_output=True, text=True, timeout=120, env={"PATH": str(tools)})
+
+
+def scenario_dev_chooses_packages(lab):
+    """`./dev` installs the name that apt offers, and the scripts of a package cannot start its service"""
+    apt_get = """[[ $1 == update ]] && exit
+        echo "$@" >installed
+        [[ $* =~ DPkg::Path=([^ ]*) ]] && readlink $(PATH=${BASH_REMATCH[1]} type -p invoke-rc.d deb-systemd-invoke) >starters"""
+    done = dev_with_tools(lab, {"apt-get": apt_get, "apt-cache": '[[ $2 == libboost-dev ]] && echo "  Candidate: 1.83"',
+                                "dpkg-query": "echo installed cmake", "sudo": '"${@:2}"', "cmake": "", "ninja": "", "c++": ""},
+                          "deps", "build")
+    check_equal(done.returncode, 0, f"./dev deps build: {done.stderr}")
+    names = [name for name in (lab.path / "installed").read_text().split() if "boost" in name or name == "cmake"]
+    check_equal(names, ["libboost-dev"], "the chosen packages")
+    check_equal((lab.path / "starters").read_text().split(), ["/bin/true"] * 2, "the programs that start services")
+
+
+def scenario_missing_libraries(lab):
+    """without apt, `./dev` and CMake list everything that is missing or too old, with minimum versions"""
+    done = dev_with_tools(lab, {"ninja": ""}, "run")
+    check_equal(done.returncode, 1, "the exit code of ./dev run")
+    for part in ("not found: cmake c++.", "RocksDB 7.8", "mimalloc 2.0.9"):
+        check_contains(done.stderr, part, "./dev run")
+    header = lab.path / "usr/include/mimalloc.h"
+    header.parent.mkdir(parents=True)
+    header.write_text("#define MI_MALLOC_VERSION 205\n")
+    done = subprocess.run(["cmake", "-G", "Ninja", "-S", ROOT, "-B", lab.path / "build", f"-DCMAKE_FIND_ROOT_PATH={lab.path}",
+                           "-DCMAKE_FIND_ROOT_PATH_MODE_INCLUDE=ONLY"], capture_output=True, text=True, timeout=120)
+    check_equal(done.returncode, 1, "the exit code of CMake")
+    for part in ("RocksDB 7.8 or later: no header", "zstd 1.5 or later", f"mimalloc 2.0.9 or later: {header} is too old"):
+        check_contains(done.stderr, part, "CMake")

@@ -111,9 +111,13 @@ class Model:
             list(clients)  # raises their errors
 
 
+def is_first_release(version):
+    return subprocess.check_output([version / "kvd", "--version"], text=True).split()[-1] == "0.1.0"
+
+
 def check_streams_beside(old, new, model):
     """Streams wait for the upgrade of a member that does not know them."""
-    if subprocess.check_output([old.program, "--version"], text=True).split()[-1] == "0.1.0":
+    if is_first_release(OLD):
         with door_of(new) as client:
             check_contains(str(client.run("XADD mixed 1-1 f v")), f"{old.name} has not said so: upgrade it", "XADD")
     else:
@@ -168,6 +172,8 @@ def scenario_transfers_between_versions(lab):
             model.fill(source, megabytes=40)  # enough for a copy of files
             source.digest()  # writes a checkpoint
             member = new_node(lab, f"member{len(lab.nodes)}", member_version, source)
+            if not is_first_release(OLD):
+                eventually(lambda: "its files were copied" in member.log(), "the new member reports a copy of files")
             source.restart()  # version 0.1.0 would keep its log for five minutes after a transfer
             model.write_everywhere(member, source)
             transfers = member.log().count("rows were different")

@@ -20,6 +20,7 @@ import urllib.request
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 BIN = pathlib.Path(os.environ.get("STARLING_BIN", ROOT / "build" / "bin")).absolute()
+os.environ["PATH"] = f"{ROOT}/build/servers/reference/bin:{os.environ['PATH']}"  # Redis 7.0, where `dev` had to build it
 PATIENCE = int(os.environ.get("STARLING_PATIENCE", 30))  # seconds: generous, because the machine may be busy
 IS_SLOW = "STARLING_PATIENCE" in os.environ  # kvctl gets longer timeouts, too
 PIPE_PATIENCE = 60
