@@ -468,7 +468,7 @@ Subcommand add_redis(CLI::App& app) {
   split(redis->add_option(
       "--commands", options->commands,
       "SET GET INCR MSET, and SADD HSET ZADD LPUSH LPOP LRANGE QUEUE XADD on one key or, "
-      "as SADD-many, on 10,000. Patterns of applications, such as SET-EX: docs/benchmarks.md"));
+      "as SADD-many, on 10,000. Patterns of applications, such as SET-EX: bench/README.md"));
   split(redis
             ->add_option("-P,--pipelines", options->pipelines,
                          "Commands that a connection sends at once")

@@ -103,7 +103,7 @@ Reply from_wire(wire::Response response) {
 }
 
 // Two errors of a node get the meaning that they have for a program. The protocol gives them no
-// code of their own, so their texts tell (docs/client-protocol.md, `redis`).
+// code of their own, so their texts tell (docs/internals/client-protocol.md, `redis`).
 Error from_wire(wire::Error error) {
   constexpr std::string_view applied = "the command took effect at the first attempt";
   constexpr std::string_view writes = " writes; send it with the code for writes";

@@ -1,5 +1,5 @@
-// The bytes of an entry, for its writer and its parser. docs/peer-protocol.md describes them.
-// Change them only together with the version.
+// The bytes of an entry, for its writer and its parser. docs/internals/peer-protocol.md describes
+// them. Change them only together with the version.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
-// Mutants: small deliberate bugs that the simulator must find (docs/simulation.md). In a normal
-// build `mutant` is a constant false, so neither the branch nor its name reaches the binary.
+// Mutants: small deliberate bugs that the simulator must find (docs/internals/simulation.md). In a
+// normal build `mutant` is a constant false, so neither the branch nor its name reaches the binary.
 #pragma once
 
 #include <string_view>

@@ -1,5 +1,5 @@
-// Records: the visible value of a key as a backup has it, without dots and origins. docs/backup.md
-// describes the bytes.
+// Records: the visible value of a key as a backup has it, without dots and origins.
+// docs/internals/backup-format.md describes the bytes.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 // kvd --convert-backup: turns the files of a state into blocks of records, for `kvctl restore`.
-// docs/backup.md describes the input and the output.
+// docs/internals/backup-format.md describes the input and the output.
 #pragma once
 
 #include <expected>

@@ -230,7 +230,7 @@ void read_redis_settings(Reader& reader, resp::LastingSettings& settings) {
 std::string_view exposure(const Config& config, std::string_view flag) {
   if (!config.tls) {
     return "is not a loopback address, and without TLS whoever reaches it reads and writes "
-           "everything. Turn on TLS (--tls-cert, --tls-key, --tls-ca; docs/security.md). Add "
+           "everything. Turn on TLS (--tls-cert, --tls-key, --tls-ca; docs/operate/tls.md). Add "
            "--insecure if only trusted hosts can reach it";
   }
   if (config.tls->allow_plain) {

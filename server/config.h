@@ -1,5 +1,5 @@
-// Parses and checks the command line and the configuration file of kvd. docs/operations.md explains
-// every flag.
+// Parses and checks the command line and the configuration file of kvd. docs/reference/kvd.md
+// explains every flag.
 #pragma once
 
 #include <chrono>
@@ -59,7 +59,7 @@ struct Config {
   bool preloads = true;
   std::uint64_t max_value_bytes = 8u << 20;
   std::uint64_t command_memory_bytes = 256u << 20;
-  // Of the process with one running command (docs/sizing.md).
+  // Of the process with one running command (docs/reference/memory.md).
   [[nodiscard]] std::uint64_t memory_bound() const {
     return memory_bytes / 2 * 3 + (60u << 20) + command_memory_bytes;
   }

@@ -1,4 +1,5 @@
-// The standard input and output of kvd --convert-backup (docs/backup.md, "Files in a backup").
+// The standard input and output of kvd --convert-backup (docs/internals/backup-format.md, "Files in
+// a backup").
 #pragma once
 
 #include <expected>

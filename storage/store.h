@@ -1,5 +1,5 @@
 // The interface of a replica to its disk: a log, a state that changes only by whole checkpoints,
-// and a few durable facts. docs/storage-format.md describes the bytes.
+// and a few durable facts. docs/internals/storage-format.md describes the bytes.
 #pragma once
 
 #include <cstdint>
@@ -204,7 +204,7 @@ class Store {
   [[nodiscard]] virtual StoreResult<std::optional<std::string>> get_fact(
       std::string_view name) const = 0;
 
-  // -- the version of the data (docs/storage-format.md, "Versions") --
+  // -- the version of the data (docs/internals/storage-format.md, "Versions") --
   [[nodiscard]] virtual unsigned format() const { return 1; }
   // Makes older programs refuse the data, before the first record or row that they would misread.
   // Durable on return.

@@ -219,17 +219,17 @@ starling_test(test_users LABEL unit
 starling_executable(command_table_json  # read by differential/differential.py
   SOURCES resp/command_table_json.cc
   DEPS starling_resp)
-starling_executable(command_docs  # prints docs/commands.md
+starling_executable(command_docs  # prints docs/reference/commands.md
   SOURCES resp/command_docs.cc
   DEPS starling_resp)
-add_test(NAME command_docs COMMAND command_docs --check ${PROJECT_SOURCE_DIR}/docs/commands.md)
+add_test(NAME command_docs COMMAND command_docs --check ${PROJECT_SOURCE_DIR}/docs/reference/commands.md)
 set_tests_properties(command_docs PROPERTIES LABELS unit)
 add_dependencies(unit_tests command_docs)
 
-starling_executable(compatibility_docs  # prints the table of every command in docs/redis-compatibility.md
+starling_executable(compatibility_docs  # prints the table of every command in docs/internals/testing.md
   SOURCES resp/compatibility_docs.cc
   DEPS starling_resp)
-add_test(NAME compatibility_docs COMMAND compatibility_docs --check ${PROJECT_SOURCE_DIR}/docs/redis-compatibility.md)
+add_test(NAME compatibility_docs COMMAND compatibility_docs --check ${PROJECT_SOURCE_DIR}/docs/reference/compatibility.md)
 set_tests_properties(compatibility_docs PROPERTIES LABELS unit)
 add_dependencies(unit_tests compatibility_docs)
 
@@ -291,7 +291,7 @@ add_test(NAME check_messages_self_test COMMAND ${PROJECT_SOURCE_DIR}/tools/check
 add_test(NAME check_semantics_self_test COMMAND ${PROJECT_SOURCE_DIR}/tools/check_semantics.py --self-test)
 set_tests_properties(check_borders_self_test check_rules_self_test check_links_self_test check_messages_self_test check_semantics_self_test PROPERTIES LABELS tools)
 starling_test_target(check_borders_self_test check_rules_self_test check_links_self_test check_messages_self_test check_semantics_self_test)
-# Checks that the tables of docs/simulation.md match the sources.
+# Checks that the tables of docs/internals/simulation.md match the sources.
 add_test(NAME simulation_tables COMMAND ${PROJECT_SOURCE_DIR}/tools/simulation_tables.py --check)
 add_test(NAME simulation_tables_self_test COMMAND ${PROJECT_SOURCE_DIR}/tools/simulation_tables.py --self-test)
 add_test(NAME metrics_table COMMAND ${PROJECT_SOURCE_DIR}/tools/metrics_table.py --check)
@@ -346,7 +346,7 @@ set_tests_properties(e2e_redis_suite PROPERTIES LABELS e2e TIMEOUT 1500 SKIP_RET
   ENVIRONMENT STARLING_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 starling_test_target(e2e_redis_suite NEEDS kvd)
 
-# Sends the same commands to Redis and to kvd (docs/redis-compatibility.md). The self-test needs no kvd.
+# Sends the same commands to Redis and to kvd (docs/internals/testing.md). The self-test needs no kvd.
 add_test(NAME differential_self_test COMMAND ${PROJECT_SOURCE_DIR}/tests/differential/differential.py --self-test --seed 1)
 set_tests_properties(differential_self_test PROPERTIES LABELS e2e TIMEOUT 600
   ENVIRONMENT STARLING_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY})

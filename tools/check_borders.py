@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Checks every #include line against the borders in docs/architecture.md. CMake targets catch what links; this catches headers.
+"""Checks every #include line against the borders in docs/internals/architecture.md. CMake targets catch what links; this catches headers.
 
 usage: check_borders.py [ROOT]       prints file:line and the broken rule, exits 1 if there is one
        check_borders.py --self-test  plants wrong includes and proves that each is found

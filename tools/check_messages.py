@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""docs/troubleshooting.md names every warning, error and reason of the server and every alert, and quotes no text that does not exist.
+"""docs/reference/messages.md names every warning, error and reason of the server and every alert, and quotes no text that does not exist.
 
 usage: check_messages.py [--self-test]
 """
@@ -9,7 +9,7 @@ import re
 import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[1]
-PAGE = ROOT / "docs" / "troubleshooting.md"
+PAGE = ROOT / "docs/reference/messages.md"
 ALERTS = ROOT / "deploy" / "monitoring" / "alerts.yml"
 TEXT = r'"((?:[^"\\]|\\.)*)"'
 WRITTEN = re.compile(

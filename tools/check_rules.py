@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
 """Checks what the code cites: rules (R5.2), invariants (I6), decisions (0017).
 
-Each cited rule has a heading in docs/replication.md, and each heading there is
+Each cited rule has a heading in docs/internals/replication.md, and each heading there is
 cited somewhere else or ends in "(general)". Each cited decision has a file in
-docs/decisions/, and the list of that folder links to each file.
+docs/internals/decisions/, and the list of that folder links to each file.
 
 usage: check_rules.py              prints the mistakes and exits 1
        check_rules.py --self-test  plants mistakes and proves that each is found
@@ -16,8 +16,8 @@ import sys
 from collections.abc import Iterator
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
-RULES = "docs/replication.md"
-DECISIONS = "docs/decisions/"
+RULES = "docs/internals/replication.md"
+DECISIONS = "docs/internals/decisions/"
 RULE = re.compile(r"\b(?:R\d+\.\d+|I\d+)\b")
 DECISION = re.compile(r"\bdecisions?[ /](0\d{3})\b", re.IGNORECASE)
 HEADING = re.compile(r"### (R\d+\.\d+|I\d+) .*")

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Every line of the table of docs/semantics.md has rows in tests/semantics.txt, and every heading there is such a line.
+"""Every line of the table of docs/reference/merge-rules.md has rows in tests/semantics.txt, and every heading there is such a line.
 
 usage: check_semantics.py [--self-test]
 """
@@ -9,7 +9,7 @@ import re
 import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[1]
-PAGE = ROOT / "docs" / "semantics.md"
+PAGE = ROOT / "docs/reference/merge-rules.md"
 ROWS = ROOT / "tests" / "semantics.txt"
 
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Writes the table of docs/metrics.md, which has every metric of the page /metrics, from its source.
+"""Writes the table of docs/reference/metrics.md, which has every metric of the page /metrics, from its source.
 
 usage: metrics_table.py [--check | --self-test]    --check changes nothing and fails if the page is not up to date
 """
@@ -11,7 +11,7 @@ import sys
 from simulation_tables import TEXT, joined, table
 
 ROOT = pathlib.Path(__file__).resolve().parents[1]
-PAGE = ROOT / "docs" / "metrics.md"
+PAGE = ROOT / "docs/reference/metrics.md"
 SOURCE = ROOT / "server" / "http" / "pages.cc"
 BEGIN, END = "<!-- metrics: made by tools/metrics_table.py -->\n", "<!-- end of metrics -->"
 

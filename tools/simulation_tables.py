@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Writes the tables of docs/simulation.md (checkers, mutants, scenarios) from the sources of the simulator.
+"""Writes the tables of docs/internals/simulation.md (checkers, mutants, scenarios) from the sources of the simulator.
 
 usage: simulation_tables.py [--check | --self-test]    --check changes nothing and fails if the page is not up to date
 """
@@ -9,7 +9,7 @@ import re
 import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[1]
-PAGE = ROOT / "docs" / "simulation.md"
+PAGE = ROOT / "docs/internals/simulation.md"
 SIMULATOR = ROOT / "tests" / "sim"
 SHIPPED = ("crdt", "storage", "wire", "server")  # folders in which mutants are planted
 TEXT = r'((?:"(?:[^"\\]|\\.)*"\s*)+)'  # a C++ string, perhaps in several parts

@@ -1,5 +1,5 @@
 @0xdcc3c048587a5d33;
-# The messages between clients and nodes. docs/client-protocol.md describes framing, order and
+# The messages between clients and nodes. docs/internals/client-protocol.md describes framing, order and
 # limits, and has an example in bytes.
 #
 # Every frame carries one ClientMessage in one segment. Keys and values are always Data. New fields

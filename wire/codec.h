@@ -1,5 +1,6 @@
 // Encodes messages as frames and decodes them. Only the codecs use Cap'n Proto, and none of its
-// exceptions leaves them. docs/peer-protocol.md and docs/client-protocol.md describe the bytes.
+// exceptions leaves them. docs/internals/peer-protocol.md and docs/internals/client-protocol.md
+// describe the bytes.
 #pragma once
 
 #include <cstddef>

@@ -1,4 +1,5 @@
-// Frames: the envelope of each message on a socket. docs/peer-protocol.md describes these bytes.
+// Frames: the envelope of each message on a socket. docs/internals/peer-protocol.md describes these
+// bytes.
 //
 //   u32 little endian   length of the body; a multiple of 8, at least 16
 //   u32 little endian   checksum: the low 32 bits of XXH3-64 of the body

@@ -1,7 +1,7 @@
 // All messages that cross a socket, as plain structs. codec.h converts them to frames and back.
-// peer.capnp and client.capnp have the schema, docs/peer-protocol.md and docs/client-protocol.md
-// describe it. This header is free of Cap'n Proto: the replica core and the simulator use these
-// types directly.
+// peer.capnp and client.capnp have the schema, docs/internals/peer-protocol.md and
+// docs/internals/client-protocol.md describe it. This header is free of Cap'n Proto: the replica
+// core and the simulator use these types directly.
 #pragma once
 
 #include <cstddef>
@@ -20,7 +20,7 @@ namespace starling::wire {
 
 // A peer or client with another version is refused. So the version changes only if old programs
 // could not understand the new one. All other additions use the feature level
-// (docs/peer-protocol.md, "Versions").
+// (docs/internals/peer-protocol.md, "Versions").
 inline constexpr std::uint32_t protocol_version = 1;
 // The features that this program knows: 1 adds the data of format 2 (storage/store.h), and 2
 // marks the entries of blocking pops.
@@ -186,7 +186,7 @@ struct StateRows {
   std::string ends;           // with the first rows: the ends of sealed origins, encoded
   std::uint64_t salt = 0;     // as in the request; 0: the peer does not know this field
   bool has_format_2 = false;  // the state may have data that only feature level 1 knows
-  bool has_files = false;     // `rows` has a piece of a file (docs/peer-protocol.md)
+  bool has_files = false;     // `rows` has a piece of a file (docs/internals/peer-protocol.md)
   friend bool operator==(const StateRows&, const StateRows&) = default;
 };
 
@@ -325,11 +325,11 @@ enum class CommandCode : std::uint16_t {
   partition = 90,  // args = member names; none = all. Only with --allow-faults
   heal = 91,
   forget = 92,  // args = names of members that are away; number 1: even if most members are away
-  // salvage: a node that all others refuse, and a member (docs/client-protocol.md)
+  // salvage: a node that all others refuse, and a member (docs/internals/client-protocol.md)
   taken = 93,    // -> bytes: the entries that this node has, and those that it will never accept
   salvage = 94,  // args[0] = answer to `taken`; none: next page -> list: runs; last: empty
   adopt = 95,    // args = runs from `salvage` -> ok
-  // the state on disk (docs/client-protocol.md)
+  // the state on disk (docs/internals/client-protocol.md)
   verify = 100,  // args[0] = cursor, args[1] = one bucket; number = max bytes -> list: next cursor,
                  // lines of JSON
   repair = 101,  // -> ok: the state of another member will replace that of this node

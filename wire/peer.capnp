@@ -1,5 +1,5 @@
 @0xda9a011bfec4059b;
-# The messages between two nodes. docs/peer-protocol.md describes framing, order and limits.
+# The messages between two nodes. docs/internals/peer-protocol.md describes framing, order and limits.
 #
 # Every frame carries one PeerMessage in one segment. Text is UTF-8 without control characters; data
 # of users is always Data. Version vectors and runs are Data, too: they are also hashed and logged,
@@ -182,7 +182,7 @@ struct StateRows {
   ends @6 :Data;         # with the first rows: the ends of sealed origins (sealed_origins.h)
   salt @7 :UInt64;       # as in the request, because an answer may come after a newer request
   hasFormat2 @8 :Bool;   # the state may have streams, users, functions or deadlines of hash fields
-  hasFiles @9 :Bool;     # `rows` has a piece of a file (docs/peer-protocol.md)
+  hasFiles @9 :Bool;     # `rows` has a piece of a file (docs/internals/peer-protocol.md)
 }
 
 struct Interest {

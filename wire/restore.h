@@ -1,4 +1,4 @@
-// The flags and the results of the command `restore` (docs/client-protocol.md).
+// The flags and the results of the command `restore` (docs/internals/client-protocol.md).
 #pragma once
 
 #include <cstdint>

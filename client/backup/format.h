@@ -1,4 +1,4 @@
-// The format of a backup file as plain values. docs/backup.md describes the bytes.
+// The format of a backup file as plain values. docs/internals/backup-format.md describes the bytes.
 #pragma once
 
 #include <cstddef>

@@ -139,7 +139,8 @@ std::vector<CommandSpec> cluster_commands() {
            "MEMBER, "
            "the name of one that is not refused, or host:port of its client door, as if they had "
            "come in time: what "
-           "was written elsewhere meanwhile stays beside them, by the rules of docs/semantics.md. "
+           "was written elsewhere meanwhile stays beside them, by the rules of "
+           "docs/reference/merge-rules.md. "
            "Doing it twice does no harm.",
        .examples = "kvctl -n 127.0.0.1:7101 salvage 127.0.0.1:7001",
        .run = run_salvage},

@@ -17,7 +17,7 @@
 
 namespace starling::cli {
 
-// docs/kvctl.md documents these codes, and scripts depend on them.
+// docs/reference/kvctl.md documents these codes, and scripts depend on them.
 enum ExitCode : int {
   exit_ok = 0,
   exit_failed = 1,

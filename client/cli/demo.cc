@@ -551,7 +551,7 @@ int run_demo(Session& session, const Invocation& call) {
     return sorry(tour.error(), "the nodes are removed; run it again, or tell us");
   }
   nursery.clear();
-  print_line("Nodes and data are removed. Next: `kvctl help`, or docs/kvctl.md.");
+  print_line("Nodes and data are removed. Next: `kvctl help`, or docs/guide/quickstart.md.");
   return exit_ok;
 }
 

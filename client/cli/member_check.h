@@ -1,5 +1,5 @@
-// Reads the stored data of members, for `kvctl verify`. docs/client-protocol.md has the lines that
-// a node sends.
+// Reads the stored data of members, for `kvctl verify`. docs/internals/client-protocol.md has the
+// lines that a node sends.
 #pragma once
 
 #include <chrono>

@@ -29,7 +29,7 @@ std::string_view mend_of(std::string_view error) {
   }
   if (migration::is_about_access(error)) {
     return "correct the address, the login, its rights or the certificates, and run the command "
-           "again; see docs/migration.md";
+           "again; see docs/operate/migrate.md";
   }
   if (error.contains("ERR unknown command")) {
     return "the server lacks this command or has renamed it (rename-command); use a file instead";

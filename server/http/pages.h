@@ -1,4 +1,4 @@
-// The pages of the HTTP door, as pure functions of the node's status (docs/operations.md).
+// The pages of the HTTP door, as pure functions of the node's status (docs/operate/monitor.md).
 #pragma once
 
 #include <string>

@@ -1,4 +1,4 @@
-// One client connection: hello, then requests, in frames (docs/client-protocol.md).
+// One client connection: hello, then requests, in frames (docs/internals/client-protocol.md).
 #pragma once
 
 #include <cstdint>

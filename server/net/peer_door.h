@@ -17,7 +17,7 @@
 
 namespace starling::net {
 
-// The door transports frames (docs/peer-protocol.md). The core interprets them.
+// The door transports frames (docs/internals/peer-protocol.md). The core interprets them.
 // Runs on: core strand.
 class PeerDoor {
  public:

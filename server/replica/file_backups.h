@@ -1,4 +1,5 @@
-// Answers to clients that copy the files of the state (docs/client-protocol.md, "Backups").
+// Answers to clients that copy the files of the state (docs/internals/client-protocol.md,
+// "Backups").
 #pragma once
 
 #include <cstddef>

@@ -21,7 +21,7 @@
 namespace starling::replica {
 
 // Each peer reads one snapshot, slice by slice: its rows, or its files. A damaged state is never
-// sent. docs/peer-protocol.md has the order of messages.
+// sent. docs/internals/peer-protocol.md has the order of messages.
 // Runs on: core strand.
 class StateLender {
  public:

@@ -35,7 +35,7 @@ namespace starling::replica {
 // - A replacement begins when our state is damaged. The state of a peer takes its place, and our
 //   log is replayed onto it.
 // There is at most one transfer at a time. After a failure the next one uses another peer.
-// docs/peer-protocol.md has the order of messages, decision 0017 the reasons.
+// docs/internals/peer-protocol.md has the order of messages, decision 0017 the reasons.
 // Runs on: core strand.
 class StateTransfer {
  public:

@@ -13,7 +13,7 @@ namespace starling {
 
 using FactMap = std::map<std::string, std::string, std::less<>>;
 
-// docs/storage-format.md describes the bytes.
+// docs/internals/storage-format.md describes the bytes.
 [[nodiscard]] std::string encode_facts(const FactMap& facts);
 [[nodiscard]] std::optional<FactMap> decode_facts(std::string_view bytes);
 

@@ -1,5 +1,5 @@
-// The format of a log segment: a head, then records one after the other (docs/storage-format.md).
-// The bytes on disk are treated as untrusted input.
+// The format of a log segment: a head, then records one after the other
+// (docs/internals/storage-format.md). The bytes on disk are treated as untrusted input.
 #pragma once
 
 #include <cstddef>

@@ -21,8 +21,8 @@ inline constexpr std::size_t page_size = 4096;
 // not be read from disk first. The rest of the last page is filled with zeros.
 //
 // The first write to a block makes the next fdatasync pay for the file system's journal
-// (docs/decisions/0030 has figures). If there are several syncs per page, the writer therefore
-// writes the next blocks in advance.
+// (docs/internals/decisions/0030 has figures). If there are several syncs per page, the writer
+// therefore writes the next blocks in advance.
 class PageWriter {
  public:
   // `size` is the size of the file. `written` is true if all its blocks have been written before.

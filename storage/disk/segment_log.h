@@ -1,5 +1,5 @@
 // The log in log/: records at consecutive positions, in preallocated files that are used again
-// (R5.1, docs/decisions/0030).
+// (R5.1, docs/internals/decisions/0030).
 #pragma once
 
 #include <atomic>

@@ -1,4 +1,4 @@
-// Chooses how many new files begin a compaction (docs/storage-format.md, "Compactions").
+// Chooses how many new files begin a compaction (docs/internals/storage-format.md, "Compactions").
 #pragma once
 
 #include <atomic>

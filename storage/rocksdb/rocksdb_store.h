@@ -1,5 +1,5 @@
 // The store on disk: a log and a RocksDB with the state, in one locked directory
-// (docs/storage-format.md).
+// (docs/internals/storage-format.md).
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// All differences between the supported versions of RocksDB (docs/dependencies.md).
+// All differences between the supported versions of RocksDB (docs/internals/dependencies.md).
 #pragma once
 
 #include <memory>

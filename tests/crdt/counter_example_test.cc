@@ -1,4 +1,4 @@
-// Bugs that were reported for other systems (docs/reliability.md, table A3), under the names of the
+// Bugs that were reported for other systems (docs/internals/testing.md), under the names of the
 // reports. Also commands that undo and redo each other within one entry.
 #include <algorithm>
 

@@ -2,7 +2,7 @@
 // operations (four with STARLING_DEEP=1) in all combinations: which of them had seen which others,
 // on which nodes they ran, and what they did. For each it tries all orders in which a replica may
 // apply them, and all pairs of states that may be joined. All of these must give the same state,
-// and that state must match the specification (docs/reliability.md, A4).
+// and that state must match the specification (docs/internals/testing.md).
 #include <cstddef>
 #include <functional>
 #include <iostream>

@@ -38,15 +38,15 @@ ALWAYS_AN_ERROR = {"object|freq", "auth", "acl|load", "acl|save", "asking", "rea
     f"cluster|{name}" for name in ("info", "myid", "nodes", "shards", "slots", "keyslot", "countkeysinslot", "getkeysinslot")}
 
 
-_PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs" / "redis-compatibility.md"
+_PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs/reference/commands.md"
 
 
 def missing_in_page(connection):
-    """Commands that only Redis has or only docs/redis-compatibility.md names, one line each."""
+    """Commands that only Redis has or only docs/reference/commands.md names, one line each."""
     told = set(re.findall(r"^\| `([A-Z][^`]*)` \| (?:works|differs|refused) \|", _PAGE.read_text(), re.MULTILINE))
     there = {name.decode().upper().replace("|", " ") for name in connection.ask(b"COMMAND", b"LIST")}
-    return ([f"{name}: docs/redis-compatibility.md says nothing of it" for name in sorted(there - told)]
-            + [f"{name}: docs/redis-compatibility.md has it, Redis does not" for name in sorted(told - there)])
+    return ([f"{name}: docs/reference/commands.md says nothing of it" for name in sorted(there - told)]
+            + [f"{name}: docs/reference/commands.md has it, Redis does not" for name in sorted(told - there)])
 
 
 def _without_order(spec):

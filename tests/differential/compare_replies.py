@@ -1,5 +1,5 @@
 """Compares two replies to the same command. The only differences allowed are those in
-docs/redis-compatibility.md, "How we test"; everything else must be equal, bytes and types.
+docs/internals/testing.md, "How we test"; everything else must be equal, bytes and types.
 """
 
 import collections

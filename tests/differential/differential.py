@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Compares kvd with Redis: the same random commands to both, the same replies from both.
 
-docs/redis-compatibility.md lists the allowed differences. A difference is shrunk to a short script for
+docs/internals/testing.md lists the allowed differences. A difference is shrunk to a short script for
 redis-cli and printed with both replies. The last line is 'N commands, M differences'; the exit status is 1 if there are
 differences or if a command or an option was not covered often enough.
 

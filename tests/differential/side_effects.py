@@ -13,7 +13,7 @@ NO_EFFECTS = Effects(False, frozenset(), [])
 FAMILIES = ["strings", "keys", "ttl", "hash", "set", "zset", "list", "stream", "bitmap", "hyperloglog", "geo", "sort"]
 # These leave other data on each side, or need a payload that only one side takes.
 LEFT_OUT = NEVER_COMPARED | {"spop", "incrbyfloat", "hincrbyfloat", "restore", "restore-asking"}
-# The differences that docs/redis-compatibility.md names. They concern commands that change no data.
+# The differences that docs/internals/testing.md names. They concern commands that change no data.
 ONLY_REDIS_SIGNALS = {b"LTRIM", b"PFMERGE", b"PFCOUNT", b"BITFIELD"}
 ONLY_STARLING_NOTIFIES = {b"ZADD", b"ZINCRBY", b"GEOADD"}
 

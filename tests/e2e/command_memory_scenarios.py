@@ -1,4 +1,4 @@
-"""Each command on data, on cold values that are much larger than memory, against the bound of docs/sizing.md."""
+"""Each command on data, on cold values that are much larger than memory, against the bound of docs/reference/memory.md."""
 
 import contextlib
 import pathlib

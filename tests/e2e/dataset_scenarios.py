@@ -1,4 +1,4 @@
-"""The package lists of this machine through three nodes, with kills and a cut-off node: docs/real-input.md."""
+"""The package lists of this machine through three nodes, with kills and a cut-off node: docs/internals/testing.md."""
 
 import json
 import os
@@ -101,7 +101,7 @@ def scenario_package_lists(lab):
         check_equal(node.digest(), digest, f"the digest of {node.name} after a cold start")
     cold_peak = max(node.peak_memory_mib() for node in nodes)
     for memory, reached in ((256, peak), (64, cold_peak)):
-        check(reached < 1.5 * memory + 60, f"{reached:.0f} MiB with --memory {memory}MiB: docs/operations.md says less")
+        check(reached < 1.5 * memory + 60, f"{reached:.0f} MiB with --memory {memory}MiB: docs/operate/sizing.md says less")
     phases.end("export and digest each")
     expected = expected_state.derive(dataset, base_lines, journal, edits_path)
     check_equal(len(expected_state.acknowledged_lines(journal)), lines - base_lines, "acknowledged lines")

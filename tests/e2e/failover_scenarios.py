@@ -1,4 +1,4 @@
-"""docs/failover.md: clients go on at another node when theirs dies or hangs, with the programs and the configuration that stand there."""
+"""docs/guide/failover.md: clients go on at another node when theirs dies or hangs, with the programs and the configuration that stand there."""
 
 import contextlib
 import itertools
@@ -24,7 +24,7 @@ from node_client_scenarios import installed
 from resp_client import OK, Closed, Connection
 from tutorial_scenarios import blocks
 
-PAGE = ROOT / "docs" / "failover.md"
+PAGE = ROOT / "docs/guide/failover.md"
 PROGRAMS = ROOT / "examples" / "failover"
 CLUSTER_PROGRAMS = ROOT / "tests" / "cluster_clients"
 PROXY = ROOT / "deploy" / "haproxy" / "haproxy.cfg"
@@ -452,7 +452,7 @@ def scenario_haproxy_with_tls(lab):
 
 
 def scenario_the_page_shows_the_programs(lab):
-    """the code in docs/failover.md is that of the programs that these scenarios run"""
+    """the code in docs/guide/failover.md is that of the programs that these scenarios run"""
     sources = [path.read_text() for path in PROGRAMS.iterdir()]
     shown = [block for kind in ("python", "js", "go", "java", "ruby") for block in blocks(PAGE, kind)]
     check_equal(len(shown), len(sources), "programs on the page")

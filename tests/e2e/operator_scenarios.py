@@ -1,4 +1,4 @@
-"""docs/sizing.md, docs/upgrade.md and docs/troubleshooting.md: their commands work, and their figures and messages are those of today."""
+"""docs/operate/sizing.md, docs/operate/upgrade.md and docs/reference/messages.md: their commands work, and their figures and messages are those of today."""
 
 import contextlib
 import re
@@ -28,7 +28,7 @@ def is_settled(node):
 
 
 def scenario_sizing(lab):
-    """the sample of docs/sizing.md takes the memory, disk and traffic that stand there"""
+    """the sample of docs/operate/sizing.md takes the memory, disk and traffic that stand there"""
     need_program("curl", "curl")
     a = lab.node("a", "--checkpoint-age", "2000")
     b = lab.node("b", join=[a])
@@ -54,7 +54,7 @@ def scenario_sizing(lab):
 
 
 def scenario_upgrade(lab):
-    """the steps of docs/upgrade.md, node by node while clients write; a program that is too old refuses the directory"""
+    """the steps of docs/operate/upgrade.md, node by node while clients write; a program that is too old refuses the directory"""
     nodes = lab.cluster("a", "b", "c")
     commands = [shlex.split(command, comments=True) for command, _ in commands_and_outputs(UPGRADE)]
     check_equal([words[1] for words in commands], ["status", "backup", "health", "redis", "status", "health", "verify"], "the steps")
@@ -149,7 +149,7 @@ def first_column(text):
 
 
 def scenario_troubles_at_the_start(lab):
-    """kvd says what docs/troubleshooting.md lists when it cannot start"""
+    """kvd says what docs/reference/messages.md lists when it cannot start"""
     a = lab.node("a")
     foreign = lab.path / "foreign"
     foreign.mkdir()

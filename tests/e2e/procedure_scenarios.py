@@ -1,4 +1,4 @@
-"""The procedures of docs/operations.md for members, damage and conflicts, run by their literal commands."""
+"""The procedures of docs/operate/membership.md for members, damage and conflicts, run by their literal commands."""
 
 import json
 import re

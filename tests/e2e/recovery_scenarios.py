@@ -1,4 +1,4 @@
-"""The procedures of docs/backup.md: differences from a backup, --replace, and a cluster that is rebuilt."""
+"""The procedures of docs/operate/disaster-recovery.md: differences from a backup, --replace, and a cluster that is rebuilt."""
 
 import json
 import shutil

@@ -1,4 +1,4 @@
-"""The rules of docs/semantics.md on real nodes that are cut off from each other, through every protocol."""
+"""The rules of docs/reference/merge-rules.md on real nodes that are cut off from each other, through every protocol."""
 
 import re
 import time

@@ -11,7 +11,7 @@ from redis_contents import Door
 from relay import arrivals, relay
 from servers import Redis, current_server
 
-MANUAL = (ROOT / "docs/migration.md").read_text()
+MANUAL = (ROOT / "docs/operate/migrate.md").read_text()
 NO_DELAY = ("--repl-diskless-sync-delay", "0")
 
 

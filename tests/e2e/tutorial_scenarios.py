@@ -10,7 +10,7 @@ from harness import BIN, PIPE_PATIENCE, ROOT, TooLate, check, check_contains, ch
 from semantics_scenarios import converge
 
 README = ROOT / "README.md"
-TUTORIAL = ROOT / "docs" / "tutorial" / "README.md"
+TUTORIAL = ROOT / "docs/guide/tutorial.md"
 EXAMPLES = ROOT / "examples"
 DOORS = {"client": "127.0.0.1:7001", "peer": "127.0.0.1:7002", "resp": "127.0.0.1:6380", "http": "127.0.0.1:7080"}
 

@@ -1,4 +1,4 @@
-"""The steps of docs/upgrade.md, with the programs of an older version from $STARLING_OLD_BIN. `./dev upgrade` builds them.
+"""The steps of docs/operate/upgrade.md, with the programs of an older version from $STARLING_OLD_BIN. `./dev upgrade` builds them.
 
 Without that variable the scenarios are skipped. A Redis gets the same writes, and tells which data the nodes must have.
 """

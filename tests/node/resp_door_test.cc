@@ -1,5 +1,5 @@
 // The RESP door with bad clients: other protocols, broken requests, silence. Rows are those of
-// docs/bad-inputs.md.
+// docs/internals/bad-inputs.md.
 #include "server/net/resp_door.h"
 
 #include <doctest/doctest.h>

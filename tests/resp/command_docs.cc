@@ -1,5 +1,5 @@
-// Prints docs/commands.md from the command table. With --check FILE it reports whether the file is
-// up to date.
+// Prints docs/reference/commands.md from the command table. With --check FILE it reports whether
+// the file is up to date.
 #include <algorithm>
 #include <array>
 #include <cstdio>
@@ -44,7 +44,7 @@ constexpr std::string_view introduction =
 `build/bin/command_docs` makes this page from the command table (`server/resp/command_facts/`, `command_notes.cc`); do not edit it. Names, arguments and
 *since* are those of Redis 7.0.15, or of Starling for its own commands. [redis-compatibility.md](redis-compatibility.md) lists the differences from Redis.
 
-A node that is cut off from others answers every command. The last column says what that means for the result; [semantics.md](semantics.md) has the rules for
+A node that is cut off from others answers every command. The last column says what that means for the result; [merge-rules.md](merge-rules.md) has the rules for
 each pair of concurrent commands.
 
 Arguments in square brackets are optional, and `|` separates alternatives. A unit is `M`, `KM`, `FT` or `MI`.
@@ -114,5 +114,6 @@ int main(int count, char** words) {
     return 2;
   }
   return starling::test::print_or_check(
-      count, words, document(), "`build/bin/command_docs > docs/commands.md` makes it anew");
+      count, words, document(),
+      "`build/bin/command_docs > docs/reference/commands.md` makes it anew");
 }

@@ -1,6 +1,6 @@
-// Prints the table of docs/redis-compatibility.md: every command of Redis 7.0, and whether it works
-// here. With --check FILE it reports whether the file is up to date. The differential test gets the
-// list of Redis's commands from a real server (command_facts.py).
+// Prints the table of docs/reference/compatibility.md: every command of Redis 7.0, and whether it
+// works here. With --check FILE it reports whether the file is up to date. The differential test
+// gets the list of Redis's commands from a real server (command_facts.py).
 #include <algorithm>
 #include <array>
 #include <map>
@@ -64,7 +64,7 @@ constexpr Remark remarks[] = {
      "also delivers an entry that arrives late from another node, below `last-delivered-id`"},
     {"differs", "xread",
      "a client that goes on reading also gets an entry that arrives late from another node, with a "
-     "lower ID than the last one ([semantics](semantics.md#streams))"},
+     "lower ID than the last one ([semantics](merge-rules.md#streams))"},
     {"differs", "xinfo|stream", "`radix-tree-keys` and `radix-tree-nodes` are estimates"},
     // publish and subscribe
     {"differs", "publish spublish",

@@ -1,4 +1,4 @@
-// All checkers, grouped by the events that they watch. docs/simulation.md has the table.
+// All checkers, grouped by the events that they watch. docs/internals/simulation.md has the table.
 #pragma once
 
 #include <memory>

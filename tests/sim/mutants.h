@@ -1,4 +1,4 @@
-// The mutants (docs/simulation.md), and how each must be found.
+// The mutants (docs/internals/simulation.md), and how each must be found.
 #pragma once
 
 #include <cstdint>

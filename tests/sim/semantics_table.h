@@ -17,7 +17,7 @@ struct SemanticsStep {
 };
 
 struct SemanticsRow {
-  std::string rule;  // the heading: a line of docs/semantics.md
+  std::string rule;  // the heading: a line of docs/reference/merge-rules.md
   std::string sentence;
   std::uint8_t db = 0;
   std::vector<SemanticsStep> before;

@@ -1,4 +1,4 @@
-// The command line of the simulator. docs/simulation.md describes it.
+// The command line of the simulator. docs/internals/simulation.md describes it.
 #include <algorithm>
 #include <chrono>
 #include <cstdint>

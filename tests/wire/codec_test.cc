@@ -101,7 +101,7 @@ TEST_CASE("one message has one encoding") {
   }
 }
 
-TEST_CASE("the example in docs/client-protocol.md is what we send") {
+TEST_CASE("the example in docs/internals/client-protocol.md is what we send") {
   const std::vector<std::uint8_t> documented = {0x80, 0, 0, 0, 0xb1, 0xcc, 0x1d, 0x7a,  //
                                                 0,    0, 0, 0, 0x0f, 0,    0,    0,     //
                                                 0,    0, 0, 0, 1,    0,    1,    0,     //

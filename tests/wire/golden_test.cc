@@ -1,5 +1,5 @@
 // The formats of version 1 are final. All later versions must read these bytes in the same way
-// (docs/peer-protocol.md, "Versions").
+// (docs/internals/peer-protocol.md, "Versions").
 #include <algorithm>
 #include <cstdio>
 #include <cstdlib>

@@ -1,5 +1,5 @@
-// Bytes that no correct node sends (docs/bad-inputs.md, E). A decoder may refuse them or decode a
-// message. It must not crash, throw, read outside the input, or take much time or memory.
+// Bytes that no correct node sends (docs/internals/bad-inputs.md, E). A decoder may refuse them or
+// decode a message. It must not crash, throw, read outside the input, or take much time or memory.
 #include <cstring>
 #include <initializer_list>
 #include <vector>

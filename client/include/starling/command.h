@@ -13,8 +13,8 @@
 
 namespace starling {
 
-// The numbers are those of the client protocol; docs/client-protocol.md lists the arguments of each
-// command.
+// The numbers are those of the client protocol; docs/internals/client-protocol.md lists the
+// arguments of each command.
 enum class CommandCode : std::uint16_t {
   get = 1,
   set = 2,

@@ -1,4 +1,5 @@
-// The facts besides its files that turn a state into the records of a backup (docs/backup.md).
+// The facts besides its files that turn a state into the records of a backup
+// (docs/internals/backup-format.md).
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,5 @@
-// The pages of a backup: records of objects, in compressed blocks (docs/backup.md).
+// The pages of a backup: records of objects, in compressed blocks
+// (docs/internals/backup-format.md).
 #pragma once
 
 #include <cstddef>

@@ -1,4 +1,4 @@
-// Encodes the rows that a checkpoint file has besides cells (docs/storage-format.md).
+// Encodes the rows that a checkpoint file has besides cells (docs/internals/storage-format.md).
 #include <optional>
 #include <utility>
 

@@ -12,8 +12,8 @@ namespace starling::replica {
 namespace {
 
 // Meta rows of these kinds are true on every node that has the same cells: the checkpoint row,
-// derived rows, the index of counter tombstones, and answers for retries (docs/storage-format.md).
-// All other kinds are local, also those of a later version.
+// derived rows, the index of counter tombstones, and answers for retries
+// (docs/internals/storage-format.md). All other kinds are local, also those of a later version.
 constexpr std::string_view portable_kinds = "cdgknrx";
 
 StoreResult<void> erase_local_rows(const Snapshot& state, RowSorter& changes) {

@@ -1,4 +1,4 @@
-// The files of a state on their way to a new member (docs/peer-protocol.md).
+// The files of a state on their way to a new member (docs/internals/peer-protocol.md).
 #pragma once
 
 #include <cstddef>

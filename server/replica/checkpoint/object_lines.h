@@ -1,6 +1,7 @@
-// The text of an export: an object, or a part of a large one, as lines of NDJSON (docs/kvctl.md).
-// Example: {"db":0,"key":"fruit","type":"set","value":["apple","pear"],"ttl_ms":5000}
-// Deadlines of fields: {"db":0,"key":"h","type":"hash","value":{"f":"v"},"field_ttl_ms":{"f":5000}}
+// The text of an export: an object, or a part of a large one, as lines of NDJSON
+// (docs/reference/import-details.md). Example:
+// {"db":0,"key":"fruit","type":"set","value":["apple","pear"],"ttl_ms":5000} Deadlines of fields:
+// {"db":0,"key":"h","type":"hash","value":{"f":"v"},"field_ttl_ms":{"f":5000}}
 #pragma once
 
 #include <cstddef>

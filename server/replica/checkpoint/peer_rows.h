@@ -1,4 +1,4 @@
-// Reads the rows of a state that a peer sends (docs/peer-protocol.md).
+// Reads the rows of a state that a peer sends (docs/internals/peer-protocol.md).
 #pragma once
 
 #include <string>

@@ -17,10 +17,10 @@
 namespace starling::replica {
 
 // Checks some buckets of a snapshot (crdt/cell_key.h) and reports lines of JSON
-// (docs/client-protocol.md): the digest of each bucket, and each problem. A problem is a row that
-// cannot be read, a row that does not decode, or an object whose items differ from their stored
-// count. The check continues behind unreadable rows. It also notes every problem as damage of the
-// store. Example:
+// (docs/internals/client-protocol.md): the digest of each bucket, and each problem. A problem is a
+// row that cannot be read, a row that does not decode, or an object whose items differ from their
+// stored count. The check continues behind unreadable rows. It also notes every problem as damage
+// of the store. Example:
 //   {"db":0,"key":"fruit","problem":"it has other items than were counted: rows are missing"}
 //   {"bucket":17,"digest":"9f…","cells":240}
 // Runs on: any background thread.

@@ -75,7 +75,7 @@ inline constexpr std::size_t conflict_classes = 7;
 [[nodiscard]] ConflictClass class_of(const Conflict& conflict);
 [[nodiscard]] std::string_view name(ConflictClass of);
 
-// The row of a conflict in the state database (docs/storage-format.md).
+// The row of a conflict in the state database (docs/internals/storage-format.md).
 [[nodiscard]] std::string conflict_key(const ConflictId& id);
 [[nodiscard]] std::string conflict_keys_begin();
 [[nodiscard]] std::string conflict_keys_end();

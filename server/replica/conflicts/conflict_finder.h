@@ -1,4 +1,4 @@
-// Finds conflicts between concurrent writes, by the rules of docs/semantics.md.
+// Finds conflicts between concurrent writes, by the rules of docs/reference/merge-rules.md.
 #pragma once
 
 #include <functional>

@@ -1,4 +1,5 @@
-// Values that lost a conflict and are still stored beside the winner (docs/semantics.md).
+// Values that lost a conflict and are still stored beside the winner
+// (docs/reference/merge-rules.md).
 #pragma once
 
 #include <string>

@@ -1,4 +1,5 @@
-// Brings back what a record of a backup has and the database lacks (docs/backup.md).
+// Brings back what a record of a backup has and the database lacks
+// (docs/reference/backup-details.md).
 #pragma once
 
 #include "server/replica/objects/commands.h"

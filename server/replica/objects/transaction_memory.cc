@@ -1,4 +1,4 @@
-// The working memory of a command (docs/sizing.md).
+// The working memory of a command (docs/reference/memory.md).
 #include <algorithm>
 #include <string>
 #include <utility>

@@ -100,7 +100,7 @@ void Replicator::end_as_restored(Link& link, const std::string& name, bool is_pr
                            "`kvctl backup old.backup` at the old node and `kvctl restore "
                            "old.backup` at the new cluster, with "
                            "--replace for keys that differ. Then start the old node with an empty "
-                           "directory and --join (docs/backup.md)";
+                           "directory and --join (docs/operate/disaster-recovery.md)";
   if (!conflicts_.contains(text)) {
     event(Severity::error, text);
   }

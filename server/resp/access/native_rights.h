@@ -19,7 +19,7 @@ struct NativeRefusal {
   std::string object;       // its name
 };
 // Refuses the request if the user may not run all of its commands. Each command needs the right of
-// the command of Redis that does the same; docs/security.md lists the others.
+// the command of Redis that does the same; docs/reference/security.md lists the others.
 [[nodiscard]] std::optional<NativeRefusal> native_refusal(const User& user,
                                                           const wire::Request& request);
 

@@ -1,5 +1,5 @@
 // Commands on the bits of a string. A bitmap is a single value, and each command writes it as a
-// whole (semantics.md).
+// whole (merge-rules.md).
 #include <algorithm>
 #include <array>
 #include <bit>

@@ -74,7 +74,7 @@ void copy_stream(Object from, Object& to) {
 }
 
 // Writes the visible value and its deadline under another key. It copies what this node sees: a
-// concurrent write to the source stays at the source (semantics.md).
+// concurrent write to the source stays at the source (merge-rules.md).
 void write_copy(const Object& from, Object& to) {
   replica::Transaction& tx = from.transaction();
   const auto deadline = from.deadline();

@@ -1,5 +1,5 @@
 // Commands that this server refuses: modules, leader and follower. Each
-// error names the reason (semantics.md: never a fake OK).
+// error names the reason (merge-rules.md: never a fake OK).
 #include <array>
 #include <span>
 #include <string>

@@ -1,4 +1,4 @@
-// Sets: an add wins over a concurrent remove (semantics.md).
+// Sets: an add wins over a concurrent remove (merge-rules.md).
 #include <algorithm>
 #include <array>
 #include <limits>
@@ -146,7 +146,7 @@ void spop_one(Call& call, Object& object) {
   call.reply.bulk(*chosen);
 }
 
-// Nodes that are cut off from each other may return the same element (semantics.md).
+// Nodes that are cut off from each other may return the same element (merge-rules.md).
 void spop(Call& call) {
   if (call.size() > 3) {
     call.syntax_error();

@@ -1,4 +1,5 @@
-// Commands on members of sorted sets. A score is a base and the increments over it (semantics.md).
+// Commands on members of sorted sets. A score is a base and the increments over it
+// (merge-rules.md).
 #include <array>
 #include <cmath>
 #include <optional>

@@ -84,7 +84,7 @@ enum class Group : std::uint8_t {
 [[nodiscard]] std::string_view group_name(Group group);
 
 // Tells the differential test how to compare the replies of two servers to one command.
-// docs/redis-compatibility.md lists the differences that each shape allows. Errors and nil are
+// docs/internals/testing.md lists the differences that each shape allows. Errors and nil are
 // compared as such, whatever the shape.
 enum class ReplyShape : std::uint8_t {
   none,  // the connection ends

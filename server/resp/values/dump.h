@@ -15,7 +15,7 @@
 namespace starling::resp {
 
 // The visible value without its causal history, so the same value gives the same bytes on every
-// node. docs/redis-compatibility.md has the format. A string has one part, and a list has its
+// node. docs/internals/backup-format.md has the format. A string has one part, and a list has its
 // elements. A stream has an empty part and its state, then the ID and the payload of each entry.
 // Sets, hashes and sorted sets have their elements in the order of their hashes, each followed
 // by its value or score. If fields of a hash have deadlines, each value is followed by one.

@@ -7,7 +7,7 @@ cut off, took edits; their journal has one JSON line for each batch that was ack
 
     {"when": "before" | "during" | "after" the rest of the import, "commands": [["set-add", "KEY", "ELEMENT"], …]}
 
-The rest follows from docs/semantics.md for two sides that had not seen each other. Of two concurrent writes of one field the
+The rest follows from docs/reference/merge-rules.md for two sides that had not seen each other. Of two concurrent writes of one field the
 later one is read. For an edit made during the import the order is unknown from outside: either value is right then, but
 all nodes must show the same one.
 """

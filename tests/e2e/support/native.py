@@ -1,4 +1,4 @@
-"""A client of the native protocol that shares no code with the product, written after docs/client-protocol.md and wire/client.capnp.
+"""A client of the native protocol that shares no code with the product, written after docs/internals/client-protocol.md and wire/client.capnp.
 
 It speaks what the scenarios need: requests with op ids and session tokens, and raw bytes for hostile ones.
 """

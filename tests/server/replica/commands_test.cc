@@ -1,4 +1,4 @@
-// The answers of all native commands (docs/client-protocol.md).
+// The answers of all native commands (docs/internals/client-protocol.md).
 #include "server/replica/objects/commands.h"
 
 #include <limits>

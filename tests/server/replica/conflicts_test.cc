@@ -1,5 +1,5 @@
 // Which writes get a line in the conflict journal, and that the line stays (R4.6, R5.4).
-// docs/semantics.md lists the pairs of commands.
+// docs/reference/merge-rules.md lists the pairs of commands.
 #include <algorithm>
 #include <limits>
 #include <map>

@@ -1,4 +1,4 @@
-// An expired key is deleted by one node, wherever its data is (semantics.md).
+// An expired key is deleted by one node, wherever its data is (merge-rules.md).
 #include "server/replica/state_machine/expiry.h"
 
 #include <random>
