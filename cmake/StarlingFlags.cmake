@@ -37,11 +37,13 @@ if(STARLING_FUZZ)
 endif()
 
 # The profile-guided build (decision 0059). Both stages need the same folder, because g++ names functions by its paths.
+if(STARLING_PROFILE)
+  set(CMAKE_INTERPROCEDURAL_OPTIMIZATION ON)  # in both stages, or g++ 14 counts other branches than it later expects
+endif()
 if(STARLING_PROFILE STREQUAL "record")
   add_compile_options(-fprofile-generate)
-  add_link_options(-fprofile-generate)
+  add_link_options(-fprofile-generate ${false_warnings})
 elseif(STARLING_PROFILE STREQUAL "use")
-  set(CMAKE_INTERPROCEDURAL_OPTIMIZATION ON)
   # Threads lose some counts, hence the correction. Without the last two options g++ optimizes for size all code that the
   # training has run seldom or never.
   set(profile_options -fprofile-use -fprofile-correction -fprofile-partial-training --param=hot-bb-count-ws-permille=1000)

@@ -34,7 +34,7 @@ constexpr Hint no_tls{"kvd runs without certificates there, or the port belongs 
 Hint hint(ErrorCode code) {
   switch (code) {
     case ErrorCode::unreachable:
-      return {"no kvd serves clients there, or something blocks the way",
+      return {"no kvd runs there, that port belongs to another door, or a firewall blocks it",
               "see that kvd runs and what its --client address is, then name it with -n ADDR"};
     case ErrorCode::protocol:
       return wrong_door;

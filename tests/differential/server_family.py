@@ -21,7 +21,7 @@ SLOW = [-1, 10**12]
 USERS = ["anna", "bob"]
 RULES = [["on"], ["off"], ["nopass"], ["resetpass"], ["+get"], ["-get"], ["+config|get"], ["+@hash"], ["-@hash"], ["+select|0"], ["~a*"], ["%R~b*"],
          ["%W~b*"], ["resetkeys"], ["&news"], ["resetchannels"], ["clearselectors"], ["(+set ~c)"], ["(+set", "~d)"], ["sanitize-payload"], ["-@all"]]
-WRONG_RULES = [["+nosuch"], ["+@nosuch"], ["#12"], ["<none"], ["%~a"], ["(+get"], ["+config|get|x"], ["?"]]
+WRONG_RULES = [["+nosuch"], ["+@nosuch"], ["#12"], ["<none"], ["%X~a"], ["(+get"], ["+config|get|x"], ["?"]]
 NOBODY = "192.0.2.1:1"  # an address for documentation (RFC 5737)
 ELSEWHERE = 7  # the connection for commands that change the state of their connection
 SILENT = 8  # the connection for CLIENT REPLY

@@ -50,9 +50,9 @@ def scenario_exit_codes(lab):
     check(black_hole.returncode in (4, 5), f"an address that never answers: {black_hole.returncode}")
     check_in_time(time.monotonic() - started < 5, "kvctl does not keep to its timeout")
     # The peer door answers, so kvctl reports a wrong port. The other two wait for the end of a line, so kvctl times out.
-    for door, code, timeout in (("peer", 4, "30s"), ("resp", 5, "1s"), ("http", 5, "1s")):
+    for door, codes, timeout in (("peer", {4}, "30s"), ("resp", {5}, "1s"), ("http", {4, 5}, "1s")):  # libmicrohttpd 1.0 closes
         done = run_kvctl("-n", a.doors[door], "-t", timeout, "get", "k")
-        check_equal(done.returncode, code, f"kvctl at the {door} door: {done.stderr}")
+        check(done.returncode in codes, f"kvctl at the {door} door: {done.returncode}, {done.stderr}")
         check_contains(done.stderr, "another door", f"the likely cause at the {door} door")
     with silent_server(says=b"SSH-2.0-nobody\r\n") as address:
         done = run_kvctl("-n", address, "-t", "30s", "get", "k")

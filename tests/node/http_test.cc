@@ -248,7 +248,8 @@ TEST_CASE("what is not there or not allowed is refused with a status") {
   }
   CHECK(bench.get("/livez").starts_with("HTTP/1.1 200"));
   CHECK(bench.rejections.count(Door::http, Rejection::unknown_path) == 6);
-  CHECK(bench.rejections.count(Door::http, Rejection::bad_request) >= 3);
+  // libmicrohttpd refuses the others itself.
+  CHECK(bench.rejections.count(Door::http, Rejection::bad_request) >= 2);
 }
 
 TEST_CASE("HEAD has the headers only, and a connection serves many requests") {

@@ -394,10 +394,9 @@ class JournalKeeps final : public Checker {
 
   static void compare(const ReferenceState& state, const ObjectKey& object, const CellName& name,
                       const Finder& finder) {
-    static const OriginTotals none;
     const auto increments = replica::increments_of(name);
-    const OriginTotals& totals =
-        increments ? value_of<OriginTotals>(state, {object, *increments}) : none;
+    const OriginTotals totals =
+        increments ? value_of<OriginTotals>(state, {object, *increments}) : OriginTotals();
     finder.compare(object, name, value_of<DottedCell>(state, {object, name}), totals);
   }
 

@@ -142,7 +142,8 @@ TEST_CASE(
   std::this_thread::sleep_for(std::chrono::milliseconds(300));
   CHECK(tables_of(dir / "data") == 1 + files_that_wait);
   checkpoint(*store, 0, {{row_key(0), "last"}});
-  CHECK(happens_within(std::chrono::seconds(30), is_compacted));
+  // RocksDB 9 merges such small files with each other, and leaves the large one alone.
+  CHECK(happens_within(std::chrono::seconds(30), [&] { return tables_of(dir / "data") <= 2; }));
 }
 
 TEST_CASE("a compaction waits for new files of three times the state, or for the end of the load") {

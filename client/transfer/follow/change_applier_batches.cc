@@ -80,7 +80,10 @@ void ChangeApplier::begin(ChangeMark at) {
 bool ChangeApplier::forget_mark() {
   const auto reply =
       execute_fenced({{.code = CommandCode::del, .db = follow_notes_db, .key = options_.mark_key}});
-  return reply ? true : fail(reply.error(), {{}});
+  if (!reply) {
+    return fail(reply.error(), {{}});
+  }
+  return true;
 }
 
 std::expected<bool, Error> ChangeApplier::is_emptied() {
