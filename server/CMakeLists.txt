@@ -135,27 +135,27 @@ starling_library(starling_replica
     replica/state_machine/watched_keys.cc
     replica/checkpoint_scheduler.cc
     replica/command_runner.cc
-    replica/digest_rounds.cc
-    replica/explain.cc
-    replica/explain_cells.cc
-    replica/file_backups.cc
-    replica/filter_walk.cc
+    replica/snapshots/digest_rounds.cc
+    replica/admin/explain.cc
+    replica/admin/explain_cells.cc
+    replica/snapshots/file_backups.cc
+    replica/snapshots/filter_walk.cc
     replica/log_truncation.cc
     replica/pending_effects.cc
-    replica/preload.cc
+    replica/snapshots/preload.cc
     replica/readiness.cc
     replica/recovery.cc
     replica/replica.cc
     replica/replica_node_commands.cc
     replica/replica_requests.cc
     replica/replica_status.cc
-    replica/salvage_session.cc
+    replica/admin/salvage_session.cc
     replica/seal_check.cc
-    replica/snapshot_pages.cc
-    replica/snapshot_queue.cc
+    replica/snapshots/snapshot_pages.cc
+    replica/snapshots/snapshot_queue.cc
     replica/state_damage.cc
-    replica/state_lender.cc
-    replica/state_transfer.cc
+    replica/snapshots/snapshot_sender.cc
+    replica/snapshots/state_transfer.cc
     replica/traced_writes.cc
     replica/waiting_requests.cc
   DEPS starling_crdt starling_storage starling_messages lib::boost_unordered lib::lz4 lib::zstd)
@@ -317,68 +317,68 @@ set_source_files_properties(resp/session/take_or_wait.cc resp/session/waiters.cc
 # The threads of long commands.
 starling_library(starling_turns
   SOURCES
-    turns/command_thread.cc
+    runtime/command_thread.cc
   DEPS starling_crdt)
 
 # The flags and the configuration file of kvd.
 starling_library(starling_config
   SOURCES
-    config.cc
-    config_file.cc
-    config_rewrite.cc
-    flags.cc
-    text_file.cc
-    http/url.cc
-    net/address.cc
+    config/config.cc
+    config/config_file.cc
+    config/config_rewrite.cc
+    config/flags.cc
+    config/text_file.cc
+    config/url.cc
+    config/address.cc
   DEPS starling_messages starling_tls lib::cli11 lib::toml)
 
 # The shell: sockets, disks, clocks and threads.
 starling_library(starling_node
   SOURCES
-    access_tools.cc
-    allocator.cc
-    driver.cc
-    fetcher.cc
-    fault_log.cc
-    first_users.cc
-    freed_memory.cc
-    host.cc
-    log.cc
-    metrics.cc
-    node.cc
-    node_serving.cc
-    node_settings.cc
-    node_setup.cc
-    node_status.cc
-    node_stop.cc
-    page_questions.cc
-    service_manager.cc
-    state_rewrite.cc
-    tls_files.cc
-    user_files.cc
-    worker.cc
+    security/access_tools.cc
+    runtime/allocator.cc
+    runtime/driver.cc
+    runtime/fetcher.cc
+    telemetry/fault_log.cc
+    security/first_users.cc
+    runtime/freed_memory.cc
+    runtime/host.cc
+    telemetry/log.cc
+    telemetry/metrics.cc
+    node/node.cc
+    node/node_serving.cc
+    node/node_settings.cc
+    node/setup.cc
+    telemetry/node_status.cc
+    node/node_stop.cc
+    node/admin_client.cc
+    runtime/service_manager.cc
+    node/state_rewrite.cc
+    security/tls_files.cc
+    security/user_files.cc
+    runtime/worker.cc
     http/admin_server.cc
     http/daemons.cc
     http/deadlines.cc
-    http/entrance.cc
-    http/http_post.cc
+    http/tls_detector.cc
+    traces/http_post.cc
     http/http_tls.cc
     http/page_access.cc
     http/page_server.cc
     http/pages.cc
-    http/questions.cc
+    http/admin_query.cc
     http/request.cc
     net/acceptor.cc
     net/io_thread.cc
     net/asio_loop.cc
-    net/client_door.cc
+    net/client_listener.cc
     net/client_session.cc
     net/dialer.cc
-    net/gathering.cc
-    net/listen.cc
-    net/peer_door.cc
+    net/read_coalescing.cc
+    net/listen_socket.cc
+    net/peer_listener.cc
     net/read_batch.cc
-    net/resp_door.cc
+    net/resp_listener.cc
     net/send_queue.cc
     net/socket_set.cc
     net/tcp_connection.cc
@@ -402,9 +402,9 @@ endif()
 
 starling_executable(kvd
   SOURCES
-    backup_conversion.cc
-    conversion_pipe.cc
-    config_check.cc
+    offline/backup_conversion.cc
+    offline/conversion_pipe.cc
+    offline/config_check.cc
     main.cc
   DEPS starling_node)
 if(NOT STARLING_SANITIZE)

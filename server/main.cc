@@ -10,12 +10,12 @@
 #include <unistd.h>
 #include <vector>
 
-#include "server/backup_conversion.h"
-#include "server/config.h"
-#include "server/config_check.h"
-#include "server/host.h"
-#include "server/log.h"
-#include "server/node.h"
+#include "server/config/config.h"
+#include "server/node/node.h"
+#include "server/offline/backup_conversion.h"
+#include "server/offline/config_check.h"
+#include "server/runtime/host.h"
+#include "server/telemetry/log.h"
 
 namespace {
 

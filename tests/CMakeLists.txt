@@ -160,74 +160,74 @@ starling_test(test_replica LABEL unit OPTIMIZED
 
 starling_test(test_resp LABEL unit
   SOURCES
-    resp/bad_inputs_test.cc
-    resp/bitmaps_test.cc
-    resp/blocking_test.cc
-    resp/waiting_test.cc
-    resp/backfill_waits_test.cc
-    resp/cold_keys_test.cc
-    resp/command_table_test.cc
-    resp/command_info_test.cc
-    resp/command_memory_test.cc
-    resp/cluster_test.cc
-    resp/connection_test.cc
-    resp/crdt_commands_test.cc
-    resp/pubsub_test.cc
-    resp/registry_test.cc
-    resp/traces_test.cc
-    resp/tracking_test.cc
-    resp/latency_test.cc
-    resp/server_commands_test.cc
-    resp/dump_test.cc
-    resp/geo_test.cc
-    resp/hash_deadlines_test.cc
-    resp/hashes_test.cc
-    resp/hyperloglogs_test.cc
-    resp/keys_test.cc
-    resp/full_memory_test.cc
-    resp/lists_test.cc
-    resp/streams_test.cc
-    resp/consumer_groups_test.cc
-    resp/native_commands_test.cc
-    resp/one_entry_test.cc
-    resp/random_commands_test.cc
-    resp/scripts_test.cc
-    resp/long_scripts_test.cc
-    resp/discarded_runs_test.cc
-    resp/sets_test.cc
-    resp/sort_test.cc
-    resp/sorted_sets_test.cc
-    resp/strings_test.cc
-    resp/transactions_test.cc
-    resp/turns_test.cc
-    resp/reply_writer_test.cc
-    resp/load_shedder_test.cc
-    resp/lookahead_test.cc
-    resp/overload_test.cc
-    resp/request_parser_test.cc
-    resp/elements_test.cc
+    server/resp/bad_inputs_test.cc
+    server/resp/bitmaps_test.cc
+    server/resp/blocking_test.cc
+    server/resp/waiting_test.cc
+    server/resp/backfill_waits_test.cc
+    server/resp/cold_keys_test.cc
+    server/resp/command_table_test.cc
+    server/resp/command_info_test.cc
+    server/resp/command_memory_test.cc
+    server/resp/cluster_test.cc
+    server/resp/connection_test.cc
+    server/resp/crdt_commands_test.cc
+    server/resp/pubsub_test.cc
+    server/resp/registry_test.cc
+    server/resp/traces_test.cc
+    server/resp/tracking_test.cc
+    server/resp/latency_test.cc
+    server/resp/server_commands_test.cc
+    server/resp/dump_test.cc
+    server/resp/geo_test.cc
+    server/resp/hash_deadlines_test.cc
+    server/resp/hashes_test.cc
+    server/resp/hyperloglogs_test.cc
+    server/resp/keys_test.cc
+    server/resp/full_memory_test.cc
+    server/resp/lists_test.cc
+    server/resp/streams_test.cc
+    server/resp/consumer_groups_test.cc
+    server/resp/native_commands_test.cc
+    server/resp/one_entry_test.cc
+    server/resp/random_commands_test.cc
+    server/resp/scripts_test.cc
+    server/resp/long_scripts_test.cc
+    server/resp/discarded_runs_test.cc
+    server/resp/sets_test.cc
+    server/resp/sort_test.cc
+    server/resp/sorted_sets_test.cc
+    server/resp/strings_test.cc
+    server/resp/transactions_test.cc
+    server/resp/turns_test.cc
+    server/resp/reply_writer_test.cc
+    server/resp/load_shedder_test.cc
+    server/resp/lookahead_test.cc
+    server/resp/overload_test.cc
+    server/resp/request_parser_test.cc
+    server/resp/elements_test.cc
     fuzz/resp_commands.cc
     fuzz/resp_play.cc
     fuzz/resp_value.cc
   DEPS starling_resp starling_turns starling_storage)
 starling_test(test_users LABEL unit
   SOURCES
-    resp/user_rules_test.cc
-    resp/users_apart_test.cc
-    resp/users_test.cc
+    server/resp/user_rules_test.cc
+    server/resp/users_apart_test.cc
+    server/resp/users_test.cc
   DEPS starling_resp starling_turns starling_storage starling_tls lib::rapidcheck)
 starling_executable(command_table_json  # read by differential/differential.py
-  SOURCES resp/command_table_json.cc
+  SOURCES server/resp/command_table_json.cc
   DEPS starling_resp)
 starling_executable(command_docs  # prints docs/reference/commands.md
-  SOURCES resp/command_docs.cc
+  SOURCES server/resp/command_docs.cc
   DEPS starling_resp)
 add_test(NAME command_docs COMMAND command_docs --check ${PROJECT_SOURCE_DIR}/docs/reference/commands.md)
 set_tests_properties(command_docs PROPERTIES LABELS unit)
 add_dependencies(unit_tests command_docs)
 
 starling_executable(compatibility_docs  # prints the table of every command in docs/internals/testing.md
-  SOURCES resp/compatibility_docs.cc
+  SOURCES server/resp/compatibility_docs.cc
   DEPS starling_resp)
 add_test(NAME compatibility_docs COMMAND compatibility_docs --check ${PROJECT_SOURCE_DIR}/docs/reference/compatibility.md)
 set_tests_properties(compatibility_docs PROPERTIES LABELS unit)
@@ -235,38 +235,38 @@ add_dependencies(unit_tests compatibility_docs)
 
 starling_test(test_scripts LABEL unit
   SOURCES
-    scripts/interpreter_test.cc
-    scripts/libraries_test.cc
+    server/scripts/interpreter_test.cc
+    server/scripts/libraries_test.cc
   DEPS starling_scripts)
 
 starling_test(test_node LABEL unit
   SOURCES
-    node/address_test.cc
-    node/config_test.cc
-    node/dialer_test.cc
-    node/doors_test.cc
-    node/driver_test.cc
-    node/gathering_test.cc
-    node/host_test.cc
-    node/http_test.cc
-    node/metrics_test.cc
-    node/node_test.cc
-    node/resp_door_test.cc
-    node/send_queue_test.cc
-    node/socket_set_test.cc
-    node/tls_connection_test.cc
-    node/tls_files_test.cc
-    node/traces_test.cc
-    node/url_test.cc
-    node/worker_test.cc
+    server/config/address_test.cc
+    server/config/config_test.cc
+    server/net/dialer_test.cc
+    server/net/listeners_test.cc
+    server/runtime/driver_test.cc
+    server/net/read_coalescing_test.cc
+    server/runtime/host_test.cc
+    server/http/http_test.cc
+    server/telemetry/metrics_test.cc
+    server/node/node_test.cc
+    server/net/resp_listener_test.cc
+    server/net/send_queue_test.cc
+    server/net/socket_set_test.cc
+    server/net/tls_connection_test.cc
+    server/security/tls_files_test.cc
+    server/traces/traces_test.cc
+    server/config/url_test.cc
+    server/runtime/worker_test.cc
   DEPS starling_node)
-set_source_files_properties(node/config_test.cc PROPERTIES
+set_source_files_properties(server/config/config_test.cc PROPERTIES
   COMPILE_DEFINITIONS STARLING_SAMPLE_CONFIG="${PROJECT_SOURCE_DIR}/deploy/package/kvd.toml")
 
 starling_test(test_tls LABEL unit
   SOURCES
-    tls/certificate_test.cc
-    tls/channel_test.cc
+    wire/tls/certificate_test.cc
+    wire/tls/channel_test.cc
   DEPS starling_tls)
 
 add_subdirectory(client)

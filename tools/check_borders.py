@@ -29,7 +29,38 @@ RESP_ROOMS = {
 }
 OUTSIDE_RESP = ["crdt/", "wire/rdb/", "wire/editor_text.h", "wire/glob.h", "wire/trace_context.h", "server/replica/",
                 "server/scripts/"]
-OUTSIDE_THE_CORE = ["crdt/", "storage/store.h", "storage/state_files.h", "wire/messages.h", "wire/restore.h", "server/json_writer.h"]
+OUTSIDE_THE_CORE = ["crdt/", "storage/store.h", "storage/state_files.h", "wire/messages.h", "wire/restore.h", "wire/text/json_writer.h"]
+# The parts of a replica that its snapshot jobs and admin commands may use.
+REPLICA_PARTS = [*(f"{room}/" for room in CORE_ROOMS), "checkpoint_scheduler.h", "effects.h", "pending_effects.h", "readiness.h",
+                 "replica.h", "seal_check.h", "state_damage.h"]
+# The folders of the shell, each with the folders below it. Only node/ and offline/ see RocksDB's store.
+SHELL = {
+    "node": ["security", "traces", "http", "net", "runtime", "telemetry", "config", "resp"],
+    "offline": ["security", "config", "resp"],
+    "security": ["net", "runtime", "telemetry", "config", "resp"],
+    "traces": ["net", "runtime", "telemetry", "config", "resp"],
+    "http": ["net", "runtime", "telemetry", "config"],
+    "net": ["runtime", "telemetry", "config", "resp"],
+    "runtime": ["telemetry", "resp"],
+    "telemetry": [],
+    "config": ["resp"],
+}
+BELOW_THE_SHELL = ["crdt/", "storage/", "wire/", "server/replica/"]
+BELOW_THE_SIMULATOR = [*BELOW_THE_SHELL, "server/resp/", "server/scripts/", "tests/support/"]
+SIMULATOR = {
+    "scenarios": ["world", "checkers", "oracle", "base"],
+    "world": ["checkers", "oracle", "base"],
+    "checkers": ["world", "oracle", "base"],
+    "oracle": ["base"],
+    "base": [],
+}
+
+
+def layers(parent, folders, outside):
+    """Borders that let each folder include itself, the folders that it lists, and `outside`."""
+    return [(f"{parent}{folder}/", outside + [f"{parent}{other}/" for other in (folder, *below)]) for folder, below in folders.items()]
+
+
 # Which of our files a folder may include. The first prefix that fits a file decides; "" is every folder of ours.
 BORDERS = [
     ("crdt/", ["crdt/"]),
@@ -40,8 +71,8 @@ BORDERS = [
     ("wire/tls/", ["wire/tls/"]),
     ("wire/rdb/", ["wire/rdb/"]),
     ("wire/", ["crdt/", "wire/"]),
-    *((f"server/replica/{room}/", OUTSIDE_THE_CORE + [f"server/replica/{other}/" for other in (room, *below)])
-      for room, below in CORE_ROOMS.items()),
+    *layers("server/replica/", CORE_ROOMS, OUTSIDE_THE_CORE),
+    *layers("server/replica/", {"snapshots": [], "admin": []}, OUTSIDE_THE_CORE + [f"server/replica/{part}" for part in REPLICA_PARTS]),
     ("server/scripts/libraries/", ["server/scripts/libraries/", "server/scripts/lua/"]),
     ("server/scripts/lua/", ["server/scripts/lua/"]),
     ("server/replica/", [*OUTSIDE_THE_CORE, "server/replica/"]),
@@ -49,35 +80,35 @@ BORDERS = [
     *((f"server/resp/{room}/", OUTSIDE_RESP + [f"server/resp/{other}" for other in (f"{room}/", *others)])
       for room, others in RESP_ROOMS.items()),
     ("server/resp/", [*OUTSIDE_RESP, "server/resp/"]),
+    *layers("server/", SHELL, BELOW_THE_SHELL),
     ("server/", ["crdt/", "storage/", "wire/", "server/"]),
     ("client/", ["crdt/", "wire/", "client/"]),
     ("bench/", ["crdt/", "storage/", "wire/", "client/", "server/replica/", "server/resp/", "bench/"]),
-    ("tests/sim/", ["crdt/", "storage/", "wire/", "server/replica/", "server/resp/", "server/scripts/", "tests/sim/",
-                    "tests/support/"]),
+    *layers("tests/sim/", SIMULATOR, BELOW_THE_SIMULATOR),
+    ("tests/sim/", [*BELOW_THE_SIMULATOR, "tests/sim/"]),
     ("tests/support/", ["crdt/", "storage/", "wire/", "server/replica/", "tests/support/"]),
     ("tests/", [""]),
 ]
 # storage/rocksdb/ is reached by its own files, by the composition root and shell, by benchmarks and by tests outside sim.
-ROCKSDB_STORE_USERS = ["storage/rocksdb/", "server/node", "server/driver", "server/main", "server/backup_conversion", "bench/", "tests/storage/",
-                       "server/state_rewrite", "tests/server/", "tests/e2e/"]
+ROCKSDB_STORE_USERS = ["storage/rocksdb/", "server/node/", "server/offline/", "bench/", "tests/storage/", "tests/server/", "tests/e2e/"]
 # The functions of the commands are reached through the table.
 COMMANDS_USERS = ["server/resp/commands/", "server/resp/table/registry", "tests/"]
 
 # Libraries with one home: (what it is, what its includes look like, who may include it).
-ASIO_HOMES = ["server/net/", "server/http/", "server/node", "server/driver", "server/main", "client/", "bench/",
-              "tests/node/", "tests/client/", "tests/e2e/"]
+ASIO_HOMES = ["server/net/", "server/http/", "server/traces/", "server/node/", "client/", "bench/",
+              "tests/server/", "tests/client/", "tests/e2e/"]
 HOMES = [
     ("RocksDB", r"rocksdb/", ["storage/rocksdb/", "tests/storage/"]),
     ("Cap'n Proto", r"capnp/|kj/|.*\.capnp\.h$", ["wire/", "tests/wire/"]),
     ("Asio", r"asio(/|\.hpp$)", ASIO_HOMES),
-    ("toml++", r"toml\+\+/", ["server/config_file"]),
+    ("toml++", r"toml\+\+/", ["server/config/config_file"]),
     ("libedit", r"editline/", ["client/cli/line_editor"]),
     ("zlib and zstd", r"zlib\.h$|zstd\.h$", ["client/", "server/replica/checkpoint/", "tests/"]),
     ("LZ4", r"lz4\.h$", ["server/replica/base/lz4_block"]),
     ("libmicrohttpd", r"microhttpd\.h$", ["server/http/", "server/net/"]),
-    ("OpenSSL", r"openssl/", ["wire/tls/", "tests/tls/"]),
+    ("OpenSSL", r"openssl/", ["wire/tls/", "tests/wire/tls/"]),
     ("GnuTLS", r"gnutls/", ["server/http/"]),
-    ("Lua", r"lua5\.1/|lua.*\.h(pp)?$|lauxlib\.h$", ["server/scripts/", "tests/scripts/"]),
+    ("Lua", r"lua5\.1/|lua.*\.h(pp)?$|lauxlib\.h$", ["server/scripts/", "tests/server/scripts/"]),
     ("the internals of Lua", r"l(do|gc|state|string|table)\.h$", ["server/scripts/lua/"]),
     ("doctest and rapidcheck", r"doctest|rapidcheck", ["tests/"]),
     ("Google Benchmark", r"benchmark/", ["bench/"]),
@@ -136,6 +167,9 @@ def violations(root):
 
 def self_test():
     wrong = [
+        ("server/net/acceptor.cc", '#include "server/node/node.h"'),
+        ("server/replica/snapshots/preload.cc", '#include "server/replica/replica_impl.h"'),
+        ("tests/sim/oracle/oracle.cc", '#include "tests/sim/world/cluster.h"'),
         ("crdt/a.h", '#include "storage/store.h"'),
         ("crdt/a.h", "#include <fmt/format.h>"),
         ("crdt/a.h", "#include <mutex>"),
@@ -146,7 +180,7 @@ def self_test():
         ("storage/disk/segment_log.cc", '#include "storage/rocksdb/slice.h"'),
         ("wire/messages.h", "#include <capnp/message.h>"),
         ("server/net/tls_connection.cc", "#include <openssl/ssl.h>"),
-        ("wire/tls/channel.cc", '#include "server/config.h"'),
+        ("wire/tls/channel.cc", '#include "server/config/config.h"'),
         ("wire/messages.h", '#include "wire/codec.h"'),
         ("server/replica/replica.cc", '#include "wire/codec.h"'),
         ("server/replica/replica.cc", '#include "storage/memory_store.h"'),
@@ -159,13 +193,13 @@ def self_test():
         ("server/resp/session/session.cc", '#include "server/resp/commands/families.h"'),
         ("server/resp/parser.cc", "#include <lua5.1/lua.hpp>"),
         ("server/resp/parser.cc", "#include <asio/buffer.hpp>"),
-        ("server/node.cc", '#include "wire/peer.capnp.h"'),
-        ("server/node.cc", '#include "client/client.h"'),
-        ("client/client.h", '#include "server/config.h"'),
+        ("server/node/node.cc", '#include "wire/peer.capnp.h"'),
+        ("server/node/node.cc", '#include "client/client.h"'),
+        ("client/client.h", '#include "server/config/config.h"'),
         ("tests/sim/world.cc", "#include <asio.hpp>"),
         ("tests/sim/world.cc", "#include <rocksdb/db.h>"),
         ("tests/sim/world.cc", '#include "storage/rocksdb/rocksdb_store.h"'),
-        ("bench/main.cc", '#include "server/node.h"'),
+        ("bench/main.cc", '#include "server/node/node.h"'),
     ]
     right = [
         ("crdt/a.h", '#include "crdt/cell.h"'),
@@ -178,7 +212,7 @@ def self_test():
         ("server/replica/replica.h", '#include "wire/messages.h"'),
         ("server/replica/checkpoint/checkpoint.cc", '#include "server/replica/memtable/memtable.h"'),
         ("server/net/listener.cc", "#include <asio.hpp>"),
-        ("server/node.cc", '#include "storage/rocksdb/rocksdb_store.h"'),
+        ("server/node/node.cc", '#include "storage/rocksdb/rocksdb_store.h"'),
         ("tests/sim/world.cc", '#include "storage/memory_store.h"'),
     ]
     mistakes = 0

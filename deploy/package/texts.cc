@@ -15,7 +15,7 @@
 #include "client/cli/command_table.h"
 #include "client/cli/completion.h"
 #include "client/cli/help.h"
-#include "server/flags.h"
+#include "server/config/flags.h"
 
 namespace {
 

@@ -17,9 +17,9 @@
 
 #include "server/http/daemons.h"
 #include "server/http/deadlines.h"
-#include "server/http/entrance.h"
 #include "server/http/page_server.h"
-#include "server/worker.h"
+#include "server/http/tls_detector.h"
+#include "server/runtime/worker.h"
 
 namespace starling::http {
 namespace {

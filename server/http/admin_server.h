@@ -8,12 +8,12 @@
 #include <optional>
 #include <string>
 
+#include "server/http/admin_query.h"
 #include "server/http/http_tls.h"
 #include "server/http/page_access.h"
-#include "server/http/questions.h"
-#include "server/metrics.h"
-#include "server/net/listen.h"
-#include "server/node_status.h"
+#include "server/net/listen_socket.h"
+#include "server/telemetry/metrics.h"
+#include "server/telemetry/node_status.h"
 
 namespace starling::http {
 

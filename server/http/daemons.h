@@ -9,8 +9,8 @@
 
 #include <microhttpd.h>
 
-#include "server/http/entrance.h"
 #include "server/http/http_tls.h"
+#include "server/http/tls_detector.h"
 
 namespace starling::http {
 

@@ -6,7 +6,7 @@
 
 #include <microhttpd.h>
 
-#include "server/metrics.h"
+#include "server/telemetry/metrics.h"
 
 namespace starling::http {
 

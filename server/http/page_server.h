@@ -9,11 +9,11 @@
 #include <optional>
 #include <utility>
 
+#include "server/http/admin_query.h"
 #include "server/http/deadlines.h"
 #include "server/http/http_tls.h"
 #include "server/http/page_access.h"
 #include "server/http/pages.h"
-#include "server/http/questions.h"
 #include "server/http/request.h"
 #include "server/http/waiting_connections.h"
 

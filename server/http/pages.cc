@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "server/config.h"
-#include "server/json_writer.h"
+#include "server/config/config.h"
+#include "wire/text/json_writer.h"
 
 namespace starling::http {
 namespace {

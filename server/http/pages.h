@@ -5,9 +5,9 @@
 #include <string_view>
 #include <vector>
 
-#include "server/host.h"
-#include "server/metrics.h"
-#include "server/node_status.h"
+#include "server/runtime/host.h"
+#include "server/telemetry/metrics.h"
+#include "server/telemetry/node_status.h"
 
 namespace starling::http {
 

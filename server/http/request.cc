@@ -5,7 +5,7 @@
 
 #include <strings.h>
 
-#include "server/http/questions.h"
+#include "server/http/admin_query.h"
 
 namespace starling::http {
 namespace {

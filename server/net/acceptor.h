@@ -7,7 +7,7 @@
 #include <asio/io_context.hpp>
 
 #include "server/net/io_thread.h"
-#include "server/net/listen.h"
+#include "server/net/listen_socket.h"
 #include "server/net/tcp_connection.h"
 #include "server/net/tls_connection.h"
 

@@ -6,8 +6,8 @@
 #include <asio/io_context.hpp>
 #include <asio/steady_timer.hpp>
 
-#include "server/loop.h"
 #include "server/net/socket_set.h"
+#include "server/runtime/loop.h"
 
 namespace starling::net {
 

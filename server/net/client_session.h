@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "server/net/client_door.h"
+#include "server/net/client_listener.h"
 #include "server/resp/load_shedder.h"
 #include "wire/frame.h"
 

@@ -7,7 +7,7 @@
 #include <asio/post.hpp>
 #include <asio/steady_timer.hpp>
 
-#include "server/worker.h"
+#include "server/runtime/worker.h"
 
 namespace starling::net {
 namespace {

@@ -15,7 +15,7 @@
 #include <asio/io_context.hpp>
 #include <asio/ip/tcp.hpp>
 
-#include "server/net/address.h"
+#include "server/config/address.h"
 #include "server/net/tcp_connection.h"
 #include "server/net/tls_connection.h"
 

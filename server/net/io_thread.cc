@@ -13,7 +13,7 @@
 
 #include "crdt/free_buffer.h"
 #include "server/net/tcp_connection.h"
-#include "server/worker.h"
+#include "server/runtime/worker.h"
 
 namespace starling::net {
 namespace io {  // not anonymous: IoThread::Impl has a name

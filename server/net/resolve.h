@@ -7,7 +7,7 @@
 #include <asio/ip/tcp.hpp>
 #include <asio/post.hpp>
 
-#include "server/net/address.h"
+#include "server/config/address.h"
 
 namespace starling::net {
 

@@ -16,7 +16,7 @@
 #include <asio/io_context.hpp>
 #include <asio/posix/stream_descriptor.hpp>
 
-#include "server/net/gathering.h"
+#include "server/net/read_coalescing.h"
 
 namespace starling::net {
 

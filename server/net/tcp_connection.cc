@@ -11,7 +11,7 @@
 
 #include <asio/ip/tcp.hpp>
 
-#include "server/net/address.h"
+#include "server/config/address.h"
 #include "server/net/monotonic_clock.h"
 #include "server/net/send_queue.h"
 

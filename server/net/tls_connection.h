@@ -4,9 +4,9 @@
 #include <memory>
 #include <string>
 
-#include "server/metrics.h"
 #include "server/net/connection.h"
 #include "server/net/tls_loop.h"
+#include "server/telemetry/metrics.h"
 #include "wire/tls/context.h"
 
 namespace starling::net {

@@ -6,9 +6,9 @@
 #include <vector>
 
 #include "crdt/varint.h"
-#include "server/json_writer.h"
 #include "server/replica/base/text_format.h"
 #include "server/replica/replica_impl.h"
+#include "wire/text/json_writer.h"
 
 namespace starling::replica {
 namespace {

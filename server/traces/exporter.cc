@@ -5,7 +5,7 @@
 #include <random>
 #include <utility>
 
-#include "server/worker.h"
+#include "server/runtime/worker.h"
 
 namespace starling::traces {
 

@@ -16,8 +16,8 @@
 #include <thread>
 #include <vector>
 
-#include "server/http/http_post.h"
-#include "server/log.h"
+#include "server/telemetry/log.h"
+#include "server/traces/http_post.h"
 #include "server/traces/otlp.h"
 #include "server/traces/span.h"
 

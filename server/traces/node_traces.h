@@ -3,10 +3,10 @@
 
 #include <cstdint>
 
-#include "server/config.h"
-#include "server/http/http_post.h"
-#include "server/log.h"
+#include "server/config/config.h"
+#include "server/telemetry/log.h"
 #include "server/traces/exporter.h"
+#include "server/traces/http_post.h"
 #include "server/traces/tracer.h"
 
 namespace starling::traces {

@@ -8,7 +8,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "server/json_writer.h"
+#include "wire/text/json_writer.h"
 
 namespace starling::traces {
 namespace {

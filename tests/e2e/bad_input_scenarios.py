@@ -1,6 +1,6 @@
 """Every row of docs/internals/bad-inputs.md through a socket of a real cluster, under the promises that all rows share.
 
-tests/resp/bad_inputs_test.cc checks the exact replies. These scenarios check the rest: the process lives, other clients
+tests/server/resp/bad_inputs_test.cc checks the exact replies. These scenarios check the rest: the process lives, other clients
 get their answers in time, no file descriptor or memory leaks, the stored data does not change, peers still agree, each
 refused client is counted and logged without its bytes, and a thousand of them cost no more than a thousand
 connections.

@@ -14,7 +14,7 @@
 #include "server/resp/session/session.h"
 #include "tests/fuzz/resp_commands.h"
 #include "tests/fuzz/resp_value.h"
-#include "tests/resp/memory_node.h"
+#include "tests/server/resp/memory_node.h"
 
 namespace starling::fuzz {
 

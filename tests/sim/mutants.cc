@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "tests/sim/scenarios.h"
+#include "tests/sim/scenarios/scenarios.h"
 #include "tests/sim/seed.h"
 #include "tests/sim/workers.h"
 

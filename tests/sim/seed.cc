@@ -6,11 +6,11 @@
 #include <string>
 #include <utility>
 
-#include "tests/sim/blocked_clients.h"
-#include "tests/sim/clients.h"
-#include "tests/sim/faults.h"
-#include "tests/sim/final_checks.h"
-#include "tests/sim/operator.h"
+#include "tests/sim/checkers/final_checks.h"
+#include "tests/sim/world/blocked_clients.h"
+#include "tests/sim/world/clients.h"
+#include "tests/sim/world/faults.h"
+#include "tests/sim/world/operator.h"
 
 namespace starling::sim {
 namespace {

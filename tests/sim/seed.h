@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "tests/sim/cluster.h"
+#include "tests/sim/world/cluster.h"
 
 namespace starling::sim {
 

@@ -5,7 +5,7 @@
 #include <map>
 #include <string>
 
-#include "tests/sim/coverage.h"
+#include "tests/sim/checkers/coverage.h"
 
 namespace starling::sim {
 

@@ -12,7 +12,7 @@
 
 #include "crdt/mutants.h"
 #include "tests/sim/mutants.h"
-#include "tests/sim/scenarios.h"
+#include "tests/sim/scenarios/scenarios.h"
 #include "tests/sim/seed.h"
 #include "tests/sim/seeds.h"
 

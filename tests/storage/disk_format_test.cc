@@ -17,8 +17,8 @@
 #include "storage/disk/log_segment.h"
 #include "storage/disk/position_file.h"
 #include "storage/memory_store.h"
-#include "tests/resp/test_server.h"
 #include "tests/server/replica/test_group.h"
+#include "tests/server/resp/test_server.h"
 #include "tests/storage/store_helpers.h"
 
 namespace starling::test {

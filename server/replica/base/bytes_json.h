@@ -4,7 +4,7 @@
 
 #include <string_view>
 
-#include "server/json_writer.h"
+#include "wire/text/json_writer.h"
 
 namespace starling::replica {
 

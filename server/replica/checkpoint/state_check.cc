@@ -3,10 +3,10 @@
 #include <algorithm>
 
 #include "crdt/varint.h"
-#include "server/json_writer.h"
 #include "server/replica/base/bytes_json.h"
 #include "server/replica/base/forward_reads.h"
 #include "server/replica/base/row_keys.h"
+#include "wire/text/json_writer.h"
 
 namespace starling::replica {
 namespace {

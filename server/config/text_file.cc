@@ -1,0 +1,80 @@
+#include "server/config/text_file.h"
+
+#include <array>
+#include <cerrno>
+#include <cstdio>
+#include <cstdlib>
+#include <fcntl.h>
+#include <filesystem>
+#include <memory>
+#include <sys/stat.h>
+#include <system_error>
+#include <tuple>
+#include <unistd.h>
+
+#include "wire/editor_text.h"
+
+namespace starling {
+
+std::expected<std::string, std::string> read_text_file(const std::string& path,
+                                                       std::size_t most_mib) {
+  const auto failed = [] {
+    return std::unexpected("cannot be read: " + std::generic_category().message(errno));
+  };
+  const std::unique_ptr<std::FILE, int (*)(std::FILE*)> file(std::fopen(path.c_str(), "re"),
+                                                             &std::fclose);
+  if (!file) {
+    return failed();
+  }
+  std::string text;
+  std::array<char, 4096> part{};
+  while (const std::size_t size = std::fread(part.data(), 1, part.size(), file.get())) {
+    text.append(part.data(), size);
+    if (text.size() > most_mib << 20) {
+      return std::unexpected("has more than " + std::to_string(most_mib) +
+                             " MiB; is it the right file?");
+    }
+  }
+  if (std::ferror(file.get()) != 0) {
+    return failed();
+  }
+  if (is_utf16(text)) {
+    return std::unexpected(std::string(utf16_problem));
+  }
+  return text;
+}
+
+std::expected<void, std::string> replace_text_file(const std::string& path, std::string_view text,
+                                                   std::optional<mode_t> mode) {
+  std::error_code is_missing;
+  const std::filesystem::path target = std::filesystem::canonical(path, is_missing);
+  const std::string real = is_missing ? path : target.string();
+  std::string fresh = real + ".XXXXXX";
+  const int file = ::mkostemp(fresh.data(), O_CLOEXEC);
+  if (file < 0) {
+    return std::unexpected("cannot be written; kvd needs the right to write in its directory: " +
+                           std::generic_category().message(errno));
+  }
+  if (struct stat old{}; ::stat(real.c_str(), &old) == 0) {
+    // The packaged service is not root, and its filter of system calls ends it at fchown.
+    if (::geteuid() == 0 && (old.st_uid != 0 || old.st_gid != ::getegid())) {
+      std::ignore = ::fchown(file, old.st_uid, old.st_gid);
+    }
+    (void)::fchmod(file, mode.value_or(old.st_mode & ACCESSPERMS));
+  }
+  ssize_t written = 1;
+  while (!text.empty() && (written = ::write(file, text.data(), text.size())) > 0) {
+    text.remove_prefix(static_cast<std::size_t>(written));
+  }
+  const bool is_done =
+      written > 0 && ::fsync(file) == 0 && ::rename(fresh.c_str(), real.c_str()) == 0;
+  const int error = errno;
+  ::close(file);
+  if (!is_done) {
+    (void)::unlink(fresh.c_str());
+    return std::unexpected("cannot be replaced: " + std::generic_category().message(error));
+  }
+  return {};
+}
+
+}  // namespace starling

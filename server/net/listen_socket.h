@@ -1,0 +1,34 @@
+// Opens the listening socket of a door.
+#pragma once
+
+#include <expected>
+#include <string>
+
+#include "server/config/address.h"
+
+namespace starling::net {
+
+// Owns a listening socket.
+class ListenSocket {
+ public:
+  ListenSocket(int fd, Address address) : fd_(fd), address_(std::move(address)) {}
+  ListenSocket(ListenSocket&& other) noexcept;
+  ListenSocket& operator=(ListenSocket&&) = delete;
+  ~ListenSocket();
+
+  [[nodiscard]] int fd() const { return fd_; }
+  [[nodiscard]] int release();
+  // The actual address. If port 0 was requested, it has the port that the system chose.
+  [[nodiscard]] const Address& address() const { return address_; }
+
+ private:
+  int fd_;
+  Address address_;
+};
+
+// `flag` is the command-line flag of this address. The error names the flag, the address and the
+// likely cause.
+[[nodiscard]] std::expected<ListenSocket, std::string> listen_on(const Address& address,
+                                                                 const std::string& flag);
+
+}  // namespace starling::net

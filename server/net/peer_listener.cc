@@ -1,0 +1,236 @@
+#include "server/net/peer_listener.h"
+
+#include <utility>
+
+#include "wire/codec.h"
+#include "wire/tls/channel.h"
+
+namespace starling::net {
+
+// One connection to another node.
+class PeerDoor::Session final : public ConnectionHandler {
+ public:
+  Session(PeerDoor& door, replica::ConnectionId id, std::unique_ptr<Connection> connection)
+      : door_(door), id_(id), connection_(std::move(connection)), since_us_(door.core_.now_us()) {}
+
+  [[nodiscard]] replica::ConnectionId id() const { return id_; }
+  [[nodiscard]] std::size_t unsent() const { return connection_->unsent(); }
+
+  void start() { connection_->start(*this); }
+
+  void send(const wire::PeerMessage& message) {
+    if (const auto* push = std::get_if<wire::Push>(&message)) {
+      const auto& frame = door_.frame_of(*push);
+      door_.counters_.peer_bytes_sent += frame->size();
+      connection_->share(frame);
+      return;
+    }
+    std::string frame = wire::encode(message);
+    door_.counters_.peer_bytes_sent += frame.size();
+    connection_->hand_over(frame);
+  }
+
+  void flush() {
+    connection_->flush();
+    if (state_ != State::gone && connection_->unsent() > door_.limits_.unsent) {
+      turn_away(Rejection::slow_reader, "it does not read what it gave credit for");
+    }
+  }
+
+  // Called by the core, which needs no report of the end.
+  void finish() {
+    state_ = State::leaving;
+    since_us_ = door_.core_.now_us();
+    connection_->finish();
+  }
+
+  void sweep(std::uint64_t now_us) {
+    if (state_ == State::greeting && now_us >= since_us_ + door_.limits_.hello_us) {
+      turn_away(Rejection::no_hello, "no Hello came in time");
+    } else if (state_ == State::leaving && now_us >= since_us_ + door_.limits_.linger_us) {
+      go();
+    }
+  }
+
+  // Also reads while the tick is full (R1.4). Otherwise clients that send without a pause would
+  // keep the entries of peers away. There are few peers, and each turn reads a bounded number of
+  // bytes from one.
+  void received(std::string_view bytes) override {
+    door_.counters_.peer_bytes_received += bytes.size();
+    if (state_ == State::greeting && reader_.buffered() == 0) {
+      begins_as_tls_ = tls::is_hello(bytes.front());
+    }
+    reader_.feed(bytes);
+    while (state_ == State::greeting || state_ == State::open) {
+      const auto body = reader_.next();
+      if (!body) {
+        turn_away(Rejection::bad_frame, begins_as_tls_ ? "this is TLS, and the door speaks without"
+                                                       : wire::message(body.error()));
+        return;
+      }
+      if (!*body) {
+        partly_heard();
+        return;
+      }
+      heard_us_ = 0;
+      const std::size_t size = (*body)->size() + wire::frame_header_size;
+      auto message = wire::decode_peer(**body);
+      if (!message) {
+        turn_away(Rejection::bad_message, wire::message(message.error()));
+        return;
+      }
+      if (state_ == State::greeting) {
+        greeted(*message);
+      }
+      door_.core_.step(replica::PeerReceived{id_, std::move(*message), size}, size);
+    }
+  }
+
+  void ended() override { go(); }
+  void broken() override { go(std::string(connection_->failure())); }
+
+ private:
+  enum class State : std::uint8_t { greeting, open, leaving, gone };
+
+  // While a long message arrives, tells the core once a second that the peer is alive.
+  void partly_heard() {
+    const std::uint64_t now = door_.core_.now_us();
+    if (heard_us_ == 0) {
+      heard_us_ = now;
+    } else if (state_ == State::open && now >= heard_us_ + 1'000'000) {
+      heard_us_ = now;
+      door_.core_.step(replica::PeerHeard{id_}, 0);
+    }
+  }
+
+  // The core checks the content of a hello and answers errors with a Goodbye.
+  void greeted(const wire::PeerMessage& message) {
+    if (std::holds_alternative<wire::Hello>(message)) {
+      state_ = State::open;
+      reader_.set_max_body(wire::max_frame_body);
+    }
+  }
+
+  void turn_away(Rejection reason, std::string_view detail) {
+    door_.rejections_.note(Door::peer, reason, connection_->remote(), detail);
+    go(std::string(detail));
+  }
+
+  void go(std::string why = {}) {
+    const State before = std::exchange(state_, State::gone);
+    if (before == State::gone) {
+      return;
+    }
+    connection_->close();
+    if (before != State::leaving) {
+      door_.core_.step(replica::PeerClosed{id_, std::move(why)}, 0);
+    }
+    door_.remove(*this);
+  }
+
+  PeerDoor& door_;
+  replica::ConnectionId id_;
+  std::unique_ptr<Connection> connection_;
+  wire::FrameReader reader_{wire::max_peer_hello_body, /*most_reserved=*/8u << 20};
+  State state_ = State::greeting;
+  std::uint64_t since_us_;
+  bool begins_as_tls_ = false;
+  std::uint64_t heard_us_ = 0;  // when the core last heard of the message that is arriving
+};
+
+PeerDoor::PeerDoor(Core& core, Limits limits, ShellCounters& counters, Rejections& rejections)
+    : core_(core), limits_(limits), counters_(counters), rejections_(rejections) {}
+
+PeerDoor::~PeerDoor() = default;
+
+void PeerDoor::accept(std::unique_ptr<Connection> connection) {
+  ++counters_.peers_accepted;
+  if (sessions_.size() >= limits_.connections) {
+    rejections_.note(Door::peer, Rejection::too_many, connection->remote());
+    return;
+  }
+  add(std::move(connection), std::nullopt);
+}
+
+void PeerDoor::dialed(replica::DialId dial, std::unique_ptr<Connection> connection) {
+  ++counters_.peers_dialed;
+  add(std::move(connection), dial);
+}
+
+void PeerDoor::add(std::unique_ptr<Connection> connection, std::optional<replica::DialId> dial) {
+  const replica::ConnectionId id = ++last_id_;
+  auto owned = std::make_unique<Session>(*this, id, std::move(connection));
+  Session& session = *owned;
+  sessions_.emplace(id, std::move(owned));
+  counters_.peers = sessions_.size();
+  core_.step(replica::PeerConnected{id, dial}, 0);
+  session.start();
+}
+
+void PeerDoor::send(const replica::Send& send) {
+  const auto found = sessions_.find(send.connection);
+  if (found == sessions_.end()) {
+    return;  // the core will hear that the connection has ended
+  }
+  found->second->send(send.message);
+  // Send it before a client reads that it is subscribed, so that the client gets every message that
+  // is published from then on.
+  if (std::holds_alternative<wire::Interest>(send.message)) {
+    found->second->flush();
+    return;
+  }
+  if (written_.empty() || written_.back() != send.connection) {
+    written_.push_back(send.connection);
+  }
+}
+
+// A dot names one op for ever (R1.2), so runs with the same dots have the same bytes.
+const std::shared_ptr<const std::string>& PeerDoor::frame_of(const wire::Push& push) {
+  const auto& [run, answers_pull, ack_may_wait, has_format_2] = push;
+  auto& frame =
+      push_frames_[{run.origin, run.first, run.last, answers_pull, ack_may_wait, has_format_2}];
+  if (frame == nullptr) {
+    frame = std::make_shared<const std::string>(wire::encode(push));
+  }
+  return frame;
+}
+
+void PeerDoor::close(replica::Close close) {
+  if (const auto found = sessions_.find(close.connection); found != sessions_.end()) {
+    found->second->finish();
+  }
+}
+
+void PeerDoor::flush() {
+  for (const replica::ConnectionId id : std::exchange(written_, {})) {
+    if (const auto found = sessions_.find(id); found != sessions_.end()) {
+      found->second->flush();
+    }
+  }
+  push_frames_.clear();
+  graveyard_.clear();
+}
+
+void PeerDoor::sweep() {
+  graveyard_.clear();
+  const std::uint64_t now = core_.now_us();
+  std::vector<Session*> all;
+  std::size_t unsent = 0;
+  for (const auto& [id, session] : sessions_) {
+    all.push_back(session.get());
+    unsent += session->unsent();
+  }
+  counters_.peer_buffered_bytes = unsent;
+  for (Session* session : all) {
+    session->sweep(now);
+  }
+}
+
+void PeerDoor::remove(Session& session) {
+  const auto found = sessions_.find(session.id());
+  graveyard_.push_back(std::move(found->second));
+  sessions_.erase(found);
+  counters_.peers = sessions_.size();
+}
+
+}  // namespace starling::net

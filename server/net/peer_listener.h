@@ -1,0 +1,63 @@
+// The connections to other nodes, both accepted and dialed.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <tuple>
+#include <unordered_map>
+#include <vector>
+
+#include "server/net/connection.h"
+#include "server/net/core.h"
+#include "server/telemetry/metrics.h"
+#include "wire/frame.h"
+
+namespace starling::net {
+
+// The door transports frames (docs/internals/peer-protocol.md). The core interprets them.
+// Runs on: core strand.
+class PeerDoor {
+ public:
+  struct Limits {
+    std::size_t connections = 1024;       // further connections are closed
+    std::size_t unsent = 192u << 20;      // above it we disconnect; the core's credit stays below
+    std::uint64_t hello_us = 10'000'000;  // from connection to the first message
+    std::uint64_t linger_us = 2'000'000;  // time to send the last message
+  };
+
+  PeerDoor(Core& core, Limits limits, ShellCounters& counters, Rejections& rejections);
+  ~PeerDoor();
+
+  void accept(std::unique_ptr<Connection> connection);
+  void dialed(replica::DialId dial, std::unique_ptr<Connection> connection);
+  void send(const replica::Send& send);
+  // Called for the core: sends the remaining bytes, then closes.
+  void close(replica::Close close);
+  void flush();
+  void sweep();  // once a second
+  [[nodiscard]] bool empty() const { return sessions_.empty(); }
+
+ private:
+  class Session;
+
+  void add(std::unique_ptr<Connection> connection, std::optional<replica::DialId> dial);
+  void remove(Session& session);
+  [[nodiscard]] const std::shared_ptr<const std::string>& frame_of(const wire::Push& push);
+
+  Core& core_;
+  Limits limits_;
+  ShellCounters& counters_;
+  Rejections& rejections_;
+  replica::ConnectionId last_id_ = 0;
+  std::unordered_map<replica::ConnectionId, std::unique_ptr<Session>> sessions_;
+  std::vector<std::unique_ptr<Session>> graveyard_;  // as in ClientDoor
+  std::vector<replica::ConnectionId> written_;       // connections with new bytes in this tick
+  // The pushes of this tick, by their first and last dot and their flags. Most peers get the same.
+  using PushName = std::tuple<Origin, std::uint64_t, std::uint64_t, bool, bool, bool>;
+  std::map<PushName, std::shared_ptr<const std::string>> push_frames_;
+};
+
+}  // namespace starling::net

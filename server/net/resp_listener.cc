@@ -1,0 +1,484 @@
+#include "server/net/resp_listener.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "server/resp/session/session.h"
+
+namespace starling::net {
+
+namespace {
+
+constexpr std::size_t tick_bytes = 1u << 20;  // reply bytes of a tick; the last reply may exceed it
+
+// A client with more unsent reply bytes has to wait with its commands.
+std::size_t most_unread(std::size_t unsent, std::size_t max_reply_bytes) {
+  return unsent - std::min(unsent, max_reply_bytes + tick_bytes);
+}
+
+}  // namespace
+
+// A Redis client: its socket and its session.
+class RespConnection final : public ConnectionHandler, public ReadBatch::Client {
+ public:
+  RespConnection(RespDoor& door, std::unique_ptr<Connection> connection)
+      : door_(door),
+        connection_(std::move(connection)),
+        session_(door.server_, connection_->remote(), connection_->local()) {}
+
+  [[nodiscard]] std::uint64_t id() const { return session_.id(); }
+  [[nodiscard]] bool gone() const { return state_ == State::gone; }
+  [[nodiscard]] std::size_t held() const { return session_.held() + connection_->unsent(); }
+  std::size_t held_noted = 0;
+  void trim_buffers() { session_.trim_buffers(); }
+
+  void start() { connection_->start(*this); }
+  [[nodiscard]] bool awaits_shutdown() const { return session_.awaits_shutdown; }
+  [[nodiscard]] bool sends_last_replies() const {
+    return awaits_shutdown() && connection_->unsent() > 0;
+  }
+  [[nodiscard]] std::unique_ptr<Connection> take_connection() { return std::move(connection_); }
+
+  void refuse(Rejection reason, std::string_view error) {
+    door_.rejections_.note(Door::resp, reason, connection_->remote(), error);
+    session_.reply().error(error);
+    send();
+    leave();
+  }
+
+  void received(std::string_view bytes) override {
+    if (state_ != State::open) {
+      return;
+    }
+    door_.counters_.resp_bytes_received += bytes.size();
+    ++door_.counters_.resp_reads;
+    progress_us_ = now();
+    session_.load().received(bytes.size());
+    ready_since_us_ = connection_->ready_since_us();
+    session_.add_input(bytes);
+    door_.add_to_batch(*this, bytes.size());
+  }
+
+  [[nodiscard]] const resp::Session& session() const override { return session_; }
+
+  void serve() override {
+    session_.serve_input(ready_since_us_);
+    if (session_.waits() && session_.input_bytes() >= most_ahead()) {
+      connection_->pause_reading();  // further commands wait in the socket
+      hold_back();
+    }
+    door_.account(*this);
+  }
+
+  void ended() override {
+    // The client has closed its sending side. Its commands are still answered, at the end of the
+    // tick.
+    other_side_ended_ = true;
+    hung_up();
+    if (state_ == State::open) {
+      state_ = State::draining;
+      session_.schedule_flush();
+    } else {
+      go();
+    }
+  }
+
+  // Disconnects a client that waits in a blocking command such as BLPOP. Otherwise the command
+  // could later pop an element for a client that is gone.
+  void hung_up() override {
+    run_last_requests();
+    if (session_.hang_up()) {
+      go();
+    }
+  }
+
+  void sent_all() override {
+    took_us_ = now();
+    hold_back();
+  }
+
+  void broken() override {
+    run_last_requests();
+    go();
+  }
+  void abandoned() override { cut_off(Rejection::abandoned, abandoned_text); }
+  [[nodiscard]] bool serves_client() const override { return true; }
+
+  [[nodiscard]] bool waits() const { return session_.waits(); }
+  // True while a writing command still runs for a client that has disconnected.
+  [[nodiscard]] bool works() const { return session_.works(); }
+  [[nodiscard]] bool writes() const { return session_.writes(); }
+
+  // `now_us`: the end of the tick; 0: not at the end of one.
+  void flush(std::uint64_t now_us = 0) {
+    if (state_ == State::gone) {
+      return;
+    }
+    // Without a reply, the rest of a large request is all that the client sends.
+    if (now_us != 0 && !session_.output().empty()) {
+      sample_backlog(now_us);
+    }
+    send();
+    if (state_ == State::gone) {
+      return;  // the write failed and ended the connection
+    }
+    if (connection_->is_reset()) {
+      session_.lose_replies();
+    }
+    constexpr std::size_t most_of_stranger = 16 << 10;
+    if (session_.needs_login() && connection_->unsent() > most_of_stranger) {
+      cut_off(Rejection::slow_reader, "it has to log in, and does not read");
+      return;
+    }
+    if (session_.is_held_back() && connection_->unsent() > door_.limits_.unsent) {
+      cut_off(Rejection::slow_reader, "it does not read what it has subscribed to");
+      return;
+    }
+    hold_back();
+    if ((state_ == State::open && session_.closing()) ||
+        (state_ == State::draining && !session_.waits())) {
+      note_offence();
+      leave();
+    }
+    if (!session_.waits() || session_.input_bytes() < most_ahead()) {
+      connection_->resume_reading();
+    }
+    door_.account(*this);
+  }
+
+  void drain() {
+    if (session_.hang_up()) {
+      go();
+    } else if (state_ == State::open) {
+      state_ = State::draining;
+      flush();
+    }
+  }
+
+  void cut_off(Rejection reason, std::string_view detail) {
+    door_.rejections_.note(Door::resp, reason, connection_->remote(), detail);
+    go();
+  }
+
+  void sweep() {
+    if (state_ == State::leaving && now() >= leaving_since_us_ + door_.limits_.linger_us) {
+      go();
+    } else if (state_ == State::open && session_.input_bytes() > 0 && !session_.waits() &&
+               now() >= progress_us_ + door_.limits_.partial_us) {
+      cut_off(Rejection::slow_sender, "a request was begun and not finished");
+    } else if (state_ == State::open && session_.needs_login() && !session_.waits() &&
+               now() >= session_.since_us + door_.limits_.login_us) {
+      cut_off(Rejection::no_hello, "no login came in time");
+    } else if (reads_nothing()) {
+      cut_off(Rejection::slow_reader, "it does not read the replies to its commands");
+    } else {
+      if (session_.waits() && !session_.may_wait_for_ever() && !session_.is_held_back()) {
+        sample_backlog(now());  // with slow commands a client gets no reply for seconds
+      }
+      hold_back();
+      trim_buffers();
+      door_.account(*this);
+    }
+  }
+
+  void go() {
+    if (state_ == State::gone) {
+      return;
+    }
+    state_ = State::gone;
+    session_.client_gone();
+    if (lingers_) {
+      --door_.lingering_;
+    }
+    if (!awaits_shutdown()) {
+      connection_->close();
+    }
+    door_.remove(*this);
+  }
+
+ private:
+  enum class State : std::uint8_t {
+    open,
+    draining,  // runs no more commands, sends the replies of finished ones
+    leaving,   // has written its last reply
+    gone
+  };
+
+  [[nodiscard]] std::uint64_t now() const { return door_.backend_.now().monotonic_us; }
+
+  void sample_backlog(std::uint64_t now_us) {
+    if (session_.load().wants_sample(now_us)) {
+      session_.load().sample(session_.input_bytes(), connection_->unread(), now_us);
+    }
+  }
+
+  // The end of a connection must not overtake its requests. With TLS one read may bring both.
+  void run_last_requests() {
+    if (door_.batch_.has(*this)) {
+      door_.run_batch();
+    }
+  }
+
+  // The number of bytes to read ahead while a command waits. Some clients send their whole pipeline
+  // before they read a reply; they would deadlock if we stopped reading. Behind a blocking command
+  // such as BLPOP the next one is then already here. So clients that wait for an element are served
+  // in the order of their requests, not in the order in which we read the sockets.
+  [[nodiscard]] std::size_t most_ahead() const {
+    constexpr std::size_t of_waiting = 64 << 10;
+    return session_.is_held_back()        ? door_.limits_.unsent
+           : session_.may_wait_for_ever() ? of_waiting
+                                          : 0;
+  }
+
+  // Back-pressure: delays the next commands until the client has read enough of its replies. A
+  // client that has sent as much as we read ahead may not read before we take more, so it gets more
+  // room.
+  void hold_back() {
+    const std::size_t limit = door_.limits_.unsent;
+    const std::size_t most = session_.input_bytes() >= limit ? 2 * limit : door_.most_unread_;
+    const auto has_much = [&] { return connection_->unsent() > most; };
+    if (has_much()) {
+      took_us_ = session_.is_held_back() ? took_us_ : now();
+      connection_->call_when_sent();
+    }
+    session_.hold_back(has_much());
+  }
+
+  // True if the client has read no replies for too long. Called once a second.
+  [[nodiscard]] bool reads_nothing() {
+    const std::size_t unsent = connection_->unsent();
+    if (!session_.is_held_back() || unsent < std::exchange(unsent_before_, unsent)) {
+      took_us_ = now();
+    }
+    return now() >= took_us_ + door_.limits_.partial_us;
+  }
+
+  // The only place that passes bytes to the socket, because the socket sends them without a
+  // `flush`.
+  void send() {
+    std::string& output = session_.output();
+    if (!output.empty()) {
+      door_.counters_.resp_bytes_sent += output.size();
+      ++door_.counters_.resp_writes;
+    }
+    connection_->send(output);
+  }
+
+  void note_offence() {
+    using Offence = resp::Session::Offence;
+    const auto note = [this](Rejection reason, std::string_view detail) {
+      door_.rejections_.note(Door::resp, reason, connection_->remote(), detail);
+    };
+    switch (session_.offence()) {
+      case Offence::none:
+        break;
+      case Offence::not_the_protocol:
+        note(Rejection::bad_frame, "this is not Redis's protocol");
+        break;
+      case Offence::http:
+        note(
+            Rejection::wrong_protocol,
+            "this is HTTP, perhaps of a browser that was made to attack; the admin door is --http");
+        break;
+      case Offence::tls:
+        note(Rejection::wrong_protocol, "this is TLS, and the door speaks without");
+        break;
+    }
+  }
+
+  void leave() {
+    state_ = State::leaving;
+    leaving_since_us_ = now();
+    // The client no longer counts as a subscriber or as a tracked client, although it may linger.
+    session_.close();
+    door_.server_.pubsub().leave(session_);
+    door_.server_.near_caches().stop(session_);
+    if (awaits_shutdown() || (other_side_ended_ && connection_->unsent() == 0)) {
+      go();
+      return;
+    }
+    if (door_.lingering_ >= door_.limits_.lingering && !door_.draining_) {
+      go();
+      return;
+    }
+    lingers_ = true;
+    ++door_.lingering_;
+    connection_->finish();
+  }
+
+  RespDoor& door_;
+  std::unique_ptr<Connection> connection_;
+  resp::Session session_;
+  State state_ = State::open;
+  bool lingers_ = false;  // included in the door's lingering_
+  bool other_side_ended_ = false;
+  std::uint64_t leaving_since_us_ = 0;
+  std::uint64_t ready_since_us_ = 0;  // of the latest input
+  std::uint64_t progress_us_ = 0;     // when the client last sent bytes
+  std::uint64_t took_us_ = 0;         // when the client last read replies
+  std::size_t unsent_before_ = 0;
+};
+
+RespDoor::RespDoor(resp::Backend& backend, const resp::Options& options, const Limits& limits,
+                   ShellCounters& counters, Rejections& rejections)
+    : backend_(backend),
+      server_(backend, options),
+      limits_(limits),
+      most_unread_(most_unread(limits.unsent, options.max_reply_bytes)),
+      counters_(counters),
+      rejections_(rejections) {}
+
+RespDoor::~RespDoor() = default;
+
+void RespDoor::change_limits(std::size_t clients, std::size_t unsent) {
+  limits_.clients = clients;
+  limits_.unsent = unsent;
+  server_.change_limits(clients, resp::Options::max_reply_of(unsent));
+  most_unread_ = most_unread(unsent, server_.options().max_reply_bytes);
+}
+
+void RespDoor::accept(std::unique_ptr<Connection> connection) {
+  ++counters_.resp_clients_accepted;
+  const bool full = connections_.size() - lingering_ >= limits_.clients;
+  if (draining_ || (full && lingering_ >= limits_.lingering)) {
+    if (full) {
+      rejections_.note(Door::resp, Rejection::too_many, connection->remote());
+    }
+    return;
+  }
+  server_.users().refresh();
+  auto owned = std::make_unique<RespConnection>(*this, std::move(connection));
+  RespConnection& accepted = *owned;
+  connections_.emplace(accepted.id(), std::move(owned));
+  counters_.resp_clients = connections_.size();
+  accepted.start();
+  if (full) {
+    accepted.refuse(Rejection::too_many, "ERR max number of clients reached");
+  }
+}
+
+void RespDoor::add_to_batch(RespConnection& connection, std::size_t bytes) {
+  batch_.add(connection, bytes);
+  if (batch_.is_full()) {
+    run_batch();
+  } else {
+    backend_.want_tick(0);
+  }
+}
+
+void RespDoor::run_batch() { batch_.run(backend_.replica()); }
+
+void RespDoor::flush() {
+  server_.pubsub().tell_heard();
+  server_.key_events().tell_changes();
+  const std::uint64_t now_us = backend_.now().monotonic_us;
+  server_.load_shedder().end_tick(now_us);
+  for (resp::Session* session : server_.take_sessions_to_flush()) {
+    if (const auto found = connections_.find(session->id()); found != connections_.end()) {
+      found->second->flush(now_us);
+    }
+  }
+  bury();
+  server_.resume();
+  counters_.resp_commands = server_.commands_processed;
+  counters_.resp_commands_shed = server_.load_shedder().refused();
+}
+
+void RespDoor::sweep() {
+  run_batch();
+  bury();
+  server_.look_at_members();
+  for (RespConnection* connection : all()) {
+    connection->sweep();  // a removed connection stays in the graveyard
+  }
+  server_.resume();
+}
+
+bool RespDoor::empty() const {
+  return connections_.empty() && std::ranges::none_of(graveyard_, [](const auto& connection) {
+           return connection->works() || connection->sends_last_replies();
+         });
+}
+
+bool RespDoor::writes() const {
+  const auto writes = [](const auto& connection) { return connection->writes(); };
+  return std::ranges::any_of(connections_, writes, &decltype(connections_)::value_type::second) ||
+         std::ranges::any_of(graveyard_, writes);
+}
+
+std::uint64_t RespDoor::waiting() const {
+  return static_cast<std::uint64_t>(
+      std::ranges::count_if(connections_, [](const auto& entry) { return entry.second->waits(); }));
+}
+
+void RespDoor::bury() {
+  std::erase_if(graveyard_, [](const auto& connection) {
+    return !connection->works() && !connection->awaits_shutdown();
+  });
+}
+
+std::vector<std::unique_ptr<Connection>> RespDoor::take_shutdown_callers() {
+  std::vector<std::unique_ptr<Connection>> callers;
+  for (const auto& connection : std::exchange(graveyard_, {})) {
+    if (connection->awaits_shutdown()) {
+      callers.push_back(connection->take_connection());
+    }
+  }
+  return callers;
+}
+
+void RespDoor::drain() {
+  draining_ = true;
+  for (RespConnection* connection : all()) {
+    batch_.remove(*connection);  // as if its requests were still in the socket
+    connection->drain();
+  }
+}
+
+std::vector<RespConnection*> RespDoor::all() const {
+  std::vector<RespConnection*> all;
+  all.reserve(connections_.size());
+  for (const auto& [id, connection] : connections_) {
+    all.push_back(connection.get());
+  }
+  return all;
+}
+
+void RespDoor::remove(RespConnection& connection) {
+  batch_.remove(connection);
+  held_ -= connection.held_noted;
+  connection.held_noted = 0;
+  const auto found = connections_.find(connection.id());
+  graveyard_.push_back(std::move(found->second));
+  connections_.erase(found);
+  counters_.resp_clients = connections_.size();
+  counters_.resp_buffered_bytes = held_;
+}
+
+void RespDoor::note_held(RespConnection& connection) {
+  const std::size_t bytes = connection.held();
+  held_ += bytes - std::exchange(connection.held_noted, bytes);
+}
+
+void RespDoor::account(RespConnection& connection) {
+  if (connection.gone()) {
+    return;
+  }
+  note_held(connection);
+  if (held_ > limits_.held) {  // nobody is cut off for room that is unused
+    for (const auto& [id, other] : connections_) {
+      other->trim_buffers();
+      note_held(*other);
+    }
+  }
+  while (held_ > limits_.held && !connections_.empty()) {
+    const auto largest = std::ranges::max_element(
+        connections_, {}, [](const auto& entry) { return entry.second->held_noted; });
+    largest->second->cut_off(Rejection::memory,
+                             "it held the most while all clients together held too much");
+  }
+  counters_.resp_buffered_bytes = held_;
+}
+
+}  // namespace starling::net

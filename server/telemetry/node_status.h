@@ -1,0 +1,69 @@
+// The status that the HTTP door shows. The core strand creates it, and the HTTP thread reads it. It
+// never changes after its creation.
+#pragma once
+
+#include <chrono>
+#include <condition_variable>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "server/replica/replica.h"
+#include "server/telemetry/fault_log.h"
+#include "server/telemetry/metrics.h"
+
+namespace starling {
+
+struct NodeStatus {
+  std::string name;
+  std::string cluster;
+  bool stopping = false;
+  replica::View view;
+  ShellCounters counters;
+  double requests_per_second = 0;
+  struct CertificateFile {  // the earliest times among its certificates
+    std::string path;
+    std::chrono::sys_seconds renewal;
+    std::chrono::sys_seconds expiry;
+  };
+  std::vector<CertificateFile> certificates;  // empty without TLS
+  std::deque<Fault> faults;                   // the latest first
+  double cpu_cores = 0;  // CPU use of the last second: 1.5 means one and a half cores
+};
+
+// Passes the node status from the core strand to the HTTP thread. The core creates a status only
+// when an HTTP request needs one.
+class SnapshotBoard {
+ public:
+  struct Answer {
+    std::shared_ptr<const NodeStatus> snapshot;  // null while the node is starting
+    std::chrono::steady_clock::duration age{};   // above `fresh` if the core does not respond
+  };
+  static constexpr std::chrono::milliseconds fresh{250};
+  static constexpr std::chrono::milliseconds patience{1000};
+
+  // Sets the function that asks the core to publish a new status. The HTTP thread calls it when the
+  // last status is too old. An empty `ask` removes the function.
+  void serve(std::function<void()> ask);
+  // Runs on: core strand.
+  void publish(std::shared_ptr<const NodeStatus> snapshot);
+  // Returns the latest status. Waits at most `patience` for a new one. Runs on: HTTP thread.
+  [[nodiscard]] Answer get();
+
+ private:
+  using Clock = std::chrono::steady_clock;
+
+  std::mutex mutex_;
+  std::condition_variable published_;
+  std::function<void()> ask_;
+  std::shared_ptr<const NodeStatus> last_;
+  Clock::time_point taken_;
+  Clock::time_point waited_;  // the end of the last wait that timed out
+};
+
+}  // namespace starling

@@ -1,0 +1,220 @@
+// Wrong clocks: they end no key early and win no later conflict.
+#include <array>
+
+#include "tests/sim/scenarios/scenarios.h"
+#include "tests/sim/scenarios/stage.h"
+
+namespace starling::sim {
+namespace {
+
+// A fast clock alone neither hides nor deletes keys.
+void fast_clock(Stage& stage) {
+  const NodeIndex n0 = stage.node();
+  const NodeIndex n1 = stage.node();
+  stage.settle();
+  stage.cluster().clock(n1).skew_ms = 3'600'000;
+  (void)stage.redis(n0, "SET k v PX 60000");
+  stage.settle();
+  stage.run(5 * second);
+  stage.expect_redis(n1, "GET k", wire::Result("v"));
+  stage.expect_redis(n0, "GET k", wire::Result("v"));
+  stage.run(60 * second);
+  stage.expect_redis(n0, "EXISTS k", wire::Result(std::int64_t{0}));
+  stage.expect(stage.view(n0).expired_keys + stage.view(n1).expired_keys == 1, "TTL",
+               "an expired key was not taken away by exactly one node");
+}
+
+// The clock of n1 is a minute behind, and is set right while the keys live.
+void clock_behind(Stage& stage) {
+  const NodeIndex n0 = stage.node();
+  const NodeIndex n1 = stage.absent_node();
+  const NodeIndex n2 = stage.node();
+  stage.cluster().clock(n1).skew_ms = -60'000;
+  stage.start(n1);
+  stage.settle();
+  (void)stage.redis(n0, "SET a v PX 30000");
+  (void)stage.redis(n1, "SET b v PX 30000");
+  const auto expect_both = [&](std::int64_t there) {
+    for (const NodeIndex node : {n0, n1, n2}) {
+      stage.expect_redis(node, "EXISTS a", wire::Result(there));
+      stage.expect_redis(node, "EXISTS b", wire::Result(there));
+    }
+  };
+  stage.run(10 * second);
+  expect_both(1);
+  stage.cluster().clock(n1).skew_ms = 0;
+  stage.run(10 * second);
+  expect_both(1);
+  stage.run(15 * second);
+  expect_both(0);
+}
+
+// No node can know which of two clocks is right, and n1 restarts after its clock was set.
+void clock_set_while_down(Stage& stage) {
+  const NodeIndex n0 = stage.node();
+  const NodeIndex n1 = stage.absent_node();
+  stage.cluster().clock(n1).skew_ms = -60'000;
+  stage.start(n1);
+  stage.settle();
+  (void)stage.redis(n1, "SET a v PX 30000");
+  stage.settle();
+  stage.kill(n1);
+  stage.cluster().clock(n1).skew_ms = 0;
+  stage.start(n1);
+  stage.run(15 * second);
+  stage.expect_redis(n0, "EXISTS a", wire::Result(std::int64_t{1}));
+  stage.expect_redis(n1, "EXISTS a", wire::Result(std::int64_t{1}));
+  stage.run(20 * second);
+  stage.expect_redis(n0, "EXISTS a", wire::Result(std::int64_t{0}));
+  stage.expect_redis(n1, "EXISTS a", wire::Result(std::int64_t{0}));
+}
+
+// Nobody has heard the process that wrote the deadline, so it counts by the earlier of two wall
+// clocks. That clock is corrected when the deadline has already passed on the other.
+void clock_joins_another(Stage& stage) {
+  const NodeIndex n0 = stage.node();
+  const NodeIndex n1 = stage.absent_node();
+  (void)stage.redis(n0, "SET k v PX 20000");
+  stage.run(5 * second);
+  stage.kill(n0);
+  stage.start(n0);
+  stage.cluster().clock(n1).skew_ms = -300'000;
+  stage.start(n1);
+  stage.run(30 * second);
+  stage.expect_redis(n0, "EXISTS k", wire::Result(std::int64_t{1}));
+  stage.cluster().clock(n1).skew_ms = 0;
+  stage.run(10 * second);
+  stage.expect_redis(n0, "EXISTS k", wire::Result(std::int64_t{0}));
+  stage.expect(stage.view(n0).expired_keys + stage.view(n1).expired_keys > 0, "TTL",
+               "an expired key was not taken away");
+}
+
+// The clocks of n0 and n3 are ahead. Only n1 hears the new process of n2. So the wall clock of the
+// cluster is right at n1, and ahead at n0, which gets the deadline through n1.
+void two_wall_clocks(Stage& stage) {
+  const NodeIndex n0 = stage.node();
+  (void)stage.node();
+  const NodeIndex n2 = stage.node();
+  const NodeIndex n3 = stage.node();
+  stage.settle();
+  stage.kill(n2);
+  for (const NodeIndex ahead : {n0, n3}) {
+    stage.cluster().clock(ahead).skew_ms = 300'000;
+    stage.cluster().network.block(ahead, n2);
+    stage.cluster().network.block(n2, ahead);
+  }
+  stage.run(15 * second);
+  stage.start(n2);
+  stage.run(5 * second);
+  (void)stage.redis(n2, "SET k v PX 60000");
+  stage.run(30 * second);
+  stage.expect_redis(n0, "EXISTS k", wire::Result(std::int64_t{1}));
+  stage.run(35 * second);
+  stage.expect_redis(n0, "EXISTS k", wire::Result(std::int64_t{0}));
+}
+
+// The clock of n1 is an hour ahead. It writes before n0 does, and neither node sees the other.
+void one_clock_ahead(Stage& stage) {
+  const NodeIndex n0 = stage.node();
+  const NodeIndex n1 = stage.node();
+  (void)stage.node();
+  stage.cluster().clock(n1).skew_ms = 3'600'000;
+  stage.settle();
+  stage.isolate(n1);
+  stage.set(n1, "k", "older");
+  stage.run(2 * second);
+  stage.set(n0, "k", "newer");
+  stage.heal();
+  stage.settle();
+  stage.expect_value(n0, "k", "newer");
+  stage.expect_value(n1, "k", "newer");
+}
+
+// n1 starts alone with a clock that is an hour ahead, and its write gets that time. n0 sees the
+// write, n2 does not.
+void clock_not_adopted(Stage& stage) {
+  const NodeIndex n0 = stage.node();
+  const NodeIndex n1 = stage.node();
+  const NodeIndex n2 = stage.node();
+  stage.settle();
+  stage.kill(n1);
+  stage.cluster().clock(n1).skew_ms = 3'600'000;
+  stage.isolate(n1);
+  stage.start(n1);
+  stage.set(n1, "x", "from the future");
+  stage.heal();
+  stage.isolate(n2);
+  stage.run(5 * second);
+  stage.expect_value(n0, "x", "from the future");
+  stage.set(n0, "k", "older");
+  stage.run(2 * second);
+  stage.set(n2, "k", "newer");
+  stage.heal();
+  stage.settle();
+  stage.expect_value(n0, "k", "newer");
+  stage.expect_value(n2, "k", "newer");
+}
+
+// n1 has once run with a clock that was ten years ahead.
+void clock_once_ahead(Stage& stage) {
+  const NodeIndex n0 = stage.node();
+  const NodeIndex n1 = stage.node();
+  stage.settle();
+  stage.kill(n1);
+  stage.cluster().clock(n1).skew_ms = std::int64_t{3650} * 86'400'000;
+  stage.isolate(n1);
+  stage.start(n1);
+  stage.set(n1, "x", "from the future");
+  stage.kill(n1);
+  stage.cluster().clock(n1).skew_ms = 0;
+  stage.start(n1);
+  stage.set(n1, "k", "older");
+  stage.run(2 * second);
+  stage.set(n0, "k", "newer");
+  stage.heal();
+  stage.settle();
+  stage.expect_value(n0, "k", "newer");
+  stage.expect_value(n1, "k", "newer");
+}
+
+// The last heartbeats that n0 gets before a cut are a second late.
+void late_heartbeat(Stage& stage) {
+  const NodeIndex n0 = stage.node();
+  const NodeIndex n1 = stage.node();
+  stage.settle();
+  stage.cluster().network.slow(n1, second);
+  stage.run(second + 300 * ms);
+  stage.isolate(n0);
+  stage.cluster().network.slow(n1, 0);
+  (void)stage.redis(n0, "SET k v PXAT " + std::to_string(stage.cluster().expiry(n0).ms + 300));
+  stage.expect_value(n0, "k", "v");
+  stage.run(500 * ms);
+  stage.expect_redis(n0, "EXISTS k", wire::Result(std::int64_t{0}));
+  stage.heal();
+}
+
+constexpr std::array rows_of_clocks = {
+    Scenario{"fast_clock", "one fast clock alone expires nothing", fast_clock},
+    Scenario{"clock_behind", "keys live as long as their writer said, though a clock is set",
+             clock_behind},
+    Scenario{"clock_set_while_down", "a restart with another clock expires nothing early",
+             clock_set_while_down},
+    Scenario{"clock_joins_another", "a key is deleted when a corrected clock has ended it",
+             clock_joins_another},
+    Scenario{"two_wall_clocks", "a key lives on at a node that sees mostly wrong clocks",
+             two_wall_clocks},
+    Scenario{"one_clock_ahead",
+             "the later write wins, though the clock of the earlier one is ahead", one_clock_ahead},
+    Scenario{"clock_not_adopted",
+             "a timestamp from a clock that is ahead pulls no other clock along",
+             clock_not_adopted},
+    Scenario{"clock_once_ahead", "a clock that was once ahead wins no later conflicts",
+             clock_once_ahead},
+    Scenario{"late_heartbeat", "a heartbeat that comes late moves no deadline", late_heartbeat},
+};
+
+}  // namespace
+
+std::span<const Scenario> scenarios_of_clocks() { return rows_of_clocks; }
+
+}  // namespace starling::sim
