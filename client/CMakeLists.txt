@@ -51,7 +51,7 @@ starling_library(starling_migration
     migration/slot_imports.cc
     migration/spool.cc
     migration/stream_trim.cc
-  DEPS starling_glob starling_rdb starling_tls lib::zlib lib::zstd)
+  DEPS starling_text starling_rdb starling_tls lib::zlib lib::zstd)
 
 # kvctl without main, so that its table, parser and readers can be tested.
 starling_library(starling_cli

@@ -300,7 +300,6 @@ starling_library(starling_resp
     resp/call.cc
     resp/cluster_nodes.cc
     resp/key_sampler.cc
-    resp/key_slot.cc
     resp/latency_histogram.cc
     resp/latency_monitor.cc
     resp/load_shedder.cc
@@ -310,7 +309,7 @@ starling_library(starling_resp
     resp/slow_log.cc
     resp/statistics.cc
     resp/users_file.cc
-  DEPS starling_crdt starling_glob starling_replica starling_replies starling_scripts starling_rdb starling_trace_context lib::json)
+  DEPS starling_crdt starling_text starling_replica starling_replies starling_scripts starling_rdb starling_trace_context lib::json)
 # sim_mutants replaces this object of the library (tests/sim/CMakeLists.txt).
 set_source_files_properties(resp/session/take_or_wait.cc resp/session/waiters.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 

@@ -44,7 +44,7 @@ starling_test(test_wire LABEL unit
     wire/golden_test.cc
     wire/hostile_test.cc
     wire/trace_context_test.cc
-  DEPS starling_wire starling_glob starling_trace_context)
+  DEPS starling_wire starling_text starling_trace_context)
 
 starling_test(test_storage LABEL unit OPTIMIZED
   SOURCES

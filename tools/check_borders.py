@@ -27,7 +27,7 @@ RESP_ROOMS = {
     "table": ["command_facts/", "commands/families.h", "call.h"],
     "values": ["call.h", "server.h", "session/session.h"],
 }
-OUTSIDE_RESP = ["crdt/", "wire/rdb/", "wire/editor_text.h", "wire/glob.h", "wire/trace_context.h", "server/replica/",
+OUTSIDE_RESP = ["crdt/", "wire/rdb/", "wire/text/editor_text.h", "wire/text/glob.h", "wire/trace_context.h", "server/replica/",
                 "server/scripts/"]
 OUTSIDE_THE_CORE = ["crdt/", "storage/store.h", "storage/state_files.h", "wire/messages.h", "wire/restore.h", "wire/text/json_writer.h"]
 # The parts of a replica that its snapshot jobs and admin commands may use.

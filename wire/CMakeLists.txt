@@ -8,9 +8,9 @@ starling_library(starling_trace_context
   DEPS starling_crdt)
 
 # The patterns of KEYS, for nodes and for kvctl.
-starling_library(starling_glob
+starling_library(starling_text
   SOURCES
-    glob.cc)
+    text/glob.cc)
 
 # peer.capnp -> generated/wire/peer.capnp.{h,c++}
 set(generated_dir ${PROJECT_BINARY_DIR}/generated)

@@ -20,8 +20,8 @@
 #include "client/backup/snapshot_copy.h"
 #include "client/cli/terminal.h"
 #include "client/transfer/follow/follow_notes.h"
-#include "wire/glob.h"
 #include "wire/restore.h"
+#include "wire/text/glob.h"
 
 namespace starling::backup {
 namespace {

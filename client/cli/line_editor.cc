@@ -16,7 +16,7 @@
 #include <termios.h>
 
 #include "client/cli/terminal.h"
-#include "wire/editor_text.h"
+#include "wire/text/editor_text.h"
 
 namespace starling::cli {
 namespace {

@@ -13,7 +13,7 @@
 #include <zstd.h>
 
 #include "client/temporary_file.h"
-#include "wire/editor_text.h"
+#include "wire/text/editor_text.h"
 
 namespace starling::migration {
 namespace {

@@ -5,7 +5,7 @@
 #include <thread>
 #include <vector>
 
-#include "wire/glob.h"
+#include "wire/text/glob.h"
 
 namespace starling::migration {
 

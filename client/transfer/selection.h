@@ -9,7 +9,7 @@
 #include <string_view>
 #include <utility>
 
-#include "wire/glob.h"
+#include "wire/text/glob.h"
 
 namespace starling::cli {
 

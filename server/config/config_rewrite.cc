@@ -7,7 +7,7 @@
 
 #include "server/config/config_file.h"
 #include "server/config/text_file.h"
-#include "wire/editor_text.h"
+#include "wire/text/editor_text.h"
 
 namespace starling {
 namespace {

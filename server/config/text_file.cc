@@ -12,7 +12,7 @@
 #include <tuple>
 #include <unistd.h>
 
-#include "wire/editor_text.h"
+#include "wire/text/editor_text.h"
 
 namespace starling {
 

@@ -10,7 +10,7 @@
 #include "crdt/string.h"
 #include "server/resp/server.h"
 #include "server/resp/session/session.h"
-#include "wire/glob.h"
+#include "wire/text/glob.h"
 
 namespace starling::resp {
 namespace {

@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "wire/editor_text.h"
+#include "wire/text/editor_text.h"
 
 namespace starling::resp {
 namespace {

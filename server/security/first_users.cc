@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "server/config/text_file.h"
-#include "wire/editor_text.h"
+#include "wire/text/editor_text.h"
 
 namespace starling {
 namespace {

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "server/resp/access/command_catalog.h"
-#include "wire/glob.h"
+#include "wire/text/glob.h"
 
 namespace starling::resp {
 

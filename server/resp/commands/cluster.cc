@@ -9,9 +9,9 @@
 #include "server/resp/cluster_nodes.h"
 #include "server/resp/commands/families.h"
 #include "server/resp/commands/help.h"
-#include "server/resp/key_slot.h"
 #include "server/resp/session/session.h"
 #include "server/resp/values/each_key.h"
+#include "wire/resp/key_slot.h"
 
 namespace starling::resp {
 namespace {

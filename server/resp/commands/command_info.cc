@@ -15,7 +15,7 @@
 #include "server/resp/table/command_keys.h"
 #include "server/resp/table/command_notes.h"
 #include "server/resp/table/key_flags.h"
-#include "wire/glob.h"
+#include "wire/text/glob.h"
 
 namespace starling::resp {
 namespace {

@@ -12,7 +12,7 @@
 #include "server/resp/commands/help.h"
 #include "server/resp/server.h"
 #include "server/resp/settings.h"
-#include "wire/glob.h"
+#include "wire/text/glob.h"
 
 namespace starling::resp {
 namespace {

@@ -16,7 +16,7 @@
 #include "server/resp/values/element_scan.h"
 #include "server/resp/values/expire_time.h"
 #include "server/resp/values/internal_texts.h"
-#include "wire/glob.h"
+#include "wire/text/glob.h"
 
 namespace starling::resp {
 namespace {

@@ -8,7 +8,7 @@
 #include "server/resp/commands/families.h"
 #include "server/resp/commands/help.h"
 #include "server/resp/session/session.h"
-#include "wire/glob.h"
+#include "wire/text/glob.h"
 
 namespace starling::resp {
 namespace {

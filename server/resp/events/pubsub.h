@@ -11,7 +11,7 @@
 #include "server/replica/replication/channels.h"
 #include "server/resp/backend.h"
 #include "server/resp/events/push_budget.h"
-#include "wire/glob.h"
+#include "wire/text/glob.h"
 
 namespace starling::resp {
 

@@ -6,8 +6,8 @@
 #include "crdt/string.h"
 #include "server/resp/session/session.h"
 #include "server/resp/values/internal_texts.h"
-#include "wire/glob.h"
 #include "wire/rdb/payload.h"
+#include "wire/text/glob.h"
 
 namespace starling::resp {
 namespace {

@@ -3,12 +3,12 @@
 #include <utility>
 
 #include "server/resp/cluster_nodes.h"
-#include "server/resp/key_slot.h"
 #include "server/resp/protocol/words.h"
 #include "server/resp/session/session_turns.h"
 #include "server/resp/table/command_keys.h"
 #include "server/resp/table/refusals.h"
 #include "server/resp/table/request_problems.h"
+#include "wire/resp/key_slot.h"
 
 namespace starling::resp {
 namespace {

@@ -6,7 +6,7 @@
 #include <cstdlib>
 #include <string>
 
-#include "wire/glob.h"
+#include "wire/text/glob.h"
 
 namespace starling::resp {
 

@@ -2,8 +2,8 @@
 #include <string>
 
 #include "server/resp/cluster_nodes.h"
-#include "server/resp/key_slot.h"
 #include "tests/server/resp/test_server.h"
+#include "wire/resp/key_slot.h"
 
 namespace starling::test {
 namespace {

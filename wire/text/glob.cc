@@ -1,4 +1,4 @@
-#include "wire/glob.h"
+#include "wire/text/glob.h"
 
 #include <algorithm>
 #include <optional>

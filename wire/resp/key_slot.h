@@ -1,12 +1,16 @@
-#include "server/resp/key_slot.h"
+// The hash slots of Redis Cluster.
+#pragma once
 
 #include <array>
+#include <cstdint>
+#include <string_view>
 
 namespace starling::resp {
-namespace {
 
-// CRC-16/XMODEM: polynomial 0x1021, begins with 0.
-constexpr auto crc_table = [] {
+inline constexpr std::uint16_t slot_count_of_cluster = 16384;
+
+// CRC-16/XMODEM: polynomial 0x1021, initial value 0.
+inline constexpr auto crc16_table = [] {
   std::array<std::uint16_t, 256> table{};
   for (unsigned byte = 0; byte < table.size(); ++byte) {
     unsigned crc = byte << 8U;
@@ -18,7 +22,8 @@ constexpr auto crc_table = [] {
   return table;
 }();
 
-std::string_view hashed_part(std::string_view key) {
+// "42" for "cart{42}". The whole key if it has no tag.
+[[nodiscard]] constexpr std::string_view hash_tag(std::string_view key) {
   const std::size_t open = key.find('{');
   const std::size_t close = open == std::string_view::npos ? open : key.find('}', open);
   return close == std::string_view::npos || close == open + 1
@@ -26,12 +31,10 @@ std::string_view hashed_part(std::string_view key) {
              : key.substr(open + 1, close - open - 1);
 }
 
-}  // namespace
-
-std::uint16_t key_slot(std::string_view key) {
+[[nodiscard]] constexpr std::uint16_t key_slot(std::string_view key) {
   unsigned crc = 0;
-  for (const char c : hashed_part(key)) {
-    crc = (crc << 8U) ^ crc_table[((crc >> 8U) ^ static_cast<unsigned char>(c)) & 0xFFU];
+  for (const char c : hash_tag(key)) {
+    crc = (crc << 8U) ^ crc16_table[((crc >> 8U) ^ static_cast<unsigned char>(c)) & 0xFFU];
   }
   return static_cast<std::uint16_t>(crc % slot_count_of_cluster);
 }
