@@ -27,9 +27,10 @@ RESP_ROOMS = {
     "table": ["command_facts/", "commands/families.h", "call.h"],
     "values": ["call.h", "server.h", "session/session.h"],
 }
-OUTSIDE_RESP = ["crdt/", "wire/rdb/", "wire/text/editor_text.h", "wire/text/glob.h", "wire/trace_context.h", "server/replica/",
+OUTSIDE_RESP = ["crdt/", "wire/rdb/", "wire/resp/", "wire/text/", "wire/trace_context.h", "server/replica/",
                 "server/scripts/"]
-OUTSIDE_THE_CORE = ["crdt/", "storage/store.h", "storage/state_files.h", "wire/messages.h", "wire/restore.h", "wire/text/json_writer.h"]
+OUTSIDE_THE_CORE = ["crdt/", "storage/store.h", "storage/state_files.h", "wire/messages.h", "wire/restore.h", "wire/text/",
+                    "wire/text/json_writer.h"]
 # The parts of a replica that its snapshot jobs and admin commands may use.
 REPLICA_PARTS = [*(f"{room}/" for room in CORE_ROOMS), "checkpoint_scheduler.h", "effects.h", "pending_effects.h", "readiness.h",
                  "replica.h", "seal_check.h", "state_damage.h"]
@@ -64,19 +65,23 @@ def layers(parent, folders, outside):
 # Which of our files a folder may include. The first prefix that fits a file decides; "" is every folder of ours.
 BORDERS = [
     ("crdt/", ["crdt/"]),
-    ("storage/disk/", ["crdt/", "storage/store.h", "storage/disk/"]),
+    ("storage/disk/", ["crdt/", "wire/file/", "storage/store.h", "storage/disk/"]),
     ("storage/rocksdb/", ["crdt/", "storage/"]),
     ("storage/", ["crdt/", "storage/"]),
     ("wire/messages", ["crdt/", "wire/messages"]),
-    ("wire/tls/", ["wire/tls/"]),
+    ("wire/tls/", ["wire/text/", "wire/tls/"]),
+    ("wire/file/", ["wire/file/"]),
+    ("wire/resp/", ["wire/resp/"]),
+    ("wire/text/", ["wire/text/"]),
     ("wire/rdb/", ["wire/rdb/"]),
     ("wire/", ["crdt/", "wire/"]),
     *layers("server/replica/", CORE_ROOMS, OUTSIDE_THE_CORE),
     *layers("server/replica/", {"snapshots": [], "admin": []}, OUTSIDE_THE_CORE + [f"server/replica/{part}" for part in REPLICA_PARTS]),
-    ("server/scripts/libraries/", ["server/scripts/libraries/", "server/scripts/lua/"]),
+    ("server/scripts/libraries/", ["wire/text/", "server/scripts/libraries/", "server/scripts/lua/"]),
     ("server/scripts/lua/", ["server/scripts/lua/"]),
     ("server/replica/", [*OUTSIDE_THE_CORE, "server/replica/"]),
-    ("server/scripts/", ["server/scripts/", "server/resp/protocol/reply_writer.h", "server/resp/protocol/quoted_words.h"]),
+    ("server/scripts/", ["wire/resp/", "wire/text/", "server/scripts/",
+                         "server/resp/protocol/reply_writer.h", "server/resp/protocol/quoted_words.h"]),
     *((f"server/resp/{room}/", OUTSIDE_RESP + [f"server/resp/{other}" for other in (f"{room}/", *others)])
       for room, others in RESP_ROOMS.items()),
     ("server/resp/", [*OUTSIDE_RESP, "server/resp/"]),
@@ -106,14 +111,14 @@ HOMES = [
     ("zlib and zstd", r"zlib\.h$|zstd\.h$", ["client/", "server/replica/checkpoint/", "tests/"]),
     ("LZ4", r"lz4\.h$", ["server/replica/base/lz4_block"]),
     ("libmicrohttpd", r"microhttpd\.h$", ["server/http/", "server/net/"]),
-    ("OpenSSL", r"openssl/", ["wire/tls/", "tests/wire/tls/"]),
+    ("OpenSSL", r"openssl/", ["wire/tls/", "wire/text/base64.cc", "server/scripts/sha1.cc", "tests/wire/tls/"]),
     ("GnuTLS", r"gnutls/", ["server/http/"]),
     ("Lua", r"lua5\.1/|lua.*\.h(pp)?$|lauxlib\.h$", ["server/scripts/", "tests/server/scripts/"]),
     ("the internals of Lua", r"l(do|gc|state|string|table)\.h$", ["server/scripts/lua/"]),
     ("doctest and rapidcheck", r"doctest|rapidcheck", ["tests/"]),
     ("Google Benchmark", r"benchmark/", ["bench/"]),
 ]
-# The pure part owns no thread, socket, file or terminal. wire/tls/ reads certificates.
+# The pure part owns no thread, socket, file or terminal. wire/file/ writes files, and wire/tls/ reads certificates.
 PURE = ["crdt/", "wire/", "server/replica/", "server/resp/", "server/scripts/"]
 IMPURE = (r"thread$|mutex$|shared_mutex$|atomic$|condition_variable$|future$|semaphore$|fstream$|filesystem$|iostream$|random$"
           r"|sys/|netinet/|arpa/|pthread\.h$|unistd\.h$|fcntl\.h$|poll\.h$|time\.h$")
@@ -137,7 +142,7 @@ def broken_rule(file, quoted, included):
             return f"only {', '.join(homes)} may see {library}"
     if file.startswith("wire/messages") and re.match(r"capnp/|kj/|.*\.capnp\.h$", included):
         return "the plain message structs do not see Cap'n Proto"
-    if not quoted and starts(file, PURE) and not file.startswith("wire/tls/") and re.match(IMPURE, included):
+    if not quoted and starts(file, PURE) and not starts(file, ["wire/file/", "wire/tls/"]) and re.match(IMPURE, included):
         return "the pure part owns no threads, sockets, files or clocks"
     if not quoted and file.startswith("crdt/") and not re.match(CRDT_MAY_SEE, included):
         return "crdt/ sees the standard library, boost/container and xxhash only"

@@ -7,10 +7,16 @@ starling_library(starling_trace_context
     trace_context.cc
   DEPS starling_crdt)
 
-# The patterns of KEYS, for nodes and for kvctl.
+# Encodings and glob patterns. The client library uses only the headers that have no source file.
 starling_library(starling_text
   SOURCES
-    text/glob.cc)
+    text/base64.cc
+    text/glob.cc
+  DEPS lib::openssl)
+
+starling_library(starling_file
+  SOURCES
+    file/atomic_file.cc)
 
 # peer.capnp -> generated/wire/peer.capnp.{h,c++}
 set(generated_dir ${PROJECT_BINARY_DIR}/generated)
@@ -37,6 +43,7 @@ starling_library(starling_wire
     frame.cc
     peer_codec.cc
     plain_text.cc
+    resp/reply_parser.cc
     ${generated}
   DEPS starling_messages lib::capnp)
 target_include_directories(starling_wire PRIVATE ${generated_dir})
