@@ -107,7 +107,7 @@ HOMES = [
     ("Cap'n Proto", r"capnp/|kj/|.*\.capnp\.h$", ["wire/", "tests/wire/"]),
     ("Asio", r"asio(/|\.hpp$)", ASIO_HOMES),
     ("toml++", r"toml\+\+/", ["server/config/config_file"]),
-    ("libedit", r"editline/", ["client/cli/line_editor"]),
+    ("libedit", r"editline/", ["client/kvctl/base/line_editor"]),
     ("zlib and zstd", r"zlib\.h$|zstd\.h$", ["client/", "server/replica/checkpoint/", "tests/"]),
     ("LZ4", r"lz4\.h$", ["server/replica/base/lz4_block"]),
     ("libmicrohttpd", r"microhttpd\.h$", ["server/http/", "server/net/"]),

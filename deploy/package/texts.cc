@@ -12,9 +12,9 @@
 
 #include <fmt/format.h>
 
-#include "client/cli/command_table.h"
-#include "client/cli/completion.h"
-#include "client/cli/help.h"
+#include "client/kvctl/base/command.h"
+#include "client/kvctl/commands/completion.h"
+#include "client/kvctl/commands/help.h"
 #include "server/config/flags.h"
 
 namespace {

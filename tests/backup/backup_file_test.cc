@@ -1,5 +1,5 @@
 // Files of backups: what is written is read, and every changed or missing byte is found.
-#include "client/backup/backup_file.h"
+#include "client/kvctl/backup/backup_file.h"
 
 #include <cstdlib>
 #include <filesystem>
@@ -12,9 +12,9 @@
 #include <xxhash.h>
 #include <zstd.h>
 
-#include "client/backup/directory.h"
-#include "client/backup/new_backup.h"
-#include "client/backup/pruning.h"
+#include "client/kvctl/backup/directory.h"
+#include "client/kvctl/backup/new_backup.h"
+#include "client/kvctl/backup/pruning.h"
 #include "crdt/object_record.h"
 #include "crdt/varint.h"
 

@@ -2,7 +2,6 @@
 starling_test(test_client LABEL unit
   SOURCES
     async_client_test.cc
-    change_mark_test.cc
     client_test.cc
     cli_test.cc
     early_expiries_test.cc
@@ -19,6 +18,7 @@ starling_test(test_client LABEL unit
     redis_reply_test.cc
     redis_url_test.cc
     replica_test.cc
+    resume_point_test.cc
     selection_test.cc
     slot_imports_test.cc
     fake_server.cc

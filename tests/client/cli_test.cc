@@ -5,15 +5,15 @@
 
 #include <doctest/doctest.h>
 
-#include "client/cli/completion.h"
-#include "client/cli/help.h"
-#include "client/cli/input.h"
-#include "client/cli/json.h"
-#include "client/cli/output.h"
-#include "client/cli/parse.h"
-#include "client/cli/status_view.h"
-#include "client/cli/terminal.h"
-#include "client/transfer/text/ndjson.h"
+#include "client/kvctl/commands/completion.h"
+#include "client/kvctl/commands/help.h"
+#include "client/kvctl/base/input.h"
+#include "client/kvctl/base/json.h"
+#include "client/kvctl/base/output.h"
+#include "client/kvctl/commands/parse.h"
+#include "client/kvctl/base/status_view.h"
+#include "client/kvctl/base/terminal.h"
+#include "client/kvctl/import/text/ndjson.h"
 
 namespace starling::cli {
 namespace {

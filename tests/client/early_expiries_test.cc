@@ -1,4 +1,4 @@
-#include "client/migration/early_expiries.h"
+#include "client/kvctl/redis/replication/early_expiries.h"
 
 #include <vector>
 

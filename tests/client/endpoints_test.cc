@@ -1,5 +1,5 @@
 // Circuit breakers and the retry budget of the client, with an artificial clock.
-#include "client/endpoints.h"
+#include "client/src/endpoints.h"
 
 #include <doctest/doctest.h>
 

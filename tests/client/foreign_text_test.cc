@@ -9,8 +9,8 @@
 
 #include <doctest/doctest.h>
 
-#include "client/transfer/text/json_records.h"
-#include "client/transfer/text/table_records.h"
+#include "client/kvctl/import/text/json_records.h"
+#include "client/kvctl/import/text/table_records.h"
 
 namespace starling::cli {
 namespace {

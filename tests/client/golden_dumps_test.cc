@@ -9,7 +9,7 @@
 
 #include <doctest/doctest.h>
 
-#include "client/migration/rdb_reader.h"
+#include "client/kvctl/redis/replication/rdb_reader.h"
 
 namespace starling::migration {
 namespace {

@@ -1,4 +1,4 @@
-#include "client/migration/key_holders.h"
+#include "client/kvctl/redis/replication/key_holders.h"
 
 #include <algorithm>
 #include <string>

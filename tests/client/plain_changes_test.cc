@@ -1,5 +1,5 @@
 // The commands here are as Redis 8.8 and Valkey 9.1 pass them on.
-#include "client/migration/plain_changes.h"
+#include "client/kvctl/redis/replication/plain_changes.h"
 
 #include <iterator>
 #include <sstream>

@@ -1,6 +1,6 @@
 // Dump files of Redis that are built byte by byte. tests/e2e/migration_scenarios.py reads files
 // that redis-server has written.
-#include "client/migration/rdb_reader.h"
+#include "client/kvctl/redis/replication/rdb_reader.h"
 
 #include <algorithm>
 #include <string>

@@ -5,9 +5,9 @@
 
 #include <doctest/doctest.h>
 
-#include "client/migration/change.h"
-#include "client/migration/command_parser.h"
-#include "client/migration/redis_cluster.h"
+#include "client/kvctl/redis/replication/change.h"
+#include "client/kvctl/redis/replication/command_parser.h"
+#include "client/kvctl/redis/redis_cluster.h"
 
 namespace starling::migration {
 namespace {

@@ -1,4 +1,4 @@
-#include "client/migration/redis_url.h"
+#include "client/kvctl/redis/redis_url.h"
 
 #include <string>
 

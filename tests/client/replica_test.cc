@@ -1,4 +1,4 @@
-#include "client/migration/replica.h"
+#include "client/kvctl/redis/replication/replica.h"
 
 #include <chrono>
 #include <future>

@@ -1,4 +1,4 @@
-#include "client/migration/slot_imports.h"
+#include "client/kvctl/redis/replication/slot_imports.h"
 
 #include <string>
 #include <vector>

@@ -18,7 +18,7 @@ if command -v ccache >/dev/null; then launcher=(-DCMAKE_CXX_COMPILER_LAUNCHER=cc
     cmake --build "$work/build" -j 2
 } >"$work/log" 2>&1 || { cat "$work/log"; exit 1; }
 "$work/build/consumer"
-if grep -oE 'starling-src/(server|storage|bench|tests|client/cli)/[^ "]*' "$work/build/compile_commands.json"; then
+if grep -oE 'starling-src/(server|storage|bench|tests|client/kvctl)/[^ "]*' "$work/build/compile_commands.json"; then
   echo "more than the client library was built" >&2
   exit 1
 fi

@@ -4,8 +4,8 @@
 #include <string>
 #include <string_view>
 
-#include "client/backup/backup_file.h"
-#include "client/backup/format.h"
+#include "client/kvctl/backup/backup_file.h"
+#include "client/kvctl/backup/format.h"
 #include "crdt/object_record.h"
 #include "tests/fuzz/fuzz.h"
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <vector>
 
-#include "client/migration/rdb_reader.h"
+#include "client/kvctl/redis/replication/rdb_reader.h"
 #include "tests/fuzz/fuzz.h"
 
 namespace {

@@ -9,7 +9,7 @@
 
 namespace starling::resp {
 
-// The token of the native client (client/convert.h) in hexadecimal digits.
+// The token of the native client (client/src/convert.h) in hexadecimal digits.
 [[nodiscard]] std::string token_text(const VersionVector& seen);
 [[nodiscard]] std::optional<VersionVector> parse_token(std::string_view text);
 

@@ -1,0 +1,143 @@
+# kvctl. A folder includes only folders below it (tools/check_borders.py).
+#
+#   commands/  the command table, the parser, the help, and the small commands
+#   backup/    backup and restore
+#   export/    export to a file or to a Redis
+#   import/    import from files and servers; text/ reads NDJSON, JSON and CSV
+#   follow/    applies the replication stream of a Redis, or an append-only file
+#   load/      shared by all imports: options, the journal, and writing keys to a node
+#   base/      shared by all commands: the session, input and output
+#   redis/     reads a Redis server or cluster; replication/ reads dumps and command streams
+#   os/        files, processes and signals
+starling_library(starling_cli_os
+  SOURCES
+    os/byte_source.cc
+    os/child_process.cc
+    os/partial_file.cc
+    os/removal_on_signal.cc
+  DEPS lib::fmt lib::zlib lib::zstd)
+
+starling_library(starling_migration
+  SOURCES
+    redis/live_source.cc
+    redis/redis_cluster.cc
+    redis/redis_connection.cc
+    redis/redis_list_source.cc
+    redis/redis_source.cc
+    redis/redis_stream_source.cc
+    redis/redis_url.cc
+    redis/replication/change.cc
+    redis/replication/command_parser.cc
+    redis/replication/early_expiries.cc
+    redis/replication/key_holders.cc
+    redis/replication/keydb_envelopes.cc
+    redis/replication/plain_changes.cc
+    redis/replication/rdb_reader.cc
+    redis/replication/replica.cc
+    redis/replication/slot_imports.cc
+    redis/replication/spool.cc
+    redis/replication/stream_trim.cc
+  DEPS starling_text starling_rdb starling_tls)
+
+# The file format of backups, which a fuzzer links.
+starling_library(starling_backup_files
+  SOURCES
+    backup/backup_file.cc
+    backup/directory.cc
+    backup/format.cc
+    backup/new_backup.cc
+    backup/pruning.cc
+    backup/reading.cc
+  DEPS starling_cli_os starling_crdt lib::fmt lib::xxhash lib::zstd)
+
+# kvctl without main, for the tests.
+starling_library(starling_cli
+  SOURCES
+    backup/backup_command.cc
+    backup/cluster_data.cc
+    backup/concurrent_values.cc
+    backup/conversion.cc
+    backup/file_copy.cc
+    backup/node_queries.cc
+    backup/record_loader.cc
+    backup/restore_command.cc
+    backup/restore_report.cc
+    backup/snapshot_copy.cc
+    base/input.cc
+    base/json.cc
+    base/line_editor.cc
+    base/node_redis.cc
+    base/output.cc
+    base/password.cc
+    base/session.cc
+    base/status_view.cc
+    base/terminal.cc
+    base/trace.cc
+    commands/backup_commands.cc
+    commands/bulk_commands.cc
+    commands/cert_command.cc
+    commands/certificate_files.cc
+    commands/cluster_commands.cc
+    commands/command_table.cc
+    commands/completion.cc
+    commands/data_commands.cc
+    commands/demo.cc
+    commands/doctor.cc
+    commands/explain_commands.cc
+    commands/help.cc
+    commands/learning_commands.cc
+    commands/lost_commands.cc
+    commands/member_check.cc
+    commands/member_comparison.cc
+    commands/node_commands.cc
+    commands/parse.cc
+    commands/redis_command.cc
+    commands/requests.cc
+    commands/shell.cc
+    commands/top.cc
+    commands/value_commands.cc
+    commands/verify.cc
+    export/export_file.cc
+    export/export_pages.cc
+    export/export_redis.cc
+    export/redis_target.cc
+    follow/change_applier.cc
+    follow/change_applier_batches.cc
+    follow/change_applier_deletes.cc
+    follow/change_applier_expiries.cc
+    follow/change_effects.cc
+    follow/follow.cc
+    follow/follow_notes.cc
+    follow/followed_server.cc
+    follow/key_sample.cc
+    follow/message_relay.cc
+    follow/postponed_ttls.cc
+    follow/resume_point.cc
+    follow/run_fence.cc
+    import/aof_import.cc
+    import/aof_manifest.cc
+    import/dump_import.cc
+    import/import_command.cc
+    import/server_import.cc
+    import/source_settings.cc
+    import/text/json_records.cc
+    import/text/line_import.cc
+    import/text/ndjson.cc
+    import/text/record_shape.cc
+    import/text/table_records.cc
+    load/function_libraries.cc
+    load/import_journal.cc
+    load/import_messages.cc
+    load/import_options.cc
+    load/key_loader.cc
+    load/selection.cc
+  DEPS starling_backup_files starling_client starling_migration starling_tls starling_trace_context
+    lib::cli11 lib::edit lib::json lib::fmt)
+target_compile_definitions(starling_cli PRIVATE STARLING_VERSION="${PROJECT_VERSION}")
+target_compile_options(starling_cli PRIVATE $<$<CONFIG:Release>:-O1>)  # most of it runs once, and it is a fifth of the first build
+
+starling_executable(kvctl SOURCES main.cc DEPS starling_cli)
+if(NOT STARLING_SANITIZE)
+  target_link_libraries(kvctl PRIVATE lib::mimalloc)  # an import takes a quarter less processor time
+  target_link_options(kvctl PRIVATE -static-libstdc++ -static-libgcc)
+endif()

@@ -1,0 +1,204 @@
+#include "client/kvctl/backup/cluster_data.h"
+
+#include <algorithm>
+#include <utility>
+#include <variant>
+
+#include <fmt/format.h>
+
+#include "client/kvctl/backup/reading.h"
+#include "client/kvctl/base/node_redis.h"
+#include "wire/rdb/payload.h"
+
+namespace starling::backup {
+namespace {
+
+constexpr std::size_t items_per_field = 3;  // name, text, deadline
+
+// Rules as the node stores them: "on nopass ~* &* +@all".
+bool lets_everybody_in(std::string_view rules) {
+  return rules.starts_with("on ") && rules.contains(" nopass ");
+}
+
+// A user whom nodes have changed while they were apart has several texts under one name.
+std::vector<std::string_view> texts_of_field(const ObjectRecord& record, std::string_view name) {
+  std::vector<std::string_view> texts;
+  for (std::size_t i = 0; i < record.items.size(); i += items_per_field) {
+    if (record.items[i] == name) {
+      texts.push_back(record.items[i + 1]);
+    }
+  }
+  return texts;
+}
+
+ObjectRecord without_fields(const ObjectRecord& record, const std::set<std::string_view>& names) {
+  ObjectRecord rest = record;
+  rest.items.clear();
+  for (std::size_t i = 0; i < record.items.size(); ++i) {
+    if (!names.contains(record.items[i - i % items_per_field])) {
+      rest.items.push_back(record.items[i]);
+    }
+  }
+  return rest;
+}
+
+}  // namespace
+
+Result<ClusterChanges> ClusterData::compare(const std::vector<std::string>& records) {
+  for (const std::string& bytes : records) {
+    const ObjectRecord record = *decode_record(bytes);
+    if (record.kind != RecordKind::hash) {  // of a later version
+      changes_.records.push_back(bytes);
+    } else if (const auto compared = compare_record(record); !compared) {
+      return std::unexpected(compared.error());
+    }
+  }
+  return std::move(changes_);
+}
+
+Result<void> ClusterData::compare_record(const ObjectRecord& record) {
+  const auto missing = missing_fields(record);
+  if (!missing) {
+    return std::unexpected(missing.error());
+  }
+  if (wants_default_user_ && record.key == users_key && !missing->contains("default") &&
+      !texts_of_field(record, "default").empty()) {
+    changes_.warnings.emplace_back(
+        "--default-user changes nothing: the user default has been set or restored in this "
+        "cluster");
+  }
+  std::set<std::string_view> harmful;
+  for (const std::string_view name : *missing) {
+    const auto admitted = admit(record, std::string(name));
+    if (!admitted) {
+      return std::unexpected(admitted.error());
+    }
+    if (!*admitted) {
+      harmful.insert(name);
+    }
+  }
+  if (const ObjectRecord rest = without_fields(record, harmful); !rest.items.empty()) {
+    changes_.records.push_back(bytes_of_record(rest));
+  }
+  return {};
+}
+
+// A dry run of each field alone.
+Result<std::set<std::string_view>> ClusterData::missing_fields(const ObjectRecord& record) {
+  std::vector<Command> commands;
+  for (std::size_t i = 0; i < record.items.size(); i += items_per_field) {
+    const ObjectRecord field{.kind = record.kind,
+                             .db = record.db,
+                             .key = record.key,
+                             .items = {record.items[i], record.items[i + 1], record.items[i + 2]}};
+    commands.push_back({.code = CommandCode::restore,
+                        .db = record.db,
+                        .key = std::string(record.key),
+                        .args = {bytes_of_record(field)},
+                        .number = 1});
+  }
+  const auto reply = node_.ask(std::move(commands));
+  if (!reply) {
+    return std::unexpected(reply.error());
+  }
+  std::set<std::string_view> names;
+  for (std::size_t i = 0; i < reply->values.size(); ++i) {
+    if (reply->values[i] == Value(std::int64_t{1})) {
+      names.insert(record.items.at(i * items_per_field));
+    }
+  }
+  return names;
+}
+
+Result<bool> ClusterData::admit(const ObjectRecord& record, const std::string& name) {
+  if (record.key == functions_key) {
+    return admit_library(name, texts_of_field(record, name).front());
+  }
+  if (record.key == users_key) {
+    return admit_user(name, texts_of_field(record, name));
+  }
+  if (record.key == scripts_key) {
+    changes_.scripts.insert(name);
+  }
+  return true;
+}
+
+bool ClusterData::admit_library(const std::string& name, std::string_view code) {
+  const std::string error = try_library(code);
+  if (const auto at = error.find("Function ");
+      at != error.npos && error.ends_with(" already exists")) {
+    changes_.warnings.push_back(fmt::format(
+        "the library {} stays away: {} in another library. To get it back, remove that one by "
+        "FUNCTION DELETE and restore again",
+        name, error.substr(at)));
+    return false;
+  }
+  if (!error.empty()) {
+    changes_.warnings.push_back(fmt::format(
+        "kvctl could not check whether another library has a function of the library {}: {}", name,
+        error));
+  }
+  changes_.libraries.insert(name);
+  return true;
+}
+
+// Only Lua knows the functions of a library, so the node has to compile it. FUNCTION RESTORE
+// compiles all libraries before it keeps one, and the second one here is none. Returns the error of
+// the first one, or nothing.
+std::string ClusterData::try_library(std::string_view code) {
+  if (!door_) {
+    auto opened = cli::open_redis_door(session_);
+    if (!opened) {
+      return opened.error().what;
+    }
+    door_.emplace(std::move(*opened));
+  }
+  const auto reply = door_->call({"FUNCTION", "RESTORE", rdb::write_libraries({code, "none"})});
+  return reply || reply.error().contains("Missing library metadata") ? "" : reply.error();
+}
+
+Result<bool> ClusterData::admit_user(const std::string& name,
+                                     const std::vector<std::string_view>& texts) {
+  if (name == "default") {
+    const auto is_in_use = wants_default_user_ ? Result<bool>(false) : has_keys();
+    if (!is_in_use) {
+      return std::unexpected(is_in_use.error());
+    }
+    if (*is_in_use) {
+      changes_.warnings.emplace_back(
+          "the user default stays open to clients without a password, because the cluster has "
+          "keys; --default-user brings back the one of the backup");
+      return false;
+    }
+    changes_.needs_login = !std::ranges::all_of(texts, lets_everybody_in);
+  }
+  if (std::ranges::count(texts, std::string_view("removed")) ==
+      0) {  // else only the mark of the removal comes back
+    changes_.users.insert(name);
+  }
+  return true;
+}
+
+// True, too, if this user may not scan: a cluster that has such a user is in use.
+Result<bool> ClusterData::has_keys() {
+  std::string cursor;
+  for (unsigned db = 0; db <= internal_db;) {
+    const auto page = node_.ask_for<Page>({.code = CommandCode::scan,
+                                           .db = static_cast<std::uint8_t>(db),
+                                           .args = {cursor},
+                                           .number = 100});
+    if (!page && page.error().code != ErrorCode::refused) {
+      return std::unexpected(page.error());
+    }
+    if (!page || !page->items.empty()) {
+      return true;
+    }
+    cursor = page->cursor;
+    if (cursor.empty()) {
+      ++db;
+    }
+  }
+  return false;
+}
+
+}  // namespace starling::backup

@@ -1,0 +1,57 @@
+// Decides which scripts, function libraries and users of a backup come back.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "client/kvctl/backup/node_queries.h"
+#include "client/kvctl/redis/redis_connection.h"
+#include "crdt/internal_db.h"
+#include "crdt/object_record.h"
+
+namespace starling::backup {
+
+// The part of database 255 that the cluster lacks and that comes back.
+struct ClusterChanges {
+  std::set<std::string> scripts;  // by SHA-1
+  std::set<std::string> libraries;
+  std::set<std::string> users;
+  bool needs_login = false;           // the user `default` comes back with a password, or off
+  std::vector<std::string> warnings;  // about those that stay away, or could not be checked
+  std::vector<std::string> records;   // to restore
+};
+
+// Two things stay away because they would harm a living cluster: a library with a function that
+// another library has now, and the user `default` if the cluster has keys. Writes nothing.
+class ClusterData {
+ public:
+  // `wants_default_user`: it comes back even if the cluster has keys.
+  ClusterData(cli::Session& session, NodeQuestions& node, bool wants_default_user)
+      : session_(session), node_(node), wants_default_user_(wants_default_user) {}
+
+  // Call it once, before any key is restored.
+  [[nodiscard]] Result<ClusterChanges> compare(const std::vector<std::string>& records);
+
+ private:
+  [[nodiscard]] Result<std::set<std::string_view>> missing_fields(const ObjectRecord& record);
+  [[nodiscard]] Result<void> compare_record(const ObjectRecord& record);
+  // These return true if the field is to be restored.
+  [[nodiscard]] Result<bool> admit(const ObjectRecord& record, const std::string& name);
+  [[nodiscard]] bool admit_library(const std::string& name, std::string_view code);
+  [[nodiscard]] Result<bool> admit_user(const std::string& name,
+                                        const std::vector<std::string_view>& texts);
+  [[nodiscard]] std::string try_library(std::string_view code);
+  [[nodiscard]] Result<bool> has_keys();
+
+  cli::Session& session_;
+  NodeQuestions& node_;
+  bool wants_default_user_;
+  std::optional<migration::RedisConnection> door_;
+  ClusterChanges changes_;
+};
+
+}  // namespace starling::backup

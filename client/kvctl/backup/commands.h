@@ -1,0 +1,11 @@
+// The functions that run `kvctl backup` and `kvctl restore`.
+#pragma once
+
+#include "client/kvctl/base/command.h"
+
+namespace starling::backup {
+
+int run_backup(cli::Session& session, const cli::Invocation& call);
+int run_restore(cli::Session& session, const cli::Invocation& call);
+
+}  // namespace starling::backup

@@ -1,0 +1,53 @@
+// A directory with backups: their names, their order, and the lock.
+#pragma once
+
+#include <cstdint>
+#include <expected>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "client/kvctl/backup/backup_file.h"
+
+namespace starling::backup {
+
+// A name that does not exist yet: "2026-12-21T05-10-00Z.backup".
+[[nodiscard]] std::string new_name(const std::string& directory, std::int64_t unix_ms);
+
+// A file of a directory whose name ends with ".backup".
+struct ListedBackup {
+  std::string path;
+  std::string name;
+  bool is_dated = false;     // `new_name` has chosen the name, not a person
+  FileResult<Index> index;   // without its blocks
+  std::int64_t unix_ms = 0;  // its place in `backups_in`
+
+  [[nodiscard]] bool is_of(const std::string& cluster) const {
+    return index && index->cluster == cluster;
+  }
+};
+// The finished backups by the time in their index, the newest last. A file that cannot be read has
+// the time in its name, or else that of its last change.
+[[nodiscard]] std::vector<ListedBackup> backups_in(const std::string& directory);
+// The path of the newest backup. Fails if the backups are of several clusters.
+[[nodiscard]] FileResult<std::string> newest_backup(const std::string& directory);
+// The path of a backup in the same directory that needs this file.
+[[nodiscard]] std::optional<std::string> backup_that_needs(const std::string& path);
+
+// Held while a backup is written to the directory.
+class DirectoryLock {
+ public:
+  // Creates the directory if it does not exist. The error is a sentence.
+  [[nodiscard]] static std::expected<DirectoryLock, std::string> take(const std::string& directory);
+  DirectoryLock(DirectoryLock&& other) noexcept;
+  DirectoryLock& operator=(DirectoryLock&&) = delete;
+  DirectoryLock(const DirectoryLock&) = delete;
+  DirectoryLock& operator=(const DirectoryLock&) = delete;
+  ~DirectoryLock();
+
+ private:
+  explicit DirectoryLock(int file) : file_(file) {}
+  int file_;
+};
+
+}  // namespace starling::backup

@@ -1,0 +1,16 @@
+// Copies the files of a node's state into a backup file (`kvctl backup --files`).
+#pragma once
+
+#include <expected>
+
+#include "client/kvctl/backup/snapshot_copy.h"
+
+namespace starling::backup {
+
+// As `copy_snapshot`, but this process reads the data itself, from the disk of the node.
+[[nodiscard]] std::expected<Index, cli::Failure> copy_files(cli::Session& session,
+                                                            BackupWriter& writer,
+                                                            const BackupFile* earlier,
+                                                            const CopyOptions& options);
+
+}  // namespace starling::backup

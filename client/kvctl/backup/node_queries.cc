@@ -1,0 +1,56 @@
+#include "client/kvctl/backup/node_queries.h"
+
+#include <algorithm>
+#include <chrono>
+#include <cstdlib>
+
+#include <fmt/format.h>
+
+#include "client/kvctl/base/output.h"
+#include "client/kvctl/base/status_view.h"
+#include "crdt/varint.h"
+
+namespace starling::backup {
+
+Result<Reply> NodeQuestions::await(std::future<Result<Reply>>& answer) const {
+  constexpr std::chrono::seconds late{4};
+  if (answer.wait_for(late) == std::future_status::timeout) {
+    const std::string name = client_.connected_to();
+    cli::print_note(session_.globals(), command_,
+                    fmt::format("no answer from {} yet; kvctl waits {}",
+                                name.empty() ? session_.where() : "the node " + name, patience_));
+  }
+  return answer.get();
+}
+
+Result<Reply> NodeQuestions::ask(std::vector<Command> commands) {
+  auto answer = start(std::move(commands));
+  return await(answer);
+}
+
+bool NodeQuestions::is_unanswered(const Error& error) const {
+  return !is_greeted() || error.code == ErrorCode::unreachable || error.code == ErrorCode::timeout;
+}
+
+Result<NodeFacts> ask_facts(NodeQuestions& node) {
+  const auto status = node.ask_for<std::string>({.code = CommandCode::status});
+  if (!status && node.is_unanswered(status.error())) {
+    return std::unexpected(status.error());
+  }
+  const cli::StatusView view = cli::parse_status(status.value_or("")).value_or(cli::StatusView());
+  NodeFacts facts{.cluster = view.cluster, .name = view.name, .members_away = {}, .stuck_ops = 0};
+  for (const cli::MemberView& member : view.members) {
+    if (!view.ready_for_writes) {
+      facts.stuck_ops = std::max(facts.stuck_ops, member.ahead_ops);
+    }
+    if (member.is_away()) {
+      facts.members_away += (facts.members_away.empty() ? "" : ", ") + member.name;
+    }
+  }
+  for (const std::string& id : view.predecessors) {
+    put_be(facts.predecessors, std::uint64_t{std::strtoull(id.c_str(), nullptr, 10)});
+  }
+  return facts;
+}
+
+}  // namespace starling::backup

@@ -1,0 +1,92 @@
+#include "client/kvctl/backup/pruning.h"
+
+#include <algorithm>
+#include <filesystem>
+#include <ranges>
+#include <set>
+#include <system_error>
+
+#include <fmt/format.h>
+
+#include "client/kvctl/backup/directory.h"
+
+namespace starling::backup {
+namespace {
+
+bool has_needed_files(const Index& index, const std::vector<ListedBackup>& all) {
+  return std::ranges::all_of(index.needs, [&](const NeededFile& needed) {
+    const auto found = std::ranges::find(all, needed.name, &ListedBackup::name);
+    return found != all.end() && found->index && found->index->id == needed.id;
+  });
+}
+
+// A backup that lacks a needed file does not count, so that it pushes out no sound one.
+std::set<std::string> names_beyond(const std::vector<ListedBackup>& all, const Index& fresh,
+                                   std::size_t keep) {
+  std::set<std::string> names;
+  std::size_t kept = 1;  // the fresh one, whatever the clocks said at the time of the others
+  for (auto backup = all.rbegin(); backup != all.rend(); ++backup) {
+    if (!backup->is_dated || !backup->is_of(fresh.cluster) || backup->index->id == fresh.id) {
+      continue;
+    }
+    if (kept >= keep) {
+      names.insert(backup->name);
+    } else if (has_needed_files(*backup->index, all)) {
+      ++kept;
+    }
+  }
+  return names;
+}
+
+std::set<std::string> without_needed(const std::set<std::string>& old,
+                                     const std::vector<ListedBackup>& all) {
+  std::set<std::string> names = old;
+  for (const ListedBackup& backup : all) {
+    if (backup.index && !old.contains(backup.name)) {
+      for (const NeededFile& needed : backup.index->needs) {
+        names.erase(needed.name);
+      }
+    }
+  }
+  return names;
+}
+
+}  // namespace
+
+FileResult<Pruning> delete_old(const std::string& fresh, std::size_t keep) {
+  const auto file = BackupFile::open(fresh);
+  if (!file) {
+    return std::unexpected(file.error());
+  }
+  const std::vector<ListedBackup> all = backups_in(std::filesystem::path(fresh).parent_path());
+  std::set<std::string> old = names_beyond(all, file->index(), keep);
+  Pruning pruning;
+  for (const ListedBackup& backup : all) {
+    if (old.contains(backup.name) && !file->index().covers(*backup.index)) {
+      old.erase(backup.name);
+      pruning.richer.push_back(backup.path);
+    }
+  }
+  old = without_needed(old, all);
+  for (const ListedBackup& backup : all) {
+    if (backup.is_dated && !backup.index) {
+      pruning.unreadable.push_back(backup.index.error());
+    }
+  }
+  // The newest first: if the command ends in between, no backup lacks a file that it needs.
+  for (const ListedBackup& backup : all | std::views::reverse) {
+    std::error_code error;
+    if (old.contains(backup.name) && std::filesystem::remove(backup.path, error)) {
+      ++pruning.deleted;
+    } else if (error) {
+      return std::unexpected(
+          FileProblem{.what = fmt::format("cannot delete {}: {}", backup.path, error.message()),
+                      .where = backup.path,
+                      .cause = {},
+                      .advice = "give this user the right to delete it, or delete it by hand"});
+    }
+  }
+  return pruning;
+}
+
+}  // namespace starling::backup

@@ -1,0 +1,23 @@
+// Deletes old backups of a directory: `kvctl backup --keep`.
+#pragma once
+
+#include <cstddef>
+#include <string>
+#include <vector>
+
+#include "client/kvctl/backup/backup_file.h"
+
+namespace starling::backup {
+
+struct Pruning {
+  std::size_t deleted = 0;              // files
+  std::vector<FileProblem> unreadable;  // files with a dated name; they stay
+  std::vector<std::string> richer;      // old files with writes that the fresh one lacks; they stay
+};
+
+// Keeps the backup at `fresh`, which was just made, and the newest others of its cluster, `keep` in
+// all. Deletes the older ones, but only those whose names kvctl has chosen, none that a
+// remaining backup needs, and none with writes that the fresh one has not seen.
+[[nodiscard]] FileResult<Pruning> delete_old(const std::string& fresh, std::size_t keep);
+
+}  // namespace starling::backup

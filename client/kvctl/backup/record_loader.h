@@ -1,0 +1,99 @@
+// Sends records of a backup to a node, which writes what it lacks.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <future>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <starling/client.h>
+
+#include "client/kvctl/backup/node_queries.h"
+#include "client/kvctl/base/command.h"
+#include "client/kvctl/base/output.h"
+#include "crdt/object_record.h"
+
+namespace starling::backup {
+
+// The outcome of all records of a key. Numbers are elements, as in wire::RecordComparison.
+struct KeyOutcome {
+  std::uint8_t db = 0;
+  std::string key;
+  bool is_replaced = false;
+  bool is_compared = false;  // the key existed with this type, and the node can compare
+  bool has_expired = false;
+  bool is_written = false;
+  std::int64_t restored = 0;
+
+  // The differences from the backup that are left.
+  bool has_other_type = false;
+  bool has_other_ttl = false;
+  bool is_cut_short = false;  // a list that somebody changed between two of its parts
+  std::int64_t missing = 0;
+  std::int64_t changed = 0;
+  std::int64_t added = 0;
+
+  [[nodiscard]] bool differs() const {
+    return !has_expired && (has_other_type || has_other_ttl || is_cut_short || missing > 0 ||
+                            changed > 0 || added > 0);
+  }
+};
+
+// Sends several atomic requests at a time. The parts of one key follow each other.
+class RecordLoader {
+ public:
+  using OnKey = std::function<void(const KeyOutcome&)>;
+
+  // `on_key` does not hear of scripts, functions and users.
+  RecordLoader(cli::Session& session, OnKey on_key);
+
+  // `flags`: see wire/restore.h. `replaces`: deletes the key in the request of its first record.
+  // False if the loader has failed. All later calls fail, too.
+  bool add(const ObjectRecord& record, std::string_view bytes, std::int64_t flags,
+           bool replaces = false);
+  [[nodiscard]] std::optional<cli::Failure> finish();
+
+  // For other questions to the node that gets the records.
+  [[nodiscard]] NodeQuestions& node() { return node_; }
+
+ private:
+  struct Part {
+    std::uint8_t db = 0;
+    std::string key;
+    RecordKind kind = RecordKind::string;
+    bool is_first = false;  // of its key
+    bool writes = false;
+    bool replaces = false;
+    std::size_t command = 0;  // its index in the request
+  };
+  struct Request {
+    std::vector<Command> commands;
+    std::vector<Part> parts;
+    std::size_t bytes = 0;
+  };
+  struct UnderWay {
+    Request request;
+    std::future<Result<Reply>> reply;
+  };
+  void send();
+  void settle();
+  void count(const Part& part, const Value& answer);
+  void end_key();
+
+  cli::Session& session_;
+  OnKey on_key_;
+  Client client_;
+  NodeQuestions node_;
+  Request request_;
+  std::deque<UnderWay> under_way_;
+  std::optional<cli::Failure> failure_;
+  std::optional<ObjectKey> last_added_;
+  std::optional<KeyOutcome> outcome_;  // of the key whose answers are being counted
+};
+
+}  // namespace starling::backup

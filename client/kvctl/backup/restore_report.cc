@@ -1,0 +1,148 @@
+#include "client/kvctl/backup/restore_report.h"
+
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <nlohmann/json.hpp>
+
+#include "client/kvctl/base/json.h"
+#include "client/kvctl/base/terminal.h"
+
+namespace starling::backup {
+namespace {
+
+std::string key_label(const KeyOutcome& key) {
+  return cli::escaped(key.key) + (key.db == 0 ? "" : fmt::format("  (database {})", key.db));
+}
+
+// "1999 missing, 1 changed, another TTL"
+std::string difference_text(const KeyOutcome& key, std::int64_t missing) {
+  std::vector<std::string> parts;
+  for (const auto& [count, word] :
+       {std::pair(missing, "missing"), {key.changed, "changed"}, {key.added, "added"}}) {
+    if (count > 0) {
+      parts.push_back(fmt::format("{} {}", count, word));
+    }
+  }
+  for (const auto& [holds, words] : {std::pair(key.has_other_type, "another type"),
+                                     {key.has_other_ttl, "another TTL"},
+                                     {key.is_cut_short, "only a first part of the saved list"}}) {
+    if (holds) {
+      parts.emplace_back(words);
+    }
+  }
+  return fmt::format("{}", fmt::join(parts, ", "));
+}
+
+}  // namespace
+
+void RestoreReport::add(const KeyOutcome& key) {
+  const bool would_replace = is_dry_run_ && replaces_ && key.differs();
+  if (is_dry_run_ && (key.is_written || would_replace)) {
+    print_key(key);
+  }
+  if (key.differs() || (is_dry_run_ && key.is_compared && key.restored > 0)) {
+    add_difference(key);
+  }
+  if (key.is_replaced || would_replace) {
+    ++replaced_;
+  } else if (key.is_written) {
+    ++restored_;
+    elements_ += key.restored;
+  } else if (!key.differs()) {
+    ++(key.has_expired ? expired_ : unchanged_);
+  }
+  if (key.differs() && !would_replace) {
+    ++different_;
+    other_type_ += key.has_other_type ? 1 : 0;
+    cut_short_ += key.is_cut_short ? 1 : 0;
+  }
+}
+
+void RestoreReport::print_key(const KeyOutcome& key) const {
+  cli::print_line(globals_.json
+                      ? fmt::format(R"({{"db":{},"key":{}}})", key.db, cli::json_bytes(key.key))
+                      : key_label(key));
+}
+
+void RestoreReport::add_difference(const KeyOutcome& key) {
+  const std::int64_t missing = key.missing + (is_dry_run_ ? key.restored : 0);
+  if (globals_.json) {
+    differences_ += fmt::format(
+        R"({}{{"db":{},"key":{},"missing":{},"changed":{},"added":{},"other_type":{},"other_ttl":{}}})",
+        differences_.empty() ? "" : ",", key.db, cli::json_bytes(key.key), missing, key.changed,
+        key.added, key.has_other_type, key.has_other_ttl);
+  } else {
+    cli::flush_output();
+    const std::string_view erase_progress = cli::stderr_is_terminal() ? "\r\x1b[K" : "";
+    fmt::print(stderr, "{}differs: {}: {}\n", erase_progress, key_label(key),
+               difference_text(key, missing));
+  }
+}
+
+void RestoreReport::finish(const std::string& file, const ClusterChanges& changes) const {
+  cli::flush_output();
+  print_cluster_changes(changes);
+  globals_.json ? print_json(file, changes) : print_summary();
+}
+
+void RestoreReport::print_cluster_changes(const ClusterChanges& changes) const {
+  const auto note = [&](std::string_view text) { cli::print_note(globals_, "restore", text); };
+  for (const std::string& warning : changes.warnings) {
+    note("warning: " + warning);
+  }
+  const std::string_view verb = is_dry_run_ ? "would come back" : "came back";
+  if (!changes.scripts.empty()) {
+    note(fmt::format("scripts that {}: {}", verb, changes.scripts.size()));
+  }
+  if (!changes.libraries.empty()) {
+    note(fmt::format("libraries that {}: {}", verb, fmt::join(changes.libraries, ", ")));
+  }
+  if (!changes.users.empty()) {
+    note(fmt::format("users that {}: {}", verb, fmt::join(changes.users, ", ")));
+  }
+  if (changes.needs_login) {
+    note(fmt::format(
+        "warning: {} a login, because the user default of the backup has a password or is off",
+        is_dry_run_ ? "after the restore every client would need"
+                    : "from now on every client needs"));
+  }
+}
+
+// The differences may be millions, which would take too much memory as values of the JSON library.
+void RestoreReport::print_json(const std::string& file, const ClusterChanges& changes) const {
+  std::string summary =
+      cli::json_line(nlohmann::ordered_json{{"restored", restored_},
+                                            {"elements", elements_},
+                                            {"replaced", replaced_},
+                                            {"unchanged", unchanged_},
+                                            {"expired", expired_},
+                                            {"different", different_},
+                                            {"other_type", other_type_},
+                                            {"cut_short", cut_short_},
+                                            {"file", file},
+                                            {"scripts", changes.scripts.size()},
+                                            {"libraries", changes.libraries},
+                                            {"users", changes.users},
+                                            {"needs_login", changes.needs_login}});
+  summary.pop_back();
+  cli::print_line(fmt::format(R"({},"differences":[{}]}})", summary, differences_));
+}
+
+void RestoreReport::print_summary() const {
+  std::string text = fmt::format("{} {} keys with {} elements",
+                                 is_dry_run_ ? "would restore" : "restored", restored_, elements_);
+  const auto append = [&](std::uint64_t number, std::string_view what) {
+    text += number == 0 ? "" : fmt::format("; {} {}", number, what);
+  };
+  append(replaced_, is_dry_run_ ? "would be replaced" : "replaced");
+  append(unchanged_, "unchanged");
+  append(expired_, "have expired (--ignore-ttl restores them)");
+  append(different_, "stay different from the backup (--replace overwrites them)");
+  fmt::print(stderr, "{}\n", text);
+}
+
+}  // namespace starling::backup

@@ -1,0 +1,78 @@
+#include "client/kvctl/base/node_redis.h"
+
+#include <chrono>
+
+#include <fmt/format.h>
+#include <nlohmann/json.hpp>
+
+namespace starling::cli {
+namespace {
+
+constexpr std::uint8_t last_redis_db = 15;
+
+Failure database_beyond_redis(std::uint8_t db) {
+  return usage_failure(
+      fmt::format("redis: --db {}: commands of Redis reach only the databases 0 to {}", db,
+                  last_redis_db),
+      "use a command of kvctl for this database; `kvctl help` lists them");
+}
+
+}  // namespace
+
+std::expected<migration::RedisConnection, Failure> open_redis_door(
+    Session& session, std::optional<std::chrono::milliseconds> patience) {
+  using namespace std::chrono_literals;
+  const Globals& globals = session.globals();
+  if (globals.db > last_redis_db) {
+    return std::unexpected(database_beyond_redis(globals.db));
+  }
+  const auto status = session.client().call<std::string>({.code = CommandCode::status});
+  if (status) {
+    const auto document = nlohmann::json::parse(*status, nullptr, false);
+    session.redis_address = document.is_object() ? document.value("redis", std::string()) : "";
+  } else if (status.error().code != ErrorCode::refused || session.redis_address.empty()) {
+    return std::unexpected(describe(status.error(), "redis", session.where(), session.greeted()));
+  }
+  const std::string& address = session.redis_address;
+  const auto failed = [&](std::string what, std::string advice) {
+    return std::unexpected(Failure{.exit = exit_cannot_connect,
+                                   .code = "connection",
+                                   .what = "redis: " + std::move(what),
+                                   .where = session.where(),
+                                   .cause = {},
+                                   .advice = std::move(advice)});
+  };
+  if (address.empty()) {
+    return failed("this node names no door for Redis clients",
+                  "it is an older version or runs without --resp: use redis-cli or another node");
+  }
+  auto url = migration::parse_redis_url(address);
+  if (!url) {
+    return failed(url.error(), {});
+  }
+  url->has_tls = globals.tls.has_value();
+  url->user = globals.user;
+  url->password = globals.user.empty() ? std::string() : globals.password;
+  migration::RedisServer server{.url = std::move(*url)};
+  if (globals.tls) {
+    server.authority = globals.tls->authority;
+    server.certificate = globals.tls->certificate;
+    server.key = globals.tls->key;
+  }
+  auto redis = migration::RedisConnection::open(server, patience.value_or(globals.timeout_or(5s)));
+  if (!redis) {
+    return failed(fmt::format("{}: {}", address, redis.error()),
+                  migration::is_about_access(redis.error())
+                      ? "--tls-ca, --user and --password-file count for this door, too"
+                      : "the node names this address for Redis clients; look at its --resp, "
+                        "--advertise-resp and --max-clients");
+  }
+  if (globals.db != 0) {
+    if (const auto chosen = redis->call({"SELECT", std::to_string(globals.db)}); !chosen) {
+      return failed(chosen.error(), "--db needs the right to run SELECT");
+    }
+  }
+  return std::move(*redis);
+}
+
+}  // namespace starling::cli

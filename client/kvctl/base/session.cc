@@ -1,0 +1,45 @@
+#include <algorithm>
+#include <utility>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include "client/kvctl/base/command.h"
+
+namespace starling::cli {
+
+Options Session::client_options() const {
+  using namespace std::chrono_literals;
+  const auto timeout = globals_.timeout_or(5s);
+  // A node that hangs must leave time for the next ones.
+  const auto shares = std::clamp<std::int64_t>(std::ssize(globals_.nodes), 1, 4);
+  const auto connect_timeout = timeout - timeout / shares * (shares - 1);
+  return {.endpoints = globals_.nodes,
+          .learn_endpoints = false,
+          .deadline = timeout,
+          .connect_timeout = connect_timeout,
+          .retry_for = 0ms,
+          .home_patience = std::min<std::chrono::milliseconds>(timeout, 1s),
+          .name = "kvctl " STARLING_VERSION,
+          .tls = globals_.tls,
+          .user = globals_.user,
+          .password = globals_.password,
+          .trace = globals_.trace};
+}
+
+Client& Session::client() {
+  if (!client_) {
+    client_ = std::make_unique<Client>(client_options());
+  }
+  return *client_;
+}
+
+void Session::log_in(std::string user, std::string password) {
+  globals_.user = std::move(user);
+  globals_.password = std::move(password);
+  client_.reset();
+}
+
+std::string Session::where() const { return fmt::format("{}", fmt::join(globals_.nodes, ", ")); }
+
+}  // namespace starling::cli

@@ -1,0 +1,142 @@
+#include "client/kvctl/commands/certificate_files.h"
+
+#include <algorithm>
+#include <cerrno>
+#include <cstring>
+#include <fcntl.h>
+#include <string_view>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "client/kvctl/base/input.h"
+#include "wire/tls/password.h"
+
+namespace starling::cli {
+namespace {
+
+namespace fs = std::filesystem;
+
+const std::string end_of_authority = " authority";  // its subject is "shop authority"
+
+// An empty one if the file is missing or damaged.
+tls::Certificate certificate_in(const fs::path& file) {
+  const auto found = tls::read_certificates(read_whole(file).value_or(""));
+  return found ? found->front() : tls::Certificate();
+}
+
+std::unexpected<std::string> file_error(const fs::path& path) {
+  return std::unexpected("cannot write " + path.string() + ": " + std::strerror(errno));
+}
+
+// Replaces the file in one step, so that a running kvd never reads half of it.
+std::expected<void, std::string> replace_file(const fs::path& path, std::string_view text,
+                                              mode_t rights) {
+  const fs::path fresh = path.string() + ".new";
+  (void)::unlink(fresh.c_str());
+  const int file = ::open(fresh.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, rights);
+  if (file < 0) {
+    return file_error(fresh);
+  }
+  const ssize_t written = ::write(file, text.data(), text.size());
+  const bool synced = ::fsync(file) == 0;
+  if (::close(file) != 0 || !synced || written != static_cast<ssize_t>(text.size()) ||
+      ::rename(fresh.c_str(), path.c_str()) != 0) {
+    return file_error(path);
+  }
+  return {};
+}
+
+std::expected<void, std::string> make_directory(const fs::path& path) {
+  std::error_code error;
+  fs::create_directories(path, error);
+  if (error) {
+    return std::unexpected("cannot make the directory " + path.string() + ": " + error.message());
+  }
+  return {};
+}
+
+}  // namespace
+
+std::expected<void, std::string> write_authority(const fs::path& directory,
+                                                 const std::string& cluster,
+                                                 std::chrono::days life) {
+  if (fs::exists(directory / "ca.key") || fs::exists(directory / "ca.crt")) {
+    return std::unexpected(
+        directory.string() +
+        " has an authority already, and its certificates would be worth nothing with a new one");
+  }
+  const auto authority = tls::make_authority(cluster + end_of_authority, life);
+  if (!authority) {
+    return std::unexpected(authority.error());
+  }
+  if (auto made = make_directory(directory); !made) {
+    return made;
+  }
+  if (auto written = replace_file(directory / "ca.key", authority->key, 0600); !written) {
+    return written;
+  }
+  return replace_file(directory / "ca.crt", authority->certificate, 0644);
+}
+
+std::expected<void, std::string> write_certificate(const fs::path& directory,
+                                                   const tls::Request& request) {
+  const auto certificate = read_whole(directory / "ca.crt");
+  const auto key = read_whole(directory / "ca.key");
+  if (!certificate || !key) {
+    return std::unexpected((!certificate ? certificate.error() : key.error()) +
+                           "; `kvctl cert new` makes the authority");
+  }
+  const auto issued = tls::issue({*certificate, *key}, request);
+  if (!issued) {
+    return std::unexpected(issued.error());
+  }
+  const fs::path own = directory / request.name;
+  if (auto made = make_directory(own); !made) {
+    return made;
+  }
+  if (auto written = replace_file(own / "ca.crt", *certificate, 0644); !written) {
+    return written;
+  }
+  if (auto written = replace_file(own / "tls.key", issued->key, 0600); !written) {
+    return written;
+  }
+  return replace_file(own / "tls.crt", issued->certificate, 0644);
+}
+
+std::expected<void, std::string> write_password(const fs::path& file) {
+  constexpr std::size_t digits = 32;
+  if (fs::exists(file)) {
+    return {};
+  }
+  return replace_file(file, tls::random_digits(digits) + "\n", 0600);
+}
+
+std::string cluster_of_authority(const fs::path& directory) {
+  const std::string subject = certificate_in(directory / "ca.crt").subject;
+  const std::string cluster = subject.substr(0, subject.find(' '));
+  return subject == cluster + end_of_authority ? cluster : "starling";
+}
+
+bool has_node(const fs::path& directory, const std::string& name) {
+  const auto names = certificate_in(directory / name / "tls.crt").names;
+  return names.size() > 1 && names[0].starts_with(name + ".") && names[1] == name;
+}
+
+std::vector<std::string> names_of_node(const fs::path& directory, const std::string& name,
+                                       const std::string& cluster,
+                                       const std::vector<std::string>& hosts) {
+  std::vector<std::string> names{name + "." + cluster, name, "localhost", "127.0.0.1", "::1"};
+  std::vector<std::string> others = hosts;
+  if (hosts.empty() && has_node(directory, name)) {
+    others = certificate_in(directory / name / "tls.crt").names;
+    others.erase(others.begin());  // the cluster, which may be another one now
+  }
+  for (const std::string& host : others) {
+    if (std::ranges::find(names, host) == names.end()) {
+      names.push_back(host);
+    }
+  }
+  return names;
+}
+
+}  // namespace starling::cli

@@ -1,0 +1,104 @@
+#include "client/kvctl/base/command.h"
+
+#include <algorithm>
+#include <array>
+#include <filesystem>
+#include <limits>
+#include <system_error>
+
+#include "client/kvctl/commands/command_lists.h"
+
+namespace starling::cli {
+namespace {
+
+const std::array<OptionSpec, 12>& globals() {
+  static const std::array<OptionSpec, 12> table{{
+      {"-n,--node", "ADDR[,ADDR]",
+       "node to talk to, host:port (127.0.0.1:7001, or $KVCTL_NODE); "
+       "the next one if it does not answer"},
+      {"-o,--output", "text|json", "json prints machine output, one document a line"},
+      {"-t,--timeout", "TIME", "give up after this long, as 10s or 500ms (5s)"},
+      {"--db", "N", "database 0 to 255 (0)"},
+      {"--tls-ca", "FILE", "ca.crt of the cluster; turns TLS on ($KVCTL_TLS_CA)"},
+      {"--tls-cert", "FILE", "certificate to show to the node ($KVCTL_TLS_CERT)"},
+      {"--tls-key", "FILE", "its key ($KVCTL_TLS_KEY)"},
+      {"--user", "NAME",
+       "log in as this user; $KVCTL_PASSWORD or the terminal has the password ($KVCTL_USER)"},
+      {"--password-file", "FILE",
+       "file with the password in its first line; without --user that of default "
+       "($KVCTL_PASSWORD_FILE)"},
+      {"--trace", "",
+       "record this command as a trace and print its id; it continues that of $TRACEPARENT, with "
+       "$BAGGAGE"},
+      {"--raw", "", "print bytes as they are on a terminal too, nothing escaped"},
+      {"-h,--help", "", "explain this command"},
+  }};
+  return table;
+}
+
+const std::vector<CommandSpec>& table() {
+  static const std::vector<CommandSpec> commands = [] {
+    std::vector<CommandSpec> all;
+    for (const auto& list : {value_commands(), bulk_commands(), backup_commands(),
+                             cluster_commands(), learning_commands()}) {
+      all.insert(all.end(), list.begin(), list.end());
+    }
+    return all;
+  }();
+  return commands;
+}
+
+}  // namespace
+
+int run_command(Session& session, const Invocation& call) {
+  return call.command->run != nullptr ? call.command->run(session, call)
+                                      : run_data_command(session, call);
+}
+
+std::span<const CommandSpec> command_table() { return table(); }
+std::span<const OptionSpec> global_options() { return globals(); }
+
+const CommandSpec* find_command(std::string_view name) {
+  const auto found = std::ranges::find(table(), name, &CommandSpec::name);
+  return found == table().end() ? nullptr : &*found;
+}
+
+std::vector<std::string> command_names() {
+  std::vector<std::string> names;
+  for (const CommandSpec& command : table()) {
+    if (!command.hidden) {
+      names.emplace_back(command.name);
+    }
+  }
+  return names;
+}
+
+std::optional<std::string> check_arguments(const CommandSpec& command,
+                                           const std::vector<std::string>& args) {
+  std::size_t least = 0;
+  std::size_t most = command.positionals.size();
+  for (const Positional& positional : command.positionals) {
+    least += positional.optional ? 0 : 1;
+    if (positional.repeated) {
+      most = std::numeric_limits<std::size_t>::max();
+    }
+  }
+  if (args.size() < least) {
+    return std::string(command.positionals[args.size()].name) + " is missing";
+  }
+  if (args.size() > most) {
+    return "'" + args[most] + "' is one argument too many; quote values that contain spaces";
+  }
+  return std::nullopt;
+}
+
+std::string find_kvd(const Invocation& call) {
+  if (call.has("--kvd")) {
+    return call.option("--kvd");
+  }
+  std::error_code error;
+  const auto self = std::filesystem::read_symlink("/proc/self/exe", error);
+  return (self.parent_path() / "kvd").string();
+}
+
+}  // namespace starling::cli

@@ -1,0 +1,282 @@
+// The command doctor: looks for what often goes wrong around a node, and names the mend.
+#include <chrono>
+#include <filesystem>
+#include <sys/timex.h>
+
+#include <fmt/format.h>
+#include <nlohmann/json.hpp>
+
+#include "client/kvctl/base/input.h"
+#include "client/kvctl/base/json.h"
+#include "client/kvctl/base/output.h"
+#include "client/kvctl/commands/parse.h"
+#include "client/kvctl/base/node_redis.h"
+#include "client/kvctl/base/status_view.h"
+#include "client/kvctl/base/terminal.h"
+#include "wire/messages.h"
+
+namespace starling::cli {
+namespace {
+
+using namespace std::chrono_literals;
+using migration::RedisConnection;
+
+struct Finding {
+  bool is_fine = true;
+  std::string text;
+  std::string mend{};  // empty if it is fine, or if the text names it
+};
+
+class Examination {
+ public:
+  explicit Examination(Session& session) : session_(session) {}
+
+  // The error is that of the node itself.
+  std::expected<std::vector<Finding>, Error> run() {
+    const auto status = session_.client().call<std::string>({.code = CommandCode::status});
+    if (!status) {
+      return std::unexpected(status.error());
+    }
+    if (const auto view = parse_status(*status)) {
+      look_at_node(*view);
+      look_at_members(*view);
+      look_at_certificate(*view);
+    }
+    look_at_clock();
+    if (is_paused_) {
+      return std::move(findings_);  // the door for Redis clients would not answer
+    }
+    if (auto redis = open_redis_door(session_)) {
+      look_at_load(*redis);
+      look_at_security_files(*redis);
+      look_at_client_limit(*redis);
+      look_at_directory(*redis);
+    } else {
+      trouble(redis.error().what, redis.error().advice);
+    }
+    return std::move(findings_);
+  }
+
+ private:
+  void fine(std::string text) { findings_.push_back({.text = std::move(text)}); }
+  void trouble(std::string text, std::string mend = {}) {
+    findings_.push_back({.is_fine = false, .text = std::move(text), .mend = std::move(mend)});
+  }
+
+  void look_at_node(const StatusView& view) {
+    if (view.reasons.empty()) {
+      look_at_reads(view);
+    }
+    for (const std::string& reason : view.reasons) {
+      trouble(reason);
+      is_disk_full_ = is_disk_full_ || reason.starts_with("the disk is nearly full");
+    }
+  }
+
+  // The status of a node does not show CLIENT PAUSE.
+  void look_at_reads(const StatusView& view) {
+    const auto read = session_.client().execute(
+        {{.code = CommandCode::exists, .key = std::string(wire::probe_key)}});
+    is_paused_ = !read && (read.error().code == ErrorCode::not_ready ||
+                           read.error().code == ErrorCode::timeout);
+    if (is_paused_) {
+      trouble(read.error().message, "run `kvctl doctor` again when the node serves clients");
+    } else {
+      fine(fmt::format("{} serves clients", view.name));
+    }
+  }
+
+  // Clients go to another member when theirs dies, so each must answer at the address that it
+  // tells.
+  void look_at_members(const StatusView& view) {
+    for (const MemberView& member : view.members) {
+      if (member.self || !member.reachable()) {
+        continue;
+      }
+      if (member.slow) {
+        trouble(fmt::format("{} answers {} too late", member.name, view.name),
+                "look at the load of its machine and at the network between them");
+      }
+      Globals globals = session_.globals();
+      globals.nodes = {member.client};
+      globals.timeout = globals.timeout_or(2s);
+      Session other(std::move(globals));
+      const auto answer = other.client().call<std::string>({.code = CommandCode::status});
+      if (answer) {
+        fine(fmt::format("{} answers at {}", member.name, member.client));
+      } else {
+        trouble(fmt::format("{} is up, but does not answer from here at {}: {}", member.name,
+                            member.client, answer.error().message),
+                "start it with --advertise-client and an address that clients reach, or open the "
+                "port");
+      }
+    }
+  }
+
+  void look_at_certificate(const StatusView& view) {
+    if (view.certificate_expires.empty()) {
+      return;
+    }
+    // The reasons of the node name a certificate that expires soon.
+    fine("the certificate expires at " + view.certificate_expires);
+  }
+
+  void look_at_clock() {
+    timex clock{};
+    if (adjtimex(&clock) == TIME_ERROR || (clock.status & STA_UNSYNC) != 0) {
+      trouble(
+          "nothing keeps the clock of this machine right",
+          "install chrony or systemd-timesyncd; of two concurrent writes the later one is read");
+    } else {
+      fine("the clock of this machine is synchronised");
+    }
+  }
+
+  void unchecked(std::string_view subject, const std::string& error) {
+    trouble(fmt::format("{} could not be checked: {}", subject, error),
+            error.contains("NOPERM") ? "log in as a user who has this right (--user NAME)"
+                                     : "run `kvctl doctor` again when the node serves clients");
+  }
+
+  // Empty if the node does not know the setting.
+  static std::expected<std::string, std::string> setting(RedisConnection& redis,
+                                                         std::string_view name) {
+    const auto reply = redis.call({"CONFIG", "GET", name});
+    if (!reply) {
+      return std::unexpected(reply.error());
+    }
+    return reply->parts.size() == 2 ? reply->parts[1].text : std::string();
+  }
+
+  // The number behind `name` in the answer to INFO; 0 if it is not there.
+  static std::int64_t number_behind(std::string_view info, std::string_view name) {
+    const auto at = info.find(name);
+    const std::string_view rest = at == std::string_view::npos ? "" : info.substr(at + name.size());
+    return parse_count(rest.substr(0, rest.find_first_not_of("0123456789"))).value_or(0);
+  }
+
+  void look_at_load(RedisConnection& redis) {
+    const auto info = redis.call({"INFO", "errorstats", "stats"});
+    if (!info) {
+      unchecked("the load", info.error());
+      return;
+    }
+    const std::int64_t refused = number_behind(info->text, "errorstat_TRYAGAIN:count=") +
+                                 number_behind(info->text, "rejected_native_requests:");
+    if (refused == 0) {
+      return;
+    }
+    trouble(fmt::format("{} requests were refused because the node got more than it could serve",
+                        refused),
+            "send a part of them to other members, or use faster processors; CONFIG RESETSTAT "
+            "begins a new count");
+  }
+
+  void look_at_security_files(RedisConnection& redis) {
+    const auto info = redis.call({"INFO", "server"});
+    if (!info) {
+      unchecked("the security files", info.error());
+      return;
+    }
+    constexpr std::string_view field = "\nsecurity_file_problem_";
+    for (std::string_view rest = info->text; rest.contains(field);) {
+      rest.remove_prefix(rest.find(field) + field.size());
+      rest.remove_prefix(rest.find(':') + 1);
+      trouble(fmt::format("a security file is not in force: {}", rest.substr(0, rest.find('\r'))));
+    }
+  }
+
+  void look_at_client_limit(RedisConnection& redis) {
+    constexpr std::int64_t usual_clients = 10'000;
+    const auto limit = setting(redis, "maxclients");
+    const auto flag = setting(redis, "max-clients");
+    if (!limit || !flag) {
+      unchecked("the limit of clients", limit ? flag.error() : limit.error());
+      return;
+    }
+    const std::int64_t clients = parse_count(*limit).value_or(usual_clients);
+    const std::int64_t wanted = parse_count(*flag).value_or(usual_clients);
+    if (clients < wanted) {
+      trouble(fmt::format("the node takes only {} of {} clients (--max-clients)", clients, wanted),
+              "raise the limit of open files: LimitNOFILE=65536 in the unit, or `ulimit -n 65536`");
+    } else {
+      fine(fmt::format("the node takes {} clients", clients));
+    }
+  }
+
+  void look_at_directory(RedisConnection& redis) {
+    const auto named = setting(redis, "dir");
+    if (!named) {
+      unchecked("the data directory", named.error());
+      return;
+    }
+    const std::string& directory = *named;
+    if (!directory.empty() && std::filesystem::path(directory).is_relative()) {
+      trouble("the data directory could not be checked: the node names it only as " + directory,
+              "upgrade the node, or start it with an absolute --data");
+      return;
+    }
+    std::error_code error;
+    const auto space = std::filesystem::space(directory, error);
+    if (error == std::errc::permission_denied) {
+      trouble(fmt::format("the data directory could not be checked: {}: {}", directory,
+                          error.message()),
+              "run `kvctl doctor` as the user of kvd, on its machine");
+      return;
+    }
+    if (directory.empty() || error) {
+      fine("the data directory is on another machine: run `kvctl doctor` there, too");
+      return;
+    }
+    const std::string free = fmt::format("{} of {} are free at {}", human_bytes(space.available),
+                                         human_bytes(space.capacity), directory);
+    if (is_disk_full_ || space.available < space.capacity / 10) {
+      trouble(free, "make room: the node refuses writes before the disk is full");
+    } else {
+      fine(free);
+    }
+    using std::filesystem::perms;
+    const perms open_to_others = std::filesystem::status(directory, error).permissions() &
+                                 (perms::group_all | perms::others_all);
+    if (!error && open_to_others != perms::none) {
+      trouble("other users of this machine may enter the data directory",
+              "chmod 0700 " + directory);
+    }
+  }
+
+  Session& session_;
+  std::vector<Finding> findings_;
+  bool is_paused_ = false;
+  bool is_disk_full_ = false;  // the node says so; its reserve may be more than a tenth
+};
+
+}  // namespace
+
+int run_doctor(Session& session, const Invocation&) {
+  const Globals& globals = session.globals();
+  const auto findings = Examination(session).run();
+  if (!findings) {
+    return fail(globals, session, "doctor", findings.error());
+  }
+  bool is_fine = true;
+  nlohmann::ordered_json all = nlohmann::ordered_json::array();
+  for (const Finding& finding : *findings) {
+    is_fine = is_fine && finding.is_fine;
+    if (globals.json) {
+      all.push_back({{"fine", finding.is_fine}, {"text", finding.text}, {"mend", finding.mend}});
+      continue;
+    }
+    print_line(fmt::format(
+        "{}  {}", finding.is_fine ? styled(Style::good, "ok  ") : styled(Style::warn, "look"),
+        escaped(finding.text)));
+    if (!finding.mend.empty()) {
+      print_line("      " + escaped(finding.mend));
+    }
+  }
+  if (globals.json) {
+    print_line(json_line(all));
+  }
+  return is_fine ? exit_ok : exit_unhealthy;
+}
+
+}  // namespace starling::cli

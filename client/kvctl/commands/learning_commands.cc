@@ -1,0 +1,48 @@
+// Help, completion and the demo.
+#include "client/kvctl/commands/command_lists.h"
+
+namespace starling::cli {
+
+std::vector<CommandSpec> learning_commands() {
+  return {
+      {.name = "demo",
+       .group = "Learning",
+       .summary = "three real nodes on this machine, guided",
+       .positionals = {},
+       .options = {{"--auto", "", "run through without a keyboard"},
+                   {"--tls", "", "with certificates made for it"},
+                   {"--kvd", "FILE", "the server program (the kvd beside kvctl)"}},
+       .details =
+           "Writes, cuts a node off, writes on both sides, heals, and asks why. Nodes and data "
+           "are gone afterwards, also after Ctrl-C.",
+       .examples = "kvctl demo\nkvctl demo --auto",
+       .run = run_demo},
+      {.name = "help",
+       .group = "Learning",
+       .summary = "explain a command",
+       .positionals =
+           {{.name = "COMMAND", .kind = ArgKind::word, .optional = true, .words = "@commands"}},
+       .options = {},
+       .details = "",
+       .examples = "kvctl help import",
+       .run = run_help},
+      {.name = "completion",
+       .group = "Learning",
+       .summary = "print completions for a shell",
+       .positionals = {{.name = "SHELL", .kind = ArgKind::word, .words = "bash zsh fish"}},
+       .options = {},
+       .details = "For bash, zsh and fish. The Debian package installs them.",
+       .examples = "source <(kvctl completion bash)\nkvctl completion fish | source",
+       .run = run_completion},
+      {.name = "version",
+       .group = "Learning",
+       .summary = "print the version",
+       .positionals = {},
+       .options = {},
+       .details = "",
+       .examples = "kvctl version",
+       .run = run_version},
+  };
+}
+
+}  // namespace starling::cli

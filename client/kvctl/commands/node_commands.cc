@@ -1,0 +1,439 @@
+// Commands about a node or the cluster: status, wait, forget, salvage, partition, heal, health.
+#include <algorithm>
+#include <cstdio>
+#include <thread>
+#include <utility>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <nlohmann/json.hpp>
+
+#include "client/kvctl/base/input.h"
+#include "client/kvctl/base/json.h"
+#include "client/kvctl/base/node_answers.h"
+#include "client/kvctl/base/output.h"
+#include "client/kvctl/base/status_view.h"
+#include "client/kvctl/base/terminal.h"
+
+namespace starling::cli {
+namespace {
+
+using namespace std::chrono_literals;
+using Clock = std::chrono::steady_clock;
+using Json = nlohmann::ordered_json;
+
+std::string padded(std::string_view text, std::size_t width) {
+  // Names may be UTF-8: count characters, not bytes.
+  const auto characters = static_cast<std::size_t>(std::ranges::count_if(
+      text, [](char byte) { return (static_cast<unsigned char>(byte) & 0xC0u) != 0x80u; }));
+  return std::string(text) + std::string(width > characters ? width - characters : 0, ' ');
+}
+
+std::string styled_state(const std::string& state, std::size_t width) {
+  const Style style = state == "up" || state == "this node" ? Style::good
+                      : state == "cut"                      ? Style::warn
+                      : state == "left"                     ? Style::dim
+                                                            : Style::bad;
+  return styled(style, padded(state, width));
+}
+
+void print_status(const StatusView& view, bool wants_digests) {
+  print_line(fmt::format(
+      "cluster {}, asked {}: {}", styled(Style::bold, escaped(view.cluster)),
+      styled(Style::bold, escaped(view.name)),
+      view.ready_for_writes ? styled(Style::good, "ready") : styled(Style::bad, "not ready")));
+  for (const std::string& reason : view.reasons) {
+    print_line(fmt::format("  {}", escaped(reason)));
+  }
+  if (!view.digest.empty()) {
+    print_line(fmt::format("digest  {}{}", escaped(view.digest),
+                           view.cells >= 0 ? fmt::format("  over {} cells", view.cells) : ""));
+  } else if (wants_digests && view.ready) {
+    print_line(
+        "digest  not ready in time, so equal versions are not proved to be equal data; --timeout "
+        "waits longer");
+  }
+  if (!view.certificate_expires.empty()) {
+    print_line(fmt::format("certificate valid until {}", escaped(view.certificate_expires)));
+  }
+  std::size_t name_width = 6;
+  std::size_t client_width = 6;
+  for (const MemberView& member : view.members) {
+    name_width = std::max(name_width, member.name.size());
+    client_width = std::max(client_width, member.client.size());
+  }
+  print_line(styled(Style::dim,
+                    fmt::format("\n{}  {}  state      lags by  ahead by  heard       data",
+                                padded("member", name_width), padded("client", client_width))));
+  for (const MemberView& member : view.members) {
+    const std::string last_heard = member.self ? "-"
+                                   : member.last_heard_ms < 0
+                                       ? "never"
+                                       : fmt::format("{} ms ago", member.last_heard_ms);
+    // A node forgets at a restart which operations the others had confirmed.
+    const auto count = [&](std::int64_t ops) {
+      return member.self || member.last_heard_ms >= 0 ? std::to_string(ops) : "?";
+    };
+    const bool equal = member.self || member.version_equal;
+    const std::string data = !member.reachable()                            ? "unknown"
+                             : !equal                                       ? "on its way"
+                             : member.digest.empty() || view.digest.empty() ? "equal version"
+                             : member.digest == view.digest                 ? "equal"
+                                                                            : "DIFFERENT";
+    print_line(fmt::format("{}  {}  {}  {:>7}  {:>8}  {:<10}  {}",
+                           padded(escaped(member.name), name_width),
+                           padded(escaped(member.client), client_width),
+                           styled_state(member.self ? "this node" : member.state, 9),
+                           count(member.behind_ops), count(member.ahead_ops), last_heard,
+                           data == "DIFFERENT" ? styled(Style::bad, data) : data));
+  }
+}
+
+std::vector<std::string> names(const StatusView& view, bool (*pick)(const MemberView&)) {
+  std::vector<std::string> list;
+  for (const MemberView& member : view.members) {
+    if (pick(member)) {
+      list.push_back(member.name);
+    }
+  }
+  return list;
+}
+
+// Lists the reachable members that are not known to be equal, each with its difference.
+std::string laggards(const StatusView& view) {
+  std::string list;
+  for (const MemberView& member : view.members) {
+    if (member.self || !member.reachable() || member.converged) {
+      continue;
+    }
+    list += fmt::format("{}{}", list.empty() ? "" : "; ", member.name);
+    if (member.behind_ops > 0 || member.ahead_ops > 0) {
+      list += fmt::format(" (lacks {} ops of {}, has {} it lacks)", member.behind_ops, view.name,
+                          member.ahead_ops);
+    } else if (member.version_equal && !member.digest.empty() && !view.digest.empty() &&
+               member.digest != view.digest) {
+      list += " (equal version, DIFFERENT digest)";
+    } else {
+      list += " (has the same writes; its digest was not ready in time)";
+    }
+  }
+  return list;
+}
+
+bool knows_of_nothing_missing(const StatusView& view) {
+  return std::ranges::all_of(view.members, [](const MemberView& member) {
+    return !member.reachable() || member.version_equal;
+  });
+}
+
+int change_links(Session& session, const Invocation& call, CommandCode code, std::string_view done,
+                 std::int64_t number = 0) {
+  const Globals& globals = session.globals();
+  const auto reply = session.client().execute(
+      {{.code = code, .db = 0, .key = {}, .args = call.args, .number = number}});
+  if (!reply) {
+    return fail(globals, session, call.command->name, reply.error());
+  }
+  if (globals.json) {
+    const auto* text = std::get_if<std::string>(&reply->values.front());
+    print_line(text != nullptr ? *text : json_line(Json{{"result", "ok"}, {"members", call.args}}));
+    return exit_ok;
+  }
+  print_line(fmt::format(
+      "{} {}", done,
+      call.args.empty() ? "all members" : fmt::format("{}", fmt::join(call.args, ", "))));
+  return exit_ok;
+}
+
+// The names of the members in this state; empty if the node does not answer.
+std::vector<std::string> members_in_state(Session& session, std::string_view state) {
+  std::vector<std::string> names;
+  const auto answer = ask(session, {.code = CommandCode::status});
+  if (const auto view = answer ? parse_status(*answer) : std::unexpected(std::string()); view) {
+    for (const MemberView& member : view->members) {
+      if (member.state == state) {
+        names.push_back(member.name);
+      }
+    }
+  }
+  return names;
+}
+
+// `last` is the latest status that the node has sent.
+Failure not_converged(Session& session, StatusView last) {
+  // A member that does not answer delays the digests. The status without them still tells which
+  // members lag.
+  const auto plain = ask(session, {.code = CommandCode::status}, {.deadline = 500ms});
+  if (auto view = plain ? parse_status(*plain) : std::unexpected(std::string()); view) {
+    view->digest = last.digest;
+    last = std::move(*view);
+  }
+  const std::string why = last.reasons.empty() ? "" : ": " + escaped(last.reasons.front());
+  const std::string who = last.stalled.empty() ? laggards(last) : escaped(last.stalled);
+  return {.exit = exit_unhealthy,
+          .code = "not_converged",
+          .what = fmt::format("wait: not converged after {} ms: {}",
+                              session.globals().timeout_or(10s).count(),
+                              last.name.empty() ? "the node has not answered"
+                              : !last.ready     ? last.name + " is not ready" + why
+                              : !who.empty()    ? who
+                                                : "no member answered in time"),
+          .where = fmt::format("{} ({})", session.where(), last.name),
+          .cause = "writes are still coming in, a link is cut, or a node is slow",
+          .advice = "see `kvctl status`; `kvctl heal` restores cut links"};
+}
+
+int report_convergence(const Globals& globals, const Invocation& call, const StatusView& last,
+                       std::chrono::milliseconds took) {
+  const auto equal = names(last, [](const MemberView& m) { return m.reachable(); });
+  const auto away = names(last, [](const MemberView& m) { return m.is_away(); });
+  const int exit = !away.empty() && call.has("--all") ? exit_member_away : exit_ok;
+  if (globals.json) {
+    print_line(Json{
+        {"converged", true},
+        {"after_ms", took.count()},
+        {"digest", last.digest},
+        {"members", equal},
+        {"unreachable",
+         away}}.dump());
+    return exit;
+  }
+  const auto listed = [](const std::vector<std::string>& list) {
+    return escaped(fmt::format("{}", fmt::join(list, ", ")));
+  };
+  print_line(fmt::format("converged after {} ms: {}{}", took.count(), listed(equal),
+                         away.empty() ? "" : "; not reachable: " + listed(away)));
+  return exit;
+}
+
+}  // namespace
+
+int run_status(Session& session, const Invocation& call) {
+  const Globals& globals = session.globals();
+  const bool digests = !call.has("--no-digest");
+  // A digest takes a read of all data, and a member that does not answer delays it. After a timeout
+  // the status is requested without digests.
+  auto answer = ask(session, {.code = CommandCode::status, .number = digests ? 1 : 0},
+                    {.deadline = globals.timeout_or(5s) * 4 / 5});
+  if (digests && !answer && answer.error().code == ErrorCode::timeout) {
+    answer =
+        ask(session, {.code = CommandCode::status},
+            {.deadline = std::max<std::chrono::milliseconds>(globals.timeout_or(5s) / 5, 1ms)});
+  }
+  if (!answer) {
+    return fail(globals, session, "status", answer.error());
+  }
+  if (globals.json) {
+    print_line(*answer);
+    return exit_ok;
+  }
+  const auto view = parse_status(*answer);
+  if (!view) {
+    return fail(globals, damaged_answer("status", view.error(), session.where()));
+  }
+  print_status(*view, digests);
+  return exit_ok;
+}
+
+int run_wait(Session& session, const Invocation& call) {
+  const Globals& globals = session.globals();
+  if (call.args.front() != "converged") {
+    return fail(globals, usage_failure(fmt::format("wait: cannot wait for '{}'", call.args.front()),
+                                       "kvctl wait converged --timeout 30s"));
+  }
+  const auto begin = Clock::now();
+  const auto end = begin + globals.timeout_or(10s);
+  auto pause = 20ms;
+  StatusView last;
+  // A digest costs each member a checkpoint and a read of all cells, which delays the missing
+  // operations. So it is requested only when nothing seems to be missing.
+  bool with_digest = false;
+  for (;;) {
+    const auto left = std::chrono::duration_cast<std::chrono::milliseconds>(end - Clock::now());
+    const auto answer = ask(session,
+                            {.code = CommandCode::status,
+                             .db = 0,
+                             .key = {},
+                             .args = {},
+                             .number = with_digest ? 1 : 0},
+                            {.deadline = std::max<std::chrono::milliseconds>(left, 1ms)});
+    if (!answer && answer.error().code != ErrorCode::timeout && last.members.empty()) {
+      return fail(globals, session, "wait", answer.error());
+    }
+    if (answer) {
+      auto view = parse_status(*answer);
+      if (!view) {
+        return fail(globals, damaged_answer("wait", view.error(), session.where()));
+      }
+      last = std::move(*view);
+      if (with_digest && last.ready && last.converged) {
+        break;
+      }
+      const bool is_news =
+          !std::exchange(with_digest, last.ready && knows_of_nothing_missing(last));
+      if (with_digest && is_news) {
+        continue;
+      }
+    }
+    if (Clock::now() + pause >= end) {
+      return fail(globals, not_converged(session, std::move(last)));
+    }
+    std::this_thread::sleep_for(pause);
+    pause = std::min<std::chrono::milliseconds>(pause * 2, 200ms);
+  }
+  const auto took = std::chrono::duration_cast<std::chrono::milliseconds>(Clock::now() - begin);
+  return report_convergence(globals, call, last, took);
+}
+
+int run_forget(Session& session, const Invocation& call) {
+  return change_links(session, call, CommandCode::forget, "nobody waits any more for",
+                      call.has("--force") ? 1 : 0);
+}
+
+// The address for clients of the member with this name. Other text is an address already.
+Result<std::string> address_of(Session& session, const std::string& member) {
+  if (member.contains(':')) {
+    return member;
+  }
+  const auto answer = ask(session, {.code = CommandCode::status});
+  if (!answer) {
+    return answer;
+  }
+  if (const auto view = parse_status(*answer)) {
+    for (const MemberView& known : view->members) {
+      if (known.name == member && !known.client.empty()) {
+        return known.client;
+      }
+    }
+  }
+  return member;
+}
+
+// Works in pages, so that neither side has to keep everything in memory.
+int run_salvage(Session& session, const Invocation& call) {
+  const Globals& globals = session.globals();
+  const auto address = address_of(session, call.args.front());
+  if (!address) {
+    return fail(globals, session, "salvage", address.error());
+  }
+  Globals of_member = globals;
+  of_member.nodes = {*address};
+  Session member(std::move(of_member));
+  const auto coverage = ask(member, {.code = CommandCode::taken});
+  if (!coverage) {
+    return fail(globals, member, "salvage", coverage.error());
+  }
+  std::uint64_t bytes = 0;
+  for (std::vector<std::string> args{*coverage};; args.clear()) {
+    const auto page = session.client().call<std::vector<std::string>>(
+        {.code = CommandCode::salvage, .db = 0, .key = {}, .args = args, .number = 0});
+    if (!page) {
+      Failure failure = describe(page.error(), "salvage", session.where(), session.greeted());
+      if (page.error().message.contains("use `kvctl ")) {  // the remedy is in it
+        failure.cause.clear();
+        failure.advice.clear();
+      }
+      return fail(globals, failure);
+    }
+    if (page->empty()) {
+      break;
+    }
+    for (const std::string& run : *page) {
+      bytes += run.size();
+    }
+    const auto adopted = member.client().execute(
+        {{.code = CommandCode::adopt, .db = 0, .key = {}, .args = *page, .number = 0}});
+    if (!adopted) {
+      return fail(globals, member, "salvage", adopted.error());
+    }
+  }
+  print_line(globals.json ? Json{{"bytes", bytes}}.dump()
+             : bytes == 0 ? std::string("there is nothing that only this node has")
+                          : fmt::format("{} has taken {} bytes of entries that only this node had",
+                                        member.where(), bytes));
+  return exit_ok;
+}
+
+int run_partition(Session& session, const Invocation& call) {
+  return change_links(session, call, CommandCode::partition, "cut off from");
+}
+
+// Why the links of a node are down although nobody has cut them there.
+std::string reason_of_silence(Session& session) {
+  const auto answer = ask(session, {.code = CommandCode::status});
+  if (const auto view = answer ? parse_status(*answer) : std::unexpected(std::string()); view) {
+    const auto refused = std::ranges::find_if(view->reasons, [](const std::string& reason) {
+      return reason.contains("refuse this node for good");
+    });
+    if (refused != view->reasons.end()) {
+      return *refused;
+    }
+  }
+  return "a node may be down, or have cut the link itself (`kvctl heal` there)";
+}
+
+// People type `kvctl heal && kvctl wait converged`. So heal returns only when the links are up
+// again; otherwise `wait` would call the other members unreachable. It waits at most two seconds,
+// and only for links that were cut at this node.
+int run_heal(Session& session, const Invocation& call) {
+  constexpr auto patience = 2s;
+  const std::vector<std::string> cut_members = members_in_state(session, "cut");
+  const int exit = change_links(session, call, CommandCode::heal, "links restored to");
+  const auto end = Clock::now() + patience;
+  const auto still_down = [&] {
+    std::vector<std::string> down = members_in_state(session, "down");
+    std::erase_if(down, [&](const std::string& name) {
+      return std::ranges::find(cut_members, name) == cut_members.end();
+    });
+    return down;
+  };
+  std::vector<std::string> down;
+  // A node that has cut the link itself accepts a connection before it refuses it. So the links
+  // must be up in two checks in a row.
+  for (int up = 0; exit == exit_ok && !cut_members.empty() && up < 2 && Clock::now() < end;) {
+    down = still_down();
+    up = down.empty() ? up + 1 : 0;
+    std::this_thread::sleep_for(10ms);
+  }
+  if (!down.empty() && !session.globals().json) {
+    print_line(escaped(fmt::format("not connected yet: {}; {}", fmt::join(down, ", "),
+                                   reason_of_silence(session))));
+  }
+  return exit;
+}
+
+int run_health(Session& session, const Invocation& /*call*/) {
+  const Globals& globals = session.globals();
+  const auto answer =
+      ask(session, {.code = CommandCode::status, .db = 0, .key = {}, .args = {}, .number = 0});
+  if (!answer) {
+    Failure failure = describe(answer.error(), "health", session.where(), session.greeted());
+    failure.exit = exit_unhealthy;
+    return fail(globals, failure);
+  }
+  const auto view = parse_status(*answer);
+  if (!view || !view->ready_for_writes) {
+    return fail(globals,
+                {.exit = exit_unhealthy,
+                 .code = "not_ready",
+                 .what = fmt::format("health: the node is not ready{}",
+                                     view && !view->reasons.empty()
+                                         ? fmt::format(": {}", fmt::join(view->reasons, "; "))
+                                         : ""),
+                 .where = session.where(),
+                 .cause = {},
+                 .advice = "wait, or see `kvctl status`"});
+  }
+  if (globals.json) {
+    print_line(Json{{"ready", true}, {"reasons", view->reasons}}.dump());
+    return exit_ok;
+  }
+  print_line("ready");
+  for (const std::string& reason :
+       view->reasons) {  // problems of a node that is ready nevertheless
+    print_line("  " + escaped(reason));
+  }
+  return exit_ok;
+}
+
+}  // namespace starling::cli

@@ -1,0 +1,34 @@
+// Parses the command line. No other file uses CLI11.
+#pragma once
+
+#include <chrono>
+#include <expected>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "client/kvctl/base/command.h"
+
+namespace starling::cli {
+
+struct Parsed {
+  Globals globals;
+  Invocation call;    // call.command is nullptr if the command line has no command
+  bool help = false;  // the command line has --help
+};
+
+// Options may stand before and after the command and its arguments. `--` ends the options, but a
+// negative number needs no `--` before it. The error is a sentence; the exit code is then 2.
+// `shell`: the options of a shell, which a line of it may change except for those of the
+// connection.
+[[nodiscard]] std::expected<Parsed, std::string> parse(std::vector<std::string> args,
+                                                       const std::optional<Globals>& shell = {});
+
+// Looks for `-o json` in a command line that `parse` may refuse. nullopt: it names no output.
+[[nodiscard]] std::optional<bool> asks_for_json(const std::vector<std::string>& args);
+
+// "10s", "500ms", "2m", "1h"
+[[nodiscard]] std::optional<std::chrono::milliseconds> parse_duration(std::string_view text);
+
+}  // namespace starling::cli

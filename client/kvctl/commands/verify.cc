@@ -1,0 +1,188 @@
+// verify and repair: read all stored data at every member and compare it.
+#include <cstdint>
+#include <ranges>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <fmt/format.h>
+#include <nlohmann/json.hpp>
+
+#include "client/kvctl/base/input.h"
+#include "client/kvctl/commands/member_comparison.h"
+#include "client/kvctl/base/node_answers.h"
+#include "client/kvctl/base/output.h"
+#include "client/kvctl/base/status_view.h"
+#include "client/kvctl/base/terminal.h"
+
+namespace starling::cli {
+namespace {
+
+using Json = nlohmann::ordered_json;
+
+constexpr std::int64_t usual_rate = 64;
+
+std::string field_text(const Json& line, const char* name) {
+  const auto found = line.find(name);
+  return found == line.end()  ? std::string()
+         : found->is_string() ? found->get<std::string>()
+                              : found->dump();
+}
+
+// The addressed node comes first.
+std::vector<MemberCheck> members_of(Session& session, const StatusView& view, std::int64_t rate) {
+  std::vector<MemberCheck> members;
+  for (const MemberView& member : view.members) {
+    if (!member.self && (member.state != "up" || member.client.empty())) {
+      continue;
+    }
+    Globals globals = session.globals();
+    if (!member.self) {
+      globals.nodes = {member.client};
+    }
+    members.emplace(member.self ? members.begin() : members.end(), member.name, std::move(globals),
+                    rate);
+  }
+  return members;
+}
+
+struct Findings {
+  Json damaged = Json::array();
+  Json diverged = Json::array();
+  std::set<std::string> lagging;  // members that could not be compared
+
+  [[nodiscard]] bool is_intact() const { return damaged.empty() && diverged.empty(); }
+  [[nodiscard]] bool is_sound() const { return is_intact() && lagging.empty(); }
+};
+
+void print_as_json(const std::vector<MemberCheck>& members, const Findings& findings) {
+  Json read = Json::array();
+  for (const MemberCheck& member : members) {
+    read.push_back({{"name", member.name()}, {"cells", member.cells()}});
+  }
+  const Json all{{"sound", findings.is_sound()},
+                 {"read", read},
+                 {"damaged", findings.damaged},
+                 {"diverged", findings.diverged},
+                 {"lagging", findings.lagging}};
+  print_line(all.dump());
+}
+
+void print_as_text(const std::vector<MemberCheck>& members, const Findings& findings) {
+  for (const Json& line : findings.damaged) {
+    print_line(escaped(fmt::format("{}: {}{}", field_text(line, "member"),
+                                   line.contains("key") ? field_text(line, "key") + ": " : "",
+                                   field_text(line, "problem"))));
+  }
+  for (const Json& line : findings.diverged) {
+    print_line(
+        escaped(fmt::format("{} and {}: {} is different", line["between"][0].get<std::string>(),
+                            line["between"][1].get<std::string>(), field_text(line, "key"))));
+  }
+  for (const MemberCheck& member : members) {
+    print_line(escaped(fmt::format("{}: {} cells read", member.name(), member.cells())));
+  }
+  if (findings.is_sound()) {
+    print_line(members.size() > 1 ? "no damage, and all are equal" : "no damage");
+  }
+}
+
+// Requires that the findings are not sound.
+Failure failure_of(const Findings& findings, Session& session) {
+  if (findings.is_intact()) {
+    return {.exit = exit_unhealthy,
+            .code = "behind",
+            .what = "verify: no damage, but " + *findings.lagging.begin() +
+                    " lacks writes of another member and cannot be compared",
+            .where = session.where(),
+            .cause = "it is catching up, its disk is full, or it runs an older version",
+            .advice =
+                "`kvctl health` at that node says why; verify again after `kvctl wait converged`"};
+  }
+  return {.exit = exit_unhealthy,
+          .code = "damaged",
+          .what = "verify: stored data is damaged or has diverged",
+          .where = session.where(),
+          .cause = "a disk or memory that does not keep what it is given",
+          .advice =
+              "a node that has found damage takes the state of another member by "
+              "itself; `kvctl -n NODE repair` makes any other do so"};
+}
+
+}  // namespace
+
+int run_verify(Session& session, const Invocation& call) {
+  const Globals& globals = session.globals();
+  std::int64_t rate = usual_rate;
+  if (call.has("--rate")) {
+    const auto rate_option = parse_count(call.option("--rate"));
+    if (!rate_option || *rate_option == 0 || *rate_option > 4096) {
+      return fail(globals, usage_failure("verify: --rate wants MiB per second, from 1 to 4096",
+                                         "kvctl help verify"));
+    }
+    rate = *rate_option;
+  }
+  const auto answer = session.client().call<std::string>({.code = CommandCode::status});
+  if (!answer) {
+    return fail(globals, session, "verify", answer.error());
+  }
+  const auto view = parse_status(*answer);
+  if (!view) {
+    return fail(globals, damaged_answer("verify", view.error(), session.where()));
+  }
+  std::vector<MemberCheck> members = members_of(session, *view, rate);
+  if (const auto read = read_members(members); !read) {
+    return fail(globals, read.error().member->session(), "verify", read.error().error);
+  }
+  Findings findings;
+  for (MemberCheck& other : members | std::views::drop(1)) {
+    const auto found = compare_members(members.front(), other);
+    if (!found) {
+      return fail(globals, found.error().member->session(), "verify", found.error().error);
+    }
+    if (!found->lagging.empty()) {
+      findings.lagging.insert(found->lagging);
+    }
+    for (const std::string& key : found->diverged) {
+      Json line = Json::parse(key);
+      line["between"] = {members.front().name(), other.name()};
+      findings.diverged.push_back(std::move(line));
+    }
+  }
+  for (const MemberCheck& member : members) {
+    for (Json problem : member.problems()) {
+      problem["member"] = member.name();
+      findings.damaged.push_back(std::move(problem));
+    }
+  }
+  if (globals.json) {
+    print_as_json(members, findings);
+    return findings.is_sound() ? exit_ok : exit_unhealthy;
+  }
+  print_as_text(members, findings);
+  return findings.is_sound() ? exit_ok : fail(globals, failure_of(findings, session));
+}
+
+int run_repair(Session& session, const Invocation& /*call*/) {
+  const Globals& globals = session.globals();
+  const auto done = session.client().execute(
+      {{.code = CommandCode::repair, .db = 0, .key = {}, .args = {}, .number = 0}});
+  if (!done && done.error().message.starts_with("no other member")) {
+    Failure failure = describe(done.error(), "repair", session.where());
+    failure.cause = "a node repairs its state only by that of another member";
+    failure.advice =
+        "start another member; a sole member needs `kvctl restore` of a backup into an empty "
+        "directory";
+    return fail(globals, failure);
+  }
+  if (!done) {
+    return fail(globals, session, "repair", done.error());
+  }
+  print_line(globals.json ? Json{{"repairing", true}}.dump()
+                          : std::string("the state of another member takes the place of this "
+                                        "node's; `kvctl status` says how far it is"));
+  return exit_ok;
+}
+
+}  // namespace starling::cli

@@ -1,0 +1,144 @@
+#include "client/kvctl/export/export_redis.h"
+
+#include <chrono>
+#include <cstdint>
+#include <expected>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <fmt/format.h>
+
+#include "client/kvctl/base/output.h"
+#include "client/kvctl/base/node_redis.h"
+#include "client/kvctl/base/terminal.h"
+#include "client/kvctl/redis/redis_source.h"
+#include "client/kvctl/export/export_pages.h"
+#include "client/kvctl/load/function_libraries.h"
+#include "client/kvctl/load/import_messages.h"
+#include "client/kvctl/load/import_options.h"
+#include "client/kvctl/export/redis_target.h"
+#include "client/kvctl/import/text/ndjson.h"
+
+namespace starling::cli {
+namespace {
+
+// Asks the node for the consumer groups of streams, through its door for Redis clients.
+class StreamStates {
+ public:
+  explicit StreamStates(Session& session) : session_(session) {}
+
+  std::expected<std::vector<std::vector<std::string>>, std::string> of(std::uint8_t db,
+                                                                       const std::string& key) {
+    if (!door_) {
+      auto opened = open_redis_door(session_);
+      if (!opened) {
+        return std::unexpected(opened.error().what);
+      }
+      door_.emplace(std::move(*opened));
+    }
+    if (const auto selected = door_->call({"SELECT", std::to_string(db)}); !selected) {
+      return std::unexpected(selected.error());
+    }
+    std::vector<std::vector<std::string>> commands;
+    migration::RedisSource source(*door_, {.wants_db = {},
+                                           .pattern = {},
+                                           .now_ms = unix_ms,
+                                           .take =
+                                               [&](migration::RedisPart part) {
+                                                 commands = std::move(part.commands);
+                                                 return true;
+                                               },
+                                           .page_done = {},
+                                           .key_done = {}});
+    if (const auto read = source.read_state_of_stream(key); !read) {
+      return std::unexpected(read.error());
+    }
+    refusals_.add(source.left_out());
+    return commands;
+  }
+
+  // The parts of streams that the node has not shown to this user.
+  [[nodiscard]] const migration::LeftOut& refusals() const { return refusals_; }
+
+ private:
+  Session& session_;
+  std::optional<migration::RedisConnection> door_;
+  migration::LeftOut refusals_;
+};
+
+std::expected<void, std::string> export_libraries(Session& session, RedisTarget& target) {
+  auto door = open_redis_door(session);
+  const auto libraries = door ? ask_libraries(*door) : std::unexpected(door.error().what);
+  if (!libraries) {
+    target.leave_out("function libraries that the node may have: " + libraries.error());
+    return {};
+  }
+  for (const std::string& code : *libraries) {
+    if (auto loaded = target.load_library(code); !loaded) {
+      return loaded;
+    }
+  }
+  return {};
+}
+
+}  // namespace
+
+int export_to_redis(Session& session, const Invocation& call) {
+  const Globals& globals = session.globals();
+  const auto server = redis_server(call, "--to-redis");
+  if (!server) {
+    return fail(globals, server.error());
+  }
+  const auto broken = [&](const std::string& error) {
+    return fail(globals,
+                redis_failure("export", *server, error,
+                              "run the same command again: what was written is written anew"));
+  };
+  auto target = RedisTarget::open(*server, redis_patience);
+  if (!target) {
+    return broken(target.error());
+  }
+  StreamStates streams(session);
+  target->set_stream_state(
+      [&](std::uint8_t db, const std::string& key) { return streams.of(db, key); });
+  Progress progress(0, Progress::Unit::keys);
+  ExportPages pages(session);
+  do {
+    const std::int64_t asked_at_ms = unix_ms();
+    const auto page = pages.next(asked_at_ms);
+    if (!page) {
+      progress.clear();
+      return fail(globals, session, "export", page.error());
+    }
+    // Wait for the page before only now: the Redis applied it while we read the next one.
+    auto written = target->settle();
+    for (const std::string& line : *page) {
+      if (!written) {
+        break;
+      }
+      if (const auto parsed = parse_ndjson(line, 0)) {
+        written = target->write(*parsed, asked_at_ms);
+      } else {
+        target->leave_out(parsed.error());
+      }
+    }
+    if (!written) {
+      progress.clear();
+      return broken(written.error());
+    }
+    progress.show(target->keys(), target->keys());
+  } while (pages.has_more());
+  auto settled = target->finish();
+  settled = settled ? export_libraries(session, *target) : settled;
+  progress.clear();
+  if (!settled) {
+    return broken(settled.error());
+  }
+  migration::LeftOut left_out = target->left_out();
+  left_out.add(streams.refusals());
+  return report(globals, {.done = "exported", .keys = target->keys(), .left_out = left_out});
+}
+
+}  // namespace starling::cli

@@ -1,0 +1,613 @@
+#include "client/kvctl/follow/followed_server.h"
+
+#include <algorithm>
+#include <set>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include <fmt/format.h>
+
+#include "client/kvctl/base/terminal.h"
+#include "client/kvctl/redis/replication/plain_changes.h"
+#include "client/kvctl/redis/replication/rdb_reader.h"
+#include "client/kvctl/redis/redis_source.h"
+#include "client/kvctl/load/import_messages.h"
+#include "client/kvctl/load/key_loader.h"
+
+namespace starling::cli {
+
+using migration::RedisPart;
+using migration::Replica;
+
+constexpr std::chrono::seconds question_patience(2);  // for questions between the changes
+
+namespace {
+
+// The node of the last run may have later changes than the mark here says. Waits until they are
+// here.
+std::optional<Failure> await_last_node(const FollowContext& context, const std::string& name) {
+  const auto end = std::chrono::steady_clock::now() + context.options.loader.retry_for;
+  while (true) {
+    const StatusView status = status_of_node(context.session);
+    const auto member = std::ranges::find_if(status.members, [&](const MemberView& one) {
+      return one.name == name && !one.self &&
+             (one.is_away() || (one.reachable() && one.ahead_ops > 0));
+    });
+    if (member == status.members.end()) {
+      return std::nullopt;
+    }
+    if (member->is_away()) {
+      // The node suggests it only for a member that no other one hears.
+      const std::string forget = fmt::format("`kvctl forget {}`", name);
+      const bool may_forget = std::ranges::any_of(
+          status.reasons, [&](const std::string& reason) { return reason.contains(forget); });
+      return import_failure(
+          fmt::format("import: the last run wrote to the node {}, which is away; it may have later "
+                      "changes, which would count twice when it returns",
+                      name),
+          fmt::format("run the same command again when {} is back with its directory{}", name,
+                      may_forget ? ", or after " + forget : ""));
+    }
+    if (context.is_stopped() || std::chrono::steady_clock::now() > end) {
+      return import_failure(
+          fmt::format(
+              "import: the last run wrote to the node {}, whose writes have not all arrived here; "
+              "changes would count twice",
+              name),
+          fmt::format("run the same command again, best at {}", name));
+    }
+    std::this_thread::sleep_for(std::chrono::milliseconds(50));
+  }
+}
+
+}  // namespace
+
+FollowedServer::FollowedServer(FollowContext& context, migration::RedisServer server)
+    : context_(context),
+      server_(std::move(server)),
+      name_(server_.url.address()),
+      applier_(context.session, context.options.selection,
+               {.retry_for = context.options.loader.retry_for,
+                .is_strict = context.options.loader.is_strict,
+                .is_stopped = context.is_stopped,
+                .mark_key = fmt::format("follow {} {}", name_, context.options.selection.name()),
+                .filter = [this](std::uint32_t db,
+                                 migration::Words& words) -> std::vector<migration::KeyName> {
+                  if (!context_.holders) {
+                    return {};
+                  }
+                  auto takeover = context_.holders->filter(name_, db, words, context_.reads);
+                  if (takeover.happened) {
+                    context_.apply_earlier_changes(name_);
+                  }
+                  return std::move(takeover.new_keys);
+                },
+                .holds =
+                    [this](const migration::KeyName& key) {
+                      return !context_.holders || context_.holders->holds(name_, key);
+                    },
+                .trimmed_slots =
+                    [this](const migration::SlotSet& slots) {
+                      imports_.restart(slots);
+                      return context_.holders ? context_.holders->stale_slots(name_, slots) : slots;
+                    },
+                .read = [this](std::uint32_t db,
+                               const std::string& key) { return read_key(db, key); }}) {}
+
+Failure FollowedServer::unreachable(const std::string& error) const {
+  return redis_failure("import", server_, error,
+                       "run the same command again: it goes on where it stood");
+}
+
+Failure FollowedServer::incomplete() const {
+  const std::string reason = replica_->error().empty() ? side_error_ : replica_->error();
+  return import_failure(
+      fmt::format("import: there is no connection to the Redis at {} ({}); all that it has sent is "
+                  "here, but changes that it may have written later are missing",
+                  address(), reason),
+      "when it answers again, run the same command again: it goes on where it stood");
+}
+
+Failure FollowedServer::stopped() const {
+  return import_failure(fmt::format("import: stopped during the full copy of {}", address()),
+                        "run the same command again: it begins the copy again");
+}
+
+std::expected<std::optional<StoredMark>, Failure> FollowedServer::last_place(bool is_fresh) {
+  if (is_fresh && replica_) {
+    return std::nullopt;  // the place is of this run
+  }
+  auto found = applier_.mark();
+  // A new copy would not replace the later changes of that node either.
+  for (std::string awaited; found && *found && (*found)->node != awaited; found = applier_.mark()) {
+    awaited = (*found)->node;
+    if (auto failure = await_last_node(context_, awaited)) {
+      return std::unexpected(std::move(*failure));
+    }
+  }
+  const auto is_emptied = found && *found && !is_fresh ? applier_.is_emptied() : false;
+  if (!found || !is_emptied) {
+    return std::unexpected(
+        describe(found ? is_emptied.error() : found.error(), "import", context_.session.where()));
+  }
+  if (*is_emptied) {
+    context_.tell(
+        "the keys of the last run were flushed here, or have expired; copying everything again");
+  }
+  return is_fresh || *is_emptied ? std::nullopt : *found;
+}
+
+FollowedServer::Ended FollowedServer::start(bool is_fresh) {
+  reader_.reset();  // the server may have closed it since the last start
+  const auto redis = ask(reader_, redis_patience);
+  const auto head = redis ? migration::ask_head(**redis) : std::unexpected(redis.error());
+  auto streams = head ? migration::ask_streams(**redis) : std::unexpected(head.error());
+  if (!streams) {
+    return unreachable(streams.error());
+  }
+  streams_at_start_ = std::move(*streams);
+  if (auto taken = context_.lease.take(head->stream); !taken) {
+    return taken.error();
+  }
+  head_at_start_ = head->offset;
+  const auto place = last_place(is_fresh);
+  if (!place) {
+    return place.error();
+  }
+  const ChangeMark* const mark = *place ? &(*place)->at : nullptr;
+  replica_.reset();
+  parser_ = {};
+  changes_ = {};
+  imports_.clear();
+  applier_.set_resumable(true);
+  goal_.reset();
+  before_.reset();
+  head_.reset();
+  unresponsive_since_.reset();
+  auto replica = Replica::start(
+      server_,
+      mark ? migration::StreamPosition{mark->stream, mark->offset} : migration::StreamPosition{},
+      {.retry_for = context_.options.loader.retry_for, .timeout = redis_patience});
+  if (!replica) {
+    return unreachable(replica.error());
+  }
+  replica_ = std::move(*replica);
+  if (auto taken = context_.lease.take(replica_->stream()); !taken) {  // the first copy begins one
+    return taken.error();
+  }
+  const bool goes_on = mark && !replica_->has_copy();
+  db_ = goes_on ? mark->db : 0;
+  applier_.set_backlog_end(goes_on ? head_at_start_ : 0);
+  if (goes_on) {
+    context_.tell("going on where the last run stood");
+    if ((*place)->has_unnamed_losses) {
+      left_out_.note(
+          "data that an earlier run has left out, and ended before it could name; --fresh names it",
+          "");
+    }
+  } else if (mark) {
+    context_.tell(fmt::format(
+        "{}; copying everything again. Keys that were deleted there meanwhile stay here",
+        mark->stream == ChangeMark::no_stream
+            ? "the last run has ended at a place from which no run can go on"
+            : "the server has forgotten the changes since the last run"));
+  }
+  return std::nullopt;
+}
+
+FollowedServer::Ended FollowedServer::await_copy() {
+  while (replica_->has_copy()) {
+    if (context_.is_stopped()) {
+      return stopped();
+    }
+    if (!replica_->copy().is_complete()) {
+      std::this_thread::sleep_for(std::chrono::milliseconds(10));
+    } else if (!replica_->has_lost_copy()) {
+      break;
+    } else if (auto ended = begin_again()) {
+      return ended;
+    }
+  }
+  return std::nullopt;
+}
+
+FollowedServer::Ended FollowedServer::begin_again() {
+  constexpr int most_lost_copies = 3;  // in a row; the server may end each of them
+  const std::string problem = replica_->error();
+  if (++lost_copies_ == most_lost_copies) {
+    return unreachable(problem);
+  }
+  context_.tell(fmt::format("{}: {}; beginning the copy again", address(), problem));
+  const auto end = std::chrono::steady_clock::now() + context_.options.loader.retry_for;
+  auto ended = start(true);
+  while (ended && !context_.is_stopped() && std::chrono::steady_clock::now() < end) {
+    std::this_thread::sleep_for(std::chrono::milliseconds(200));
+    ended = start(true);
+  }
+  return ended;
+}
+
+FollowedServer::Ended FollowedServer::load(bool is_late) {
+  auto ended = load_copy(is_late);
+  while (ended && replica_->has_lost_copy() && !context_.is_stopped()) {
+    if (auto failed = begin_again()) {
+      return failed;
+    }
+    ended = load_copy(is_late);
+  }
+  lost_copies_ = 0;
+  return ended;
+}
+
+FollowedServer::Ended FollowedServer::forget_old_places() {
+  if (!applier_.forget_mark()) {
+    return applier_.failure();
+  }
+  Streams own{.ids = streams_at_start_};
+  own.ids.push_back(replica_->stream());
+  const auto places = forget_places(context_.session, own, context_.options.selection);
+  return places ? std::nullopt : Ended(places.error());
+}
+
+FollowedServer::Ended FollowedServer::load_copy(bool is_late) {
+  if (replica_->has_copy()) {
+    if (!applier_.flush(true)) {  // no change of the old stream may follow the copy
+      return applier_.failure();
+    }
+    applier_.forget_keys();
+    if (auto ended = forget_old_places()) {
+      return ended;
+    }
+    warn_of_absent_members(context_.session);
+    KeyLoader::Options options = context_.options.loader;
+    options.is_stopped = context_.is_stopped;
+    KeyLoader loader(context_.session, options);
+    Intake intake(context_.options.selection, loader);
+    migration::Spool& copy = replica_->copy();
+    const auto read = [&](char* to, std::size_t size) {
+      std::size_t got = 0;
+      while (got == 0 && !copy.is_finished() && copy.error().empty() && !context_.is_stopped()) {
+        got = copy.read(to, size, std::chrono::milliseconds(100));
+      }
+      return got;
+    };
+    if (context_.holders && is_late) {
+      context_.holders->refresh();
+    }
+    // Keys whose time is over are read, too: a later change may give them a new deadline.
+    const migration::RdbOptions reading{
+        .importing = [this](const auto& import) { (void)follow_slot_import(import, 0); },
+        .is_wanted = context_.options.selection.filter()};
+    const std::int64_t now_ms = unix_ms();
+    const auto loaded = migration::read_rdb(read, reading, [&](RedisPart part) {
+      if (imports_.is_open() && imports_.has(migration::slot_of(part.key))) {
+        const std::uint32_t db = part.db;
+        for (const migration::Words& words : migration::commands_of_part(std::move(part))) {
+          (void)imports_.hold(db, words);
+        }
+        return true;
+      }
+      if (context_.holders &&
+          !context_.holders->accepts_copy(name_, {part.db, part.key}, is_late)) {
+        return true;
+      }
+      context_.copied(loader.keys());
+      applier_.know(part);
+      if (part.expires_at_ms && *part.expires_at_ms <= now_ms) {
+        return true;
+      }
+      return intake.take(std::move(part));
+    });
+    if (auto failure = loader.finish()) {
+      return failure;
+    }
+    if (!loaded) {
+      const std::string lost = replica_->error();
+      return context_.is_stopped() ? stopped()
+                                   : unreachable(!copy.error().empty() ? copy.error()
+                                                 : lost.empty()        ? loaded.error()
+                                                                       : lost);
+    }
+    if (!applier_.delete_missing_keys(replica_->stream())) {
+      return applier_.failure();
+    }
+    db_ = loaded->stream_db;
+    applier_.libraries().load(loaded->libraries);
+    left_out_ = loaded->left_out;
+    left_out_.add(intake.left_out());
+    left_out_.add(loader.left_out());
+    keys_ = loader.keys() - loader.refused_keys();
+  }
+  if (!left_out_.empty()) {
+    applier_.note_unnamed_losses();
+  }
+  const migration::StreamPosition begin = replica_->begin();
+  first_ = begin.offset;
+  applier_.begin({begin.stream, begin.offset, db_});
+  return applier_.save_mark() ? std::nullopt : applier_.failure();
+}
+
+FollowedServer::Ended FollowedServer::apply(std::chrono::milliseconds patience) {
+  std::vector<char> buffer(256u << 10);
+  const std::size_t got = replica_->changes().read(buffer.data(), buffer.size(), patience);
+  context_.reads += got > 0 ? 1 : 0;
+  parser_.feed({buffer.data(), got});
+  std::uint64_t end = first_ + parser_.position() - 1;
+  auto words = parser_.next();
+  for (; words && *words; words = parser_.next()) {
+    const std::uint64_t before = std::exchange(end, first_ + parser_.position() - 1);
+    changes_.add(std::move(**words), before, end);
+  }
+  auto [changes, ends] = changes_.take();
+  applier_.set_stream(replica_->stream());  // it has a new id if the server was promoted
+  applier_.ask_deadlines(changes);
+  for (std::size_t i = 0; i < changes.size(); ++i) {
+    if (auto ended =
+            applier_.failure() ? applier_.failure() : take(std::move(changes[i]), ends[i])) {
+      return ended;
+    }
+  }
+  if (!words) {
+    return unreachable(words.error());
+  }
+  if (!applier_.flush(got == 0) || !publish_messages()) {
+    return applier_.failure();
+  }
+  replica_->applied(applier_.applied());
+  std::ranges::for_each(replica_->take_news(), context_.tell);
+  if (replica_->changes().is_finished() && !replica_->needs_copy()) {
+    return unreachable(replica_->error());
+  }
+  return std::nullopt;
+}
+
+FollowedServer::Ended FollowedServer::catch_up() {
+  Ended ended;
+  (void)look();
+  while (!ended && bytes_behind() > 0 && is_connected() && !context_.is_stopped()) {
+    ended = apply(std::chrono::milliseconds(5));
+  }
+  return ended;
+}
+
+FollowedServer::Ended FollowedServer::take(migration::Words words, std::uint64_t end) {
+  if (const auto event = migration::slot_import_event(words)) {
+    if (auto ended = follow_slot_import(*event, end)) {
+      return ended;
+    }
+  } else if (is_application_message(words)) {
+    take_message(words);
+  } else if (imports_.hold(applier_.db(), words)) {
+    words = {"PING"};  // only the offset moves on
+  }
+  return applier_.take(std::move(words), end) ? std::nullopt : applier_.failure();
+}
+
+// A channel is selected like a key, so imports that run side by side publish no message twice.
+void FollowedServer::take_message(const migration::Words& message) {
+  if (context_.options.selection.wants(applier_.db(), message[1])) {
+    messages_.add(message);
+  } else if (!std::exchange(has_skipped_messages_, true)) {
+    context_.tell(
+        fmt::format("warning: PUBLISH is not passed on for channels that --keys or --db exclude, "
+                    "such as \"{}\"",
+                    message[1]));
+  }
+}
+
+// A subscriber can read the writes that came before a message, and a resumed run repeats none.
+bool FollowedServer::publish_messages() {
+  if (!messages_.has_messages()) {
+    return true;
+  }
+  if (!applier_.flush(true) || !applier_.save_mark()) {
+    return false;
+  }
+  messages_.publish();
+  return true;
+}
+
+FollowedServer::Ended FollowedServer::follow_slot_import(const migration::SlotImportEvent& event,
+                                                         std::uint64_t end) {
+  using Kind = migration::SlotImportEvent::Kind;
+  if (!context_.holders) {
+    return std::nullopt;
+  }
+  if (event.kind == Kind::begin) {
+    imports_.begin(event);
+  } else {
+    if (auto ended =
+            event.kind == Kind::success ? take_over_slots(event.name, end) : std::nullopt) {
+      return ended;
+    }
+    imports_.end(event.name);
+  }
+  applier_.set_resumable(!imports_.is_open());
+  return std::nullopt;
+}
+
+// Builds each key of the slots anew from the changes of the import. From then on the changes of the
+// old master do not count for the key, wherever its stream stands.
+FollowedServer::Ended FollowedServer::take_over_slots(const std::string& import,
+                                                      std::uint64_t end) {
+  context_.apply_earlier_changes(name_);
+  const migration::SlotSet slots =
+      context_.holders->finish_import(name_, imports_.slots(import), end <= head_at_start_);
+  std::set<migration::KeyName> rebuilt;
+  const auto replayed = imports_.replay(import, [&](std::uint32_t db, migration::Words words) {
+    bool counts = true;
+    for (const migration::KeyUse& use : migration::uses_of_change(words, db)) {
+      const migration::KeyName key{use.db, words[use.word]};
+      if (use.is_pattern) {
+        continue;
+      }
+      if (!slots[migration::slot_of(key.key)]) {
+        counts = false;
+        if (context_.holders->give_up_if_gone(key)) {
+          (void)applier_.replay(key.db, {"DEL", key.key});
+        }
+      } else if (rebuilt.insert(key).second) {
+        context_.holders->hand_over(name_, key);
+        (void)applier_.replay(key.db, {"DEL", key.key});
+      }
+    }
+    return !counts || applier_.replay(db, std::move(words));
+  });
+  if (!replayed) {
+    return unreachable(replayed.error());
+  }
+  if (!rebuilt.empty() && rebuilt.rbegin()->db != 0) {  // its own replicas get them wrong, too
+    left_out_.note(
+        "move of whole slots with several databases, during which Valkey 9.1 may pass writes on "
+        "for the wrong database; import again with --fresh",
+        "");
+  }
+  return applier_.flush(true) ? std::nullopt : applier_.failure();
+}
+
+FollowedServer::Ended FollowedServer::retire() {
+  Ended ended;  // the end of its stream is no failure; one of the applier shows again below
+  for (std::uint64_t reads = context_.reads + 1; !ended && reads != context_.reads;) {
+    reads = context_.reads;
+    ended = apply({});
+  }
+  replica_.reset();
+  // Its last deletions may be lost with the connection. The keys that live on come from their new
+  // masters.
+  return applier_.delete_own_keys() && applier_.forget_mark() ? std::nullopt : applier_.failure();
+}
+
+FollowedServer::Ended FollowedServer::read_moved_keys(std::vector<migration::KeyName>& keys) {
+  return applier_.read_moved_keys(keys) ? std::nullopt : applier_.failure();
+}
+
+void FollowedServer::move_to(migration::RedisServer server) {
+  server_ = std::move(server);
+  replica_->move_to(server_);
+  side_.reset();
+  reader_.reset();
+}
+
+FollowedServer::Ended FollowedServer::save() {
+  applier_.set_stream(replica_->stream());
+  if (!applier_.read_doubtful_keys()) {
+    return applier_.failure();
+  }
+  if (const auto redis = ask(side_, question_patience)) {
+    auto missing = sample_.missing(**redis, context_.options.selection, context_.session.client());
+    if (missing.count() > left_out().count()) {  // not only keys that the node has refused
+      missing_ = std::move(missing);
+    }
+    if (!context_.holders || context_.holders->has_slots(name_)) {
+      migration::note_lost_master(**redis, left_out_);
+    }
+  }
+  return applier_.flush(true) && applier_.save_last_mark() ? std::nullopt : applier_.failure();
+}
+
+FollowedServer::Asked FollowedServer::ask(std::unique_ptr<migration::RedisConnection>& redis,
+                                          std::chrono::milliseconds patience) const {
+  if (!redis || redis->is_broken()) {
+    auto opened = migration::RedisConnection::open(server_, patience);
+    if (!opened) {
+      redis.reset();
+      return std::unexpected(std::move(opened.error()));
+    }
+    redis = std::make_unique<migration::RedisConnection>(std::move(*opened));
+  }
+  return redis.get();
+}
+
+std::expected<std::optional<ValueOfSource>, Failure> FollowedServer::read_key(
+    std::uint32_t db, const std::string& key) {
+  const auto end = std::chrono::steady_clock::now() + context_.options.loader.retry_for;
+  while (true) {
+    const auto redis = ask(reader_, redis_patience);
+    auto value = redis ? migration::ask_value(**redis, db, key) : std::unexpected(redis.error());
+    if (value && !*value) {
+      return std::nullopt;
+    }
+    if (value) {
+      ValueOfSource found{.offset = (*value)->offset};
+      if ((*value)->dump) {
+        const std::int64_t left_ms = (*value)->left_ms;
+        found.restore = {std::to_string(left_ms < 0 ? 0 : unix_ms() + left_ms),
+                         std::move(*(*value)->dump), "REPLACE", "ABSTTL"};
+      }
+      return found;
+    }
+    const bool may_pass = !redis || (*redis)->is_broken();
+    if (!may_pass || migration::is_about_access(value.error()) || context_.is_stopped() ||
+        std::chrono::steady_clock::now() > end) {
+      return std::unexpected(
+          unreachable(fmt::format("a change needs the value that \"{}\" has there, but {}",
+                                  escaped_key(key), value.error())));
+    }
+    std::this_thread::sleep_for(std::chrono::milliseconds(100));
+  }
+}
+
+bool FollowedServer::look() {
+  const auto redis = ask(side_, question_patience);
+  auto head = redis ? migration::ask_head(**redis) : std::unexpected(redis.error());
+  if (head && !head->stream.empty() && head->stream != replica_->stream()) {
+    head = std::unexpected("it has restarted, or has another master");  // its offsets are others
+  }
+  before_ = std::exchange(head_, head ? std::optional(head->offset) : std::nullopt);
+  if (is_connected()) {
+    (void)context_.lease.take(replica_->stream());  // it has a new id if the server was promoted
+  }
+  if (!head && std::exchange(side_error_, head.error()) != head.error() && is_connected()) {
+    context_.tell(fmt::format("{} does not say how far it is: {}", address(), head.error()));
+  }
+  if (head) {
+    unresponsive_since_.reset();
+    watch_pauses(**redis);
+  } else if (!unresponsive_since_) {
+    unresponsive_since_ = std::chrono::steady_clock::now();
+  }
+  return head.has_value();
+}
+
+bool FollowedServer::is_unresponsive() const {
+  return unresponsive_since_ && std::chrono::steady_clock::now() - *unresponsive_since_ >
+                                    context_.options.loader.retry_for + question_patience;
+}
+
+void FollowedServer::watch_pauses(migration::RedisConnection& redis) {
+  using migration::ask_info;
+  replica_->set_shutting_down(!ask_info(redis, "server", "shutdown_in_milliseconds").empty());
+  const std::string state = ask_info(redis, "replication", "master_failover_state");
+  const bool fails_over = !state.empty() && state != "no-failover";
+  if (!std::exchange(is_failing_over_, fails_over) && fails_over) {
+    context_.tell(
+        fmt::format("warning: {} takes no writes during its FAILOVER, and this import cannot "
+                    "become its master. "
+                    "If it has no other replica, run FAILOVER ABORT there",
+                    address()));
+  }
+}
+
+bool FollowedServer::set_goal() {
+  if (const auto redis = ask(side_, question_patience)) {  // before the goal, so they are here then
+    sample_.take(**redis, context_.options.selection);
+  }
+  goal_ = look() ? head_ : std::nullopt;
+  return goal_.has_value();
+}
+
+std::uint64_t FollowedServer::bytes_behind() const {
+  const std::uint64_t head = head_.value_or(0);
+  return head - std::min(applier_.applied(), head);
+}
+
+migration::LeftOut FollowedServer::left_out() const {
+  migration::LeftOut all = left_out_;
+  all.add(applier_.left_out());
+  all.add(messages_.left_out());
+  all.add(missing_);
+  return all;
+}
+
+}  // namespace starling::cli

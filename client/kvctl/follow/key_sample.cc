@@ -1,0 +1,53 @@
+#include "client/kvctl/follow/key_sample.h"
+
+#include <fmt/format.h>
+
+#include "client/kvctl/redis/redis_source.h"
+
+namespace starling::cli {
+
+void KeySample::take(migration::RedisConnection& redis, const Selection& selection) {
+  keys_.clear();
+  const auto facts = migration::ask_facts(redis);
+  if (!facts) {
+    return;
+  }
+  for (const auto& [db, count] : facts->dbs) {
+    if (!selection.wants(db) || !selection.target(db) ||
+        !redis.call({"SELECT", std::to_string(db)})) {
+      continue;
+    }
+    const std::string pattern = selection.pattern().empty() ? "*" : selection.pattern();
+    const auto page = redis.call({"SCAN", "0", "MATCH", pattern, "COUNT", "1000"});
+    if (!page || page->parts.size() != 2) {
+      continue;
+    }
+    constexpr std::size_t most_keys = 100;  // of each database
+    for (std::size_t i = 0; i < page->parts[1].parts.size() && i < most_keys; ++i) {
+      keys_.push_back({db, page->parts[1].parts[i].text});
+    }
+  }
+}
+
+migration::LeftOut KeySample::missing(migration::RedisConnection& redis, const Selection& selection,
+                                      Client& node) const {
+  migration::LeftOut missing;
+  for (const Key& key : keys_) {
+    const auto is_here = node.call<bool>(
+        {.code = CommandCode::exists, .db = *selection.target(key.db), .key = key.name});
+    if (!is_here || *is_here || !redis.call({"SELECT", std::to_string(key.db)})) {
+      continue;
+    }
+    const auto is_there = redis.call({"EXISTS", key.name});
+    if (is_there && is_there->integer == 1) {
+      missing.note(
+          fmt::format("key that is not here, of {} that were looked at; --fresh copies all "
+                      "keys again",
+                      keys_.size()),
+          key.name);
+    }
+  }
+  return missing;
+}
+
+}  // namespace starling::cli

@@ -1,0 +1,139 @@
+#include "client/kvctl/follow/postponed_ttls.h"
+
+#include <algorithm>
+#include <optional>
+#include <vector>
+
+#include <starling/redis_reply.h>
+
+#include "client/kvctl/redis/replication/ttl_arguments.h"
+#include "client/kvctl/follow/redis_batches.h"
+#include "client/kvctl/load/import_options.h"
+
+namespace starling::cli {
+namespace {
+
+// Deadlines before the year 2286 move to the years 3776 to 4093, which fields can still have.
+constexpr std::int64_t postponable_ms = 10'000'000'000'000;
+constexpr std::int64_t postponement_ms = 57'000'000'000'000;
+
+// Deadlines of fields are all postponed, because HPEXPIREAT GT and LT compare them.
+bool needs_postponement(std::int64_t at, bool is_of_field) {
+  constexpr std::int64_t near_ms = std::int64_t{6} * 3600 * 1000;
+  return at > 0 && at < (is_of_field ? postponable_ms : unix_ms() + near_ms);
+}
+
+std::optional<std::int64_t> real_deadline(const starling::RedisReply& reply) {
+  const std::int64_t at = reply.number().value_or(0) - postponement_ms;
+  return at > 0 && at < postponable_ms ? std::optional(at) : std::nullopt;
+}
+
+using PostponedKeys = std::map<std::pair<std::uint8_t, std::string>, std::set<std::string>>;
+
+Result<std::uint64_t> restore_deadlines(Client& client, const PostponedKeys& keys) {
+  std::vector<Command> questions;
+  for (const auto& [name, fields] : keys) {
+    for (const char* command : {"PEXPIRETIME", "TYPE"}) {
+      questions.push_back(redis_words(CommandCode::redis_read, name.first, {command, name.second}));
+    }
+  }
+  const auto of_keys = run_in_batches(client, std::exchange(questions, {}));
+  if (!of_keys) {
+    return std::unexpected(of_keys.error());
+  }
+  std::vector<Command> writes;
+  std::uint64_t expired = 0;
+  auto reply = of_keys->begin();
+  for (const auto& [name, fields] : keys) {
+    const auto& [db, key] = name;
+    if (const auto at = real_deadline(*reply++)) {
+      expired += *at <= unix_ms() ? 1 : 0;
+      writes.push_back(
+          redis_words(CommandCode::redis, db, {"PEXPIREAT", key, std::to_string(*at)}));
+    }
+    if ((reply++)->text() != "hash") {
+      continue;
+    }
+    for (const std::string& field : fields) {
+      questions.push_back(
+          redis_words(CommandCode::redis_read, db, {"HPEXPIRETIME", key, "FIELDS", "1", field}));
+    }
+  }
+  const auto of_fields = run_in_batches(client, questions);
+  if (!of_fields) {
+    return std::unexpected(of_fields.error());
+  }
+  for (std::size_t i = 0; i < questions.size(); ++i) {
+    const auto times = (*of_fields)[i].list();
+    if (const auto at = times.empty() ? std::nullopt : real_deadline(times.front())) {
+      const migration::Words& asked = questions[i].args;
+      writes.push_back(
+          redis_words(CommandCode::redis, questions[i].db,
+                      {"HPEXPIREAT", asked[1], std::to_string(*at), "FIELDS", "1", asked[4]}));
+    }
+  }
+  const auto written = run_in_batches(client, writes);
+  return written ? Result<std::uint64_t>(expired) : std::unexpected(written.error());
+}
+
+}  // namespace
+
+void PostponedDeadlines::postpone(std::uint8_t db, migration::RedisPart& part) {
+  if (part.expires_at_ms && needs_postponement(*part.expires_at_ms, false)) {
+    *part.expires_at_ms += postponement_ms;
+    keys_.try_emplace({db, part.key});
+  }
+  for (std::size_t i = 0; i < part.field_deadlines.size(); ++i) {
+    if (needs_postponement(part.field_deadlines[i], true)) {
+      part.field_deadlines[i] += postponement_ms;
+      keys_[{db, part.key}].insert(part.items[2 * i]);
+    }
+  }
+}
+
+void PostponedDeadlines::postpone(std::uint8_t db, migration::Words& words) {
+  if (words.size() == 2 && (words.front() == "DEL" || words.front() == "UNLINK")) {
+    keys_.erase({db, words[1]});  // most keys of the file have expired at the source
+  }
+  const migration::DeadlineWords found = migration::deadline_words(words);
+  if (!found.deadline) {
+    return;
+  }
+  if (words.front() == "PEXPIREAT") {
+    words.resize(3);  // GT or LT was met at the source, but may not be with a postponed deadline
+  }
+  const std::int64_t at = migration::integer_in(words[*found.deadline]);
+  if (needs_postponement(at, !found.fields.empty())) {
+    words[*found.deadline] = std::to_string(at + postponement_ms);
+    std::set<std::string>& fields = keys_[{db, words[1]}];
+    for (const std::size_t i : found.fields) {
+      fields.insert(words[i]);
+    }
+  }
+}
+
+void PostponedDeadlines::copy(std::uint8_t db, const std::string& key, std::uint8_t to_db,
+                              const std::string& to_key) {
+  if (const auto found = keys_.find({db, key}); found != keys_.end()) {
+    keys_[{to_db, to_key}] = found->second;
+  }
+}
+
+Result<std::uint64_t> PostponedDeadlines::restore(Client& client) {
+  std::uint64_t expired = 0;
+  while (!keys_.empty()) {
+    constexpr std::size_t most_keys = 1000;
+    PostponedKeys keys;
+    while (!keys_.empty() && keys.size() < most_keys) {
+      keys.insert(keys_.extract(keys_.begin()));
+    }
+    const auto restored = restore_deadlines(client, keys);
+    if (!restored) {
+      return restored;
+    }
+    expired += *restored;
+  }
+  return expired;
+}
+
+}  // namespace starling::cli

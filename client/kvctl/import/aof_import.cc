@@ -1,0 +1,220 @@
+#include "client/kvctl/import/aof_import.h"
+
+#include <algorithm>
+#include <chrono>
+#include <expected>
+#include <filesystem>
+#include <utility>
+#include <vector>
+
+#include <fmt/format.h>
+
+#include "client/kvctl/base/output.h"
+#include "client/kvctl/base/terminal.h"
+#include "client/kvctl/redis/replication/command_parser.h"
+#include "client/kvctl/redis/replication/rdb_reader.h"
+#include "client/kvctl/redis/replication/whole_transactions.h"
+#include "client/kvctl/import/aof_manifest.h"
+#include "client/kvctl/follow/change_applier.h"
+#include "client/kvctl/follow/follow_notes.h"
+#include "client/kvctl/load/import_options.h"
+#include "client/kvctl/load/key_loader.h"
+
+namespace starling::cli {
+namespace {
+
+namespace fs = std::filesystem;
+using migration::ByteSource;
+using migration::RedisPart;
+
+// The deadlines of an append-only file are among its commands.
+std::expected<ImportOptions, Failure> append_only_options(const Invocation& call) {
+  if (call.has("--ignore-ttl")) {
+    return std::unexpected(import_usage("import: --ignore-ttl does not go with this file"));
+  }
+  return import_options(call);
+}
+
+class AofImport {
+ public:
+  AofImport(Session& session, const ImportOptions& options)
+      : options_(options),
+        loader_(session, options.loader),
+        intake_(options.selection, loader_),
+        applier_(session, options.selection,
+                 {.retry_for = options.loader.retry_for,
+                  .is_strict = options.loader.is_strict,
+                  .is_dry = options.loader.is_dry,
+                  .replaces = true}),
+        pace_(options.loader.keys_a_second) {}
+
+  // A dump at the beginning, if there is one, and then commands. A crash of the server cuts off
+  // only its last file.
+  std::optional<Failure> load(const std::string& path, ByteSource& source, bool is_last = true) {
+    Progress progress(source.size());
+    const auto wrong = [&](const std::string& what) {
+      return import_failure(fmt::format("import: {}: {}", path, what),
+                            "what came before is loaded; `redis-check-aof --fix` cuts off a "
+                            "damaged end");
+    };
+    migration::CommandParser parser;
+    const std::string first(source.peek(9));
+    if (first.starts_with("REDIS") || first.starts_with("VALKEY")) {
+      auto dump = migration::read_rdb(
+          [&](char* to, std::size_t size) { return source.read(to, size); },
+          // Later commands may extend a deadline, and complete the slots of an import.
+          {.now_ms = 0,
+           .may_continue = true,
+           .importing = [](const migration::SlotImportEvent&) {},
+           .is_wanted = options_.selection.filter()},
+          [&](RedisPart part) {
+            progress.show(source.position(), loader_.keys());
+            applier_.know(part);
+            return intake_.take(std::move(part));
+          });
+      if (auto failure = loader_.finish()) {
+        return failure;
+      }
+      if (!dump) {
+        return wrong(dump.error());
+      }
+      left_out_.add(dump->left_out);
+      applier_.libraries().load(dump->libraries);
+      parser.feed(dump->unread);
+    }
+    const auto damage = load_commands(source, parser, progress, is_last);
+    if (applier_.failure() || !applier_.flush(true)) {
+      return applier_.failure();
+    }
+    return damage ? std::optional(wrong(*damage)) : std::nullopt;
+  }
+
+  // Call it behind the last file, or with the failure that has ended the import.
+  int finish(const Globals& globals, const std::optional<Failure>& failure) {
+    const auto expired = applier_.restore_deadlines();
+    if (failure || !expired) {
+      return fail(globals, failure ? *failure : expired.error());
+    }
+    if (*expired > 0) {
+      left_out_.note(expired_key, "", *expired);
+    }
+    const std::uint64_t named = loader_.keys() - loader_.refused_keys() + applier_.new_keys();
+    left_out_.add(intake_.left_out());
+    left_out_.add(loader_.left_out());
+    left_out_.add(applier_.left_out());
+    if (!globals.json) {
+      fmt::print(stderr, "repeated {} changes\n", applier_.changes());
+    }
+    return report(globals, options_,
+                  {.done = options_.loader.is_dry ? "would import" : "imported",
+                   .keys = applier_.count_own_keys().value_or(named - std::min(named, *expired)),
+                   .left_out = left_out_});
+  }
+
+ private:
+  // Returns the damage that ends the file too early. Also ends if the applier has failed.
+  std::optional<std::string> load_commands(ByteSource& source, migration::CommandParser& parser,
+                                           Progress& progress, bool may_be_cut) {
+    migration::WholeTransactions changes;
+    std::vector<char> buffer(256u << 10);
+    std::size_t got = 0;
+    do {
+      auto words = parser.next();
+      for (; words && *words; words = parser.next()) {
+        if (!take(std::move(**words), changes)) {
+          return std::nullopt;
+        }
+      }
+      if (!words) {
+        return fmt::format("at byte {} of the commands: {}", parser.position(), words.error());
+      }
+      progress.show(source.position(), applier_.changes());
+      got = source.read(buffer.data(), buffer.size());
+      parser.feed({buffer.data(), got});
+    } while (got > 0);
+    if (!source.error().empty()) {
+      return source.error();
+    }
+    if (!may_be_cut && (changes.is_open() || parser.is_inside())) {
+      return "it ends in the middle of a command or a transaction, and is not the last file";
+    }
+    if (changes.is_open()) {
+      left_out_.note("last transaction of a file, which has no EXEC", "");
+    } else if (parser.is_inside()) {
+      left_out_.note("last command of a file, which is not complete", "");
+    }
+    return std::nullopt;
+  }
+
+  bool take(migration::Words words, migration::WholeTransactions& changes) {
+    pace_.wait(loader_.keys() + applier_.changes());
+    changes.add(std::move(words), changes_, changes_ + 1);
+    ++changes_;
+    auto whole = changes.take();
+    for (std::size_t i = 0; i < whole.words.size(); ++i) {
+      if (!applier_.take(std::move(whole.words[i]), whole.ends[i])) {
+        return false;
+      }
+    }
+    return true;
+  }
+
+  const ImportOptions& options_;
+  KeyLoader loader_;
+  Intake intake_;
+  ChangeApplier applier_;
+  Pace pace_;
+  std::uint64_t changes_ = 0;
+  migration::LeftOut left_out_;
+};
+
+}  // namespace
+
+bool is_append_only_file(std::string_view first_bytes) {
+  return first_bytes.size() > 2 &&
+         ((first_bytes[0] == '*' && first_bytes[1] >= '1' && first_bytes[1] <= '9') ||
+          first_bytes.starts_with("#TS:"));
+}
+
+int import_append_only_file(Session& session, const Invocation& call, const std::string& path,
+                            ByteSource source) {
+  const auto options = append_only_options(call);
+  if (!options) {
+    return fail(session.globals(), options.error());
+  }
+  if (const auto failure = prepare_to_replace(session, *options, {})) {
+    return fail(session.globals(), *failure);
+  }
+  AofImport import(session, *options);
+  return import.finish(session.globals(), import.load(path, source));
+}
+
+int import_append_only_folder(Session& session, const Invocation& call, const std::string& path) {
+  const Globals& globals = session.globals();
+  const auto options = append_only_options(call);
+  if (!options) {
+    return fail(globals, options.error());
+  }
+  const auto files = append_only_files(path);
+  if (!files) {
+    return fail(globals, import_failure(fmt::format("import: {}: {}", path, files.error())));
+  }
+  std::vector<ByteSource> sources;  // open all before the first is loaded
+  for (const fs::path& file : *files) {
+    auto source = ByteSource::open(file);
+    if (!source) {
+      return fail(globals, import_failure(fmt::format("import: cannot read {}: {}", file.string(),
+                                                      source.error()),
+                                          "copy the whole folder; nothing was loaded"));
+    }
+    sources.push_back(std::move(*source));
+  }
+  AofImport import(session, *options);
+  std::optional<Failure> failure = prepare_to_replace(session, *options, {});
+  for (std::size_t i = 0; i < sources.size() && !failure; ++i) {
+    failure = import.load((*files)[i], sources[i], i + 1 == sources.size());
+  }
+  return import.finish(globals, failure);
+}
+
+}  // namespace starling::cli

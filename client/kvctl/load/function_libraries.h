@@ -1,0 +1,51 @@
+// Copies the function libraries of a Redis into a node.
+#pragma once
+
+#include <expected>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "client/kvctl/base/command.h"
+#include "client/kvctl/redis/redis_connection.h"
+#include "client/kvctl/redis/redis_part.h"
+#include "client/kvctl/redis/words.h"
+#include "client/kvctl/load/import_options.h"
+
+namespace starling::cli {
+
+// "#!lua name=carts …" gives "carts".
+[[nodiscard]] std::string name_of_library(const std::string& code);
+
+// A library replaces the node's library of the same name. Libraries reach the node through its door
+// for Redis clients. A library that does not arrive is named in `left_out`.
+class FunctionLibraries {
+ public:
+  // An import of chosen keys (--keys) leaves the libraries out.
+  FunctionLibraries(Session& session, const Selection& selection, bool is_dry)
+      : session_(session), is_wanted_(selection.pattern().empty()), is_dry_(is_dry) {}
+
+  void load(const std::vector<std::string>& libraries);  // the code of each
+  // Copies all libraries of a running server.
+  void copy(migration::RedisConnection& redis);
+  // Repeats a FUNCTION LOAD, DELETE, FLUSH or RESTORE. Repeating it twice does no harm.
+  void apply(const migration::Words& words);
+
+  [[nodiscard]] const migration::LeftOut& left_out() const { return left_out_; }
+
+ private:
+  void send(const std::vector<std::string_view>& words, const std::string& library);
+
+  Session& session_;
+  bool is_wanted_;
+  bool is_dry_;
+  std::optional<migration::RedisConnection> door_;
+  migration::LeftOut left_out_;
+};
+
+// The code of each library of a server; none if the server is older than Redis 7.
+[[nodiscard]] std::expected<std::vector<std::string>, std::string> ask_libraries(
+    migration::RedisConnection& redis);
+
+}  // namespace starling::cli

@@ -1,0 +1,142 @@
+// The part of RedisSource that reads lists of more than a page.
+//
+// A list has no cursor: each LPOP shifts the indexes, so pages would skip elements. One command
+// reads a consistent value, but blocks the server. So a long list is read twice in pages, and with
+// one command only if it has changed meanwhile.
+#include <algorithm>
+#include <functional>
+#include <string>
+#include <utility>
+
+#include "client/kvctl/redis/redis_source.h"
+#include "wire/rdb/payload.h"
+
+namespace starling::migration {
+namespace {
+
+// With few pages, both passes over a changing list could have the same error.
+constexpr std::int64_t shortest_paged_list = 20 * page_items;
+constexpr std::uint64_t largest_dumped_list_bytes = 256u << 20;
+
+std::unexpected<std::string> busy_list_error(const std::string& key, const std::string& cause) {
+  return std::unexpected("the list \"" + key + "\" changes while it is read, and " + cause);
+}
+
+}  // namespace
+
+struct RedisSource::ListDigest {
+  std::uint64_t hash = 0;
+  std::uint64_t bytes = 0;
+
+  void add(const std::string& element) {
+    hash = hash * 0x9E3779B97F4A7C15u + std::hash<std::string>()(element);
+    bytes += element.size();
+  }
+};
+
+RedisSource::Done RedisSource::long_list(Key& key) {
+  key.cursor.clear();
+  ask({"LLEN", key.name});
+  const auto length = answer_about(key);
+  if (!length) {
+    return std::unexpected(length.error());
+  }
+  if (length->integer < shortest_paged_list) {
+    return list_at_once(key);
+  }
+  const auto copied = list_pages(key, length->integer, true);
+  const auto again = copied ? list_pages(key, length->integer, false) : copied;
+  const auto beyond =
+      again ? list_range(key, length->integer, length->integer) : std::unexpected(again.error());
+  if (!beyond) {
+    return std::unexpected(beyond.error());
+  }
+  if (again->hash == copied->hash && beyond->items.empty()) {
+    return {};
+  }
+  if (again->bytes > largest_dumped_list_bytes) {
+    return busy_list_error(key.name, "a DUMP of more than 256 MiB would block the server");
+  }
+  return list_by_dump(key);
+}
+
+std::expected<RedisPart, std::string> RedisSource::list_range(const Key& key, std::int64_t first,
+                                                              std::int64_t last) {
+  ask({"LRANGE", key.name, std::to_string(first), std::to_string(last)});
+  auto reply = answer_about(key);
+  if (!reply) {
+    return std::unexpected(reply.error());
+  }
+  RedisPart part{
+      .db = db_, .key = key.name, .type = RedisType::list, .expires_at_ms = key.expires_at_ms};
+  for (RedisReply& element : reply->parts) {
+    part.items.push_back(std::move(element.text));
+  }
+  return part;
+}
+
+// Reads the first `length` elements, so it ends however fast the list grows.
+std::expected<RedisSource::ListDigest, std::string> RedisSource::list_pages(Key& key,
+                                                                            std::int64_t length,
+                                                                            bool passes_on) {
+  constexpr std::int64_t step = page_items;
+  ListDigest digest;
+  for (std::int64_t first = 0; first < length; first += step) {
+    auto page = list_range(key, first, std::min(first + step, length) - 1);
+    if (!page) {
+      return std::unexpected(page.error());
+    }
+    if (page->items.empty()) {
+      break;
+    }
+    for (const std::string& element : page->items) {
+      digest.add(element);
+    }
+    if (auto passed = passes_on ? pass_on(key, std::move(*page)) : Done(); !passed) {
+      return std::unexpected(passed.error());
+    }
+  }
+  return digest;
+}
+
+RedisSource::Done RedisSource::list_at_once(Key& key) {
+  auto part = list_range(key, 0, -1);
+  if (!part) {
+    return std::unexpected(part.error());
+  }
+  std::vector<std::string> elements = std::exchange(part->items, {});
+  Done passed;
+  for (std::span rest(elements); !rest.empty() && passed; rest = rest.subspan(part->items.size())) {
+    const auto page = rest.first(std::min<std::size_t>(page_items, rest.size()));
+    part->items.assign(page.begin(), page.end());
+    passed = pass_on(key, *part);
+  }
+  return passed;
+}
+
+// Replaces the pages that were passed on, also if the list is gone.
+RedisSource::Done RedisSource::list_by_dump(Key& key) {
+  ask({"DUMP", key.name});
+  const auto dump = answer_about(key);
+  if (!dump) {
+    return busy_list_error(key.name, "DUMP fails: " + dump.error());
+  }
+  const RedisPart head{
+      .db = db_, .key = key.name, .type = RedisType::list, .expires_at_ms = key.expires_at_ms};
+  key.begun = false;
+  Done passed = pass_on(key, head);
+  const auto take = [&](RedisPart part) {
+    passed = pass_on(key, std::move(part));
+    return passed.has_value();
+  };
+  const auto leave_out = [this](const std::string& kind, const std::string& name) {
+    left_out_.note(kind, name);
+  };
+  if (passed && dump->kind == RedisReply::Kind::text &&
+      !rdb::read_payload(dump->text, head, take, leave_out)) {
+    return busy_list_error(key.name, "its DUMP has an unknown format");
+  }
+  return passed;
+}
+
+}  // namespace starling::migration

@@ -1,0 +1,77 @@
+#include <asio/associated_executor.hpp>
+#include <asio/async_result.hpp>
+#include <asio/post.hpp>
+#include <asio/prefer.hpp>
+#include <asio/use_awaitable.hpp>
+#include <starling/async_client.h>
+
+#include "client/src/router.h"
+
+namespace starling {
+namespace {
+
+// The pointer to the router is weak to avoid a cycle: its engine owns the handler, and the handler
+// owns this coroutine. A context may be destroyed before either has ended.
+asio::awaitable<Result<Reply>> execute_on(std::weak_ptr<Router> router,
+                                          std::vector<Command> commands, CallOptions options) {
+  asio::use_awaitable_t<> token;
+  co_return co_await asio::async_initiate<asio::use_awaitable_t<>, void(Result<Reply>)>(
+      [](auto handler, const std::weak_ptr<Router>& on, std::vector<Command> todo,
+         CallOptions how) {
+        // Keep the caller's io_context running until the answer arrives.
+        auto executor = asio::prefer(asio::get_associated_executor(handler),
+                                     asio::execution::outstanding_work.tracked);
+        const auto alive = on.lock();
+        if (!alive) {
+          asio::post(executor, [handler = std::move(handler)]() mutable {
+            std::move(handler)(
+                std::unexpected(Error{ErrorCode::closed, "the client was destroyed"}));
+          });
+          return;
+        }
+        alive->submit(std::move(todo), how,
+                      [handler = std::move(handler), executor](Result<Reply> result) mutable {
+                        // Not inline: the caller may destroy the client, whose engine is in a loop.
+                        asio::post(executor, [handler = std::move(handler),
+                                              result = std::move(result)]() mutable {
+                          std::move(handler)(std::move(result));
+                        });
+                      });
+      },
+      token, std::move(router), std::move(commands), options);
+}
+
+asio::awaitable<Result<BatchReply>> run_on(std::weak_ptr<Router> router,
+                                           std::vector<Command> commands, CallOptions options) {
+  auto reply = co_await execute_on(std::move(router), std::move(commands), options);
+  if (!reply) {
+    co_return std::unexpected(std::move(reply.error()));
+  }
+  co_return BatchReply(std::move(*reply));
+}
+
+}  // namespace
+
+AsyncClient::AsyncClient(const asio::any_io_executor& executor, Options options)
+    : router_(Router::start(executor, std::move(options))) {}
+
+AsyncClient::~AsyncClient() { router_->close(); }
+
+asio::awaitable<Result<Reply>> AsyncClient::execute(std::vector<Command> commands,
+                                                    CallOptions options) {
+  return execute_on(router_, std::move(commands), options);
+}
+
+asio::awaitable<Result<BatchReply>> AsyncClient::run(const Batch& batch, CallOptions options) {
+  return run_on(router_, batch.commands(), options);
+}
+
+std::string AsyncClient::token() const { return router_->token(); }
+
+Result<void> AsyncClient::join_token(std::string_view token) { return router_->join_token(token); }
+
+std::string AsyncClient::connected_to() const { return router_->connected_to(); }
+
+ClientStatus AsyncClient::status() const { return router_->status(); }
+
+}  // namespace starling
