@@ -123,7 +123,7 @@ struct CommandCode {
   const status :UInt16 = 80;     # number: 1 = with digests
   const partition :UInt16 = 90;  # args = member names; none = all. Only with --allow-faults
   const heal :UInt16 = 91;
-  const forget :UInt16 = 92;     # args = names of members that are away and will not return; number 1: even if most members are away
+  const forget :UInt16 = 92;     # args = names of members that will not return; number 1: even if most members are unreachable
   const taken :UInt16 = 93;      # -> bytes: the entries that this node has, and those that it will never accept
   const salvage :UInt16 = 94;    # args[0] = the answer to `taken` of a member, or none for the next page -> list: runs; last: empty
   const adopt :UInt16 = 95;      # args = runs from `salvage`
@@ -153,6 +153,19 @@ struct Result {
 struct Error {
   code @0 :UInt16;
   message @1 :Text;  # for people
+  reason @2 :UInt16; # an ErrorReason, or 0. Nodes before 0.3.0 always send 0
+}
+
+struct ErrorReason {
+  # Distinguishes errors of one code. Treat an unknown reason as 0.
+  const alreadyApplied :UInt16 = 1;       # a retry: the first attempt took effect, but its reply is gone
+  const writeInQuery :UInt16 = 2;         # a Redis command that writes was sent as a read
+  const unknownRedisCommand :UInt16 = 3;  # the node has no Redis command of this name
+  const opIdReused :UInt16 = 4;           # another request had this operation id
+  const nodeExpelled :UInt16 = 5;         # the other members refuse this node permanently
+  const noRepairSource :UInt16 = 6;       # no other member can supply a state
+  const salvageUnavailable :UInt16 = 7;   # the message says how to save the data instead
+  const tlsRequired :UInt16 = 8;          # a plaintext connection to a TLS port
 }
 
 struct ErrorCode {
@@ -166,7 +179,7 @@ struct ErrorCode {
   const noSpace :UInt16 = 8;       # the disk is nearly full
   const busy :UInt16 = 9;          # a bounded queue is full; try again later
   const refused :UInt16 = 10;      # by policy
-  const storage :UInt16 = 11;      # stored bytes are damaged
+  const storage :UInt16 = 11;      # stored bytes are corrupt
   const timeout :UInt16 = 12;
   const unsupported :UInt16 = 13;
 }

@@ -28,6 +28,18 @@ STARLING_ERROR(timeout, TIMEOUT);
 STARLING_ERROR(unsupported, UNSUPPORTED);
 #undef STARLING_ERROR
 
+#define STARLING_REASON(name, in_schema) \
+  static_assert(same_number(schema::ErrorReason::in_schema, ErrorReason::name))
+STARLING_REASON(already_applied, ALREADY_APPLIED);
+STARLING_REASON(write_in_query, WRITE_IN_QUERY);
+STARLING_REASON(unknown_redis_command, UNKNOWN_REDIS_COMMAND);
+STARLING_REASON(op_id_reused, OP_ID_REUSED);
+STARLING_REASON(node_expelled, NODE_EXPELLED);
+STARLING_REASON(no_repair_source, NO_REPAIR_SOURCE);
+STARLING_REASON(salvage_unavailable, SALVAGE_UNAVAILABLE);
+STARLING_REASON(tls_required, TLS_REQUIRED);
+#undef STARLING_REASON
+
 // ---------------------------------------------------------------- writing
 
 std::size_t words_of_command(const Command& command) {
@@ -79,6 +91,7 @@ struct ResultWriter {
   void operator()(const Error& error) {
     auto to = out.initError();
     to.setCode(static_cast<std::uint16_t>(error.code));
+    to.setReason(static_cast<std::uint16_t>(error.reason));
     to.setMessage(as_text(make_plain_text(error.message, max_sentence_size)));
   }
 };
@@ -294,8 +307,8 @@ class ClientDecoder {
 
   Error error(schema::Error::Reader in) {
     // Later versions may have more codes; the sentence says what they mean.
-    return {static_cast<ErrorCode>(in.getCode()),
-            checker_.text(in.getMessage(), max_sentence_size)};
+    return {static_cast<ErrorCode>(in.getCode()), checker_.text(in.getMessage(), max_sentence_size),
+            static_cast<ErrorReason>(in.getReason())};
   }
 
   Checker& checker_;

@@ -402,14 +402,28 @@ enum class ErrorCode : std::uint16_t {
   no_space = 8,      // the disk is nearly full
   busy = 9,          // a bounded queue is full; try again later
   refused = 10,      // by a policy, e.g. faults without --allow-faults
-  storage = 11,      // stored bytes are damaged
+  storage = 11,      // stored bytes are corrupt
   timeout = 12,
   unsupported = 13,
+};
+
+// Distinguishes errors of one code, so that no program has to match a message.
+enum class ErrorReason : std::uint16_t {
+  none = 0,
+  already_applied = 1,        // a retry: the first attempt took effect, but its reply is gone
+  write_in_query = 2,         // a Redis command that writes was sent as a read
+  unknown_redis_command = 3,  // the node has no Redis command of this name
+  op_id_reused = 4,           // another request had this operation id
+  node_expelled = 5,          // the other members refuse this node permanently
+  no_repair_source = 6,       // no other member can supply a state
+  salvage_unavailable = 7,    // the message says how to save the data instead
+  tls_required = 8,           // a plaintext connection to a TLS port
 };
 
 struct Error {
   ErrorCode code = ErrorCode::bad_request;
   std::string message;
+  ErrorReason reason = ErrorReason::none;
   friend bool operator==(const Error&, const Error&) = default;
 };
 

@@ -68,6 +68,16 @@ SAME(storage);
 SAME(timeout);
 SAME(unsupported);
 #undef SAME
+#define SAME(name) static_assert(same<ErrorReason::name, wire::ErrorReason::name>)
+SAME(already_applied);
+SAME(write_in_query);
+SAME(unknown_redis_command);
+SAME(op_id_reused);
+SAME(node_expelled);
+SAME(no_repair_source);
+SAME(salvage_unavailable);
+SAME(tls_required);
+#undef SAME
 
 struct ToValue {
   Value operator()(wire::Nil) const { return std::monostate{}; }

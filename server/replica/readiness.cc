@@ -49,7 +49,8 @@ std::optional<wire::Error> Readiness::cannot_serve() const {
                        "this node is new and still catching up with the member it joined"};
   }
   if (!replicator_.refused_for_good().empty()) {
-    return wire::Error{wire::ErrorCode::not_ready, replicator_.refused_for_good()};
+    return wire::Error{wire::ErrorCode::not_ready, replicator_.refused_for_good(),
+                       wire::ErrorReason::node_expelled};
   }
   return std::nullopt;
 }

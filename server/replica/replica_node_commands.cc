@@ -88,7 +88,7 @@ wire::Result prepare_restore(Replicator& replicator, const VersionVector& applie
 wire::Result salvage_page(SalvageSession& salvage, const wire::Command& command) {
   auto page = salvage.read(command.args);
   if (!page) {
-    return wire::Error{wire::ErrorCode::refused, page.error().message};
+    return std::move(page.error());
   }
   return std::move(*page);
 }
@@ -163,7 +163,8 @@ wire::Result Replica::Impl::repair() {
   if (!transfer_.has_replacement()) {
     return wire::Error{wire::ErrorCode::refused,
                        "no other member is connected and ready, whose state could take the "
-                       "place of that of this node"};
+                       "place of that of this node",
+                       wire::ErrorReason::no_repair_source};
   }
   store_.known_damage().note({}, "`kvctl repair` was asked for");
   return wire::Ok{};

@@ -34,14 +34,18 @@ std::string cost_of(const PeerView& away, const std::string& advice) {
 }
 
 // A node that misses most members cannot know whether they still hear each other.
+bool may_forget(const PeerView& peer, const std::vector<PeerView>& peers) {
+  const auto missed = std::ranges::count(peers, false, &PeerView::connected);
+  const bool misses_most = missed > 1 && 2 * missed > std::ssize(peers);
+  return !peer.connected && !peer.cut && peer.sign_of_life.empty() && !misses_most;
+}
+
 std::string advice_about(const PeerView& away, const std::vector<PeerView>& peers) {
   if (!away.sign_of_life.empty()) {
     return away.sign_of_life + ", so check the network";
   }
-  const auto missed = std::ranges::count(peers, false, &PeerView::connected);
-  return missed > 1 && 2 * missed > std::ssize(peers)
-             ? "this node may be cut off, so check the network"
-             : "if it will not return, say `kvctl forget " + away.name + "`";
+  return may_forget(away, peers) ? "if it will not return, say `kvctl forget " + away.name + "`"
+                                 : "this node may be cut off, so check the network";
 }
 
 std::string not_joined(const Replicator& replicator) {
@@ -376,6 +380,11 @@ std::string Replica::Impl::status(Now now, const DigestRound* round) const {
   json.key("peer").value(config_.peer_address);
   json.key("redis").value(config_.resp_address);
   write_readiness(json, view, round);
+  json.key("disk_full").value(!store_.has_room_to_grow(0));
+  const std::string& expelled = replicator_.refused_for_good();
+  if (!expelled.empty()) {
+    json.key("expelled").value(expelled);
+  }
   if (!stalls.empty()) {
     json.key("stalled").value(stalls.front());
   }
@@ -396,6 +405,7 @@ std::string Replica::Impl::status(Now now, const DigestRound* round) const {
   for (const PeerView& peer : view.peers) {
     json.begin_object();
     write_peer(json, peer, replicator_.members().find(peer.node));
+    json.key("may_forget").value(expelled.empty() && may_forget(peer, view.peers));
     if (round != nullptr && round->asked.contains(peer.node)) {
       converged = write_comparison(json, own, digest_in(round, peer.node)) && converged;
     } else if (peer.connected && !peer.cut) {

@@ -16,7 +16,8 @@ constexpr std::string_view needs_tls =
 
 std::string refusal_of_clients() {
   wire::Response response;
-  response.results.emplace_back(wire::Error{wire::ErrorCode::refused, std::string(needs_tls)});
+  response.results.emplace_back(wire::Error{wire::ErrorCode::refused, std::string(needs_tls),
+                                            wire::ErrorReason::tls_required});
   return wire::encode(wire::ClientMessage(std::move(response)));
 }
 

@@ -194,7 +194,7 @@ void check(const Messages& messages) {
 // A message that was sent once must be readable for ever. STARLING_PRINT_GOLDEN=1 prints the lines
 // for new messages, and for messages with a new field. In the second case the old line stays, too.
 TEST_CASE("messages of version 1 are read and written as ever") {
-  constexpr std::size_t others = 15;  // lines of the next tests
+  constexpr std::size_t others = 16;  // lines of the next tests
   CHECK(std::size(golden) ==
         std::variant_size_v<PeerMessage> + std::variant_size_v<ClientMessage> + others);
   check(peer_messages());
@@ -212,6 +212,12 @@ TEST_CASE("the flags for files and late acknowledgements keep their bits") {
   check(std::vector<std::pair<std::string, PeerMessage>>{{"state_pull of files", pull},
                                                          {"state_rows of files", rows},
                                                          {"push whose ack may wait", push}});
+}
+
+TEST_CASE("the reason of an error keeps its position") {
+  auto response = std::get<Response>(client_messages().back().second);
+  std::get<Error>(response.results.back()).reason = ErrorReason::op_id_reused;
+  check(std::vector<std::pair<std::string, ClientMessage>>{{"response with a reason", response}});
 }
 
 TEST_CASE("a message from before it got a field is read without it") {

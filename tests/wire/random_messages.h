@@ -224,7 +224,8 @@ class RandomMessages {
       case 4:
         return byte_strings();
       default:
-        return wire::Error{static_cast<wire::ErrorCode>(1 + below(13)), text()};
+        return wire::Error{static_cast<wire::ErrorCode>(1 + below(13)), text(),
+                           static_cast<wire::ErrorReason>(below(9))};
     }
   }
   wire::Response fill(const wire::Response&) {

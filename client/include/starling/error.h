@@ -20,7 +20,7 @@ enum class ErrorCode : std::uint16_t {
   no_space = 8,      // the node's disk is nearly full
   busy = 9,          // a queue of the node or of this client is full; try again later
   refused = 10,      // a policy of the node forbids the command
-  storage = 11,      // the node's stored data is damaged
+  storage = 11,      // the node's stored data is corrupt
   timeout = 12,      // no answer came before the deadline
   unsupported = 13,  // the node does not know this command
   // Errors that this library finds.
@@ -30,12 +30,30 @@ enum class ErrorCode : std::uint16_t {
 };
 [[nodiscard]] std::string_view name(ErrorCode code);
 
+// Distinguishes errors of one code. Later versions may add reasons.
+enum class ErrorReason : std::uint16_t {
+  none = 0,
+  // From a node. The numbers are the same in the client protocol.
+  already_applied = 1,        // a retry: the first attempt took effect, but its reply is gone
+  write_in_query = 2,         // a Redis command that writes was sent as a read
+  unknown_redis_command = 3,  // the node has no Redis command of this name
+  op_id_reused = 4,           // another request had this operation id
+  node_expelled = 5,          // the other members refuse this node permanently
+  no_repair_source = 6,       // no other member can supply a state
+  salvage_unavailable = 7,    // the message says how to save the data instead
+  tls_required = 8,           // a plaintext connection to a TLS port
+  // From this library.
+  tls_unsupported = 100,  // a TLS connection to a plaintext port
+  tls_failed = 101,       // a certificate is unreadable or was rejected, or the handshake failed
+};
+
 struct Error {
   ErrorCode code = ErrorCode::bad_request;
   std::string message;  // for people
   // True if a write was sent but not answered: the node may have applied it. It is safe to repeat
   // the write at the same node with the same OperationId. With a new one it may count twice.
   bool maybe_applied = false;
+  ErrorReason reason = ErrorReason::none;
   friend bool operator==(const Error&, const Error&) = default;
 };
 

@@ -10,19 +10,21 @@ namespace {
 
 constexpr std::size_t salvage_page_bytes = 4u << 20;
 
-StoreError refused(std::string message) { return {StoreError::Code::refused, std::move(message)}; }
+wire::Error refused(std::string message, wire::ErrorReason reason = {}) {
+  return {wire::ErrorCode::refused, std::move(message), reason};
+}
 
 // The advice continues the sentence of `why`.
-std::unexpected<StoreError> advise_backup(const std::string& why) {
-  return std::unexpected(
-      refused(why +
-              " use `kvctl backup` here and `kvctl restore` there, which adds the missing keys and "
-              "elements, also those that were deleted meanwhile"));
+std::unexpected<wire::Error> advise_backup(const std::string& why) {
+  return std::unexpected(refused(
+      why + " use `kvctl backup` here and `kvctl restore` there, which adds the missing keys and "
+            "elements, also those that were deleted meanwhile",
+      wire::ErrorReason::salvage_unavailable));
 }
 
 }  // namespace
 
-StoreResult<void> SalvageSession::begin(MemberCoverage there) {
+std::expected<void, wire::Error> SalvageSession::begin(MemberCoverage there) {
   const auto not_yet = [] {
     return advise_backup(
         "the members have not agreed yet on what they keep of this node, or this member still "
@@ -68,7 +70,8 @@ StoreResult<void> SalvageSession::begin(MemberCoverage there) {
   return {};
 }
 
-StoreResult<std::vector<std::string>> SalvageSession::read(const std::vector<std::string>& args) {
+std::expected<std::vector<std::string>, wire::Error> SalvageSession::read(
+    const std::vector<std::string>& args) {
   if (!args.empty()) {
     auto there = MemberCoverage::decode(args.front());
     if (!there) {

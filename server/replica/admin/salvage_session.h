@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <expected>
 #include <optional>
 #include <string>
 #include <vector>
@@ -28,11 +29,12 @@ class SalvageSession {
 
   // Returns the next runs, encoded, or none at the end. `args` has the encoded MemberCoverage of
   // the member to begin a session, and is empty to continue it.
-  [[nodiscard]] StoreResult<std::vector<std::string>> read(const std::vector<std::string>& args);
+  [[nodiscard]] std::expected<std::vector<std::string>, wire::Error> read(
+      const std::vector<std::string>& args);
 
  private:
   // Fails with the reason if some entries cannot be salvaged.
-  [[nodiscard]] StoreResult<void> begin(MemberCoverage there);
+  [[nodiscard]] std::expected<void, wire::Error> begin(MemberCoverage there);
 
   std::uint64_t node_;
   const Store& store_;

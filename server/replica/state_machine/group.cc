@@ -53,7 +53,8 @@ std::deque<wire::Result> decode_results(std::string_view bytes) {
       case 4:
         results.emplace_back(wire::Error{wire::ErrorCode::too_large,
                                          "the command took effect at the first attempt, but its "
-                                         "reply was too long to be kept"});
+                                         "reply was too long to be kept",
+                                         wire::ErrorReason::already_applied});
         break;
       default:
         results.emplace_back(wire::Ok{});
@@ -242,7 +243,8 @@ std::expected<Group::Executed, wire::Error> Group::repeat(const wire::Request& r
       written.pop_front();
     } else {
       return std::unexpected(wire::Error{wire::ErrorCode::bad_request,
-                                         "this op id was used for another request before"});
+                                         "this op id was used for another request before",
+                                         wire::ErrorReason::op_id_reused});
     }
   }
   return executed;

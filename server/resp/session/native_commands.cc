@@ -1,6 +1,7 @@
 #include "server/resp/session/native_commands.h"
 
 #include <algorithm>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -50,30 +51,35 @@ bool asks_for_block(const CommandFacts& facts, std::span<const std::string_view>
                      [](std::string_view word) { return is_word(word, "BLOCK"); });
 }
 
-std::string problem_of(const Command* command, std::span<const std::string_view> words,
-                       bool only_reads) {
+std::optional<wire::Error> problem_of(const Command* command,
+                                      std::span<const std::string_view> words, bool only_reads) {
+  const auto invalid = [](std::string message, wire::ErrorReason reason = {}) {
+    return wire::Error{ErrorCode::bad_request, std::move(message), reason};
+  };
   if (command == nullptr) {
-    return "there is no such command of Redis";
+    return invalid("there is no such command of Redis", wire::ErrorReason::unknown_redis_command);
   }
   const CommandFacts& facts = *command->facts;
   const std::string name = upper_case(facts.name);
   if (!facts.takes(words.size()) || command->run == nullptr) {
-    return name + " has a wrong number of arguments";
+    return invalid(name + " has a wrong number of arguments");
   }
   if (!command->on_data || !takes_keys(facts) || facts.has(flag::noscript)) {
-    return name + " runs only for Redis clients; here are those that read or write named keys";
+    return invalid(name +
+                   " runs only for Redis clients; here are those that read or write named keys");
   }
   if (asks_for_block(facts, words)) {
-    return name + " cannot wait here; leave out BLOCK, or use a Redis client";
+    return invalid(name + " cannot wait here; leave out BLOCK, or use a Redis client");
   }
   if (only_reads && !is_read(facts)) {
-    return name + " writes; send it with the code for writes";
+    return invalid(name + " writes; send it with the code for writes",
+                   wire::ErrorReason::write_in_query);
   }
   const auto keys = places_of_keys(facts, words);
   if (std::ranges::any_of(keys, [&](std::size_t i) { return words[i].size() > max_key_size; })) {
-    return "a key has more than " + std::to_string(max_key_size) + " bytes";
+    return invalid("a key has more than " + std::to_string(max_key_size) + " bytes");
   }
-  return {};
+  return std::nullopt;
 }
 
 }  // namespace
@@ -87,7 +93,7 @@ bool NativeCommands::frees_room(const wire::Command& command) const {
 bool NativeCommands::keys_are_unlocked(const wire::Command& command) const {
   const std::vector<std::string_view> words(command.args.begin(), command.args.end());
   const Command* const found = find(server_.registry(), words);
-  const bool is_refused = !problem_of(found, words, /*only_reads=*/false).empty();
+  const bool is_refused = problem_of(found, words, /*only_reads=*/false).has_value();
   return is_refused || resp::keys_are_unlocked(server_.backend().replica().locks(), command.db,
                                                *found->facts, words);
 }
@@ -95,9 +101,8 @@ bool NativeCommands::keys_are_unlocked(const wire::Command& command) const {
 wire::Result NativeCommands::run(replica::Transaction& transaction, const wire::Command& command) {
   const std::vector<std::string_view> words(command.args.begin(), command.args.end());
   const Command* const found = find(server_.registry(), words);
-  if (std::string problem = problem_of(found, words, command.code == wire::CommandCode::redis_read);
-      !problem.empty()) {
-    return wire::Error{ErrorCode::bad_request, std::move(problem)};
+  if (auto problem = problem_of(found, words, command.code == wire::CommandCode::redis_read)) {
+    return std::move(*problem);
   }
   Session session(server_, "native", "native");  // handlers read the state of their client
   --server_.statistics().connections_received;
