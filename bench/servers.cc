@@ -521,7 +521,7 @@ std::uint64_t Server::disk_bytes(std::string_view directory) const {
 }
 
 double Server::metric(std::string_view name) const {
-  constexpr auto longest_age = 250ms;  // of the numbers of a page (SnapshotBoard::fresh)
+  constexpr auto longest_age = 250ms;  // of the numbers of a page (StatusBoard::fresh)
   std::this_thread::sleep_until(page_asked_at_ + longest_age + 10ms);
   page_asked_at_ = SteadyClock::now();
   std::istringstream lines(http_body(http_, "/metrics"));

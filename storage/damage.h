@@ -15,7 +15,7 @@ namespace starling {
 
 struct Damage {
   std::uint64_t reads = 0;        // number of reads that met damage
-  std::vector<std::string> rows;  // keys of damaged rows, at most `most_rows`
+  std::vector<std::string> rows;  // keys of corrupt rows, at most `most_rows`
   std::string message;            // error of the first such read
   static constexpr std::size_t most_rows = 16;
 };
@@ -24,7 +24,7 @@ struct Damage {
 // called from any thread.
 class DamageNotes {
  public:
-  // `row` is the key of the damaged row, or the last intact key before the damage. It is empty if
+  // `row` is the key of the corrupt row, or the last intact key before the damage. It is empty if
   // neither is known.
   void note(std::string_view row, std::string_view message) {
     const std::lock_guard lock(mutex_);

@@ -47,7 +47,7 @@ class IncomingFiles {
 
   // The files come one after the other, each from its start to its end.
   [[nodiscard]] virtual StoreResult<void> append(std::string_view name, std::string_view bytes) = 0;
-  // Makes the files durable, and returns their rows. Fails if a file is damaged or missing.
+  // Makes the files durable, and returns their rows. Fails if a file is corrupt or missing.
   [[nodiscard]] virtual StoreResult<std::unique_ptr<Snapshot>> finish() = 0;
   // Like Store::begin_new_state, but the checkpoint changes the rows of these files. The writer
   // then owns the files. Requires that the result of `finish` is closed.

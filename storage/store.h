@@ -20,7 +20,7 @@ struct StoreError {
     io,           // the operating system refused a read or write
     corruption,   // the bytes on disk are not those that were written
     no_space,     // the free-space reserve is reached
-    refused,      // foreign, newer, locked or damaged directory
+    refused,      // foreign, newer, locked or corrupt directory
     stopped,      // the caller has cancelled the request
     would_block,  // the row is not in the cache; `message` is its key
     too_large,    // the writes do not fit into one entry
@@ -125,9 +125,9 @@ inline constexpr std::string_view store_prefix{"\xFF\xFF\x00", 3};
 // Programs that know only format 1 refuse it.
 inline constexpr unsigned format_2 = 2;
 
-// Threads: `append`, `read_record`, `get`, `put_fact`, `get_fact` on the core strand; `sync` on the
+// Threads: `append`, `read_record`, `get`, `put_fact`, `get_fact` on the main thread; `sync` on the
 // log-sync thread; `begin_checkpoint` and writers on the checkpoint thread; `snapshot`, `truncate`
-// and `bounds` on any thread. Only one checkpoint is written at a time. The strand may call
+// and `bounds` on any thread. Only one checkpoint is written at a time. The main thread may call
 // `ingest` for the checkpoint thread, if that thread no longer uses the writer. A failed `append`
 // or `sync` is final: the caller ends the process (R2.4).
 class Store {
@@ -172,7 +172,7 @@ class Store {
   // Fails while the state database is too far behind with its compaction. Try again later.
   [[nodiscard]] virtual StoreResult<std::unique_ptr<CheckpointWriter>> begin_checkpoint(
       std::uint64_t position) = 0;
-  // Begins a checkpoint that replaces the whole state, even a damaged one. Its position may be
+  // Begins a checkpoint that replaces the whole state, even a corrupt one. Its position may be
   // lower than the present one if the log has all records behind it. `ingest` fails with
   // `would_block` while anybody reads the present state, and can then be called again.
   [[nodiscard]] virtual StoreResult<std::unique_ptr<CheckpointWriter>> begin_new_state(

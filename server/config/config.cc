@@ -225,8 +225,9 @@ void read_redis_settings(Reader& reader, resp::LastingSettings& settings) {
   reader.number("--tracking-table-max-keys", settings.tracked_keys, 0, no_limit);
 }
 
-// The reason why a door may not leave loopback without --insecure; empty if it may. Clients must
-// need a certificate or a password. kvd knows the users only later, so the flags have to name it.
+// The reason why a listener may not leave loopback without --insecure; empty if it may. Clients
+// must need a certificate or a password. kvd knows the users only later, so the flags have to name
+// it.
 std::string_view exposure(const Config& config, std::string_view flag) {
   if (!config.tls) {
     return "is not a loopback address, and without TLS whoever reaches it reads and writes "
@@ -260,25 +261,25 @@ void read_memory_limits(Reader& reader, const Host& host, Config& config) {
 }
 
 // Checks rules between several flags.
-void check_doors(Reader& reader, const Config& config) {
-  const std::array<std::pair<const char*, const std::optional<net::Address>*>, 4> doors{
+void check_ports(Reader& reader, const Config& config) {
+  const std::array<std::pair<const char*, const std::optional<net::Address>*>, 4> ports{
       {{"--client", &config.client},
        {"--peer", &config.peer},
        {"--resp", &config.resp},
        {"--http", &config.http}}};
-  for (const auto& [flag, address] : doors) {
+  for (const auto& [flag, address] : ports) {
     const std::string_view why = exposure(config, flag);
     if (*address && !config.insecure && !net::is_loopback((*address)->host) && !why.empty()) {
       reader.complain(flag, net::to_string(**address), why);
     }
   }
-  for (std::size_t i = 0; i < doors.size(); ++i) {
-    for (std::size_t j = i + 1; j < doors.size(); ++j) {
-      const auto& a = *doors[i].second;
-      const auto& b = *doors[j].second;
+  for (std::size_t i = 0; i < ports.size(); ++i) {
+    for (std::size_t j = i + 1; j < ports.size(); ++j) {
+      const auto& a = *ports[i].second;
+      const auto& b = *ports[j].second;
       if (a && b && *a == *b && a->port != 0) {
-        reader.complain(doors[j].first, net::to_string(*b),
-                        std::string("is already the address of ") + doors[i].first);
+        reader.complain(ports[j].first, net::to_string(*b),
+                        std::string("is already the address of ") + ports[i].first);
       }
     }
   }
@@ -447,7 +448,7 @@ std::expected<Config, std::string> configure(GivenValues given, const Host& host
   config.default_password_file = reader.find_value("--default-password-file").value_or("");
   config.insecure = reader.toggle("--insecure");
   config.accept_loss = reader.toggle("--accept-loss");
-  check_doors(reader, config);
+  check_ports(reader, config);
   if (reader.problem()) {
     return std::unexpected(*reader.problem());
   }

@@ -23,7 +23,7 @@ namespace starling {
 inline constexpr const char* version_text = "0.3.0";
 inline constexpr std::uint64_t largest_max_value_bytes = 32u << 20;  // of --max-value
 
-// With it every door speaks TLS.
+// With it every listener speaks TLS.
 struct TlsConfig {
   std::string certificate;  // files in PEM form
   std::string key;
@@ -40,7 +40,7 @@ struct Config {
   std::filesystem::path data;
   std::string name;
   std::string cluster = "starling";
-  // The addresses of the doors. An empty one is closed. Port 0 takes a free port.
+  // The addresses of the listeners. An empty one is closed. Port 0 takes a free port.
   std::optional<net::Address> client = net::Address{"127.0.0.1", 7001};
   std::optional<net::Address> peer = net::Address{"127.0.0.1", 7002};
   std::optional<net::Address> resp = net::Address{"127.0.0.1", 6380};

@@ -4,8 +4,8 @@
 
 namespace starling::http {
 
-std::optional<Question::Kind> question_of(std::string_view path) {
-  using enum Question::Kind;
+std::optional<AdminQuery::Kind> query_of(std::string_view path) {
+  using enum AdminQuery::Kind;
   return path == "/digests"     ? std::optional(digests)
          : path == "/conflicts" ? std::optional(conflicts)
          : path == "/why"       ? std::optional(why)

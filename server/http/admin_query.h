@@ -12,15 +12,15 @@
 
 namespace starling::http {
 
-struct Question {
+struct AdminQuery {
   enum class Kind : std::uint8_t { digests, conflicts, why };
   Kind kind = Kind::digests;
   std::uint8_t db = 0;
   std::string key{};
 };
 
-// The question of a path; empty if the core has no part in it.
-[[nodiscard]] std::optional<Question::Kind> question_of(std::string_view path);
+// The query of a path; empty if the core has no part in it.
+[[nodiscard]] std::optional<AdminQuery::Kind> query_of(std::string_view path);
 
 // Decodes %XX and + in an argument of a URL. Wrong escapes stay as they are.
 [[nodiscard]] std::string unescape(std::string_view text);
@@ -28,6 +28,6 @@ struct Question {
 // JSON, or a sentence for the reader of the page.
 using CoreAnswer = std::expected<std::string, std::string>;
 // Calls `done` on any thread. May be called from any thread.
-using AskCore = std::function<void(Question, std::function<void(CoreAnswer)> done)>;
+using AskCore = std::function<void(AdminQuery, std::function<void(CoreAnswer)> done)>;
 
 }  // namespace starling::http

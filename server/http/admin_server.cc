@@ -28,7 +28,7 @@ constexpr std::string_view needs_https =
     "HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain\r\nConnection: close\r\n\r\n"
     "this door needs TLS: write https:// instead of http://\n";
 
-std::string address_text(const Entrance::Arrival& arrival) {
+std::string address_text(const TlsDetector::Arrival& arrival) {
   std::array<char, NI_MAXHOST> host{};
   return getnameinfo(reinterpret_cast<const sockaddr*>(&arrival.address), arrival.address_size,
                      host.data(), host.size(), nullptr, 0, NI_NUMERICHOST) == 0
@@ -40,7 +40,7 @@ std::string address_text(const Entrance::Arrival& arrival) {
 
 // The HTTP thread and its loop.
 struct AdminServer::Impl {
-  Impl(Options given, SnapshotBoard& board, Rejections& the_rejections)
+  Impl(Options given, StatusBoard& board, Rejections& the_rejections)
       : options(std::move(given)),
         rejections(the_rejections),
         deadlines(options.request_timeout, rejections),
@@ -80,7 +80,7 @@ struct AdminServer::Impl {
   Deadlines deadlines;
   PageServer pages;
   Daemons daemons;
-  std::optional<Entrance> entrance;
+  std::optional<TlsDetector> detector;
   int wake_event = -1;  // ends the wait of the HTTP thread
   std::mutex mutex;     // guards the next member
   std::optional<HttpTls> new_tls;
@@ -115,7 +115,7 @@ std::expected<void, std::string> AdminServer::Impl::start(net::ListenSocket sock
   if ((plain && !daemons.start({})) || (options.tls && !daemons.start(options.tls))) {
     return std::unexpected("the HTTP library could not be started");
   }
-  entrance.emplace(std::move(socket), options.request_timeout);
+  detector.emplace(std::move(socket), options.request_timeout);
   thread = start_thread("http", [this] { run(); });
   return {};
 }
@@ -126,8 +126,8 @@ void AdminServer::Impl::run() {
   while (!stopping) {
     events.assign(1, {wake_event, POLLIN, 0});
     daemons.add_events(events);
-    entrance->add_events(events, deadlines.size() + entrance->size() < options.connections);
-    const bool is_empty = deadlines.size() + entrance->size() == 0;
+    detector->add_events(events, deadlines.size() + detector->size() < options.connections);
+    const bool is_empty = deadlines.size() + detector->size() == 0;
     (void)::poll(events.data(), events.size(), daemons.wait_ms(is_empty ? -1 : 500));
     if (events.front().revents != 0) {
       std::uint64_t ignored = 0;
@@ -153,17 +153,17 @@ void AdminServer::Impl::renew_certificates() {
 }
 
 void AdminServer::Impl::let_in() {
-  const std::size_t open = deadlines.size() + entrance->size();
-  for (const Entrance::Arrival& arrival :
-       entrance->look(options.connections - std::min<std::size_t>(open, options.connections))) {
+  const std::size_t open = deadlines.size() + detector->size();
+  for (const TlsDetector::Arrival& arrival :
+       detector->look(options.connections - std::min<std::size_t>(open, options.connections))) {
     if (daemons.add(arrival)) {
       continue;
     }
-    rejections.note(Door::http, Rejection::tls, address_text(arrival),
+    rejections.note(Port::http, Rejection::tls, address_text(arrival),
                     arrival.speaks_tls
                         ? "this is TLS, and the door speaks without"
                         : "the other end speaks without TLS, and this door needs it");
-    entrance->turn_away(arrival.socket, arrival.speaks_tls ? "" : needs_https);
+    detector->turn_away(arrival.socket, arrival.speaks_tls ? "" : needs_https);
   }
 }
 
@@ -222,7 +222,7 @@ void AdminServer::set_tls(HttpTls tls) {
 
 std::expected<std::unique_ptr<AdminServer>, std::string> AdminServer::open(net::ListenSocket socket,
                                                                            Options options,
-                                                                           SnapshotBoard& board,
+                                                                           StatusBoard& board,
                                                                            Rejections& rejections) {
   auto impl = std::make_unique<Impl>(std::move(options), board, rejections);
   if (auto started = impl->start(std::move(socket)); !started) {

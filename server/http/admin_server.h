@@ -1,4 +1,4 @@
-// The admin door over HTTP: a page for people, /livez, /readyz, /health and /metrics.
+// The admin listener over HTTP: a page for people, /livez, /readyz, /health and /metrics.
 #pragma once
 
 #include <cstdint>
@@ -32,7 +32,7 @@ class AdminServer {
   };
 
   [[nodiscard]] static std::expected<std::unique_ptr<AdminServer>, std::string> open(
-      net::ListenSocket socket, Options options, SnapshotBoard& board, Rejections& rejections);
+      net::ListenSocket socket, Options options, StatusBoard& board, Rejections& rejections);
   AdminServer(const AdminServer&) = delete;
   AdminServer& operator=(const AdminServer&) = delete;
   ~AdminServer();

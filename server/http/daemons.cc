@@ -10,7 +10,7 @@ namespace {
 
 constexpr std::size_t memory_per_connection = 16 << 10;  // longer headers get a 431
 
-// The versions and ciphers of the other doors.
+// The versions and ciphers of the other listeners.
 constexpr const char* tls_priorities =
     "NORMAL:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2:-KX-ALL:+ECDHE-ECDSA:+ECDHE-RSA:-CIPHER-ALL:"
     "+AES-128-GCM:+AES-256-GCM:+CHACHA20-POLY1305:-MAC-ALL:+AEAD";
@@ -74,7 +74,7 @@ void Daemons::stop() {
   }
 }
 
-bool Daemons::add(const Entrance::Arrival& arrival) {
+bool Daemons::add(const TlsDetector::Arrival& arrival) {
   for (const auto& daemon : daemons_) {
     if (!daemon->retired && daemon->tls.has_value() == arrival.speaks_tls) {
       MHD_add_connection(daemon->handle, arrival.socket,

@@ -1,4 +1,4 @@
-// The daemons of libmicrohttpd behind the HTTP door, without threads of their own.
+// The daemons of libmicrohttpd behind the HTTP listener, without threads of their own.
 #pragma once
 
 #include <chrono>
@@ -42,7 +42,7 @@ class Daemons {
   void stop();
 
   // False if no daemon speaks TLS, or if none speaks without, as this connection does.
-  [[nodiscard]] bool add(const Entrance::Arrival& arrival);
+  [[nodiscard]] bool add(const TlsDetector::Arrival& arrival);
   void add_events(std::vector<pollfd>& events) const;
   // The time after which `run` has to be called, if it is less than `longest_ms`; -1: no limit.
   [[nodiscard]] int wait_ms(int longest_ms) const;

@@ -18,7 +18,7 @@ void Deadlines::close_slow() {
     if (now < deadline) {
       continue;
     }
-    rejections_.note(Door::http, Rejection::slow_sender, remote_of(connection));
+    rejections_.note(Port::http, Rejection::slow_sender, remote_of(connection));
     deadline = Clock::time_point::max();  // removed when the library notices the shutdown
     const auto* info = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD);
     if (info != nullptr) {

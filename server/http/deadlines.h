@@ -21,8 +21,8 @@ class Deadlines {
   // A request has got its answer, so the time for the next one begins.
   void renew(MHD_Connection* connection);
   // The answer may take so long.
-  void set(MHD_Connection* connection, std::chrono::milliseconds patience) {
-    deadlines_[connection] = Clock::now() + patience;
+  void set(MHD_Connection* connection, std::chrono::milliseconds timeout) {
+    deadlines_[connection] = Clock::now() + timeout;
   }
   void remove(MHD_Connection* connection) { deadlines_.erase(connection); }
   void close_slow();

@@ -1,4 +1,4 @@
-// TLS of the HTTP door: its certificates, and its rules for those of clients.
+// TLS of the HTTP listener: its certificates, and its rules for those of clients.
 #pragma once
 
 #include <optional>

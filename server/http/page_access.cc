@@ -8,12 +8,12 @@ void PageAccess::serve(Ask ask) {
 }
 
 PageAccess::Answer PageAccess::look(MHD_Connection* connection, const std::string& remote,
-                                    PageRight wanted) {
+                                    PagePermission wanted) {
   if (wanted <= everybody_) {
     return Answer::yes;
   }
-  if (const PageRight* right = users_.find(connection)) {
-    return wanted <= *right ? Answer::yes : Answer::no;
+  if (const PagePermission* permission = users_.find(connection)) {
+    return wanted <= *permission ? Answer::yes : Answer::no;
   }
   char* password = nullptr;
   char* user = MHD_basic_auth_get_username_password(connection, &password);

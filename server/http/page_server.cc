@@ -10,32 +10,32 @@
 namespace starling::http {
 namespace {
 
-constexpr std::size_t most_questions = 16;  // to the core at a time
-constexpr std::chrono::seconds patience_with_core{35};
+constexpr std::size_t max_queries = 16;  // to the core at a time
+constexpr std::chrono::seconds core_timeout{35};
 
 struct PathRule {
   std::string_view path;
-  PageRight right;
+  PagePermission permission;
 };
 constexpr std::array<PathRule, 9> paths{{
-    {"/", PageRight::none},
-    {"/livez", PageRight::none},
-    {"/readyz", PageRight::none},
-    {"/health", PageRight::status},
-    {"/metrics", PageRight::status},
-    {"/faults", PageRight::status},
-    {"/digests", PageRight::status},
-    {"/conflicts", PageRight::data},
-    {"/why", PageRight::data},
+    {"/", PagePermission::none},
+    {"/livez", PagePermission::none},
+    {"/readyz", PagePermission::none},
+    {"/health", PagePermission::status},
+    {"/metrics", PagePermission::status},
+    {"/faults", PagePermission::status},
+    {"/digests", PagePermission::status},
+    {"/conflicts", PagePermission::data},
+    {"/why", PagePermission::data},
 }};
 
 bool is_known(std::string_view path) {
   return std::ranges::find(paths, path, &PathRule::path) != paths.end();
 }
 
-PageRight right_for(std::string_view path) {
+PagePermission right_for(std::string_view path) {
   const auto found = std::ranges::find(paths, path, &PathRule::path);
-  return found == paths.end() ? PageRight::none : found->right;
+  return found == paths.end() ? PagePermission::none : found->permission;
 }
 
 MHD_Result send_page(const Request& request, Page page) {
@@ -78,19 +78,19 @@ void PageServer::serve(AskCore ask) {
 }
 
 MHD_Result PageServer::answer(const Request& request) {
-  const PageRight right = right_for(request.path);
+  const PagePermission permission = right_for(request.path);
   const auto access =
-      right == PageRight::none
+      permission == PagePermission::none
           ? PageAccess::Answer::yes
-          : access_.look(request.connection, remote_of(request.connection) + ":0", right);
+          : access_.look(request.connection, remote_of(request.connection) + ":0", permission);
   if (access == PageAccess::Answer::later) {
     return MHD_YES;
   }
   if (auto refused = refusal(request, access == PageAccess::Answer::yes)) {
     return send_page(request, std::move(*refused));
   }
-  const auto question = question_of(request.path);
-  if (question && questions_.find(request.connection) == nullptr && ask_core(request, *question)) {
+  const auto query = query_of(request.path);
+  if (query && queries_.find(request.connection) == nullptr && ask_core(request, *query)) {
     return MHD_YES;
   }
   return send_page(request, page(request));
@@ -100,7 +100,7 @@ namespace {
 
 constexpr std::uint8_t last_database = 254;
 
-// The argument `db` of a question about a key; 0 if it is missing.
+// The argument `db` of a query about a key; 0 if it is missing.
 std::optional<std::uint8_t> database_of(const Request& request) {
   const std::string text = request.argument("db");
   std::uint8_t db = 0;
@@ -114,10 +114,10 @@ std::optional<std::uint8_t> database_of(const Request& request) {
 
 std::optional<Page> PageServer::refusal(const Request& request, bool has_right) {
   const auto refuse = [&](Rejection reason, std::string_view detail, Page page) {
-    parts_.rejections.note(Door::http, reason, remote_of(request.connection), detail);
+    parts_.rejections.note(Port::http, reason, remote_of(request.connection), detail);
     return page;
   };
-  const PageRight right = right_for(request.path);
+  const PagePermission permission = right_for(request.path);
   if (request.has_ambiguous_length()) {
     return refuse(
         Rejection::bad_request, "more than one length",
@@ -132,7 +132,7 @@ std::optional<Page> PageServer::refusal(const Request& request, bool has_right) 
     return refuse(Rejection::bad_method, {},
                   {.status = MHD_HTTP_METHOD_NOT_ALLOWED, .body = "only GET and HEAD\n"});
   }
-  if (right != PageRight::none && !is_certified(request.connection, parts_.tls)) {
+  if (permission != PagePermission::none && !is_certified(request.connection, parts_.tls)) {
     return refuse(
         Rejection::tls, "the other end has shown no valid certificate",
         {.status = MHD_HTTP_FORBIDDEN,
@@ -141,17 +141,17 @@ std::optional<Page> PageServer::refusal(const Request& request, bool has_right) 
   if (!has_right) {
     return refuse(Rejection::login, "no user with the right to this page",
                   {.status = MHD_HTTP_UNAUTHORIZED,
-                   .body = right == PageRight::data
+                   .body = permission == PagePermission::data
                                ? "this page shows data and needs a user with the rights "
                                  "+crdt.status, +crdt.conflicts and allkeys (HTTP Basic)\n"
                                : "this page needs a user with the right +crdt.status (HTTP Basic); "
                                  "/livez and /readyz do not\n"});
   }
-  if (right == PageRight::data && !database_of(request)) {
+  if (permission == PagePermission::data && !database_of(request)) {
     return refuse(Rejection::bad_request, "no such database",
                   {.status = MHD_HTTP_BAD_REQUEST, .body = "db is a number from 0 to 254\n"});
   }
-  if (right == PageRight::data && request.may_come_from_elsewhere()) {
+  if (permission == PagePermission::data && request.may_come_from_elsewhere()) {
     return refuse(Rejection::login, "data is asked for under a name, without a login",
                   {.status = MHD_HTTP_FORBIDDEN,
                    .body = "this page shows data: use the IP address of the node instead of its "
@@ -160,18 +160,18 @@ std::optional<Page> PageServer::refusal(const Request& request, bool has_right) 
   return std::nullopt;
 }
 
-bool PageServer::ask_core(const Request& request, Question::Kind kind) {
+bool PageServer::ask_core(const Request& request, AdminQuery::Kind kind) {
   const AskCore ask = [&] {
     const std::lock_guard lock(mutex_);
     return core_;
   }();
-  if (!ask || questions_.suspended() >= most_questions) {
+  if (!ask || queries_.suspended() >= max_queries) {
     return false;
   }
-  Question question{
+  AdminQuery query{
       .kind = kind, .db = database_of(request).value_or(0), .key = request.argument("key")};
-  parts_.deadlines.set(request.connection, patience_with_core);
-  ask(std::move(question), questions_.suspend(request.connection));
+  parts_.deadlines.set(request.connection, core_timeout);
+  ask(std::move(query), queries_.suspend(request.connection));
   return true;
 }
 
@@ -180,8 +180,8 @@ Page PageServer::page(const Request& request) {
   if (path == "/") {
     return {.content_type = "text/html; charset=utf-8", .body = overview_page};
   }
-  if (question_of(path)) {
-    const CoreAnswer* answer = questions_.find(request.connection);
+  if (query_of(path)) {
+    const CoreAnswer* answer = queries_.find(request.connection);
     if (answer == nullptr) {
       return {.status = MHD_HTTP_SERVICE_UNAVAILABLE,
               .body = "the node is starting or busy with such questions: try again\n"};
@@ -215,17 +215,17 @@ Facts PageServer::facts() const {
 
 void PageServer::forget(MHD_Connection* connection) {
   access_.forget(connection);
-  questions_.forget(connection);
+  queries_.forget(connection);
 }
 
 void PageServer::resume() {
   access_.resume();
-  questions_.resume();
+  queries_.resume();
 }
 
 void PageServer::resume_all() {
   access_.resume_all();
-  questions_.resume_all();
+  queries_.resume_all();
 }
 
 }  // namespace starling::http

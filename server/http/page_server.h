@@ -23,7 +23,7 @@ namespace starling::http {
 class PageServer {
  public:
   struct Parts {
-    SnapshotBoard& board;
+    StatusBoard& board;
     Rejections& rejections;
     Deadlines& deadlines;
     const std::optional<HttpTls>& tls;  // the rules for clients
@@ -33,7 +33,7 @@ class PageServer {
   };
 
   explicit PageServer(Parts parts)
-      : parts_(std::move(parts)), access_(parts_.wake), questions_(parts_.wake) {}
+      : parts_(std::move(parts)), access_(parts_.wake), queries_(parts_.wake) {}
 
   [[nodiscard]] PageAccess& access() { return access_; }
   // May be called from any thread. Before the first call the pages that need the core are refused.
@@ -51,8 +51,8 @@ class PageServer {
  private:
   [[nodiscard]] std::optional<Page> refusal(const Request& request, bool has_right);
   [[nodiscard]] Page page(const Request& request);
-  // Asks the core for the page. False if it is busy with such questions.
-  [[nodiscard]] bool ask_core(const Request& request, Question::Kind kind);
+  // Asks the core for the page. False if it is busy with such queries.
+  [[nodiscard]] bool ask_core(const Request& request, AdminQuery::Kind kind);
   [[nodiscard]] Facts facts() const;
 
   Parts parts_;
@@ -60,7 +60,7 @@ class PageServer {
   double start_unix_seconds_ =
       std::chrono::duration<double>(std::chrono::system_clock::now().time_since_epoch()).count();
   PageAccess access_;
-  WaitingConnections<CoreAnswer> questions_;
+  WaitingConnections<CoreAnswer> queries_;
   std::mutex mutex_;  // guards the next member
   AskCore core_;
 };

@@ -8,7 +8,7 @@
 namespace starling::http {
 namespace {
 
-using Answer = SnapshotBoard::Answer;
+using Answer = StatusBoard::Answer;
 
 constexpr std::chrono::seconds stuck{30};
 constexpr std::chrono::seconds silent{2};  // a core that is silent for longer is not ready
@@ -292,21 +292,21 @@ void write_refused_peers(MetricsText& text, const replica::View& view) {
 
 void write_rejections(MetricsText& text, const Rejections& rejections, const NodeStatus* snapshot) {
   text.counter("starling_rejected_total", "Connections and requests turned away.");
-  const auto list = [&](Door door, std::initializer_list<Rejection> reasons) {
+  const auto list = [&](Port port, std::initializer_list<Rejection> reasons) {
     for (const Rejection reason : reasons) {
-      text.sample(rejections.count(door, reason), {{"door", name(door)}, {"reason", name(reason)}});
+      text.sample(rejections.count(port, reason), {{"door", name(port)}, {"reason", name(reason)}});
     }
   };
   using enum Rejection;
-  list(Door::client, {bad_frame, bad_message, wrong_protocol, no_hello, too_many, slow_reader,
+  list(Port::client, {bad_frame, bad_message, wrong_protocol, no_hello, too_many, slow_reader,
                       memory, tls, login, abandoned});
-  list(Door::peer, {bad_frame, bad_message, no_hello, too_many, slow_reader, tls});
+  list(Port::peer, {bad_frame, bad_message, no_hello, too_many, slow_reader, tls});
   if (snapshot != nullptr) {
     write_refused_peers(text, snapshot->view);
   }
-  list(Door::resp, {bad_frame, wrong_protocol, no_hello, too_many, slow_reader, memory, slow_sender,
+  list(Port::resp, {bad_frame, wrong_protocol, no_hello, too_many, slow_reader, memory, slow_sender,
                     tls, login, abandoned});
-  list(Door::http, {bad_request, unknown_path, bad_method, slow_sender, tls, login});
+  list(Port::http, {bad_request, unknown_path, bad_method, slow_sender, tls, login});
 }
 
 }  // namespace

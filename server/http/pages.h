@@ -1,4 +1,4 @@
-// The pages of the HTTP door, as pure functions of the node's status (docs/operate/monitor.md).
+// The pages of the HTTP listener, as pure functions of the node's status (docs/operate/monitor.md).
 #pragma once
 
 #include <string>
@@ -18,7 +18,7 @@ struct Page {
 };
 
 struct Facts {
-  SnapshotBoard::Answer answer;
+  StatusBoard::Answer answer;
   ProcessUsage process;
   FileUsage files;
   DiskUsage disk;
@@ -28,15 +28,15 @@ struct Facts {
 };
 
 // Liveness: 503 only if the core is stuck, and so the process should be restarted.
-[[nodiscard]] Page livez(const SnapshotBoard::Answer& answer);
+[[nodiscard]] Page livez(const StatusBoard::Answer& answer);
 // Readiness: 200 if a load balancer should send clients to this node. It does not depend on a
 // majority of nodes.
-[[nodiscard]] Page readyz(const SnapshotBoard::Answer& answer);
+[[nodiscard]] Page readyz(const StatusBoard::Answer& answer);
 // The same, but a full disk does not count.
-[[nodiscard]] Page readyz_for_reads(const SnapshotBoard::Answer& answer);
+[[nodiscard]] Page readyz_for_reads(const StatusBoard::Answer& answer);
 [[nodiscard]] Page health(const Facts& facts);
 // The faults since the start, in JSON.
-[[nodiscard]] Page faults(const SnapshotBoard::Answer& answer);
+[[nodiscard]] Page faults(const StatusBoard::Answer& answer);
 [[nodiscard]] Page metrics(const Facts& facts, const Rejections& rejections);
 
 }  // namespace starling::http

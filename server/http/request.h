@@ -23,7 +23,7 @@ struct Request {
   // True if a proxy may see another end of the request than we do (request smuggling).
   [[nodiscard]] bool has_ambiguous_length() const;
   // A web page from elsewhere can let its own name point to this machine, and its scripts could
-  // then read the answer in the browser of somebody who may use this door. Such a request names
+  // then read the answer in the browser of somebody who may use this listener. Such a request names
   // that host and has no login.
   [[nodiscard]] bool may_come_from_elsewhere() const;
 };

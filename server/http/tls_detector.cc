@@ -9,26 +9,26 @@
 namespace starling::http {
 namespace {
 
-constexpr std::chrono::seconds linger{2};  // time to read the farewell
+constexpr std::chrono::seconds linger{2};  // time to read the response
 
 }  // namespace
 
-Entrance::~Entrance() {
-  for (const Guest& guest : guests_) {
-    ::close(guest.arrival.socket);
+TlsDetector::~TlsDetector() {
+  for (const PendingConnection& pending : pending_) {
+    ::close(pending.arrival.socket);
   }
 }
 
-void Entrance::add_events(std::vector<pollfd>& events, bool has_room) const {
+void TlsDetector::add_events(std::vector<pollfd>& events, bool has_room) const {
   if (has_room) {
     events.push_back({listening_.fd(), POLLIN, 0});
   }
-  for (const Guest& guest : guests_) {
-    events.push_back({guest.arrival.socket, POLLIN, 0});
+  for (const PendingConnection& pending : pending_) {
+    events.push_back({pending.arrival.socket, POLLIN, 0});
   }
 }
 
-void Entrance::accept_some(std::size_t room) {
+void TlsDetector::accept_some(std::size_t room) {
   for (; room > 0; --room) {
     Arrival arrival;
     arrival.address_size = sizeof arrival.address;
@@ -37,47 +37,47 @@ void Entrance::accept_some(std::size_t room) {
     if (arrival.socket < 0) {
       return;
     }
-    guests_.push_back({arrival, Clock::now() + patience_, false});
+    pending_.push_back({arrival, Clock::now() + timeout_, false});
   }
 }
 
-std::vector<Entrance::Arrival> Entrance::look(std::size_t room) {
+std::vector<TlsDetector::Arrival> TlsDetector::look(std::size_t room) {
   accept_some(room);
   std::vector<Arrival> arrived;
-  std::vector<Guest> staying;
+  std::vector<PendingConnection> staying;
   const auto now = Clock::now();
-  for (Guest& guest : guests_) {
+  for (PendingConnection& pending : pending_) {
     std::array<char, 4096> bytes{};
     ssize_t size = 0;
-    if (guest.leaves) {
-      while ((size = ::recv(guest.arrival.socket, bytes.data(), bytes.size(), 0)) > 0) {
+    if (pending.leaves) {
+      while ((size = ::recv(pending.arrival.socket, bytes.data(), bytes.size(), 0)) > 0) {
       }
     } else {
-      size = ::recv(guest.arrival.socket, bytes.data(), 1, MSG_PEEK);
+      size = ::recv(pending.arrival.socket, bytes.data(), 1, MSG_PEEK);
     }
     if (size > 0) {
-      guest.arrival.speaks_tls = tls::is_hello(bytes.front());
-      arrived.push_back(guest.arrival);
-    } else if (size < 0 && (errno == EAGAIN || errno == EINTR) && now < guest.deadline) {
-      staying.push_back(guest);
+      pending.arrival.speaks_tls = tls::is_hello(bytes.front());
+      arrived.push_back(pending.arrival);
+    } else if (size < 0 && (errno == EAGAIN || errno == EINTR) && now < pending.deadline) {
+      staying.push_back(pending);
     } else {
-      ::close(guest.arrival.socket);
+      ::close(pending.arrival.socket);
     }
   }
-  guests_ = std::move(staying);
+  pending_ = std::move(staying);
   return arrived;
 }
 
-// Reads the request first: closing a socket with unread bytes could discard the farewell.
-void Entrance::turn_away(int socket, std::string_view farewell) {
+// Reads the request first: closing a socket with unread bytes could discard the response.
+void TlsDetector::turn_away(int socket, std::string_view error_response) {
   std::array<char, 4096> ignored{};
   while (::recv(socket, ignored.data(), ignored.size(), 0) > 0) {
   }
-  (void)!::send(socket, farewell.data(), farewell.size(), MSG_NOSIGNAL);
+  (void)!::send(socket, error_response.data(), error_response.size(), MSG_NOSIGNAL);
   (void)::shutdown(socket, SHUT_WR);
-  Guest guest{.arrival = {}, .deadline = Clock::now() + linger, .leaves = true};
-  guest.arrival.socket = socket;
-  guests_.push_back(guest);
+  PendingConnection pending{.arrival = {}, .deadline = Clock::now() + linger, .leaves = true};
+  pending.arrival.socket = socket;
+  pending_.push_back(pending);
 }
 
 }  // namespace starling::http

@@ -12,7 +12,7 @@
 namespace starling::http {
 
 // Runs on: the HTTP thread.
-class Entrance {
+class TlsDetector {
  public:
   struct Arrival {
     int socket = -1;  // now belongs to the caller
@@ -21,12 +21,12 @@ class Entrance {
     bool speaks_tls = false;
   };
 
-  // A connection that says nothing is closed after `patience`.
-  Entrance(net::ListenSocket socket, std::chrono::milliseconds patience)
-      : listening_(std::move(socket)), patience_(patience) {}
-  Entrance(const Entrance&) = delete;
-  Entrance& operator=(const Entrance&) = delete;
-  ~Entrance();
+  // A connection that says nothing is closed after `timeout`.
+  TlsDetector(net::ListenSocket socket, std::chrono::milliseconds timeout)
+      : listening_(std::move(socket)), timeout_(timeout) {}
+  TlsDetector(const TlsDetector&) = delete;
+  TlsDetector& operator=(const TlsDetector&) = delete;
+  ~TlsDetector();
 
   // Adds the descriptors to wait for. Without room, new connections stay in the queue of the
   // system.
@@ -34,13 +34,13 @@ class Entrance {
   // Accepts at most `room` new connections, and returns those that have sent their first byte.
   [[nodiscard]] std::vector<Arrival> look(std::size_t room);
   // Sends the text, and closes when the other end has.
-  void turn_away(int socket, std::string_view farewell);
+  void turn_away(int socket, std::string_view error_response);
   // Connections that wait here.
-  [[nodiscard]] std::size_t size() const { return guests_.size(); }
+  [[nodiscard]] std::size_t size() const { return pending_.size(); }
 
  private:
   using Clock = std::chrono::steady_clock;
-  struct Guest {
+  struct PendingConnection {
     Arrival arrival;
     Clock::time_point deadline;
     bool leaves = false;
@@ -49,8 +49,8 @@ class Entrance {
   void accept_some(std::size_t room);
 
   net::ListenSocket listening_;
-  std::chrono::milliseconds patience_;
-  std::vector<Guest> guests_;
+  std::chrono::milliseconds timeout_;
+  std::vector<PendingConnection> pending_;
 };
 
 }  // namespace starling::http

@@ -1,4 +1,4 @@
-// Accepts the connections of a door.
+// Accepts the connections of a listener.
 #pragma once
 
 #include <functional>
@@ -13,7 +13,7 @@
 
 namespace starling::net {
 
-// Runs on: core strand.
+// Runs on: main thread.
 class Acceptor {
  public:
   using Accepted = std::function<void(std::unique_ptr<Connection>)>;

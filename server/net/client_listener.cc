@@ -7,17 +7,18 @@
 
 namespace starling::net {
 
-ClientDoor::ClientDoor(Core& core, Limits limits, ShellCounters& counters, Rejections& rejections)
+ClientListener::ClientListener(Core& core, Limits limits, ShellCounters& counters,
+                               Rejections& rejections)
     : core_(core), limits_(limits), counters_(counters), rejections_(rejections) {}
 
-ClientDoor::~ClientDoor() = default;
+ClientListener::~ClientListener() = default;
 
-void ClientDoor::accept(std::unique_ptr<Connection> connection) {
+void ClientListener::accept(std::unique_ptr<Connection> connection) {
   ++counters_.clients_accepted;
   const bool full = sessions_.size() - lingering_ >= limits_.clients;
   if (draining_ || (full && lingering_ >= limits_.lingering)) {
     if (full) {
-      rejections_.note(Door::client, Rejection::too_many, connection->remote());
+      rejections_.note(Port::client, Rejection::too_many, connection->remote());
     }
     return;
   }
@@ -36,14 +37,14 @@ void ClientDoor::accept(std::unique_ptr<Connection> connection) {
   }
 }
 
-ClientDoor::Serial ClientDoor::next_serial() {
+ClientListener::Serial ClientListener::next_serial() {
   do {
     ++last_serial_;
   } while (last_serial_ == 0 || sessions_.contains(last_serial_));  // 0: questions of HTTP pages
   return last_serial_;
 }
 
-void ClientDoor::reply(replica::Reply reply) {
+void ClientListener::reply(replica::Reply reply) {
   const auto serial = static_cast<Serial>(reply.id >> 32);
   const auto found = sessions_.find(serial);
   if (found == sessions_.end()) {
@@ -53,14 +54,14 @@ void ClientDoor::reply(replica::Reply reply) {
   flush_after_tick(*found->second);
 }
 
-void ClientDoor::flush_after_tick(const ClientSession& session) {
+void ClientListener::flush_after_tick(const ClientSession& session) {
   if (answered_.empty() || answered_.back() != session.serial()) {
     answered_.push_back(session.serial());
   }
 }
 
 // Gives the sessions the present rights of their users, and ends those of removed ones.
-void ClientDoor::look_at_users() {
+void ClientListener::look_at_users() {
   if (users_ == nullptr || users_generation_ == users_->users().generation()) {
     return;
   }
@@ -74,7 +75,7 @@ void ClientDoor::look_at_users() {
   }
 }
 
-void ClientDoor::flush() {
+void ClientListener::flush() {
   look_at_users();
   const std::uint64_t now_us = core_.now_us();
   load_shedder_.end_tick(now_us);
@@ -87,7 +88,7 @@ void ClientDoor::flush() {
   graveyard_.clear();
 }
 
-void ClientDoor::sweep() {
+void ClientListener::sweep() {
   graveyard_.clear();
   look_at_users();
   const std::uint64_t now = core_.now_us();
@@ -107,7 +108,7 @@ void ClientDoor::sweep() {
   counters_.client_buffered_bytes = held_;
 }
 
-void ClientDoor::drain() {
+void ClientListener::drain() {
   draining_ = true;
   std::vector<ClientSession*> all;
   all.reserve(sessions_.size());
@@ -119,7 +120,7 @@ void ClientDoor::drain() {
   }
 }
 
-void ClientDoor::remove(ClientSession& session) {
+void ClientListener::remove(ClientSession& session) {
   held_ -= session.held_noted;
   session.held_noted = 0;
   const auto found = sessions_.find(session.serial());
@@ -129,7 +130,7 @@ void ClientDoor::remove(ClientSession& session) {
   counters_.client_buffered_bytes = held_;
 }
 
-void ClientDoor::account(ClientSession& session) {
+void ClientListener::account(ClientSession& session) {
   if (session.gone()) {
     return;
   }
@@ -142,7 +143,7 @@ void ClientDoor::account(ClientSession& session) {
   }
 }
 
-void ClientDoor::cut_off_the_largest() {
+void ClientListener::cut_off_the_largest() {
   const auto largest = std::ranges::max_element(
       sessions_, {}, [](const auto& entry) { return entry.second->held_noted; });
   largest->second->cut_off(Rejection::memory,

@@ -1,4 +1,4 @@
-// The door for native clients. It owns their sessions and bounds their number and memory.
+// The listener for native clients. It owns their sessions and bounds their number and memory.
 #pragma once
 
 #include <cstdint>
@@ -15,24 +15,24 @@ namespace starling::net {
 
 class ClientSession;
 
-// Runs on: core strand.
-class ClientDoor {
+// Runs on: main thread.
+class ClientListener {
  public:
   struct Limits {
     std::size_t clients = 10'000;    // further clients get an error and are disconnected
     std::size_t in_flight = 10'000;  // requests of one client; above it we stop reading its socket
     std::size_t unsent = 64u << 20;  // reply bytes of one client; above it its requests wait
-    std::size_t held = 512u << 20;   // buffers of all clients; above it the largest is cut off
+    std::size_t held = 512u << 20;   // buffers of all clients; above it the largest is disconnected
     std::uint64_t hello_us = 10'000'000;   // from connection to the first message
-    std::uint64_t unread_us = 60'000'000;  // a client that reads none of these is cut off
+    std::uint64_t unread_us = 60'000'000;  // a client that reads none of these is disconnected
     std::uint64_t linger_us = 2'000'000;   // time for a client to read the last reply
     std::size_t lingering = 64;            // clients in that state; others are closed at once
   };
 
-  ClientDoor(Core& core, Limits limits, ShellCounters& counters, Rejections& rejections);
-  ~ClientDoor();
+  ClientListener(Core& core, Limits limits, ShellCounters& counters, Rejections& rejections);
+  ~ClientListener();
 
-  // Clients log in as the users that the Redis door has. Without this call they need no login.
+  // Clients log in as the users that the Redis listener has. Without this call they need no login.
   void use_users(resp::Server& server) { users_ = &server; }
   // Records requests for traces. Without this call none are.
   void record_in(resp::RequestTraces& traces) { traces_ = &traces; }

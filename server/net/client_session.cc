@@ -50,25 +50,25 @@ std::string refusal(std::uint64_t request, wire::Error error) {
 
 }  // namespace
 
-ClientSession::ClientSession(ClientDoor& door, std::uint32_t serial,
+ClientSession::ClientSession(ClientListener& listener, std::uint32_t serial,
                              std::unique_ptr<Connection> connection)
-    : door_(door),
+    : listener_(listener),
       serial_(serial),
       connection_(std::move(connection)),
-      since_us_(door.core_.now_us()),
-      load_(door.load_shedder_) {}
+      since_us_(listener.core_.now_us()),
+      load_(listener.load_shedder_) {}
 
 void ClientSession::start() { connection_->start(*this); }
 
 void ClientSession::received(std::string_view bytes) {
-  door_.counters_.client_bytes_received += bytes.size();
+  listener_.counters_.client_bytes_received += bytes.size();
   if (state_ == State::greeting && reader_.buffered() == 0) {
     begins_as_tls_ = tls::is_hello(bytes.front());
   }
   load_.received(bytes.size());
   reader_.feed(bytes);
   decode();
-  door_.account(*this);
+  listener_.account(*this);
 }
 
 void ClientSession::decode() {
@@ -80,10 +80,11 @@ void ClientSession::decode() {
 
 void ClientSession::decode_all() {
   while (state_ == State::greeting || state_ == State::open) {
-    if (in_flight() >= door_.limits_.in_flight || door_.core_.tick_is_full() || has_much_unread()) {
+    if (in_flight() >= listener_.limits_.in_flight || listener_.core_.tick_is_full() ||
+        has_much_unread()) {
       throttled_ = true;
       connection_->pause_reading();
-      door_.flush_after_tick(*this);
+      listener_.flush_after_tick(*this);
       return;
     }
     const auto body = reader_.next();
@@ -130,7 +131,7 @@ void ClientSession::on_hello(const wire::ClientHello& hello) {
                 "; use programs of the same version"});
     return;
   }
-  if (door_.users_ == nullptr) {
+  if (listener_.users_ == nullptr) {
     welcome();
   } else {
     log_in(hello);
@@ -138,7 +139,7 @@ void ClientSession::on_hello(const wire::ClientHello& hello) {
 }
 
 void ClientSession::log_in(const wire::ClientHello& hello) {
-  resp::Users& users = door_.users_->users();
+  resp::Users& users = listener_.users_->users();
   if (hello.user.empty()) {
     if (users.is_open()) {
       logged_in({users.default_user()});
@@ -154,13 +155,13 @@ void ClientSession::log_in(const wire::ClientHello& hello) {
   state_ = State::login;
   connection_->pause_reading();
   users.logins().ask(connection_->remote(), hello.user, hello.password,
-                     [&door = door_, serial = serial_, user = hello.user,
+                     [&listener = listener_, serial = serial_, user = hello.user,
                       remote = connection_->remote()](const resp::Logins::Result& result) {
-                       if (!result.user && door.users_->users().are_known()) {
-                         resp::note_denial(*door.users_, "auth", "HELLO", user, remote);
+                       if (!result.user && listener.users_->users().are_known()) {
+                         resp::note_denial(*listener.users_, "auth", "HELLO", user, remote);
                        }
-                       const auto found = door.sessions_.find(serial);
-                       if (found != door.sessions_.end()) {
+                       const auto found = listener.sessions_.find(serial);
+                       if (found != listener.sessions_.end()) {
                          found->second->logged_in(result);
                        }
                      });
@@ -171,7 +172,7 @@ void ClientSession::logged_in(const resp::Logins::Result& result) {
   if (state_ != State::greeting && !had_to_wait) {
     return;
   }
-  const resp::Users& users = door_.users_->users();
+  const resp::Users& users = listener_.users_->users();
   if (!result.user && !users.are_known()) {
     refuse(Rejection::login, {wire::ErrorCode::not_ready, std::string(users.why_unknown())});
     return;
@@ -197,7 +198,7 @@ void ClientSession::users_changed() {
   if (!user_ || (state_ != State::open && state_ != State::draining)) {
     return;
   }
-  const resp::Users& users = door_.users_->users();
+  const resp::Users& users = listener_.users_->users();
   const auto before = std::exchange(user_, users.find(user_->name));
   if (!user_) {
     refuse(Rejection::login, {wire::ErrorCode::refused, "the user of this connection was removed"});
@@ -217,8 +218,8 @@ void ClientSession::users_changed() {
 void ClientSession::welcome() {
   state_ = State::open;
   reader_.set_max_body(wire::max_frame_body);
-  const std::string frame = wire::encode(wire::ClientMessage(door_.core_.server_hello()));
-  door_.counters_.client_bytes_sent += frame.size();
+  const std::string frame = wire::encode(wire::ClientMessage(listener_.core_.server_hello()));
+  listener_.counters_.client_bytes_sent += frame.size();
   connection_->write(frame);
   connection_->flush();
 }
@@ -241,8 +242,8 @@ void ClientSession::on_request(wire::Request request, std::size_t bytes) {
   if (!has_all_rights_) {
     if (auto refused = resp::native_refusal(*user_, request)) {
       if (!is_probe(request)) {
-        resp::note_denial(*door_.users_, refused->reason, std::move(refused->object), user_->name,
-                          connection_->remote());
+        resp::note_denial(*listener_.users_, refused->reason, std::move(refused->object),
+                          user_->name, connection_->remote());
       }
       connection_->write(refusal(request.id, std::move(refused->error)));
       connection_->flush();
@@ -256,19 +257,19 @@ void ClientSession::on_request(wire::Request request, std::size_t bytes) {
   }
   audit(request);
   in_flight_.push_back(++last_request_);
-  ++door_.counters_.client_requests;
-  ++door_.counters_.requests_in_flight;
-  std::string trace = door_.traces_ == nullptr ? std::string() : begin_trace(request);
+  ++listener_.counters_.client_requests;
+  ++listener_.counters_.requests_in_flight;
+  std::string trace = listener_.traces_ == nullptr ? std::string() : begin_trace(request);
   request.trace.reset();
-  door_.core_.step(replica::ClientRequest{request_id(serial_, last_request_), std::move(request),
-                                          std::move(trace)},
-                   bytes);
+  listener_.core_.step(replica::ClientRequest{request_id(serial_, last_request_),
+                                              std::move(request), std::move(trace)},
+                       bytes);
 }
 
 // Logs the request before it runs, because its client may be gone when the outcome is known. A
 // restore has many requests, and gets one line.
 void ClientSession::audit(const wire::Request& request) {
-  resp::AccessTools* const tools = user_ ? door_.users_->options().access_tools : nullptr;
+  resp::AccessTools* const tools = user_ ? listener_.users_->options().access_tools : nullptr;
   if (tools == nullptr) {
     return;
   }
@@ -298,7 +299,7 @@ std::string ClientSession::begin_trace(const wire::Request& request) {
              })) {
     return {};  // questions about the node begin no traces
   }
-  auto traced = door_.traces_->begin(context ? &*context : nullptr, door_.core_.now_us());
+  auto traced = listener_.traces_->begin(context ? &*context : nullptr, listener_.core_.now_us());
   if (!traced) {
     return {};
   }
@@ -312,7 +313,7 @@ void ClientSession::end_trace(std::uint32_t number, const wire::Response& respon
     const bool failed = std::ranges::any_of(response.results, [](const wire::Result& result) {
       return std::holds_alternative<wire::Error>(result);
     });
-    door_.traces_->end(std::move(traced->request), traced->name, failed);
+    listener_.traces_->end(std::move(traced->request), traced->name, failed);
     traced_.erase(traced);
   }
 }
@@ -332,13 +333,13 @@ std::optional<wire::Error> ClientSession::why_not_now(const wire::Request& reque
 
 // True if CLIENT PAUSE holds for the request. Questions about the node are answered.
 bool ClientSession::is_paused(const wire::Request& request) const {
-  if (door_.users_ == nullptr || door_.users_->pause().until_us == 0) {
+  if (listener_.users_ == nullptr || listener_.users_->pause().until_us == 0) {
     return false;
   }
-  const resp::Pause& pause = door_.users_->pause();
-  const std::uint64_t now_us = door_.core_.now_us();
+  const resp::Pause& pause = listener_.users_->pause();
+  const std::uint64_t now_us = listener_.core_.now_us();
   return std::ranges::any_of(request.commands, [&](const wire::Command& command) {
-    const bool writes = may_write(command, door_.users_->registry());
+    const bool writes = may_write(command, listener_.users_->registry());
     return (writes || is_ordinary(command)) && pause.holds(writes, now_us);
   });
 }
@@ -348,7 +349,7 @@ bool ClientSession::is_too_late(const wire::Request& request) {
   if (!load_.is_shed() || !std::ranges::all_of(request.commands, is_ordinary)) {
     return false;
   }
-  const std::uint64_t now_us = door_.core_.now_us();
+  const std::uint64_t now_us = listener_.core_.now_us();
   return load_.refuses(now_us - std::min(now_us, connection_->ready_since_us()));
 }
 
@@ -375,12 +376,12 @@ void ClientSession::reply(replica::RequestId id, wire::Response response) {
                      in_flight_.begin() + static_cast<std::ptrdiff_t>(answered_));
     answered_ = 0;
   }
-  --door_.counters_.requests_in_flight;
+  --listener_.counters_.requests_in_flight;
   if (!traced_.empty()) {
     end_trace(number, response);
   }
   const std::string frame = wire::encode(wire::ClientMessage(std::move(response)));
-  door_.counters_.client_bytes_sent += frame.size();
+  listener_.counters_.client_bytes_sent += frame.size();
   connection_->write(frame);
 }
 
@@ -402,7 +403,7 @@ void ClientSession::flush(std::uint64_t now_us) {
 void ClientSession::go_on() {
   if (has_much_unread()) {
     connection_->call_when_sent();
-  } else if (throttled_ && in_flight() <= door_.limits_.in_flight / 2) {
+  } else if (throttled_ && in_flight() <= listener_.limits_.in_flight / 2) {
     throttled_ = false;
     decode();
     if (!throttled_ && (state_ == State::greeting || state_ == State::open)) {
@@ -410,10 +411,12 @@ void ClientSession::go_on() {
     }
   }
   leave_when_answered();
-  door_.account(*this);
+  listener_.account(*this);
 }
 
-bool ClientSession::has_much_unread() const { return connection_->unsent() > door_.limits_.unsent; }
+bool ClientSession::has_much_unread() const {
+  return connection_->unsent() > listener_.limits_.unsent;
+}
 
 // True if the client has read none of its many replies for too long. Called once a second.
 bool ClientSession::reads_nothing(std::uint64_t now_us) {
@@ -421,7 +424,7 @@ bool ClientSession::reads_nothing(std::uint64_t now_us) {
   if (unsent != std::exchange(unsent_at_sweep_, unsent) || !has_much_unread()) {
     read_us_ = now_us;
   }
-  return now_us >= read_us_ + door_.limits_.unread_us;
+  return now_us >= read_us_ + listener_.limits_.unread_us;
 }
 
 // The client has closed its sending side. Its open requests are still answered.
@@ -440,7 +443,7 @@ void ClientSession::ended() {
 void ClientSession::broken() { go(); }
 
 void ClientSession::refuse(Rejection reason, wire::Error error) {
-  door_.rejections_.note(Door::client, reason, connection_->remote(), error.message);
+  listener_.rejections_.note(Port::client, reason, connection_->remote(), error.message);
   connection_->write(refusal(0, std::move(error)));
   leave();
 }
@@ -461,26 +464,26 @@ void ClientSession::leave_when_answered() {
 void ClientSession::leave() {
   forget_requests();
   state_ = State::leaving;
-  since_us_ = door_.core_.now_us();
-  if (door_.lingering_ >= door_.limits_.lingering && !door_.draining_) {
+  since_us_ = listener_.core_.now_us();
+  if (listener_.lingering_ >= listener_.limits_.lingering && !listener_.draining_) {
     connection_->flush();
     go();
     return;
   }
   lingers_ = true;
-  ++door_.lingering_;
+  ++listener_.lingering_;
   connection_->finish();
 }
 
 void ClientSession::cut_off(Rejection reason, std::string_view detail) {
-  door_.rejections_.note(Door::client, reason, connection_->remote(), detail);
+  listener_.rejections_.note(Port::client, reason, connection_->remote(), detail);
   go();
 }
 
 void ClientSession::sweep(std::uint64_t now_us) {
-  if (state_ == State::greeting && now_us >= since_us_ + door_.limits_.hello_us) {
+  if (state_ == State::greeting && now_us >= since_us_ + listener_.limits_.hello_us) {
     refuse(Rejection::no_hello, {wire::ErrorCode::timeout, "no ClientHello came in time"});
-  } else if (state_ == State::leaving && now_us >= since_us_ + door_.limits_.linger_us) {
+  } else if (state_ == State::leaving && now_us >= since_us_ + listener_.limits_.linger_us) {
     go();
   } else if (reads_nothing(now_us)) {
     cut_off(Rejection::slow_reader, "it does not read the replies to its requests");
@@ -495,11 +498,11 @@ void ClientSession::forget_requests() {
   for (std::size_t i = answered_; i < in_flight_.size(); ++i) {
     gone.ids.push_back(request_id(serial_, in_flight_[i]));
   }
-  door_.counters_.requests_in_flight -= gone.ids.size();
+  listener_.counters_.requests_in_flight -= gone.ids.size();
   in_flight_.clear();
   traced_.clear();
   answered_ = 0;
-  door_.core_.step(std::move(gone), 0);
+  listener_.core_.step(std::move(gone), 0);
 }
 
 void ClientSession::go() {
@@ -509,10 +512,10 @@ void ClientSession::go() {
   forget_requests();
   state_ = State::gone;
   if (lingers_) {
-    --door_.lingering_;
+    --listener_.lingering_;
   }
   connection_->close();
-  door_.remove(*this);
+  listener_.remove(*this);
 }
 
 }  // namespace starling::net

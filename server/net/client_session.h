@@ -15,10 +15,11 @@ namespace starling::net {
 
 // Invariant: `in_flight_` has every request that the core has not answered yet, in the order of
 // arrival.
-// Runs on: core strand.
+// Runs on: main thread.
 class ClientSession final : public ConnectionHandler {
  public:
-  ClientSession(ClientDoor& door, std::uint32_t serial, std::unique_ptr<Connection> connection);
+  ClientSession(ClientListener& listener, std::uint32_t serial,
+                std::unique_ptr<Connection> connection);
 
   void start();
   // Call it instead of `start`: sends the error and disconnects.
@@ -36,7 +37,7 @@ class ClientSession final : public ConnectionHandler {
   [[nodiscard]] std::uint32_t serial() const { return serial_; }
   [[nodiscard]] bool gone() const { return state_ == State::gone; }
   [[nodiscard]] std::size_t in_flight() const { return in_flight_.size() - answered_; }
-  // The size of the session's buffers. `held_noted` is the part that the door's total includes.
+  // The size of the session's buffers. `held_noted` is the part that the listener's total includes.
   [[nodiscard]] std::size_t held() const { return connection_->unsent() + reader_.buffered(); }
   std::size_t held_noted = 0;
 
@@ -80,17 +81,17 @@ class ClientSession final : public ConnectionHandler {
   void forget_requests();
   void go();
 
-  ClientDoor& door_;
+  ClientListener& listener_;
   std::uint32_t serial_;
   std::unique_ptr<Connection> connection_;
   wire::FrameReader reader_{wire::max_client_hello_body};
   State state_ = State::greeting;
-  std::shared_ptr<const resp::User> user_;  // null if the door has no users
+  std::shared_ptr<const resp::User> user_;  // null if the listener has no users
   bool has_all_rights_ = true;
   bool is_provisional_ = false;  // see Users::is_provisional
   bool throttled_ = false;       // too many requests or unread replies, or the tick is full
   bool has_refused_ = false;     // requests that came too late; their errors are not flushed yet
-  bool lingers_ = false;         // included in the door's lingering_
+  bool lingers_ = false;         // included in the listener's lingering_
   bool begins_as_tls_ = false;
   bool has_restored_ = false;
   std::uint64_t since_us_;     // time of the connection; in `leaving`, time of the last message

@@ -13,7 +13,7 @@ namespace starling::net {
 inline constexpr std::string_view abandoned_text =
     "the client had given up while this node stood still, so its requests did not run";
 
-// The session of a connection. All calls come on the core strand. Of the functions of Connection,
+// The session of a connection. All calls come on the main thread. Of the functions of Connection,
 // only `flush` may call the handler before it returns.
 class ConnectionHandler {
  public:
@@ -42,7 +42,7 @@ class ConnectionHandler {
   virtual void abandoned() { broken(); }
 };
 
-// Runs on: core strand.
+// Runs on: main thread.
 class Connection {
  public:
   Connection() = default;

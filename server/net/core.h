@@ -1,4 +1,4 @@
-// The interface through which the doors use the core.
+// The interface through which the listeners use the core.
 #pragma once
 
 #include <cstddef>
@@ -9,7 +9,7 @@
 
 namespace starling::net {
 
-// Runs on: core strand.
+// Runs on: main thread.
 class Core {
  public:
   Core() = default;

@@ -30,7 +30,7 @@ struct DialTls {
 
 // Each lookup of a name has a thread of its own and takes as long as the system's resolver needs,
 // which waits 5 s for a dead name server. If no name server answers, the last answer is used.
-// Runs on: core strand.
+// Runs on: main thread.
 class Dialer {
  public:
   using Done = std::move_only_function<void(Dialed)>;

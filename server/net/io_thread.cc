@@ -60,7 +60,7 @@ class NearEnd;
 
 // The state of a connection that both threads use.
 struct Shared {
-  NearEnd* near = nullptr;                 // used only by the core strand; null after `close`
+  NearEnd* near = nullptr;                 // used only by the main thread; null after `close`
   std::atomic<std::size_t> unsent = 0;     // bytes given to the thread but not yet to the socket
   std::atomic<std::size_t> unread = 0;     // bytes received but not yet processed by the core
   std::atomic<std::size_t> in_socket = 0;  // unread bytes there, while `stalled`
@@ -150,8 +150,8 @@ class FarEnd final : public ConnectionHandler {
   std::size_t noted_ = 0;  // the unsent bytes of the socket at the last update
 };
 
-// The part of a connection on the core strand. Sessions use it as their Connection.
-// Runs on: core strand.
+// The part of a connection on the main thread. Sessions use it as their Connection.
+// Runs on: main thread.
 class NearEnd final : public Connection {
  public:
   NearEnd(std::unique_ptr<Connection> socket, Mailbox<IoRequest>& thread, Mailbox<IoEvent>& core,

@@ -1,4 +1,4 @@
-// A thread that reads and writes client sockets, to relieve the core strand (decision 0036).
+// A thread that reads and writes client sockets, to relieve the main thread (decision 0036).
 #pragma once
 
 #include <memory>
@@ -24,7 +24,7 @@ class IoThread {
   // A socket for `adopt` must be created on this context.
   [[nodiscard]] asio::io_context& context();
   // The connection speaks TLS if there are rules for it, and the thread encrypts.
-  // Runs on: core strand. Destroy the connection before the IoThread.
+  // Runs on: main thread. Destroy the connection before the IoThread.
   [[nodiscard]] std::unique_ptr<Connection> adopt(asio::ip::tcp::socket socket,
                                                   std::shared_ptr<const TlsRules> tls = nullptr);
 
@@ -33,7 +33,7 @@ class IoThread {
   std::unique_ptr<Impl> impl_;
 };
 
-// New connections are spread over these threads. If there are none, the core strand does their
+// New connections are spread over these threads. If there are none, the main thread does their
 // work.
 using IoThreads = std::vector<std::unique_ptr<IoThread>>;
 

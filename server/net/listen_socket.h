@@ -1,4 +1,4 @@
-// Opens the listening socket of a door.
+// Opens the listening socket of a listener.
 #pragma once
 
 #include <expected>

@@ -8,10 +8,13 @@
 namespace starling::net {
 
 // One connection to another node.
-class PeerDoor::Session final : public ConnectionHandler {
+class PeerListener::Session final : public ConnectionHandler {
  public:
-  Session(PeerDoor& door, replica::ConnectionId id, std::unique_ptr<Connection> connection)
-      : door_(door), id_(id), connection_(std::move(connection)), since_us_(door.core_.now_us()) {}
+  Session(PeerListener& listener, replica::ConnectionId id, std::unique_ptr<Connection> connection)
+      : listener_(listener),
+        id_(id),
+        connection_(std::move(connection)),
+        since_us_(listener.core_.now_us()) {}
 
   [[nodiscard]] replica::ConnectionId id() const { return id_; }
   [[nodiscard]] std::size_t unsent() const { return connection_->unsent(); }
@@ -20,19 +23,19 @@ class PeerDoor::Session final : public ConnectionHandler {
 
   void send(const wire::PeerMessage& message) {
     if (const auto* push = std::get_if<wire::Push>(&message)) {
-      const auto& frame = door_.frame_of(*push);
-      door_.counters_.peer_bytes_sent += frame->size();
+      const auto& frame = listener_.frame_of(*push);
+      listener_.counters_.peer_bytes_sent += frame->size();
       connection_->share(frame);
       return;
     }
     std::string frame = wire::encode(message);
-    door_.counters_.peer_bytes_sent += frame.size();
+    listener_.counters_.peer_bytes_sent += frame.size();
     connection_->hand_over(frame);
   }
 
   void flush() {
     connection_->flush();
-    if (state_ != State::gone && connection_->unsent() > door_.limits_.unsent) {
+    if (state_ != State::gone && connection_->unsent() > listener_.limits_.unsent) {
       turn_away(Rejection::slow_reader, "it does not read what it gave credit for");
     }
   }
@@ -40,14 +43,14 @@ class PeerDoor::Session final : public ConnectionHandler {
   // Called by the core, which needs no report of the end.
   void finish() {
     state_ = State::leaving;
-    since_us_ = door_.core_.now_us();
+    since_us_ = listener_.core_.now_us();
     connection_->finish();
   }
 
   void sweep(std::uint64_t now_us) {
-    if (state_ == State::greeting && now_us >= since_us_ + door_.limits_.hello_us) {
+    if (state_ == State::greeting && now_us >= since_us_ + listener_.limits_.hello_us) {
       turn_away(Rejection::no_hello, "no Hello came in time");
-    } else if (state_ == State::leaving && now_us >= since_us_ + door_.limits_.linger_us) {
+    } else if (state_ == State::leaving && now_us >= since_us_ + listener_.limits_.linger_us) {
       go();
     }
   }
@@ -56,7 +59,7 @@ class PeerDoor::Session final : public ConnectionHandler {
   // keep the entries of peers away. There are few peers, and each turn reads a bounded number of
   // bytes from one.
   void received(std::string_view bytes) override {
-    door_.counters_.peer_bytes_received += bytes.size();
+    listener_.counters_.peer_bytes_received += bytes.size();
     if (state_ == State::greeting && reader_.buffered() == 0) {
       begins_as_tls_ = tls::is_hello(bytes.front());
     }
@@ -82,7 +85,7 @@ class PeerDoor::Session final : public ConnectionHandler {
       if (state_ == State::greeting) {
         greeted(*message);
       }
-      door_.core_.step(replica::PeerReceived{id_, std::move(*message), size}, size);
+      listener_.core_.step(replica::PeerReceived{id_, std::move(*message), size}, size);
     }
   }
 
@@ -94,12 +97,12 @@ class PeerDoor::Session final : public ConnectionHandler {
 
   // While a long message arrives, tells the core once a second that the peer is alive.
   void partly_heard() {
-    const std::uint64_t now = door_.core_.now_us();
+    const std::uint64_t now = listener_.core_.now_us();
     if (heard_us_ == 0) {
       heard_us_ = now;
     } else if (state_ == State::open && now >= heard_us_ + 1'000'000) {
       heard_us_ = now;
-      door_.core_.step(replica::PeerHeard{id_}, 0);
+      listener_.core_.step(replica::PeerHeard{id_}, 0);
     }
   }
 
@@ -112,7 +115,7 @@ class PeerDoor::Session final : public ConnectionHandler {
   }
 
   void turn_away(Rejection reason, std::string_view detail) {
-    door_.rejections_.note(Door::peer, reason, connection_->remote(), detail);
+    listener_.rejections_.note(Port::peer, reason, connection_->remote(), detail);
     go(std::string(detail));
   }
 
@@ -123,12 +126,12 @@ class PeerDoor::Session final : public ConnectionHandler {
     }
     connection_->close();
     if (before != State::leaving) {
-      door_.core_.step(replica::PeerClosed{id_, std::move(why)}, 0);
+      listener_.core_.step(replica::PeerClosed{id_, std::move(why)}, 0);
     }
-    door_.remove(*this);
+    listener_.remove(*this);
   }
 
-  PeerDoor& door_;
+  PeerListener& listener_;
   replica::ConnectionId id_;
   std::unique_ptr<Connection> connection_;
   wire::FrameReader reader_{wire::max_peer_hello_body, /*most_reserved=*/8u << 20};
@@ -138,26 +141,28 @@ class PeerDoor::Session final : public ConnectionHandler {
   std::uint64_t heard_us_ = 0;  // when the core last heard of the message that is arriving
 };
 
-PeerDoor::PeerDoor(Core& core, Limits limits, ShellCounters& counters, Rejections& rejections)
+PeerListener::PeerListener(Core& core, Limits limits, ShellCounters& counters,
+                           Rejections& rejections)
     : core_(core), limits_(limits), counters_(counters), rejections_(rejections) {}
 
-PeerDoor::~PeerDoor() = default;
+PeerListener::~PeerListener() = default;
 
-void PeerDoor::accept(std::unique_ptr<Connection> connection) {
+void PeerListener::accept(std::unique_ptr<Connection> connection) {
   ++counters_.peers_accepted;
   if (sessions_.size() >= limits_.connections) {
-    rejections_.note(Door::peer, Rejection::too_many, connection->remote());
+    rejections_.note(Port::peer, Rejection::too_many, connection->remote());
     return;
   }
   add(std::move(connection), std::nullopt);
 }
 
-void PeerDoor::dialed(replica::DialId dial, std::unique_ptr<Connection> connection) {
+void PeerListener::dialed(replica::DialId dial, std::unique_ptr<Connection> connection) {
   ++counters_.peers_dialed;
   add(std::move(connection), dial);
 }
 
-void PeerDoor::add(std::unique_ptr<Connection> connection, std::optional<replica::DialId> dial) {
+void PeerListener::add(std::unique_ptr<Connection> connection,
+                       std::optional<replica::DialId> dial) {
   const replica::ConnectionId id = ++last_id_;
   auto owned = std::make_unique<Session>(*this, id, std::move(connection));
   Session& session = *owned;
@@ -167,7 +172,7 @@ void PeerDoor::add(std::unique_ptr<Connection> connection, std::optional<replica
   session.start();
 }
 
-void PeerDoor::send(const replica::Send& send) {
+void PeerListener::send(const replica::Send& send) {
   const auto found = sessions_.find(send.connection);
   if (found == sessions_.end()) {
     return;  // the core will hear that the connection has ended
@@ -185,7 +190,7 @@ void PeerDoor::send(const replica::Send& send) {
 }
 
 // A dot names one op for ever (R1.2), so runs with the same dots have the same bytes.
-const std::shared_ptr<const std::string>& PeerDoor::frame_of(const wire::Push& push) {
+const std::shared_ptr<const std::string>& PeerListener::frame_of(const wire::Push& push) {
   const auto& [run, answers_pull, ack_may_wait, has_format_2] = push;
   auto& frame =
       push_frames_[{run.origin, run.first, run.last, answers_pull, ack_may_wait, has_format_2}];
@@ -195,13 +200,13 @@ const std::shared_ptr<const std::string>& PeerDoor::frame_of(const wire::Push& p
   return frame;
 }
 
-void PeerDoor::close(replica::Close close) {
+void PeerListener::close(replica::Close close) {
   if (const auto found = sessions_.find(close.connection); found != sessions_.end()) {
     found->second->finish();
   }
 }
 
-void PeerDoor::flush() {
+void PeerListener::flush() {
   for (const replica::ConnectionId id : std::exchange(written_, {})) {
     if (const auto found = sessions_.find(id); found != sessions_.end()) {
       found->second->flush();
@@ -211,7 +216,7 @@ void PeerDoor::flush() {
   graveyard_.clear();
 }
 
-void PeerDoor::sweep() {
+void PeerListener::sweep() {
   graveyard_.clear();
   const std::uint64_t now = core_.now_us();
   std::vector<Session*> all;
@@ -226,7 +231,7 @@ void PeerDoor::sweep() {
   }
 }
 
-void PeerDoor::remove(Session& session) {
+void PeerListener::remove(Session& session) {
   const auto found = sessions_.find(session.id());
   graveyard_.push_back(std::move(found->second));
   sessions_.erase(found);

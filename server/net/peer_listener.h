@@ -17,9 +17,9 @@
 
 namespace starling::net {
 
-// The door transports frames (docs/internals/peer-protocol.md). The core interprets them.
-// Runs on: core strand.
-class PeerDoor {
+// The listener transports frames (docs/internals/peer-protocol.md). The core interprets them.
+// Runs on: main thread.
+class PeerListener {
  public:
   struct Limits {
     std::size_t connections = 1024;       // further connections are closed
@@ -28,8 +28,8 @@ class PeerDoor {
     std::uint64_t linger_us = 2'000'000;  // time to send the last message
   };
 
-  PeerDoor(Core& core, Limits limits, ShellCounters& counters, Rejections& rejections);
-  ~PeerDoor();
+  PeerListener(Core& core, Limits limits, ShellCounters& counters, Rejections& rejections);
+  ~PeerListener();
 
   void accept(std::unique_ptr<Connection> connection);
   void dialed(replica::DialId dial, std::unique_ptr<Connection> connection);
@@ -53,7 +53,7 @@ class PeerDoor {
   Rejections& rejections_;
   replica::ConnectionId last_id_ = 0;
   std::unordered_map<replica::ConnectionId, std::unique_ptr<Session>> sessions_;
-  std::vector<std::unique_ptr<Session>> graveyard_;  // as in ClientDoor
+  std::vector<std::unique_ptr<Session>> graveyard_;  // as in ClientListener
   std::vector<replica::ConnectionId> written_;       // connections with new bytes in this tick
   // The pushes of this tick, by their first and last dot and their flags. Most peers get the same.
   using PushName = std::tuple<Origin, std::uint64_t, std::uint64_t, bool, bool, bool>;

@@ -10,10 +10,9 @@
 namespace starling::net {
 
 // A lone request waits for each cache miss of its key, and the system call before it has displaced
-// its code from the caches. So the door reads several sockets first. The batch then prefetches all
-// their keys, and serves the clients in the order of the reads (decision 0043).
-// A batch never waits for a socket: the door runs it before the tick ends.
-// Runs on: core strand.
+// its code from the caches. So the listener reads several sockets first. The batch then prefetches
+// all their keys, and serves the clients in the order of the reads (decision 0043). A batch never
+// waits for a socket: the listener runs it before the tick ends. Runs on: main thread.
 class ReadBatch {
  public:
   class Client {

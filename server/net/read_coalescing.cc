@@ -7,12 +7,13 @@ namespace {
 
 constexpr std::uint64_t window_us = 4'000;
 constexpr std::size_t fewest_sockets = 16;
-constexpr std::size_t fewest_events = window_us * 3 / 2 / Gathering::period_us;  // 25,000 a second
-constexpr std::uint64_t shortest_pause_us = 10;  // a shorter one costs more than it saves
+constexpr std::size_t fewest_events =
+    window_us * 3 / 2 / ReadCoalescing::period_us;  // 25,000 a second
+constexpr std::uint64_t shortest_pause_us = 10;     // a shorter one costs more than it saves
 
 }  // namespace
 
-void Gathering::begin_turn(std::uint64_t now_us) {
+void ReadCoalescing::begin_turn(std::uint64_t now_us) {
   const std::uint64_t window = now_us / window_us;
   if (window != window_) {
     load_before_ = window == window_ + 1 ? load_ : Load{};
@@ -23,13 +24,13 @@ void Gathering::begin_turn(std::uint64_t now_us) {
   events_of_turn_ = 0;
 }
 
-void Gathering::serve(Socket& socket) {
+void ReadCoalescing::serve(Socket& socket) {
   load_.sockets += std::exchange(socket.window, window_) == window_ ? 0 : 1;
   ++load_.events;
   ++events_of_turn_;
 }
 
-std::uint64_t Gathering::pause_us(std::uint64_t now_us) const {
+std::uint64_t ReadCoalescing::pause_us(std::uint64_t now_us) const {
   const bool is_crowded =
       load_before_.sockets >= fewest_sockets && load_before_.events >= fewest_events;
   // If a large part of the clients has just been served, a pause would make the rest wait for them.

@@ -22,10 +22,10 @@ std::size_t most_unread(std::size_t unsent, std::size_t max_reply_bytes) {
 // A Redis client: its socket and its session.
 class RespConnection final : public ConnectionHandler, public ReadBatch::Client {
  public:
-  RespConnection(RespDoor& door, std::unique_ptr<Connection> connection)
-      : door_(door),
+  RespConnection(RespListener& listener, std::unique_ptr<Connection> connection)
+      : listener_(listener),
         connection_(std::move(connection)),
-        session_(door.server_, connection_->remote(), connection_->local()) {}
+        session_(listener.server_, connection_->remote(), connection_->local()) {}
 
   [[nodiscard]] std::uint64_t id() const { return session_.id(); }
   [[nodiscard]] bool gone() const { return state_ == State::gone; }
@@ -41,7 +41,7 @@ class RespConnection final : public ConnectionHandler, public ReadBatch::Client 
   [[nodiscard]] std::unique_ptr<Connection> take_connection() { return std::move(connection_); }
 
   void refuse(Rejection reason, std::string_view error) {
-    door_.rejections_.note(Door::resp, reason, connection_->remote(), error);
+    listener_.rejections_.note(Port::resp, reason, connection_->remote(), error);
     session_.reply().error(error);
     send();
     leave();
@@ -51,13 +51,13 @@ class RespConnection final : public ConnectionHandler, public ReadBatch::Client 
     if (state_ != State::open) {
       return;
     }
-    door_.counters_.resp_bytes_received += bytes.size();
-    ++door_.counters_.resp_reads;
+    listener_.counters_.resp_bytes_received += bytes.size();
+    ++listener_.counters_.resp_reads;
     progress_us_ = now();
     session_.load().received(bytes.size());
     ready_since_us_ = connection_->ready_since_us();
     session_.add_input(bytes);
-    door_.add_to_batch(*this, bytes.size());
+    listener_.add_to_batch(*this, bytes.size());
   }
 
   [[nodiscard]] const resp::Session& session() const override { return session_; }
@@ -68,7 +68,7 @@ class RespConnection final : public ConnectionHandler, public ReadBatch::Client 
       connection_->pause_reading();  // further commands wait in the socket
       hold_back();
     }
-    door_.account(*this);
+    listener_.account(*this);
   }
 
   void ended() override {
@@ -131,7 +131,7 @@ class RespConnection final : public ConnectionHandler, public ReadBatch::Client 
       cut_off(Rejection::slow_reader, "it has to log in, and does not read");
       return;
     }
-    if (session_.is_held_back() && connection_->unsent() > door_.limits_.unsent) {
+    if (session_.is_held_back() && connection_->unsent() > listener_.limits_.unsent) {
       cut_off(Rejection::slow_reader, "it does not read what it has subscribed to");
       return;
     }
@@ -144,7 +144,7 @@ class RespConnection final : public ConnectionHandler, public ReadBatch::Client 
     if (!session_.waits() || session_.input_bytes() < most_ahead()) {
       connection_->resume_reading();
     }
-    door_.account(*this);
+    listener_.account(*this);
   }
 
   void drain() {
@@ -157,18 +157,18 @@ class RespConnection final : public ConnectionHandler, public ReadBatch::Client 
   }
 
   void cut_off(Rejection reason, std::string_view detail) {
-    door_.rejections_.note(Door::resp, reason, connection_->remote(), detail);
+    listener_.rejections_.note(Port::resp, reason, connection_->remote(), detail);
     go();
   }
 
   void sweep() {
-    if (state_ == State::leaving && now() >= leaving_since_us_ + door_.limits_.linger_us) {
+    if (state_ == State::leaving && now() >= leaving_since_us_ + listener_.limits_.linger_us) {
       go();
     } else if (state_ == State::open && session_.input_bytes() > 0 && !session_.waits() &&
-               now() >= progress_us_ + door_.limits_.partial_us) {
+               now() >= progress_us_ + listener_.limits_.partial_us) {
       cut_off(Rejection::slow_sender, "a request was begun and not finished");
     } else if (state_ == State::open && session_.needs_login() && !session_.waits() &&
-               now() >= session_.since_us + door_.limits_.login_us) {
+               now() >= session_.since_us + listener_.limits_.login_us) {
       cut_off(Rejection::no_hello, "no login came in time");
     } else if (reads_nothing()) {
       cut_off(Rejection::slow_reader, "it does not read the replies to its commands");
@@ -178,7 +178,7 @@ class RespConnection final : public ConnectionHandler, public ReadBatch::Client 
       }
       hold_back();
       trim_buffers();
-      door_.account(*this);
+      listener_.account(*this);
     }
   }
 
@@ -189,12 +189,12 @@ class RespConnection final : public ConnectionHandler, public ReadBatch::Client 
     state_ = State::gone;
     session_.client_gone();
     if (lingers_) {
-      --door_.lingering_;
+      --listener_.lingering_;
     }
     if (!awaits_shutdown()) {
       connection_->close();
     }
-    door_.remove(*this);
+    listener_.remove(*this);
   }
 
  private:
@@ -205,7 +205,7 @@ class RespConnection final : public ConnectionHandler, public ReadBatch::Client 
     gone
   };
 
-  [[nodiscard]] std::uint64_t now() const { return door_.backend_.now().monotonic_us; }
+  [[nodiscard]] std::uint64_t now() const { return listener_.backend_.now().monotonic_us; }
 
   void sample_backlog(std::uint64_t now_us) {
     if (session_.load().wants_sample(now_us)) {
@@ -215,8 +215,8 @@ class RespConnection final : public ConnectionHandler, public ReadBatch::Client 
 
   // The end of a connection must not overtake its requests. With TLS one read may bring both.
   void run_last_requests() {
-    if (door_.batch_.has(*this)) {
-      door_.run_batch();
+    if (listener_.batch_.has(*this)) {
+      listener_.run_batch();
     }
   }
 
@@ -226,7 +226,7 @@ class RespConnection final : public ConnectionHandler, public ReadBatch::Client 
   // in the order of their requests, not in the order in which we read the sockets.
   [[nodiscard]] std::size_t most_ahead() const {
     constexpr std::size_t of_waiting = 64 << 10;
-    return session_.is_held_back()        ? door_.limits_.unsent
+    return session_.is_held_back()        ? listener_.limits_.unsent
            : session_.may_wait_for_ever() ? of_waiting
                                           : 0;
   }
@@ -235,8 +235,8 @@ class RespConnection final : public ConnectionHandler, public ReadBatch::Client 
   // client that has sent as much as we read ahead may not read before we take more, so it gets more
   // room.
   void hold_back() {
-    const std::size_t limit = door_.limits_.unsent;
-    const std::size_t most = session_.input_bytes() >= limit ? 2 * limit : door_.most_unread_;
+    const std::size_t limit = listener_.limits_.unsent;
+    const std::size_t most = session_.input_bytes() >= limit ? 2 * limit : listener_.most_unread_;
     const auto has_much = [&] { return connection_->unsent() > most; };
     if (has_much()) {
       took_us_ = session_.is_held_back() ? took_us_ : now();
@@ -251,7 +251,7 @@ class RespConnection final : public ConnectionHandler, public ReadBatch::Client 
     if (!session_.is_held_back() || unsent < std::exchange(unsent_before_, unsent)) {
       took_us_ = now();
     }
-    return now() >= took_us_ + door_.limits_.partial_us;
+    return now() >= took_us_ + listener_.limits_.partial_us;
   }
 
   // The only place that passes bytes to the socket, because the socket sends them without a
@@ -259,8 +259,8 @@ class RespConnection final : public ConnectionHandler, public ReadBatch::Client 
   void send() {
     std::string& output = session_.output();
     if (!output.empty()) {
-      door_.counters_.resp_bytes_sent += output.size();
-      ++door_.counters_.resp_writes;
+      listener_.counters_.resp_bytes_sent += output.size();
+      ++listener_.counters_.resp_writes;
     }
     connection_->send(output);
   }
@@ -268,7 +268,7 @@ class RespConnection final : public ConnectionHandler, public ReadBatch::Client 
   void note_offence() {
     using Offence = resp::Session::Offence;
     const auto note = [this](Rejection reason, std::string_view detail) {
-      door_.rejections_.note(Door::resp, reason, connection_->remote(), detail);
+      listener_.rejections_.note(Port::resp, reason, connection_->remote(), detail);
     };
     switch (session_.offence()) {
       case Offence::none:
@@ -292,26 +292,26 @@ class RespConnection final : public ConnectionHandler, public ReadBatch::Client 
     leaving_since_us_ = now();
     // The client no longer counts as a subscriber or as a tracked client, although it may linger.
     session_.close();
-    door_.server_.pubsub().leave(session_);
-    door_.server_.near_caches().stop(session_);
+    listener_.server_.pubsub().leave(session_);
+    listener_.server_.near_caches().stop(session_);
     if (awaits_shutdown() || (other_side_ended_ && connection_->unsent() == 0)) {
       go();
       return;
     }
-    if (door_.lingering_ >= door_.limits_.lingering && !door_.draining_) {
+    if (listener_.lingering_ >= listener_.limits_.lingering && !listener_.draining_) {
       go();
       return;
     }
     lingers_ = true;
-    ++door_.lingering_;
+    ++listener_.lingering_;
     connection_->finish();
   }
 
-  RespDoor& door_;
+  RespListener& listener_;
   std::unique_ptr<Connection> connection_;
   resp::Session session_;
   State state_ = State::open;
-  bool lingers_ = false;  // included in the door's lingering_
+  bool lingers_ = false;  // included in the listener's lingering_
   bool other_side_ended_ = false;
   std::uint64_t leaving_since_us_ = 0;
   std::uint64_t ready_since_us_ = 0;  // of the latest input
@@ -320,8 +320,8 @@ class RespConnection final : public ConnectionHandler, public ReadBatch::Client 
   std::size_t unsent_before_ = 0;
 };
 
-RespDoor::RespDoor(resp::Backend& backend, const resp::Options& options, const Limits& limits,
-                   ShellCounters& counters, Rejections& rejections)
+RespListener::RespListener(resp::Backend& backend, const resp::Options& options,
+                           const Limits& limits, ShellCounters& counters, Rejections& rejections)
     : backend_(backend),
       server_(backend, options),
       limits_(limits),
@@ -329,21 +329,21 @@ RespDoor::RespDoor(resp::Backend& backend, const resp::Options& options, const L
       counters_(counters),
       rejections_(rejections) {}
 
-RespDoor::~RespDoor() = default;
+RespListener::~RespListener() = default;
 
-void RespDoor::change_limits(std::size_t clients, std::size_t unsent) {
+void RespListener::change_limits(std::size_t clients, std::size_t unsent) {
   limits_.clients = clients;
   limits_.unsent = unsent;
   server_.change_limits(clients, resp::Options::max_reply_of(unsent));
   most_unread_ = most_unread(unsent, server_.options().max_reply_bytes);
 }
 
-void RespDoor::accept(std::unique_ptr<Connection> connection) {
+void RespListener::accept(std::unique_ptr<Connection> connection) {
   ++counters_.resp_clients_accepted;
   const bool full = connections_.size() - lingering_ >= limits_.clients;
   if (draining_ || (full && lingering_ >= limits_.lingering)) {
     if (full) {
-      rejections_.note(Door::resp, Rejection::too_many, connection->remote());
+      rejections_.note(Port::resp, Rejection::too_many, connection->remote());
     }
     return;
   }
@@ -358,7 +358,7 @@ void RespDoor::accept(std::unique_ptr<Connection> connection) {
   }
 }
 
-void RespDoor::add_to_batch(RespConnection& connection, std::size_t bytes) {
+void RespListener::add_to_batch(RespConnection& connection, std::size_t bytes) {
   batch_.add(connection, bytes);
   if (batch_.is_full()) {
     run_batch();
@@ -367,9 +367,9 @@ void RespDoor::add_to_batch(RespConnection& connection, std::size_t bytes) {
   }
 }
 
-void RespDoor::run_batch() { batch_.run(backend_.replica()); }
+void RespListener::run_batch() { batch_.run(backend_.replica()); }
 
-void RespDoor::flush() {
+void RespListener::flush() {
   server_.pubsub().tell_heard();
   server_.key_events().tell_changes();
   const std::uint64_t now_us = backend_.now().monotonic_us;
@@ -385,7 +385,7 @@ void RespDoor::flush() {
   counters_.resp_commands_shed = server_.load_shedder().refused();
 }
 
-void RespDoor::sweep() {
+void RespListener::sweep() {
   run_batch();
   bury();
   server_.look_at_members();
@@ -395,30 +395,30 @@ void RespDoor::sweep() {
   server_.resume();
 }
 
-bool RespDoor::empty() const {
+bool RespListener::empty() const {
   return connections_.empty() && std::ranges::none_of(graveyard_, [](const auto& connection) {
            return connection->works() || connection->sends_last_replies();
          });
 }
 
-bool RespDoor::writes() const {
+bool RespListener::writes() const {
   const auto writes = [](const auto& connection) { return connection->writes(); };
   return std::ranges::any_of(connections_, writes, &decltype(connections_)::value_type::second) ||
          std::ranges::any_of(graveyard_, writes);
 }
 
-std::uint64_t RespDoor::waiting() const {
+std::uint64_t RespListener::waiting() const {
   return static_cast<std::uint64_t>(
       std::ranges::count_if(connections_, [](const auto& entry) { return entry.second->waits(); }));
 }
 
-void RespDoor::bury() {
+void RespListener::bury() {
   std::erase_if(graveyard_, [](const auto& connection) {
     return !connection->works() && !connection->awaits_shutdown();
   });
 }
 
-std::vector<std::unique_ptr<Connection>> RespDoor::take_shutdown_callers() {
+std::vector<std::unique_ptr<Connection>> RespListener::take_shutdown_callers() {
   std::vector<std::unique_ptr<Connection>> callers;
   for (const auto& connection : std::exchange(graveyard_, {})) {
     if (connection->awaits_shutdown()) {
@@ -428,7 +428,7 @@ std::vector<std::unique_ptr<Connection>> RespDoor::take_shutdown_callers() {
   return callers;
 }
 
-void RespDoor::drain() {
+void RespListener::drain() {
   draining_ = true;
   for (RespConnection* connection : all()) {
     batch_.remove(*connection);  // as if its requests were still in the socket
@@ -436,7 +436,7 @@ void RespDoor::drain() {
   }
 }
 
-std::vector<RespConnection*> RespDoor::all() const {
+std::vector<RespConnection*> RespListener::all() const {
   std::vector<RespConnection*> all;
   all.reserve(connections_.size());
   for (const auto& [id, connection] : connections_) {
@@ -445,7 +445,7 @@ std::vector<RespConnection*> RespDoor::all() const {
   return all;
 }
 
-void RespDoor::remove(RespConnection& connection) {
+void RespListener::remove(RespConnection& connection) {
   batch_.remove(connection);
   held_ -= connection.held_noted;
   connection.held_noted = 0;
@@ -456,17 +456,17 @@ void RespDoor::remove(RespConnection& connection) {
   counters_.resp_buffered_bytes = held_;
 }
 
-void RespDoor::note_held(RespConnection& connection) {
+void RespListener::note_held(RespConnection& connection) {
   const std::size_t bytes = connection.held();
   held_ += bytes - std::exchange(connection.held_noted, bytes);
 }
 
-void RespDoor::account(RespConnection& connection) {
+void RespListener::account(RespConnection& connection) {
   if (connection.gone()) {
     return;
   }
   note_held(connection);
-  if (held_ > limits_.held) {  // nobody is cut off for room that is unused
+  if (held_ > limits_.held) {  // nobody is disconnected for room that is unused
     for (const auto& [id, other] : connections_) {
       other->trim_buffers();
       note_held(*other);

@@ -1,4 +1,4 @@
-// The door for Redis clients. It connects their sockets to RESP sessions.
+// The listener for Redis clients. It connects their sockets to RESP sessions.
 #pragma once
 
 #include <cstdint>
@@ -15,25 +15,25 @@ namespace starling::net {
 
 class RespConnection;
 
-// Runs on: core strand.
-class RespDoor {
+// Runs on: main thread.
+class RespListener {
  public:
   struct Limits {
     std::size_t clients = 10'000;    // further clients get an error and are disconnected
     std::size_t unsent = 64u << 20;  // reply bytes of one client. Its commands wait before this
                                      // limit; published messages above it cut the client off
-    std::size_t held = 512u << 20;   // buffers of all clients; above it the largest is cut off
-    // A client is cut off if it makes no progress for this long, either in sending a request that
-    // it has begun or in reading its replies.
+    std::size_t held = 512u << 20;   // buffers of all clients; above it the largest is disconnected
+    // A client is disconnected if it makes no progress for this long, either in sending a request
+    // that it has begun or in reading its replies.
     std::uint64_t partial_us = 60'000'000;
     std::uint64_t linger_us = 2'000'000;  // time for a client to read the last reply
     std::uint64_t login_us = 10'000'000;  // from connection to login, if clients need one
     std::size_t lingering = 64;           // clients in that state; others are closed at once
   };
 
-  RespDoor(resp::Backend& backend, const resp::Options& options, const Limits& limits,
-           ShellCounters& counters, Rejections& rejections);
-  ~RespDoor();
+  RespListener(resp::Backend& backend, const resp::Options& options, const Limits& limits,
+               ShellCounters& counters, Rejections& rejections);
+  ~RespListener();
 
   void accept(std::unique_ptr<Connection> connection);
   // Runs the requests that wait in the read batch. Call it before each tick ends.

@@ -13,10 +13,10 @@
 namespace starling::net {
 namespace {
 
-// While sockets are always ready, the event loop does its other work after this many turns.
+// While sockets are always ready, the event loop does its other work after this many iterations.
 constexpr int turns_in_a_row = 16;
 
-// After a longer turn the next one begins with another socket.
+// After a longer iteration the next one begins with another socket.
 constexpr std::uint64_t long_turn_us = 5'000;
 
 int make_epoll() {
@@ -77,14 +77,14 @@ bool SocketSet::take_turn() {
   in_turn_ = true;
   untold_ = std::span(events_).first(static_cast<std::size_t>(ready));
   note_turn(now_us);
-  gathering_.begin_turn(now_us);
+  coalescing_.begin_turn(now_us);
   while (!untold_.empty()) {
     const epoll_event event = untold_.front();
     untold_ = untold_.subspan(1);
     if (event.data.ptr != nullptr) {
       constexpr std::uint32_t failed = EPOLLERR | EPOLLHUP;
       Member& member = *static_cast<Member*>(event.data.ptr);
-      gathering_.serve(member.gathering_);
+      coalescing_.serve(member.coalescing_);
       member.ready((event.events & failed) != 0 ? EPOLLIN | EPOLLOUT | EPOLLRDHUP : event.events);
     }
   }
@@ -96,7 +96,7 @@ bool SocketSet::take_turn() {
 }
 
 void SocketSet::gather() {
-  if (const std::uint64_t pause_us = gathering_.pause_us(monotonic_time_us())) {
+  if (const std::uint64_t pause_us = coalescing_.pause_us(monotonic_time_us())) {
     // By default Linux lets a sleep last 50 µs longer, which is as long as the pause itself.
     [[maybe_unused]] static thread_local const int is_exact = ::prctl(PR_SET_TIMERSLACK, 1'000UL);
     std::this_thread::sleep_for(std::chrono::microseconds(pause_us));
@@ -104,7 +104,7 @@ void SocketSet::gather() {
 }
 
 // The kernel reports each ready socket before it reports another one for the second time. So a
-// socket waits for as many turns as it takes to report all.
+// socket waits for as many iterations as it takes to report all.
 void SocketSet::note_turn(std::uint64_t now_us) {
   const auto began_us = [this](std::size_t turns_ago) -> std::uint64_t& {
     return began_us_[(turns_ - turns_ago) % began_us_.size()];

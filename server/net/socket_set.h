@@ -32,13 +32,13 @@ class SocketSet {
     virtual ~Member() = default;
 
     // `events` has some of EPOLLIN, EPOLLOUT and EPOLLRDHUP. An error or a hang-up sets all, and
-    // the next read or write returns the error. The call repeats each turn (level-triggered) until
-    // the member reads or writes, or no longer wants the event.
+    // the next read or write returns the error. The call repeats each iteration (level-triggered)
+    // until the member reads or writes, or no longer wants the event.
     virtual void ready(std::uint32_t events) = 0;
 
    private:
     friend SocketSet;
-    Gathering::Socket gathering_;
+    ReadCoalescing::Socket coalescing_;
   };
 
   explicit SocketSet(asio::io_context& context);
@@ -48,12 +48,12 @@ class SocketSet {
   void want(Member& member, int socket, std::uint32_t before, std::uint32_t events);
 
   // During a call of `ready`, schedules `task` to run right after the last ready socket of this
-  // turn and returns true. At other times returns false and leaves `task` alone.
+  // iteration and returns true. At other times returns false and leaves `task` alone.
   [[nodiscard]] bool run_behind_turn(std::move_only_function<void()>& task);
 
-  // All sockets that were ready before this moment (monotonic) were served in earlier turns. So the
-  // bytes that are read now have waited since then at the longest, unless an earlier turn has left
-  // them in their socket.
+  // All sockets that were ready before this moment (monotonic) were served in earlier iterations.
+  // So the bytes that are read now have waited since then at the longest, unless an earlier
+  // iteration has left them in their socket.
   [[nodiscard]] std::uint64_t ready_since_us() const { return ready_since_us_; }
 
   // The read buffer that all sockets of the loop share. Its content is valid for one read only.
@@ -69,17 +69,17 @@ class SocketSet {
   asio::posix::stream_descriptor epoll_;
   std::unique_ptr<ReadBuffer> buffer_ = std::make_unique<ReadBuffer>();
   std::array<epoll_event, 128> events_{};
-  std::span<epoll_event> untold_;  // events of this turn that are not delivered yet
+  std::span<epoll_event> untold_;  // events of this iteration that are not delivered yet
   bool in_turn_ = false;
   std::size_t sockets_ = 0;
-  bool is_idle_ = true;                        // no socket was ready after the last turn
-  std::uint64_t awake_since_us_ = 0;           // when the first turn after that began
-  std::array<std::uint64_t, 128> began_us_{};  // of the latest turns
+  bool is_idle_ = true;                        // no socket was ready after the last iteration
+  std::uint64_t awake_since_us_ = 0;           // when the first iteration after that began
+  std::array<std::uint64_t, 128> began_us_{};  // of the latest iterations
   std::uint64_t turns_ = 0;
   std::uint64_t ready_since_us_ = 0;
-  std::size_t first_ = 0;  // the place of the socket that begins a turn under load
+  std::size_t first_ = 0;  // the place of the socket that begins an iteration under load
   std::vector<std::move_only_function<void()>> behind_;
-  Gathering gathering_;
+  ReadCoalescing coalescing_;
 };
 
 }  // namespace starling::net

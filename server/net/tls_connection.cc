@@ -31,7 +31,7 @@ std::size_t length_of_hello(std::string_view head) {
 
 // Runs on: the thread of its loop, from `start` on.
 class TlsStream final : public ConnectionHandler,
-                        public TlsLoop::Guest,
+                        public TlsLoop::PendingConnection,
                         public std::enable_shared_from_this<TlsStream> {
  public:
   TlsStream(std::unique_ptr<Connection> connection, TlsLoop& loop,
@@ -371,7 +371,7 @@ class TlsStream final : public ConnectionHandler,
 
   void note(std::string_view why) {
     failure_ = why;
-    rules_->rejections.note(rules_->door, Rejection::tls, connection_->remote(),
+    rules_->rejections.note(rules_->port, Rejection::tls, connection_->remote(),
                             "the other end " + failure_);
   }
 

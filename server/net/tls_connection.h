@@ -11,14 +11,14 @@
 
 namespace starling::net {
 
-// How a door treats its connections. It never changes; a door gets another one when the
+// How a listener treats its connections. It never changes; a listener gets another one when the
 // certificates change.
 struct TlsRules {
   tls::Context context;
-  Door door = Door::client;  // for the log
+  Port port = Port::client;  // for the log
   // Connections without TLS are served as well, while TLS is turned on in a running cluster.
   bool allow_plain = false;
-  std::string refusal;  // the answer to a connection without TLS, in the protocol of the door
+  std::string refusal;  // the answer to a connection without TLS, in the protocol of the listener
   Rejections& rejections;
 };
 

@@ -10,47 +10,47 @@ TlsLoop::TlsLoop(asio::io_context& context, Limits limits)
     : context_(context), limits_(limits), timer_(context) {}
 
 TlsLoop::~TlsLoop() {
-  while (!guests_.empty()) {
-    Guest& guest = *guests_.front();
-    forget(guest);
-    guest.loop_ends();
+  while (!pending_.empty()) {
+    PendingConnection& pending = *pending_.front();
+    forget(pending);
+    pending.loop_ends();
   }
 }
 
-void TlsLoop::watch(Guest& guest) {
-  forget(guest);
-  if (guests_.size() >= limits_.handshakes) {
-    Guest& oldest = *guests_.front();
+void TlsLoop::watch(PendingConnection& pending) {
+  forget(pending);
+  if (pending_.size() >= limits_.handshakes) {
+    PendingConnection& oldest = *pending_.front();
     forget(oldest);
     oldest.too_late();
   }
-  guest.deadline_ = std::chrono::steady_clock::now() + limits_.patience;
-  guest.place_ = guests_.insert(guests_.end(), &guest);
-  guest.watched_ = true;
-  if (guests_.size() == 1) {
+  pending.deadline_ = std::chrono::steady_clock::now() + limits_.timeout;
+  pending.place_ = pending_.insert(pending_.end(), &pending);
+  pending.watched_ = true;
+  if (pending_.size() == 1) {
     arm();
   }
 }
 
-void TlsLoop::forget(Guest& guest) {
-  if (std::exchange(guest.watched_, false)) {
-    guests_.erase(guest.place_);
+void TlsLoop::forget(PendingConnection& pending) {
+  if (std::exchange(pending.watched_, false)) {
+    pending_.erase(pending.place_);
   }
 }
 
-// The timer fires at the deadline of the guest that was first when it was armed, or later.
+// The timer fires at the deadline of the connection that was first when it was armed, or later.
 void TlsLoop::arm() {
-  timer_.expires_at(guests_.front()->deadline_);
+  timer_.expires_at(pending_.front()->deadline_);
   timer_.async_wait([this](std::error_code error) {
     if (error) {
       return;  // armed again
     }
-    while (!guests_.empty() && guests_.front()->deadline_ <= std::chrono::steady_clock::now()) {
-      Guest& late = *guests_.front();
+    while (!pending_.empty() && pending_.front()->deadline_ <= std::chrono::steady_clock::now()) {
+      PendingConnection& late = *pending_.front();
       forget(late);
       late.too_late();
     }
-    if (!guests_.empty()) {
+    if (!pending_.empty()) {
       arm();
     }
   });

@@ -22,17 +22,17 @@ namespace starling::net {
 class TlsLoop {
  public:
   struct Limits {
-    std::chrono::milliseconds patience{10'000};  // for a handshake
-    std::size_t handshakes = 1024;               // at one time; further ones end the oldest
+    std::chrono::milliseconds timeout{10'000};  // for a handshake
+    std::size_t handshakes = 1024;              // at one time; further ones end the oldest
   };
 
   // A connection with a deadline.
-  class Guest {
+  class PendingConnection {
    public:
-    Guest() = default;
-    Guest(const Guest&) = delete;
-    Guest& operator=(const Guest&) = delete;
-    virtual ~Guest() = default;
+    PendingConnection() = default;
+    PendingConnection(const PendingConnection&) = delete;
+    PendingConnection& operator=(const PendingConnection&) = delete;
+    virtual ~PendingConnection() = default;
     virtual void too_late() = 0;
     // The loop is destroyed while the handshake is under way. It makes no further calls.
     virtual void loop_ends() = 0;
@@ -42,7 +42,7 @@ class TlsLoop {
 
    private:
     friend class TlsLoop;
-    std::list<Guest*>::iterator place_;
+    std::list<PendingConnection*>::iterator place_;
     std::chrono::steady_clock::time_point deadline_;
     bool watched_ = false;
   };
@@ -52,9 +52,9 @@ class TlsLoop {
   TlsLoop& operator=(const TlsLoop&) = delete;
   ~TlsLoop();
 
-  // Calls `too_late` once, after the patience has passed or when there are too many handshakes.
-  void watch(Guest& guest);
-  void forget(Guest& guest);
+  // Calls `too_late` once, after the timeout has passed or when there are too many handshakes.
+  void watch(PendingConnection& pending);
+  void forget(PendingConnection& pending);
   void post(std::move_only_function<void()> task);
 
   // The decrypted bytes of one read. The content is valid for one read only.
@@ -67,8 +67,8 @@ class TlsLoop {
   asio::io_context& context_;
   Limits limits_;
   asio::steady_timer timer_;
-  std::list<Guest*> guests_;       // the first has the earliest deadline
-  std::unique_ptr<Plain> buffer_;  // exists from the first use on
+  std::list<PendingConnection*> pending_;  // the first has the earliest deadline
+  std::unique_ptr<Plain> buffer_;          // exists from the first use on
 };
 
 }  // namespace starling::net

@@ -6,16 +6,16 @@
 namespace starling {
 namespace {
 
-constexpr std::uint32_t patience_ms = 30'000;  // for the digests of all members
+constexpr std::uint32_t timeout_ms = 30'000;  // for the digests of all members
 constexpr std::int64_t most_conflicts = 20;
 
-wire::Command command_for(const http::Question& question) {
-  switch (question.kind) {
-    case http::Question::Kind::conflicts:
+wire::Command command_for(const http::AdminQuery& query) {
+  switch (query.kind) {
+    case http::AdminQuery::Kind::conflicts:
       return {wire::CommandCode::conflicts, 0, {}, {}, most_conflicts};
-    case http::Question::Kind::why:
-      return {wire::CommandCode::why, question.db, question.key, {}, 0};
-    case http::Question::Kind::digests:
+    case http::AdminQuery::Kind::why:
+      return {wire::CommandCode::why, query.db, query.key, {}, 0};
+    case http::AdminQuery::Kind::digests:
       break;
   }
   return {wire::CommandCode::status, 0, {}, {}, 1};  // 1: with digests
@@ -23,17 +23,16 @@ wire::Command command_for(const http::Question& question) {
 
 }  // namespace
 
-void PageQuestions::ask(const http::Question& question,
-                        std::function<void(http::CoreAnswer)> done) {
+void AdminClient::ask(const http::AdminQuery& query, std::function<void(http::CoreAnswer)> done) {
   const replica::RequestId id = ++last_;  // sessions of clients begin at 1 << 32
   open_.emplace(id, std::move(done));
   replica::ClientRequest request{.id = id, .request = {}};
-  request.request.deadline_ms = patience_ms;
-  request.request.commands.push_back(command_for(question));
-  core_.step(std::move(request), question.key.size());
+  request.request.deadline_ms = timeout_ms;
+  request.request.commands.push_back(command_for(query));
+  core_.step(std::move(request), query.key.size());
 }
 
-bool PageQuestions::take(const replica::Reply& reply) {
+bool AdminClient::take(const replica::Reply& reply) {
   const auto found = open_.extract(reply.id);
   if (!found) {
     return false;

@@ -10,13 +10,13 @@
 
 namespace starling {
 
-// Runs on: core strand.
-class PageQuestions {
+// Runs on: main thread.
+class AdminClient {
  public:
-  explicit PageQuestions(net::Core& core) : core_(core) {}
+  explicit AdminClient(net::Core& core) : core_(core) {}
 
-  void ask(const http::Question& question, std::function<void(http::CoreAnswer)> done);
-  // True if the reply answers one of these questions. No client has such an id.
+  void ask(const http::AdminQuery& query, std::function<void(http::CoreAnswer)> done);
+  // True if the reply answers one of these queries. No client has such an id.
   [[nodiscard]] bool take(const replica::Reply& reply);
 
  private:

@@ -1,4 +1,4 @@
-// A node opens its disk, its doors and its core.
+// A node opens its disk, its listeners and its core.
 #include <algorithm>
 #include <optional>
 #include <unistd.h>
@@ -46,7 +46,7 @@ std::expected<void, std::string> Node::Impl::open() {
     return std::unexpected(sockets.error());
   }
   if (sockets->resp) {
-    resp_address = told_address(config, *sockets->resp, config.advertise_resp);
+    resp_address = advertised_address(config, *sockets->resp, config.advertise_resp);
   }
   ready_line = "ready name=" + config.name + " client=" + address_of(sockets->client) +
                " peer=" + address_of(sockets->peer) + " resp=" + address_of(sockets->resp) +
@@ -96,7 +96,7 @@ std::expected<void, std::string> Node::Impl::open() {
 }
 
 void Node::Impl::build_doors(const FileBudget& files) {
-  net::ClientDoor::Limits clients;
+  net::ClientListener::Limits clients;
   clients.clients = files.clients;
   clients.lingering = files.lingering;
   clients.unsent = config.output_limit_bytes;
@@ -111,8 +111,8 @@ void Node::Impl::build_doors(const FileBudget& files) {
   // entry, an answer to a pull, and the largest published message.
   static_assert(replica::Config::largest_window + max_entry_size + (2u << 20) +
                     replica::Config::largest_pull_answer + largest_max_value_bytes + (2u << 20) <
-                net::PeerDoor::Limits{}.unsent);
-  net::PeerDoor::Limits peers;
+                net::PeerListener::Limits{}.unsent);
+  net::PeerListener::Limits peers;
   peers.connections = files.peers;
   peers.hello_us = clients.hello_us;
   peer_door.emplace(*this, peers, counters, rejections);
@@ -120,7 +120,7 @@ void Node::Impl::build_doors(const FileBudget& files) {
 }
 
 // Redis clients have the same limits as native ones.
-void Node::Impl::build_resp_door(const net::ClientDoor::Limits& clients) {
+void Node::Impl::build_resp_door(const net::ClientListener::Limits& clients) {
   resp::Options options;
   options.max_value_bytes = config.max_value_bytes;
   options.lua.memory = std::min(options.lua.memory, config.command_memory_bytes);
@@ -142,7 +142,7 @@ void Node::Impl::build_resp_door(const net::ClientDoor::Limits& clients) {
     options.traces = &tracing->tracer();
     client_door->record_in(tracing->tracer());
   }
-  net::RespDoor::Limits resp_clients;
+  net::RespListener::Limits resp_clients;
   resp_clients.clients = clients.clients;
   resp_clients.lingering = clients.lingering;
   resp_clients.unsent = clients.unsent;
@@ -167,7 +167,7 @@ void Node::Impl::build_driver() {
       .store = *store,
       .replica = *core,
       .loop = loop,
-      .doors = *this,
+      .ports = *this,
       .background = {log_sync, checkpoints, urgent, readers, transfer, fetcher->threads()},
       .log = log,
       .counters = counters,

@@ -16,7 +16,7 @@ inline constexpr int exit_failed = 1;
 inline constexpr int exit_usage = 2;
 inline constexpr int exit_storage = 2;  // R2.4: the log could not be written
 
-// Runs on: the thread that opened it, which becomes the core strand.
+// Runs on: the thread that opened it, which becomes the main thread.
 class Node {
  public:
   // Opens the listening sockets and the data directory, and recovers the data. The error names the

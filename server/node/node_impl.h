@@ -1,4 +1,4 @@
-// The parts of a node, and how they are joined: doors, core, disk, timers.
+// The parts of a node, and how they are joined: listeners, core, disk, timers.
 #pragma once
 
 #include <chrono>
@@ -112,7 +112,7 @@ class Node::Impl final : public net::Core, public Doors, public resp::Backend {
 
   [[noreturn]] void fatal(std::string_view doing, const StoreError& error);
   void build_doors(const FileBudget& files);
-  void build_resp_door(const net::ClientDoor::Limits& clients);
+  void build_resp_door(const net::ClientListener::Limits& clients);
   void build_driver();
   void build_acceptors(Sockets sockets);
   void announce_if_ready();
@@ -143,14 +143,14 @@ class Node::Impl final : public net::Core, public Doors, public resp::Backend {
   net::SocketSet socket_set{context};
   ShellCounters counters;
   Rejections rejections{log};
-  SnapshotBoard board;
-  std::optional<TlsFiles> tls_files;  // empty: no door speaks TLS
+  StatusBoard board;
+  std::optional<TlsFiles> tls_files;  // empty: no listener speaks TLS
   std::vector<std::string> certificate_warnings;
   net::AsioLoop loop{context, socket_set};
   net::TlsLoop tls_loop{context, tls_limits(config)};
   net::Dialer dialer{context, socket_set, std::chrono::seconds(3)};
   net::IoThreads io;
-  net::IoThreads no_io;  // connections to peers are few and stay on the strand
+  net::IoThreads no_io;  // connections to peers are few and stay on the main thread
   std::vector<std::unique_ptr<net::Connection>> shutdown_callers;  // closed after the store
   std::unique_ptr<http::AdminServer> http;
   std::unique_ptr<RocksDbStore> store;
@@ -166,25 +166,25 @@ class Node::Impl final : public net::Core, public Doors, public resp::Backend {
   std::mt19937_64 randomness{random_number()};
 
   Worker log_sync{"log-sync"};
-  Worker checkpoints{"checkpoint", Worker::Rank::stands_back};
-  Worker urgent{"urgent"};                                 // for checkpoints that writes wait for
-  Worker readers{"reader", Worker::Rank::stands_back, 2};  // a backup reads two parts at a time
-  Worker transfer{"transfer", Worker::Rank::stands_back};
+  Worker checkpoints{"checkpoint", Worker::Rank::low_priority};
+  Worker urgent{"urgent"};                                  // for checkpoints that writes wait for
+  Worker readers{"reader", Worker::Rank::low_priority, 2};  // a backup reads two parts at a time
+  Worker transfer{"transfer", Worker::Rank::low_priority};
   std::optional<Fetcher> fetcher;
   std::unique_ptr<traces::NodeTraces> tracing;  // null without --traces
   AccessTools access_tools{loop, log, rejections, config.acl_file};
   UserFiles user_files{log, config.acl_file, config.default_password_file};
   std::string pending_security_files;  // a sentence, if a reload has found other paths
-  std::optional<net::ClientDoor> client_door;
-  std::optional<net::PeerDoor> peer_door;
-  std::optional<net::RespDoor> resp_door;
+  std::optional<net::ClientListener> client_door;
+  std::optional<net::PeerListener> peer_door;
+  std::optional<net::RespListener> resp_door;
   std::optional<resp::NativeCommands> native_commands;
-  PageQuestions page_questions{*this};
+  AdminClient page_questions{*this};
   FaultLog faults;
   std::optional<FirstUsers> first_users;  // until they are stored
   bool makes_users = false;               // `first_users` needs a moment more
   bool accepts_clients = false;
-  std::uint64_t users_generation = 0;  // that the HTTP door knows
+  std::uint64_t users_generation = 0;  // that the HTTP listener knows
   std::optional<Driver> driver;
   std::optional<StateRewrite> state_rewrite;
   std::optional<net::Acceptor> client_acceptor;
@@ -204,7 +204,7 @@ class Node::Impl final : public net::Core, public Doors, public resp::Backend {
   bool stopping = false;
   std::uint64_t requests_at_sweep = 0;
   std::uint64_t commands_at_sweep = 0;
-  double requests_per_second = 0;  // of both doors
+  double requests_per_second = 0;  // of both listeners
   std::uint64_t log_position_at_sweep = 0;
   int sweeps_without_writes = 0;
   std::uint64_t state_position_at_sweep = 0;
@@ -212,7 +212,7 @@ class Node::Impl final : public net::Core, public Doors, public resp::Backend {
   double cpu_seconds_at_sweep = 0;
   double cpu_cores = 0;
   mutable std::uint64_t memory_peak_bytes = 0;  // the peak that INFO has shown last
-  double resp_commands_per_second = 0;          // of the Redis door
+  double resp_commands_per_second = 0;          // of the Redis listener
   std::uint64_t received_at_sweep = 0;
   std::uint64_t sent_at_sweep = 0;
   std::uint64_t traffic_at_sweep = 0;

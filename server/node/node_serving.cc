@@ -24,10 +24,10 @@ std::string absolute_path(const std::filesystem::path& path) {
   return (error ? path : absolute).string();
 }
 
-http::PageRight page_right(const resp::User& user) {
-  return resp::may_see_data(user)     ? http::PageRight::data
-         : resp::may_see_status(user) ? http::PageRight::status
-                                      : http::PageRight::none;
+http::PagePermission page_right(const resp::User& user) {
+  return resp::may_see_data(user)     ? http::PagePermission::data
+         : resp::may_see_status(user) ? http::PagePermission::status
+                                      : http::PagePermission::none;
 }
 
 }  // namespace
@@ -68,7 +68,7 @@ wire::ServerHello Node::Impl::server_hello() const {
 }
 
 void Node::Impl::dial(replica::Dial one) {
-  dialer.dial(one.address, {&tls_loop, tls_files ? tls_files->doors().peer : nullptr},
+  dialer.dial(one.address, {&tls_loop, tls_files ? tls_files->ports().peer : nullptr},
               [this, id = one.dial](net::Dialed dialed) {
                 if (dialed && !stopping) {
                   peer_door->dialed(id, std::move(*dialed));
@@ -87,8 +87,9 @@ void Node::Impl::flush() {
     state_rewrite->run();
     wake_by(now_us() + StateRewrite::poll_us);
   }
-  resp_door->server().users().refresh();  // for both doors
-  // Clients that waited for room in a tick are resumed here. The doors take turns in going first.
+  resp_door->server().users().refresh();  // for both listeners
+  // Clients that waited for room in a tick are resumed here. The listeners take turns in going
+  // first.
   if (std::exchange(resp_goes_first, !resp_goes_first)) {
     resp_door->flush();
     client_door->flush();
@@ -137,9 +138,9 @@ void Node::Impl::guard_pages() {
   }
   resp::Users& users = resp_door->server().users();
   http->access().set_open(users.is_open() ? page_right(*users.default_user())
-                                          : http::PageRight::none);
+                                          : http::PagePermission::none);
   http->access().serve([this](std::string remote, std::string user, std::string password,
-                              std::function<void(http::PageRight)> done) {
+                              std::function<void(http::PagePermission)> done) {
     asio::post(context, [this, remote = std::move(remote), user = std::move(user),
                          password = std::move(password), done = std::move(done)] {
       resp_door->server().users().logins().ask(
@@ -147,13 +148,13 @@ void Node::Impl::guard_pages() {
             if (!result.user && resp_door->server().users().are_known()) {
               resp::note_denial(resp_door->server(), "auth", "HTTP", user, remote);
             }
-            done(result.user ? page_right(*result.user) : http::PageRight::none);
+            done(result.user ? page_right(*result.user) : http::PagePermission::none);
           });
     });
   });
-  http->serve([this](http::Question question, std::function<void(http::CoreAnswer)> done) {
-    asio::post(context, [this, question = std::move(question), done = std::move(done)] {
-      page_questions.ask(question, done);
+  http->serve([this](http::AdminQuery query, std::function<void(http::CoreAnswer)> done) {
+    asio::post(context, [this, query = std::move(query), done = std::move(done)] {
+      page_questions.ask(query, done);
     });
   });
 }
@@ -249,7 +250,7 @@ resp::NodeFacts Node::Impl::facts() const {
   facts.main_user_cpu_us = static_cast<std::uint64_t>(usage.thread_user_cpu_seconds * 1e6);
   facts.main_system_cpu_us =
       static_cast<std::uint64_t>((usage.thread_cpu_seconds - usage.thread_user_cpu_seconds) * 1e6);
-  facts.connections_rejected = rejections.count(Door::resp, Rejection::too_many);
+  facts.connections_rejected = rejections.count(Port::resp, Rejection::too_many);
   const std::string unsent = std::to_string(config.output_limit_bytes);
   const replica::RunningSettings running = running_settings(config);
   facts.options = {

@@ -33,10 +33,10 @@ void Node::Impl::use_certificates() {
     return;
   }
   core->change(settings());
-  const TlsFiles::Doors& doors = tls_files->doors();
+  const TlsFiles::Doors& ports = tls_files->ports();
   for (const auto& [acceptor, rules] :
-       {std::pair{&client_acceptor, &doors.client}, std::pair{&resp_acceptor, &doors.resp},
-        std::pair{&peer_acceptor, &doors.peer}}) {
+       {std::pair{&client_acceptor, &ports.client}, std::pair{&resp_acceptor, &ports.resp},
+        std::pair{&peer_acceptor, &ports.peer}}) {
     if (*acceptor) {
       (*acceptor)->set_tls(tls_loop, *rules);
     }
@@ -85,8 +85,8 @@ std::optional<http::HttpTls> Node::Impl::http_tls() const {
   if (!tls_files) {
     return std::nullopt;
   }
-  return http::HttpTls{.pems = tls_files->doors().pems,
-                       .verifier = tls_files->doors().client->context,
+  return http::HttpTls{.pems = tls_files->ports().pems,
+                       .verifier = tls_files->ports().client->context,
                        .clients = config.tls->clients,
                        .allow_plain = config.tls->allow_plain};
 }

@@ -19,9 +19,9 @@ std::uint64_t table_memory(std::uint64_t memory, std::uint64_t caches) {
 
 }  // namespace
 
-std::string told_address(const Config& config, const net::ListenSocket& door,
-                         const std::optional<net::Address>& given) {
-  net::Address told = door.address();
+std::string advertised_address(const Config& config, const net::ListenSocket& port,
+                               const std::optional<net::Address>& given) {
+  net::Address told = port.address();
   if (given) {
     told = *given;
   } else if (config.advertise) {
@@ -79,7 +79,7 @@ std::expected<Sockets, std::string> open_sockets(const Config& config) {
   return sockets;
 }
 
-net::TlsLoop::Limits tls_limits(const Config& config) { return {.patience = config.hello_timeout}; }
+net::TlsLoop::Limits tls_limits(const Config& config) { return {.timeout = config.hello_timeout}; }
 
 std::string address_of(const std::optional<net::ListenSocket>& socket) {
   return socket ? net::to_string(socket->address()) : "off";
@@ -104,10 +104,10 @@ replica::Config replica_config(const Config& config, const Sockets& sockets,
     out.peer_address = net::to_string(config.advertise.value_or(sockets.peer->address()));
   }
   if (sockets.client) {
-    out.client_address = told_address(config, *sockets.client, config.advertise_client);
+    out.client_address = advertised_address(config, *sockets.client, config.advertise_client);
   }
   if (sockets.resp) {
-    out.resp_address = told_address(config, *sockets.resp, config.advertise_resp);
+    out.resp_address = advertised_address(config, *sockets.resp, config.advertise_resp);
   }
   out.join = config.join;
   out.memory_bytes = table_memory(config.memory_bytes, cache_bytes);

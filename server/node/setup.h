@@ -18,10 +18,10 @@ namespace starling {
 [[nodiscard]] std::uint64_t random_number();
 
 // The address at which others reach a listener.
-[[nodiscard]] std::string told_address(const Config& config, const net::ListenSocket& door,
-                                       const std::optional<net::Address>& given);
+[[nodiscard]] std::string advertised_address(const Config& config, const net::ListenSocket& port,
+                                             const std::optional<net::Address>& given);
 
-// Divides the open files between the doors, so that many connections at one leave the others
+// Divides the open files between the listeners, so that many connections at one leave the others
 // theirs.
 struct FileBudget {
   std::size_t clients;
@@ -33,7 +33,7 @@ inline constexpr std::uint64_t fewest_open_files =
     64;  // with fewer, clients take those of the store
 [[nodiscard]] FileBudget share_files(std::uint64_t limit, std::uint64_t wanted_clients);
 
-// The doors that are open.
+// The listeners that are open.
 struct Sockets {
   std::optional<net::ListenSocket> client;
   std::optional<net::ListenSocket> peer;

@@ -13,7 +13,7 @@
 namespace starling {
 
 // One rewrite runs at a time. Requests that come meanwhile share the next one, so each request
-// covers all writes before it. Runs on: core strand.
+// covers all writes before it. Runs on: main thread.
 class StateRewrite {
  public:
   // Nothing signals the end of the compaction, so a rewrite needs a tick at this interval.

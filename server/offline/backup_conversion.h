@@ -9,7 +9,7 @@ namespace starling {
 
 struct ConversionError {
   std::string message;
-  bool is_damage = false;  // the files open, and their rows are damaged
+  bool is_damage = false;  // the files open, and their rows are corrupt
 
   [[nodiscard]] int exit_code() const { return is_damage ? 3 : 1; }
 };

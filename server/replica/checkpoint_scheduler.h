@@ -19,7 +19,7 @@ namespace starling::replica {
 // sixteenth of those 64 MiB or more), when a start would replay too much log (256 MiB), or when
 // another part requests one. At most one runs at a time. A failed checkpoint is tried again after a
 // pause, which grows. The log names the first failure, and the end of the failures.
-// Runs on: core strand.
+// Runs on: main thread.
 class CheckpointScheduler {
  public:
   CheckpointScheduler(const Store& store, Group& group, const Replicator& replicator,

@@ -52,7 +52,7 @@ class CheckedTurns final : public Yielder {
 
   std::optional<Now> yield() override { return resume(turns_.yield()); }
   std::optional<Now> yield_until_writable() override {
-    // A reader that rests would keep the strand busy with ticks.
+    // A reader that rests would keep the main thread busy with ticks.
     const auto now = turns_.yield_until_writable();
     return writes_ ? resume(now) : checked(now);
   }

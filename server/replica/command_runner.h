@@ -19,7 +19,7 @@ namespace starling::replica {
 // A command runs only while this node serves clients. A write also needs room on the disk and in
 // memory. While memory is full of data that is not on the disk yet, writes stall until a checkpoint
 // has ended (R5.2).
-// Runs on: core strand.
+// Runs on: main thread.
 class CommandRunner {
  public:
   CommandRunner(Group& group, const Readiness& readiness, CheckpointScheduler& checkpoints,

@@ -82,9 +82,9 @@ struct Effects : PeerEffects {
   std::unique_ptr<CheckpointJob> checkpoint;  // run it on a checkpoint thread, then CheckpointDone
   bool checkpoint_is_urgent = false;  // writes would have to wait for a slow one (decision 0010)
   std::vector<std::unique_ptr<SnapshotJob>>
-      snapshot_jobs;                            // run them off the strand, then SnapshotJobDone
-  std::unique_ptr<StateJob> state_job;          // run it on the transfer thread, then StateJobDone
-  bool install_state = false;                   // call Replica::install_state before the next step
+      snapshot_jobs;                    // run them off the main thread, then SnapshotJobDone
+  std::unique_ptr<StateJob> state_job;  // run it on the transfer thread, then StateJobDone
+  bool install_state = false;           // call Replica::install_state before the next step
   std::optional<std::uint64_t> truncate_below;  // Store::truncate on a background thread
   std::vector<std::shared_ptr<void>> garbage;   // free it on another thread
   std::vector<TracedStep> traced;               // for the trace exporter

@@ -19,7 +19,7 @@ namespace starling::replica {
 // clients overwrite the same few keys, the log grows while little is dirty: then this class
 // requests a checkpoint. A node that is refused for good keeps its whole log, because no other node
 // has all of it (R8.2).
-// Runs on: core strand.
+// Runs on: main thread.
 class LogTruncation {
  public:
   LogTruncation(const Store& store, const Group& group, Replicator& replicator,

@@ -16,7 +16,7 @@ namespace starling::replica {
 
 // Replies and events wait here until the record of the tick is written (R2.2). A part also requests
 // the next tick here.
-// Runs on: core strand.
+// Runs on: main thread.
 class PendingEffects {
  public:
   explicit PendingEffects(const Group& group) : group_(group) {}

@@ -16,7 +16,7 @@ namespace starling::replica {
 // A node serves clients from the time when it has joined until it stops, unless the other members
 // refuse it. A new node has joined when it has everything that the first ready member had when they
 // met (R5.7).
-// Runs on: core strand.
+// Runs on: main thread.
 class Readiness {
  public:
   Readiness(const Group& group, const Replicator& replicator, PendingEffects& pending, bool joined)

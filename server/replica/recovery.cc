@@ -75,7 +75,7 @@ StoreResult<void> begin_origin(Store& store, const Config& config,
 }
 
 // In a directory of format 1, the keys of users and functions belong to an application. Read as
-// users, they could lock everybody out. A read error does not refuse the start, because a damaged
+// users, they could lock everybody out. A read error does not refuse the start, because a corrupt
 // node has to run in order to heal.
 StoreResult<void> check_internal_keys(const Store& store, Group& group) {
   for (const std::string_view key : {users_key, functions_key}) {

@@ -33,8 +33,8 @@ Replica::Impl::Impl(Store& store, Config config, RecoveredNode recovered)
       filter_walk_(store_, config_, *group_, snapshot_queue_, checkpoints_),
       preload_(store_, config_, *group_, snapshot_queue_, checkpoints_, pending_),
       digests_(node_, config_, *group_, replicator_, snapshot_queue_, pending_),
-      lender_(group_->self().start(), store_, config_, ends_, replicator_, snapshot_queue_,
-              pending_),
+      snapshot_sender_(group_->self().start(), store_, config_, ends_, replicator_, snapshot_queue_,
+                       pending_),
       damage_(store_, pending_, recovered.damaged),
       seal_check_(*group_, replicator_, pending_),
       transfer_(store_, config_, *group_, replicator_, ends_, seal_check_, readiness_, damage_,
@@ -96,9 +96,9 @@ Effects Replica::Impl::end_tick(Now now) {
   }
   transfer_state(effects, now);
   if (truncation_.is_due(now)) {
-    truncation_.run(
-        std::min(transfer_.needed_position(), lender_.needed_position(truncation_.most_bytes())),
-        effects);
+    truncation_.run(std::min(transfer_.needed_position(),
+                             snapshot_sender_.needed_position(truncation_.most_bytes())),
+                    effects);
   }
   readiness_.update(effects, now);
   for (const DigestRound& round : digests_.take_finished(now)) {
@@ -177,7 +177,7 @@ void Replica::Impl::backfill() {
 void Replica::Impl::release_state(Now now) {
   pages_.unpin_all();
   group_->memtable().scan_cursors().clear();
-  lender_.end_all();
+  snapshot_sender_.end_all();
   filter_walk_.begin_anew();
   digests_.release_snapshot();
   snapshot_queue_.release_snapshots(now);
@@ -185,7 +185,7 @@ void Replica::Impl::release_state(Now now) {
 
 // Sends our state to peers that need it, and takes over the state of a peer if this node needs it.
 void Replica::Impl::transfer_state(Effects& effects, Now now) {
-  lender_.run(group_->memtable().garbage(), now);
+  snapshot_sender_.run(group_->memtable().garbage(), now);
   seal_check_.run(now);
   damage_.update(effects);
   transfer_.run(runner_.in_turns(), effects, now);

@@ -92,7 +92,7 @@ class RedisCommands;
 // passes inputs to `step` and then takes the effects of the whole tick from `end_tick`. All writes
 // of a tick are one log record (R1.4, R2.2). The caller performs the effects in order and passes
 // their results to `step`, for example LogSynced. The store must outlive this object.
-// Runs on: core strand, also when it reads cold cells from the store.
+// Runs on: main thread, also when it reads cold cells from the store.
 class Replica {
  public:
   // Reads the last checkpoint and replays the log behind it (R5.4). Also stores a new origin for
@@ -113,9 +113,9 @@ class Replica {
   // tick tries again. An error means that the directory must not be served any longer.
   [[nodiscard]] StoreResult<bool> install_state(Now now);
 
-  // A command that writes its own reply, such as one of the RESP door. `run` calls it at once, as a
-  // part of this tick. Its reply must not leave the node before the tick's record is written, even
-  // if it only reads (R2.2).
+  // A command that writes its own reply, such as one of the RESP listener. `run` calls it at once,
+  // as a part of this tick. Its reply must not leave the node before the tick's record is written,
+  // even if it only reads (R2.2).
   using CommandFn = std::function<void(Transaction&)>;
   struct ExecOptions {
     bool writes = false;

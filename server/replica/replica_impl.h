@@ -40,7 +40,7 @@ namespace starling::replica {
 
 // Passes each input to the part that it concerns, and calls the parts in a fixed order at the end
 // of a tick. A part has references only to parts above it in the list of members.
-// Runs on: core strand.
+// Runs on: main thread.
 class Replica::Impl {
  public:
   Impl(Store& store, Config config, RecoveredNode recovered);
@@ -181,7 +181,7 @@ class Replica::Impl {
   FilterWalk filter_walk_;
   Preload preload_;
   DigestRounds digests_;
-  StateLender lender_;
+  SnapshotSender snapshot_sender_;
   StateDamage damage_;
   SealCheck seal_check_;
   StateTransfer transfer_;

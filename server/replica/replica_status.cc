@@ -249,7 +249,7 @@ View Replica::Impl::figures(Now now) const {
   view.has_damaged_data = store_.known_damage().any();
   view.state_sync = transfer_.progress();
   view.state_syncs = transfer_.completed();
-  view.state_bytes_sent = lender_.bytes_sent();
+  view.state_bytes_sent = snapshot_sender_.bytes_sent();
   view.peers = replicator_.views(now);
   for (PeerView& peer : view.peers) {
     const VersionVector& durable = replicator_.durable_at(peer.node);

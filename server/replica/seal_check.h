@@ -17,7 +17,7 @@ namespace starling::replica {
 // But a process on a copied directory can write a seal that no other member has agreed to, and may
 // be the only peer for a moment. So all peers must have the seal for `redial_us`, and the node must
 // meet the contradiction again after that.
-// Runs on: core strand.
+// Runs on: main thread.
 class SealCheck {
  public:
   SealCheck(Group& group, Replicator& replicator, PendingEffects& pending)

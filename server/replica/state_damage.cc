@@ -12,7 +12,7 @@
 namespace starling::replica {
 namespace {
 
-// Returns the quoted key of a damaged row. `row` may also be the common prefix of an object's rows.
+// Returns the quoted key of a corrupt row. `row` may also be the common prefix of an object's rows.
 std::string damaged_object(std::string_view row) {
   auto cell = decode_cell_key(row);
   if (!cell) {  // a prefix: complete it to a row key

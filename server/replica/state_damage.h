@@ -12,10 +12,10 @@ namespace starling::replica {
 // When damage is found, tells the operator and stores a fact. When the damage is repaired, clears
 // the fact. So the next process knows of the damage before it reads the same rows, and tells the
 // operator again.
-// Runs on: core strand.
+// Runs on: main thread.
 class StateDamage {
  public:
-  // `noted`: the fact of an earlier process says that the state is damaged.
+  // `noted`: the fact of an earlier process says that the state is corrupt.
   StateDamage(const Store& store, PendingEffects& pending, bool noted);
 
   // Call this in each tick.

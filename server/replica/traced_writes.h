@@ -18,7 +18,7 @@ namespace starling::replica {
 // Returns a TracedStep when an own write is on the disk, when a member has applied it, and when
 // this node has applied a write of another one. Without traced writes it only looks whether there
 // are any. Each queue is bounded: if one is full, its oldest step ends as `out_of_sight`.
-// Runs on: core strand.
+// Runs on: main thread.
 class TracedWrites {
  public:
   TracedWrites(Group& group, const Replicator& replicator)

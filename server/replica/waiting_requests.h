@@ -15,7 +15,7 @@ namespace starling::replica {
 // A queue in order of arrival, bounded in number and in bytes. A request that finds no room is
 // refused, and its client may try again later. So requests that wait for memory cannot use up the
 // memory (R5.2). A request that is larger than the bound may wait alone.
-// Runs on: core strand.
+// Runs on: main thread.
 class WaitingRequests {
  public:
   struct Waiting {

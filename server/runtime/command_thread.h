@@ -13,9 +13,9 @@
 
 namespace starling {
 
-// The thread and the core strand take turns, by two semaphores. They never run at the same time,
+// The thread and the main thread take turns, by two semaphores. They never run at the same time,
 // except during `run_off_thread`, so the core needs no locks.
-// Runs on: core strand. `CommandFn` runs on the thread while the strand waits.
+// Runs on: main thread. `CommandFn` runs on the thread while the main thread waits.
 class CommandThread final : public resp::LongCommand, private replica::Yielder {
  public:
   CommandThread(CommandFn work, Clock clock, Pace pace);

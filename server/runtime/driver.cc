@@ -64,7 +64,7 @@ void Driver::post_tick() {
 }
 
 void Driver::tick() {
-  parts_.doors.finish_reads();
+  parts_.outputs.finish_reads();
   const std::uint64_t begin_us = steady_us();
   tick_posted_ = false;
   tick_bytes_ = 0;
@@ -79,21 +79,21 @@ void Driver::perform(replica::Effects effects) {
   commit(effects);
   log_events(effects.events);
   for (replica::Reply& reply : effects.replies) {
-    parts_.doors.reply(std::move(reply));
+    parts_.outputs.reply(std::move(reply));
   }
   for (replica::Send& send : effects.sends) {
-    parts_.doors.send(std::move(send));
+    parts_.outputs.send(std::move(send));
   }
   for (replica::Dial& dial : effects.dials) {
-    parts_.doors.dial(std::move(dial));
+    parts_.outputs.dial(std::move(dial));
   }
   for (const replica::Close& close : effects.closes) {
-    parts_.doors.close(close);
+    parts_.outputs.close(close);
   }
   if (!effects.traced.empty()) {
-    parts_.doors.trace(std::move(effects.traced));
+    parts_.outputs.trace(std::move(effects.traced));
   }
-  parts_.doors.flush();
+  parts_.outputs.flush();
   if (effects.checkpoint) {
     start_checkpoint(std::move(effects.checkpoint), effects.checkpoint_is_urgent
                                                         ? parts_.background.urgent
@@ -251,7 +251,7 @@ void Driver::run_checkpoint(std::unique_ptr<replica::CheckpointJob> job, Executo
   where.run([this, job = std::move(job)]() mutable {
     const std::uint64_t begin_us = steady_us();
     auto done = job->run(parts_.store);
-    job.reset();  // free the large frozen tables here, not on the core strand
+    job.reset();  // free the large frozen tables here, not on the main thread
     parts_.loop.post([this, done = std::move(done), took = steady_us() - begin_us]() mutable {
       parts_.counters.checkpoint_us += took;
       parts_.counters.checkpoint_bytes += done.bytes;

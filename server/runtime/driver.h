@@ -17,12 +17,12 @@ namespace starling {
 
 // Sends the replies and messages of the core. The driver calls it only after the commit of the log
 // record on which they depend.
-class Doors {
+class Outputs {
  public:
-  Doors() = default;
-  Doors(const Doors&) = delete;
-  Doors& operator=(const Doors&) = delete;
-  virtual ~Doors() = default;
+  Outputs() = default;
+  Outputs(const Outputs&) = delete;
+  Outputs& operator=(const Outputs&) = delete;
+  virtual ~Outputs() = default;
 
   // The tick is about to end: run the requests that were read and have not run yet.
   virtual void finish_reads() {}
@@ -50,16 +50,16 @@ struct Background {
 // failed: the node could no longer keep the promises in its replies (R2.4).
 using Fatal = std::function<void(std::string_view doing, const StoreError&)>;
 
-// Passes inputs to the core and performs its effects. All inputs of one turn of the event loop form
-// one tick: each input is stepped at once, and one `end_tick` is posted behind them (R2.2).
-// Runs on: core strand.
+// Passes inputs to the core and performs its effects. All inputs of one iteration of the event loop
+// form one tick: each input is stepped at once, and one `end_tick` is posted behind them (R2.2).
+// Runs on: main thread.
 class Driver {
  public:
   struct Parts {
     Store& store;
     replica::Replica& replica;
     Loop& loop;
-    Doors& doors;
+    Outputs& outputs;
     Background background;
     Log& log;
     ShellCounters& counters;
@@ -108,7 +108,7 @@ class Driver {
   void truncate(std::uint64_t first_kept);
   [[nodiscard]] std::uint64_t next_sync_us() const;
   void sync_if_due();
-  // Runs on: log-sync thread, or the core strand under --sync always.
+  // Runs on: log-sync thread, or the main thread under --sync always.
   [[nodiscard]] std::uint64_t sync_log();
   void synced(std::uint64_t position, std::uint64_t took_us);
   void set_alarm();

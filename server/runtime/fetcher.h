@@ -14,17 +14,17 @@
 
 namespace starling {
 
-// A command that needs rows from disk does not read them on the core strand. The fetcher loads them
+// A command that needs rows from disk does not read them on the main thread. The fetcher loads them
 // into the cache of the store, and then the command runs again. So several disk reads run in
 // parallel, and commands whose data is in memory do not wait for the disk.
-// Runs on: core strand.
+// Runs on: main thread.
 class Fetcher {
  public:
   using OpenRows = std::function<std::unique_ptr<Snapshot>()>;  // runs on the threads
   Fetcher(OpenRows open_rows, Loop& loop) : open_rows_(std::move(open_rows)), loop_(loop) {}
 
-  // Reads the rows whose keys begin with one of the prefixes. Afterwards `done` runs on the strand,
-  // even if a read failed: the command meets the same error when it runs again.
+  // Reads the rows whose keys begin with one of the prefixes. Afterwards `done` runs on the main
+  // thread, even if a read failed: the command meets the same error when it runs again.
   void fetch(std::vector<std::string> prefixes, Task done);
   // Drops the reads that have not begun.
   void stop() { threads_.stop(); }

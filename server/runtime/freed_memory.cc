@@ -43,7 +43,7 @@ void FreedMemory::collect() {
   }
 }
 
-// The strand serves clients between two turns.
+// The main thread serves clients between two turns.
 void FreedMemory::run_sweep(int turns) {
   constexpr std::chrono::microseconds turn(500);
   if (!sweep_ || sweep_->run_for(turn)) {

@@ -14,7 +14,7 @@ namespace starling {
 // A checkpoint frees what the writes of the next second need, and to get it again from the system
 // costs a page fault for every 4 KiB. So a busy node keeps freed memory for a while. Once it has
 // been idle for some seconds, it returns all of it. A node near its memory bound keeps none.
-// Does nothing in a program without mimalloc. Runs on: core strand.
+// Does nothing in a program without mimalloc. Runs on: main thread.
 class FreedMemory {
  public:
   // Each thread has a heap of its own, and only this thread can return its pages.
@@ -34,7 +34,7 @@ class FreedMemory {
   Loop& loop_;
   std::vector<Worker*> workers_;
   int idle_seconds_ = 0;
-  std::unique_ptr<HeapSweep> sweep_;  // of the heap of the strand, which has the memtable
+  std::unique_ptr<HeapSweep> sweep_;  // of the heap of the main thread, which has the memtable
 };
 
 }  // namespace starling

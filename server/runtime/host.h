@@ -39,7 +39,7 @@ struct FileUsage {
   std::uint64_t open = 0;  // descriptors
   std::uint64_t most = 0;
 };
-// Takes a microsecond for each descriptor, so the strand must not call it.
+// Takes a microsecond for each descriptor, so the main thread must not call it.
 [[nodiscard]] FileUsage file_usage();
 
 struct DiskUsage {
@@ -48,8 +48,8 @@ struct DiskUsage {
 };
 [[nodiscard]] DiskUsage disk_usage(const std::filesystem::path& directory);
 
-// Removes all rights of other users from this directory and from everything in it. Returns an error
-// if that fails for the directory, for example because it belongs to another user.
+// Removes all permissions of other users from this directory and from everything in it. Returns an
+// error if that fails for the directory, for example because it belongs to another user.
 [[nodiscard]] std::error_code close_to_others(const std::filesystem::path& directory);
 // True if every user of this machine can read the file.
 [[nodiscard]] bool is_open_to_others(const std::filesystem::path& file);

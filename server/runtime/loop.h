@@ -11,7 +11,7 @@ namespace starling {
 
 using Task = std::move_only_function<void()>;
 
-// Runs tasks one after another on the core strand.
+// Runs tasks one after another on the main thread.
 class Loop {
  public:
   Loop() = default;
@@ -21,8 +21,8 @@ class Loop {
 
   // Runs the task after all tasks that are ready now. May be called from any thread.
   virtual void post(Task task) = 0;
-  // While the strand handles ready sockets, runs the task right after the last of them. Otherwise
-  // the same as `post`. Call it only on the strand.
+  // While the main thread handles ready sockets, runs the task right after the last of them.
+  // Otherwise the same as `post`. Call it only on the main thread.
   virtual void post_behind_reads(Task task) { post(std::move(task)); }
   // Calls the wake handler at this monotonic time or a little earlier. Replaces the time of the
   // previous call.
@@ -30,7 +30,7 @@ class Loop {
   [[nodiscard]] virtual replica::Now now() const = 0;
 };
 
-// Runs tasks one after another outside the core strand.
+// Runs tasks one after another outside the main thread.
 class Executor {
  public:
   Executor() = default;

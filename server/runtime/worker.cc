@@ -46,7 +46,7 @@ void ask_for_short_slices() {
 
 Worker::Worker(const char* name, Rank rank, std::size_t threads) : own_tasks_(threads) {
   const auto work = [this, rank](std::size_t thread) {
-    if (rank == Rank::stands_back) {
+    if (rank == Rank::low_priority) {
       // On Linux this sets the priority of the calling thread only. On a busy core the thread still
       // gets a tenth of the time. If writes wait for it because memory is full, it gets the rest.
       constexpr int niceness = 10;

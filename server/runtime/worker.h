@@ -27,10 +27,10 @@ void ask_for_short_slices();
 // The queue itself is unbounded. Each user of a worker bounds the number of its open tasks.
 class Worker final : public Executor {
  public:
-  // `stands_back` gives the thread a lower priority, for long tasks on machines with few cores. On
-  // one core, a thread of equal priority would stop the core strand, and so every client, for some
+  // `low_priority` gives the thread a lower priority, for long tasks on machines with few cores. On
+  // one core, a thread of equal priority would stop the main thread, and so every client, for some
   // milliseconds at a time.
-  enum class Rank : std::uint8_t { equal, stands_back };
+  enum class Rank : std::uint8_t { equal, low_priority };
   // With several threads, tasks run at the same time and may end in another order.
   explicit Worker(const char* name, Rank rank = Rank::equal, std::size_t threads = 1);
   ~Worker() override;

@@ -31,7 +31,7 @@ void AccessTools::derive(std::string digest, std::string salt,
 }
 
 void AccessTools::refused_login(std::string_view remote) {
-  rejections_.note(Door::resp, Rejection::login, remote, "wrong user or password");
+  rejections_.note(Port::resp, Rejection::login, remote, "wrong user or password");
 }
 
 void AccessTools::audit(std::string_view action, std::string_view user, std::string_view remote) {

@@ -17,7 +17,7 @@ namespace starling {
 // The text of the file of --acl-file. The error is a sentence without the path.
 [[nodiscard]] std::expected<std::string, std::string> read_users_file(const std::string& path);
 
-// Runs on: core strand.
+// Runs on: main thread.
 class AccessTools final : public resp::AccessTools {
  public:
   // `users_file` is that of --acl-file, or empty.

@@ -24,7 +24,7 @@ FirstUsers::FirstUsers(resp::Server& server, Log& log, std::string_view password
   server_.users().override_default(std::make_shared<const resp::User>("default"));
 }
 
-std::expected<FirstUsers::State, std::string> FirstUsers::go_on() {
+std::expected<FirstUsers::State, std::string> FirstUsers::resume() {
   constexpr std::uint64_t retry_us = 1'000'000;
   const std::uint64_t now_us = server_.backend().now().monotonic_us;
   resp::Users& users = server_.users();

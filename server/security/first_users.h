@@ -15,10 +15,10 @@ namespace starling {
 // Runs commands of ACL as a client of the node itself, as soon as the node knows the users of its
 // cluster and can write. Until then the flags hold in memory: the user `default` has the password,
 // or is off.
-// Runs on: core strand.
+// Runs on: main thread.
 class FirstUsers {
  public:
-  // `password`: that of the user `default`, who then has all rights; empty: no change. `load`:
+  // `password`: that of the user `default`, who then has all permissions; empty: no change. `load`:
   // reads the file of --acl-file if the cluster has no users.
   FirstUsers(resp::Server& server, Log& log, std::string_view password, bool load);
 
@@ -28,7 +28,7 @@ class FirstUsers {
     done
   };
   // Call it in each tick. The error is that of a command, in a cluster without users.
-  [[nodiscard]] std::expected<State, std::string> go_on();
+  [[nodiscard]] std::expected<State, std::string> resume();
 
  private:
   void send_commands();

@@ -149,23 +149,23 @@ std::expected<void, std::string> TlsFiles::load() {
       }
     }
   }
-  const auto rules = [&](const tls::Context& context, Door door, std::string refusal) {
-    return std::make_shared<const net::TlsRules>(context, door, config_.allow_plain,
+  const auto rules = [&](const tls::Context& context, Port port, std::string refusal) {
+    return std::make_shared<const net::TlsRules>(context, port, config_.allow_plain,
                                                  std::move(refusal), rejections_);
   };
-  doors_ = {.client = rules(*clients, Door::client, refusal_of_clients()),
-            .resp = rules(*clients, Door::resp, refusal_of_redis_clients()),
-            .peer = rules(*peers, Door::peer, refusal_of_peers()),
+  rules_ = {.client = rules(*clients, Port::client, refusal_of_clients()),
+            .resp = rules(*clients, Port::resp, refusal_of_redis_clients()),
+            .peer = rules(*peers, Port::peer, refusal_of_peers()),
             .pems = std::move(*pems)};
   return {};
 }
 
 // Loads the files once they have not changed for a second, because they are replaced one by one.
-bool TlsFiles::look() {
+bool TlsFiles::poll() {
   const Stamps now = stamps();
   const bool still = std::exchange(seen_, now) == now;
   constexpr unsigned looks_per_retry = 5;
-  const bool retries = !refusal_.empty() && ++looks_ % looks_per_retry == 0;
+  const bool retries = !refusal_.empty() && ++polls_ % looks_per_retry == 0;
   return still && (now != loaded_ || retries) && reload();
 }
 

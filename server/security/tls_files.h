@@ -1,4 +1,4 @@
-// The certificate files of a node, and the rules that its doors make of them.
+// The certificate files of a node, and the rules that its listeners make of them.
 #pragma once
 
 #include <array>
@@ -22,14 +22,14 @@ namespace starling {
 
 // Reads the files again when they change. If a handshake would refuse the new ones, the node keeps
 // the old ones and tries again: an owner may be corrected, or a certificate may become valid.
-// Runs on: core strand.
+// Runs on: main thread.
 class TlsFiles {
  public:
-  struct Doors {
+  struct Rules {
     std::shared_ptr<const net::TlsRules> client;
     std::shared_ptr<const net::TlsRules> resp;
     std::shared_ptr<const net::TlsRules> peer;
-    tls::Pems pems;  // for the HTTP door
+    tls::Pems pems;  // for the HTTP listener
   };
 
   // The error names the file and the remedy. A node that `joins` needs a certificate that members
@@ -39,9 +39,9 @@ class TlsFiles {
                                                                  bool joins, Log& log,
                                                                  Rejections& rejections);
 
-  [[nodiscard]] const Doors& doors() const { return doors_; }
-  // Looks at the files, and returns true if there are new doors. Call it once a second.
-  [[nodiscard]] bool look();
+  [[nodiscard]] const Rules& rules() const { return rules_; }
+  // Checks the files, and returns true if there are new rules. Call it once a second.
+  [[nodiscard]] bool poll();
   // The same, but reads the files even if they look unchanged.
   [[nodiscard]] bool reload();
 
@@ -69,7 +69,7 @@ class TlsFiles {
   std::string cluster_;
   Log& log_;
   Rejections& rejections_;
-  Doors doors_;
+  Rules rules_;
   struct Watched {
     std::string path;
     tls::Certificate certificate;
@@ -78,8 +78,8 @@ class TlsFiles {
   bool must_suit_members_;
   std::string member_problem_;  // why members would refuse the certificate in use
   std::string refusal_;         // of the present files; empty if they are in force
-  unsigned looks_ = 0;
-  bool is_signed_ = false;  // an authority of --tls-ca has signed the certificate in use
+  unsigned polls_ = 0;
+  bool is_signed_ = false;  // a CA of --tls-ca has signed the certificate in use
   Stamps loaded_;           // of the files at the last attempt to load them
   Stamps seen_;
 };

@@ -15,7 +15,7 @@ namespace starling {
 
 // An edit of these files changes no user, and a change of a user edits no file. An operator who
 // has removed a password from a file must learn that it still works.
-// Runs on: core strand.
+// Runs on: main thread.
 class UserFiles {
  public:
   // A path is empty if there is no such file.

@@ -1,5 +1,5 @@
 // The log for operators: one line for each event, on stderr, for example
-//   time=2026-01-31T12:00:00.000Z level=warning msg="a client was refused" door=client
+//   time=2026-01-31T12:00:00.000Z level=warning msg="a client was refused" listener=client
 //   reason=no_hello
 #pragma once
 

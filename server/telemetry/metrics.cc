@@ -28,9 +28,9 @@ void append_escaped(std::string& out, std::string_view text) {
 
 }  // namespace
 
-std::string_view name(Door door) {
-  constexpr std::array<std::string_view, door_count> names{"client", "peer", "http", "resp"};
-  return names[static_cast<std::size_t>(door)];
+std::string_view name(Port port) {
+  constexpr std::array<std::string_view, port_count> names{"client", "peer", "http", "resp"};
+  return names[static_cast<std::size_t>(port)];
 }
 
 std::string_view name(Rejection reason) {
@@ -41,9 +41,9 @@ std::string_view name(Rejection reason) {
   return names[static_cast<std::size_t>(reason)];
 }
 
-void Rejections::note(Door door, Rejection reason, std::string_view remote,
+void Rejections::note(Port port, Rejection reason, std::string_view remote,
                       std::string_view detail) {
-  Kind& kind = kinds_[index(door, reason)];
+  Kind& kind = kinds_[index(port, reason)];
   kind.count.fetch_add(1, std::memory_order_relaxed);
   std::uint64_t unsaid = 0;
   {
@@ -56,15 +56,15 @@ void Rejections::note(Door door, Rejection reason, std::string_view remote,
     kind.last_line_ms = now;
     unsaid = std::exchange(kind.unsaid, 0);
   }
-  log_.warning("turned away", {{"door", std::string(name(door))},
+  log_.warning("turned away", {{"door", std::string(name(port))},
                                {"reason", std::string(name(reason))},
                                {"remote", std::string(remote)},
                                {"detail", std::string(detail)},
                                {"more", std::to_string(unsaid)}});
 }
 
-std::uint64_t Rejections::count(Door door, Rejection reason) const {
-  return kinds_[index(door, reason)].count.load(std::memory_order_relaxed);
+std::uint64_t Rejections::count(Port port, Rejection reason) const {
+  return kinds_[index(port, reason)].count.load(std::memory_order_relaxed);
 }
 
 MetricsText& MetricsText::counter(std::string_view name, std::string_view help) {

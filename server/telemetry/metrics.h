@@ -13,7 +13,7 @@
 
 namespace starling {
 
-// Counters of connections, ticks and the log. "now" marks gauges. Runs on: core strand.
+// Counters of connections, ticks and the log. "now" marks gauges. Runs on: main thread.
 struct ShellCounters {
   std::uint64_t clients = 0;  // connected now
   std::uint64_t clients_accepted = 0;
@@ -54,10 +54,10 @@ struct ShellCounters {
   std::uint64_t trace_spans_dropped = 0;
 };
 
-enum class Door : std::uint8_t { client, peer, http, resp };
-inline constexpr std::size_t door_count = 4;
+enum class Port : std::uint8_t { client, peer, http, resp };
+inline constexpr std::size_t port_count = 4;
 
-// The reason why a door rejected a connection or a request.
+// The reason why a listener rejected a connection or a request.
 enum class Rejection : std::uint8_t {
   bad_frame,       // the bytes are no frame of the protocol
   bad_message,     // the frame is valid, but its message is not valid in this state
@@ -76,7 +76,7 @@ enum class Rejection : std::uint8_t {
 };
 inline constexpr std::size_t rejection_count = 14;
 
-[[nodiscard]] std::string_view name(Door door);
+[[nodiscard]] std::string_view name(Port port);
 [[nodiscard]] std::string_view name(Rejection reason);
 
 // Counts every rejection. Logs at most one line per second for each kind, with the remote address
@@ -86,8 +86,8 @@ class Rejections {
  public:
   explicit Rejections(Log& log) : log_(log) {}
 
-  void note(Door door, Rejection reason, std::string_view remote, std::string_view detail = {});
-  [[nodiscard]] std::uint64_t count(Door door, Rejection reason) const;
+  void note(Port port, Rejection reason, std::string_view remote, std::string_view detail = {});
+  [[nodiscard]] std::uint64_t count(Port port, Rejection reason) const;
 
  private:
   struct Kind {
@@ -95,13 +95,13 @@ class Rejections {
     std::int64_t last_line_ms = INT64_MIN / 2;
     std::uint64_t unsaid = 0;
   };
-  [[nodiscard]] static std::size_t index(Door door, Rejection reason) {
-    return static_cast<std::size_t>(door) * rejection_count + static_cast<std::size_t>(reason);
+  [[nodiscard]] static std::size_t index(Port port, Rejection reason) {
+    return static_cast<std::size_t>(port) * rejection_count + static_cast<std::size_t>(reason);
   }
 
   Log& log_;
   std::mutex lines_;  // guards the last two members of every kind
-  std::array<Kind, door_count * rejection_count> kinds_;
+  std::array<Kind, port_count * rejection_count> kinds_;
 };
 
 // Writes the Prometheus text exposition format 0.0.4. `counter` and `gauge` begin a metric family.

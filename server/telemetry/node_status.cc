@@ -4,13 +4,13 @@
 
 namespace starling {
 
-void SnapshotBoard::serve(std::function<void()> ask) {
+void StatusBoard::serve(std::function<void()> ask) {
   const std::lock_guard lock(mutex_);
   ask_ = std::move(ask);
   taken_ = Clock::now();
 }
 
-void SnapshotBoard::publish(std::shared_ptr<const NodeStatus> snapshot) {
+void StatusBoard::publish(std::shared_ptr<const NodeStatus> snapshot) {
   {
     const std::lock_guard lock(mutex_);
     last_ = std::move(snapshot);
@@ -19,14 +19,14 @@ void SnapshotBoard::publish(std::shared_ptr<const NodeStatus> snapshot) {
   published_.notify_all();
 }
 
-SnapshotBoard::Answer SnapshotBoard::get() {
+StatusBoard::Answer StatusBoard::get() {
   std::unique_lock lock(mutex_);
   const auto begin = Clock::now();
   const bool fresh_enough = last_ && begin < taken_ + fresh;
   const bool waited_just_now = waited_ > taken_ && begin < waited_ + fresh;
   if (ask_ && !fresh_enough && !waited_just_now) {
     ask_();
-    if (!published_.wait_for(lock, patience, [&] { return last_ && taken_ >= begin; })) {
+    if (!published_.wait_for(lock, timeout, [&] { return last_ && taken_ >= begin; })) {
       waited_ = Clock::now();
     }
   }

@@ -1,5 +1,5 @@
-// The status that the HTTP door shows. The core strand creates it, and the HTTP thread reads it. It
-// never changes after its creation.
+// The status that the HTTP listener shows. The main thread creates it, and the HTTP thread reads
+// it. It never changes after its creation.
 #pragma once
 
 #include <chrono>
@@ -36,23 +36,23 @@ struct NodeStatus {
   double cpu_cores = 0;  // CPU use of the last second: 1.5 means one and a half cores
 };
 
-// Passes the node status from the core strand to the HTTP thread. The core creates a status only
+// Passes the node status from the main thread to the HTTP thread. The core creates a status only
 // when an HTTP request needs one.
-class SnapshotBoard {
+class StatusBoard {
  public:
   struct Answer {
     std::shared_ptr<const NodeStatus> snapshot;  // null while the node is starting
     std::chrono::steady_clock::duration age{};   // above `fresh` if the core does not respond
   };
   static constexpr std::chrono::milliseconds fresh{250};
-  static constexpr std::chrono::milliseconds patience{1000};
+  static constexpr std::chrono::milliseconds timeout{1000};
 
   // Sets the function that asks the core to publish a new status. The HTTP thread calls it when the
   // last status is too old. An empty `ask` removes the function.
   void serve(std::function<void()> ask);
-  // Runs on: core strand.
+  // Runs on: main thread.
   void publish(std::shared_ptr<const NodeStatus> snapshot);
-  // Returns the latest status. Waits at most `patience` for a new one. Runs on: HTTP thread.
+  // Returns the latest status. Waits at most `timeout` for a new one. Runs on: HTTP thread.
   [[nodiscard]] Answer get();
 
  private:

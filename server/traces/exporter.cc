@@ -55,7 +55,7 @@ void Exporter::stop() {
   }
   {
     std::unique_lock lock(mutex_);
-    if (!wake_.wait_for(lock, limits_.last_patience, [&] { return ended_; })) {
+    if (!wake_.wait_for(lock, limits_.last_timeout, [&] { return ended_; })) {
       line_.cancel();
     }
   }
@@ -107,7 +107,7 @@ void Exporter::deliver(std::span<const Span> batch) {
   }
   std::minstd_rand random(std::random_device{}());
   for (auto time = limits_.first_pause;; time = std::min(2 * time, limits_.longest_pause)) {
-    const auto answer = line_.send(body, limits_.patience);
+    const auto answer = line_.send(body, limits_.timeout);
     if (answer && answer->status == content_too_large && batch.size() > 1) {
       most_body_bytes_ = body.size() / 2;
       deliver(batch);

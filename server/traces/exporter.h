@@ -32,15 +32,15 @@ class Exporter {
     std::size_t waiting_bytes = 8u << 20;
     std::size_t batch_spans = 2048;
     std::chrono::milliseconds interval{1000};    // between two batches, if few spans come
-    std::chrono::milliseconds patience{10'000};  // for an answer
+    std::chrono::milliseconds timeout{10'000};   // for an answer
     std::chrono::milliseconds first_pause{500};  // after a failure; doubled each time
     std::chrono::milliseconds longest_pause{30'000};
-    std::chrono::milliseconds last_patience{1000};  // for the last batch of a node that stops
+    std::chrono::milliseconds last_timeout{1000};  // for the last batch of a node that stops
   };
   // Sends one request and returns the answer, as HttpPost does.
   struct Line {
     std::function<std::expected<http::PostAnswer, std::string>(std::string_view body,
-                                                               std::chrono::milliseconds patience)>
+                                                               std::chrono::milliseconds timeout)>
         send;
     std::function<void()> cancel;
   };

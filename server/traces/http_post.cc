@@ -279,8 +279,8 @@ HttpPost::HttpPost(Url url, std::string content_type)
 HttpPost::~HttpPost() = default;
 
 std::expected<PostAnswer, std::string> HttpPost::send(std::string_view body,
-                                                      std::chrono::milliseconds patience) {
-  impl_->deadline = std::chrono::steady_clock::now() + patience;
+                                                      std::chrono::milliseconds timeout) {
+  impl_->deadline = std::chrono::steady_clock::now() + timeout;
   std::string request = "POST " + impl_->url.path +
                         " HTTP/1.1\r\nHost: " + net::to_string(impl_->url.address) +
                         "\r\nContent-Type: " + impl_->content_type +

@@ -18,7 +18,7 @@ struct PostAnswer {
 };
 
 // A client of HTTP/1.1 that keeps its connection open between two requests. With https the server
-// must have a certificate for its name, of an authority that the system trusts; $SSL_CERT_FILE
+// must have a certificate for its name, of a CA that the system trusts; $SSL_CERT_FILE
 // names other ones.
 // Runs on: one thread, which may block; `cancel` on any.
 class HttpPost {
@@ -30,7 +30,7 @@ class HttpPost {
 
   // The error is the second half of a sentence about the server: "does not answer in time".
   [[nodiscard]] std::expected<PostAnswer, std::string> send(std::string_view body,
-                                                            std::chrono::milliseconds patience);
+                                                            std::chrono::milliseconds timeout);
   // Ends a running `send` and all later ones at once.
   void cancel();
 

@@ -6,13 +6,12 @@ namespace starling::traces {
 
 NodeTraces::NodeTraces(const Config& config, std::uint64_t seed, Log& log)
     : post_(*config.traces, "application/json"),
-      exporter_(http::to_string(*config.traces),
-                {.send =
-                     [this](std::string_view body, std::chrono::milliseconds patience) {
-                       return post_.send(body, patience);
-                     },
-                 .cancel = [this] { post_.cancel(); }},
-                {.cluster = config.cluster, .node = config.name, .version = version_text}, {}, log),
+      exporter_(
+          http::to_string(*config.traces),
+          {.send = [this](std::string_view body,
+                          std::chrono::milliseconds timeout) { return post_.send(body, timeout); },
+           .cancel = [this] { post_.cancel(); }},
+          {.cluster = config.cluster, .node = config.name, .version = version_text}, {}, log),
       tracer_(config.trace_one_in, seed, exporter_) {}
 
 void NodeTraces::end_tick(std::uint64_t now_us) {

@@ -11,7 +11,7 @@
 
 namespace starling::traces {
 
-// Runs on: core strand.
+// Runs on: main thread.
 class NodeTraces {
  public:
   // Requires config.traces.

@@ -17,7 +17,7 @@ namespace starling::traces {
 // Its decisions are those of OpenTelemetry's sampler parentbased_always_on: a request with a
 // context is recorded if its client says so, another one begins a trace. On a busy node only one in
 // N of those without a context does.
-// Runs on: core strand.
+// Runs on: main thread.
 class Tracer final : public resp::RequestTraces {
  public:
   // `one_in`: 0 begins no traces.

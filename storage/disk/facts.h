@@ -19,7 +19,7 @@ using FactMap = std::map<std::string, std::string, std::less<>>;
 
 // All facts are in one file, which is replaced as a whole. After a crash the file holds either the
 // old values or the new ones. Damaged bytes are recognised and never read as values.
-// Runs on: core strand.
+// Runs on: main thread.
 class Facts {
  public:
   [[nodiscard]] static StoreResult<Facts> open(const std::filesystem::path& path);

@@ -43,7 +43,7 @@ void encode_record_head(char* to, const SegmentHead& segment, std::uint64_t posi
 // True if `bytes` have the size and checksum in `head`.
 [[nodiscard]] bool fits(const RecordHead& head, std::string_view bytes, const SegmentHead& segment);
 
-// Every record begins at a multiple of 8, so the next record after a damaged one can be found.
+// Every record begins at a multiple of 8, so the next record after a corrupt one can be found.
 inline constexpr std::size_t record_alignment = 8;
 // The space that a record of this size takes, with its header and the zeros after it.
 [[nodiscard]] constexpr std::uint64_t stored_size(std::uint64_t record_bytes) {

@@ -25,7 +25,7 @@ namespace starling {
 // A segment is a file that begins with its head. Segments are sorted by their first positions.
 // Records below the floor count as deleted, even if their segment still exists.
 //
-// Runs on: core strand for `append`, `take_file_request`, `read_record` and `bytes_behind`;
+// Runs on: main thread for `append`, `take_file_request`, `read_record` and `bytes_behind`;
 // log-sync thread for `sync` and `prepare_file`, one call at a time; any thread for `bounds`, the
 // spares and `truncate`, one truncation at a time.
 class SegmentLog {
@@ -141,7 +141,7 @@ class SegmentLog {
   std::atomic<std::uint64_t> bytes_ = 0;  // of all segments since the start, deleted ones included
   std::uint64_t floor_ = 1;               // as stored; used only by the thread that truncates
   std::atomic<std::uint64_t> next_number_ = 1;  // of a file
-  bool requests_file_ = false;                  // used only by the strand
+  bool requests_file_ = false;                  // used only by the main thread
 
   // Results of `examine` that `begin` needs.
   Place end_;

@@ -77,7 +77,7 @@ StoreResult<std::string> SegmentLog::find_record(Segment& segment, std::uint64_t
   }
 }
 
-// Searches the whole segment, because a damaged record interrupts the way from one record to the
+// Searches the whole segment, because a corrupt record interrupts the way from one record to the
 // next.
 StoreResult<std::string> SegmentLog::search_record(Segment& segment, std::uint64_t position) const {
   const auto bytes = look(segment, 0, segment.end);

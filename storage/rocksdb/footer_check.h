@@ -11,8 +11,8 @@ namespace starling {
 // Of all tables of a state. Later versions have another footer, with a checksum.
 inline constexpr std::uint32_t table_format_version = 5;
 
-// The footer has no checksum, and RocksDB 7.8 trusts it: a damaged size ends the process with
-// bad_alloc, and a damaged version with an assertion. In the returned file system such a table
+// The footer has no checksum, and RocksDB 7.8 trusts it: a corrupt size ends the process with
+// bad_alloc, and a corrupt version with an assertion. In the returned file system such a table
 // fails to open, with the status of a corruption.
 [[nodiscard]] std::shared_ptr<rocksdb::FileSystem> with_footer_check(
     const std::shared_ptr<rocksdb::FileSystem>& base);

@@ -26,7 +26,7 @@ struct RocksDbOptions {
   // Below this much free space, client writes are refused. Unset: 1 % of the disk, from 16 MiB to
   // 64 MiB.
   std::optional<std::uint64_t> free_space_reserve_bytes;
-  // A sole member opens a damaged directory and continues with what is left of it (R5.4).
+  // A sole member opens a corrupt directory and continues with what is left of it (R5.4).
   bool accept_loss = false;
 
   // For tests: the size of a state file, and the number of them that may be open. Small files give
@@ -45,7 +45,7 @@ class RocksDbStore final : public Store {
  public:
   using Options = RocksDbOptions;
 
-  // Refuses a directory that is foreign, newer, in use or damaged, and does not change it. The
+  // Refuses a directory that is foreign, newer, in use or corrupt, and does not change it. The
   // error says which and what to do.
   [[nodiscard]] static StoreResult<std::unique_ptr<RocksDbStore>> open(
       const std::filesystem::path& directory, const Options& options = {});
@@ -64,7 +64,7 @@ class RocksDbStore final : public Store {
   // Begins the compaction that has waited during a load, if there is one. Any thread.
   void compact_after_load();
   // Writes the whole state again in the background, to free disk space. The result is empty
-  // while that runs. Runs on: core strand.
+  // while that runs. Runs on: main thread.
   [[nodiscard]] StoreResult<void> begin_full_compaction();
   [[nodiscard]] std::optional<StoreResult<void>> full_compaction_result() const;
 

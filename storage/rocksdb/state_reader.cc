@@ -74,7 +74,7 @@ StoreResult<std::optional<std::string>> StateReader::read_row(
   if (unopened) {
     return std::unexpected(StoreError{StoreError::Code::would_block, std::string(key)});
   }
-  if (!status.ok()) {  // never returns "not found" here: a damaged file would look like a missing
+  if (!status.ok()) {  // never returns "not found" here: a corrupt file would look like a missing
                        // row (bad-inputs.md 133)
     return std::unexpected(read_error(status, "reading a row of", key));
   }

@@ -16,7 +16,7 @@
 namespace starling::replica {
 
 // Reads one key and changes nothing.
-// Runs on: core strand.
+// Runs on: main thread.
 class Explainer {
  public:
   Explainer(Group& group, const Replicator& replicator, std::string own_name)

@@ -20,7 +20,7 @@ namespace starling::replica {
 
 // Runs on the refused node. Reads its log and writes the entries that a member lacks under new
 // origins. There is one session at a time; a new one ends the previous one.
-// Runs on: core strand.
+// Runs on: main thread.
 class SalvageSession {
  public:
   SalvageSession(std::uint64_t node, const Store& store, const Group& group,

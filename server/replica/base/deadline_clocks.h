@@ -70,7 +70,7 @@ using SharedOffsets = std::shared_ptr<const DeadlineOffsets>;
 // The clock for the deadlines that this process writes, and the known clocks of other processes.
 // The clock begins with the wall clock and follows the monotonic clock. It approaches the wall
 // clock by at most 0.5 ms a second, so no key expires because somebody sets the wall clock.
-// Runs on: core strand.
+// Runs on: main thread.
 class DeadlineClocks {
  public:
   // `bytes` is the result of `encode` in an earlier process of this node, or empty. Call `begin`

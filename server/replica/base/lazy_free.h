@@ -8,7 +8,7 @@
 
 namespace starling::replica {
 
-// Freeing a million nodes takes about 200 ms. The strand would serve nobody during that time.
+// Freeing a million nodes takes about 200 ms. The main thread would serve nobody during that time.
 class LazyFree {
  public:
   static constexpr std::size_t many = 1000;

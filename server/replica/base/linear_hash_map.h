@@ -16,13 +16,12 @@
 namespace starling::replica {
 
 // std::unordered_map rehashes all of its elements when it grows. For a million elements that takes
-// 0.2 s, in which the strand does nothing else. Linear hashing (Litwin, VLDB 1980) splits one shard
-// at a time, so no insertion moves more than some thousand elements.
-// A shard is a flat table of hashes and pointers, so a split or a miss reads no element.
-// Elements never move in memory, as in std::unordered_map. Any insertion invalidates all iterators,
-// an erasure only those to the erased element. A moved-from map may only be destroyed or assigned
-// to.
-// Thread rule: as std::unordered_map.
+// 0.2 s, in which the main thread does nothing else. Linear hashing (Litwin, VLDB 1980) splits one
+// shard at a time, so no insertion moves more than some thousand elements. A shard is a flat table
+// of hashes and pointers, so a split or a miss reads no element. Elements never move in memory, as
+// in std::unordered_map. Any insertion invalidates all iterators, an erasure only those to the
+// erased element. A moved-from map may only be destroyed or assigned to. Thread rule: as
+// std::unordered_map.
 template <typename Key, typename Value, typename Hash = std::hash<Key>,
           typename Equal = std::equal_to<Key>>
 class LinearHashMap {

@@ -1,4 +1,4 @@
-// Lets a long command share the strand: the command works in turns, and between two turns the
+// Lets a long command share the main thread: the command works in turns, and between two turns the
 // strand runs other commands (decision 0008).
 #pragma once
 
@@ -12,7 +12,7 @@ namespace starling::replica {
 
 // The caller of the command provides the implementation, since the core knows neither threads nor
 // clocks.
-// Runs on: core strand, as the command does.
+// Runs on: main thread, as the command does.
 class Yielder {
  public:
   Yielder() = default;

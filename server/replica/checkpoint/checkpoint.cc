@@ -284,8 +284,8 @@ class CheckpointRun {
     return derived_.follow(frozen);
   }
 
-  // A read of the row takes longer than all else that a checkpoint does for a key. So the strand
-  // notes the old deadline where it knows it.
+  // A read of the row takes longer than all else that a checkpoint does for a key. So the main
+  // thread notes the old deadline where it knows it.
   [[nodiscard]] StoreResult<std::int64_t> deadline_at_w(const std::string& key, CellKind kind,
                                                         std::optional<std::int64_t> note) const {
     if (note) {
@@ -320,7 +320,7 @@ class CheckpointRun {
            is_empty(cell.value());
   }
 
-  // Finds conflicts in cells that the strand had not read (MemTable::leave_undecided).
+  // Finds conflicts in cells that the main thread had not read (MemTable::leave_undecided).
   StoreResult<void> note_conflicts(const FrozenObject& frozen) {
     if (!frozen.object->undecided) {
       return {};

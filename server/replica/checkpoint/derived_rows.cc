@@ -41,8 +41,8 @@ void DerivedRows::follow_deadline(std::string_view object_prefix, std::string_vi
 
 // ---------------------------------------------------------------- keys
 
-// Keys at the checkpoint = keys at W + keys created - keys deleted by frozen objects. If the strand
-// did not know whether an object existed, the stored rows tell.
+// Keys at the checkpoint = keys at W + keys created - keys deleted by frozen objects. If the main
+// thread did not know whether an object existed, the stored rows tell.
 StoreResult<void> DerivedRows::count_key(const FrozenObject& frozen) {
   Presence existed = frozen.object->existed;
   Presence exists = frozen.object->exists;
@@ -93,8 +93,8 @@ StoreResult<std::int64_t> DerivedRows::keys_at_w(std::uint8_t db) {
 
 // ---------------------------------------------------------------- items
 
-// Count at the checkpoint = count at W + change by the frozen cells. If the strand did not know
-// whether a cell had a value, the stored cell tells. An object without items had none of these
+// Count at the checkpoint = count at W + change by the frozen cells. If the main thread did not
+// know whether a cell had a value, the stored cell tells. An object without items had none of these
 // cells.
 StoreResult<void> DerivedRows::count_items(const FrozenObject& frozen) {
   std::optional<Counts> counts = frozen.object->stored_counts;

@@ -81,7 +81,7 @@ StoreResult<void> FileCopy::write_changes() {
   }
   file_ = std::move(*file);
   const auto written = changes_.write_to(*file_);
-  changes_.clear();  // here, so that the strand deletes no files
+  changes_.clear();  // here, so that the main thread deletes no files
   return written ? file_->finish() : written;
 }
 

@@ -169,7 +169,7 @@ struct StateJobDone {
 
 // One step of a state transfer (R5.5). The job compares a slice of the peer's state with our state.
 // After the last slice, another job writes the file that joins both states. If our state is
-// empty or damaged, the job copies the slice instead.
+// empty or corrupt, the job copies the slice instead.
 class StateJob {
  public:
   // Compares a slice. If `comparison` is null, this is the first slice, and the job begins one.

@@ -12,8 +12,8 @@
 
 namespace starling::replica {
 
-// A checkpoint asks several times for the rows of an object that the strand has not read: to join
-// its cells, to find conflicts, and to count it. With this cache they cost one seek together.
+// A checkpoint asks several times for the rows of an object that the main thread has not read: to
+// join its cells, to find conflicts, and to count it. With this cache they cost one seek together.
 // Runs on: checkpoint thread.
 class ObjectCache final : public RowIterator {
  public:

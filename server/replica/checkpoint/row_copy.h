@@ -1,4 +1,4 @@
-// Copies the rows of a peer to a node whose own state is empty or damaged (R7.1).
+// Copies the rows of a peer to a node whose own state is empty or corrupt (R7.1).
 #pragma once
 
 #include <cstdint>

@@ -16,7 +16,7 @@ namespace starling::replica {
 // An external merge sort. A checkpoint file has the replica's own rows behind all cells, so they
 // wait here while the cells are written. There may be one for each key of the state.
 // If a key comes twice, a put wins over an erase, and the greater value over the smaller one.
-// Runs on: one thread at a time, off the strand.
+// Runs on: one thread at a time, off the main thread.
 class RowSorter {
  public:
   // Rows beyond `memory_bytes` go into side files. If that fails, they stay in memory: a full disk

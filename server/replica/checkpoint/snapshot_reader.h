@@ -96,7 +96,7 @@ class SnapshotReader {
 
   // nullopt on an error.
   std::optional<SnapshotRow> decode(std::string_view stored_key, std::string_view stored) {
-    // There is only one group. So a key with another group number is damaged, and no read would
+    // There is only one group. So a key with another group number is corrupt, and no read would
     // find its cell.
     const bool ours = ByteReader(stored_key).be<std::uint16_t>() == only_group;
     const auto key = ours ? decode_cell_key(stored_key) : std::nullopt;

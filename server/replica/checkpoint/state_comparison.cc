@@ -229,7 +229,7 @@ StoreResult<void> StateComparison::compare(std::string_view key, std::string_vie
   }
   const auto ours = kind ? cell_of(*kind, own, ours_.origins) : theirs;
   if (!ours || !theirs) {
-    return {};  // our row is damaged: it stays, and reads report it (R3.8)
+    return {};  // our row is corrupt: it stays, and reads report it (R3.8)
   }
   if (mutant("sync_live_only") && !is_present(*ours) && !is_present(*theirs)) {
     return {};

@@ -51,7 +51,7 @@ struct RowNumbers {
 // (mutant install_no_barrier): an entry of another node may be one that the peer's state has seen
 // and removed again. `resolve` joins the stored differences with our state at that time, so own
 // checkpoints may continue meanwhile.
-// Runs on: one thread at a time, off the strand.
+// Runs on: one thread at a time, off the main thread.
 class StateComparison {
  public:
   // `about`: the checkpoint row of the peer. Takes our snapshot now.

@@ -1,4 +1,4 @@
-// Copies the state of a peer to a node whose own state is empty or damaged (R7.1).
+// Copies the state of a peer to a node whose own state is empty or corrupt (R7.1).
 #pragma once
 
 #include <cstdint>
@@ -20,11 +20,11 @@ namespace starling::replica {
 struct CopyPlace {
   std::uint64_t position = 0;
   VersionVector seen;
-  bool replaces = false;  // our state is damaged; false: it is empty
+  bool replaces = false;  // our state is corrupt; false: it is empty
 };
 
 // A `RowCopy` or a `FileCopy`; the peer chooses.
-// Runs on: one thread at a time, off the strand.
+// Runs on: one thread at a time, off the main thread.
 class StateCopy {
  public:
   // Does not take the rows of `first` yet. `journal`: the rows of our own conflict journal, which

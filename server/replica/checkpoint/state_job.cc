@@ -14,7 +14,7 @@ StateJobDone StateJob::run(Store& store) const {
   if (place_ != nullptr) {
     if (auto copied = copy(store, done); !copied) {
       done.error = copied.error();
-      done.copy.reset();  // so that the strand deletes no files
+      done.copy.reset();  // so that the main thread deletes no files
     }
     return done;
   }

@@ -162,7 +162,7 @@ StoreResult<void> TransferIndexer::finish(CheckpointWriter& file) {
     rows_.set_key_count(db, decode_key_count(before) + change);
   }
   const auto written = status_ ? rows_.write_to(file) : status_;
-  rows_.clear();  // here, so that the strand deletes no files
+  rows_.clear();  // here, so that the main thread deletes no files
   return written ? file.finish() : written;
 }
 

@@ -18,7 +18,7 @@ namespace starling::replica {
 // A peer sends only cells. The indexer sees each one that changes, in the order of their keys, and
 // makes the rows for counts, deadlines and counter tombstones. So no checkpoint has to read the
 // whole state after a transfer.
-// Runs on: one thread at a time, off the strand.
+// Runs on: one thread at a time, off the main thread.
 class TransferIndexer {
  public:
   // `base`: the state before the changes, whose cells `origins` decodes; null for a copy. Both must

@@ -17,9 +17,9 @@
 namespace starling::replica {
 
 // Two writes are concurrent if and only if both are live in the joined state: a write that had seen
-// the other one would have removed it. So conflicts follow from the cells alone. The strand finds
-// them where the cells are in memory, the checkpoint job where they are not (R4.2), and both find
-// the same.
+// the other one would have removed it. So conflicts follow from the cells alone. The main thread
+// finds them where the cells are in memory, the checkpoint job where they are not (R4.2), and both
+// find the same.
 class ConflictFinder {
  public:
   using Note = std::function<void(Conflict)>;

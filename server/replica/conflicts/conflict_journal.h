@@ -26,7 +26,7 @@ using ConflictRows = std::map<std::string, std::optional<std::string>>;
 // Lines of the same time are ordered by name.
 // Each checkpoint writes the rows from `take_rows` in the same file as the cells up to its log
 // position. A replay of the log after that position reports the later conflicts again.
-// Runs on: core strand; a checkpoint job has a journal of its own.
+// Runs on: main thread; a checkpoint job has a journal of its own.
 class ConflictJournal {
  public:
   struct Limits {

@@ -54,7 +54,7 @@ struct CellCursor {
 
 // A command does a little of this work itself. If more is left, the command fails with
 // `would_block`, ticks do the rest, and the command runs again. No key is locked meanwhile.
-// Runs on: core strand.
+// Runs on: main thread.
 class Backfills {
  public:
   explicit Backfills(std::size_t step_cells) : step_cells_(static_cast<std::int64_t>(step_cells)) {}

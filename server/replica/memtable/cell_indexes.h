@@ -16,7 +16,7 @@ namespace starling::replica {
 class MemTable;
 
 // An index is in the cache from the first step of its build on, so it learns of all changes
-// meanwhile. Runs on: core strand.
+// meanwhile. Runs on: main thread.
 template <typename Index>
 class CellIndexes : public IndexCache<Index> {
  public:

@@ -30,7 +30,7 @@ struct TableCell : CellDelta {
   // half of a hash field or member.
   Presence was : 2 = Presence::unknown;
   Presence twin_was : 2 = Presence::unknown;
-  // The rest is for the strand only, also while a checkpoint reads the cell.
+  // The rest is for the main thread only, also while a checkpoint reads the cell.
   std::uint8_t : 0;
   std::uint8_t mark : 6 = 0;  // the `Generation` to which the last change belongs; 0: clean
   bool is_new : 1 = false;    // no older version of the cell is anywhere
@@ -53,7 +53,7 @@ static_assert(sizeof(TableCell) == sizeof(CellDelta));
 // goes to another map. Insertion and extraction invalidate iterators and change `version`.
 // A page of clean cells can be packed into one piece of memory. Any access to it unpacks it again,
 // also that of a const function, so callers see no difference.
-// Runs on: core strand.
+// Runs on: main thread.
 class Cells {
  public:
   using value_type = std::pair<const CellName, TableCell>;

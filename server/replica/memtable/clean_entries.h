@@ -13,7 +13,7 @@ namespace starling::replica {
 // waits in a queue for `idle_rounds`, and begins again if it was used meanwhile. Otherwise it is
 // idle until its next use. So a use mostly writes one byte, and idle entries cause no work.
 // Rounds wrap around, which can only delay an entry by `idle_rounds`. An entry leaves by itself
-// when it is destroyed. Runs on: core strand.
+// when it is destroyed. Runs on: main thread.
 class CleanEntries {
  public:
   static constexpr std::uint8_t idle_rounds = 5;

@@ -140,7 +140,7 @@ void count_present(CellKind kind, Counts& counts, const HasRegister& has_registe
 [[nodiscard]] StoreResult<std::optional<std::int64_t>> keys_on_disk(const Snapshot& snapshot,
                                                                     std::uint8_t db);
 
-// True if the key has the row of a text, which a blind write is about to replace. A damaged row
+// True if the key has the row of a text, which a blind write is about to replace. A corrupt row
 // counts as a key, so that it stops neither DBSIZE nor checkpoints.
 [[nodiscard]] StoreResult<bool> has_stored_text(const Snapshot& snapshot, const ObjectKey& object);
 

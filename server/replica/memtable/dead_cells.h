@@ -15,7 +15,7 @@ namespace starling::replica {
 // A checkpoint removes dirty cells without a value and killed rows, so these are only counted. It
 // does not visit clean cells: counter tombstones, and the empty cells that reads of missing
 // elements leave. Their keys are collected, and the memtable drops them.
-// Runs on: core strand.
+// Runs on: main thread.
 class DeadCells {
  public:
   // A walk has passed a cell without a value. `cell` is null for a row of the disk.

@@ -139,9 +139,9 @@ Presence ElementCounts::counted_twin(ObjectEntry& entry, const Cells::value_type
 }
 
 // An entry of another node changes cells of a large object that are not in memory. Whether they had
-// a value, only the disk knows, and the strand does not wait for it (R4.2). Such cells are counted
-// later, in the order in which they became dirty: a command that needs the counts reads the base of
-// each once.
+// a value, only the disk knows, and the main thread does not wait for it (R4.2). Such cells are
+// counted later, in the order in which they became dirty: a command that needs the counts reads the
+// base of each once.
 void ElementCounts::note_change(ObjectEntry& entry, const Cells::value_type& cell,
                                 Presence before) {
   if (!entry.counts) {
@@ -306,8 +306,8 @@ StoreResult<std::optional<Counts>> ElementCounts::stored_counts(ObjectEntry& ent
   std::optional<Counts> counts = *row ? decode_counts(**row) : Counts{};
   RowLookups lookups(*snapshot, object, nullptr);
   const auto stored = [&](const CellName& name) { return stored_cell(lookups, object, name); };
-  // The checkpoint may be ingested before the strand is told. Then the row already includes the
-  // frozen changes.
+  // The checkpoint may be ingested before the main thread is told. Then the row already includes
+  // the frozen changes.
   const bool in_row = table_.frozen_ != nullptr && snapshot->position() == table_.frozen_->position;
   ObjectChanges* const frozen = in_row ? nullptr : table_.frozen(&entry);
   ObjectChanges* const live = table_.live_.object(&entry);

@@ -20,7 +20,7 @@ class MemTable;
 void mark_all_counted(ObjectEntry& entry);
 
 // A part of the memtable. It keeps `ObjectEntry::counts`. They are known of every object that was
-// loaded or counted once, and follow all changes. Runs on: core strand.
+// loaded or counted once, and follow all changes. Runs on: main thread.
 class ElementCounts {
  public:
   explicit ElementCounts(MemTable& table) : table_(table) {}

@@ -18,7 +18,7 @@ namespace starling::replica {
 
 // A deadline is a hint in memory until a checkpoint has written it. From then on it is a row of the
 // deadline index, which cursors read. All times are on the clock of this process.
-// Runs on: core strand.
+// Runs on: main thread.
 class ExpiryQueue {
  public:
   // Without `clocks`, all rows are on the clock of this process, too.

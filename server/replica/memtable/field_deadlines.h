@@ -61,7 +61,7 @@ class FieldDeadlineIndex {
 };
 
 // The first command on a hash builds its index from all deadlines. From then on each change updates
-// it. Runs on: core strand.
+// it. Runs on: main thread.
 class FieldDeadlines : public CellIndexes<FieldDeadlineIndex> {
  public:
   // `most_bytes`: of one index, apart from the deadlines that have come.

@@ -29,7 +29,7 @@
 namespace starling::replica {
 
 // The dirty cells of one object in one generation. Its `ObjectEntry` owns the cells. While a
-// checkpoint reads them, the strand copies a cell before it changes it.
+// checkpoint reads them, the main thread copies a cell before it changes it.
 class ObjectChanges : public boost::intrusive::list_base_hook<> {
  public:
   ObjectChanges(ObjectEntry& entry, std::uint8_t mark) : entry_(entry), mark_(mark) {}
@@ -41,7 +41,7 @@ class ObjectChanges : public boost::intrusive::list_base_hook<> {
 
   [[nodiscard]] const ObjectKey& key() const { return entry_.key; }
   [[nodiscard]] std::uint64_t key_hash() const { return entry_.key_hash; }
-  // Only for the strand.
+  // Only for the main thread.
   [[nodiscard]] ObjectEntry& entry() const { return entry_; }
   [[nodiscard]] std::uint8_t mark() const { return mark_; }
 
@@ -64,12 +64,12 @@ class ObjectChanges : public boost::intrusive::list_base_hook<> {
   Presence existed = Presence::unknown;
   Presence exists = Presence::unknown;
   bool undecided = false;  // see MemTable::leave_undecided
-  // The derived rows before these changes, if the strand knew them; the checkpoint reads the
+  // The derived rows before these changes, if the main thread knew them; the checkpoint reads the
   // others. They assume that the checkpoint before succeeds, and are dropped if it fails.
   std::optional<Counts> stored_counts;
   std::optional<std::int64_t> stored_deadline;  // of the key, as by `index_time`
 
-  // -- only for the strand --
+  // -- only for the main thread --
   bool waits_for_look = false;  // it is in KeyChange::open
   // A delete of the whole object has taken its registers out of the memtable. The checkpoint still
   // reads them.
@@ -280,7 +280,8 @@ using ReadBase = std::function<StoreResult<CellValue>(const CellName&)>;
   return (one != nullptr && one->has_uncounted()) || (other != nullptr && other->has_uncounted());
 }
 
-// The changes that a checkpoint writes. The strand and the job both read them until the job ends.
+// The changes that a checkpoint writes. The main thread and the job both read them until the job
+// ends.
 class FrozenMemTable {
  public:
   FrozenMemTable(std::uint64_t log_position, Generation dirty)

@@ -8,7 +8,7 @@ namespace starling::replica {
 
 // Keys share slots by their hash. A slot counts the commands for one key, and begins again when
 // another key comes. So a key among many equally popular ones never counts far.
-// Runs on: core strand.
+// Runs on: main thread.
 class HotKeys {
  public:
   static constexpr std::uint8_t commands_in_a_row = 64;

@@ -17,7 +17,7 @@ struct HyperLogLogEstimate {
   [[nodiscard]] static std::size_t allocations() { return 0; }
 };
 
-// The memtable drops an estimate with each change of its object. Runs on: core strand.
+// The memtable drops an estimate with each change of its object. Runs on: main thread.
 class HyperLogLogEstimates : public IndexCache<HyperLogLogEstimate> {
  public:
   HyperLogLogEstimates(LazyFree& garbage, std::uint64_t& uses, std::size_t most_bytes)

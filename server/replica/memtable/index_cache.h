@@ -22,7 +22,7 @@ namespace starling::replica {
 
 // An index is derived from the cells of its object, so it can be dropped at any time, unless a long
 // command has pinned it. The cache counts the memory of its indexes and knows the one that was used
-// least recently. Runs on: core strand.
+// least recently. Runs on: main thread.
 template <typename Index>
 class IndexCache {
  public:

@@ -177,8 +177,8 @@ StoreResult<std::optional<std::int64_t>> KeyCounts::count_keys_below(std::uint8_
   if (!stored) {
     return std::unexpected(stored.error());
   }
-  // The checkpoint may be ingested before the strand is told. Then the row already includes the
-  // frozen generation.
+  // The checkpoint may be ingested before the main thread is told. Then the row already includes
+  // the frozen generation.
   const bool is_frozen = frozen_ != nullptr && snapshot->position() != frozen_->position;
   const bool emptied = is_frozen && frozen_->changes.keys()[db].emptied;
   const bool lost_some_keys = tombstones_.any_wide_over(db) ||

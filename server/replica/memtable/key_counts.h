@@ -25,7 +25,7 @@ struct Existence;  // merged_cells.h
 // was ever applied here, no key is left below (its entry resets all totals by name, R3.6).
 // Otherwise a walk counts all keys, if a command needs the number before the next checkpoint has
 // swept them.
-// A part of the memtable, which tells it of each change. Runs on: core strand.
+// A part of the memtable, which tells it of each change. Runs on: main thread.
 class KeyCounts {
  public:
   // All arguments are members of `table`.

@@ -17,7 +17,7 @@ namespace starling::replica {
 // passes all million keys of another database. The first scan notes the keys that it meets, and
 // later ones look only at these. A list has every key of its database with a hash below `known_to`,
 // and perhaps deleted ones: a walk adds what it meets, and a write adds its key.
-// Runs on: core strand.
+// Runs on: main thread.
 class KeyLists {
  public:
   using Key = std::pair<std::uint64_t, KeyText>;  // with its hash

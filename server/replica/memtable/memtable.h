@@ -60,7 +60,7 @@ namespace starling::replica {
 // reading the cell, the write changes a copy. An object is loaded whole on first touch unless it is
 // large; then its cells are read one by one, until a warm-up pays. Every change, local or remote or
 // replayed, takes the same joins (R2.3). Strings and small collections have no such map: they are
-// read and written as one `PackedObject`. Runs on: core strand.
+// read and written as one `PackedObject`. Runs on: main thread.
 class MemTable {
  public:
   struct Limits {

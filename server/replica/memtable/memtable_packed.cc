@@ -100,7 +100,7 @@ bool MemTable::pack(ObjectEntry& entry) {
   return true;
 }
 
-// The copy lies in the heap of the strand, which can reuse its memory after the next write.
+// The copy lies in the heap of the main thread, which can reuse its memory after the next write.
 bool MemTable::preload(const PackedObject& stored, std::uint64_t keys) {
   const ObjectKey object = stored.object();
   const auto [entry, packed] = find(object);
@@ -109,7 +109,7 @@ bool MemTable::preload(const PackedObject& stored, std::uint64_t keys) {
     return false;
   }
   if (entry == nullptr) {
-    // A damaged count must not take all memory.
+    // A corrupt count must not take all memory.
     objects_.reserve_at(hash_of(object), std::min(keys, limits_.memory_bytes / 32));
     keep_clean(objects_.add(stored.clean_copy(), hash_of(object)));
     return true;

@@ -116,7 +116,7 @@ static_assert(sizeof(ObjectEntry) <= 256, "the next size of the allocator is 320
 // Finds all objects in memory by key, as `ObjectEntry` or `PackedObject`, and lists them in the
 // order of the state database. Extendible hashing (Fagin et al., TODS 1979) over small tables with
 // linear probing: an insertion moves at most some thousand pointers. The leading bits of a key hash
-// choose the shard, the next ones the slot. Runs on: core strand.
+// choose the shard, the next ones the slot. Runs on: main thread.
 class ObjectTable {
  public:
   ObjectTable() : shards_(1), directory_{&shards_.front()} {}

@@ -16,7 +16,7 @@ namespace starling::replica {
 // loads nothing into memory: clean objects are read from their rows, only as far as the visitor
 // asks, and a seek skips the rest.
 // The walk may return an object that has no visible cell. Valid until the memtable changes.
-// Runs on: core strand.
+// Runs on: main thread.
 class ObjectWalk {
  public:
   ObjectWalk(MemTable& memtable, std::uint64_t from_place);

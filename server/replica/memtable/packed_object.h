@@ -69,8 +69,8 @@ using StringCells = std::array<std::string_view, string_kinds.size()>;
 // clean packed object can be dropped at any time, because the state database has the same rows.
 // Strings and plain collections also stay packed when they are written. Such an object belongs to a
 // `Generation` until a checkpoint has written it. There may be millions of these objects, so each
-// byte counts: hence the bit fields. The strand changes some fields while a checkpoint reads the
-// others, so the two groups lie in different bytes.
+// byte counts: hence the bit fields. The main thread changes some fields while a checkpoint reads
+// the others, so the two groups lie in different bytes.
 class PackedObject : public PackedLinks, public EntryHeader {
  public:
   struct Delete {

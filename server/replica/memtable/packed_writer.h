@@ -31,7 +31,7 @@ struct Assignment {
 
 // A part of the memtable. It builds the new rows of an object from the old ones, and gives the
 // memtable the result. Each public function returns false if the object cannot stay packed with the
-// change. The memtable then changes it cell by cell. Runs on: core strand.
+// change. The memtable then changes it cell by cell. Runs on: main thread.
 class PackedWriter {
  public:
   explicit PackedWriter(MemTable& table) : table_(table) {}

@@ -13,7 +13,7 @@ class MemTable;
 
 // A part of the memtable. The next command may undo any packing, so something must bound its cost.
 // After a load, the new cells pay for it. Idle objects share a budget of cells (a token bucket).
-// Runs on: core strand, between commands.
+// Runs on: main thread, between commands.
 class Packer {
  public:
   static constexpr std::int64_t budget_per_round = 20'000;

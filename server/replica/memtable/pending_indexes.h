@@ -51,7 +51,7 @@ class PendingIndex {
 };
 
 // The first command that counts pending entries, or wants those of one consumer, builds the index
-// of the stream. From then on each change updates it. Runs on: core strand.
+// of the stream. From then on each change updates it. Runs on: main thread.
 class PendingIndexes : public CellIndexes<PendingIndex> {
  public:
   // `most_bytes`: of one index.

@@ -15,7 +15,7 @@
 namespace starling::replica {
 
 // The index of a list reads positions from both ends, as far as commands need them. From then on
-// each change updates it. Runs on: core strand.
+// each change updates it. Runs on: main thread.
 class PositionIndexes : public CellIndexes<PositionIndex> {
  public:
   PositionIndexes(MemTable& cells, LazyFree& garbage, std::uint64_t& uses);

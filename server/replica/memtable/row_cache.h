@@ -19,7 +19,7 @@ namespace starling::replica {
 // further ahead each time that a scan runs off the end of a range.
 // Invariant: the state has exactly these rows in these ranges, or had them before the running
 // checkpoint. The memtable has the changes of that checkpoint, and calls `clear` when it has ended.
-// Runs on: core strand.
+// Runs on: main thread.
 class RowCache {
  public:
   using OpenState = std::function<std::unique_ptr<Snapshot>()>;

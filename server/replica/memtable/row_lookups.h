@@ -13,7 +13,7 @@ namespace starling::replica {
 
 // A trim removes thousands of neighbours. An iterator finds their rows several times faster than a
 // search for each, so a streak of rows in ascending order opens one.
-// Keeps references to its arguments. Runs on: core strand.
+// Keeps references to its arguments. Runs on: main thread.
 class RowLookups {
  public:
   // `cache` may be null. It must show the same checkpoint as `state`.

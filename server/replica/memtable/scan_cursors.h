@@ -15,7 +15,7 @@ namespace starling::replica {
 // A new iterator reads an index and a block of each level, which takes about as long as a
 // page of ten keys. This is only a cache: a SCAN that finds nothing here opens an iterator.
 // Invariant: all iterators show the present state. So a freeze clears the cache, and it stays empty
-// until the checkpoint has ended. Runs on: core strand.
+// until the checkpoint has ended. Runs on: main thread.
 class ScanCursors {
  public:
   struct Cursor {

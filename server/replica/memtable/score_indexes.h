@@ -29,7 +29,7 @@ struct ScoreIndexState {
 };
 
 // The first command that needs the index of a sorted set builds it from all members. From then on
-// each change updates it. Runs on: core strand.
+// each change updates it. Runs on: main thread.
 class ScoreIndexes : public CellIndexes<ScoreIndexState> {
  public:
   ScoreIndexes(MemTable& cells, LazyFree& garbage, std::uint64_t& uses, std::size_t memory_bytes);

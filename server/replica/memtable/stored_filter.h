@@ -14,7 +14,7 @@ namespace starling::replica {
 // After a start with data the filter answers yes for everything, until a job has read the keys of
 // the state (FilterWalk). Objects that are written meanwhile have to be added in any case.
 // A Bloom filter cannot forget, so keys that come and go would fill it. The same walk renews it.
-// Runs on: core strand, or the job.
+// Runs on: main thread, or the job.
 class StoredFilter {
  public:
   // `most_bytes`: with more objects than fit, the filter answers yes for everything.

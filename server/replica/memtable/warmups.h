@@ -10,7 +10,7 @@ namespace starling::replica {
 
 class MemTable;
 
-// A part of the memtable. It keeps `ObjectEntry::warmup`. Runs on: core strand.
+// A part of the memtable. It keeps `ObjectEntry::warmup`. Runs on: main thread.
 class Warmups {
  public:
   explicit Warmups(MemTable& table) : table_(table) {}

@@ -10,7 +10,7 @@
 
 namespace starling::replica {
 
-// Runs the commands of Redis in native requests. The door of Redis clients implements it.
+// Runs the commands of Redis in native requests. The listener of Redis clients implements it.
 class RedisCommands {
  public:
   RedisCommands() = default;

@@ -1,4 +1,4 @@
-// A consumer group of a stream, for the commands of all doors.
+// A consumer group of a stream, for the commands of all listeners.
 #pragma once
 
 #include <cstdint>
@@ -16,7 +16,7 @@ namespace starling::replica {
 // A read delivers the entry with the lowest ID that the group has not delivered yet. So an entry
 // that arrives late from another node is delivered like a new one. The consumer keeps it as pending
 // until XACK.
-// Valid while the Object is. Runs on: core strand, within one step.
+// Valid while the Object is. Runs on: main thread, within one step.
 class ConsumerGroup {
  public:
   ConsumerGroup(Object& object, std::string name);

@@ -17,7 +17,7 @@ namespace starling::replica {
 // read the new value, make a new CountedRegister. Call Object::create before the first write to a
 // field or member.
 // Valid while the Object is.
-// Runs on: core strand, within one step.
+// Runs on: main thread, within one step.
 class CountedRegister {
  public:
   static CountedRegister string(const Object& object) {

@@ -13,7 +13,7 @@ namespace starling::replica {
 // packed objects in which all numbers are integers. Their value is read without a copy of the
 // cells.
 // Valid while the Object is.
-// Runs on: core strand, within one step.
+// Runs on: main thread, within one step.
 class Counter {
  public:
   explicit Counter(const Object& object)

@@ -20,7 +20,7 @@ namespace starling::replica {
 // Remembers for each group an ID below which every entry was delivered, so that a read need not
 // pass over the whole stream. The memory of this node only: after a restart the first read looks at
 // all entries.
-// Runs on: core strand.
+// Runs on: main thread.
 class GroupStarts {
  public:
   // `era` tells a group from an earlier one of the same name.

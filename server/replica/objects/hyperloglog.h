@@ -1,4 +1,4 @@
-// The HyperLogLog under a key, for the commands of all doors.
+// The HyperLogLog under a key, for the commands of all listeners.
 #pragma once
 
 #include <cstdint>

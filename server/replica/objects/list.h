@@ -1,4 +1,4 @@
-// The list under a key, for the commands of all doors.
+// The list under a key, for the commands of all listeners.
 #pragma once
 
 #include <cstdint>
@@ -16,7 +16,7 @@ namespace starling::replica {
 
 // Each element is one cell, named by its position (crdt/list.h). Element numbers count from the
 // left, from 0.
-// Valid while the Object is. Runs on: core strand, within one step.
+// Valid while the Object is. Runs on: main thread, within one step.
 class List {
  public:
   explicit List(Object& object) : object_(object), tx_(object.transaction()) {}

@@ -10,7 +10,7 @@
 
 namespace starling::replica {
 
-// Runs on: core strand.
+// Runs on: main thread.
 class ListChanges {
  public:
   // Notes that the element at this position was there before a write, and is there now.

@@ -12,14 +12,13 @@
 
 namespace starling::replica {
 
-// The view of one key that the commands of all doors share. Concurrent writers may create objects
-// of several types under one key. Readers see the one that was created last; at the same time the
-// rank of the type decides (R4.5).
-// An expired key shows nothing. A write to it kills the expired object first, so that old and new
-// values never mix.
-// A store error sticks to the transaction (Transaction::error). Results after an error are empty.
-// Valid while the transaction lives. Two Objects for one key must not be in use at the same time.
-// Runs on: core strand, within one step.
+// The view of one key that the commands of all listeners share. Concurrent writers may create
+// objects of several types under one key. Readers see the one that was created last; at the same
+// time the rank of the type decides (R4.5). An expired key shows nothing. A write to it kills the
+// expired object first, so that old and new values never mix. A store error sticks to the
+// transaction (Transaction::error). Results after an error are empty. Valid while the transaction
+// lives. Two Objects for one key must not be in use at the same time. Runs on: main thread, within
+// one step.
 class Object {
  public:
   // The fields of a hash that a command reads. Each field that has ended and must be hidden costs

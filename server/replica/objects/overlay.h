@@ -22,7 +22,7 @@ namespace starling::replica {
 
 // Changed cells and kills, over the memtable. Most entries never read what they have written, so
 // the tables are made with the first change.
-// Runs on: core strand.
+// Runs on: main thread.
 class Overlay {
  public:
   struct Object {

@@ -31,7 +31,7 @@ struct ScoreChanges {
 };
 
 // Answers as a ScoreIndex does. Both parts stay as they are, and must outlive the order.
-// Runs on: core strand, within one step.
+// Runs on: main thread, within one step.
 class ScoreOrder {
  public:
   using Entry = ScoreIndex::Entry;

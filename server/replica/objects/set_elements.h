@@ -1,4 +1,4 @@
-// Adds, removes and finds single elements of a set, for the commands of all doors.
+// Adds, removes and finds single elements of a set, for the commands of all listeners.
 #pragma once
 
 #include <string_view>

@@ -1,4 +1,4 @@
-// The stream under a key, for the commands of all doors.
+// The stream under a key, for the commands of all listeners.
 #pragma once
 
 #include <cstdint>
@@ -25,7 +25,7 @@ struct StreamTrim {
 
 // Each entry is one cell, named by its ID. A stream exists while it has entries or a state cell, so
 // it stays when its last entry is removed, as in Redis.
-// Valid while the Object is. Runs on: core strand, within one step.
+// Valid while the Object is. Runs on: main thread, within one step.
 class Stream {
  public:
   explicit Stream(Object& object);

@@ -30,9 +30,9 @@ inline constexpr std::size_t max_entry_payload = max_entry_size - (64u << 10);
 // A visitor that adds the names of visible counter cells to `names`.
 [[nodiscard]] MemTable::Visit collect_counters(std::vector<CellName>& names);
 
-// A long command, which shares the strand with others (decision 0008). If the command writes much,
-// its ops become several entries, so that no node has to apply too much at once. Key locks hide the
-// unfinished result from other commands on this node. Other nodes may see it.
+// A long command, which shares the main thread with others (decision 0008). If the command writes
+// much, its ops become several entries, so that no node has to apply too much at once. Key locks
+// hide the unfinished result from other commands on this node. Other nodes may see it.
 class LongRun : public Yielder {
  public:
   // Writes the ops of the transaction as an entry. Then other commands may run.
@@ -58,7 +58,7 @@ struct FeatureRules {
 //   (a, 8): assign the element apple
 // After a store error all reads return nothing. So the caller checks `error` once, at the end, and
 // discards a transaction that failed.
-// Runs on: core strand, within one step.
+// Runs on: main thread, within one step.
 class Transaction {
  public:
   // `first`: the n of the first dot. `now_ms`: the time that decides which keys have expired (unix

@@ -31,7 +31,7 @@ class SendTimes {
 // heartbeats: the member is away, or its entries are still on their way.
 // The missing entries may have moved deadlines. So expiry deletes only keys that had expired at the
 // time of the reached reports. It stops waiting only for a member that is unreachable.
-// Runs on: core strand.
+// Runs on: main thread.
 class CatchUp {
  public:
   // `applied` is the V of this node. Both references must outlive the object.

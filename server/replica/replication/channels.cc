@@ -88,7 +88,7 @@ std::vector<wire::Message> PeerSubscription::take(std::uint64_t now_us) {
   return taken;
 }
 
-// ---------------------------------------------------------------- the door's side
+// ---------------------------------------------------------------- the listener's side
 
 void Channels::listen(std::string_view channel) {
   const std::uint16_t number = channel_number(channel);

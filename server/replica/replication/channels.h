@@ -64,13 +64,13 @@ class PeerSubscription {
   std::uint64_t acknowledged_ = 0;
 };
 
-// Runs on: core strand.
+// Runs on: main thread.
 class Channels {
  public:
-  // Bytes that wait for the door; more messages are dropped.
+  // Bytes that wait for the listener; more messages are dropped.
   static constexpr std::size_t most_heard = 64u << 20;
 
-  // -- the door's side --
+  // -- the listener's side --
   // Subscribes to a channel. Each `listen` needs one `leave`.
   void listen(std::string_view channel);
   void leave(std::string_view channel);
@@ -79,8 +79,8 @@ class Channels {
   void count(std::string_view channel, bool is_shard, std::size_t listeners);
   // The sum of the clients of all connected nodes that know how to count them, without this one.
   [[nodiscard]] std::uint64_t listeners_elsewhere(std::string_view channel, bool is_shard) const;
-  // Sends a message to the other nodes after the record of this tick is written. The door itself
-  // serves the subscribers of this node.
+  // Sends a message to the other nodes after the record of this tick is written. The listener
+  // itself serves the subscribers of this node.
   void publish(std::string_view channel, std::string_view text, bool to_shard);
   // How long a client that can wait should do so before it publishes to this channel, counted from
   // the arrival of its command. The answer shrinks when peers acknowledge messages.

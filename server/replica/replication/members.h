@@ -19,7 +19,7 @@ namespace starling::replica {
 // forgotten, whatever it says later (R8.2).
 // The list has at most `capacity` nodes, because a Hello contains all of it. Further nodes
 // replicate with the nodes that they dial, but no other node learns of them.
-// Runs on: core strand.
+// Runs on: main thread.
 class Members {
  public:
   static constexpr std::size_t capacity = wire::max_members;
@@ -57,6 +57,6 @@ using NodeIds = std::vector<std::uint64_t>;
 // The feature level that each member has announced, by node id.
 using FeatureLevels = std::map<std::uint64_t, std::uint32_t>;
 [[nodiscard]] std::string encode_features(const FeatureLevels& levels);
-[[nodiscard]] FeatureLevels decode_features(std::string_view bytes);  // empty if they are damaged
+[[nodiscard]] FeatureLevels decode_features(std::string_view bytes);  // empty if they are corrupt
 
 }  // namespace starling::replica

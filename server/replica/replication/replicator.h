@@ -125,7 +125,7 @@ template <typename Message>
 // Files: replicator_links.cc has the connections, _hello.cc their first and last message, _push.cc
 // the outgoing and _pull.cc the incoming entries, _members.cc the member list, _seals.cc the ended
 // origins, _predecessors.cc the clusters of restored backups, _messages.cc the published messages.
-// replicator.cc has the parts that they share. Runs on: core strand.
+// replicator.cc has the parts that they share. Runs on: main thread.
 class Replicator {
  public:
   // Stored facts from before this start.

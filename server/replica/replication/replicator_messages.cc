@@ -51,7 +51,7 @@ void Replicator::on(Link& link, wire::Messages& message) {
   link.ack_due = link.ack_due || link.message_bytes > link.message_bytes_acknowledged +
                                                           PeerSubscription::most_unacknowledged;
   channels_.heard(std::move(message));
-  wants_tick_ = true;  // the next tick passes them to the door
+  wants_tick_ = true;  // the next tick passes them to the listener
 }
 
 }  // namespace starling::replica

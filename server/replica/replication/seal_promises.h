@@ -16,7 +16,7 @@ namespace starling::replica {
 // promising node already has. So once all members have promised, the last entry of each origin is
 // fixed, and the origins can be sealed.
 // There is one promise for each node: the latest, which includes the earlier ones.
-// Runs on: core strand.
+// Runs on: main thread.
 class SealPromises {
  public:
   struct SealPromise {

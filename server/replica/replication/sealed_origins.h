@@ -14,7 +14,7 @@ namespace starling::replica {
 // Sealing drops the last op number of an origin from the version vector (R8.1). The number is kept
 // here, so that a node that returns with extra entries can tell which ones the members never got
 // (salvage.h). The latest `kept` origins of each node are remembered.
-// Runs on: core strand.
+// Runs on: main thread.
 class SealedOrigins {
  public:
   static constexpr std::size_t kept = 16;

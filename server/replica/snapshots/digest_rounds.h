@@ -53,7 +53,7 @@ struct DigestWalk {
 // One walk over a snapshot answers all peers and all rounds of this node that wait for a digest. If
 // all of them give up, the walk pauses and is kept for 30 seconds. So a client that asks
 // repeatedly, each time with a timeout shorter than a walk, gets its answer in the end.
-// Runs on: core strand.
+// Runs on: main thread.
 class DigestRounds {
  public:
   DigestRounds(std::uint64_t node, const Config& config, const Group& group, Replicator& replicator,

@@ -18,9 +18,9 @@
 
 namespace starling::replica {
 
-// The client runs on the same machine, so no byte of the files passes the strand. The first request
-// of a backup links the files into a folder. Later ones check a file, or end the backup.
-// Runs on: core strand.
+// The client runs on the same machine, so no byte of the files passes the main thread. The first
+// request of a backup links the files into a folder. Later ones check a file, or end the backup.
+// Runs on: main thread.
 class FileBackups {
  public:
   // The key of a `backup` command that asks for files instead of records.

@@ -18,7 +18,7 @@ namespace starling::replica {
 
 // Jobs read the state page by page, each from a new snapshot. A page is read again if a checkpoint
 // has ended meanwhile. So the memtable gets the rows that a command would read at that moment.
-// No answer depends on the preload, so it just ends if a job fails. Runs on: core strand.
+// No answer depends on the preload, so it just ends if a job fails. Runs on: main thread.
 class Preload {
  public:
   Preload(const Store& store, const Config& config, Group& group, SnapshotQueue& jobs,

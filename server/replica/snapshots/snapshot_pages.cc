@@ -174,7 +174,7 @@ void SnapshotPages::answer(const Page& page, SnapshotJobDone done, Now now) {
     cursor = pinned + cursor;
   } else if (page.kind == SnapshotJobKind::verify && !page.bucket &&
              store_.known_damage().all().reads == page.damaged_reads) {
-    store_.known_damage().clear();  // all rows were read, and none was damaged
+    store_.known_damage().clear();  // all rows were read, and none was corrupt
   }
   std::vector<std::string> items{std::move(cursor)};
   if (page.kind == SnapshotJobKind::backup) {

@@ -22,7 +22,7 @@ namespace starling::replica {
 // pages.
 // Their cursor is the number of the pin (8 bytes) and the next key. Each page of a scan reads the
 // newest state on the disk. Its cursor is the next key.
-// Runs on: core strand.
+// Runs on: main thread.
 class SnapshotPages {
  public:
   SnapshotPages(const Store& store, const Group& group, SnapshotQueue& jobs,

@@ -21,7 +21,7 @@ inline constexpr std::uint64_t longest_pause_us = 30'000'000;
 // A job that needs a new snapshot waits for a checkpoint, so that the snapshot has everything that
 // this node had applied when the job was added. A job that continues an older snapshot begins in
 // the same tick. A job fails if three checkpoints fail while it waits.
-// Runs on: core strand.
+// Runs on: main thread.
 class SnapshotQueue {
  public:
   using OnDone = std::function<void(SnapshotJobDone, Now)>;

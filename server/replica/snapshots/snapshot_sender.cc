@@ -33,9 +33,9 @@ std::string too_large(std::string_view row_key) {
 
 // The ids of snapshots begin with the start of this process. So a peer cannot continue a snapshot
 // of another process with the same node id, which runs on a copy of the data directory.
-StateLender::StateLender(std::uint64_t process, const Store& store, const Config& config,
-                         const SealedOrigins& ends, Replicator& replicator, SnapshotQueue& jobs,
-                         PendingEffects& pending)
+SnapshotSender::SnapshotSender(std::uint64_t process, const Store& store, const Config& config,
+                               const SealedOrigins& ends, Replicator& replicator,
+                               SnapshotQueue& jobs, PendingEffects& pending)
     : store_(store),
       config_(config),
       ends_(ends),
@@ -44,22 +44,22 @@ StateLender::StateLender(std::uint64_t process, const Store& store, const Config
       pending_(pending),
       last_id_(process) {}
 
-void StateLender::release_files(LentSnapshot& lent) {
+void SnapshotSender::release_files(LentSnapshot& lent) {
   if (lent.files != nullptr) {
     old_files_.push_back(std::exchange(lent.files, nullptr));
   }
 }
 
 // No message ends a transfer, but the heartbeats of the peer show its result. A peer that replaces
-// a damaged state may have all entries before it begins.
-bool StateLender::has_entries_of(std::uint64_t node, const LentSnapshot& lent) const {
+// a corrupt state may have all entries before it begins.
+bool SnapshotSender::has_entries_of(std::uint64_t node, const LentSnapshot& lent) const {
   return lent.applied.leq(replicator_.durable_at(node)) && !mutant("log_kept_after_copy");
 }
 
 // A snapshot keeps old rows, and links keep the files that a compaction has replaced. So they end
 // soon after the last slice, which may have been lost. Links end at once if the disk is short of
 // room.
-void StateLender::release_idle(Now now) {
+void SnapshotSender::release_idle(Now now) {
   for (auto next = lent_.begin(); next != lent_.end();) {
     auto& [node, lent] = *next;
     const bool is_sent = lent.has_sent_all && lent.used_us + longest_pause_us < now.monotonic_us;
@@ -72,13 +72,13 @@ void StateLender::release_idle(Now now) {
   }
 }
 
-void StateLender::end_all() {
+void SnapshotSender::end_all() {
   for (auto& [node, lent] : std::exchange(lent_, {})) {
     release_files(lent);
   }
 }
 
-void StateLender::run(LazyFree& garbage, Now now) {
+void SnapshotSender::run(LazyFree& garbage, Now now) {
   release_idle(now);
   if (!old_files_.empty()) {
     garbage.add(std::exchange(old_files_, {}), LazyFree::many);
@@ -88,7 +88,7 @@ void StateLender::run(LazyFree& garbage, Now now) {
   }
 }
 
-void StateLender::answer(Replicator::StateQuestion question, Now now) {
+void SnapshotSender::answer(Replicator::StateQuestion question, Now now) {
   if (store_.known_damage().any() && !mutant("damage_spreads")) {
     refuse(question);
     return;
@@ -131,15 +131,15 @@ void StateLender::answer(Replicator::StateQuestion question, Now now) {
   pending_.want_tick();  // the present tick has started its jobs already
 }
 
-void StateLender::refuse(const Replicator::StateQuestion& question) {
+void SnapshotSender::refuse(const Replicator::StateQuestion& question) {
   wire::StateRows gone;
   gone.after = question.pull.after;
   gone.salt = question.pull.salt;
   replicator_.answer_state(question.from, std::move(gone));
 }
 
-void StateLender::send(const Replicator::StateQuestion& question,
-                       std::shared_ptr<const RowNumbers> only, SnapshotJobDone done, Now now) {
+void SnapshotSender::send(const Replicator::StateQuestion& question,
+                          std::shared_ptr<const RowNumbers> only, SnapshotJobDone done, Now now) {
   nodes_with_job_.erase(question.node);
   if (done.error || done.rows.size() > most_answer_bytes) {
     pending_.report(Severity::error,
@@ -177,7 +177,7 @@ void StateLender::send(const Replicator::StateQuestion& question,
                                            .has_files = done.files != nullptr});
 }
 
-std::uint64_t StateLender::needed_position(std::uint64_t most_log_bytes) {
+std::uint64_t SnapshotSender::needed_position(std::uint64_t most_log_bytes) {
   std::uint64_t oldest = UINT64_MAX;
   for (auto& [node, lent] : lent_) {
     if (lent.outlived_log || has_entries_of(node, lent)) {

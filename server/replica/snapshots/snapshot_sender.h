@@ -20,15 +20,15 @@
 
 namespace starling::replica {
 
-// Each peer reads one snapshot, slice by slice: its rows, or its files. A damaged state is never
+// Each peer reads one snapshot, slice by slice: its rows, or its files. A corrupt state is never
 // sent. docs/internals/peer-protocol.md has the order of messages.
-// Runs on: core strand.
-class StateLender {
+// Runs on: main thread.
+class SnapshotSender {
  public:
   // `process`: Origin::start of this process. The ids of snapshots count up from it.
-  StateLender(std::uint64_t process, const Store& store, const Config& config,
-              const SealedOrigins& ends, Replicator& replicator, SnapshotQueue& jobs,
-              PendingEffects& pending);
+  SnapshotSender(std::uint64_t process, const Store& store, const Config& config,
+                 const SealedOrigins& ends, Replicator& replicator, SnapshotQueue& jobs,
+                 PendingEffects& pending);
 
   // Answers the requests of peers, and releases snapshots that no peer reads any more.
   void run(LazyFree& garbage, Now now);

@@ -32,11 +32,11 @@ namespace starling::replica {
 // - A first copy begins instead if this node has nothing. The rows of the peer go straight into the
 //   file of a checkpoint, or the files of the peer take the place of our state. A write of a
 //   client ends it, and a join begins.
-// - A replacement begins when our state is damaged. The state of a peer takes its place, and our
+// - A replacement begins when our state is corrupt. The state of a peer takes its place, and our
 //   log is replayed onto it.
 // There is at most one transfer at a time. After a failure the next one uses another peer.
 // docs/internals/peer-protocol.md has the order of messages, decision 0017 the reasons.
-// Runs on: core strand.
+// Runs on: main thread.
 class StateTransfer {
  public:
   // `ends`: a transfer adds the sealed origins that the peer knows.

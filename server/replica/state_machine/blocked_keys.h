@@ -17,7 +17,7 @@
 
 namespace starling::replica {
 
-// Runs on: core strand.
+// Runs on: main thread.
 class BlockedKeys {
  public:
   enum class Effect : std::uint8_t {

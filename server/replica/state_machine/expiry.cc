@@ -11,7 +11,7 @@ namespace starling::replica {
 namespace {
 
 // Limits of one step, which takes about 0.6 ms. Steps in a row delete nearly 100,000 keys a second
-// and leave two thirds of the time of the strand for other work.
+// and leave two thirds of the time of the main thread for other work.
 constexpr std::size_t keys_per_step = 200;
 constexpr std::size_t cells_per_step = 4096;
 constexpr std::size_t counters_per_part = 512;  // each may need two reads of the disk

@@ -17,7 +17,7 @@ namespace starling::replica {
 // Reads hide an expired key at once. This class frees its space with an ordinary delete.
 // One node should write the delete: the connected node that ranks first for the key. Each other
 // node waits longer the lower it ranks, and normally finds the key already deleted.
-// Each step does a bounded amount of work. Runs on: core strand.
+// Each step does a bounded amount of work. Runs on: main thread.
 class Expiry {
  public:
   // The number of connected nodes that rank before this one for a key.

@@ -38,7 +38,7 @@ namespace starling::replica {
 
 // The version vector, the streams, the memtable and the record of the current tick. Own writes,
 // entries of peers and replayed entries are applied by the same function (R2.3).
-// Runs on: core strand.
+// Runs on: main thread.
 class Group {
  public:
   struct Limits {
@@ -103,7 +103,7 @@ class Group {
     duplicate,  // all of it was known
     held,       // waits for dependencies, for memory, or for a long command
     dropped,    // had to wait, but the hold buffer is full
-    stalled,    // refused: damaged, of a newer format, a fork, or against a seal
+    stalled,    // refused: corrupt, of a newer format, a fork, or against a seal
   };
   struct Admitted {
     Admission admission = Admission::duplicate;

@@ -14,7 +14,7 @@ namespace starling::replica {
 // Nodes that write at the same time depend on each other in turn, so a node that catches up needs
 // the next runs of all of them here. A full buffer therefore drops the latest runs of the origin
 // that has the most bytes. They are pulled again, so nothing is lost.
-// Runs on: core strand.
+// Runs on: main thread.
 class HoldBuffer {
  public:
   explicit HoldBuffer(std::size_t capacity) : capacity_(capacity) {}

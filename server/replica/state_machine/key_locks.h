@@ -27,7 +27,7 @@ namespace starling::replica {
 //   3. long commands, in the order of their arrival.
 // The first two wait only for locks that exist already. They cannot starve the third, because they
 // do not queue up while nothing is locked.
-// Runs on: core strand.
+// Runs on: main thread.
 class KeyLocks {
  public:
   enum class Use : std::uint8_t { read, write };
@@ -120,7 +120,7 @@ class KeyLocks {
 
 // The place of one client, or one part of the node, among those that wait for KeyLocks. It delays
 // long commands. So its owner must try again in each tick, and leave if it waits for something
-// else. Runs on: core strand.
+// else. Runs on: main thread.
 class LockWait {
  public:
   LockWait() = default;

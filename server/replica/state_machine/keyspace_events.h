@@ -1,5 +1,5 @@
-// Keyspace notifications for changes by other nodes, by native clients and by expiry. The RESP door
-// itself reports the changes of its own clients.
+// Keyspace notifications for changes by other nodes, by native clients and by expiry. The RESP
+// listener itself reports the changes of its own clients.
 #pragma once
 
 #include <cstddef>
@@ -14,7 +14,7 @@
 
 namespace starling::replica {
 
-// Runs on: core strand.
+// Runs on: main thread.
 class KeyspaceEvents {
  public:
   enum class What : std::uint8_t { written, expired, field_expired };

@@ -15,7 +15,7 @@ namespace starling::replica {
 
 // The log position of each run. Positions since the last checkpoint are in memory, older ones are
 // rows of the state database.
-// Runs on: core strand.
+// Runs on: main thread.
 class LogIndex {
  public:
   explicit LogIndex(const Store& store) : store_(store) {}

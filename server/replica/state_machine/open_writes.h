@@ -10,7 +10,7 @@ namespace starling::replica {
 
 // A command sees one moment: it numbers stream entries and takes keys as expired by the time of its
 // start. So until it ends, this node vouches for no later time (R4.4, R6.2).
-// Runs on: core strand.
+// Runs on: main thread.
 class OpenWrites {
  public:
   struct Start {

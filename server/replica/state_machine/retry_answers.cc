@@ -47,7 +47,7 @@ bool RetryAnswers::may_be_stored(const OpId& id, Hours hours) {
   return false;
 }
 
-// For this request and all later ones of its session. A scan may meet a damaged block that the read
+// For this request and all later ones of its session. A scan may meet a corrupt block that the read
 // of one row does not need, so its error fails no request.
 bool RetryAnswers::may_have_row_from(const OpId& id, Hours hours) const {
   const auto snapshot = store_.snapshot();

@@ -18,7 +18,7 @@ namespace starling::replica {
 // entry. Nearly every request is new, and to find no row costs a read for each hour: more than the
 // write itself. But a client numbers its requests in ascending order. So one scan shows that no row
 // lies behind the present request of a session, and its later requests need no read until the next
-// checkpoint. Runs on: core strand.
+// checkpoint. Runs on: main thread.
 class RetryAnswers {
  public:
   // A session gets its scan after so many reads. A scan costs more, and may wait for the disk.

@@ -23,7 +23,7 @@ namespace starling::replica {
 //
 // A restore or a copy writes old entries again, and these are no arrivals. Its node first writes a
 // state whose last ID covers them. XADD never gives an ID that is covered in this way.
-// Runs on: core strand.
+// Runs on: main thread.
 class StreamArrivals {
  public:
   struct Arrival {

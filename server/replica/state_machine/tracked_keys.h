@@ -20,7 +20,7 @@ namespace starling::replica {
 // again is remembered again.
 // The table is bounded. A key that has to go is reported as if it had changed, so that nobody keeps
 // a copy without being told of changes.
-// Runs on: core strand.
+// Runs on: main thread.
 class TrackedKeys {
  public:
   using Reader = std::uint64_t;

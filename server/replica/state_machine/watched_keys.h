@@ -14,7 +14,7 @@
 namespace starling::replica {
 
 // Counts the writes to watched keys, by clients of this node and by other nodes.
-// Runs on: core strand.
+// Runs on: main thread.
 class WatchedKeys {
  public:
   struct Stamp {

@@ -32,10 +32,10 @@ struct Bench {
         [this, shared] { std::thread([this, shared] { board.publish(shared); }).detach(); });
     std::this_thread::sleep_for(milliseconds(1));
   }
-  std::string ask(const std::string& bytes, milliseconds patience = milliseconds(300)) {
+  std::string ask(const std::string& bytes, milliseconds timeout = milliseconds(300)) {
     RawSocket socket(port);
     socket.send(bytes);
-    return socket.receive_all(patience);
+    return socket.receive_all(timeout);
   }
   std::string get(const std::string& path) {
     return ask("GET " + path + " HTTP/1.1\r\nHost: 127.0.0.1:1\r\nConnection: close\r\n\r\n",
@@ -44,7 +44,7 @@ struct Bench {
 
   test::ReadableLog log;
   Rejections rejections{log.log};
-  SnapshotBoard board;
+  StatusBoard board;
   std::uint16_t port = 0;
   std::unique_ptr<AdminServer> server;
 };
@@ -57,7 +57,7 @@ NodeStatus ready_status() {
   return snapshot;
 }
 
-SnapshotBoard::Answer answer(NodeStatus snapshot, SnapshotBoard::Answer like = {}) {
+StatusBoard::Answer answer(NodeStatus snapshot, StatusBoard::Answer like = {}) {
   like.snapshot = std::make_shared<const NodeStatus>(std::move(snapshot));
   return like;
 }
@@ -101,10 +101,10 @@ TEST_CASE("the core answers questions of the page, and others are served meanwhi
   Bench bench;
   CHECK(bench.get("/why?key=a").starts_with("HTTP/1.1 503"));  // not before the core runs
   std::function<void(CoreAnswer)> later;
-  bench.server->serve([&](const Question& question, std::function<void(CoreAnswer)> done) {
-    if (question.kind == Question::Kind::why) {
-      done("{\"key\":\"" + question.key + "\",\"db\":" + std::to_string(question.db) + "}");
-    } else if (question.kind == Question::Kind::conflicts) {
+  bench.server->serve([&](const AdminQuery& query, std::function<void(CoreAnswer)> done) {
+    if (query.kind == AdminQuery::Kind::why) {
+      done("{\"key\":\"" + query.key + "\",\"db\":" + std::to_string(query.db) + "}");
+    } else if (query.kind == AdminQuery::Kind::conflicts) {
       done(std::unexpected("no conflicts today"));
     } else {
       later = std::move(done);
@@ -131,15 +131,15 @@ TEST_CASE("a page shows data only to those who may read it") {
   Bench bench;
   bench.serve(ready_status());
   bench.server->serve(
-      [](const Question&, const std::function<void(CoreAnswer)>& done) { done("{}"); });
-  bench.server->access().set_open(PageRight::status);
+      [](const AdminQuery&, const std::function<void(CoreAnswer)>& done) { done("{}"); });
+  bench.server->access().set_open(PagePermission::status);
   CHECK(bench.get("/health").starts_with("HTTP/1.1 200"));
   CHECK(bench.get("/digests").starts_with("HTTP/1.1 200"));
   CHECK(bench.get("/why?key=a").starts_with("HTTP/1.1 401"));
   CHECK(bench.get("/conflicts").starts_with("HTTP/1.1 401"));
   bench.server->access().serve([](const std::string&, const std::string& user, const std::string&,
-                                  const std::function<void(PageRight)>& done) {
-    done(user == "admin" ? PageRight::data : PageRight::status);
+                                  const std::function<void(PagePermission)>& done) {
+    done(user == "admin" ? PagePermission::data : PagePermission::status);
   });
   const auto get_as = [&](const std::string& login) {
     return bench.ask(
@@ -154,7 +154,7 @@ TEST_CASE("a page shows data only to those who may read it") {
 TEST_CASE("a web page whose name points here reads no data") {
   Bench bench;
   bench.server->serve(
-      [](const Question&, const std::function<void(CoreAnswer)>& done) { done("{}"); });
+      [](const AdminQuery&, const std::function<void(CoreAnswer)>& done) { done("{}"); });
   for (const auto& [host, status] :
        {std::pair{"evil.example:7080", "403"}, std::pair{"127.0.0.1.evil.example", "403"},
         std::pair{"localhost:7080", "200"}, std::pair{"[::1]:7080", "200"}}) {
@@ -247,9 +247,9 @@ TEST_CASE("what is not there or not allowed is refused with a status") {
     CHECK_FALSE(bench.ask(request).contains("\"status\""));
   }
   CHECK(bench.get("/livez").starts_with("HTTP/1.1 200"));
-  CHECK(bench.rejections.count(Door::http, Rejection::unknown_path) == 6);
+  CHECK(bench.rejections.count(Port::http, Rejection::unknown_path) == 6);
   // libmicrohttpd refuses the others itself.
-  CHECK(bench.rejections.count(Door::http, Rejection::bad_request) >= 2);
+  CHECK(bench.rejections.count(Port::http, Rejection::bad_request) >= 2);
 }
 
 TEST_CASE("HEAD has the headers only, and a connection serves many requests") {
@@ -282,7 +282,7 @@ TEST_CASE("slow clients are cut off in time and slow down nobody") {
   }
   CHECK(slow[0].receive_all(milliseconds(1000)).empty());
   CHECK(slow[0].closed());
-  CHECK(bench.rejections.count(Door::http, Rejection::slow_sender) > 0);
+  CHECK(bench.rejections.count(Port::http, Rejection::slow_sender) > 0);
 }
 
 TEST_CASE("health is ok, degraded or draining, with reasons") {

@@ -12,11 +12,12 @@ using test::FakeConnection;
 using test::Remote;
 
 struct ClientBench {
-  explicit ClientBench(ClientDoor::Limits limits = {}) : door(core, limits, counters, rejections) {}
+  explicit ClientBench(ClientListener::Limits limits = {})
+      : listener(core, limits, counters, rejections) {}
 
   std::shared_ptr<Remote> connects() {
     auto remote = std::make_shared<Remote>();
-    door.accept(std::make_unique<FakeConnection>(remote));
+    listener.accept(std::make_unique<FakeConnection>(remote));
     return remote;
   }
   std::shared_ptr<Remote> connects_and_greets() {
@@ -30,20 +31,20 @@ struct ClientBench {
       wire::Response response;
       response.id = request->request.id;
       response.results.emplace_back(wire::Ok{});
-      door.reply({request->id, std::move(response)});
+      listener.reply({request->id, std::move(response)});
     }
     core.inputs.clear();
-    door.flush();
+    listener.flush();
   }
   [[nodiscard]] std::uint64_t rejected(Rejection reason) const {
-    return rejections.count(Door::client, reason);
+    return rejections.count(Port::client, reason);
   }
 
   test::NotingCore core;
   test::ReadableLog log;
   ShellCounters counters;
   Rejections rejections{log.log};
-  ClientDoor door;
+  ClientListener listener;
 };
 
 wire::ClientMessage request(std::uint64_t id, std::size_t value_size = 0) {
@@ -130,9 +131,9 @@ TEST_CASE("garbage is answered with a sentence, counted, and the connection ends
     CHECK(error.size() > 10);
     CHECK(bench.core.of<replica::ClientRequest>().empty());
     bench.core.clock_us += 3'000'000;
-    bench.door.sweep();
+    bench.listener.sweep();
     CHECK(remote->closed);
-    CHECK(bench.door.empty());
+    CHECK(bench.listener.empty());
   }
 }
 
@@ -163,17 +164,17 @@ TEST_CASE("who does not greet in time is sent away") {
   const auto silent = bench.connects();
   const auto polite = bench.connects_and_greets();
   bench.core.clock_us += 9'000'000;
-  bench.door.sweep();
+  bench.listener.sweep();
   CHECK_FALSE(silent->finished);
   bench.core.clock_us += 2'000'000;
-  bench.door.sweep();
+  bench.listener.sweep();
   CHECK(silent->finished);
   CHECK(error_of(*silent) == "no ClientHello came in time");
   CHECK_FALSE(polite->finished);
 }
 
 TEST_CASE("one client too many is told so; room that is made is used") {
-  ClientDoor::Limits limits;
+  ClientListener::Limits limits;
   limits.clients = 2;
   ClientBench bench(limits);
   const auto first = bench.connects_and_greets();
@@ -189,7 +190,7 @@ TEST_CASE("one client too many is told so; room that is made is used") {
 }
 
 TEST_CASE("of those sent away only a few linger") {
-  ClientDoor::Limits limits;
+  ClientListener::Limits limits;
   limits.clients = 1;
   limits.lingering = 3;
   ClientBench bench(limits);
@@ -204,7 +205,7 @@ TEST_CASE("of those sent away only a few linger") {
 }
 
 TEST_CASE("beyond the cap on requests in flight the socket is not read until half are answered") {
-  ClientDoor::Limits limits;
+  ClientListener::Limits limits;
   limits.in_flight = 4;
   ClientBench bench(limits);
   const auto remote = bench.connects_and_greets();
@@ -226,7 +227,7 @@ TEST_CASE("beyond the cap on requests in flight the socket is not read until hal
 }
 
 TEST_CASE("the requests of a client wait until it has read its replies") {
-  ClientDoor::Limits limits;
+  ClientListener::Limits limits;
   limits.unsent = 1000;
   ClientBench bench(limits);
   const auto slow = bench.connects_and_greets();
@@ -247,7 +248,7 @@ TEST_CASE("the requests of a client wait until it has read its replies") {
 }
 
 TEST_CASE("a client that reads nothing for a minute is cut off alone") {
-  ClientDoor::Limits limits;
+  ClientListener::Limits limits;
   limits.unsent = 1000;
   ClientBench bench(limits);
   const auto slow = bench.connects_and_greets();
@@ -260,7 +261,7 @@ TEST_CASE("a client that reads nothing for a minute is cut off alone") {
   bench.answer_all();
   for (int second = 0; second <= 60; ++second) {
     CHECK_FALSE(slow->closed);
-    bench.door.sweep();
+    bench.listener.sweep();
     bench.core.clock_us += 1'000'000;
   }
   CHECK(slow->closed);
@@ -271,7 +272,7 @@ TEST_CASE("a client that reads nothing for a minute is cut off alone") {
 }
 
 TEST_CASE("when all together hold too much, the largest is cut off") {
-  ClientDoor::Limits limits;
+  ClientListener::Limits limits;
   limits.held = 100'000;
   ClientBench bench(limits);
   const auto large = bench.connects_and_greets();
@@ -298,7 +299,7 @@ TEST_CASE("a client that goes takes back what it waits for") {
   CHECK(disconnects[0]->ids.size() == 2);
   CHECK(bench.counters.requests_in_flight == 0);
   bench.answer_all();  // the answers come too late, and do no harm
-  CHECK(bench.door.empty());
+  CHECK(bench.listener.empty());
 }
 
 TEST_CASE("a client that stops writing still gets its answers") {
@@ -329,7 +330,7 @@ TEST_CASE("draining answers what is in flight, then closes") {
   const auto idle = bench.connects_and_greets();
   const auto busy = bench.connects_and_greets();
   busy->says(request(1));
-  bench.door.drain();
+  bench.listener.drain();
   CHECK(idle->finished);
   CHECK_FALSE(busy->finished);
   bench.answer_all();
@@ -347,7 +348,7 @@ TEST_CASE("what a client asks while the tick is full waits in line for the next"
   CHECK(bench.core.inputs.empty());
   CHECK(first->paused);
   bench.core.full = false;
-  bench.door.flush();
+  bench.listener.flush();
   const auto requests = bench.core.of<replica::ClientRequest>();
   REQUIRE(requests.size() == 2);
   CHECK(requests.front()->request.id == 2);
@@ -357,12 +358,13 @@ TEST_CASE("what a client asks while the tick is full waits in line for the next"
 }
 
 struct PeerBench {
-  explicit PeerBench(PeerDoor::Limits limits = {}) : door(core, limits, counters, rejections) {}
+  explicit PeerBench(PeerListener::Limits limits = {})
+      : listener(core, limits, counters, rejections) {}
 
   std::shared_ptr<Remote> connects(std::optional<replica::DialId> dial = std::nullopt) {
     auto remote = std::make_shared<Remote>();
     auto connection = std::make_unique<FakeConnection>(remote);
-    dial ? door.dialed(*dial, std::move(connection)) : door.accept(std::move(connection));
+    dial ? listener.dialed(*dial, std::move(connection)) : listener.accept(std::move(connection));
     return remote;
   }
 
@@ -370,7 +372,7 @@ struct PeerBench {
   test::ReadableLog log;
   ShellCounters counters;
   Rejections rejections{log.log};
-  PeerDoor door;
+  PeerListener listener;
 };
 
 wire::PeerMessage hello() {
@@ -392,7 +394,7 @@ TEST_CASE("the core hears of a connection, then of its messages, then of its end
   CHECK(std::holds_alternative<wire::Hello>(first.message));
   CHECK(first.bytes == wire::encode(hello()).size());
   CHECK(std::get<replica::PeerClosed>(bench.core.inputs[3]).connection == first.connection);
-  CHECK(bench.door.empty());
+  CHECK(bench.listener.empty());
 }
 
 TEST_CASE("a peer that talks nonsense is closed and counted") {
@@ -400,11 +402,11 @@ TEST_CASE("a peer that talks nonsense is closed and counted") {
   const auto bad_frame = bench.connects();
   bad_frame->says(std::string(8, '\xff'));
   CHECK(bad_frame->closed);
-  CHECK(bench.rejections.count(Door::peer, Rejection::bad_frame) == 1);
+  CHECK(bench.rejections.count(Port::peer, Rejection::bad_frame) == 1);
   const auto bad_message = bench.connects();
   bad_message->says(wire::encode_frame(std::string(16, '\xff')));
   CHECK(bad_message->closed);
-  CHECK(bench.rejections.count(Door::peer, Rejection::bad_message) == 1);
+  CHECK(bench.rejections.count(Port::peer, Rejection::bad_message) == 1);
   CHECK(bench.core.of<replica::PeerClosed>().size() == 2);
 }
 
@@ -448,7 +450,7 @@ TEST_CASE("a silent stranger at the peer door is closed") {
   const auto member = bench.connects();
   member->says(hello());
   bench.core.clock_us += 11'000'000;
-  bench.door.sweep();
+  bench.listener.sweep();
   CHECK(silent->closed);
   CHECK_FALSE(member->closed);
 }
@@ -469,9 +471,9 @@ TEST_CASE("peers share a frame only if their pushes are the same") {
   std::vector<std::shared_ptr<Remote>> remotes;
   for (const wire::Push& push : pushes) {
     remotes.push_back(bench.connects());
-    bench.door.send({bench.core.of<replica::PeerConnected>().back()->connection, push});
+    bench.listener.send({bench.core.of<replica::PeerConnected>().back()->connection, push});
   }
-  bench.door.flush();
+  bench.listener.flush();
   for (std::size_t i = 0; i < pushes.size(); ++i) {
     CAPTURE(i);
     CHECK(remotes[i]->sent == wire::encode(pushes[i]));
@@ -483,18 +485,18 @@ TEST_CASE("last words leave before the core's close does") {
   const auto remote = bench.connects();
   remote->says(hello());
   const auto id = bench.core.of<replica::PeerConnected>()[0]->connection;
-  bench.door.send({id, wire::PeerMessage(wire::Goodbye{})});
-  bench.door.close({id});
-  bench.door.flush();
+  bench.listener.send({id, wire::PeerMessage(wire::Goodbye{})});
+  bench.listener.close({id});
+  bench.listener.flush();
   CHECK(remote->finished);
   CHECK(remote->sent == wire::encode(wire::PeerMessage(wire::Goodbye{})));
   remote->handler->ended();
   CHECK(bench.core.of<replica::PeerClosed>().empty());  // the core has closed the connection itself
-  CHECK(bench.door.empty());
+  CHECK(bench.listener.empty());
 }
 
 TEST_CASE("a peer that never reads is closed before it costs much") {
-  PeerDoor::Limits limits;
+  PeerListener::Limits limits;
   limits.unsent = 10'000;
   PeerBench bench(limits);
   const auto remote = bench.connects();
@@ -502,11 +504,11 @@ TEST_CASE("a peer that never reads is closed before it costs much") {
   remote->stuck = true;
   const auto id = bench.core.of<replica::PeerConnected>()[0]->connection;
   for (int i = 0; i < 1000 && !remote->closed; ++i) {
-    bench.door.send({id, wire::PeerMessage(wire::Heartbeat{})});
-    bench.door.flush();
+    bench.listener.send({id, wire::PeerMessage(wire::Heartbeat{})});
+    bench.listener.flush();
   }
   CHECK(remote->closed);
-  CHECK(bench.rejections.count(Door::peer, Rejection::slow_reader) == 1);
+  CHECK(bench.rejections.count(Port::peer, Rejection::slow_reader) == 1);
   CHECK(bench.core.of<replica::PeerClosed>().size() == 1);
 }
 

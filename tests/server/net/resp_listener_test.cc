@@ -14,22 +14,22 @@ using test::FakeConnection;
 using test::Remote;
 
 struct RespBench {
-  explicit RespBench(RespDoor::Limits limits = {}, const resp::Options& options = {})
-      : door(node, options, limits, counters, rejections) {}
+  explicit RespBench(RespListener::Limits limits = {}, const resp::Options& options = {})
+      : listener(node, options, limits, counters, rejections) {}
 
   std::shared_ptr<Remote> connects() {
     auto remote = std::make_shared<Remote>();
-    door.accept(std::make_unique<FakeConnection>(remote));
+    listener.accept(std::make_unique<FakeConnection>(remote));
     return remote;
   }
   void tick() {
-    door.run_batch();
+    listener.run_batch();
     node.end_tick();
-    door.flush();
+    listener.flush();
   }
   void passes_ms(std::uint64_t ms) {
     node.pass_ms(ms);
-    door.sweep();
+    listener.sweep();
     tick();
   }
   std::string answers(Remote& remote, std::string_view line) {
@@ -39,14 +39,14 @@ struct RespBench {
     return remote.sent;
   }
   [[nodiscard]] std::uint64_t rejected(Rejection reason) const {
-    return rejections.count(Door::resp, reason);
+    return rejections.count(Port::resp, reason);
   }
 
   test::MemoryNode node;
   test::ReadableLog log;
   ShellCounters counters;
   Rejections rejections{log.log};
-  RespDoor door;
+  RespListener listener;
 };
 
 constexpr std::string_view half_a_request = "*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$10\r\nhalf";
@@ -96,7 +96,7 @@ TEST_CASE("who waits is not read from until it has been served, whatever it had 
   }
   greedy->says(pipeline);
   other->says(half_a_request);
-  bench.door.run_batch();
+  bench.listener.run_batch();
   CHECK(other->paused);
   for (int tick = 0; tick < 5; ++tick) {
     bench.tick();
@@ -115,11 +115,11 @@ TEST_CASE("the requests of many clients run in the order of their reads, within 
     clients[i]->sent.clear();
   }
   std::ranges::reverse(clients);
-  const std::uint64_t before = bench.door.server().commands_processed;
+  const std::uint64_t before = bench.listener.server().commands_processed;
   for (const auto& client : clients) {
     client->says("*2\r\n$4\r\nINCR\r\n$1\r\nn\r\n");
   }
-  CHECK(bench.door.server().commands_processed - before == 96);  // three full batches
+  CHECK(bench.listener.server().commands_processed - before == 96);  // three full batches
   bench.tick();
   for (std::size_t i = 0; i < clients.size(); ++i) {
     CHECK(clients[i]->sent == ":" + std::to_string(i / 2 + 1) + "\r\n");
@@ -152,7 +152,7 @@ TEST_CASE("a client that is dismissed runs none of its requests in the read batc
   }
   SUBCASE("the node stops") {
     client->says("SET a 1\r\n");
-    bench.door.drain();
+    bench.listener.drain();
   }
   const VersionVector before = bench.node.replica().applied();
   bench.tick();
@@ -208,7 +208,7 @@ TEST_CASE("row 21: a connection that breaks in the middle of a value leaves noth
 }
 
 TEST_CASE("row 22: who does not read is not served, and cut off alone after a minute") {
-  RespDoor::Limits limits;
+  RespListener::Limits limits;
   limits.unsent = 1000;
   RespBench bench(limits);
   const auto deaf = bench.connects();
@@ -230,7 +230,7 @@ TEST_CASE("row 22: who does not read is not served, and cut off alone after a mi
 }
 
 TEST_CASE("who subscribes and does not read is cut off at the limit") {
-  RespDoor::Limits limits;
+  RespListener::Limits limits;
   limits.unsent = 1000;
   RespBench bench(limits);
   const auto deaf = bench.connects();
@@ -245,7 +245,7 @@ TEST_CASE("who subscribes and does not read is cut off at the limit") {
 }
 
 TEST_CASE("who asks for more than may be unsent gets all of it, as fast as it reads") {
-  RespDoor::Limits limits;
+  RespListener::Limits limits;
   limits.unsent = 10u << 20;
   RespBench bench(limits);
   const auto client = bench.connects();
@@ -277,7 +277,7 @@ TEST_CASE("a client may send its whole pipeline before it reads the first reply"
   const std::string get = "GET big\r\n";
   const std::string swap = "*3\r\n$6\r\nGETSET\r\n$3\r\nbig\r\n$1000000\r\n" + value + "\r\n";
   for (const auto& [request, requests] : {std::pair(get, 100), std::pair(swap, 25)}) {
-    RespDoor::Limits limits;
+    RespListener::Limits limits;
     limits.unsent = 10u << 20;
     RespBench bench(limits);
     const auto client = bench.connects();
@@ -309,7 +309,7 @@ TEST_CASE("who goes while something holds it up is not waited for any longer tha
   const auto leaver = bench.connects();
   bench.answers(*other, "CLIENT PAUSE 100");
   leaver->says("PING\r\nBLPOP q 0\r\n");
-  bench.door.run_batch();
+  bench.listener.run_batch();
   CHECK(leaver->paused);
   leaver->handler->hung_up();
   CHECK_FALSE(leaver->closed);
@@ -322,7 +322,7 @@ TEST_CASE("who goes while something holds it up is not waited for any longer tha
 }
 
 TEST_CASE("row 74: when all together hold too much, the largest is cut off") {
-  RespDoor::Limits limits;
+  RespListener::Limits limits;
   limits.held = 1'000'000;
   RespBench bench(limits);
   const auto large = bench.connects();
@@ -338,7 +338,7 @@ TEST_CASE("row 74: when all together hold too much, the largest is cut off") {
 }
 
 TEST_CASE("row 69: one client too many is told so") {
-  RespDoor::Limits limits;
+  RespListener::Limits limits;
   limits.clients = 2;
   RespBench bench(limits);
   const auto first = bench.connects();
@@ -369,7 +369,7 @@ TEST_CASE("rows 2 to 15: strangers are counted, and the log names them but not w
 }
 
 TEST_CASE("what asks for much and reads nothing takes no more memory than it may") {
-  RespDoor::Limits limits;
+  RespListener::Limits limits;
   limits.unsent = 10u << 20;
   RespBench bench(limits);
   const auto other = bench.connects();

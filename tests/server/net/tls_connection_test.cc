@@ -30,7 +30,7 @@ struct TlsBench {
   explicit TlsBench(bool allow_plain = false, TlsLoop::Limits limits = {}) : loop(io, limits) {
     rules = std::make_shared<const TlsRules>(
         test::context(test::pems_of(authority, {"localhost"}), {.certificate = tls::Ask::never}),
-        Door::resp, allow_plain, "-ERR needs TLS\r\n", rejections);
+        Port::resp, allow_plain, "-ERR needs TLS\r\n", rejections);
   }
 
   struct Visit {
@@ -59,7 +59,7 @@ struct TlsBench {
     }
   }
   [[nodiscard]] std::uint64_t rejected() const {
-    return rejections.count(Door::resp, Rejection::tls);
+    return rejections.count(Port::resp, Rejection::tls);
   }
 
   tls::Issued authority = test::authority();
@@ -169,7 +169,7 @@ TEST_CASE("a client that ends while reading is paused is reported after the paus
 
 TEST_CASE("handshakes are bounded in time, number and size") {
   using std::chrono::milliseconds;
-  TlsBench bench(false, {.patience = milliseconds(50), .handshakes = 2});
+  TlsBench bench(false, {.timeout = milliseconds(50), .handshakes = 2});
   const auto first = bench.accepts();
   const auto second = bench.accepts();
   const auto third = bench.accepts();

@@ -51,10 +51,10 @@ class RunningNode {
       thread_.join();
     }
   }
-  [[nodiscard]] std::uint16_t port(const std::string& door) const {
-    const auto at = ready_line.find(door + "=127.0.0.1:");
+  [[nodiscard]] std::uint16_t port(const std::string& port) const {
+    const auto at = ready_line.find(port + "=127.0.0.1:");
     REQUIRE(at != std::string::npos);
-    return static_cast<std::uint16_t>(std::stoi(ready_line.substr(at + door.size() + 11)));
+    return static_cast<std::uint16_t>(std::stoi(ready_line.substr(at + port.size() + 11)));
   }
 
   test::ReadableLog log;
@@ -132,16 +132,16 @@ TEST_CASE("garbage at a door ends that connection only") {
   RunningNode node(config_in(directory / "d"));
   RawSocket steady(node.port("client"));
   REQUIRE(exchange(steady, hello(), 1).size() == 1);
-  for (const char* const door : {"client", "peer"}) {
+  for (const char* const port : {"client", "peer"}) {
     for (const std::string& bytes :
          {std::string("GET / HTTP/1.1\r\n\r\n"), std::string(100'000, '\xff'),
           std::string("\x10\0\0\0\0\0\0\0aaaaaaaaaaaaaaaa", 24)}) {
-      RawSocket stranger(node.port(door));
+      RawSocket stranger(node.port(port));
       stranger.send(bytes);
       (void)stranger.receive_all(milliseconds(1000));
       CHECK(stranger.closed());
     }
-    RawSocket socket(node.port(door));
+    RawSocket socket(node.port(port));
     socket.send(hello().substr(0, 11));
   }
   CHECK(exchange(steady, request(1, wire::CommandCode::set, "k", {"v"}), 1).size() == 1);

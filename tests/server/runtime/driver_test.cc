@@ -19,7 +19,7 @@ struct Died : std::runtime_error {
 };
 
 // A node whose shell is replaced by fakes. `notes` lists all actions in their order.
-struct Bench final : Doors {
+struct Bench final : Outputs {
   explicit Bench(replica::SyncMode sync = replica::SyncMode::everysec,
                  replica::Config config = {}) {
     config.name = "n1";
@@ -32,7 +32,7 @@ struct Bench final : Doors {
         Driver::Parts{.store = store,
                       .replica = *core,
                       .loop = loop,
-                      .doors = *this,
+                      .outputs = *this,
                       .background = {log_sync, checkpoints, urgent, readers, readers, readers},
                       .log = log.log,
                       .counters = counters,

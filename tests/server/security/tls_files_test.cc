@@ -37,25 +37,25 @@ TEST_CASE("changed certificates are loaded once they fit together and lie still"
   CertificateBench bench;
   auto files = bench.open();
   REQUIRE_MESSAGE(files, files.error());
-  const auto before = files->doors().client;
-  CHECK_FALSE(files->look());
+  const auto before = files->rules().client;
+  CHECK_FALSE(files->poll());
 
   tls::Pems renewed = test::pems_of(bench.authority, {"a.c1"}, std::chrono::days(5));
   renewed.certificate += "\n";  // another size, because the clock of files is coarse
   std::ofstream(bench.directory / "tls.crt") << renewed.certificate;
-  CHECK_FALSE(files->look());  // has just changed
-  CHECK_FALSE(files->look());  // does not fit the key
+  CHECK_FALSE(files->poll());  // has just changed
+  CHECK_FALSE(files->poll());  // does not fit the key
   CHECK(bench.log.text().contains("the key does not belong to the certificate"));
-  CHECK(files->doors().client == before);
+  CHECK(files->rules().client == before);
 
   bench.write(renewed);
   std::filesystem::last_write_time(bench.directory / "tls.key",
                                    std::filesystem::file_time_type::clock::now());
-  CHECK_FALSE(files->look());
-  CHECK(files->look());
-  CHECK(files->doors().client != before);
+  CHECK_FALSE(files->poll());
+  CHECK(files->poll());
+  CHECK(files->rules().client != before);
   CHECK(files->expiries().front().expiry < files->expiries().back().expiry);
-  CHECK_FALSE(files->look());
+  CHECK_FALSE(files->poll());
 }
 
 TEST_CASE("a new certificate that the members would refuse is not used") {

@@ -47,14 +47,14 @@ class RawSocket {
   void end() { ::shutdown(fd_, SHUT_WR); }
 
   // Returns when the server closes, when `enough(text)` is true, or when nothing arrives for
-  // `patience`.
+  // `timeout`.
   template <typename Enough>
-  std::string receive(Enough enough, std::chrono::milliseconds patience = std::chrono::seconds(5)) {
+  std::string receive(Enough enough, std::chrono::milliseconds timeout = std::chrono::seconds(5)) {
     std::string text;
     closed_ = false;
     while (!enough(text)) {
       pollfd event{fd_, POLLIN, 0};
-      if (::poll(&event, 1, static_cast<int>(patience.count())) <= 0) {
+      if (::poll(&event, 1, static_cast<int>(timeout.count())) <= 0) {
         return text;
       }
       char buffer[4096];
@@ -67,8 +67,8 @@ class RawSocket {
     }
     return text;
   }
-  std::string receive_all(std::chrono::milliseconds patience = std::chrono::seconds(5)) {
-    return receive([](const std::string&) { return false; }, patience);
+  std::string receive_all(std::chrono::milliseconds timeout = std::chrono::seconds(5)) {
+    return receive([](const std::string&) { return false; }, timeout);
   }
   // True if the last `receive` ended because the server closed the connection.
   [[nodiscard]] bool closed() const { return closed_; }

@@ -20,12 +20,12 @@ TEST_CASE("every rejection is counted, one line per second and kind is logged") 
   test::ReadableLog log;
   Rejections rejections(log.log);
   for (int i = 0; i < 1000; ++i) {
-    rejections.note(Door::client, Rejection::bad_frame, "192.0.2.1:1", "not our protocol");
+    rejections.note(Port::client, Rejection::bad_frame, "192.0.2.1:1", "not our protocol");
   }
-  rejections.note(Door::peer, Rejection::bad_frame, "192.0.2.1:2");
-  CHECK(rejections.count(Door::client, Rejection::bad_frame) == 1000);
-  CHECK(rejections.count(Door::peer, Rejection::bad_frame) == 1);
-  CHECK(rejections.count(Door::client, Rejection::no_hello) == 0);
+  rejections.note(Port::peer, Rejection::bad_frame, "192.0.2.1:2");
+  CHECK(rejections.count(Port::client, Rejection::bad_frame) == 1000);
+  CHECK(rejections.count(Port::peer, Rejection::bad_frame) == 1);
+  CHECK(rejections.count(Port::client, Rejection::no_hello) == 0);
   const std::string text = log.text();
   CHECK(std::ranges::count(text, '\n') == 2);
   CHECK(

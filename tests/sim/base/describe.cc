@@ -156,7 +156,7 @@ std::string describe(const wire::PeerMessage& message) {
 }
 
 std::string describe(const wire::Command& command) {
-  if (is_door(command)) {
+  if (is_redis(command)) {
     std::string words = command.db == 0 ? "" : std::to_string(command.db) + ":";
     for (const std::string& word : command.args) {
       words += (words.empty() || words.back() == ':' ? "" : " ") + short_text(word);

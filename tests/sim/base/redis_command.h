@@ -15,7 +15,7 @@ namespace starling::sim {
 
 // No native command has this number. `args` are the words of the command with its name. `key` is
 // the first key.
-inline constexpr auto door_code = static_cast<wire::CommandCode>(1000);
+inline constexpr auto redis_code = static_cast<wire::CommandCode>(1000);
 
 using Words = std::vector<std::string>;
 
@@ -37,20 +37,20 @@ inline constexpr const char* script_of_commands =
          : words.front() == "SCRIPT"   ? words.size()  // it has none
                                        : 1;
 }
-[[nodiscard]] inline wire::Command door_command(Words words, std::uint8_t db = 0) {
+[[nodiscard]] inline wire::Command redis_command(Words words, std::uint8_t db = 0) {
   const std::size_t place = place_of_key(words);
   std::string key = words.size() > place ? words[place] : std::string();
-  return {door_code, db, std::move(key), std::move(words), 0};
+  return {redis_code, db, std::move(key), std::move(words), 0};
 }
 // Splits a line such as "ZADD board GT 5 ann".
-[[nodiscard]] inline wire::Command door_command(std::string_view line, std::uint8_t db = 0) {
+[[nodiscard]] inline wire::Command redis_command(std::string_view line, std::uint8_t db = 0) {
   Words words;
   while (!line.empty()) {
     const std::size_t end = std::min(line.find(' '), line.size());
     words.emplace_back(line.substr(0, end));
     line.remove_prefix(std::min(end + 1, line.size()));
   }
-  return door_command(std::move(words), db);
+  return redis_command(std::move(words), db);
 }
 
 // The number of keys of a command that random schedules use.
@@ -62,12 +62,12 @@ inline constexpr const char* script_of_commands =
                                               : 0;
 }
 
-[[nodiscard]] inline bool is_door(const wire::Command& command) {
-  return command.code == door_code;
+[[nodiscard]] inline bool is_redis(const wire::Command& command) {
+  return command.code == redis_code;
 }
 // True if the request is for the Redis door. All its commands are for the same door.
-[[nodiscard]] inline bool is_door(const wire::Request& request) {
-  return !request.commands.empty() && is_door(request.commands.front());
+[[nodiscard]] inline bool is_redis(const wire::Request& request) {
+  return !request.commands.empty() && is_redis(request.commands.front());
 }
 
 }  // namespace starling::sim

@@ -157,7 +157,7 @@ class FinalChecks {
         types.push_back({CommandCode::type, key.db, std::string(key.key), {}, 0});
       }
       const auto answers = same_as_others(node, types);
-      Reads reads{{{}, {door_command("DBSIZE", 0)}, {door_command("DBSIZE", 1)}}};
+      Reads reads{{{}, {redis_command("DBSIZE", 0)}, {redis_command("DBSIZE", 1)}}};
       for (std::size_t k = 0; k < answers.size(); ++k) {
         read_all(keys[k], answers[k], reads);
       }
@@ -266,7 +266,7 @@ class FinalChecks {
     };
     std::vector<Command>& door = reads.at(1 + key.db);
     const auto redis = [&](const char* name) {
-      door.push_back(door_command(std::string(name) + " " + std::string(key.key), key.db));
+      door.push_back(redis_command(std::string(name) + " " + std::string(key.key), key.db));
     };
     redis("PEXPIRETIME");
     if (type == wire::Result("string")) {
@@ -282,7 +282,7 @@ class FinalChecks {
     } else if (type == wire::Result("zset")) {
       redis("ZCARD");
       door.push_back(
-          door_command(Words{"ZRANGE", std::string(key.key), "0", "-1", "WITHSCORES"}, key.db));
+          redis_command(Words{"ZRANGE", std::string(key.key), "0", "-1", "WITHSCORES"}, key.db));
     } else {
       native(CommandCode::mv_get);
     }
@@ -357,10 +357,10 @@ std::string stop_expiry(Cluster& cluster) {
     for (const auto& [key, deadline] : pending) {
       wire::Request request;
       if (deadline.of_a_key && deadline.unix_ms > cluster.expiry(node).ms) {
-        request.commands = {door_command(Words{"PERSIST", std::string(key.key)}, key.db)};
+        request.commands = {redis_command(Words{"PERSIST", std::string(key.key)}, key.db)};
       } else {
-        request.commands = {door_command(Words{"SET", std::string(key.key), "x"}, key.db),
-                            door_command(Words{"DEL", std::string(key.key)}, key.db)};
+        request.commands = {redis_command(Words{"SET", std::string(key.key), "x"}, key.db),
+                            redis_command(Words{"DEL", std::string(key.key)}, key.db)};
       }
       (void)ask(cluster, node, std::move(request));
       if (cluster.failed()) {

@@ -123,12 +123,12 @@ void Judge::answer_all(NodeHistory& node, const Tick& tick) {
   struct Next {
     replica::RequestId id;
     const wire::Response* response;
-    const DoorAnswer* door;
+    const RedisAnswer* door;
   };
   const auto seen = [&](const Next& next) { return next.response->token.at(node.self); };
   std::vector<Next> all;
   auto native = tick.effects.replies.begin();
-  for (const DoorAnswer& door : tick.door) {
+  for (const RedisAnswer& door : tick.door) {
     const Next next{door.id, &door.response, &door};
     const bool wrote = door.before < seen(next);
     for (; native != tick.effects.replies.end(); ++native) {

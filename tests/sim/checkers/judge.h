@@ -33,7 +33,7 @@ class Judge {
   // A tick has ended. None of its effects was performed yet.
   struct Tick {
     const replica::Effects& effects;
-    const std::vector<DoorAnswer>& door;  // the answers of its Redis door
+    const std::vector<RedisAnswer>& door;  // the answers of its Redis door
     std::uint64_t now_us = 0;
     std::uint64_t wall_ms = 0;
     ExpiryTime expiry;
@@ -98,7 +98,7 @@ class Judge {
     [[nodiscard]] bool in_parts() const { return run != nullptr && run->parts > 0; }
   };
   [[nodiscard]] Answer::Kind kind_of(const NodeHistory& node, const Ran& ran);
-  void wrote_part(NodeHistory& node, const DoorAnswer& part);
+  void wrote_part(NodeHistory& node, const RedisAnswer& part);
   void answered(NodeHistory& node, const Ran& ran);
   void answer_all(NodeHistory& node, const Tick& tick);
   [[nodiscard]] Oracle::Answer wanted(const Ran& ran, const Written* entry,

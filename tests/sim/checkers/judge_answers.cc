@@ -16,7 +16,7 @@ using wire::ErrorCode;
 // of a seed.
 bool is_special(const wire::Request& request) {
   return request.commands.empty() ||
-         (request.commands.front().code >= wire::CommandCode::scan && !is_door(request));
+         (request.commands.front().code >= wire::CommandCode::scan && !is_redis(request));
 }
 
 const wire::Error* refusal(const wire::Response& response) {
@@ -43,7 +43,7 @@ void through_lua(wire::Result& result) {
 
 // True if WATCH noticed a change, so that EXEC ran nothing.
 bool watch_failed(const wire::Request& request, const wire::Response& response) {
-  return is_door(request) && request.commands.size() > 1 && response.results.size() == 1 &&
+  return is_redis(request) && request.commands.size() > 1 && response.results.size() == 1 &&
          std::holds_alternative<wire::Nil>(response.results.front());
 }
 
@@ -147,7 +147,7 @@ Oracle::Answer Judge::wanted(const Ran& ran, const Written* entry, const Version
 
 // Records one entry of a running long command with the effects of its ops. Whether they are right
 // is checked when the command has ended.
-void Judge::wrote_part(NodeHistory& node, const DoorAnswer& part) {
+void Judge::wrote_part(NodeHistory& node, const RedisAnswer& part) {
   const Dot last{node.self, part.response.token.at(node.self)};
   Written* entry = history_.ending_at(last);
   if (entry == nullptr || violation_) {
@@ -238,7 +238,7 @@ void Judge::count(const Ran& ran, const Oracle::Answer& wanted) {
     coverage_.hit("branch script ran in turns", ran.by_script ? 1 : 0);
   }
   coverage_.hit("branch script wrote an entry", ran.by_script && wanted.wrote ? 1 : 0);
-  for (std::size_t i = 0; i < wanted.results.size() && is_door(ran.request); ++i) {
+  for (std::size_t i = 0; i < wanted.results.size() && is_redis(ran.request); ++i) {
     const Words& words = ran.request.commands[i].args;
     std::string name = words.front();
     for (const char* option : {"GT", "LT", "PX", "KEEPTTL"}) {

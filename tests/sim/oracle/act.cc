@@ -353,7 +353,7 @@ std::int64_t Act::count_keys() const {
 
 wire::Result act(Oracle& oracle, const wire::Command& command, const Oracle::View& view,
                  Oracle::Answer& answer) {
-  if (is_door(command) && command.args.front() == "SCRIPT") {  // SCRIPT LOAD text
+  if (is_redis(command) && command.args.front() == "SCRIPT") {  // SCRIPT LOAD text
     const auto sha = scripts::sha1_hex(command.args.back());
     Act texts(oracle, {internal_db, "scripts"}, view, answer);
     std::string name(scripts::view(sha));
@@ -367,10 +367,10 @@ wire::Result act(Oracle& oracle, const wire::Command& command, const Oracle::Vie
     answer.known = false;
     return wire::Nil{};
   }
-  if (!is_door(command)) {
-    return act_at_native_door(act, command);
+  if (!is_redis(command)) {
+    return act_natively(act, command);
   }
-  auto result = act_at_redis_door(act, command);
+  auto result = act_as_redis(act, command);
   answer.known = answer.known && result.has_value();
   return result.value_or(wire::Nil{});
 }

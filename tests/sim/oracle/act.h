@@ -95,8 +95,8 @@ class Act {
 
 [[nodiscard]] wire::Result act(Oracle& oracle, const wire::Command& command,
                                const Oracle::View& view, Oracle::Answer& answer);
-[[nodiscard]] wire::Result act_at_native_door(Act& act, const wire::Command& command);
+[[nodiscard]] wire::Result act_natively(Act& act, const wire::Command& command);
 // nullopt if the specification does not know this command.
-[[nodiscard]] std::optional<wire::Result> act_at_redis_door(Act& act, const wire::Command& command);
+[[nodiscard]] std::optional<wire::Result> act_as_redis(Act& act, const wire::Command& command);
 
 }  // namespace starling::sim

@@ -49,7 +49,7 @@ Result text_of(const std::optional<std::string>& text) { return text ? Result(*t
 
 }  // namespace
 
-Result act_at_native_door(Act& act, const Command& command) {
+Result act_natively(Act& act, const Command& command) {
   const Act::Object& object = act.object();
   if (const ObjectType wanted = type_of(command.code);
       wanted != ObjectType::none && act.wrong(wanted)) {

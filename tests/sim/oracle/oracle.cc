@@ -411,7 +411,7 @@ Oracle::Answer Oracle::execute(const std::vector<Command>& commands, const Versi
     Result result = act(*this, command, view, answer);
     // In a MULTI, a command that fails changes nothing and the others go on. A native request fails
     // as a whole.
-    if (std::holds_alternative<wire::Error>(result) && !is_door(command)) {
+    if (std::holds_alternative<wire::Error>(result) && !is_redis(command)) {
       answer.results = {std::move(result)};
       answer.wrote = false;
       undo();

@@ -254,7 +254,7 @@ class OtherCommand : public OracleCommand {
 
 }  // namespace
 
-std::optional<Result> act_at_redis_door(Act& act, const wire::Command& command) {
+std::optional<Result> act_as_redis(Act& act, const wire::Command& command) {
   if (auto result = act_on_list(act, command)) {
     return result;
   }

@@ -29,7 +29,7 @@ class BusyPair {
       }
       (void)stage.redis(busy, add);
     }
-    (void)stage.ask(busy, door_command(Words{"SCRIPT", "LOAD", script_of_commands}));
+    (void)stage.ask(busy, redis_command(Words{"SCRIPT", "LOAD", script_of_commands}));
     stage.settle();
   }
   BusyPair(const BusyPair&) = delete;
@@ -38,9 +38,9 @@ class BusyPair {
 
   // A long script that ends with `last`. It pauses after some 150 reads.
   static std::vector<wire::Command> script(std::string_view last, std::size_t reads = 1) {
-    std::vector<wire::Command> commands(reads, door_command("EXISTS none"));
-    commands.front() = door_command("SMEMBERS big");
-    commands.push_back(door_command(last));
+    std::vector<wire::Command> commands(reads, redis_command("EXISTS none"));
+    commands.front() = redis_command("SMEMBERS big");
+    commands.push_back(redis_command(last));
     return commands;
   }
   // The result becomes true with the answer.
@@ -107,20 +107,20 @@ class BusyPair {
 
 // `running`: so many commands of the load run at a time.
 void expect_progress(BusyPair& pair, int running) {
-  pair.expect_answer(running + 1, "a write", door_command("SADD big here"));
+  pair.expect_answer(running + 1, "a write", redis_command("SADD big here"));
   pair.expect_answer(running + 1, "a native request",
                      {wire::CommandCode::set_add, 0, "big", {"native"}, 0});
   pair.expect_replicated(running + 1, "an entry of a peer", "SADD big there");
   pair.expect_replicated(running + 1, "an entry that is larger than the hold buffer",
                          "SADD big " + std::string(9000, 'x'));
-  pair.expect_answer(12, "a long write", door_command("SUNIONSTORE copy big"));
+  pair.expect_answer(12, "a long write", redis_command("SUNIONSTORE copy big"));
 }
 
 void small_hold_buffer(replica::Config& config) { config.hold_bytes = 8000; }
 
 void progress_beside_readers(Stage& stage) {
   BusyPair pair(stage, 10 * ms, small_hold_buffer);
-  pair.start_load({door_command("SMEMBERS big")});
+  pair.start_load({redis_command("SMEMBERS big")});
   expect_progress(pair, 4);
   pair.expect_within(14, "a script", [is_answered = pair.send(BusyPair::script("SET k v"))] {
     return *is_answered;
@@ -140,7 +140,7 @@ void expiry_beside_readers(Stage& stage) {
   stage.run(second);
   (void)stage.redis(pair.busy, "SADD brief x");
   (void)stage.redis(pair.busy, "PEXPIRE brief 500");
-  pair.start_load({door_command("SUNION big brief")});
+  pair.start_load({redis_command("SUNION big brief")});
   stage.run(510 * ms);
   pair.expect_within(5, "expiry", [&] { return stage.view(pair.busy).expired_keys == 1; });
 }
@@ -151,7 +151,7 @@ void renewal_behind_a_lock(Stage& stage) {
                 [](replica::Config& config) { config.expiry_wait = std::chrono::seconds(1); });
   (void)stage.redis(pair.other, "SET session me PX 2000");
   stage.run(100 * ms);
-  const auto is_read = pair.send({door_command("SMEMBERS big")});
+  const auto is_read = pair.send({redis_command("SMEMBERS big")});
   (void)stage.redis(pair.other, "SADD big new");
   stage.expect_redis(pair.other, "PEXPIRE session 3600000", wire::Result(std::int64_t{1}));
   stage.run(6 * second);

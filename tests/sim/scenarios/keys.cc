@@ -105,10 +105,10 @@ void flushall_write(Stage& stage) {
 
 void flushdb_spares_others(Stage& stage) {
   TwoSides two(stage, {"SET k v"});
-  (void)stage.ask(two.node_a(), door_command("SET k w", 1));
+  (void)stage.ask(two.node_a(), redis_command("SET k w", 1));
   two.a("FLUSHDB");
   two.agree("DBSIZE", 0);
-  stage.expect(stage.ask(two.node_b(), door_command("GET k", 1)) == wire::Result("w"), "spec",
+  stage.expect(stage.ask(two.node_b(), redis_command("GET k", 1)) == wire::Result("w"), "spec",
                "FLUSHDB took away what is in another database");
 }
 

@@ -225,7 +225,7 @@ void stopped_in_turns(Stage& stage) {
     line += " item" + std::to_string(i);
   }
   wire::Request request;
-  request.commands = {door_command(line)};
+  request.commands = {redis_command(line)};
   std::optional<wire::Response> answer;
   const std::uint64_t before = stage.view(node).log_position;
   (void)stage.cluster().request(node, request,

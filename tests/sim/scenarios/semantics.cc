@@ -20,7 +20,7 @@ constexpr std::uint64_t connection = 1;  // one for all commands of a row
 
 // `flag K on` and `mv K value` are commands of the native protocol.
 wire::Command command_of(const std::string& line, std::uint8_t db) {
-  wire::Command command = door_command(line, db);
+  wire::Command command = redis_command(line, db);
   const Words& words = command.args;
   const bool writes = words.size() > 2;
   if (words.front() == "flag") {
@@ -81,7 +81,7 @@ class Play {
   }
   void ask(NodeIndex node, const SemanticsStep& step) {
     std::vector<Result> results;
-    if (const auto command = command_of(step.commands.front(), row_.db); is_door(command)) {
+    if (const auto command = command_of(step.commands.front(), row_.db); is_redis(command)) {
       results = stage_.redis(node, connection, step.commands, row_.db);
     } else {
       results = {stage_.ask(node, command)};

@@ -60,11 +60,13 @@ Result Stage::ask(NodeIndex node, Command command) {
   return answer ? answer->results.front() : wire::Nil{};
 }
 
-Result Stage::redis(NodeIndex node, std::string_view line) { return ask(node, door_command(line)); }
+Result Stage::redis(NodeIndex node, std::string_view line) {
+  return ask(node, redis_command(line));
+}
 
 std::shared_ptr<std::optional<wire::Response>> Stage::begin(NodeIndex node, std::string_view line) {
   wire::Request request;
-  request.commands = {door_command(line)};
+  request.commands = {redis_command(line)};
   auto answer = std::make_shared<std::optional<wire::Response>>();
   cluster_.request(node, std::move(request),
                    [answer](const wire::Response& response) { *answer = response; });
@@ -76,7 +78,7 @@ std::vector<Result> Stage::redis(NodeIndex node, std::uint64_t connection,
   wire::Request request;
   request.id = connection;
   for (const std::string& line : lines) {
-    request.commands.push_back(door_command(line, db));
+    request.commands.push_back(redis_command(line, db));
   }
   const auto answer = sim::ask(cluster_, node, std::move(request));
   expect(answer.has_value(), "liveness", cluster_.name(node) + " does not answer " + lines.front());

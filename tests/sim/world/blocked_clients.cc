@@ -44,7 +44,7 @@ void BlockedClients::wait(Client& client) {
     return;
   }
   wire::Request request;
-  request.commands = {door_command(queues.at(client.queue).wait)};
+  request.commands = {redis_command(queues.at(client.queue).wait)};
   client.waits = cluster_.request(client.node, request, [this, &client, mine](const auto&) {
     if (client.attempt == mine) {
       client.waits = 0;
@@ -71,7 +71,7 @@ void BlockedClients::push_later() {
       wire::Request request;
       for (std::uint64_t left = random_.between(1, 3); left > 0; --left) {
         const Queue& queue = queues.at(random_.below(queues.size()));
-        request.commands.push_back(door_command(queue.push + std::to_string(++pushed_)));
+        request.commands.push_back(redis_command(queue.push + std::to_string(++pushed_)));
       }
       (void)cluster_.request(node, request, [](const auto&) {});
     }
@@ -91,7 +91,7 @@ void BlockedClients::check() {
     const replica::RequestId waits = client.waits;
     const Queue& queue = queues.at(client.queue);
     cluster_.run_for(second);  // the client may have just begun to wait
-    const auto size = ask(cluster_, client.node, door_command(queue.size));
+    const auto size = ask(cluster_, client.node, redis_command(queue.size));
     if (size && cluster_.is_unanswered(waits) &&
         size->results.front() != wire::Result(std::int64_t{0})) {
       cluster_.judge().complain("liveness", "a client waits at " + cluster_.name(client.node) +

@@ -15,7 +15,7 @@ constexpr int max_tries = 6;
 // The type of object that a command creates; none if it creates nothing or works on any type.
 ObjectType type_made_by(const wire::Command& command) {
   using wire::CommandCode;
-  if (is_door(command)) {
+  if (is_redis(command)) {
     static constexpr std::array<std::pair<std::string_view, ObjectType>, 13> types{
         {{"SET", ObjectType::string},
          {"INCRBY", ObjectType::string},
@@ -93,12 +93,12 @@ void Clients::act(Session& session) {
   }
   const std::size_t node = random_.chance(0.3) ? random_.below(cluster_.size()) : session.home;
   wire::Request request;
-  random_.chance(0.35) ? act_at_redis_door(request) : act_at_native_door(session, request);
+  random_.chance(0.35) ? act_as_redis(request) : act_natively(session, request);
   session.busy = true;
   attempt(session, node, std::move(request), 1);
 }
 
-void Clients::act_at_native_door(Session& session, wire::Request& request) {
+void Clients::act_natively(Session& session, wire::Request& request) {
   request.id = ++session.sequence;
   if (random_.chance(0.6)) {
     request.token = session.token;
@@ -120,7 +120,7 @@ void Clients::act_at_native_door(Session& session, wire::Request& request) {
 
 // Sends the commands on a new connection, several of them as a MULTI. These requests have no op
 // ids, so they are not retried.
-void Clients::act_at_redis_door(wire::Request& request) {
+void Clients::act_as_redis(wire::Request& request) {
   const std::size_t commands = random_.chance(0.15) ? random_.between(2, 5) : 1;
   const bool second = random_.chance(0.08);
   for (std::size_t i = 0; i < commands; ++i) {
@@ -179,7 +179,7 @@ void Clients::count(const wire::Request& request) {
     if (!command.key.empty()) {
       keys_.insert({command.db, command.key});
     }
-    for (std::size_t key = is_door(command) ? keys_of_words(command.args) : 0; key > 0; --key) {
+    for (std::size_t key = is_redis(command) ? keys_of_words(command.args) : 0; key > 0; --key) {
       keys_.insert({command.db, command.args[place_of_key(command.args) + key - 1]});
     }
     if (const ObjectType type = type_made_by(command); type != ObjectType::none) {

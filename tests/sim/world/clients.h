@@ -39,8 +39,8 @@ class Clients {
 
   void next_request();
   void act(Session& session);
-  void act_at_native_door(Session& session, wire::Request& request);
-  void act_at_redis_door(wire::Request& request);
+  void act_natively(Session& session, wire::Request& request);
+  void act_as_redis(wire::Request& request);
   void attempt(Session& session, std::size_t node, wire::Request request, int tries);
   void count(const wire::Request& request);
   void retry_later(Session& session, std::size_t node, wire::Request request, int tries,

@@ -84,14 +84,14 @@ void Cluster::start(std::size_t index) {
     return;
   }
   node.replica = std::move(*opened);
-  node.door = std::make_unique<Door>(*node.replica,
-                                     Door::Shell{[this, &node] { return now(node); },
-                                                 [this, &node](std::uint64_t delay_us) {
-                                                   later(node, delay_us, [this, &node] {
-                                                     feed(node.index, replica::TimerFired{});
-                                                   });
-                                                 }},
-                                     in_turns, node.config.random_seed);
+  node.door = std::make_unique<RedisPort>(
+      *node.replica,
+      RedisPort::Shell{[this, &node] { return now(node); },
+                       [this, &node](std::uint64_t delay_us) {
+                         later(node, delay_us,
+                               [this, &node] { feed(node.index, replica::TimerFired{}); });
+                       }},
+      in_turns, node.config.random_seed);
   talk_.started(index);
   const auto view = node.replica->view(then);
   note(name(index) + " starts at log position " + std::to_string(view.log_position) + ", state " +
@@ -282,7 +282,7 @@ void Cluster::look(Node& node) {
 }
 
 // The order of the effects is part of the interface of the core.
-bool Cluster::perform(Node& node, Effects& effects, const std::vector<DoorAnswer>& door) {
+bool Cluster::perform(Node& node, Effects& effects, const std::vector<RedisAnswer>& door) {
   std::ranges::move(effects.traced, std::back_inserter(node.traced));
   if (!commit(node, effects) || !answer(node, effects, door) || !talk(node, effects)) {
     return false;
@@ -318,7 +318,7 @@ bool Cluster::commit(Node& node, const Effects& effects) {
   return !effects.sync_first || sync(node);
 }
 
-bool Cluster::answer(Node& node, const Effects& effects, const std::vector<DoorAnswer>& door) {
+bool Cluster::answer(Node& node, const Effects& effects, const std::vector<RedisAnswer>& door) {
   for (const auto& event : effects.events) {
     note(name(node.index) + " says: " + event.text);
   }
@@ -444,7 +444,7 @@ replica::RequestId Cluster::request(std::size_t index, wire::Request request, On
   judge_.requested(index, id, request, this->expiry(index));
   count_waiting(*nodes_[index], request);
   waiting_[id] = {index, now_us(), std::move(what), std::move(done)};
-  if (!is_door(request)) {
+  if (!is_redis(request)) {
     std::string trace = request.trace ? request.trace->traceparent : std::string();
     feed(index, replica::ClientRequest{id, std::move(request), std::move(trace)});
     return id;
@@ -471,7 +471,7 @@ void Cluster::give_up(std::size_t index, replica::RequestId id) {
 void Cluster::count_waiting(const Node& node, const wire::Request& request) {
   const replica::KeyLocks& locks = node.replica->locks();
   const bool waits =
-      is_door(request)
+      is_redis(request)
           ? node.door->writes_locked_key(request)
           : locks.any() && std::ranges::any_of(request.commands, [&](const wire::Command& command) {
               return wire::is_write(command.code) &&

@@ -135,7 +135,7 @@ class Cluster final : private Endpoints {
     NodeClock clock;
     FaultyStore disk;
     std::unique_ptr<replica::Replica> replica;  // null while the node is down
-    std::unique_ptr<Door> door;                 // for Redis clients; null while the node is down
+    std::unique_ptr<RedisPort> door;            // for Redis clients; null while the node is down
     std::uint64_t lifetime = 0;                 // events of earlier lifetimes are ignored
     std::uint64_t monotonic_offset_us = 0;
     bool tick_pending = false;
@@ -180,9 +180,9 @@ class Cluster final : private Endpoints {
   void tick(Node& node);
   void look(Node& node);
   // These functions return false if the node has crashed meanwhile.
-  bool perform(Node& node, replica::Effects& effects, const std::vector<DoorAnswer>& door);
+  bool perform(Node& node, replica::Effects& effects, const std::vector<RedisAnswer>& door);
   bool commit(Node& node, const replica::Effects& effects);
-  bool answer(Node& node, const replica::Effects& effects, const std::vector<DoorAnswer>& door);
+  bool answer(Node& node, const replica::Effects& effects, const std::vector<RedisAnswer>& door);
   bool tell(Node& node, replica::RequestId id, const wire::Response& response);
   void count_waiting(const Node& node, const wire::Request& request);
   void count_waiting(const Node& node, const wire::PeerMessage& message);

@@ -158,8 +158,8 @@ std::string CommandMix::score() {
 Command CommandMix::break_record() {
   const bool raises = random_.chance(0.5);
   const std::string record = std::to_string(20 + ++records_);
-  return door_command(Words{"ZADD", key_for(ObjectType::sorted_set), raises ? "GT" : "LT",
-                            raises ? record : "-" + record, raises ? "m0" : "m1"});
+  return redis_command(Words{"ZADD", key_for(ObjectType::sorted_set), raises ? "GT" : "LT",
+                             raises ? record : "-" + record, raises ? "m0" : "m1"});
 }
 
 Command CommandMix::add_scores() {
@@ -186,7 +186,7 @@ Command CommandMix::add_scores() {
     words.push_back(score());
     words.push_back(member(words[1]));
   }
-  return door_command(std::move(words));
+  return redis_command(std::move(words));
 }
 
 // Most deadlines come while other clients still write.
@@ -209,7 +209,7 @@ Command CommandMix::expire() {
   if (random_.chance(0.3)) {
     words.emplace_back(one_of({"NX", "XX", "GT", "LT"}));
   }
-  return door_command(std::move(words));
+  return redis_command(std::move(words));
 }
 
 Command CommandMix::set_with_options() {
@@ -223,7 +223,7 @@ Command CommandMix::set_with_options() {
   } else if (random_.chance(0.4)) {
     words.emplace_back("KEEPTTL");
   }
-  return door_command(std::move(words));
+  return redis_command(std::move(words));
 }
 
 // Adds so many items that the command is long under small limits, and is written in parts.
@@ -237,7 +237,7 @@ Command CommandMix::many_items() {
       words.push_back(word());
     }
   }
-  return door_command(std::move(words));
+  return redis_command(std::move(words));
 }
 
 Command CommandMix::change_list() {
@@ -250,28 +250,29 @@ Command CommandMix::change_list() {
       while (random_.chance(0.5)) {
         words.push_back(element());
       }
-      return door_command(std::move(words));
+      return redis_command(std::move(words));
     }
     case 3:
     case 4:
     case 5:
     case 6:
-      return door_command(Words{one_of({"LPUSH", "RPUSH"}), key, element()});
+      return redis_command(Words{one_of({"LPUSH", "RPUSH"}), key, element()});
     case 7:
     case 8:
     case 9:
-      return door_command(Words{one_of({"LPOP", "RPOP"}), key});
+      return redis_command(Words{one_of({"LPOP", "RPOP"}), key});
     case 10:
-      return door_command(Words{"LSET", key, one_of({"0", "1", "-1"}), element()});
+      return redis_command(Words{"LSET", key, one_of({"0", "1", "-1"}), element()});
     case 11:
     case 12:
-      return door_command(Words{"LINSERT", key, one_of({"BEFORE", "AFTER"}), element(), element()});
+      return redis_command(
+          Words{"LINSERT", key, one_of({"BEFORE", "AFTER"}), element(), element()});
     case 13:
-      return door_command(Words{"LREM", key, "0", element()});
+      return redis_command(Words{"LREM", key, "0", element()});
     case 14:
-      return door_command(Words{"LTRIM", key, "0", one_of({"1", "4", "9"})});
+      return redis_command(Words{"LTRIM", key, "0", one_of({"1", "4", "9"})});
     default:
-      return door_command(Words{"RPOPLPUSH", key, key});
+      return redis_command(Words{"RPOPLPUSH", key, key});
   }
 }
 
@@ -286,28 +287,28 @@ Command CommandMix::change_stream() {
   switch (random_.below(18)) {
     case 0:
     case 1:
-      return door_command(Words{"XDEL", key, small_id(), small_id()});
+      return redis_command(Words{"XDEL", key, small_id(), small_id()});
     case 10:
     case 11:
-      return door_command(Words{"XGROUP", "CREATE", key, "g", "0", "MKSTREAM"});
+      return redis_command(Words{"XGROUP", "CREATE", key, "g", "0", "MKSTREAM"});
     case 12:
-      return door_command(random_.chance(0.3) ? Words{"XGROUP", "DESTROY", key, "g"}
-                                              : Words{"XACK", key, "g", small_id(), small_id()});
+      return redis_command(random_.chance(0.3) ? Words{"XGROUP", "DESTROY", key, "g"}
+                                               : Words{"XACK", key, "g", small_id(), small_id()});
     case 13:
     case 14:
     case 15:
     case 16:
     case 17:
-      return door_command(Words{"XREADGROUP", "GROUP", "g", one_of({"c", "d"}), "COUNT",
-                                one_of({"1", "2", "9"}), "STREAMS", key, ">"});
+      return redis_command(Words{"XREADGROUP", "GROUP", "g", one_of({"c", "d"}), "COUNT",
+                                 one_of({"1", "2", "9"}), "STREAMS", key, ">"});
     case 2:
-      return door_command(Words{"XTRIM", key, "MAXLEN", one_of({"0", "1", "3"})});
+      return redis_command(Words{"XTRIM", key, "MAXLEN", one_of({"0", "1", "3"})});
     case 3:
-      return door_command(Words{"XADD", key, "MAXLEN", one_of({"0", "2", "4"}), id, "f", word()});
+      return redis_command(Words{"XADD", key, "MAXLEN", one_of({"0", "2", "4"}), id, "f", word()});
     case 4:
-      return door_command(Words{"XADD", key, id, "f", word(), "g", word()});
+      return redis_command(Words{"XADD", key, id, "f", word(), "g", word()});
     default:
-      return door_command(Words{"XADD", key, id, "f", element()});
+      return redis_command(Words{"XADD", key, id, "f", element()});
   }
 }
 
@@ -315,7 +316,7 @@ Command CommandMix::change_stream() {
 Command CommandMix::count_in() {
   const std::string key = key_for(ObjectType::hyperloglog);
   if (random_.chance(0.2)) {
-    return door_command(Words{"PFMERGE", key, key_for(ObjectType::hyperloglog)});
+    return redis_command(Words{"PFMERGE", key, key_for(ObjectType::hyperloglog)});
   }
   Words words{"PFADD", key, element()};
   if (random_.chance(0.1)) {
@@ -324,13 +325,13 @@ Command CommandMix::count_in() {
       words.push_back("visitor" + std::to_string(i));
     }
   }
-  return door_command(std::move(words));
+  return redis_command(std::move(words));
 }
 
 Command CommandMix::door_write() {
   const std::uint64_t dice = random_.below(318);
   if (dice >= 310) {
-    return door_command(Words{"SCRIPT", "LOAD", script_of_commands});
+    return redis_command(Words{"SCRIPT", "LOAD", script_of_commands});
   }
   if (dice >= 285) {
     return change_stream();
@@ -345,111 +346,111 @@ Command CommandMix::door_write() {
     return many_items();
   }
   if (dice >= 206) {
-    return door_command(Words{"ZREMRANGEBYRANK", scores_key(), "0", one_of({"0", "2", "9"})});
+    return redis_command(Words{"ZREMRANGEBYRANK", scores_key(), "0", one_of({"0", "2", "9"})});
   }
   if (dice >= 200) {
-    return door_command(Words{"SUNIONSTORE", key_for(ObjectType::set), key_for(ObjectType::set),
-                              key_for(ObjectType::set)});
+    return redis_command(Words{"SUNIONSTORE", key_for(ObjectType::set), key_for(ObjectType::set),
+                               key_for(ObjectType::set)});
   }
   if (dice < 40) {
     return add_scores();
   }
   if (dice < 60) {
     const std::string key = scores_key();
-    return door_command(Words{"ZINCRBY", key, score(), member(key)});
+    return redis_command(Words{"ZINCRBY", key, score(), member(key)});
   }
   if (dice < 74) {
     const std::string key = scores_key();
-    return door_command(Words{"ZREM", key, member(key), member(key)});
+    return redis_command(Words{"ZREM", key, member(key), member(key)});
   }
   if (dice < 80) {
-    return door_command(Words{"ZPOPMIN", scores_key()});
+    return redis_command(Words{"ZPOPMIN", scores_key()});
   }
   if (dice < 124) {
     return expire();
   }
   if (dice < 132) {
-    return door_command(Words{"PERSIST", any_key()});
+    return redis_command(Words{"PERSIST", any_key()});
   }
   if (dice < 154) {
     return set_with_options();
   }
   if (dice < 162) {
-    return door_command(Words{"INCRBY", key_for(ObjectType::string), std::to_string(delta())});
+    return redis_command(Words{"INCRBY", key_for(ObjectType::string), std::to_string(delta())});
   }
   if (dice < 172) {
-    return door_command(
+    return redis_command(
         Words{one_of({"SADD", "SADD", "SREM"}), key_for(ObjectType::set), element(), element()});
   }
   if (dice < 178) {
-    return door_command(Words{"HSET", key_for(ObjectType::hash), field(), word()});
+    return redis_command(Words{"HSET", key_for(ObjectType::hash), field(), word()});
   }
   if (dice < 184) {
-    return door_command(
+    return redis_command(
         Words{"HINCRBY", key_for(ObjectType::hash), field(), std::to_string(delta())});
   }
   if (dice < 187) {
-    return door_command(Words{"HDEL", key_for(ObjectType::hash), field(), field()});
+    return redis_command(Words{"HDEL", key_for(ObjectType::hash), field(), field()});
   }
   if (dice < 199) {
-    return door_command(Words{"DEL", random_.chance(0.2) ? scores_key() : any_key()});
+    return redis_command(Words{"DEL", random_.chance(0.2) ? scores_key() : any_key()});
   }
-  return door_command(Words{one_of({"FLUSHDB", "FLUSHALL"})});
+  return redis_command(Words{one_of({"FLUSHDB", "FLUSHALL"})});
 }
 
 Command CommandMix::door_read() {
   switch (random_.below(23)) {
     case 21:
     case 22:
-      return door_command(
+      return redis_command(
           random_.chance(0.6) ? Words{"XRANGE", key_for(ObjectType::stream), "-", "+"}
           : random_.chance(0.5)
               ? Words{"XREVRANGE", key_for(ObjectType::stream), "+", "-", "COUNT", "1"}
           : random_.chance(0.5) ? Words{"XPENDING", key_for(ObjectType::stream), "g"}
                                 : Words{"XLEN", key_for(ObjectType::stream)});
     case 20:
-      return door_command(Words{"PFCOUNT", key_for(ObjectType::hyperloglog)});
+      return redis_command(Words{"PFCOUNT", key_for(ObjectType::hyperloglog)});
     case 16:
     case 17:
     case 18:
-      return door_command(Words{"LRANGE", key_for(ObjectType::list), "0", "-1"});
+      return redis_command(Words{"LRANGE", key_for(ObjectType::list), "0", "-1"});
     case 19:
-      return random_.chance(0.5) ? door_command(Words{"LLEN", key_for(ObjectType::list)})
-                                 : door_command(Words{"LINDEX", key_for(ObjectType::list),
-                                                      one_of({"0", "1", "-1"})});
+      return random_.chance(0.5) ? redis_command(Words{"LLEN", key_for(ObjectType::list)})
+                                 : redis_command(Words{"LINDEX", key_for(ObjectType::list),
+                                                       one_of({"0", "1", "-1"})});
     case 14:
     case 15:
-      return door_command(Words{"SUNION", key_for(ObjectType::set), key_for(ObjectType::set)});
+      return redis_command(Words{"SUNION", key_for(ObjectType::set), key_for(ObjectType::set)});
     case 0:
     case 1:
-      return door_command(Words{"ZRANGE", scores_key(), "0", "-1", "WITHSCORES"});
+      return redis_command(Words{"ZRANGE", scores_key(), "0", "-1", "WITHSCORES"});
     case 2: {
       const std::string key = scores_key();
-      return door_command(Words{"ZSCORE", key, member(key)});
+      return redis_command(Words{"ZSCORE", key, member(key)});
     }
     case 3: {
       const std::string key = scores_key();
-      return door_command(Words{"ZRANK", key, member(key)});
+      return redis_command(Words{"ZRANK", key, member(key)});
     }
     case 4:
-      return door_command(Words{"ZCARD", scores_key()});
+      return redis_command(Words{"ZCARD", scores_key()});
     case 5:
     case 6:
-      return door_command(Words{"PTTL", any_key()});
+      return redis_command(Words{"PTTL", any_key()});
     case 7:
-      return door_command(Words{"PEXPIRETIME", any_key()});
+      return redis_command(Words{"PEXPIRETIME", any_key()});
     case 8:
-      return door_command(Words{"GET", key_for(ObjectType::string)});
+      return redis_command(Words{"GET", key_for(ObjectType::string)});
     case 9:
-      return door_command(Words{"DBSIZE"});
+      return redis_command(Words{"DBSIZE"});
     case 10:
-      return door_command(Words{one_of({"SMEMBERS", "SCARD"}), key_for(ObjectType::set)});
+      return redis_command(Words{one_of({"SMEMBERS", "SCARD"}), key_for(ObjectType::set)});
     case 11:
-      return door_command(Words{one_of({"HGETALL", "HLEN"}), key_for(ObjectType::hash)});
+      return redis_command(Words{one_of({"HGETALL", "HLEN"}), key_for(ObjectType::hash)});
     case 12:
-      return door_command(Words{"EXISTS", any_key()});
+      return redis_command(Words{"EXISTS", any_key()});
     default:
-      return door_command(Words{"TYPE", any_key()});
+      return redis_command(Words{"TYPE", any_key()});
   }
 }
 

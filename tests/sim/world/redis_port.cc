@@ -186,9 +186,9 @@ void sort_reply(const Words& words, Result& result) {
 
 // A long command that takes its turns after random pauses. Most pauses are short; some are so long
 // that other clients do much in between.
-class Door::LongCommand final : public FiberCommand {
+class RedisPort::LongCommand final : public FiberCommand {
  public:
-  LongCommand(Door& door, CommandFn work, Clock clock, const Pace& pace)
+  LongCommand(RedisPort& door, CommandFn work, Clock clock, const Pace& pace)
       : FiberCommand(std::move(work), std::move(clock), pace,
                      [&door, most = door.in_turns_->is_steady ? 4 : door.random_.between(2, 40)] {
                        return static_cast<std::size_t>(door.random_.between(1, most));
@@ -230,15 +230,15 @@ class Door::LongCommand final : public FiberCommand {
     door_.shell_.wake(delay_us);
   }
 
-  Door& door_;
+  RedisPort& door_;
   std::shared_ptr<LongRun> run_;
   std::uint64_t pause_us_;
   std::uint64_t due_us_ = 0;
 };
 
-class Door::Node final : public resp::Backend {
+class RedisPort::Node final : public resp::Backend {
  public:
-  explicit Node(Door& door) : door_(door), server_(*this, options(door)) {}
+  explicit Node(RedisPort& door) : door_(door), server_(*this, options(door)) {}
 
   [[nodiscard]] resp::Server& server() { return server_; }
 
@@ -278,7 +278,7 @@ class Door::Node final : public resp::Backend {
   void shut_down() override {}
 
  private:
-  static resp::Options options(Door& door) {
+  static resp::Options options(RedisPort& door) {
     resp::Options options;
     if (door.in_turns_) {
       options.long_cells = door.in_turns_->long_cells;
@@ -291,20 +291,20 @@ class Door::Node final : public resp::Backend {
     return options;
   }
 
-  Door& door_;
+  RedisPort& door_;
   resp::Server server_;
   std::multimap<std::uint64_t, std::function<void()>> fetches_;  // by the time when they end
   std::uint64_t wake_us_ = 0;                                    // the earliest requested time
 };
 
-struct Door::Connection {
+struct RedisPort::Connection {
   explicit Connection(resp::Server& server) : session(server, "client", "node") {}
   resp::Session session;
   std::uint8_t db = 0;
 };
 
-Door::Door(replica::Replica& replica, Shell shell, const std::optional<InTurns>& in_turns,
-           std::uint64_t seed)
+RedisPort::RedisPort(replica::Replica& replica, Shell shell, const std::optional<InTurns>& in_turns,
+                     std::uint64_t seed)
     : replica_(replica),
       self_(replica.view(shell.now()).origin),
       shell_(std::move(shell)),
@@ -312,9 +312,9 @@ Door::Door(replica::Replica& replica, Shell shell, const std::optional<InTurns>&
       random_(seed),
       node_(std::make_unique<Node>(*this)) {}
 
-Door::~Door() = default;
+RedisPort::~RedisPort() = default;
 
-void Door::ask(replica::RequestId id, const wire::Request& request) {
+void RedisPort::ask(replica::RequestId id, const wire::Request& request) {
   bury();
   auto connection = request.id == 0 ? nullptr : kept_[request.id];
   if (connection == nullptr) {
@@ -352,7 +352,7 @@ void Door::ask(replica::RequestId id, const wire::Request& request) {
 }
 
 // The comparison of nodes at the end of a seed only reads, and must not need the script.
-bool Door::fits_a_script(const wire::Request& request) const {
+bool RedisPort::fits_a_script(const wire::Request& request) const {
   bool writes = false;
   for (const wire::Command& command : request.commands) {
     const resp::Command* known = node_->server().registry().find(command.args.front());
@@ -365,7 +365,7 @@ bool Door::fits_a_script(const wire::Request& request) const {
 }
 
 // A read ends with its client. A write goes on.
-void Door::give_up(replica::RequestId id) {
+void RedisPort::give_up(replica::RequestId id) {
   if (const auto pending = pending_.find(id); pending != pending_.end()) {
     if (pending->second.run != nullptr) {
       pending->second.run->abandoned = true;
@@ -376,11 +376,11 @@ void Door::give_up(replica::RequestId id) {
   }
 }
 
-void Door::bury() {
+void RedisPort::bury() {
   std::erase_if(graveyard_, [](const auto& one) { return !one->session.works(); });
 }
 
-void Door::resume() {
+void RedisPort::resume() {
   bury();
   for (auto& [id, pending] : pending_) {
     pending.before = own();
@@ -393,7 +393,7 @@ void Door::resume() {
 
 // Registers the one session that has begun a long command since the last call. A script may begin
 // again.
-std::shared_ptr<LongRun> Door::begin_long() {
+std::shared_ptr<LongRun> RedisPort::begin_long() {
   auto run = std::make_shared<LongRun>();
   run->begun_at = replica_.applied();
   run->times.push_back({replica_.expiry_ms(shell_.now()), replica_.deadline_offsets()});
@@ -408,9 +408,9 @@ std::shared_ptr<LongRun> Door::begin_long() {
   return run;
 }
 
-void Door::wrote_part(const std::shared_ptr<LongRun>& run) {
+void RedisPort::wrote_part(const std::shared_ptr<LongRun>& run) {
   ++run->parts;
-  DoorAnswer part;
+  RedisAnswer part;
   part.id = run->id;
   part.response.token = replica_.applied();
   part.before = run->before;
@@ -419,18 +419,18 @@ void Door::wrote_part(const std::shared_ptr<LongRun>& run) {
   answers_.push_back(std::move(part));
 }
 
-bool Door::works() const {
+bool RedisPort::works() const {
   return std::ranges::any_of(
              pending_, [](const auto& one) { return one.second.connection->session.works(); }) ||
          std::ranges::any_of(graveyard_, [](const auto& one) { return one->session.works(); });
 }
 
-bool Door::works_for(replica::RequestId id) const {
+bool RedisPort::works_for(replica::RequestId id) const {
   const auto pending = pending_.find(id);
   return pending != pending_.end() && pending->second.connection->session.works();
 }
 
-bool Door::writes_locked_key(const wire::Request& request) const {
+bool RedisPort::writes_locked_key(const wire::Request& request) const {
   const replica::KeyLocks& locks = replica_.locks();
   return locks.any() && std::ranges::any_of(request.commands, [&](const wire::Command& command) {
            const std::vector<std::string_view> words(command.args.begin(), command.args.end());
@@ -444,7 +444,7 @@ bool Door::writes_locked_key(const wire::Request& request) const {
          });
 }
 
-void Door::look() {
+void RedisPort::look() {
   for (auto it = pending_.begin(); it != pending_.end();) {
     PendingRequest& pending = it->second;
     Replies replies(pending.connection->session.output());
@@ -462,7 +462,7 @@ void Door::look() {
     for (std::size_t i = 0; i < std::min(results->size(), pending.commands.size()); ++i) {
       sort_reply(pending.commands[i].args, (*results)[i]);
     }
-    DoorAnswer answer;
+    RedisAnswer answer;
     answer.id = it->first;
     answer.response.token = replica_.applied();
     answer.response.results = std::move(*results);
@@ -480,6 +480,6 @@ void Door::look() {
   }
 }
 
-std::vector<DoorAnswer> Door::take_answers() { return std::exchange(answers_, {}); }
+std::vector<RedisAnswer> RedisPort::take_answers() { return std::exchange(answers_, {}); }
 
 }  // namespace starling::sim

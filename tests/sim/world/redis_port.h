@@ -38,7 +38,7 @@ struct LongRun {
 };
 
 // The answer to a request. It must not leave the node before the record of its tick is committed.
-struct DoorAnswer {
+struct RedisAnswer {
   replica::RequestId id = 0;
   wire::Response response;   // its token is V right after the request
   std::uint64_t before = 0;  // own ops before the request; if the token has more, it wrote
@@ -50,24 +50,24 @@ struct DoorAnswer {
 
 // Requests with several commands become MULTI and EXEC, or a script. A request with an id uses the
 // connection of that number, which stays open. Others use a new connection.
-class Door {
+class RedisPort {
  public:
   struct Shell {
     std::function<replica::Now()> now;
     std::function<void(std::uint64_t delay_us)> wake;  // calls `resume` after this time
   };
   // `in_turns` must outlive the door. If it is empty, no command runs cooperatively.
-  Door(replica::Replica& replica, Shell shell, const std::optional<InTurns>& in_turns,
-       std::uint64_t seed);
-  ~Door();
-  Door(const Door&) = delete;
-  Door& operator=(const Door&) = delete;
+  RedisPort(replica::Replica& replica, Shell shell, const std::optional<InTurns>& in_turns,
+            std::uint64_t seed);
+  ~RedisPort();
+  RedisPort(const RedisPort&) = delete;
+  RedisPort& operator=(const RedisPort&) = delete;
 
   void ask(replica::RequestId id, const wire::Request& request);
   void give_up(replica::RequestId id);
   // Resumes sessions that wait for memory or for their turn.
   void resume();
-  [[nodiscard]] std::vector<DoorAnswer> take_answers();
+  [[nodiscard]] std::vector<RedisAnswer> take_answers();
   // True if the request writes a key that a long command has locked.
   [[nodiscard]] bool writes_locked_key(const wire::Request& request) const;
   [[nodiscard]] bool works() const;  // true while a long command runs
@@ -102,7 +102,7 @@ class Door {
   std::map<std::uint64_t, std::shared_ptr<Connection>> kept_;
   std::map<replica::RequestId, PendingRequest> pending_;
   std::vector<std::shared_ptr<Connection>> graveyard_;  // may still have a running command
-  std::vector<DoorAnswer> answers_;
+  std::vector<RedisAnswer> answers_;
 };
 
 }  // namespace starling::sim
