@@ -40,5 +40,5 @@ set_source_files_properties(report.cc PROPERTIES
 starling_executable(bench_crdt SOURCES crdt_bench.cc DEPS starling_crdt lib::benchmark)
 starling_executable(bench_cells SOURCES cells_bench.cc DEPS starling_replica lib::benchmark)
 starling_executable(bench_replica SOURCES replica_bench.cc DEPS starling_replica lib::benchmark)
-starling_executable(bench_door SOURCES door_bench.cc application_workloads.cc resp.cc workloads.cc DEPS starling_resp lib::benchmark lib::fmt)
+starling_executable(bench_door SOURCES door_bench.cc application_workloads.cc resp.cc workloads.cc DEPS starling_resp starling_wire lib::benchmark lib::fmt)
 starling_executable(bench_keyspace SOURCES keyspace_bench.cc DEPS starling_replica starling_rocksdb lib::benchmark)

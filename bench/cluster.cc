@@ -119,12 +119,14 @@ std::chrono::steady_clock::time_point wait_for_text(RespConnection& connection,
                                                     std::chrono::minutes patience) {
   const auto end = std::chrono::steady_clock::now() + patience;
   for (;;) {
-    const RespReply reply = connection.ask(words);
+    const resp::Reply reply = connection.ask(words);
     if (reply.is_error() && !reply.text.starts_with("LOADING")) {  // a new replica of Redis
       throw Failure(fmt::format("a server refused {}: {}", words.front(), reply.text));
     }
     const auto now = std::chrono::steady_clock::now();
-    if (reply.kind != '_' && reply.text == wanted) {
+    using Kind = resp::Reply::Kind;
+    if (reply.kind == Kind::integer ? std::to_string(reply.integer) == wanted
+                                    : reply.kind == Kind::text && reply.text == wanted) {
       return now;
     }
     if (now > end) {

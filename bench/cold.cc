@@ -125,7 +125,7 @@ Report run_cold(const Context& context, const ColdOptions& options) {
   const double copy_s = seconds_to_copy_state(context, first);
   first.start();
   first.settle(5min);
-  const std::int64_t keys = RespConnection::open(first.port()).must({"DBSIZE"}).number;
+  const std::int64_t keys = RespConnection::open(first.port()).must({"DBSIZE"}).integer;
   say_progress(fmt::format("a new member gets {} keys", keys));
   Server member(context.nursery, node("b", first.peer_door()));
   const double join_s = seconds_to_join(member, first);

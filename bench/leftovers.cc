@@ -33,7 +33,7 @@ struct LeftoversOptions {
 void wait_until_empty(Cluster& cluster, std::int64_t keys_left) {
   const auto until = std::chrono::steady_clock::now() + 2min;
   constexpr std::int64_t mark = 1;  // `converge` leaves one key of its own
-  while (cluster.connection(0).must({"DBSIZE"}).number > keys_left + mark) {
+  while (cluster.connection(0).must({"DBSIZE"}).integer > keys_left + mark) {
     if (std::chrono::steady_clock::now() > until) {
       throw Failure("keys whose time is over are still there after two minutes");
     }

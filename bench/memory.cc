@@ -114,8 +114,8 @@ void rewrite_files(const Server& server) {
 
 // A read that finds nothing unpacks nothing, and would give a figure that is too good.
 void read_some(RespConnection& connection, const std::vector<std::string_view>& words) {
-  const RespReply reply = connection.must(words);
-  if (reply.parts.empty() || reply.parts.front().kind == '_') {
+  const resp::Reply reply = connection.must(words);
+  if (reply.parts.empty() || reply.parts.front().kind == resp::Reply::Kind::nil) {
     throw Failure(fmt::format("{} {} finds no data after the load", words[0], words[1]));
   }
 }

@@ -15,6 +15,7 @@
 #include <fmt/ranges.h>
 
 #include "bench/failure.h"
+#include "wire/text/utf8.h"
 
 namespace starling::bench {
 namespace {
@@ -55,23 +56,17 @@ std::string html_text(std::string_view text) {
   return safe;
 }
 
-// Counts characters, not bytes: µ has two bytes.
-std::size_t width_of(std::string_view text) {
-  return static_cast<std::size_t>(std::ranges::count_if(
-      text, [](char c) { return (static_cast<unsigned char>(c) & 0xC0u) != 0x80u; }));
-}
-
 std::string padded_cell(const std::string& text, std::size_t width, bool left) {
-  const std::string space(width - std::min(width, width_of(text)), ' ');
+  const std::string space(width - std::min(width, utf8_length(text)), ' ');
   return left ? text + space : space + text;
 }
 
 void print_table(const Table& table) {
   std::vector<std::size_t> widths;
   for (std::size_t i = 0; i < table.columns.size(); ++i) {
-    std::size_t width = width_of(table.columns[i]);
+    std::size_t width = utf8_length(table.columns[i]);
     for (const auto& row : table.rows) {
-      width = std::max(width, width_of(row[i]));
+      width = std::max(width, utf8_length(row[i]));
     }
     widths.push_back(width);
   }
@@ -114,7 +109,7 @@ std::string legend(const std::vector<std::string>& names, double x, double y) {
     svg += fmt::format(
         R"(<rect x="{:.0f}" y="{:.0f}" width="12" height="12" fill="{}"/><text x="{:.0f}" y="{:.0f}">{}</text>)",
         x, y - 10, colour(i), x + 17, y, html_text(names[i]));
-    x += 40 + 7.5 * static_cast<double>(width_of(names[i]));
+    x += 40 + 7.5 * static_cast<double>(utf8_length(names[i]));
   }
   return svg;
 }

@@ -1,7 +1,6 @@
 #include "bench/resp.h"
 
 #include <array>
-#include <cstdlib>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <sys/socket.h>
@@ -94,69 +93,39 @@ RespConnection::~RespConnection() {
 }
 
 RespConnection::RespConnection(RespConnection&& other) noexcept
-    : socket_(std::exchange(other.socket_, -1)),
-      buffer_(std::move(other.buffer_)),
-      at_(std::exchange(other.at_, 0)) {}
+    : socket_(std::exchange(other.socket_, -1)), buffer_(std::move(other.buffer_)) {}
 
-RespReply RespConnection::ask(const std::vector<std::string_view>& words) {
+resp::Reply RespConnection::ask(const std::vector<std::string_view>& words) {
   std::string request;
   append_command(request, words);
   send_all(socket_, request);
   return read_reply();
 }
 
-RespReply RespConnection::must(const std::vector<std::string_view>& words) {
-  RespReply reply = ask(words);
+resp::Reply RespConnection::must(const std::vector<std::string_view>& words) {
+  resp::Reply reply = ask(words);
   if (reply.is_error()) {
     throw Failure(fmt::format("a server refused {}: {}", words.front(), reply.text));
   }
   return reply;
 }
 
-RespReply RespConnection::read_reply() {
-  const std::string line = read_line();
-  RespReply reply;
-  reply.kind = line.empty() ? '-' : line.front();
-  reply.text = line.empty() ? line : line.substr(1);
-  reply.number = std::strtoll(reply.text.c_str(), nullptr, 10);
-  if (reply.kind == '$' || reply.kind == '*') {
-    if (reply.number < 0) {
-      reply.kind = '_';
-    } else if (reply.kind == '$') {
-      reply.text = read_bytes(static_cast<std::size_t>(reply.number));
-      read_bytes(2);
-    } else {
-      for (std::int64_t i = 0; i < reply.number; ++i) {
-        reply.parts.push_back(read_reply());
-      }
+resp::Reply RespConnection::read_reply() {
+  resp::ReplyParser parser;
+  for (;; read_more()) {
+    std::string_view rest = buffer_;
+    auto reply = parser.parse(rest);
+    buffer_.erase(0, buffer_.size() - rest.size());
+    if (reply) {
+      return std::move(*reply);
+    }
+    if (reply.error() == resp::ReplyError::malformed) {
+      throw Failure("a server sent a malformed reply");
     }
   }
-  return reply;
-}
-
-std::string RespConnection::read_line() {
-  for (;;) {
-    const auto end = buffer_.find("\r\n", at_);
-    if (end != std::string::npos) {
-      std::string line = buffer_.substr(at_, end - at_);
-      at_ = end + 2;
-      return line;
-    }
-    read_more();
-  }
-}
-
-std::string RespConnection::read_bytes(std::size_t count) {
-  while (buffer_.size() - at_ < count) {
-    read_more();
-  }
-  std::string bytes = buffer_.substr(at_, count);
-  at_ += count;
-  return bytes;
 }
 
 void RespConnection::read_more() {
-  buffer_.erase(0, std::exchange(at_, 0));
   std::array<char, 65536> part{};
   const ssize_t got = ::recv(socket_, part.data(), part.size(), 0);
   if (got <= 0) {
@@ -188,8 +157,8 @@ std::string http_body(std::uint16_t port, std::string_view path) {
 }
 
 bool has_command(RespConnection& connection, std::string_view name) {
-  const RespReply reply = connection.must({"COMMAND", "INFO", name});
-  return reply.parts.size() == 1 && reply.parts.front().kind == '*';
+  const resp::Reply reply = connection.must({"COMMAND", "INFO", name});
+  return reply.parts.size() == 1 && reply.parts.front().kind == resp::Reply::Kind::list;
 }
 
 }  // namespace starling::bench

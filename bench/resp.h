@@ -8,15 +8,9 @@
 #include <string_view>
 #include <vector>
 
-namespace starling::bench {
+#include "wire/resp/reply_parser.h"
 
-struct RespReply {
-  char kind = '+';  // the type byte of RESP: + - : $ * or _ for null
-  std::string text{};
-  std::int64_t number = 0;
-  std::vector<RespReply> parts{};
-  [[nodiscard]] bool is_error() const { return kind == '-'; }
-};
+namespace starling::bench {
 
 // Appends `word` to a command, which begins with `append_head` and the number of its words.
 void append_word(std::string& out, std::string_view word);
@@ -35,20 +29,17 @@ class RespConnection {
   RespConnection(const RespConnection&) = delete;
   RespConnection& operator=(const RespConnection&) = delete;
 
-  RespReply ask(const std::vector<std::string_view>& words);
+  resp::Reply ask(const std::vector<std::string_view>& words);
   // The same as `ask`, but throws Failure if the reply is an error.
-  RespReply must(const std::vector<std::string_view>& words);
+  resp::Reply must(const std::vector<std::string_view>& words);
 
  private:
   explicit RespConnection(int socket) : socket_(socket) {}
-  RespReply read_reply();
-  std::string read_line();
-  std::string read_bytes(std::size_t count);
+  resp::Reply read_reply();
   void read_more();
 
   int socket_ = -1;
-  std::string buffer_;
-  std::size_t at_ = 0;  // read position in buffer_
+  std::string buffer_;  // received, but not parsed yet
 };
 
 // Returns a connected socket with TCP_NODELAY, or -1 if no server listens on the port.

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
-#include <charconv>
 #include <chrono>
 #include <deque>
 #include <fcntl.h>
@@ -13,6 +12,7 @@
 #include <sys/prctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
+#include <utility>
 #include <vector>
 
 #include <fmt/format.h>
@@ -20,6 +20,7 @@
 #include "bench/failure.h"
 #include "bench/pace.h"
 #include "bench/resp.h"
+#include "wire/resp/reply_token.h"
 
 namespace starling::bench {
 namespace {
@@ -39,60 +40,51 @@ class ReplyCounter {
   [[nodiscard]] const Whole& feed(std::string_view bytes) {
     whole_.replies = 0;
     whole_.errors.clear();
+    if (!line_.empty()) {
+      const std::size_t size = std::min(bytes.find('\n'), bytes.size() - 1) + 1;
+      count(std::exchange(line_, {}).append(bytes.substr(0, size)));
+      bytes.remove_prefix(size);
+    }
+    count(bytes);
+    return whole_;
+  }
+
+  std::string first_error;
+
+ private:
+  void count(std::string_view bytes) {
     while (!bytes.empty()) {
       if (skip_ > 0) {
         const std::size_t part = std::min(skip_, bytes.size());
         skip_ -= part;
         bytes.remove_prefix(part);
-        if (skip_ == 0) {
-          value_done();
-        }
-        continue;
-      }
-      const auto end = bytes.find('\n');
-      if (end == std::string_view::npos) {
-        line_ += bytes;
-        break;
-      }
-      if (line_.empty()) {
-        line(bytes.substr(0, end));
+      } else if (const auto header = resp::take_header(bytes)) {
+        begin_value(*header);
+      } else if (header.error() == resp::ReplyError::incomplete) {
+        line_ = bytes;
+        return;
       } else {
-        line_ += bytes.substr(0, end);
-        line(line_);
-        line_.clear();
+        throw Failure("a server sent a malformed reply under load");
       }
-      bytes.remove_prefix(end + 1);
+      if (skip_ == 0) {
+        value_done();
+      }
     }
-    return whole_;
   }
 
-  std::uint64_t errors = 0;
-  std::string first_error;
-
- private:
-  void line(std::string_view text) {
-    const char kind = text.empty() ? '-' : text.front();
-    if (kind == '-') {
-      note_error(text);
+  void begin_value(const resp::ReplyToken& header) {
+    if (header.has_body()) {
+      skip_ = static_cast<std::size_t>(header.number) + 2;
+    } else if (header.type == resp::ReplyToken::Type::array) {
+      left_ += static_cast<std::uint64_t>(header.number);
+    } else if (header.type == resp::ReplyToken::Type::error) {
+      note_error(header.text);
     }
-    if (kind != '$' && kind != '*') {
-      value_done();
-      return;
-    }
-    std::int64_t size = 0;
-    std::from_chars(text.data() + 1, text.data() + text.size(), size);
-    if (kind == '$' && size >= 0) {
-      skip_ = static_cast<std::size_t>(size) + 2;
-      return;
-    }
-    left_ += static_cast<std::uint64_t>(std::max<std::int64_t>(size, 0));
-    value_done();
   }
 
   void note_error(std::string_view text) {
-    if (errors++ == 0) {
-      first_error = text;
-      first_error.erase(first_error.find_last_not_of('\r') + 1);
+    if (first_error.empty()) {
+      first_error.append("-").append(text);
     }
     if (whole_.errors.empty() || whole_.errors.back() != whole_.replies) {
       whole_.errors.push_back(whole_.replies);

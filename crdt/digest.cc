@@ -28,15 +28,4 @@ Digest digest_of(const CellKey& key, const CellValue& value) {
   return {hash.high64, hash.low64};
 }
 
-std::string to_hex(const Digest& digest) {
-  constexpr char digits[] = "0123456789abcdef";
-  std::string out;
-  for (const std::uint64_t half : {digest.high, digest.low}) {
-    for (int shift = 60; shift >= 0; shift -= 4) {
-      out.push_back(digits[(half >> shift) & 0xF]);
-    }
-  }
-  return out;
-}
-
 }  // namespace starling

@@ -22,6 +22,4 @@ struct Digest {
 // H128(key without group and bucket, canonical live content); zero for a cell that shows nothing.
 [[nodiscard]] Digest digest_of(const CellKey& key, const CellValue& value);
 
-[[nodiscard]] std::string to_hex(const Digest& digest);  // 32 lower-case digits
-
 }  // namespace starling

@@ -158,7 +158,7 @@ starling_library(starling_replica
     replica/snapshots/state_transfer.cc
     replica/traced_writes.cc
     replica/waiting_requests.cc
-  DEPS starling_crdt starling_storage starling_messages lib::boost_unordered lib::lz4 lib::zstd)
+  DEPS starling_crdt starling_storage starling_messages starling_text lib::boost_unordered lib::lz4 lib::zstd)
 
 # The parts of Redis's protocol that scripts use, too.
 starling_library(starling_replies
@@ -191,7 +191,7 @@ starling_library(starling_scripts
     scripts/sha1.cc
     scripts/shebang.cc
     scripts/values.cc
-  DEPS starling_replies starling_scripts_libraries starling_lua)
+  DEPS starling_replies starling_scripts_libraries starling_lua lib::openssl)
 
 # Redis's protocol: bytes to requests, requests to commands on the core, replies to bytes.
 starling_library(starling_resp
@@ -329,7 +329,7 @@ starling_library(starling_config
     config/text_file.cc
     config/url.cc
     config/address.cc
-  DEPS starling_messages starling_tls lib::cli11 lib::toml)
+  DEPS starling_file starling_messages starling_tls lib::cli11 lib::toml)
 
 # The shell: sockets, disks, clocks and threads.
 starling_library(starling_node

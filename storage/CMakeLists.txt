@@ -17,7 +17,7 @@ starling_library(starling_disk
     disk/segment_log_reading.cc
     disk/segment_log_recovery.cc
     disk/small_file.cc
-  DEPS starling_storage lib::xxhash lib::fmt)
+  DEPS starling_storage starling_file lib::xxhash lib::fmt)
 
 starling_library(starling_rocksdb
   SOURCES

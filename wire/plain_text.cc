@@ -1,33 +1,15 @@
 #include "wire/plain_text.h"
 
-#include <cstdint>
+#include "wire/text/utf8.h"
 
 namespace starling::wire {
 namespace {
 
-// The length of the plain character at the start of `text`; 0 if there is none. Requires text not
-// to be empty.
+// The length of the plain character at the start of `text`; 0 if there is none.
 std::size_t plain_character(std::string_view text) {
-  const auto byte = [&](std::size_t i) { return static_cast<std::uint8_t>(text[i]); };
-  const std::uint8_t first = byte(0);
-  if (first < 0x80) {
-    return first >= 0x20 && first != 0x7F ? 1 : 0;
-  }
-  const std::size_t size = first >= 0xF0 ? 4 : first >= 0xE0 ? 3 : 2;
-  if (first < 0xC2 || first > 0xF4 || text.size() < size) {
-    return 0;
-  }
-  std::uint32_t code = first & (0x7FU >> size);
-  for (std::size_t i = 1; i < size; ++i) {
-    if ((byte(i) & 0xC0) != 0x80) {
-      return 0;
-    }
-    code = (code << 6) | (byte(i) & 0x3FU);
-  }
-  const bool overlong = (size == 3 && code < 0x800) || (size == 4 && code < 0x10000);
-  const bool surrogate = code >= 0xD800 && code <= 0xDFFF;
-  const bool control = code < 0xA0;  // C1, e.g. a terminal's one-byte escape sequences
-  return overlong || surrogate || control || code > 0x10FFFF ? 0 : size;
+  const auto [code, size] = first_utf8_character(text);
+  const bool is_control = code < 0x20 || (code >= 0x7F && code < 0xA0);  // C0, DEL and C1
+  return is_control ? 0 : size;
 }
 
 }  // namespace

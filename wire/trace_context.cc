@@ -1,33 +1,14 @@
 #include "wire/trace_context.h"
 
 #include <algorithm>
-#include <charconv>
 
 #include "crdt/varint.h"
+#include "wire/text/hex.h"
 
 namespace starling::wire {
 namespace {
 
 constexpr std::size_t traceparent_size = 55;
-
-bool is_lower_hex(std::string_view text) {
-  return std::ranges::all_of(
-      text, [](char c) { return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'f'); });
-}
-
-// `hex` has at most 16 digits.
-std::uint64_t from_hex(std::string_view hex) {
-  std::uint64_t number = 0;
-  std::from_chars(hex.data(), hex.data() + hex.size(), number, 16);
-  return number;
-}
-
-void put_hex(std::string& out, std::uint64_t number) {
-  constexpr std::string_view digits = "0123456789abcdef";
-  for (int shift = 60; shift >= 0; shift -= 4) {
-    out.push_back(digits[(number >> shift) & 15]);
-  }
-}
 
 }  // namespace
 
@@ -51,9 +32,9 @@ std::optional<TraceContext> parse_traceparent(std::string_view text) {
     return std::nullopt;
   }
   TraceContext context;
-  context.trace = {from_hex(trace.substr(0, 16)), from_hex(trace.substr(16))};
-  context.span = from_hex(span);
-  context.sampled = (from_hex(flags) & 1) != 0;
+  context.trace = {*read_hex<std::uint64_t>(trace), *read_hex<std::uint64_t>(trace.substr(16))};
+  context.span = *read_hex<std::uint64_t>(span);
+  context.sampled = (*read_hex<std::uint8_t>(flags) & 1) != 0;
   if (context.trace == TraceId{} || context.span == 0) {
     return std::nullopt;
   }
@@ -63,10 +44,10 @@ std::optional<TraceContext> parse_traceparent(std::string_view text) {
 std::string to_traceparent(const TraceContext& context) {
   std::string out = "00-";
   out.reserve(traceparent_size);
-  put_hex(out, context.trace.high);
-  put_hex(out, context.trace.low);
+  append_hex(out, context.trace.high);
+  append_hex(out, context.trace.low);
   out.push_back('-');
-  put_hex(out, context.span);
+  append_hex(out, context.span);
   out.append(context.sampled ? "-01" : "-00");
   return out;
 }

@@ -3,8 +3,6 @@
 #include <array>
 #include <cerrno>
 #include <cstdio>
-#include <cstdlib>
-#include <fcntl.h>
 #include <filesystem>
 #include <memory>
 #include <sys/stat.h>
@@ -12,6 +10,7 @@
 #include <tuple>
 #include <unistd.h>
 
+#include "wire/file/atomic_file.h"
 #include "wire/text/editor_text.h"
 
 namespace starling {
@@ -49,30 +48,22 @@ std::expected<void, std::string> replace_text_file(const std::string& path, std:
   std::error_code is_missing;
   const std::filesystem::path target = std::filesystem::canonical(path, is_missing);
   const std::string real = is_missing ? path : target.string();
-  std::string fresh = real + ".XXXXXX";
-  const int file = ::mkostemp(fresh.data(), O_CLOEXEC);
-  if (file < 0) {
-    return std::unexpected("cannot be written; kvd needs the right to write in its directory: " +
-                           std::generic_category().message(errno));
+  // Several nodes may share the file.
+  auto file = AtomicFile::create(real, real + "." + std::to_string(::getpid()) + ".tmp", 0600);
+  if (!file) {
+    return std::unexpected("cannot be written; kvd needs permission to write in its directory: " +
+                           file.error().message());
   }
   if (struct stat old{}; ::stat(real.c_str(), &old) == 0) {
     // The packaged service is not root, and its filter of system calls ends it at fchown.
     if (::geteuid() == 0 && (old.st_uid != 0 || old.st_gid != ::getegid())) {
-      std::ignore = ::fchown(file, old.st_uid, old.st_gid);
+      std::ignore = ::fchown(file->descriptor(), old.st_uid, old.st_gid);
     }
-    (void)::fchmod(file, mode.value_or(old.st_mode & ACCESSPERMS));
+    (void)::fchmod(file->descriptor(), mode.value_or(old.st_mode & ACCESSPERMS));
   }
-  ssize_t written = 1;
-  while (!text.empty() && (written = ::write(file, text.data(), text.size())) > 0) {
-    text.remove_prefix(static_cast<std::size_t>(written));
-  }
-  const bool is_done =
-      written > 0 && ::fsync(file) == 0 && ::rename(fresh.c_str(), real.c_str()) == 0;
-  const int error = errno;
-  ::close(file);
-  if (!is_done) {
-    (void)::unlink(fresh.c_str());
-    return std::unexpected("cannot be replaced: " + std::generic_category().message(error));
+  const FileResult written = file->append(text);
+  if (const FileResult done = written ? file->commit() : written; !done) {
+    return std::unexpected("cannot be replaced: " + done.error().message());
   }
   return {};
 }

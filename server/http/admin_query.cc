@@ -1,6 +1,8 @@
 #include "server/http/admin_query.h"
 
-#include <charconv>
+#include <algorithm>
+
+#include "wire/text/percent.h"
 
 namespace starling::http {
 
@@ -13,18 +15,9 @@ std::optional<AdminQuery::Kind> query_of(std::string_view path) {
 }
 
 std::string unescape(std::string_view text) {
-  std::string plain;
-  for (std::size_t i = 0; i < text.size(); ++i) {
-    unsigned char byte = 0;
-    if (text[i] == '%' && i + 2 < text.size() &&
-        std::from_chars(&text[i + 1], &text[i + 1] + 2, byte, 16).ptr == &text[i + 1] + 2) {
-      plain += static_cast<char>(byte);
-      i += 2;
-    } else {
-      plain += text[i] == '+' ? ' ' : text[i];
-    }
-  }
-  return plain;
+  std::string spaced(text);
+  std::ranges::replace(spaced, '+', ' ');
+  return percent_decode(spaced).bytes;
 }
 
 }  // namespace starling::http

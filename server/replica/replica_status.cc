@@ -8,6 +8,7 @@
 #include "crdt/varint.h"
 #include "server/replica/base/text_format.h"
 #include "server/replica/replica_impl.h"
+#include "wire/text/hex.h"
 #include "wire/text/json_writer.h"
 
 namespace starling::replica {
@@ -96,7 +97,7 @@ const wire::DigestReply* digest_in(const DigestRound* round, std::uint64_t node)
 std::string version_text(const VersionVector& v) {
   std::string bytes;
   put_version_vector(bytes, v);
-  return to_hex({0, roll_hash(0, bytes)}).substr(16);
+  return to_hex(std::uint64_t{roll_hash(0, bytes)});
 }
 
 void write_readiness(JsonWriter& json, const View& view, const DigestRound* round) {
@@ -163,7 +164,7 @@ bool write_comparison(JsonWriter& json, const wire::DigestReply* own,
   const bool equal_v = own != nullptr && theirs != nullptr && theirs->applied == own->applied;
   const bool agrees = equal_v && theirs->digest == own->digest;
   if (theirs != nullptr) {
-    json.key("digest").value(to_hex(theirs->digest));
+    json.key("digest").value(digest_text(theirs->digest));
   }
   json.key("version_equal").value(equal_v);
   json.key("converged").value(agrees);
@@ -393,7 +394,7 @@ std::string Replica::Impl::status(Now now, const DigestRound* round) const {
   }
   write_progress(json, view);
   if (own != nullptr) {
-    json.key("digest").value(to_hex(own->digest));
+    json.key("digest").value(digest_text(own->digest));
     json.key("cells").value(own->cells);
   }
   json.key("predecessors").begin_array();

@@ -1,7 +1,6 @@
 #include "server/scripts/values.h"
 
 #include <algorithm>
-#include <charconv>
 #include <cmath>
 #include <cstddef>
 #include <cstdint>
@@ -12,6 +11,7 @@
 #include <lua.hpp>
 
 #include "server/scripts/running.h"
+#include "wire/resp/reply_token.h"
 
 namespace starling::scripts {
 namespace {
@@ -32,47 +32,50 @@ class ReplyToLua {
       look_at_time(lua_);
     }
     luaL_checkstack(lua_, 6, "a reply is nested too deeply");
-    const char type = rest_.front();
-    const std::string_view line = take_line();
+    using Type = resp::ReplyToken::Type;
+    const auto [type, text, number] = resp::take_token(rest_).value_or(resp::ReplyToken{});
     switch (type) {
-      case ':':
-        lua_pushnumber(lua_, static_cast<lua_Number>(integer(line)));
+      case Type::nil:
+        lua_pushboolean(lua_, 0);
         return;
-      case '$':
-        push_bulk(integer(line));
+      case Type::integer:
+        lua_pushnumber(lua_, static_cast<lua_Number>(number));
         return;
-      case '*':
-        push_array(integer(line));
+      case Type::bulk:
+        lua_pushlstring(lua_, text.data(), text.size());
         return;
-      case '+':
+      case Type::array:
+        push_array(number);
+        return;
+      case Type::status:
         lua_createtable(lua_, 0, 1);
-        set_field(lua_, "ok", line);
+        set_field(lua_, "ok", text);
         return;
-      case '-':
-        push_error(lua_, line);
+      case Type::error:
+        push_error(lua_, text);
         lua_pushboolean(lua_, 1);
         lua_setfield(lua_, -2, "ignore_error_stats_update");
         return;
-      case '%':
-        push_map(integer(line));
+      case Type::map:
+        push_map(number);
         return;
-      case '~':
-        push_set(integer(line));
+      case Type::set:
+        push_set(number);
         return;
-      case ',':
+      case Type::real:
         lua_createtable(lua_, 0, 1);
-        lua_pushnumber(lua_, std::strtod(std::string(line).c_str(), nullptr));
+        lua_pushnumber(lua_, std::strtod(std::string(text).c_str(), nullptr));
         lua_setfield(lua_, -2, "double");
         return;
-      case '#':
-        lua_pushboolean(lua_, line == "t" ? 1 : 0);
+      case Type::boolean:
+        lua_pushboolean(lua_, text == "t" ? 1 : 0);
         return;
-      case '=':
-        push_verbatim(integer(line));
+      case Type::verbatim:
+        push_verbatim(text);
         return;
-      case '(':
+      case Type::big_number:
         lua_createtable(lua_, 0, 1);
-        set_field(lua_, "big_number", line);
+        set_field(lua_, "big_number", text);
         return;
       default:
         lua_pushnil(lua_);
@@ -81,37 +84,7 @@ class ReplyToLua {
   }
 
  private:
-  // Takes a line and returns it without its type and its end.
-  std::string_view take_line() {
-    const std::size_t end = rest_.find('\r');
-    const std::string_view line = rest_.substr(1, end - 1);
-    rest_.remove_prefix(end + 2);
-    return line;
-  }
-  static std::int64_t integer(std::string_view digits) {
-    std::int64_t value = 0;
-    (void)std::from_chars(digits.data(), digits.data() + digits.size(), value);
-    return value;
-  }
-  std::string_view take_bytes(std::int64_t size) {
-    const std::string_view bytes = rest_.substr(0, static_cast<std::size_t>(size));
-    rest_.remove_prefix(bytes.size() + 2);
-    return bytes;
-  }
-
-  void push_bulk(std::int64_t size) {
-    if (size < 0) {
-      lua_pushboolean(lua_, 0);
-      return;
-    }
-    const std::string_view bytes = take_bytes(size);
-    lua_pushlstring(lua_, bytes.data(), bytes.size());
-  }
   void push_array(std::int64_t count) {
-    if (count < 0) {
-      lua_pushboolean(lua_, 0);
-      return;
-    }
     lua_createtable(lua_, static_cast<int>(count), 0);
     for (int i = 1; i <= count; ++i) {
       push();
@@ -138,8 +111,7 @@ class ReplyToLua {
     }
     lua_setfield(lua_, -2, "set");
   }
-  void push_verbatim(std::int64_t size) {
-    const std::string_view bytes = take_bytes(size);
+  void push_verbatim(std::string_view bytes) {
     constexpr std::size_t format = 3;  // "txt:"
     lua_createtable(lua_, 0, 1);
     lua_createtable(lua_, 0, 2);

@@ -6,6 +6,8 @@
 #include <spdlog/pattern_formatter.h>
 #include <spdlog/sinks/base_sink.h>
 
+#include "wire/text/hex.h"
+
 namespace starling {
 namespace {
 
@@ -42,7 +44,6 @@ spdlog::level::level_enum level_of(Log::Level level) {
 }
 
 std::string quoted(std::string_view text) {
-  constexpr char digits[] = "0123456789abcdef";
   std::string out = "\"";
   for (const char c : text) {
     if (c == '"' || c == '\\') {
@@ -53,10 +54,8 @@ std::string quoted(std::string_view text) {
     } else if (c >= ' ' && c < 0x7F) {
       out += c;
     } else {
-      const auto byte = static_cast<unsigned char>(c);
       out += "\\x";
-      out += digits[byte >> 4];
-      out += digits[byte & 0xF];
+      append_hex(out, static_cast<unsigned char>(c));
     }
   }
   return out += '"';

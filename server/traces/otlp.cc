@@ -8,22 +8,16 @@
 
 #include <nlohmann/json.hpp>
 
+#include "wire/text/hex.h"
 #include "wire/text/json_writer.h"
+#include "wire/text/percent.h"
+#include "wire/text/utf8.h"
 
 namespace starling::traces {
 namespace {
 
 constexpr std::string_view member_key = "starling.member";
 constexpr std::size_t most_pairs = 64;  // of the baggage of one span
-
-void put_hex(std::string& out, std::uint64_t number) {
-  constexpr std::string_view digits = "0123456789abcdef";
-  std::array<char, 16> text{};
-  for (auto digit = text.rbegin(); digit != text.rend(); ++digit, number >>= 4) {
-    *digit = digits[number & 15];
-  }
-  out.append(text.data(), text.size());
-}
 
 // In nanoseconds, as a text.
 void put_time(std::string& out, std::uint64_t us) {
@@ -44,19 +38,8 @@ void add_attribute(JsonWriter& json, std::string_view key, std::string_view valu
 
 // Decodes %20. Bytes that are no UTF-8 afterwards become U+FFFD, as W3C says.
 std::string decoded(std::string_view value) {
-  std::string out;
-  for (std::size_t i = 0; i < value.size(); ++i) {
-    unsigned byte = 0;
-    const char* digits = value.data() + i + 1;
-    if (value[i] == '%' && i + 2 < value.size() &&
-        std::from_chars(digits, digits + 2, byte, 16).ptr == digits + 2) {
-      out.push_back(static_cast<char>(byte));
-      i += 2;
-    } else {
-      out.push_back(value[i]);
-    }
-  }
-  if (std::ranges::all_of(out, [](char c) { return static_cast<unsigned char>(c) < 0x80; })) {
+  std::string out = percent_decode(value).bytes;
+  if (is_utf8(out)) {
     return out;
   }
   const std::string json =
@@ -93,13 +76,13 @@ void put_upper_case(std::string& out, std::string_view name) {
 // Only attributes have texts that must be escaped.
 void put_span(std::string& out, const Span& span) {
   out.append(R"({"traceId":")");
-  put_hex(out, span.trace.high);
-  put_hex(out, span.trace.low);
+  append_hex(out, span.trace.high);
+  append_hex(out, span.trace.low);
   out.append(R"(","spanId":")");
-  put_hex(out, span.id);
+  append_hex(out, span.id);
   if (span.parent != 0) {
     out.append(R"(","parentSpanId":")");
-    put_hex(out, span.parent);
+    append_hex(out, span.parent);
   }
   out.append(R"(","name":")");
   if (span.kind == SpanKind::server) {

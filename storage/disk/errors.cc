@@ -20,8 +20,7 @@ std::string_view restore_log_advice() {
          "continue with what is left of the log: --accept-loss";
 }
 
-StoreError error_from_errno(std::string_view doing, const std::filesystem::path& path) {
-  const int error = errno;
+StoreError error_from_errno(std::string_view doing, const std::filesystem::path& path, int error) {
   std::string what =
       fmt::format("{} {} failed: {}", doing, path.string(), std::generic_category().message(error));
   if (error == EFBIG || error == EMFILE) {

@@ -1,6 +1,7 @@
 // Errors of the files in a data directory.
 #pragma once
 
+#include <cerrno>
 #include <filesystem>
 #include <string>
 #include <string_view>
@@ -16,8 +17,8 @@ namespace starling {
 [[nodiscard]] std::string_view restore_log_advice();
 
 // The error of a system call that has just failed. `doing` names the work, for example "reading".
-[[nodiscard]] StoreError error_from_errno(std::string_view doing,
-                                          const std::filesystem::path& path);
+[[nodiscard]] StoreError error_from_errno(std::string_view doing, const std::filesystem::path& path,
+                                          int error = errno);
 // Reports a full disk if `no_space` is true. Otherwise reports `what` and where to look.
 [[nodiscard]] StoreError io_or_no_space(bool no_space, std::string what);
 [[nodiscard]] StoreError corrupted(std::string what);

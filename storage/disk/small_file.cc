@@ -5,8 +5,20 @@
 #include <unistd.h>
 
 #include "storage/disk/errors.h"
+#include "wire/file/atomic_file.h"
 
 namespace starling {
+namespace {
+
+StoreResult<void> store_result(const FileResult& result, std::string_view doing,
+                               const std::filesystem::path& path) {
+  if (!result) {
+    return std::unexpected(error_from_errno(doing, path, result.error().value()));
+  }
+  return {};
+}
+
+}  // namespace
 
 FileDescriptor::~FileDescriptor() {
   if (fd_ >= 0) {
@@ -89,34 +101,22 @@ StoreResult<void> write_part(const FileDescriptor& file, const std::filesystem::
 
 StoreResult<void> write_small_file(const std::filesystem::path& path, std::string_view bytes,
                                    const std::function<void()>& before_rename) {
-  const std::filesystem::path temporary = path.string() + ".tmp";
-  {
-    const FileDescriptor file(
-        ::open(temporary.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644));
-    if (!file.is_open()) {
-      return std::unexpected(error_from_errno("creating", temporary));
-    }
-    errno = ENOSPC;  // a short write sets no errno, and means a full disk
-    if (::write(file.get(), bytes.data(), bytes.size()) != static_cast<ssize_t>(bytes.size()) ||
-        ::fsync(file.get()) != 0) {
-      return std::unexpected(error_from_errno("writing", temporary));
-    }
+  const std::string temporary = path.string() + ".tmp";
+  auto file = AtomicFile::create(path, temporary, 0644);
+  if (!file) {
+    return store_result(std::unexpected(file.error()), "creating", temporary);
+  }
+  if (const FileResult written = file->append(bytes); !written) {
+    return store_result(written, "writing", temporary);
   }
   if (before_rename) {
     before_rename();
   }
-  if (::rename(temporary.c_str(), path.c_str()) != 0) {
-    return std::unexpected(error_from_errno("renaming to", path));
-  }
-  return sync_directory(path.parent_path());
+  return store_result(file->commit(), "replacing", path);
 }
 
 StoreResult<void> sync_directory(const std::filesystem::path& directory) {
-  const FileDescriptor file(::open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-  if (!file.is_open() || ::fsync(file.get()) != 0) {
-    return std::unexpected(error_from_errno("syncing directory", directory));
-  }
-  return {};
+  return store_result(fsync_directory(directory), "syncing directory", directory);
 }
 
 }  // namespace starling

@@ -47,9 +47,7 @@ class FileDescriptor {
 [[nodiscard]] StoreResult<void> write_part(const FileDescriptor& file,
                                            const std::filesystem::path& path, std::uint64_t offset,
                                            std::string_view bytes);
-// Replaces a file as a whole, and durably. After a crash the path has the old file or the new one,
-// never a part of one. Steps: temporary file, fsync, rename, fsync of the directory. A crash test
-// may stop the process before the rename.
+// Replaces a file with AtomicFile. A crash test may stop the process before the rename.
 [[nodiscard]] StoreResult<void> write_small_file(const std::filesystem::path& path,
                                                  std::string_view bytes,
                                                  const std::function<void()>& before_rename = {});

@@ -88,8 +88,4 @@ TEST_CASE("the digest does not see the numbers that stored cells give to origins
   CHECK(digest_of(element, *x) == digest_of(element, *y));
 }
 
-TEST_CASE("a digest is printed as 32 lower-case digits") {
-  CHECK(to_hex({0x0123456789ABCDEF, 1}) == "0123456789abcdef0000000000000001");
-}
-
 }  // namespace starling::test

@@ -8,6 +8,8 @@
 #include <string_view>
 #include <utility>
 
+#include "wire/text/hex.h"
+
 namespace starling {
 
 // Calls must nest properly. The writer adds commas and escapes control characters and quotes. Text
@@ -79,7 +81,6 @@ class JsonWriter {
   }
 
   void quote(std::string_view text) {
-    constexpr char digits[] = "0123456789abcdef";
     out_.push_back('"');
     for (const char c : text) {
       const auto byte = static_cast<unsigned char>(c);
@@ -90,8 +91,7 @@ class JsonWriter {
         out_.append("\\n");
       } else if (byte < 0x20 || byte == 0x7F) {
         out_.append("\\u00");
-        out_.push_back(digits[byte >> 4]);
-        out_.push_back(digits[byte & 0xF]);
+        append_hex(out_, byte);
       } else {
         out_.push_back(c);
       }

@@ -9,19 +9,15 @@
 #include <openssl/evp.h>
 #include <openssl/rand.h>
 
+#include "wire/text/hex.h"
+
 namespace starling::tls {
 namespace {
 
 constexpr std::size_t hash_bytes = 32;
 
 std::string digits_of(std::span<const unsigned char> bytes) {
-  constexpr std::string_view digits = "0123456789abcdef";
-  std::string text;
-  for (const unsigned char byte : bytes) {
-    text += digits[byte >> 4U];
-    text += digits[byte & 15U];
-  }
-  return text;
+  return bytes_to_hex({reinterpret_cast<const char*>(bytes.data()), bytes.size()});
 }
 
 // Without random numbers or hashes no password is safe. Both fail only if OpenSSL is broken.

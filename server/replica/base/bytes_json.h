@@ -8,7 +8,6 @@
 
 namespace starling::replica {
 
-[[nodiscard]] bool is_utf8(std::string_view bytes);
 void write_bytes(JsonWriter& json, std::string_view bytes);
 
 }  // namespace starling::replica

@@ -3,7 +3,8 @@
 #include <algorithm>
 #include <cstdio>
 
-#include "server/replica/base/bytes_json.h"
+#include "wire/text/hex.h"
+#include "wire/text/utf8.h"
 
 namespace starling::replica {
 
@@ -12,7 +13,7 @@ std::string_view clipped(std::string_view text, std::size_t size) {
   constexpr std::size_t longest_tail = 3;  // continuation bytes of one UTF-8 character
   for (std::size_t back = 0; back <= std::min(size, longest_tail); ++back) {
     const std::size_t end = size - back;
-    if (end == text.size() || (static_cast<unsigned char>(text[end]) & 0xC0) != 0x80) {
+    if (end == text.size() || !is_utf8_continuation(text[end])) {
       return text.substr(0, end);
     }
   }
@@ -60,5 +61,7 @@ std::string joined(const std::vector<std::string>& names) {
   }
   return text;
 }
+
+std::string digest_text(const Digest& digest) { return to_hex(digest.high) + to_hex(digest.low); }
 
 }  // namespace starling::replica

@@ -6,6 +6,8 @@
 #include <string_view>
 #include <vector>
 
+#include "crdt/digest.h"
+
 namespace starling::replica {
 
 inline constexpr std::size_t max_text_shown = 200;
@@ -19,5 +21,7 @@ inline constexpr std::size_t max_text_shown = 200;
 [[nodiscard]] std::string utc(std::uint64_t unix_ms);
 // a, b and c
 [[nodiscard]] std::string joined(const std::vector<std::string>& names);
+
+[[nodiscard]] std::string digest_text(const Digest& digest);  // 32 hexadecimal digits
 
 }  // namespace starling::replica

@@ -15,6 +15,7 @@
 #include "server/replica/base/bytes_json.h"
 #include "server/replica/base/deadline_clocks.h"
 #include "server/replica/memtable/counts.h"
+#include "wire/text/utf8.h"
 
 namespace starling::replica {
 namespace {

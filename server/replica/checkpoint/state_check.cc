@@ -6,6 +6,7 @@
 #include "server/replica/base/bytes_json.h"
 #include "server/replica/base/forward_reads.h"
 #include "server/replica/base/row_keys.h"
+#include "server/replica/base/text_format.h"
 #include "wire/text/json_writer.h"
 
 namespace starling::replica {
@@ -76,7 +77,7 @@ void StateCheck::check_bucket(std::uint16_t bucket) {
     JsonWriter json;
     json.begin_object();
     json.key("bucket").value(unsigned{bucket});
-    json.key("digest").value(to_hex(digest_));
+    json.key("digest").value(digest_text(digest_));
     json.key("cells").value(cells_);
     json.end_object();
     lines_.push_back(json.take());
@@ -180,7 +181,7 @@ void StateCheck::end_object() {
     json.begin_object();
     write_key(json, object_->key);
     json.key("hash").value(hash_key(object_->key));
-    json.key("digest").value(to_hex(object_->digest));
+    json.key("digest").value(digest_text(object_->digest));
     json.end_object();
     lines_.push_back(json.take());
   }

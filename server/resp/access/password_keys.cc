@@ -2,17 +2,14 @@
 
 #include <algorithm>
 
+#include "wire/text/hex.h"
+
 namespace starling::resp {
 namespace {
 
 constexpr std::string_view password_scheme = "scrypt:";
 constexpr std::size_t salt_digits = 32;
 constexpr std::size_t key_digits = 64;
-
-bool is_hexadecimal(std::string_view text) {
-  return std::ranges::all_of(
-      text, [](char c) { return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'f'); });
-}
 
 }  // namespace
 
@@ -25,8 +22,8 @@ std::optional<Password> Password::parse(std::string_view text) {
   Password password;
   for (;;) {
     const std::string_view salt = text.substr(0, salt_digits);
-    if (text.size() < size || text[salt_digits] != ':' || !is_hexadecimal(salt) ||
-        !is_hexadecimal(text.substr(salt_digits + 1, key_digits))) {
+    if (text.size() < size || text[salt_digits] != ':' || !is_lower_hex(salt) ||
+        !is_lower_hex(text.substr(salt_digits + 1, key_digits))) {
       return std::nullopt;
     }
     password.keys.push_back(
@@ -51,7 +48,7 @@ std::string Password::text() const {
   return text;
 }
 
-bool is_digest(std::string_view text) { return text.size() == 64 && is_hexadecimal(text); }
+bool is_digest(std::string_view text) { return text.size() == 64 && is_lower_hex(text); }
 
 std::string PasswordKeys::fingerprint(std::string_view digest, std::string_view context) {
   if (secret_.empty()) {

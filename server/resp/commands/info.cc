@@ -10,6 +10,7 @@
 #include "server/resp/commands/families.h"
 #include "server/resp/session/session.h"
 #include "server/resp/values/internal_texts.h"
+#include "wire/text/hex.h"
 
 namespace starling::resp {
 namespace {
@@ -61,13 +62,6 @@ std::string percent(std::uint64_t part, std::uint64_t whole) {
          "%";
 }
 
-std::string hex(std::uint64_t value) {
-  std::array<char, 17> buffer{};
-  (void)std::snprintf(buffer.data(), buffer.size(), "%016llx",
-                      static_cast<unsigned long long>(value));
-  return buffer.data();
-}
-
 // ---------------------------------------------------------------- sections
 
 // Fields that tools read, and of which this server has nothing.
@@ -87,7 +81,8 @@ void server_section(Report& out) {
   out.line("arch_bits", sizeof(void*) * 8);
   out.line("process_id", out.facts.process);
   // Redis draws a new run id at each start. Here the node id and the epoch form it.
-  out.line("run_id", hex(out.view.node) + hex(out.view.origin.epoch) + "00000000");
+  out.line("run_id",
+           to_hex(out.view.node) + to_hex(std::uint64_t{out.view.origin.epoch}) + "00000000");
   out.line("tcp_port", out.facts.port);
   out.line("server_time_usec", out.now.unix_ms * 1000);
   out.line("uptime_in_seconds", out.facts.uptime_seconds);
@@ -276,7 +271,8 @@ void replication_section(Report& out) {
   out.title("Replication");
   out.line("role", "master");
   out.line("connected_slaves", 0);
-  out.line("master_replid", hex(out.view.node) + hex(out.view.origin.epoch) + "00000000");
+  out.line("master_replid",
+           to_hex(out.view.node) + to_hex(std::uint64_t{out.view.origin.epoch}) + "00000000");
   out.line("master_repl_offset", out.view.log_position);
   out.line("master_failover_state", "no-failover");
   out.line("master_replid2", std::string(40, '0'));
@@ -349,7 +345,7 @@ void crdt_section(Report& out) {
   const auto connected = std::ranges::count_if(
       view.peers, [](const replica::PeerView& peer) { return peer.connected; });
   out.title("Crdt");
-  out.line("node_id", hex(view.node));
+  out.line("node_id", to_hex(view.node));
   out.line("epoch", view.origin.epoch);
   out.line("ready", view.ready ? 1 : 0);
   out.line("peers", view.peers.size());

@@ -11,6 +11,7 @@
 #include "server/resp/call.h"
 #include "server/resp/scripting/scripts.h"
 #include "server/resp/session/session.h"
+#include "wire/text/hex.h"
 
 namespace starling::resp {
 namespace {
@@ -26,9 +27,8 @@ void put_quoted(std::string& line, std::string_view arg) {
     } else if (c == '\n' || c == '\r' || c == '\t') {
       line += c == '\n' ? "\\n" : c == '\r' ? "\\r" : "\\t";
     } else {
-      std::array<char, 8> code{};
-      std::snprintf(code.data(), code.size(), "\\x%02x", static_cast<unsigned char>(c));
-      line += code.data();
+      line += "\\x";
+      append_hex(line, static_cast<unsigned char>(c));
     }
   }
   line += '"';

@@ -3,22 +3,13 @@
 #include <cstddef>
 #include <optional>
 
+#include "wire/text/hex.h"
+
 namespace starling::resp {
 namespace {
 
 bool is_space(char c) {
   return c == ' ' || c == '\t' || c == '\n' || c == '\v' || c == '\f' || c == '\r';
-}
-
-std::optional<unsigned> hex_digit(char c) {
-  if (c >= '0' && c <= '9') {
-    return static_cast<unsigned>(c - '0');
-  }
-  const char lower = static_cast<char>(c | 0x20);
-  if (lower >= 'a' && lower <= 'f') {
-    return static_cast<unsigned>(lower - 'a') + 10;
-  }
-  return std::nullopt;
 }
 
 // Reads one word.
@@ -60,14 +51,10 @@ class WordReader {
 
   void read_escape(std::string& word) {
     const char c = text_[at_++];
-    if (c == 'x' && at_ + 1 < text_.size()) {
-      const auto high = hex_digit(text_[at_]);
-      const auto low = hex_digit(text_[at_ + 1]);
-      if (high && low) {
-        word.push_back(static_cast<char>(*high * 16 + *low));
-        at_ += 2;
-        return;
-      }
+    if (const auto byte = read_hex<std::uint8_t>(text_.substr(at_)); byte && c == 'x') {
+      word.push_back(static_cast<char>(*byte));
+      at_ += 2;
+      return;
     }
     constexpr std::string_view names = "nrtba";
     constexpr std::string_view meanings = "\n\r\t\b\a";

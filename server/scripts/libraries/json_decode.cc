@@ -8,6 +8,7 @@
 
 #include "server/scripts/libraries/json.h"
 #include "server/scripts/libraries/output.h"
+#include "wire/text/hex.h"
 
 namespace starling::scripts {
 namespace {
@@ -41,14 +42,6 @@ struct Token {
   std::string_view string = {};  // valid until the next token
   const char* error = nullptr;
 };
-
-int hex_digit(char c) {
-  if (c >= '0' && c <= '9') {
-    return c - '0';
-  }
-  const char small = static_cast<char>(c | 0x20);
-  return small >= 'a' && small <= 'f' ? small - 'a' + 10 : -1;
-}
 
 // The text ends with a zero byte, as all strings of Lua do. A zero byte before it ends the JSON
 // too.
@@ -188,15 +181,8 @@ class Lexer {
     if (text[0] != '\\' || text[1] != 'u') {
       return -1;
     }
-    int code = 0;
-    for (int i = 2; i < 6; ++i) {
-      const int digit = hex_digit(text[i]);
-      if (digit < 0) {
-        return -1;
-      }
-      code = code * 16 + digit;
-    }
-    return code;
+    const auto code = read_hex<std::uint16_t>({text + 2, ::strnlen(text + 2, 4)});
+    return code ? *code : -1;
   }
 
   bool unescape_unicode() {

@@ -8,6 +8,7 @@
 
 #include "server/scripts/libraries/json.h"
 #include "server/scripts/libraries/output.h"
+#include "wire/text/hex.h"
 
 namespace starling::scripts {
 namespace {
@@ -74,7 +75,6 @@ class Encoder {
   void add_escape(unsigned char byte) {
     constexpr std::string_view bytes = "\"/\\\b\t\n\f\r";
     constexpr std::string_view letters = "\"/\\btnfr";
-    constexpr std::string_view hex_digits = "0123456789abcdef";
     const std::size_t known = bytes.find(static_cast<char>(byte));
     if (known != std::string_view::npos) {
       out_.add('\\');
