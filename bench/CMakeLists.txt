@@ -1,32 +1,32 @@
 # kvbench measures whole nodes. Each bench_* measures one mechanism with Google Benchmark.
 starling_executable(kvbench
   SOURCES
-    main.cc
-    all.cc
-    application_workloads.cc
-    cluster.cc
-    cold.cc
-    converge.cc
-    leftovers.cc
-    load.cc
-    machine_load.cc
-    memory.cc
-    overload.cc
-    processes.cc
-    reconcile.cc
-    redis.cc
-    report.cc
-    resp.cc
-    resp_load.cc
-    scale.cc
-    servers.cc
-    sets.cc
-    slow_node.cc
-    start.cc
-    subcommands.cc
-    threads.cc
-    train.cc
-    workloads.cc
+    kvbench/main.cc
+    kvbench/all.cc
+    kvbench/application_workloads.cc
+    kvbench/cluster.cc
+    kvbench/cold.cc
+    kvbench/converge.cc
+    kvbench/leftovers.cc
+    kvbench/load.cc
+    kvbench/machine_load.cc
+    kvbench/memory.cc
+    kvbench/overload.cc
+    kvbench/processes.cc
+    kvbench/reconcile.cc
+    kvbench/redis.cc
+    kvbench/report.cc
+    kvbench/resp.cc
+    kvbench/resp_load.cc
+    kvbench/scale.cc
+    kvbench/servers.cc
+    kvbench/sets.cc
+    kvbench/slow_node.cc
+    kvbench/start.cc
+    kvbench/subcommands.cc
+    kvbench/threads.cc
+    kvbench/train.cc
+    kvbench/workloads.cc
   DEPS starling_client starling_replica starling_rocksdb lib::cli11 lib::json lib::fmt lib::asio)
 if(NOT STARLING_SANITIZE)
   target_link_options(kvbench PRIVATE -static-libstdc++ -static-libgcc)
@@ -34,11 +34,12 @@ endif()
 execute_process(COMMAND git -C ${PROJECT_SOURCE_DIR} describe --always --dirty
   OUTPUT_VARIABLE commit OUTPUT_STRIP_TRAILING_WHITESPACE ERROR_QUIET)
 # Set for one file only, so that a new commit recompiles only this file.
-set_source_files_properties(report.cc PROPERTIES
+set_source_files_properties(kvbench/report.cc PROPERTIES
   COMPILE_DEFINITIONS "STARLING_COMMIT=\"${commit}\";STARLING_BUILD_TYPE=\"${CMAKE_BUILD_TYPE}\";STARLING_VERSION=\"${PROJECT_VERSION}\"")
 
-starling_executable(bench_crdt SOURCES crdt_bench.cc DEPS starling_crdt lib::benchmark)
-starling_executable(bench_cells SOURCES cells_bench.cc DEPS starling_replica lib::benchmark)
-starling_executable(bench_replica SOURCES replica_bench.cc DEPS starling_replica lib::benchmark)
-starling_executable(bench_door SOURCES door_bench.cc application_workloads.cc resp.cc workloads.cc DEPS starling_resp starling_wire lib::benchmark lib::fmt)
-starling_executable(bench_keyspace SOURCES keyspace_bench.cc DEPS starling_replica starling_rocksdb lib::benchmark)
+starling_executable(bench_crdt SOURCES micro/crdt_bench.cc DEPS starling_crdt lib::benchmark)
+starling_executable(bench_cells SOURCES micro/cells_bench.cc DEPS starling_replica lib::benchmark)
+starling_executable(bench_replica SOURCES micro/replica_bench.cc DEPS starling_replica lib::benchmark)
+starling_executable(bench_resp SOURCES micro/resp_bench.cc kvbench/application_workloads.cc kvbench/resp.cc kvbench/workloads.cc
+  DEPS starling_resp starling_wire lib::benchmark lib::fmt)
+starling_executable(bench_keyspace SOURCES micro/keyspace_bench.cc DEPS starling_replica starling_rocksdb lib::benchmark)

@@ -88,7 +88,8 @@ BORDERS = [
     *layers("server/", SHELL, BELOW_THE_SHELL),
     ("server/", ["crdt/", "storage/", "wire/", "server/"]),
     ("client/", ["crdt/", "wire/", "client/"]),
-    ("bench/", ["crdt/", "storage/", "wire/", "client/", "server/replica/", "server/resp/", "bench/"]),
+    ("bench/kvbench/", ["crdt/", "storage/", "wire/", "client/", "server/replica/", "bench/kvbench/"]),
+    ("bench/", ["crdt/", "storage/", "wire/", "server/replica/", "server/resp/", "bench/"]),
     *layers("tests/sim/", SIMULATOR, BELOW_THE_SIMULATOR),
     ("tests/sim/", [*BELOW_THE_SIMULATOR, "tests/sim/"]),
     ("tests/support/", ["crdt/", "storage/", "wire/", "server/replica/", "tests/support/"]),
@@ -204,7 +205,7 @@ def self_test():
         ("tests/sim/world.cc", "#include <asio.hpp>"),
         ("tests/sim/world.cc", "#include <rocksdb/db.h>"),
         ("tests/sim/world.cc", '#include "storage/rocksdb/rocksdb_store.h"'),
-        ("bench/main.cc", '#include "server/node/node.h"'),
+        ("bench/kvbench/main.cc", '#include "server/node/node.h"'),
     ]
     right = [
         ("crdt/a.h", '#include "crdt/cell.h"'),
