@@ -39,7 +39,5 @@ set_source_files_properties(kvbench/report.cc PROPERTIES
 
 starling_executable(bench_crdt SOURCES micro/crdt_bench.cc DEPS starling_crdt lib::benchmark)
 starling_executable(bench_cells SOURCES micro/cells_bench.cc DEPS starling_replica lib::benchmark)
-starling_executable(bench_replica SOURCES micro/replica_bench.cc DEPS starling_replica lib::benchmark)
 starling_executable(bench_resp SOURCES micro/resp_bench.cc kvbench/application_workloads.cc kvbench/resp.cc kvbench/workloads.cc
   DEPS starling_resp starling_wire lib::benchmark lib::fmt)
-starling_executable(bench_keyspace SOURCES micro/keyspace_bench.cc DEPS starling_replica starling_rocksdb lib::benchmark)
