@@ -20,7 +20,7 @@ std::string name_of(unsigned node) {
 // Sends the command of `kvctl partition` or `kvctl heal`.
 void change_links_of(const Server& server, CommandCode code) {
   Client client(
-      Options{.endpoints = {server.client_door()}, .learn_endpoints = false, .name = "kvbench"});
+      Options{.endpoints = {server.client_address()}, .learn_endpoints = false, .name = "kvbench"});
   if (const auto reply = client.execute({{.code = code}}); !reply) {
     throw Failure(fmt::format("{} does not change its links: {}", server.options().name,
                               reply.error().message));
@@ -34,7 +34,7 @@ Cluster::Cluster(const Context& context, unsigned nodes, ServerKind kind) {
     const std::optional<int> core = i == 0 ? context.cores.server : context.cores.load;
     ServerOptions options = context.redis(core);
     if (kind == ServerKind::kvd) {
-      options = context.kvd(name_of(i), core, i == 0 ? std::string() : first().peer_door());
+      options = context.kvd(name_of(i), core, i == 0 ? std::string() : first().peer_address());
       options.flags.emplace_back("--allow-faults");
     } else if (i == 0) {
       options.flags = {"--repl-diskless-sync-delay", "0"};
@@ -60,7 +60,7 @@ void Cluster::converge() {
 
 void Cluster::settle() const {
   for (const auto& node : nodes_) {
-    node->settle(Server::usual_patience, size() - 1);
+    node->settle(Server::default_timeout, size() - 1);
   }
 }
 
@@ -116,8 +116,8 @@ std::chrono::steady_clock::time_point wait_for_text(RespConnection& connection,
                                                     const std::vector<std::string_view>& words,
                                                     std::string_view wanted,
                                                     std::chrono::microseconds pause,
-                                                    std::chrono::minutes patience) {
-  const auto end = std::chrono::steady_clock::now() + patience;
+                                                    std::chrono::minutes timeout) {
+  const auto end = std::chrono::steady_clock::now() + timeout;
   for (;;) {
     const resp::Reply reply = connection.ask(words);
     if (reply.is_error() && !reply.text.starts_with("LOADING")) {  // a new replica of Redis
@@ -131,7 +131,7 @@ std::chrono::steady_clock::time_point wait_for_text(RespConnection& connection,
     }
     if (now > end) {
       throw Failure(fmt::format("a write did not become visible on another node within {} minutes",
-                                patience.count()));
+                                timeout.count()));
     }
     if (pause.count() > 0) {
       std::this_thread::sleep_for(pause);

@@ -61,9 +61,9 @@ class Cluster {
 };
 
 // Repeats a command until the reply is `wanted`, and returns the time of that reply. Throws Failure
-// after `patience`. `pause` between two commands keeps the polling from loading the server.
+// after `timeout`. `pause` between two commands keeps the polling from loading the server.
 std::chrono::steady_clock::time_point wait_for_text(
     RespConnection& connection, const std::vector<std::string_view>& words, std::string_view wanted,
-    std::chrono::microseconds pause, std::chrono::minutes patience = std::chrono::minutes(2));
+    std::chrono::microseconds pause, std::chrono::minutes timeout = std::chrono::minutes(2));
 
 }  // namespace starling::bench

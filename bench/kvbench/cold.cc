@@ -127,7 +127,7 @@ Report run_cold(const Context& context, const ColdOptions& options) {
   first.settle(5min);
   const std::int64_t keys = RespConnection::open(first.port()).must({"DBSIZE"}).integer;
   say_progress(fmt::format("a new member gets {} keys", keys));
-  Server member(context.nursery, node("b", first.peer_door()));
+  Server member(context.nursery, node("b", first.peer_address()));
   const double join_s = seconds_to_join(member, first);
 
   Report report{.title = "cold"};

@@ -297,7 +297,7 @@ void measure_cpu(const Context& context, const ConvergeOptions& options, Report&
 Subcommand add_converge(CLI::App& app) {
   auto options = std::make_shared<ConvergeOptions>();
   CLI::App* converge = app.add_subcommand(
-      "converge", "How soon other nodes see a write, how fast they catch up, what that costs.");
+      "converge", "Replication lag, catch-up after a partition, and their cost.");
   converge->add_option("--parts", options->parts, "visible, heal, cpu")
       ->delimiter(',')
       ->check(CLI::IsMember({"visible", "heal", "cpu"}))
@@ -310,7 +310,7 @@ Subcommand add_converge(CLI::App& app) {
                    "SET a second beside them; 0: half of what A takes")
       ->check(check_not_negative)
       ->capture_default_str();
-  converge->add_option("--heal-ops", options->heal_ops, "Writes that a cut link misses")
+  converge->add_option("--heal-ops", options->heal_ops, "Writes during a partition")
       ->check(CLI::Range(std::uint64_t{1}, std::uint64_t{1} << 32))
       ->capture_default_str();
   converge->add_option("--rounds", options->rounds, "Cuts")
@@ -322,7 +322,7 @@ Subcommand add_converge(CLI::App& app) {
   converge->add_option("-s,--seconds", options->seconds, "Length of such a run")
       ->check(CLI::Range(0.1, 3600.0))
       ->capture_default_str();
-  converge->add_option("--pairs", options->pairs, "Such runs, alone and with peers in turn")
+  converge->add_option("--pairs", options->pairs, "Pairs of runs, alone and with peers")
       ->check(CLI::Range(1, 1000))
       ->capture_default_str();
   converge->add_flag("--compare", options->compares,

@@ -192,12 +192,12 @@ Report run_leftovers(const Context& context, const LeftoversOptions& options) {
           {"limiters", "Rate limiters: INCR and a second to live", limiters, options.limiters},
           options.rounds, report);
   measure(often,
-          {"limiters_one_away", "Rate limiters while one node of three is away", limiters,
+          {"limiters_one_away", "Rate limiters while one node of three is down", limiters,
            options.limiters, true},
           options.rounds, report);
   report.tables.back().note =
       "Of the node that has most, 12 s after the last key has gone. The log is kept for who is "
-      "away "
+      "down "
       "(--log-budget).";
   return report;
 }
@@ -207,7 +207,7 @@ Report run_leftovers(const Context& context, const LeftoversOptions& options) {
 Subcommand add_leftovers(CLI::App& app) {
   auto options = std::make_shared<LeftoversOptions>();
   CLI::App* leftovers = app.add_subcommand(
-      "leftovers", "What three nodes keep of things that were added and removed again.");
+      "leftovers", "Tombstones and metadata that three nodes keep after removals.");
   leftovers->add_option("--cycles", options->cycles, "Elements of a set, and entries of a stream")
       ->check(CLI::Range(std::uint64_t{10}, std::uint64_t{1} << 40))
       ->capture_default_str();

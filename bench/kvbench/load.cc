@@ -102,8 +102,8 @@ LoadReport run_load(const LoadOptions& options) {
   client_options.name = "kvbench";
   client_options.user = options.user;
   client_options.password = options.password;
-  if (!options.tls_authority.empty()) {
-    client_options.tls = Tls{.authority = options.tls_authority,
+  if (!options.tls_ca.empty()) {
+    client_options.tls = Tls{.authority = options.tls_ca,
                              .certificate = options.tls_certificate,
                              .key = options.tls_key};
   }

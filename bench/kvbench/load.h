@@ -18,7 +18,7 @@ struct LoadOptions {
   std::uint64_t value_bytes = 64;
   double rate = 0;  // requests per second of all clients together; 0 = closed loop
   std::uint64_t seed = 1;
-  std::string tls_authority;  // files; with the first one the connections use TLS
+  std::string tls_ca;  // files; with the first one the connections use TLS
   std::string tls_certificate;
   std::string tls_key;
   std::string user;  // empty: without a login

@@ -75,10 +75,10 @@ std::string read_password(const std::string& file) {
 
 CLI::App* add_load(CLI::App& app, LoadOptions& options) {
   CLI::App* load = app.add_subcommand("load", "Runs one workload against one node.");
-  load->add_option("-n,--node", options.node, "Client door of the node")
+  load->add_option("-n,--node", options.node, "Client address of the node")
       ->check([](const std::string& node) { return node.empty() ? "name a node" : ""; })
       ->capture_default_str();
-  load->add_option("-w,--workload", options.workload, "What each request does")
+  load->add_option("-w,--workload", options.workload, "The command of each request")
       ->check(CLI::IsMember({"set", "get", "incr", "set-add", "hset"}))
       ->capture_default_str();
   load->add_option("-c,--clients", options.clients, "Connections")
@@ -87,7 +87,7 @@ CLI::App* add_load(CLI::App& app, LoadOptions& options) {
   load->add_option("-P,--pipeline", options.pipeline, "Requests in flight on each connection")
       ->check(CLI::Range(1, 512))
       ->capture_default_str();
-  add_seconds(load, "-s,--seconds", options.seconds, "How long");
+  add_seconds(load, "-s,--seconds", options.seconds, "Duration");
   load->add_option("-k,--keys", options.keys, "Different keys, elements or fields")
       ->check(CLI::Range(std::uint64_t{1}, std::uint64_t{1} << 40))
       ->capture_default_str();
@@ -99,12 +99,12 @@ CLI::App* add_load(CLI::App& app, LoadOptions& options) {
                    "due (0: as fast as the node answers)")
       ->check(check_not_negative)
       ->capture_default_str();
-  CLI::Option* authority =
-      load->add_option("--tls-ca", options.tls_authority, "ca.crt of the cluster; turns TLS on");
+  CLI::Option* ca =
+      load->add_option("--tls-ca", options.tls_ca, "ca.crt of the cluster; turns TLS on");
   CLI::Option* certificate =
-      load->add_option("--tls-cert", options.tls_certificate, "Certificate to show to the node");
+      load->add_option("--tls-cert", options.tls_certificate, "Client certificate, for mutual TLS");
   CLI::Option* key = load->add_option("--tls-key", options.tls_key, "Its key");
-  certificate->needs(authority)->needs(key);
+  certificate->needs(ca)->needs(key);
   key->needs(certificate);
   CLI::Option* user = load->add_option("--user", options.user, "Log in as this user");
   load->add_option_function<std::string>(
@@ -112,7 +112,7 @@ CLI::App* add_load(CLI::App& app, LoadOptions& options) {
           [&options](const std::string& file) { options.password = read_password(file); },
           "File with the password in its first line")
       ->needs(user);
-  load->add_option("--seed", options.seed, "Of the random keys")->capture_default_str();
+  load->add_option("--seed", options.seed, "Seed of the random keys")->capture_default_str();
   return load;
 }
 
@@ -120,7 +120,7 @@ void add_common(CLI::App* app, OutputOptions& output, Places& places,
                 std::vector<std::string>& kvd_flags) {
   add_format(app, output);
   app->add_option("--report", output.directory, "Also write a page with plots into this directory");
-  app->add_option("--dir", places.directory, "Where servers keep their data meanwhile")
+  app->add_option("--dir", places.directory, "Temporary data directory of the servers")
       ->capture_default_str();
   app->add_option("--kvd", places.kvd, "The kvd to measure; default: beside kvbench");
   app->add_option("--redis", places.redis, "The redis-server to compare with; default: in $PATH");
@@ -163,7 +163,7 @@ Report run_subcommand(const Subcommand& subcommand, const Context& context) {
 
 int run(int argc, char** argv) {
   CLI::App app{
-      "kvbench measures Starling: `load` a node that runs, the others nodes that they start."};
+      "kvbench measures Starling: `load` uses a running node, other subcommands start theirs."};
   app.require_subcommand(0, 1);  // none is an error, too; see below
   app.set_version_flag("--version", "kvbench " + version());
   app.set_help_all_flag("--help-all", "Print the help of all subcommands");

@@ -79,7 +79,7 @@ struct MemoryUse {
 // Returns the mean metadata size of the cells that `kvctl explain` shows for a key.
 double metadata_of(const Server& kvd, const std::string& key) {
   Client client(
-      Options{.endpoints = {kvd.client_door()}, .learn_endpoints = false, .name = "kvbench"});
+      Options{.endpoints = {kvd.client_address()}, .learn_endpoints = false, .name = "kvbench"});
   const auto answer = client.call<std::string>({.code = CommandCode::explain, .key = key});
   const Json explained = answer ? Json::parse(*answer, nullptr, false) : Json();
   if (!explained.is_object() || explained.value("cells", Json()).empty()) {

@@ -189,7 +189,7 @@ Report run_reconcile(const ReconcileOptions& options, const std::filesystem::pat
 Subcommand add_reconcile(CLI::App& app) {
   auto options = std::make_shared<ReconcileOptions>();
   CLI::App* reconcile = app.add_subcommand(
-      "reconcile", "Bytes, round trips and CPU to find what two large states differ in.");
+      "reconcile", "Bytes, round trips and CPU of anti-entropy between two large states.");
   reconcile->add_option("-k,--keys", options->keys, "Keys of each")
       ->check(CLI::Range(std::uint64_t{1}, std::uint64_t{1} << 32))
       ->capture_default_str();

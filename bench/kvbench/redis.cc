@@ -420,7 +420,7 @@ class Comparison {
       }
     }
     for (const std::string& command : skipped_) {
-      report.notes.push_back(fmt::format("{}: skipped, our door does not have it", command));
+      report.notes.push_back(fmt::format("{}: skipped, kvd does not have it", command));
     }
     if (!context_.cores.load) {
       report.notes.emplace_back("one core only: servers and load compete for it");

@@ -15,7 +15,7 @@
 namespace starling::bench {
 namespace {
 
-constexpr int patience_seconds = 120;
+constexpr int timeout_seconds = 120;
 
 void send_all(int socket, std::string_view bytes) {
   while (!bytes.empty()) {
@@ -28,8 +28,8 @@ void send_all(int socket, std::string_view bytes) {
 }
 
 void limit_waiting(int socket) {
-  const timeval patience{.tv_sec = patience_seconds, .tv_usec = 0};
-  ::setsockopt(socket, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience);
+  const timeval timeout{.tv_sec = timeout_seconds, .tv_usec = 0};
+  ::setsockopt(socket, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout);
 }
 
 }  // namespace
@@ -81,7 +81,7 @@ std::optional<RespConnection> RespConnection::try_open(std::uint16_t port) {
 RespConnection RespConnection::open(std::uint16_t port) {
   auto connection = try_open(port);
   if (!connection) {
-    throw Failure(fmt::format("nobody listens at port {} any more", port));
+    throw Failure(fmt::format("cannot connect to port {}", port));
   }
   return std::move(*connection);
 }
@@ -138,7 +138,7 @@ void RespConnection::read_more() {
 std::string http_body(std::uint16_t port, std::string_view path) {
   const int socket = connect_loopback(port);
   if (socket < 0) {
-    throw Failure(fmt::format("nobody listens at port {} any more", port));
+    throw Failure(fmt::format("cannot connect to port {}", port));
   }
   limit_waiting(socket);
   send_all(socket,

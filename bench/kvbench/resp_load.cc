@@ -27,7 +27,7 @@ namespace {
 
 using TimePoint = SteadyClock::time_point;
 
-constexpr auto patience = std::chrono::minutes(1);
+constexpr auto reply_timeout = std::chrono::minutes(1);
 
 // Finds the complete replies in a stream of bytes, which may be split anywhere. Keeps only the
 // text of the first error.
@@ -276,7 +276,7 @@ class LoadRun {
         receive(connection);
       }
     }
-    if (ready <= 0 && unanswered_ > 0 && SteadyClock::now() - last_heard_ > patience) {
+    if (ready <= 0 && unanswered_ > 0 && SteadyClock::now() - last_heard_ > reply_timeout) {
       throw Failure("a server answered nothing for a minute under load");
     }
   }

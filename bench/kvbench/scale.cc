@@ -203,7 +203,7 @@ Subcommand add_scale(CLI::App& app) {
       ->check(CLI::Range(2, 100))
       ->capture_default_str();
   add_seconds(scale, "-s,--seconds", options->seconds, "Length of a run");
-  scale->add_option("--pairs", options->pairs, "Runs, of the small and the large size in turn")
+  scale->add_option("--pairs", options->pairs, "Pairs of runs, at the small and the large size")
       ->check(CLI::Range(1, 1000))
       ->capture_default_str();
   return {scale, [options](const Context& context) { return run_scale(context, *options); }};

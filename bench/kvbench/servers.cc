@@ -36,8 +36,8 @@ namespace {
 using namespace std::chrono_literals;
 using SteadyClock = std::chrono::steady_clock;
 
-constexpr auto start_patience = 120s;  // a million keys may have to be read on a busy machine
-constexpr auto stop_patience = 60s;
+constexpr auto start_timeout = 120s;  // a million keys may have to be read on a busy machine
+constexpr auto stop_timeout = 60s;
 
 // Runs in the child after fork, so it makes only async-signal-safe calls.
 [[noreturn]] void become_server(pid_t parent, int output, int log, std::optional<int> core,
@@ -134,8 +134,8 @@ std::uint64_t written_bytes(const std::filesystem::path& path) {
   return bytes;
 }
 
-bool wait_for_end(pid_t process, SteadyClock::duration patience, int* status = nullptr) {
-  const auto end = SteadyClock::now() + patience;
+bool wait_for_end(pid_t process, SteadyClock::duration timeout, int* status = nullptr) {
+  const auto end = SteadyClock::now() + timeout;
   while (waitpid(process, status, WNOHANG) == 0) {
     if (SteadyClock::now() > end) {
       return false;
@@ -347,9 +347,9 @@ Server::Server(Nursery& nursery, ServerOptions options)
 Server::~Server() {
   if (process_ > 0) {
     // After a failure, look whether this server was its cause.
-    const auto patience = std::uncaught_exceptions() > 0 ? 100ms : 0ms;
+    const auto timeout = std::uncaught_exceptions() > 0 ? 100ms : 0ms;
     int status = 0;
-    if (wait_for_end(process_, patience, &status)) {
+    if (wait_for_end(process_, timeout, &status)) {
       nursery_.server_failed(options_.name, status);
     } else {
       ::kill(process_, SIGKILL);
@@ -383,8 +383,8 @@ std::chrono::duration<double> Server::start() {
     ::close(nowhere);
   } else {
     std::vector<std::string> command{nursery_.kvd(), "--data", data, "--name", options_.name};
-    for (const char* door : {"--client", "--peer", "--resp", "--http"}) {
-      command.insert(command.end(), {door, "127.0.0.1:0"});
+    for (const char* flag : {"--client", "--peer", "--resp", "--http"}) {
+      command.insert(command.end(), {flag, "127.0.0.1:0"});
     }
     if (!options_.join.empty()) {
       command.insert(command.end(), {"--join", options_.join});
@@ -414,7 +414,7 @@ void Server::launch(const std::vector<std::string>& command, int output) {
 
 void Server::await_ready_line(int input) {
   std::string line;
-  const auto end = SteadyClock::now() + start_patience;
+  const auto end = SteadyClock::now() + start_timeout;
   while (!line.ends_with('\n')) {
     pollfd waiting{.fd = input, .events = POLLIN, .revents = 0};
     if (::poll(&waiting, 1, 100) <= 0) {
@@ -441,7 +441,7 @@ void Server::await_ready_line(int input) {
 }
 
 void Server::await_pong() {
-  const auto end = SteadyClock::now() + start_patience;
+  const auto end = SteadyClock::now() + start_timeout;
   for (;;) {
     if (auto connection = RespConnection::try_open(port_)) {
       if (!connection->ask({"PING"}).is_error()) {  // Redis says -LOADING until it serves
@@ -470,7 +470,7 @@ void Server::ended() {
 
 void Server::stop() {
   ::kill(process_, SIGTERM);
-  if (!wait_for_end(process_, stop_patience)) {
+  if (!wait_for_end(process_, stop_timeout)) {
     throw Failure(options_.name + " does not stop");
   }
   ended();
@@ -533,10 +533,10 @@ double Server::metric(std::string_view name) const {
   return 0;
 }
 
-void Server::settle(std::chrono::milliseconds patience, std::size_t peers) const {
+void Server::settle(std::chrono::milliseconds timeout, std::size_t peers) const {
   constexpr auto look = 100ms;
   const double quiet = 0.03 + 0.003 * static_cast<double>(peers);
-  const auto end = SteadyClock::now() + patience;
+  const auto end = SteadyClock::now() + timeout;
   double before = cpu_us();
   while (SteadyClock::now() < end) {
     std::this_thread::sleep_for(look);
@@ -554,7 +554,7 @@ void Server::checkpoint() const {
   if (options_.kind == ServerKind::kvd) {
     RespConnection connection = RespConnection::open(port_);
     connection.must({"BGSAVE"});
-    const auto end = SteadyClock::now() + usual_patience;
+    const auto end = SteadyClock::now() + default_timeout;
     while (!connection.must({"INFO", "persistence"}).text.contains("changes_since_last_save:0\r")) {
       if (SteadyClock::now() > end) {
         throw Failure(options_.name + " has not finished its checkpoint: " + last_words(),

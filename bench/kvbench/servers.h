@@ -85,7 +85,7 @@ struct ServerOptions {
   ServerKind kind = ServerKind::kvd;
   std::string name = "kvd";
   std::optional<int> core;
-  std::string join{};                // the peer door of a member
+  std::string join{};                // the peer address of a member
   std::vector<std::string> flags{};  // in addition to the usual ones
 };
 
@@ -106,8 +106,8 @@ class Server {
   void go_on() const;
 
   [[nodiscard]] std::uint16_t port() const { return port_; }  // for Redis clients
-  [[nodiscard]] const std::string& client_door() const { return client_; }
-  [[nodiscard]] const std::string& peer_door() const { return peer_; }
+  [[nodiscard]] const std::string& client_address() const { return client_; }
+  [[nodiscard]] const std::string& peer_address() const { return peer_; }
   [[nodiscard]] std::filesystem::path data_directory() const { return directory_ / "data"; }
   [[nodiscard]] const ServerOptions& options() const { return options_; }
 
@@ -124,12 +124,12 @@ class Server {
 
   // Waits until the server has finished its background work, that is, uses at most 3 % of a core
   // for a tenth of a second, and 0.3 % for the heartbeats of each peer. It must not wait for the
-  // disk, and Redis must have no child process. Gives up after `patience`.
-  void settle(std::chrono::milliseconds patience = usual_patience, std::size_t peers = 0) const;
+  // disk, and Redis must have no child process. Gives up after `timeout`.
+  void settle(std::chrono::milliseconds timeout = default_timeout, std::size_t peers = 0) const;
   // Makes kvd write all changes into a checkpoint, and waits for its end. By itself kvd would begin
   // it seconds later, when the measurement has ended. Does nothing for Redis.
   void checkpoint() const;
-  static constexpr std::chrono::seconds usual_patience{20};
+  static constexpr std::chrono::seconds default_timeout{20};
 
  private:
   void launch(const std::vector<std::string>& command, int output);

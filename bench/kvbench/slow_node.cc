@@ -55,7 +55,7 @@ class Brake {
 // A client that writes and reads in turn at a fixed rate.
 struct SteadyClient {
   explicit SteadyClient(const Server& server)
-      : client(Options{.endpoints = {server.client_door()}, .name = "kvbench"}) {}
+      : client(Options{.endpoints = {server.client_address()}, .name = "kvbench"}) {}
 
   void run(SteadyClock::time_point begin, const SlowNodeOptions& options) {
     latency_us = {};

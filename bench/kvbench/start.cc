@@ -121,7 +121,7 @@ Report run_footprint(const Context& context, unsigned rounds) {
   Table table{.title = fmt::format("One second after an empty start, medians of {}", rounds),
               .columns = {"server", "resident MB", "private MB", "program MB"},
               .rows = {},
-              .note = "Private: written to, shared with nobody."};
+              .note = "Private: written to, and not shared."};
   for (const ServerOptions& options :
        {context.kvd("kvd", context.cores.server), context.redis(context.cores.server)}) {
     std::vector<double> resident;

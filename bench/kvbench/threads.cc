@@ -86,7 +86,7 @@ Subcommand add_threads(CLI::App& app) {
       ->check(CLI::Range(std::uint64_t{1}, std::uint64_t{1} << 32))
       ->capture_default_str();
   add_seconds(threads, "-s,--seconds", options->seconds, "Length of a run");
-  threads->add_option("--pairs", options->pairs, "Runs, without and with the threads in turn")
+  threads->add_option("--pairs", options->pairs, "Pairs of runs, without and with the threads")
       ->check(CLI::Range(1, 1000))
       ->capture_default_str();
   return {threads, [options](const Context& context) { return run_threads(context, *options); }};

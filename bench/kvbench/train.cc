@@ -110,7 +110,7 @@ class Training {
       Server node(context_.nursery, context_.kvd("kvd", std::nullopt));
       node.start();
       LoadOptions options;
-      options.node = node.client_door();
+      options.node = node.client_address();
       options.workload = workload;
       options.clients = 10;
       options.pipeline = 16;

@@ -1,4 +1,4 @@
-// Measures a command at the RESP door without sockets and disk: parse, execute, encode, reply.
+// Measures a command in a RESP session without sockets and disk: parse, execute, encode, reply.
 // Question: where do the instructions of SADD, HSET, INCR go?
 //   valgrind --tool=callgrind --toggle-collect='*run_measured*' bench_resp
 //   --benchmark_filter='^SADD$'
@@ -61,9 +61,9 @@ class Node final : public resp::Backend {
   std::unique_ptr<replica::Replica> replica_;
 };
 
-class Door {
+class InProcessNode {
  public:
-  Door() {
+  InProcessNode() {
     for (std::size_t i = 0; i < sessions_per_tick; ++i) {
       sessions_.emplace_back(server_, "client", "server");
     }
@@ -93,11 +93,11 @@ class Door {
   std::string request_;
 };
 
-[[gnu::noinline]] std::size_t run_measured(benchmark::State& state, Door& door,
+[[gnu::noinline]] std::size_t run_measured(benchmark::State& state, InProcessNode& node,
                                            const NextCommand& next) {
   std::size_t logged = 0;
   for (auto _ : state) {
-    logged += door.run_tick(next);
+    logged += node.run_tick(next);
   }
   return logged;
 }
@@ -105,16 +105,16 @@ class Door {
 // Runs a workload. With `fresh` no key exists at first. Otherwise every key or member exists, as
 // after the first seconds of redis-benchmark.
 void measure(benchmark::State& state, const Workload& workload, bool fresh) {
-  Door door;
+  InProcessNode node;
   if (!fresh) {
     const NextCommand preload = workload.preload();
     for (std::uint64_t done = 0; done < workload.preload_count;
          done += pipeline * sessions_per_tick) {
-      (void)door.run_tick(preload);
+      (void)node.run_tick(preload);
     }
   }
   const std::size_t logged =
-      run_measured(state, door, fresh ? workload.preload() : workload.commands(1));
+      run_measured(state, node, fresh ? workload.preload() : workload.commands(1));
   const auto commands =
       state.iterations() * static_cast<std::int64_t>(pipeline * sessions_per_tick);
   state.SetItemsProcessed(commands);
