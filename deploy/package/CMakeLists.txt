@@ -14,7 +14,7 @@ add_custom_command(OUTPUT ${files}/complete
   COMMAND package_texts ${files}/share ${help}
   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/make_docs ${files} ${PROJECT_VERSION} ${PROJECT_BINARY_DIR}
   COMMAND ${CMAKE_COMMAND} -E touch ${files}/complete
-  DEPENDS package_texts make_docs debian/copyright debian/lintian-overrides debian/maintainer ${help} VERBATIM)
+  DEPENDS package_texts make_docs ../../NOTICE debian/copyright debian/lintian-overrides debian/maintainer ${help} VERBATIM)
 add_custom_target(package_files ALL DEPENDS ${files}/complete)
 
 # An installation has what the build made, so all of this is optional.

@@ -1,5 +1,7 @@
-// After lstrlib.c of Lua 5.1.5 (MIT licence, Copyright (C) 1994-2012 Lua.org, PUC-Rio). Lua's own
-// functions may backtrack almost for ever, and Lua calls no hook while they run. These functions
+// A modified C++ port of the pattern matching in src/lstrlib.c of Lua 5.1.5.
+// Copyright (C) 1994-2012 Lua.org, PUC-Rio. NOTICE has its MIT licence.
+//
+// Lua's own functions may backtrack almost for ever, and Lua calls no hook while they run. These
 // check the time limit of the script and bound their recursion. Results and errors are the same.
 #include "server/scripts/patterns.h"
 
