@@ -163,7 +163,7 @@ starling_library(starling_replica
 # The parts of Redis's protocol that scripts use, too.
 starling_library(starling_replies
   SOURCES
-    resp/protocol/quoted_words.cc
+    resp/protocol/inline_arguments.cc
     resp/protocol/reply_writer.cc
   DEPS starling_crdt)
 
@@ -199,9 +199,9 @@ starling_library(starling_resp
     resp/access/command_catalog.cc
     resp/access/denial_log.cc
     resp/access/logins.cc
-    resp/access/native_rights.cc
+    resp/access/native_permissions.cc
     resp/access/password_keys.cc
-    resp/access/secret_words.cc
+    resp/access/secret_arguments.cc
     resp/access/selector.cc
     resp/access/user.cc
     resp/access/user_changes.cc
@@ -248,7 +248,7 @@ starling_library(starling_resp
     resp/commands/users.cc
     resp/events/key_events.cc
     resp/events/monitors.cc
-    resp/events/near_caches.cc
+    resp/events/client_tracking.cc
     resp/events/pubsub.cc
     resp/events/push_budget.cc
     resp/protocol/json_reply.cc

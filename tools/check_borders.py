@@ -23,8 +23,8 @@ CORE_ROOMS = {
 # Folders of the Redis protocol that see little of the others.
 RESP_ROOMS = {
     "protocol": [],
-    "command_facts": ["table/"],
-    "table": ["command_facts/", "commands/families.h", "call.h"],
+    "command_rows": ["table/"],
+    "table": ["command_rows/", "commands/families.h", "call.h"],
     "values": ["call.h", "server.h", "session/session.h"],
 }
 OUTSIDE_RESP = ["crdt/", "wire/rdb/", "wire/resp/", "wire/text/", "wire/trace_context.h", "server/replica/",
@@ -81,7 +81,7 @@ BORDERS = [
     ("server/scripts/lua/", ["server/scripts/lua/"]),
     ("server/replica/", [*OUTSIDE_THE_CORE, "server/replica/"]),
     ("server/scripts/", ["wire/resp/", "wire/text/", "server/scripts/",
-                         "server/resp/protocol/reply_writer.h", "server/resp/protocol/quoted_words.h"]),
+                         "server/resp/protocol/reply_writer.h", "server/resp/protocol/inline_arguments.h"]),
     *((f"server/resp/{room}/", OUTSIDE_RESP + [f"server/resp/{other}" for other in (f"{room}/", *others)])
       for room, others in RESP_ROOMS.items()),
     ("server/resp/", [*OUTSIDE_RESP, "server/resp/"]),

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "server/resp/access/native_rights.h"
+#include "server/resp/access/native_permissions.h"
 #include "wire/codec.h"
 #include "wire/restore.h"
 #include "wire/tls/channel.h"
@@ -38,7 +38,7 @@ bool may_write(const wire::Command& command, const resp::Registry& registry) {
     return wire::is_write(command.code);
   }
   const resp::Command* known = registry.find(command.args.front());
-  return known == nullptr || !known->facts->has(resp::flag::readonly);
+  return known == nullptr || !known->info->has(resp::flag::readonly);
 }
 
 std::string refusal(std::uint64_t request, wire::Error error) {

@@ -293,7 +293,7 @@ class RespConnection final : public ConnectionHandler, public ReadBatch::Client 
     // The client no longer counts as a subscriber or as a tracked client, although it may linger.
     session_.close();
     listener_.server_.pubsub().leave(session_);
-    listener_.server_.near_caches().stop(session_);
+    listener_.server_.client_tracking().stop(session_);
     if (awaits_shutdown() || (other_side_ended_ && connection_->unsent() == 0)) {
       go();
       return;
@@ -370,8 +370,8 @@ void RespListener::add_to_batch(RespConnection& connection, std::size_t bytes) {
 void RespListener::run_batch() { batch_.run(backend_.replica()); }
 
 void RespListener::flush() {
-  server_.pubsub().tell_heard();
-  server_.key_events().tell_changes();
+  server_.pubsub().deliver_from_peers();
+  server_.key_events().notify_changes();
   const std::uint64_t now_us = backend_.now().monotonic_us;
   server_.load_shedder().end_tick(now_us);
   for (resp::Session* session : server_.take_sessions_to_flush()) {

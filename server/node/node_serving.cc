@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "server/node/node_impl.h"
-#include "server/resp/access/native_rights.h"
+#include "server/resp/access/native_permissions.h"
 #include "server/runtime/host.h"
 #include "server/runtime/service_manager.h"
 

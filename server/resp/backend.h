@@ -1,4 +1,4 @@
-// The interface through which the RESP door uses its node.
+// The interface through which the RESP listener uses its node.
 #pragma once
 
 #include <cstddef>
@@ -46,7 +46,7 @@ struct NodeFacts {
   std::uint64_t native_requests_shed = 0;  // refused because of overload
   RewriteFacts rewrites;
   std::vector<std::string> security_file_problems;  // of files whose content is not in force
-  // The following figures belong to the RESP door alone.
+  // The following figures belong to the RESP listener alone.
   std::uint64_t bytes_received = 0;
   std::uint64_t bytes_sent = 0;
   std::uint64_t reads = 0;  // that brought bytes from a client
@@ -58,7 +58,7 @@ struct NodeFacts {
   std::vector<std::pair<std::string, std::string>> options;  // as CONFIG GET answers
 };
 
-// Runs on: core strand.
+// Runs on: main thread.
 class Backend {
  public:
   Backend() = default;
@@ -68,7 +68,7 @@ class Backend {
 
   [[nodiscard]] virtual replica::Replica& replica() = 0;
   [[nodiscard]] virtual replica::Now now() const = 0;
-  // Reads these rows from the disk on other threads, then calls `done` on the strand.
+  // Reads these rows from the disk on other threads, then calls `done` on the main thread.
   virtual void fetch(std::vector<std::string> rows, std::function<void()> done) = 0;
   // The caller wrote replies, and they leave at the end of a tick: run one soon. `bytes` is the
   // size of the request.

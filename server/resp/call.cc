@@ -16,9 +16,9 @@ namespace starling::resp {
 namespace {
 
 // Counts a key that a read-only command has looked up.
-void count_look(const Call& call, const replica::Object& object) {
-  if (call.facts.has(flag::readonly)) {
-    KeyspaceLooks& looks = call.server.statistics().looks;
+void count_lookup(const Call& call, const replica::Object& object) {
+  if (call.info.has(flag::readonly)) {
+    KeyspaceLookups& looks = call.server.statistics().looks;
     ++(object.exists() ? looks.hits : looks.misses);
     if (!object.exists() && call.server.key_events().wants('m')) {
       call.session.queue_event({object.key(), "keymiss", 'm'});
@@ -30,14 +30,14 @@ void count_look(const Call& call, const replica::Object& object) {
 
 replica::Object Call::object(std::string_view key, Fields fields) const {
   replica::Object object(*tx, ObjectKey{db, key}, fields);
-  count_look(*this, object);
+  count_lookup(*this, object);
   return object;
 }
 
 std::optional<replica::Object> Call::object(std::string_view key, ObjectType wanted,
                                             Fields fields) {
   std::optional<replica::Object> object(std::in_place, *tx, ObjectKey{db, key}, fields);
-  count_look(*this, *object);
+  count_lookup(*this, *object);
   if (!object->is(wanted)) {
     wrong_type();
     object.reset();

@@ -9,8 +9,8 @@
 #include <string_view>
 
 #include "server/replica/objects/object.h"
+#include "server/resp/protocol/arguments.h"
 #include "server/resp/protocol/reply_writer.h"
-#include "server/resp/protocol/words.h"
 #include "server/resp/table/command_table.h"
 
 namespace starling::resp {
@@ -23,11 +23,11 @@ class Session;
 // count, and so would the writes of the failed one. A command need not check for errors of the
 // store. The transaction remembers such an error, and the dispatcher answers it instead of the
 // command's reply.
-// Runs on: core strand.
+// Runs on: main thread.
 struct Call {
   Server& server;
   Session& session;
-  const CommandFacts& facts;
+  const CommandInfo& info;
   std::span<const std::string_view> args;  // the command's name first; its arity was checked
   ReplyWriter& reply;
   // Always set for commands on data, else null.
@@ -39,7 +39,7 @@ struct Call {
   [[nodiscard]] std::size_t size() const { return args.size(); }
   [[nodiscard]] std::string_view operator[](std::size_t i) const { return args[i]; }
   // The name as in error texts: "set", "client|list".
-  [[nodiscard]] std::string name() const { return std::string(facts.name); }
+  [[nodiscard]] std::string name() const { return std::string(info.name); }
 
   using Fields = replica::Object::Fields;
   [[nodiscard]] replica::Object object(std::string_view key, Fields fields = Fields::all) const;
@@ -50,7 +50,7 @@ struct Call {
   // For a command that reads and writes fields of a hash only by their names.
   [[nodiscard]] std::optional<replica::Object> named_fields(std::string_view key) {
     return object(key, ObjectType::hash,
-                  facts.has(flag::write) ? Fields::named : Fields::named_reads);
+                  info.has(flag::write) ? Fields::named : Fields::named_reads);
   }
 
   // Errors in Redis's own words.

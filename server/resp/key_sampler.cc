@@ -16,11 +16,11 @@ namespace starling::resp {
 // from disk.
 KeySampler::Sample KeySampler::sample_keys(replica::Transaction& transaction, std::uint8_t db,
                                            const IsLate& is_late) {
-  constexpr int most_pages = 12;  // some pages only have keys of other databases
+  constexpr int max_pages = 12;  // some pages only have keys of other databases
   Sample sample;
   std::uint64_t cursor = 0;
   std::int64_t looks = 4;
-  for (int pages = 0; pages < most_pages && sample.keys < most_keys; ++pages, looks *= 2) {
+  for (int pages = 0; pages < max_pages && sample.keys < most_keys; ++pages, looks *= 2) {
     const auto count = static_cast<std::size_t>(std::min(looks, most_keys - sample.keys));
     const auto page = replica::scan(transaction, db, cursor, count);
     for (const replica::ListedKey& key : page.keys) {

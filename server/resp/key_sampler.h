@@ -18,7 +18,7 @@ struct KeyFigures {
 // Nothing counts the deadlines, so they are estimated from a sample. The figures are exact if the
 // sample has all keys. A sample takes up to a millisecond, and many clients send INFO whenever they
 // connect. So the sample of a large database serves for a second.
-// Runs on: core strand.
+// Runs on: main thread.
 class KeySampler {
  public:
   static constexpr std::int64_t most_keys = 256;  // of a sample

@@ -13,7 +13,7 @@ void LatencyMonitor::add(std::string_view name, const Sample& sample) {
     return;
   }
   samples.push_back(sample);
-  if (samples.size() > most_samples) {
+  if (samples.size() > max_samples) {
     samples.pop_front();
   }
 }

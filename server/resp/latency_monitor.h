@@ -14,10 +14,10 @@ namespace starling::resp {
 
 // Has two of Redis's events: "fast-command" for commands with the flag `fast`, and "command" for
 // all others. The others are about forks, eviction and files of Redis.
-// Runs on: core strand.
+// Runs on: main thread.
 class LatencyMonitor {
  public:
-  static constexpr std::size_t most_samples = 160;  // of one event, as in Redis
+  static constexpr std::size_t max_samples = 160;  // of one event, as in Redis
 
   struct Sample {
     std::uint64_t unix_s = 0;
@@ -31,9 +31,9 @@ class LatencyMonitor {
 
   std::uint64_t threshold_ms = 0;  // 0: nothing is noted
 
-  void note(const CommandFacts& facts, std::uint64_t took_us, std::uint64_t unix_ms) {
+  void note(const CommandInfo& info, std::uint64_t took_us, std::uint64_t unix_ms) {
     if (threshold_ms > 0 && took_us / 1000 >= threshold_ms) {
-      add(facts.has(flag::fast) ? "fast-command" : "command", {unix_ms / 1000, took_us / 1000});
+      add(info.has(flag::fast) ? "fast-command" : "command", {unix_ms / 1000, took_us / 1000});
     }
   }
   [[nodiscard]] const Events& events() const { return events_; }

@@ -49,7 +49,7 @@ void LoadShedder::Client::set_unbounded(bool is_unbounded) {
 }
 
 void LoadShedder::end_tick(std::uint64_t now_us) {
-  constexpr std::size_t most_of_import = 32;  // connections
+  constexpr std::size_t max_of_import = 32;  // connections
   // Refusals keep backlogs short, and so hide whether they would still grow.
   constexpr std::uint64_t longest_episode_us = 60'000'000;
   // To read a socket and to send the replies takes about 10 µs, however many requests come at once.
@@ -58,7 +58,7 @@ void LoadShedder::end_tick(std::uint64_t now_us) {
   if (std::exchange(has_refused_, false)) {
     last_refusal_us_ = now_us;
   }
-  if (!is_allowed_ || unbounded_clients_ <= most_of_import) {
+  if (!is_allowed_ || unbounded_clients_ <= max_of_import) {
     is_on_ = is_on_ &&
              now_us < std::min(last_refusal_us_ + sample_period_us, began_us_ + longest_episode_us);
   } else if (!is_on_) {

@@ -10,7 +10,7 @@ namespace starling::resp {
 // reaches that bound, and its backlog then stops growing. So the shedder looks for clients whose
 // backlog grows second after second. If there are many, an episode begins, in which their late
 // requests are refused. All other clients are served (decision 0054).
-// Runs on: core strand.
+// Runs on: main thread.
 class LoadShedder {
  public:
   // One connection. The shedder must outlive it.

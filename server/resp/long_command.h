@@ -1,4 +1,5 @@
-// A long command that runs cooperatively: it pauses regularly, and the strand serves other clients.
+// A long command that runs cooperatively: it pauses regularly, and the main thread serves other
+// clients.
 #pragma once
 
 #include <cstddef>
@@ -11,11 +12,11 @@
 namespace starling::resp {
 
 // A command function is written as if it had the node to itself. A command over a million elements
-// would stop the strand for a second. So it runs on a stack of its own and takes turns with the
-// strand: while one runs, the other stands still. The keys of the command are locked meanwhile
-// (KeyLocks), so its result is the same as without pauses. The shell supplies the stack
+// would stop the main thread for a second. So it runs on a stack of its own and takes turns with
+// the main thread: while one runs, the other stands still. The keys of the command are locked
+// meanwhile (KeyLocks), so its result is the same as without pauses. The shell supplies the stack
 // (server/turns).
-// Runs on: core strand.
+// Runs on: main thread.
 class LongCommand {
  public:
   struct Pace {

@@ -13,7 +13,7 @@ namespace starling::resp {
 
 // Redis never shortens the encoding of a string that APPEND or SETRANGE has changed, and tools show
 // it (OBJECT ENCODING). Only the latest such strings are known, on the node where it happened.
-// Runs on: core strand.
+// Runs on: main thread.
 class RawStrings {
  public:
   static constexpr std::size_t most = 1000;

@@ -25,7 +25,7 @@ struct Percentage {
 // Parses the value of latency-tracking-info-percentiles, such as "50 99.9".
 [[nodiscard]] std::optional<std::vector<Percentage>> parse_percentages(std::string_view text);
 
-// Runs on: core strand.
+// Runs on: main thread.
 class RedisParameters {
  public:
   // Adds each parameter that `all` lacks, under each of its names, with the value that it was set

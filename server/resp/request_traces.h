@@ -18,8 +18,8 @@ struct TracedRequest {
   std::uint64_t since_us = 0;  // monotonic
 };
 
-// The doors ask it about each request. Node has one only if it exports traces.
-// Runs on: core strand.
+// The listeners ask it about each request. Node has one only if it exports traces.
+// Runs on: main thread.
 class RequestTraces {
  public:
   RequestTraces() = default;

@@ -21,25 +21,25 @@ void Server::enter(Session& session) {
 void Server::leave(Session& session) {
   pubsub_.leave(session);
   monitors_.leave(session);
-  near_caches_.stop(session);
+  client_tracking_.stop(session);
   waiters_.leave(session);
   sessions_.erase(session.id());
-  std::erase(outspoken_, &session);
+  std::erase(to_flush_, &session);
   std::replace(waiting_.begin(), waiting_.end(), &session, static_cast<Session*>(nullptr));
-  std::erase(patient_, &session);
+  std::erase(long_blocked_, &session);
 }
 
 std::vector<Session*> Server::take_sessions_to_flush() {
-  near_caches_.end_tick();
+  client_tracking_.end_tick();
   push_budget_.end_tick();
   monitors_.sent();
-  for (Session* session : outspoken_) {
+  for (Session* session : to_flush_) {
     session->flushed();
   }
-  return std::exchange(outspoken_, {});
+  return std::exchange(to_flush_, {});
 }
 
-void Server::spoke(Session& session) { outspoken_.push_back(&session); }
+void Server::schedule_flush(Session& session) { to_flush_.push_back(&session); }
 
 void Server::look_at_members() {
   if (!options_.as_cluster) {
@@ -58,7 +58,7 @@ void Server::look_at_members() {
 }
 
 void Server::waits(Session& session) {
-  (session.is_patient() ? patient_ : waiting_).push_back(&session);
+  (session.is_long_blocked() ? long_blocked_ : waiting_).push_back(&session);
 }
 
 void Server::fetched(std::uint64_t session) {
@@ -70,10 +70,10 @@ void Server::fetched(std::uint64_t session) {
 
 // Thousands of clients may wait for a member that is down. Their commands run again in rounds.
 // The rest between two rounds grows with their number, so they take only a small part of the
-// strand.
-void Server::wake_patient_sessions() {
+// main thread.
+void Server::wake_long_blocked() {
   constexpr std::size_t sessions_per_ms_of_rest = 64;
-  if (patient_.empty()) {
+  if (long_blocked_.empty()) {
     return;
   }
   const std::uint64_t now_us = backend_.now().monotonic_us;
@@ -81,9 +81,9 @@ void Server::wake_patient_sessions() {
     backend_.wake_by(next_round_us_);
     return;
   }
-  next_round_us_ = now_us + patient_.size() / sessions_per_ms_of_rest * 1000;
-  waiting_.insert(waiting_.begin(), patient_.begin(), patient_.end());
-  patient_.clear();
+  next_round_us_ = now_us + long_blocked_.size() / sessions_per_ms_of_rest * 1000;
+  waiting_.insert(waiting_.begin(), long_blocked_.begin(), long_blocked_.end());
+  long_blocked_.clear();
 }
 
 // Each waiting session tries again once, in order of arrival. A session that must go on waiting
@@ -93,7 +93,7 @@ void Server::resume() {
   users_.refresh();
   users_.logins().go_on();
   waiters_.serve_all();
-  wake_patient_sessions();
+  wake_long_blocked();
   for (std::size_t left = waiting_.size(), i = 0; i < left && !backend_.tick_is_full(); ++i) {
     if (Session* session = std::exchange(waiting_[i], nullptr)) {
       session->resume();

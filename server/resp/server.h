@@ -1,4 +1,4 @@
-// The state that all connections of the RESP door share.
+// The state that all connections of the RESP listener share.
 #pragma once
 
 #include <cstddef>
@@ -11,9 +11,9 @@
 
 #include "server/resp/access/users.h"
 #include "server/resp/backend.h"
+#include "server/resp/events/client_tracking.h"
 #include "server/resp/events/key_events.h"
 #include "server/resp/events/monitors.h"
-#include "server/resp/events/near_caches.h"
 #include "server/resp/events/pubsub.h"
 #include "server/resp/key_sampler.h"
 #include "server/resp/latency_monitor.h"
@@ -77,7 +77,7 @@ struct Pause {
   }
 };
 
-// Runs on: core strand.
+// Runs on: main thread.
 class Server {
  public:
   Server(Backend& backend, Options options)
@@ -86,7 +86,7 @@ class Server {
         push_budget_(backend, options_.max_push_bytes),
         pubsub_(backend, push_budget_),
         key_events_(backend, pubsub_),
-        near_caches_(*this),
+        client_tracking_(*this),
         waiters_(backend),
         scripts_(*this),
         functions_(*this),
@@ -108,10 +108,10 @@ class Server {
   [[nodiscard]] const std::map<std::uint64_t, Session*>& sessions() const { return sessions_; }
   [[nodiscard]] std::uint64_t next_id() { return ++last_id_; }
 
-  // -- called by the door after each tick --
+  // -- called by the listener after each tick --
   // Sessions with new output since the last call.
   [[nodiscard]] std::vector<Session*> take_sessions_to_flush();
-  void spoke(Session& session);
+  void schedule_flush(Session& session);
   // Resumes sessions that wait for memory, for a turn or for other nodes, if they can go on.
   void resume();
   void waits(Session& session);
@@ -131,7 +131,7 @@ class Server {
   [[nodiscard]] PubSub& pubsub() { return pubsub_; }
   [[nodiscard]] Monitors& monitors() { return monitors_; }
   [[nodiscard]] KeyEvents& key_events() { return key_events_; }
-  [[nodiscard]] NearCaches& near_caches() { return near_caches_; }
+  [[nodiscard]] ClientTracking& client_tracking() { return client_tracking_; }
   [[nodiscard]] RawStrings& raw_strings() { return raw_strings_; }
   [[nodiscard]] Waiters& waiters() { return waiters_; }
   [[nodiscard]] Scripts& scripts() { return scripts_; }
@@ -147,7 +147,7 @@ class Server {
   std::uint64_t commands_processed = 0;
 
  private:
-  void wake_patient_sessions();
+  void wake_long_blocked();
 
   Backend& backend_;
   Options options_;
@@ -158,7 +158,7 @@ class Server {
   PubSub pubsub_;
   Monitors monitors_;
   KeyEvents key_events_;
-  NearCaches near_caches_;
+  ClientTracking client_tracking_;
   RawStrings raw_strings_;
   Waiters waiters_;
   Scripts scripts_;
@@ -171,9 +171,9 @@ class Server {
   LatencyMonitor latency_monitor_;
   RedisParameters redis_parameters_;
   std::map<std::uint64_t, Session*> sessions_;
-  std::vector<Session*> outspoken_;
+  std::vector<Session*> to_flush_;
   std::vector<Session*> waiting_;
-  std::vector<Session*> patient_;  // they wait, too (Session::is_patient)
+  std::vector<Session*> long_blocked_;  // they wait, too (Session::is_long_blocked)
   std::uint64_t next_round_us_ = 0;
   std::vector<std::uint64_t> members_;  // that are connected and serve clients
   std::uint64_t member_changes_ = 0;

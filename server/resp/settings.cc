@@ -7,7 +7,7 @@
 #include <optional>
 
 #include "crdt/string.h"
-#include "server/resp/access/secret_words.h"
+#include "server/resp/access/secret_arguments.h"
 #include "server/resp/call.h"
 #include "server/resp/redis_parameters.h"
 #include "server/resp/server.h"
@@ -57,9 +57,9 @@ constexpr auto number_settings = std::to_array<NumberSetting>({
        server.scripts().busy_after_ms = static_cast<std::uint64_t>(ms);
      }},
     {"tracking-table-max-keys", "", 0, unbounded,
-     [](Server& server) { return std::to_string(server.near_caches().most_keys()); },
+     [](Server& server) { return std::to_string(server.client_tracking().most_keys()); },
      [](Server& server, std::int64_t count) {
-       server.near_caches().limit_keys(static_cast<std::size_t>(count));
+       server.client_tracking().limit_keys(static_cast<std::size_t>(count));
      }},
 });
 
@@ -188,7 +188,7 @@ void use_settings(Server& server, const LastingSettings& settings) {
   server.slow_log().keep(settings.slow_commands);
   server.latency_monitor().threshold_ms = settings.delay_ms;
   server.scripts().busy_after_ms = settings.busy_after_ms;
-  server.near_caches().limit_keys(settings.tracked_keys);
+  server.client_tracking().limit_keys(settings.tracked_keys);
 }
 
 std::expected<void, std::string> change_settings(Server& server, const NewSettings& wanted) {

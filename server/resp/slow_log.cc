@@ -2,13 +2,13 @@
 
 #include <utility>
 
-#include "server/resp/access/secret_words.h"
+#include "server/resp/access/secret_arguments.h"
 
 namespace starling::resp {
 namespace {
 
 // The limits of Redis.
-constexpr std::size_t most_args = 32;
+constexpr std::size_t max_args = 32;
 constexpr std::size_t most_bytes = 128;
 
 std::string shortened(std::string_view arg) {
@@ -21,20 +21,19 @@ std::string shortened(std::string_view arg) {
 
 }  // namespace
 
-void SlowLog::note(const CommandFacts& facts, std::span<const std::string_view> args,
+void SlowLog::note(const CommandInfo& info, std::span<const std::string_view> args,
                    std::uint64_t took_us, std::uint64_t unix_s, const Client& client) {
   if (threshold_us < 0 || std::cmp_less(took_us, threshold_us)) {
     return;
   }
   Entry entry{
       next_id_++, unix_s, took_us, {}, std::string(client.address), std::string(client.name)};
-  const bool too_many = args.size() > most_args;
-  for (std::size_t i = 0; i < (too_many ? most_args - 1 : args.size()); ++i) {
-    entry.args.push_back(shortened(is_secret(facts, args, i) ? redacted : args[i]));
+  const bool too_many = args.size() > max_args;
+  for (std::size_t i = 0; i < (too_many ? max_args - 1 : args.size()); ++i) {
+    entry.args.push_back(shortened(is_secret(info, args, i) ? redacted : args[i]));
   }
   if (too_many) {
-    entry.args.push_back("... (" + std::to_string(args.size() - most_args + 1) +
-                         " more arguments)");
+    entry.args.push_back("... (" + std::to_string(args.size() - max_args + 1) + " more arguments)");
   }
   entries_.push_front(std::move(entry));
   keep(most_);

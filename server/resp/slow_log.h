@@ -33,8 +33,8 @@ class SlowLog {
 
   std::int64_t threshold_us = 10'000;  // negative: no command is logged
 
-  void note(const CommandFacts& facts, std::span<const std::string_view> args,
-            std::uint64_t took_us, std::uint64_t unix_s, const Client& client);
+  void note(const CommandInfo& info, std::span<const std::string_view> args, std::uint64_t took_us,
+            std::uint64_t unix_s, const Client& client);
   void clear() { entries_.clear(); }
   void keep(std::size_t most);
   [[nodiscard]] std::size_t most() const { return most_; }

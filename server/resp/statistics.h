@@ -38,7 +38,7 @@ struct CommandCounts {
 };
 
 // Keys that read-only commands have looked up.
-struct KeyspaceLooks {
+struct KeyspaceLookups {
   std::uint64_t hits = 0;
   std::uint64_t misses = 0;
 };
@@ -47,11 +47,11 @@ struct KeyspaceLooks {
 struct Statistics {
   std::uint64_t commands_processed = 0;
   std::uint64_t connections_received = 0;
-  KeyspaceLooks looks;
+  KeyspaceLookups looks;
   ErrorCounts errors;
   // The key is the address of the facts, not the name. The table is used for each command, and
   // comparing names once cost a fifth of the time of a SET, because a literal lay across two pages.
-  std::map<const CommandFacts*, CommandCounts> commands;
+  std::map<const CommandInfo*, CommandCounts> commands;
   // Figures of the node at the last CONFIG RESETSTAT, which are subtracted from the present ones.
   struct Before {
     std::uint64_t bytes_received = 0;

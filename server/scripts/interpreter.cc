@@ -63,15 +63,15 @@ int locate_error(lua_State* lua) {
   return 1;
 }
 
-void look_from_hook(lua_State* lua, lua_Debug* /*event*/) {
-  look_at_time(lua);
-  const int steps = steps_until_look(running(lua).heap);
+void check_from_hook(lua_State* lua, lua_Debug* /*event*/) {
+  check_time(lua);
+  const int steps = steps_until_check(running(lua).heap);
   if (lua_gethookcount(lua) != steps) {
-    lua_sethook(lua, look_from_hook, LUA_MASKCOUNT, steps);
+    lua_sethook(lua, check_from_hook, LUA_MASKCOUNT, steps);
   }
 }
 
-void push_words(lua_State* lua, Words words) {
+void push_arguments(lua_State* lua, Words words) {
   lua_createtable(lua, static_cast<int>(words.size()), 0);
   int place = 0;
   for (const std::string_view word : words) {
@@ -93,20 +93,20 @@ std::string field(lua_State* lua, const char* name) {
 }  // namespace
 
 // Lua allows this at any moment, even while it allocates.
-void Running::look_soon(Heap& heap) {
+void Running::check_soon(Heap& heap) {
   const auto& run = reinterpret_cast<const Running&>(heap);  // the heap is its first member
   if (run.host != nullptr && run.thread != nullptr) {
-    lua_sethook(run.thread, look_from_hook, LUA_MASKCOUNT, 1);
+    lua_sethook(run.thread, check_from_hook, LUA_MASKCOUNT, 1);
   }
 }
 
-int steps_until_look(const Heap& heap) {
+int steps_until_check(const Heap& heap) {
   constexpr std::size_t most = 1000;
   constexpr std::size_t little = 4U << 20U;
   return static_cast<int>(std::max<std::size_t>(most * little / std::max(heap.used(), little), 1));
 }
 
-void look_at_time(lua_State* lua) {
+void check_time(lua_State* lua) {
   Running& run = running(lua);
   if (run.host == nullptr) {
     return;
@@ -233,7 +233,7 @@ class Interpreter::Impl {
     running_.host = &host;
     running_.thread = lua_;
     running_.end = Running::End::none;
-    lua_sethook(lua_, look_from_hook, LUA_MASKCOUNT, steps_until_look(running_.heap));
+    lua_sethook(lua_, check_from_hook, LUA_MASKCOUNT, steps_until_check(running_.heap));
   }
   void end() {
     lua_sethook(lua_, nullptr, 0, 0);
@@ -293,12 +293,12 @@ class Interpreter::Impl {
     const bool is_function = job.interpreter.kind_ == Sandbox::functions;
     if (is_function) {
       lua_rawgeti(lua, LUA_REGISTRYINDEX, job.run.function);
-      push_words(lua, job.run.keys);
-      push_words(lua, job.run.args);
+      push_arguments(lua, job.run.keys);
+      push_arguments(lua, job.run.args);
     } else {
-      push_words(lua, job.run.keys);
+      push_arguments(lua, job.run.keys);
       lua_setfield(lua, 3, "KEYS");
-      push_words(lua, job.run.args);
+      push_arguments(lua, job.run.args);
       lua_setfield(lua, 3, "ARGV");
       lua_rawgeti(lua, LUA_REGISTRYINDEX, job.run.function);
     }

@@ -141,11 +141,11 @@ class Matcher {
   };
 
   void spend(std::ptrdiff_t steps) {
-    constexpr std::ptrdiff_t steps_per_look = 10'000;
+    constexpr std::ptrdiff_t steps_per_check = 10'000;
     steps_ += steps;
-    if (steps_ >= steps_per_look) {
+    if (steps_ >= steps_per_check) {
       steps_ = 0;
-      look_at_time(lua_);
+      check_time(lua_);
     }
   }
 
@@ -543,10 +543,10 @@ int string_rep(lua_State* lua) {
   }
   luaL_Buffer out;
   luaL_buffinit(lua, &out);
-  constexpr int times_per_look = 10'000;
+  constexpr int times_per_check = 10'000;
   for (int i = 0; i < times; ++i) {
-    if (i % times_per_look == 0) {
-      look_at_time(lua);
+    if (i % times_per_check == 0) {
+      check_time(lua);
     }
     luaL_addlstring(&out, text.data(), text.size());
   }

@@ -55,7 +55,7 @@ void number_to_string(lua_State* lua, int index) {
   lua_replace(lua, index);
 }
 
-// Reads the arguments of the function as the words of a command. The words point to strings on
+// Reads the arguments of the function as the arguments of a command. The words point to strings on
 // Lua's stack. Returns the error text, or null.
 const char* read_words(lua_State* lua, std::vector<std::string_view>& words) {
   const int count = lua_gettop(lua);
@@ -83,7 +83,7 @@ int call_command(lua_State* lua, bool raises) {
     push_error(lua, error);
     return raises ? lua_error(lua) : 1;
   }
-  look_at_time(lua);  // a command can take longer than many steps of Lua
+  check_time(lua);  // a command can take longer than many steps of Lua
   const std::string* const reply = host.call(run.words);
   if (reply == nullptr) {
     return end_script(lua, Running::End::stopped);

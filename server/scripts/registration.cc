@@ -162,8 +162,8 @@ int register_function(lua_State* lua) {
   if (read.description && read.description->size() > longest_description) {
     return refuse_registration(lua, "a function description is longer than 4096 bytes");
   }
-  constexpr std::size_t most_functions = 1000;
-  if (registered->size() == most_functions) {
+  constexpr std::size_t max_functions = 1000;
+  if (registered->size() == max_functions) {
     return refuse_registration(lua, "a library has more than 1000 functions");
   }
   if (std::ranges::find(*registered, read.name, &RegisteredFunction::name) != registered->end()) {

@@ -16,9 +16,9 @@ namespace starling::scripts {
 
 // `heap` must be the first member: Lua keeps a pointer to it, and `running` casts that pointer.
 struct Running {
-  explicit Running(std::size_t memory) : heap(memory, look_soon) {}
+  explicit Running(std::size_t memory) : heap(memory, check_soon) {}
   // Lets the script look at the time after its next step.
-  static void look_soon(Heap& heap);
+  static void check_soon(Heap& heap);
 
   Heap heap;
   Host* host = nullptr;         // null: no script runs
@@ -41,11 +41,11 @@ void push_error(lua_State* lua, std::string_view text);
 
 // Ends the script if the host says so. C functions that may take long call this, because Lua calls
 // no hook while they run.
-void look_at_time(lua_State* lua);
+void check_time(lua_State* lua);
 
 // The number of steps from one look at the time to the next. If the script uses much memory, a step
 // may copy or compare long strings. Then there are fewer steps.
-[[nodiscard]] int steps_until_look(const Heap& heap);
+[[nodiscard]] int steps_until_check(const Heap& heap);
 
 // Ends the script with an error that it cannot catch: pcall and the other functions that catch
 // errors call `go_on_ending`.

@@ -62,18 +62,18 @@ int change_table(lua_State* lua) {
 // Compares as `<` does, and looks at the time.
 int is_less(lua_State* lua) {
   Running& run = running(lua);
-  if (++run.comparisons >= steps_until_look(run.heap)) {
+  if (++run.comparisons >= steps_until_check(run.heap)) {
     run.comparisons = 0;
-    look_at_time(lua);
+    check_time(lua);
   }
   lua_pushboolean(lua, lua_lessthan(lua, 1, 2));
   return 1;
 }
 
 int sort_table(lua_State* lua) {
-  look_at_time(lua);
+  check_time(lua);
   constexpr std::size_t many = 1000;
-  const bool takes_long = steps_until_look(running(lua).heap) < static_cast<int>(many) ||
+  const bool takes_long = steps_until_check(running(lua).heap) < static_cast<int>(many) ||
                           (lua_istable(lua, 1) && lua_objlen(lua, 1) > many);
   if (takes_long && lua_gettop(lua) > 0 && lua_isnoneornil(lua, 2)) {
     lua_settop(lua, 1);
@@ -175,13 +175,13 @@ int xpcall(lua_State* lua) {
 // own. The function can take longer than many steps, or, like coroutine.create, begin a new count
 // of the steps until the next look.
 int look_first(lua_State* lua) {
-  look_at_time(lua);
+  check_time(lua);
   return lua_tocfunction(lua, lua_upvalueindex(2))(lua);
 }
 
 // The first upvalue is Lua's own coroutine.resume, the first argument a coroutine.
 int resume(lua_State* lua) {
-  look_at_time(lua);
+  check_time(lua);
   lua_State* const coroutine = lua_tothread(lua, 1);
   luaL_argcheck(lua, coroutine != nullptr, 1, "coroutine expected");
   hooks::grow_stack(lua, coroutine, lua_gettop(lua));
@@ -223,7 +223,7 @@ int resume_wrapped(lua_State* lua) {
 }
 
 int wrap(lua_State* lua) {
-  look_at_time(lua);
+  check_time(lua);
   luaL_argcheck(lua, lua_isfunction(lua, 1) && lua_iscfunction(lua, 1) == 0, 1,
                 "Lua function expected");
   lua_pushvalue(lua, lua_upvalueindex(1));
@@ -236,9 +236,9 @@ int wrap(lua_State* lua) {
 
 // Lua's own table.insert and table.remove move up to 2^31 elements, and never look at the time.
 void move_element(lua_State* lua, int from, int to) {
-  constexpr int moves_per_look = 10'000;
-  if (from % moves_per_look == 0) {
-    look_at_time(lua);
+  constexpr int moves_per_check = 10'000;
+  if (from % moves_per_check == 0) {
+    check_time(lua);
   }
   lua_rawgeti(lua, 1, from);
   lua_rawseti(lua, 1, to);
@@ -307,7 +307,7 @@ int load_text(lua_State* lua, std::string_view code, const char* chunk) {
     lua_pushliteral(lua, "bytecode is not loaded");
     return 2;
   }
-  look_at_time(lua);
+  check_time(lua);
   if (luaL_loadbuffer(lua, code.data(), code.size(), chunk) == 0) {
     return 1;
   }
@@ -358,7 +358,7 @@ int load(lua_State* lua) {
 
 // Scripts share the garbage collector, so none of them may stop it or change its speed.
 int collect_garbage(lua_State* lua) {
-  look_at_time(lua);
+  check_time(lua);
   static const char* const words[] = {"collect", "count",    "step",       "stop",
                                       "restart", "setpause", "setstepmul", nullptr};
   switch (luaL_checkoption(lua, 1, "collect", words)) {

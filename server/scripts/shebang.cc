@@ -5,7 +5,7 @@
 #include <optional>
 #include <vector>
 
-#include "server/resp/protocol/quoted_words.h"
+#include "server/resp/protocol/inline_arguments.h"
 #include "server/scripts/registration.h"
 
 namespace starling::scripts {
@@ -36,7 +36,7 @@ std::expected<ScriptHead, std::string> script_head(std::string_view script) {
     return std::unexpected("Invalid script shebang");
   }
   std::deque<std::string> words;
-  if (!resp::split_words(script.substr(0, head.size), words)) {
+  if (!resp::split_arguments(script.substr(0, head.size), words)) {
     return std::unexpected("Invalid engine in script shebang");
   }
   if (words.front() != "#!lua") {
@@ -68,7 +68,7 @@ std::expected<std::string, std::string> library_name(std::string_view code) {
   }
   const std::size_t end = code.find('\n');
   std::deque<std::string> words;
-  if (end == std::string_view::npos || !resp::split_words(code.substr(0, end), words)) {
+  if (end == std::string_view::npos || !resp::split_arguments(code.substr(0, end), words)) {
     return std::unexpected("Invalid library metadata");
   }
   std::optional<std::string> name;

@@ -34,7 +34,7 @@ inline constexpr std::array script_flag_names{
 };
 
 struct ScriptHead {
-  bool declares = false;  // the line exists; without it a script has all rights
+  bool declares = false;  // the line exists; without it a script has all permissions
   std::uint8_t flags = script_flag::none;
   std::size_t size = 0;  // of the line without its end, so that line numbers stay right
 };

@@ -26,10 +26,10 @@ class ReplyToLua {
   ReplyToLua(lua_State* lua, std::string_view reply) : lua_(lua), rest_(reply) {}
 
   void push() {
-    constexpr std::size_t bytes_per_look = 64U << 10U;
-    if (rest_at_look_ - rest_.size() >= bytes_per_look) {
-      rest_at_look_ = rest_.size();
-      look_at_time(lua_);
+    constexpr std::size_t bytes_per_check = 64U << 10U;
+    if (rest_at_check_ - rest_.size() >= bytes_per_check) {
+      rest_at_check_ = rest_.size();
+      check_time(lua_);
     }
     luaL_checkstack(lua_, 6, "a reply is nested too deeply");
     using Type = resp::ReplyToken::Type;
@@ -122,7 +122,7 @@ class ReplyToLua {
 
   lua_State* lua_;
   std::string_view rest_;
-  std::size_t rest_at_look_ = rest_.size();
+  std::size_t rest_at_check_ = rest_.size();
 };
 
 // Replaces line ends by spaces, because they would split a reply.

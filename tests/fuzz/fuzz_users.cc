@@ -14,7 +14,7 @@ using starling::fuzz::require;
 
 bool allows(const User& user, std::string_view command, std::string_view key) {
   const std::string_view words[] = {command, key, "1"};
-  const CommandFacts& facts = *find_command(command);
+  const CommandInfo& facts = *find_command(command);
   return user.check(facts, std::span(words).first(facts.arity > 0 ? 2 : 3)).denial == Denial::none;
 }
 

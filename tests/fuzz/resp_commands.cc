@@ -9,17 +9,17 @@
 namespace starling::fuzz {
 namespace {
 
-using resp::CommandFacts;
+using resp::CommandInfo;
 using Words = std::vector<std::string>;
 
-using Commands = std::vector<const CommandFacts*>;
+using Commands = std::vector<const CommandInfo*>;
 
 const Commands& every_command() {
   static const Commands commands = [] {
     Commands all;
-    for (const CommandFacts& facts : resp::command_table()) {
+    for (const CommandInfo& facts : resp::command_table()) {
       all.push_back(&facts);
-      for (const CommandFacts& subcommand : facts.subcommands) {
+      for (const CommandInfo& subcommand : facts.subcommands) {
         all.push_back(&subcommand);
       }
     }
@@ -33,7 +33,7 @@ const Commands& every_command() {
 const Commands& commands_on_data() {
   static const Commands commands = [] {
     Commands all = every_command();
-    std::erase_if(all, [](const CommandFacts* facts) {
+    std::erase_if(all, [](const CommandInfo* facts) {
       return facts->group > resp::Group::transactions || facts->first_key == 0;
     });
     return all;
@@ -119,7 +119,7 @@ bool begins(std::string_view text, std::string_view with) { return text.starts_w
 // Parses a syntax line such as "key [count [WITHVALUES]]" and writes words that match it.
 class Syntax {
  public:
-  Syntax(const CommandFacts& facts, Choices& choices, Words& words)
+  Syntax(const CommandInfo& facts, Choices& choices, Words& words)
       : group_(facts.group), rest_(facts.arguments), choices_(choices), words_(words) {}
 
   void write() { sequence(true); }
@@ -283,7 +283,7 @@ class Syntax {
 
 std::vector<std::string> draw_command(Choices& choices) {
   const Commands& drawn_from = choices.one_in(4) ? every_command() : commands_on_data();
-  const CommandFacts& facts = *drawn_from[choices.below(drawn_from.size())];
+  const CommandInfo& facts = *drawn_from[choices.below(drawn_from.size())];
   Words words;
   const std::size_t bar = facts.name.find('|');
   words.emplace_back(facts.name.substr(0, bar));

@@ -132,7 +132,7 @@ RespPlay::Before RespPlay::before(const Session& session) {
   if (session.multi) {
     before.multi_subscribes = std::ranges::any_of(
         session.multi->commands,
-        [](const Session::Queued& queued) { return subscribes(queued.command->facts->name); });
+        [](const Session::Queued& queued) { return subscribes(queued.command->info->name); });
   }
   return before;
 }

@@ -10,7 +10,7 @@
 namespace starling::resp {
 
 // The shell implements it, because this folder has no library of cryptography, threads or files.
-// Runs on: core strand.
+// Runs on: main thread.
 class AccessTools {
  public:
   AccessTools() = default;
@@ -23,7 +23,8 @@ class AccessTools {
   // Random hexadecimal digits that nobody can predict.
   [[nodiscard]] virtual std::string random_digits(std::size_t count) = 0;
   // Derives the key that is stored instead of a password: scrypt over its digest. That takes tens
-  // of milliseconds and runs on another thread. Then calls `done` on the strand with 64 digits.
+  // of milliseconds and runs on another thread. Then calls `done` on the main thread with 64
+  // digits.
   virtual void derive(std::string digest, std::string salt,
                       std::function<void(std::string key)> done) = 0;
 

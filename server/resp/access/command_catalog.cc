@@ -32,17 +32,17 @@ const CommandCatalog& CommandCatalog::get() {
 }
 
 CommandCatalog::CommandCatalog() {
-  for (const CommandFacts& facts : command_table()) {
+  for (const CommandInfo& info : command_table()) {
     tops_.push_back(commands_.size());
-    commands_.push_back(&facts);
-    for (const CommandFacts& sub : facts.subcommands) {
+    commands_.push_back(&info);
+    for (const CommandInfo& sub : info.subcommands) {
       subcommands_.emplace_back(&sub, commands_.size());
       commands_.push_back(&sub);
     }
   }
   std::ranges::sort(subcommands_);
-  for (const CommandFacts* facts : commands_) {
-    const KeyFlags flags = takes_keys(*facts) ? key_flags(*facts) : KeyFlags{};
+  for (const CommandInfo* info : commands_) {
+    const KeyFlags flags = takes_keys(*info) ? key_flags(*info) : KeyFlags{};
     uses_.push_back(
         {use_in(flags.first), use_in(flags.others.empty() ? flags.first : flags.others)});
   }
@@ -58,29 +58,29 @@ CommandCatalog::CommandCatalog() {
   }
 }
 
-std::size_t CommandCatalog::number(const CommandFacts& facts) const {
+std::size_t CommandCatalog::number(const CommandInfo& info) const {
   const auto table = command_table();
-  if (std::greater_equal<>()(&facts, table.data()) &&
-      std::less<>()(&facts, table.data() + table.size())) {
-    return tops_[static_cast<std::size_t>(&facts - table.data())];
+  if (std::greater_equal<>()(&info, table.data()) &&
+      std::less<>()(&info, table.data() + table.size())) {
+    return tops_[static_cast<std::size_t>(&info - table.data())];
   }
-  const auto found = std::ranges::lower_bound(subcommands_, &facts, {},
-                                              &std::pair<const CommandFacts*, std::size_t>::first);
+  const auto found = std::ranges::lower_bound(subcommands_, &info, {},
+                                              &std::pair<const CommandInfo*, std::size_t>::first);
   return found->second;
 }
 
-const CommandFacts* CommandCatalog::find(std::string_view name) {
+const CommandInfo* CommandCatalog::find(std::string_view name) {
   const std::size_t bar = name.find('|');
-  const CommandFacts* const facts = find_command(name.substr(0, bar));
-  return facts == nullptr || bar == std::string_view::npos
-             ? facts
-             : find_subcommand(*facts, name.substr(bar + 1));
+  const CommandInfo* const info = find_command(name.substr(0, bar));
+  return info == nullptr || bar == std::string_view::npos
+             ? info
+             : find_subcommand(*info, name.substr(bar + 1));
 }
 
-CommandSet CommandCatalog::reach(const CommandFacts& facts) const {
+CommandSet CommandCatalog::reach(const CommandInfo& info) const {
   CommandSet set;
-  const std::size_t first = number(facts);
-  for (std::size_t i = first; i <= first + facts.subcommands.size(); ++i) {
+  const std::size_t first = number(info);
+  for (std::size_t i = first; i <= first + info.subcommands.size(); ++i) {
     set.set(i);
   }
   return set;
@@ -91,13 +91,13 @@ const CommandCatalog::Category* CommandCatalog::category(std::string_view name) 
   return found == categories_.end() ? nullptr : &*found;
 }
 
-KeyUse CommandCatalog::use_of_key(const CommandFacts& facts, std::span<const std::string_view> args,
+KeyUse CommandCatalog::use_of_key(const CommandInfo& info, std::span<const std::string_view> args,
                                   std::size_t place) const {
-  if (const auto flags = key_flags_by_options(facts, args)) {
+  if (const auto flags = key_flags_by_options(info, args)) {
     return use_in(*flags);
   }
-  const Uses& uses = uses_[number(facts)];
-  return std::cmp_equal(place, facts.first_key) ? uses.first : uses.others;
+  const Uses& uses = uses_[number(info)];
+  return std::cmp_equal(place, info.first_key) ? uses.first : uses.others;
 }
 
 }  // namespace starling::resp

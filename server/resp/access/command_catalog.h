@@ -37,19 +37,19 @@ class CommandCatalog {
   [[nodiscard]] static const CommandCatalog& get();
 
   // In the order of the table, each command before its subcommands.
-  [[nodiscard]] std::span<const CommandFacts* const> commands() const { return commands_; }
-  [[nodiscard]] std::size_t number(const CommandFacts& facts) const;
+  [[nodiscard]] std::span<const CommandInfo* const> commands() const { return commands_; }
+  [[nodiscard]] std::size_t number(const CommandInfo& info) const;
   // "config" or "config|get", in any case; null if there is none.
-  [[nodiscard]] static const CommandFacts* find(std::string_view name);
+  [[nodiscard]] static const CommandInfo* find(std::string_view name);
   // The command and its subcommands.
-  [[nodiscard]] CommandSet reach(const CommandFacts& facts) const;
+  [[nodiscard]] CommandSet reach(const CommandInfo& info) const;
 
   // In the order of ACL CAT.
   [[nodiscard]] std::span<const Category> categories() const { return categories_; }
   [[nodiscard]] const Category* category(std::string_view name) const;
 
   // The use of the key at `place` in the request.
-  [[nodiscard]] KeyUse use_of_key(const CommandFacts& facts, std::span<const std::string_view> args,
+  [[nodiscard]] KeyUse use_of_key(const CommandInfo& info, std::span<const std::string_view> args,
                                   std::size_t place) const;
 
  private:
@@ -59,10 +59,10 @@ class CommandCatalog {
     KeyUse first;
     KeyUse others;
   };
-  std::vector<const CommandFacts*> commands_;
+  std::vector<const CommandInfo*> commands_;
   std::vector<std::size_t> tops_;  // the numbers of the table's commands, in its order
-  std::vector<std::pair<const CommandFacts*, std::size_t>> subcommands_;  // sorted
-  std::vector<Uses> uses_;                                                // by number
+  std::vector<std::pair<const CommandInfo*, std::size_t>> subcommands_;  // sorted
+  std::vector<Uses> uses_;                                               // by number
   std::vector<Category> categories_;
 };
 

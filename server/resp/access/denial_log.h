@@ -1,4 +1,4 @@
-// ACL LOG: the latest requests and logins that were refused for want of rights.
+// ACL LOG: the latest requests and logins that were refused for lack of permissions.
 #pragma once
 
 #include <cstddef>
@@ -9,7 +9,7 @@
 
 namespace starling::resp {
 
-// Runs on: core strand.
+// Runs on: main thread.
 class DenialLog {
  public:
   struct Entry {

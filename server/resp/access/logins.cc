@@ -20,9 +20,9 @@ std::uint64_t pause_after(unsigned failures) {
   if (failures < free_failures) {
     return 0;
   }
-  constexpr unsigned most_doublings = 6;
+  constexpr unsigned max_doublings = 6;
   return std::min(longest_pause_us,
-                  std::uint64_t{200'000} << std::min(failures - free_failures, most_doublings));
+                  std::uint64_t{200'000} << std::min(failures - free_failures, max_doublings));
 }
 
 std::set<std::string> salts_of(const User& user) {
@@ -67,7 +67,7 @@ void Logins::ask(std::string_view remote, std::string_view user, std::string_vie
 }
 
 void Logins::forget_old() {
-  if (addresses_.size() < most_addresses) {
+  if (addresses_.size() < max_addresses) {
     return;
   }
   const std::uint64_t now = now_us();
@@ -175,13 +175,13 @@ void Logins::refuse(const std::string& host, const Attempt& attempt, bool has_fa
     address.failed_users.clear();
   }
   const bool is_new_user =
-      address.failed_users.size() < most_stale_users &&
+      address.failed_users.size() < max_stale_users &&
       address.failed_users.insert(std::hash<std::string>()(attempt.user)).second;
   address.failed_at_us = now_us();
   if (!is_new_user || !has_failed_lately) {
     address.free_at_us = address.failed_at_us + pause_after(++address.failures);
   }
-  if (known_wrong_.size() >= most_known_wrong) {
+  if (known_wrong_.size() >= max_known_wrong) {
     known_wrong_.clear();
   }
   const std::string print = fingerprint(host, attempt);
@@ -203,8 +203,8 @@ void Logins::refuse(const std::string& host, const Attempt& attempt, bool has_fa
 // The pause slows a client that connects again after each refusal.
 void Logins::refuse_again(const std::string& fingerprint, Done done) {
   constexpr std::uint64_t pause_us = 2'000'000;
-  constexpr std::size_t most_refusals = 10'000;
-  if (++known_wrong_[fingerprint] <= free_failures || refusals_.size() >= most_refusals) {
+  constexpr std::size_t max_refusals = 10'000;
+  if (++known_wrong_[fingerprint] <= free_failures || refusals_.size() >= max_refusals) {
     done({});
     return;
   }

@@ -27,7 +27,7 @@ class Users;
 // Clients with a stale password are not guessing, and must not fill the queue. So a password that
 // was wrong before is refused outside of the queue and does not count again. Nor does the first
 // wrong password of each further user, since one rotation may leave many of them stale. Runs on:
-// core strand.
+// main thread.
 class Logins {
  public:
   struct Result {
@@ -47,9 +47,9 @@ class Logins {
 
  private:
   static constexpr std::size_t most_waiting = 64;  // from one address
-  static constexpr std::size_t most_addresses = 10'000;
-  static constexpr std::size_t most_stale_users = 32;  // of one address
-  static constexpr std::size_t most_known_wrong = 10'000;
+  static constexpr std::size_t max_addresses = 10'000;
+  static constexpr std::size_t max_stale_users = 32;  // of one address
+  static constexpr std::size_t max_known_wrong = 10'000;
 
   struct Attempt {
     std::string user;

@@ -34,7 +34,7 @@ struct Password {
 
 // Remembers the keys of passwords that were right, so that a client that connects again costs no
 // slow derivation. The memory is named by a digest with a secret of this process.
-// Runs on: core strand.
+// Runs on: main thread.
 class PasswordKeys {
  public:
   // Without `tools` there are no passwords.

@@ -21,9 +21,9 @@ bool has_spaces(std::string_view text) {
                              [](unsigned char c) { return std::isspace(c) != 0 || c == '\0'; });
 }
 
-bool names_channels(const CommandFacts& facts) {
-  return facts.name == "publish" || facts.name == "spublish" || facts.name == "subscribe" ||
-         facts.name == "ssubscribe" || facts.name == "psubscribe";
+bool names_channels(const CommandInfo& info) {
+  return info.name == "publish" || info.name == "spublish" || info.name == "subscribe" ||
+         info.name == "ssubscribe" || info.name == "psubscribe";
 }
 
 bool has_argument(const std::vector<std::string>& arguments, std::string_view wanted) {
@@ -41,8 +41,8 @@ const std::vector<AccessRequest::Key>& AccessRequest::keys() {
   if (!looked_) {
     looked_ = true;
     // If the arguments do not tell the keys, the command refuses them, as in Redis.
-    for (const std::size_t place : places_of_keys(facts, args)) {
-      if (const KeyUse use = CommandCatalog::get().use_of_key(facts, args, place); use.is_key) {
+    for (const std::size_t place : key_positions(info, args)) {
+      if (const KeyUse use = CommandCatalog::get().use_of_key(info, args, place); use.is_key) {
         keys_.push_back({place, use});
       }
     }
@@ -155,8 +155,8 @@ Selector::Result Selector::change_commands(std::string_view rule) {
     set(category->reach, allowed);
     return {};
   }
-  if (const CommandFacts* const facts = CommandCatalog::find(name)) {
-    set(catalog.reach(*facts), allowed);
+  if (const CommandInfo* const info = CommandCatalog::find(name)) {
+    set(catalog.reach(*info), allowed);
     return {};
   }
   if (is_refused_command(name)) {
@@ -167,22 +167,22 @@ Selector::Result Selector::change_commands(std::string_view rule) {
 
 Selector::Result Selector::allow_first_argument(std::string_view name) {
   const std::size_t bar = name.rfind('|');
-  const CommandFacts* const facts =
+  const CommandInfo* const info =
       bar == std::string_view::npos ? nullptr : CommandCatalog::find(name.substr(0, bar));
-  if (facts == nullptr) {
+  if (info == nullptr) {
     return unexpected(unknown_in_rule);
   }
-  if (facts->name.contains('|')) {
+  if (info->name.contains('|')) {
     return unexpected("Allowing first-arg of a subcommand is not supported");
   }
   const std::string_view argument = name.substr(bar + 1);
   if (argument.empty() || has_spaces(argument)) {
     return unexpected(syntax_error_of_rule);
   }
-  if (!facts->subcommands.empty()) {
+  if (!info->subcommands.empty()) {
     return unexpected(unknown_in_rule);
   }
-  const std::size_t number = CommandCatalog::get().number(*facts);
+  const std::size_t number = CommandCatalog::get().number(*info);
   if (!allows_first_argument(number, argument)) {
     first_arguments_[number].emplace_back(argument);
   }
@@ -198,10 +198,10 @@ void Selector::set(const CommandSet& commands, bool allowed) {
 // ---------------------------------------------------------------- checks
 
 bool Selector::allows_command(const AccessRequest& request) const {
-  if (all_commands_ || request.facts.has(flag::no_auth)) {
+  if (all_commands_ || request.info.has(flag::no_auth)) {
     return true;
   }
-  const std::size_t number = CommandCatalog::get().number(request.facts);
+  const std::size_t number = CommandCatalog::get().number(request.info);
   return request.args.size() > 1 ? allows_first_argument(number, request.args[1])
                                  : commands_.test(number);
 }
@@ -233,31 +233,31 @@ bool Selector::allows_channel(std::string_view channel, bool is_pattern) const {
 }
 
 Verdict Selector::check(AccessRequest& request) const {
-  const CommandFacts& facts = request.facts;
+  const CommandInfo& info = request.info;
   if (!allows_command(request)) {
     return {Denial::command, 0};
   }
   const bool has_one_key =
-      facts.first_key > 0 && facts.first_key == facts.last_key && !facts.has(flag::movablekeys);
-  const auto first = static_cast<std::size_t>(facts.first_key);
+      info.first_key > 0 && info.first_key == info.last_key && !info.has(flag::movablekeys);
+  const auto first = static_cast<std::size_t>(info.first_key);
   if (!all_keys_ && has_one_key && first < request.args.size()) {  // the usual case, without a list
-    const KeyUse use = CommandCatalog::get().use_of_key(facts, request.args, first);
+    const KeyUse use = CommandCatalog::get().use_of_key(info, request.args, first);
     if (use.is_key && !allows_key(request.args[first], use)) {
       return {Denial::key, first};
     }
-  } else if (!all_keys_ && takes_keys(facts)) {
+  } else if (!all_keys_ && takes_keys(info)) {
     for (const auto& [place, use] : request.keys()) {
       if (!allows_key(request.args[place], use)) {
         return {Denial::key, place};
       }
     }
   }
-  if (!all_channels_ && names_channels(facts)) {
+  if (!all_channels_ && names_channels(info)) {
     // A script may ask about a request that lacks its arguments (redis.acl_check_cmd).
     const std::size_t end =
-        std::min(facts.name.ends_with("publish") ? 2 : SIZE_MAX, request.args.size());
+        std::min(info.name.ends_with("publish") ? 2 : SIZE_MAX, request.args.size());
     for (std::size_t i = 1; i < end; ++i) {
-      if (!allows_channel(request.args[i], facts.name == "psubscribe")) {
+      if (!allows_channel(request.args[i], info.name == "psubscribe")) {
         return {Denial::channel, i};
       }
     }
@@ -304,17 +304,17 @@ std::string Selector::describe_commands() const {
     add_word(text, (adds ? "+@" : "-@") + std::string(best->name));
   }
   for (std::size_t number = 0; number < catalog.commands().size(); ++number) {
-    const CommandFacts& facts = *catalog.commands()[number];
+    const CommandInfo& info = *catalog.commands()[number];
     const bool allowed = commands_.test(number);
     if (allowed != described.test(number)) {
-      add_word(text, (allowed ? "+" : "-") + std::string(facts.name));
-      const CommandSet reach = catalog.reach(facts);
+      add_word(text, (allowed ? "+" : "-") + std::string(info.name));
+      const CommandSet reach = catalog.reach(info);
       described = allowed ? described | reach : described & ~reach;
     }
     const auto arguments = first_arguments_.find(number);
     if (arguments != first_arguments_.end()) {
       for (const std::string& argument : arguments->second) {
-        add_word(text, "+" + std::string(facts.name) + "|" + argument);
+        add_word(text, "+" + std::string(info.name) + "|" + argument);
       }
     }
   }

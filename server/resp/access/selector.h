@@ -1,4 +1,4 @@
-// One set of rights of a user: commands, and the keys and channels for which they hold.
+// One set of permissions of a user: commands, and the keys and channels for which they hold.
 #pragma once
 
 #include <cstddef>
@@ -25,15 +25,15 @@ struct Verdict {
 // The arguments of a request, with its keys once a selector has asked for them.
 class AccessRequest {
  public:
-  AccessRequest(const CommandFacts& facts, std::span<const std::string_view> args)
-      : facts(facts), args(args) {}
+  AccessRequest(const CommandInfo& info, std::span<const std::string_view> args)
+      : info(info), args(args) {}
   struct Key {
     std::size_t place;
     KeyUse use;
   };
   [[nodiscard]] const std::vector<Key>& keys();
 
-  const CommandFacts& facts;
+  const CommandInfo& info;
   std::span<const std::string_view> args;
 
  private:

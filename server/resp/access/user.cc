@@ -8,7 +8,7 @@
 namespace starling::resp {
 namespace {
 
-constexpr std::size_t most_selectors = 64;  // of a common part
+constexpr std::size_t max_selectors = 64;  // of a common part
 
 std::vector<std::string_view> split_at_spaces(std::string_view text) {
   std::vector<std::string_view> words;
@@ -174,8 +174,8 @@ bool User::allows_everything() const {
   return std::ranges::any_of(selectors, &Selector::allows_everything);
 }
 
-Verdict User::check(const CommandFacts& facts, std::span<const std::string_view> args) const {
-  AccessRequest request(facts, args);
+Verdict User::check(const CommandInfo& info, std::span<const std::string_view> args) const {
+  AccessRequest request(info, args);
   Verdict told{Denial::command, 0};
   for (const Selector& selector : selectors) {
     const Verdict verdict = selector.check(request);
@@ -190,10 +190,10 @@ Verdict User::check(const CommandFacts& facts, std::span<const std::string_view>
   return told;
 }
 
-bool User::may_use_any_key(const CommandFacts& facts, KeyUse use) const {
-  const std::string_view name = facts.name;
+bool User::may_use_any_key(const CommandInfo& info, KeyUse use) const {
+  const std::string_view name = info.name;
   return std::ranges::any_of(selectors, [&](const Selector& selector) {
-    AccessRequest request(facts, {&name, 1});
+    AccessRequest request(info, {&name, 1});
     return selector.allows_all_keys(use) && selector.check(request).denial == Denial::none;
   });
 }
@@ -266,7 +266,7 @@ User User::common_part(const User& a, const User& b) {
     for (const Selector& other : b.selectors) {
       Selector both = Selector::common_part(one, other);
       const bool is_first = common.selectors.empty();
-      if (is_first || (common.selectors.size() < most_selectors &&
+      if (is_first || (common.selectors.size() < max_selectors &&
                        std::ranges::find(common.selectors, both) == common.selectors.end() &&
                        fits_parentheses(both))) {
         common.selectors.push_back(std::move(both));

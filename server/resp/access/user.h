@@ -1,4 +1,4 @@
-// A user: passwords and rights.
+// A user: passwords and permissions.
 #pragma once
 
 #include <cstdint>
@@ -22,7 +22,7 @@ using KeyOfPassword = std::function<Password::Key(std::string_view digest, std::
 struct User {
   enum class Sanitize : std::uint8_t { unset, skip, check };  // shown, without effect here
 
-  // A new user: without passwords and rights.
+  // A new user: without passwords and permissions.
   explicit User(std::string name) : name(std::move(name)) {}
 
   std::string name;
@@ -43,12 +43,12 @@ struct User {
 
   [[nodiscard]] bool is_open() const { return enabled && needs_no_password; }  // to everybody
   [[nodiscard]] bool allows_everything() const;
-  [[nodiscard]] Verdict check(const CommandFacts& facts,
+  [[nodiscard]] Verdict check(const CommandInfo& info,
                               std::span<const std::string_view> args) const;
   // True if a selector that allows the command allows this use of all keys.
-  [[nodiscard]] bool may_use_any_key(const CommandFacts& facts, KeyUse use) const;
-  [[nodiscard]] bool may_read_any_key(const CommandFacts& facts) const {
-    return may_use_any_key(facts, {.reads = true});
+  [[nodiscard]] bool may_use_any_key(const CommandInfo& info, KeyUse use) const;
+  [[nodiscard]] bool may_read_any_key(const CommandInfo& info) const {
+    return may_use_any_key(info, {.reads = true});
   }
   [[nodiscard]] bool allows_channel(std::string_view channel, bool is_pattern) const;
 

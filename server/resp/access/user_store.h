@@ -15,8 +15,8 @@ namespace starling::resp {
 // The hash "users" in database 255 has a field for each user, with its rules as text:
 // "on #scrypt:… ~app:* resetchannels -@all +@read". The text of a removed user is "removed".
 // Nodes that changed a user while they were apart leave several texts in the field, until a change
-// that has seen them all. Meanwhile the user has the rights that every text grants. So no change
-// that somebody makes meanwhile takes back a revocation (decision 0049).
+// that has seen them all. Meanwhile the user has the permissions that every text grants. So no
+// change that somebody makes meanwhile takes back a revocation (decision 0049).
 class UserStore {
  public:
   using Versions = std::map<std::string, std::vector<std::string>, std::less<>>;

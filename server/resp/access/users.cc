@@ -94,10 +94,10 @@ void Users::publish() {
   default_ = usual;
   users_ = std::move(changed);
   ++generation_;
-  tell_sessions();
+  notify_sessions();
 }
 
-void Users::tell_sessions() {
+void Users::notify_sessions() {
   std::vector<Session*> sessions;
   for (const auto& [id, session] : server_.sessions()) {
     sessions.push_back(session);

@@ -20,7 +20,7 @@ namespace starling::resp {
 class Server;
 
 // Follows the changes of all nodes: each tick ends with `refresh`.
-// Runs on: core strand.
+// Runs on: main thread.
 class Users {
  public:
   using Shared = std::shared_ptr<const User>;
@@ -61,7 +61,7 @@ class Users {
  private:
   void take_texts(UserStore::Versions texts);
   void publish();
-  void tell_sessions();
+  void notify_sessions();
 
   Server& server_;
   PasswordKeys keys_;

@@ -451,7 +451,7 @@ void bitfield(Call& call) {
       last = std::max(last.value_or(0), field.offset + field.bits - 1);
     }
   }
-  if (last && call.facts.has(flag::readonly)) {
+  if (last && call.info.has(flag::readonly)) {
     call.reply.error("ERR BITFIELD_RO only supports the GET subcommand");
     return;
   }

@@ -203,9 +203,9 @@ std::optional<Victims> victims(const Call& call) {
         return std::nullopt;
       }
       const std::uint64_t now_us = call.server.backend().now().monotonic_us;
-      const std::uint64_t most_s = now_us / 1'000'000;
+      const std::uint64_t max_s = now_us / 1'000'000;
       victims.latest_since_us =
-          now_us - std::min(static_cast<std::uint64_t>(*age), most_s) * 1'000'000;
+          now_us - std::min(static_cast<std::uint64_t>(*age), max_s) * 1'000'000;
     } else if (is_word(call[i], "SKIPME") && (is_word(value, "YES") || is_word(value, "NO"))) {
       victims.spare_me = is_word(value, "YES");
     } else {
@@ -234,7 +234,7 @@ void kill(Call& call) {
   for (const auto& [id, session] : call.server.sessions()) {
     if (!session->closing() && who->include(*session, call.session)) {
       session->close();
-      session->schedule_flush();  // the door looks at sessions with pending output
+      session->schedule_flush();  // the listener looks at sessions with pending output
       ++killed;
     }
   }

@@ -34,7 +34,7 @@ void in_cluster(Call& call) {
   }
 }
 
-void tell_slots(Call& call) {
+void reply_slots(Call& call) {
   const auto nodes = cluster_nodes(call.server, call.session);
   call.reply.array(1);
   call.reply.array(2 + nodes.size());
@@ -49,7 +49,7 @@ void tell_slots(Call& call) {
   }
 }
 
-void tell_shards(Call& call) {
+void reply_shards(Call& call) {
   const auto nodes = cluster_nodes(call.server, call.session);
   call.reply.array(1);
   call.reply.map(2);
@@ -78,7 +78,7 @@ void tell_shards(Call& call) {
   }
 }
 
-void tell_nodes(Call& call) {
+void reply_nodes(Call& call) {
   const auto nodes = cluster_nodes(call.server, call.session);
   std::string lines;
   for (const ClusterNode& node : nodes) {
@@ -93,7 +93,7 @@ void tell_nodes(Call& call) {
   call.reply.verbatim(lines);
 }
 
-void tell_cluster_info(Call& call) {
+void reply_cluster_info(Call& call) {
   Backend& backend = call.server.backend();
   const bool ready = backend.replica().view(backend.now()).ready;
   std::string lines;
@@ -115,7 +115,7 @@ void tell_cluster_info(Call& call) {
   call.reply.verbatim(lines);
 }
 
-void tell_cluster_id(Call& call) {
+void reply_cluster_id(Call& call) {
   for (const ClusterNode& node : cluster_nodes(call.server, call.session)) {
     if (node.is_asked) {
       call.reply.bulk(node.id);
@@ -123,7 +123,7 @@ void tell_cluster_id(Call& call) {
   }
 }
 
-void tell_key_slot(Call& call) { call.reply.integer(key_slot(call[2])); }
+void reply_key_slot(Call& call) { call.reply.integer(key_slot(call[2])); }
 
 void count_keys_in_slot(Call& call) {
   const auto slot = call.integer(2);
@@ -179,12 +179,12 @@ void accept_asking(Call& call) { call.reply.ok(); }
 
 std::span<const Binding> cluster_commands() {
   static constexpr std::array bindings{
-      Binding{"cluster|info", in_cluster<tell_cluster_info>},
-      Binding{"cluster|keyslot", in_cluster<tell_key_slot>},
-      Binding{"cluster|myid", in_cluster<tell_cluster_id>},
-      Binding{"cluster|nodes", in_cluster<tell_nodes>},
-      Binding{"cluster|shards", in_cluster<tell_shards>},
-      Binding{"cluster|slots", in_cluster<tell_slots>},
+      Binding{"cluster|info", in_cluster<reply_cluster_info>},
+      Binding{"cluster|keyslot", in_cluster<reply_key_slot>},
+      Binding{"cluster|myid", in_cluster<reply_cluster_id>},
+      Binding{"cluster|nodes", in_cluster<reply_nodes>},
+      Binding{"cluster|shards", in_cluster<reply_shards>},
+      Binding{"cluster|slots", in_cluster<reply_slots>},
       Binding{"cluster|help", container_help},
       Binding{"readonly", in_cluster<take_for_replica>},
       Binding{"readwrite", in_cluster<take_for_master>},

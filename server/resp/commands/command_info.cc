@@ -21,21 +21,21 @@ namespace starling::resp {
 namespace {
 
 // The commands of the table that have a function.
-std::vector<const CommandFacts*> existing(const Call& call) {
-  std::vector<const CommandFacts*> commands;
-  for (const CommandFacts& facts : command_table()) {
-    if (call.server.registry().find(facts.name) != nullptr) {
-      commands.push_back(&facts);
+std::vector<const CommandInfo*> existing(const Call& call) {
+  std::vector<const CommandInfo*> commands;
+  for (const CommandInfo& info : command_table()) {
+    if (call.server.registry().find(info.name) != nullptr) {
+      commands.push_back(&info);
     }
   }
   return commands;
 }
 
-std::vector<const CommandFacts*> existing_subcommands(const Call& call, const CommandFacts& facts) {
-  std::vector<const CommandFacts*> commands;
-  const Command* container = call.server.registry().find(facts.name);
-  for (const CommandFacts& sub : facts.subcommands) {
-    const std::string_view word = sub.name.substr(facts.name.size() + 1);
+std::vector<const CommandInfo*> existing_subcommands(const Call& call, const CommandInfo& info) {
+  std::vector<const CommandInfo*> commands;
+  const Command* container = call.server.registry().find(info.name);
+  for (const CommandInfo& sub : info.subcommands) {
+    const std::string_view word = sub.name.substr(info.name.size() + 1);
     if (container != nullptr &&
         call.server.registry().find_subcommand(*container, word) != nullptr) {
       commands.push_back(&sub);
@@ -45,13 +45,13 @@ std::vector<const CommandFacts*> existing_subcommands(const Call& call, const Co
 }
 
 // Finds a command by its full name: "get", "config|get".
-const CommandFacts* facts_by_name(const Call& call, std::string_view name) {
+const CommandInfo* info_by_name(const Call& call, std::string_view name) {
   const std::size_t bar = name.find('|');
   const Command* command = call.server.registry().find(name.substr(0, bar));
   if (command != nullptr && bar != std::string_view::npos) {
     command = call.server.registry().find_subcommand(*command, name.substr(bar + 1));
   }
-  return command == nullptr ? nullptr : command->facts;
+  return command == nullptr ? nullptr : command->info;
 }
 
 // ---------------------------------------------------------------- INFO
@@ -165,27 +165,27 @@ void write_unknown_spec(ReplyWriter& reply, std::string_view flags) {
 
 // Writes one specification if all keys are used alike, and two if the first key is used
 // differently.
-void write_key_specs(ReplyWriter& reply, const CommandFacts& facts) {
-  const std::size_t count_place = key_count_place(facts);
-  const KeyFlags flags = key_flags(facts);
-  const std::int64_t begin = facts.first_key;
-  if (names_stored_keys(facts)) {
+void write_key_specs(ReplyWriter& reply, const CommandInfo& info) {
+  const std::size_t count_place = key_count_place(info);
+  const KeyFlags flags = key_flags(info);
+  const std::int64_t begin = info.first_key;
+  if (names_stored_keys(info)) {
     reply.set(3);
     write_range_spec(reply, flags.first, begin, 0, 1);
-    write_option_spec(reply, flags.others, "STORE", -facts.arity);
-    write_option_spec(reply, flags.others, "STOREDIST", -facts.arity);
+    write_option_spec(reply, flags.others, "STORE", -info.arity);
+    write_option_spec(reply, flags.others, "STOREDIST", -info.arity);
     return;
   }
-  if (const std::size_t from = streams_word_from(facts); from > 0) {
+  if (const std::size_t from = streams_word_from(info); from > 0) {
     reply.set(1);
     write_option_spec(reply, flags.first, "STREAMS", static_cast<std::int64_t>(from), true);
     return;
   }
-  if (names_keys_by_patterns(facts)) {
-    reply.set(facts.has(flag::write) ? 3 : 2);
+  if (names_keys_by_patterns(info)) {
+    reply.set(info.has(flag::write) ? 3 : 2);
     write_range_spec(reply, flags.first, begin, 0, 1);
     write_unknown_spec(reply, flags.first);
-    if (facts.has(flag::write)) {
+    if (info.has(flag::write)) {
       write_unknown_spec(reply, flags.others);
     }
     return;
@@ -193,38 +193,38 @@ void write_key_specs(ReplyWriter& reply, const CommandFacts& facts) {
   const bool split = !flags.others.empty();
   reply.set((begin > 0 ? 1 : 0) + (split || count_place > 0 ? 1 : 0));
   if (begin > 0) {
-    const std::int64_t last = split ? 0 : facts.last_key - (facts.last_key < 0 ? 0 : begin);
-    write_range_spec(reply, flags.first, begin, last, split ? 1 : facts.key_step);
+    const std::int64_t last = split ? 0 : info.last_key - (info.last_key < 0 ? 0 : begin);
+    write_range_spec(reply, flags.first, begin, last, split ? 1 : info.key_step);
   }
   if (count_place > 0) {
     write_counted_spec(reply, split ? flags.others : flags.first, count_place);
   } else if (split) {
-    const std::int64_t last = facts.last_key < 0 ? facts.last_key : facts.last_key - begin - 1;
-    write_range_spec(reply, flags.others, begin + 1, last, facts.key_step);
+    const std::int64_t last = info.last_key < 0 ? info.last_key : info.last_key - begin - 1;
+    write_range_spec(reply, flags.others, begin + 1, last, info.key_step);
   }
 }
 
-void write_info(const Call& call, const CommandFacts& facts) {
+void write_info(const Call& call, const CommandInfo& info) {
   ReplyWriter& reply = call.reply;
   reply.array(10);
-  reply.bulk(facts.name);
-  reply.integer(facts.arity);
+  reply.bulk(info.name);
+  reply.integer(info.arity);
   std::vector<std::string_view> flags;
   for (const FlagName& named : flag_names) {
-    if (facts.has(named.flag)) {
+    if (info.has(named.flag)) {
       flags.push_back(named.name);
     }
   }
   write_words(reply, flags);
-  reply.integer(facts.first_key);
-  reply.integer(facts.last_key);
-  reply.integer(facts.key_step);
-  write_words(reply, categories_of(facts));
+  reply.integer(info.first_key);
+  reply.integer(info.last_key);
+  reply.integer(info.key_step);
+  write_words(reply, categories_of(info));
   reply.set(0);  // tips for proxies in front of several servers: there are none
-  write_key_specs(reply, facts);
-  const auto subcommands = existing_subcommands(call, facts);
+  write_key_specs(reply, info);
+  const auto subcommands = existing_subcommands(call, info);
   reply.array(subcommands.size());
-  for (const CommandFacts* sub : subcommands) {
+  for (const CommandInfo* sub : subcommands) {
     write_info(call, *sub);
   }
 }
@@ -232,8 +232,8 @@ void write_info(const Call& call, const CommandFacts& facts) {
 void command(Call& call) {
   const auto all = existing(call);
   call.reply.array(all.size());
-  for (const CommandFacts* facts : all) {
-    write_info(call, *facts);
+  for (const CommandInfo* info : all) {
+    write_info(call, *info);
   }
 }
 
@@ -244,11 +244,11 @@ void command_info(Call& call) {
   }
   call.reply.array(call.size() - 2);
   for (std::size_t i = 2; i < call.size(); ++i) {
-    const CommandFacts* facts = facts_by_name(call, call[i]);
-    if (facts == nullptr) {
+    const CommandInfo* info = info_by_name(call, call[i]);
+    if (info == nullptr) {
       call.reply.nil();
     } else {
-      write_info(call, *facts);
+      write_info(call, *info);
     }
   }
 }
@@ -257,76 +257,75 @@ void count(Call& call) { call.reply.integer(static_cast<std::int64_t>(existing(c
 
 // ---------------------------------------------------------------- DOCS
 
-void write_docs(const Call& call, const CommandFacts& facts) {
+void write_docs(const Call& call, const CommandInfo& info) {
   ReplyWriter& reply = call.reply;
-  const auto subcommands = existing_subcommands(call, facts);
-  reply.bulk(facts.name);
+  const auto subcommands = existing_subcommands(call, info);
+  reply.bulk(info.name);
   reply.map(subcommands.empty() ? 4 : 5);
   reply.bulk("summary");
-  reply.bulk(facts.summary);
+  reply.bulk(info.summary);
   reply.bulk("since");
-  reply.bulk(facts.since);
+  reply.bulk(info.since);
   reply.bulk("group");
-  reply.bulk(group_name(facts.group));
+  reply.bulk(group_name(info.group));
   reply.bulk("complexity");
-  reply.bulk(notes_of(facts).complexity);
+  reply.bulk(notes_of(info).complexity);
   if (!subcommands.empty()) {
     reply.bulk("subcommands");
     reply.map(subcommands.size());
-    for (const CommandFacts* sub : subcommands) {
+    for (const CommandInfo* sub : subcommands) {
       write_docs(call, *sub);
     }
   }
 }
 
 void docs(Call& call) {
-  std::vector<const CommandFacts*> wanted;
+  std::vector<const CommandInfo*> wanted;
   if (call.size() == 2) {
     wanted = existing(call);
   }
   for (std::size_t i = 2; i < call.size(); ++i) {
-    if (const CommandFacts* facts = facts_by_name(call, call[i])) {
-      wanted.push_back(facts);
+    if (const CommandInfo* info = info_by_name(call, call[i])) {
+      wanted.push_back(info);
     }
   }
   call.reply.map(wanted.size());
-  for (const CommandFacts* facts : wanted) {
-    write_docs(call, *facts);
+  for (const CommandInfo* info : wanted) {
+    write_docs(call, *info);
   }
 }
 
 // ---------------------------------------------------------------- LIST
 
-bool has_category(const CommandFacts& facts, std::string_view category) {
-  const auto categories = categories_of(facts);
+bool has_category(const CommandInfo& info, std::string_view category) {
+  const auto categories = categories_of(info);
   return std::ranges::find(categories, category) != categories.end();
 }
 
-using Filter = std::function<bool(const CommandFacts&)>;
+using Filter = std::function<bool(const CommandInfo&)>;
 
 std::optional<Filter> filter(const Call& call) {
   if (call.size() == 2) {
-    return [](const CommandFacts&) { return true; };
+    return [](const CommandInfo&) { return true; };
   }
   if (call.size() != 5 || !is_word(call[2], "FILTERBY")) {
     call.syntax_error();
     return std::nullopt;
   }
   if (is_word(call[3], "MODULE")) {
-    return [](const CommandFacts&) { return false; };
+    return [](const CommandInfo&) { return false; };
   }
   if (is_word(call[3], "ACLCAT")) {
-    return [category = "@" + lower(call[4])](const CommandFacts& facts) {
-      return has_category(facts, category);
+    return [category = "@" + lower(call[4])](const CommandInfo& info) {
+      return has_category(info, category);
     };
   }
   if (is_word(call[3], "PATTERN")) {
     if (!call.pattern_fits(call[4])) {
       return std::nullopt;
     }
-    return [glob = Glob(lower(call[4]))](const CommandFacts& facts) {
-      return glob.matches(facts.name);
-    };
+    return
+        [glob = Glob(lower(call[4]))](const CommandInfo& info) { return glob.matches(info.name); };
   }
   call.syntax_error();
   return std::nullopt;
@@ -338,14 +337,14 @@ void command_list(Call& call) {
     return;
   }
   std::vector<std::string_view> names;
-  const auto add_if_wanted = [&](const CommandFacts& facts) {
-    if ((*wanted)(facts)) {
-      names.push_back(facts.name);
+  const auto add_if_wanted = [&](const CommandInfo& info) {
+    if ((*wanted)(info)) {
+      names.push_back(info.name);
     }
   };
-  for (const CommandFacts* facts : existing(call)) {
-    add_if_wanted(*facts);
-    for (const CommandFacts* sub : existing_subcommands(call, *facts)) {
+  for (const CommandInfo* info : existing(call)) {
+    add_if_wanted(*info);
+    for (const CommandInfo* sub : existing_subcommands(call, *info)) {
       add_if_wanted(*sub);
     }
   }
@@ -358,7 +357,7 @@ void command_list(Call& call) {
 // ---------------------------------------------------------------- GETKEYS
 
 struct Request {
-  const CommandFacts* facts = nullptr;
+  const CommandInfo* info = nullptr;
   std::span<const std::string_view> args;
   std::vector<std::size_t> keys;
 };
@@ -367,31 +366,31 @@ std::optional<Request> request(const Call& call) {
   Request parsed;
   parsed.args = call.args.subspan(2);
   const Command* command = call.server.registry().find(parsed.args[0]);
-  if (command != nullptr && !command->facts->subcommands.empty() && parsed.args.size() > 1) {
+  if (command != nullptr && !command->info->subcommands.empty() && parsed.args.size() > 1) {
     command = call.server.registry().find_subcommand(*command, parsed.args[1]);
   }
   if (command == nullptr) {
     call.reply.error("ERR Invalid command specified");
     return std::nullopt;
   }
-  parsed.facts = command->facts;
-  if (!takes_keys(*parsed.facts)) {
+  parsed.info = command->info;
+  if (!takes_keys(*parsed.info)) {
     call.reply.error("ERR The command has no key arguments");
     return std::nullopt;
   }
-  if (!parsed.facts->takes(parsed.args.size())) {
+  if (!parsed.info->takes(parsed.args.size())) {
     call.reply.error("ERR Invalid number of arguments specified for command");
     return std::nullopt;
   }
-  auto keys = keys_of(*parsed.facts, parsed.args);
-  if (!keys && !parsed.facts->has(flag::no_mandatory_keys)) {
+  auto keys = keys_of(*parsed.info, parsed.args);
+  if (!keys && !parsed.info->has(flag::no_mandatory_keys)) {
     call.reply.error("ERR Invalid arguments specified for command");
     return std::nullopt;
   }
   parsed.keys = std::move(keys).value_or(std::vector<std::size_t>{});
   // Redis then searches in another way and lists the destination last.
-  const std::size_t count_place = key_count_place(*parsed.facts);
-  if (count_place > 0 && parsed.facts->first_key > 0 && !parsed.keys.empty() &&
+  const std::size_t count_place = key_count_place(*parsed.info);
+  if (count_place > 0 && parsed.info->first_key > 0 && !parsed.keys.empty() &&
       !parse_integer(parsed.args[count_place])) {
     std::ranges::rotate(parsed.keys, parsed.keys.begin() + 1);
   }
@@ -410,15 +409,15 @@ void getkeys(Call& call) {
 // SET is the only command whose key flags depend on its options. If the count of keys is a number
 // that only the search for keys accepts ("1 "), Redis lists no flags.
 std::string_view flags_of_key(const Request& request, std::size_t place) {
-  const std::size_t count_place = key_count_place(*request.facts);
+  const std::size_t count_place = key_count_place(*request.info);
   if (count_place > 0 && !parse_integer(request.args[count_place])) {
     return "";
   }
-  if (const auto flags = key_flags_by_options(*request.facts, request.args)) {
+  if (const auto flags = key_flags_by_options(*request.info, request.args)) {
     return *flags;
   }
-  const KeyFlags flags = key_flags(*request.facts);
-  const bool is_first = std::cmp_equal(place, request.facts->first_key);
+  const KeyFlags flags = key_flags(*request.info);
+  const bool is_first = std::cmp_equal(place, request.info->first_key);
   return flags.others.empty() || is_first ? flags.first : flags.others;
 }
 

@@ -33,7 +33,7 @@ std::optional<GeoPlace> read_place(const Call& call, std::size_t at) {
     call.not_a_float();
     return std::nullopt;
   }
-  if (std::fabs(*longitude) > most_longitude || std::fabs(*latitude) > most_latitude) {
+  if (std::fabs(*longitude) > max_longitude || std::fabs(*latitude) > max_latitude) {
     std::array<char, 700> text{};  // two doubles of up to 309 digits
     std::snprintf(text.data(), text.size(), "ERR invalid longitude,latitude pair %f,%f", *longitude,
                   *latitude);
@@ -410,7 +410,7 @@ void geosearchstore(Call& call) {
 void georadius(Call& call) {
   const auto object = sorted_set_at(call, call[1]);
   const auto center = object ? read_place(call, 2) : std::nullopt;
-  GeoSearch search{.may_store = call.facts.has(flag::write)};
+  GeoSearch search{.may_store = call.info.has(flag::write)};
   search.area.center = center.value_or(GeoPlace{});
   if (center && read_circle(call, 4, search.area)) {
     search_from(call, *object, 6, search);
@@ -420,7 +420,7 @@ void georadius(Call& call) {
 // GEORADIUSBYMEMBER key member radius unit …; if the key does not exist, the radius is not checked.
 void georadiusbymember(Call& call) {
   const auto object = sorted_set_at(call, call[1]);
-  GeoSearch search{.may_store = call.facts.has(flag::write)};
+  GeoSearch search{.may_store = call.info.has(flag::write)};
   if (object && read_center(call, *object, 2, search) &&
       (!object->exists() || read_circle(call, 3, search.area))) {
     search_from(call, *object, 5, search);

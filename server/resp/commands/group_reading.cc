@@ -159,9 +159,9 @@ void xreadgroup(Call& call) {
   if (!reads) {
     return;
   }
-  constexpr std::uint64_t most_after_waiting = 1000;
+  constexpr std::uint64_t max_after_waiting = 1000;
   const std::uint64_t count =
-      options->count == 0 && has_waited ? most_after_waiting : options->count;
+      options->count == 0 && has_waited ? max_after_waiting : options->count;
   StreamReadReply found(call);
   bool is_unfinished = false;
   std::optional<Deferral> deferral;

@@ -151,7 +151,7 @@ void hpexpireat(Call& call) { expire_fields(call, {.seconds = false, .from_now =
 
 // ---------------------------------------------------------------- HTTL
 
-void tell_field_deadlines(Call& call, ExpireUnit unit) {
+void reply_field_ttls(Call& call, ExpireUnit unit) {
   const auto object = call.named_fields(call[1]);
   const auto fields = object ? fields_at(call, 2, not_positive) : std::nullopt;
   if (!fields) {
@@ -174,10 +174,10 @@ void tell_field_deadlines(Call& call, ExpireUnit unit) {
   }
 }
 
-void httl(Call& call) { tell_field_deadlines(call, {.seconds = true, .from_now = true}); }
-void hpttl(Call& call) { tell_field_deadlines(call, {.seconds = false, .from_now = true}); }
-void hexpiretime(Call& call) { tell_field_deadlines(call, {.seconds = true, .from_now = false}); }
-void hpexpiretime(Call& call) { tell_field_deadlines(call, {.seconds = false, .from_now = false}); }
+void httl(Call& call) { reply_field_ttls(call, {.seconds = true, .from_now = true}); }
+void hpttl(Call& call) { reply_field_ttls(call, {.seconds = false, .from_now = true}); }
+void hexpiretime(Call& call) { reply_field_ttls(call, {.seconds = true, .from_now = false}); }
+void hpexpiretime(Call& call) { reply_field_ttls(call, {.seconds = false, .from_now = false}); }
 
 // Writes "no deadline" as a deadline, so that it wins over a concurrent HEXPIRE.
 void hpersist(Call& call) {

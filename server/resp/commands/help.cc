@@ -9,10 +9,10 @@ namespace starling::resp {
 namespace {}  // namespace
 
 void container_help(Call& call) {
-  const std::string_view container = call.facts.name.substr(0, call.facts.name.find('|'));
+  const std::string_view container = call.info.name.substr(0, call.info.name.find('|'));
   std::vector<std::string> lines{upper_case(container) +
                                  " <subcommand> [<arg> [value] [opt] ...]. Subcommands are:"};
-  for (const CommandFacts& sub : find_command(container)->subcommands) {
+  for (const CommandInfo& sub : find_command(container)->subcommands) {
     std::string line = upper_case(sub.name.substr(container.size() + 1));
     if (!sub.arguments.empty()) {
       line.append(" ").append(sub.arguments);

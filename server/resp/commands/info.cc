@@ -120,7 +120,7 @@ void clients_section(Report& out) {
   out.line("client_recent_max_output_buffer", largest_output);
   out.line("blocked_clients", waiting);
   zeros(out, {"cluster_connections", "clients_in_timeout_table"});
-  out.line("tracking_clients", out.server.near_caches().clients());
+  out.line("tracking_clients", out.server.client_tracking().clients());
 }
 
 void memory_section(Report& out) {
@@ -261,7 +261,7 @@ void stats_section(Report& out) {
   const replica::TrackedKeys& tracked = out.server.backend().replica().tracked_keys();
   out.line("tracking_total_keys", tracked.keys());
   out.line("tracking_total_items", tracked.readers());
-  out.line("tracking_total_prefixes", out.server.near_caches().prefixes());
+  out.line("tracking_total_prefixes", out.server.client_tracking().prefixes());
   out.line("total_error_replies", statistics.errors.total());
 }
 
@@ -295,10 +295,10 @@ void cpu_section(Report& out) {
 
 void commandstats_section(Report& out) {
   out.title("Commandstats");
-  for (const auto& [facts, counts] : out.server.statistics().commands) {
+  for (const auto& [command, counts] : out.server.statistics().commands) {
     const double each =
         counts.calls == 0 ? 0 : static_cast<double>(counts.us) / static_cast<double>(counts.calls);
-    out.line("cmdstat_" + std::string(facts->name),
+    out.line("cmdstat_" + std::string(command->name),
              "calls=" + std::to_string(counts.calls) + ",usec=" + std::to_string(counts.us) +
                  ",usec_per_call=" + with_decimals(each, 2) +
                  ",rejected_calls=" + std::to_string(counts.rejected) +
@@ -313,7 +313,7 @@ void latencystats_section(Report& out) {
   if (!wanted || parameters.value("latency-tracking") == "no") {
     return;
   }
-  for (const auto& [facts, counts] : out.server.statistics().commands) {
+  for (const auto& [command, counts] : out.server.statistics().commands) {
     if (counts.latency.total() == 0) {
       continue;
     }
@@ -323,7 +323,7 @@ void latencystats_section(Report& out) {
       line.append(line.empty() ? "p" : ",p").append(percentage.text).append("=");
       line += with_decimals(us, 3);
     }
-    out.line("latency_percentiles_usec_" + std::string(facts->name), line);
+    out.line("latency_percentiles_usec_" + std::string(command->name), line);
   }
 }
 
@@ -420,8 +420,8 @@ void info(Call& call) {
   Backend& backend = call.server.backend();
   const replica::Now now = backend.now();
   Report report{call.server, backend.facts(), backend.replica().view(now), now, {}, {}};
-  constexpr std::uint64_t patience_us = 1000;  // all other clients wait meanwhile
-  const auto late = [&] { return backend.now().monotonic_us >= now.monotonic_us + patience_us; };
+  constexpr std::uint64_t timeout_us = 1000;  // all other clients wait meanwhile
+  const auto late = [&] { return backend.now().monotonic_us >= now.monotonic_us + timeout_us; };
   const auto count = [&](replica::Transaction& transaction) {
     for (std::size_t db = 0; db < call.server.options().databases; ++db) {
       report.keys.push_back(call.server.key_sampler().figures(
@@ -431,7 +431,7 @@ void info(Call& call) {
   const auto count_texts = [&](replica::Transaction& transaction) {
     report.scripts = InternalTexts(transaction, InternalTexts::scripts).count();
     report.libraries = InternalTexts(transaction, InternalTexts::functions).count();
-    Call on_data{call.server, call.session, call.facts, call.args,
+    Call on_data{call.server, call.session, call.info, call.args,
                  call.reply,  &transaction, call.db};
     report.functions = call.server.functions().count(on_data);
   };

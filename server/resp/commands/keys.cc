@@ -124,7 +124,7 @@ void expire_in_ms(Call& call) { expire(call, {.seconds = false, .from_now = true
 void expire_at_second(Call& call) { expire(call, {.seconds = true, .from_now = false}); }
 void expire_at_ms(Call& call) { expire(call, {.seconds = false, .from_now = false}); }
 
-void tell_deadline(Call& call, ExpireUnit unit) {
+void reply_ttl(Call& call, ExpireUnit unit) {
   const Object object = key_at(call, 1);
   if (!object.exists()) {
     call.reply.integer(-2);
@@ -141,10 +141,10 @@ void tell_deadline(Call& call, ExpireUnit unit) {
   call.reply.integer(unit.seconds ? (time + 500) / 1000 : time);
 }
 
-void ttl(Call& call) { tell_deadline(call, {.seconds = true, .from_now = true}); }
-void pttl(Call& call) { tell_deadline(call, {.seconds = false, .from_now = true}); }
-void expiretime(Call& call) { tell_deadline(call, {.seconds = true, .from_now = false}); }
-void pexpiretime(Call& call) { tell_deadline(call, {.seconds = false, .from_now = false}); }
+void ttl(Call& call) { reply_ttl(call, {.seconds = true, .from_now = true}); }
+void pttl(Call& call) { reply_ttl(call, {.seconds = false, .from_now = true}); }
+void expiretime(Call& call) { reply_ttl(call, {.seconds = true, .from_now = false}); }
+void pexpiretime(Call& call) { reply_ttl(call, {.seconds = false, .from_now = false}); }
 
 // Writes "no deadline" as a deadline, so that it wins over a concurrent EXPIRE.
 void persist(Call& call) {

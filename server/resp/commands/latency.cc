@@ -77,7 +77,7 @@ constexpr std::int64_t bucket_limit(unsigned power) {
 }
 
 struct Row {
-  const CommandFacts* facts;
+  const CommandInfo* info;
   const LatencyHistogram* latency;
 };
 
@@ -94,7 +94,7 @@ void write_row(Call& call, const Row& row) {
       buckets.push_back({bucket_limit(power), calls});
     }
   }
-  call.reply.bulk(row.facts->name);
+  call.reply.bulk(row.info->name);
   call.reply.map(2);
   call.reply.bulk("calls");
   call.reply.integer(total);
@@ -109,9 +109,9 @@ void write_row(Call& call, const Row& row) {
 void latency_histogram(Call& call) {
   std::vector<Row> rows;
   const auto add = [&](const auto& is_wanted) {
-    for (const auto& [facts, counts] : call.server.statistics().commands) {
-      if (counts.latency.total() > 0 && is_wanted(facts->name)) {
-        rows.push_back({facts, &counts.latency});
+    for (const auto& [info, counts] : call.server.statistics().commands) {
+      if (counts.latency.total() > 0 && is_wanted(info->name)) {
+        rows.push_back({info, &counts.latency});
       }
     }
   };

@@ -432,7 +432,7 @@ struct Search {
   bool from_right = false;
   std::uint64_t rank = 1;
   std::optional<std::uint64_t> count;  // 0: all
-  std::uint64_t most_compared = 0;     // 0: all
+  std::uint64_t max_compared = 0;      // 0: all
 };
 
 std::optional<Search> search_options(const Call& call) {
@@ -471,7 +471,7 @@ std::optional<Search> search_options(const Call& call) {
       if (!not_negative("ERR MAXLEN can't be negative")) {
         return std::nullopt;
       }
-      search.most_compared = static_cast<std::uint64_t>(*number);
+      search.max_compared = static_cast<std::uint64_t>(*number);
     } else {
       call.syntax_error();
       return std::nullopt;
@@ -485,7 +485,7 @@ std::vector<std::int64_t> matches(const List& list, std::string_view value, cons
   const std::uint64_t skipped = search.rank - 1;
   const auto found =
       list.find(value, search.from_right ? ListEnd::right : ListEnd::left,
-                skipped + zero_is_all(search.count.value_or(1)), zero_is_all(search.most_compared));
+                skipped + zero_is_all(search.count.value_or(1)), zero_is_all(search.max_compared));
   std::vector<std::int64_t> numbers;
   for (std::size_t i = skipped; i < found.size(); ++i) {
     numbers.push_back(static_cast<std::int64_t>(found[i].number));

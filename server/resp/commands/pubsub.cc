@@ -71,7 +71,7 @@ void subscribe(Call& call) {
   }
   for (const std::string_view channel : call.args.subspan(1)) {
     call.server.pubsub().subscribe(call.session, space, channel);
-    confirm(call, call.facts.name, channel, count(call, space));
+    confirm(call, call.info.name, channel, count(call, space));
   }
 }
 
@@ -98,10 +98,10 @@ void unsubscribe(Call& call) {
   const auto channels = names(call, call.session.names(space));
   for (const std::string& channel : channels) {
     call.server.pubsub().unsubscribe(call.session, space, channel);
-    confirm(call, call.facts.name, channel, count(call, space));
+    confirm(call, call.info.name, channel, count(call, space));
   }
   if (channels.empty()) {
-    confirm(call, call.facts.name, std::nullopt, count(call, space));
+    confirm(call, call.info.name, std::nullopt, count(call, space));
   }
 }
 

@@ -55,7 +55,7 @@ std::optional<SortRequest> sort_request(const Call& call) {
       }
       request.first = std::max<std::int64_t>(*first, 0);
       request.count = *count;
-    } else if (name == store && call.facts.has(flag::write)) {
+    } else if (name == store && call.info.has(flag::write)) {
       request.target = call[argument];
     } else if (name == by) {
       request.by = call[argument];

@@ -385,9 +385,9 @@ void xread(Call& call) {
                           ? call.session.stream_readers.find(keys.back(), after, arrivals.last())
                           : StreamReader{after, after, arrivals.last()});
   }
-  constexpr std::uint64_t most_after_waiting = 1000;
+  constexpr std::uint64_t max_after_waiting = 1000;
   const std::uint64_t count =
-      options->count == 0 && offered != nullptr ? most_after_waiting : options->count;
+      options->count == 0 && offered != nullptr ? max_after_waiting : options->count;
   StreamReadReply found(call);
   for (std::size_t i = 0; i < options->streams; ++i) {
     if (!objects[i].exists() || !objects[i].is(ObjectType::stream) ||

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "server/resp/commands/families.h"
-#include "server/resp/events/near_caches.h"
+#include "server/resp/events/client_tracking.h"
 #include "server/resp/session/session.h"
 
 namespace starling::resp {
@@ -79,9 +79,10 @@ bool check_prefixes(const Call& call, const std::vector<std::string_view>& prefi
                      "'. Prefixes for a single client must not overlap.");
     return false;
   };
-  if (prefixes.size() + (now == nullptr ? 0 : now->prefixes.size()) > NearCaches::max_prefixes) {
+  if (prefixes.size() + (now == nullptr ? 0 : now->prefixes.size()) >
+      ClientTracking::max_prefixes) {
     call.reply.error("ERR too many prefixes: one connection may have " +
-                     std::to_string(NearCaches::max_prefixes));
+                     std::to_string(ClientTracking::max_prefixes));
     return false;
   }
   for (std::size_t i = 0; i < prefixes.size(); ++i) {
@@ -137,7 +138,7 @@ void tracking(Call& call) {
   }
   Session& session = call.session;
   if (is_word(call[2], "OFF")) {
-    call.server.near_caches().stop(session);
+    call.server.client_tracking().stop(session);
     call.reply.ok();
     return;
   }
@@ -154,7 +155,7 @@ void tracking(Call& call) {
     return;
   }
   wanted->how.prefixes.insert(wanted->prefixes.begin(), wanted->prefixes.end());
-  call.server.near_caches().start(session, std::move(wanted->how));
+  call.server.client_tracking().start(session, std::move(wanted->how));
   call.reply.ok();
 }
 

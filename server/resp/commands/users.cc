@@ -1,4 +1,4 @@
-// ACL: the users of the cluster and their rights.
+// ACL: the users of the cluster and their permissions.
 #include <algorithm>
 #include <array>
 #include <memory>
@@ -245,7 +245,7 @@ void save_users(Call& call) {
   call.reply.ok();
 }
 
-// ---------------------------------------------------------------- rights
+// ---------------------------------------------------------------- permissions
 
 void list_categories(Call& call) {
   if (call.size() > 3) {
@@ -282,26 +282,26 @@ void dryrun(Call& call) {
   const auto args = call.args.subspan(3);
   const Registry& registry = call.server.registry();
   const Command* command = registry.find(args[0]);
-  if (command != nullptr && !command->facts->subcommands.empty() && args.size() > 1) {
+  if (command != nullptr && !command->info->subcommands.empty() && args.size() > 1) {
     command = registry.find_subcommand(*command, args[1]);
   }
   if (command == nullptr) {
     call.reply.error("ERR Command " + quoted_name(args[0]) + " not found");
     return;
   }
-  const CommandFacts& facts = *command->facts;
-  if (!facts.takes(args.size())) {
-    call.reply.error("ERR wrong number of arguments for '" + std::string(facts.name) + "' command");
+  const CommandInfo& info = *command->info;
+  if (!info.takes(args.size())) {
+    call.reply.error("ERR wrong number of arguments for '" + std::string(info.name) + "' command");
     return;
   }
-  const Verdict verdict = user->check(facts, args);
+  const Verdict verdict = user->check(info, args);
   const std::string what = verdict.denial == Denial::key ? "key" : "channel";
   switch (verdict.denial) {
     case Denial::none:
       call.reply.ok();
       break;
     case Denial::command:
-      call.reply.bulk("This user has no permissions to run the '" + std::string(facts.name) +
+      call.reply.bulk("This user has no permissions to run the '" + std::string(info.name) +
                       "' command");
       break;
     default:
@@ -312,7 +312,7 @@ void dryrun(Call& call) {
 }
 
 void genpass(Call& call) {
-  constexpr std::int64_t most_bits = 4096;
+  constexpr std::int64_t max_bits = 4096;
   std::int64_t bits = 256;
   if (call.size() > 3) {
     call.wrong_subcommand();
@@ -325,7 +325,7 @@ void genpass(Call& call) {
     }
     bits = *asked;
   }
-  if (bits <= 0 || bits > most_bits) {
+  if (bits <= 0 || bits > max_bits) {
     call.reply.error(
         "ERR ACL GENPASS argument must be the number of bits for the output password, a positive "
         "number up to 4096");

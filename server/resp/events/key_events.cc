@@ -132,7 +132,7 @@ bool says(const Call& call, std::string_view word, std::size_t first = 1) {
 
 // Commands whose event depends on their options.
 std::optional<EventRule> find_rule_by_options(const Call& call) {
-  const std::string_view name = call.facts.name;
+  const std::string_view name = call.info.name;
   if (name == "getex") {
     return EventRule{name, says(call, "PERSIST") ? "persist" : "expire", 'g', Gone::only_del};
   }
@@ -171,7 +171,7 @@ std::optional<EventRule> find_rule(const Call& call) {
   if (auto by_options = find_rule_by_options(call)) {
     return by_options;
   }
-  const std::string_view name = call.facts.name;
+  const std::string_view name = call.info.name;
   const auto* const found = std::ranges::lower_bound(event_names, name, {}, &EventRule::command);
   if (found != event_names.end() && found->command == name) {
     return *found;
@@ -185,7 +185,7 @@ std::optional<EventRule> find_rule(const Call& call) {
 
 // Adds "keymiss" events for a writing command that also reads keys.
 void add_misses(const Call& call, const KeysBefore& before, std::vector<KeyEvent>& events) {
-  const std::string_view name = call.facts.name;
+  const std::string_view name = call.info.name;
   const bool reads_its_key = name == "getdel" || name == "getex" || name == "getset" ||
                              (name == "set" && says(call, "GET", 3));
   if (!reads_its_key && name != "bitop" && !name.ends_with("store")) {
@@ -212,7 +212,7 @@ void note_one(const Call& call, const EventRule& name, const KeysBefore::Key& be
   if ((now.exists() || (before.existed && name.gone != Gone::only_del)) && !adds_nothing) {
     events.push_back({key, name.event, name.kind});
   }
-  const std::string_view command = call.facts.name;
+  const std::string_view command = call.info.name;
   if (name.event == "set" && now.deadline() && !says(call, "KEEPTTL") &&
       !command.starts_with("mset")) {
     events.push_back({key, "expire", 'g'});
@@ -247,7 +247,7 @@ bool gives_deadline(const Call& call, const KeysBefore& before) {
 // XADD that removes old entries has two events.
 bool trims(const Call& call, const KeysBefore& before) {
   const auto ops = call.tx->ops();
-  return call.facts.name == "xadd" &&
+  return call.info.name == "xadd" &&
          std::ranges::any_of(ops.subspan(std::min(before.ops, ops.size())), [](const Op& op) {
            return std::holds_alternative<Remove>(op.change) &&
                   op.key.cell.kind() == CellKind::stream_entry;
@@ -383,7 +383,7 @@ std::string KeyEvents::asked_for() const {
 KeysBefore KeyEvents::look(const Call& call) const {
   KeysBefore before;
   before.ops = call.tx->op_count();
-  for (const std::size_t place : places_of_keys(call.facts, call.args)) {
+  for (const std::size_t place : key_positions(call.info, call.args)) {
     const Object object(*call.tx, {call.db, call[place]}, Object::Fields::named);
     if (before.places.try_emplace(object.key(), before.keys.size()).second) {
       before.keys.push_back({object.key(), object.exists(), object.expired(),
@@ -437,26 +437,26 @@ void KeyEvents::note(const Call& call, const KeysBefore& before,
   }
 }
 
-void KeyEvents::tell(const std::vector<KeyEvent>& events) {
+void KeyEvents::notify(const std::vector<KeyEvent>& events) {
   for (const KeyEvent& event : events) {
     if (!wants(event.kind)) {
       continue;
     }
     const std::string at = "@" + std::to_string(event.key.db) + "__:";
     if (wants('K')) {
-      (void)pubsub_.tell(Space::channel, "__keyspace" + at + std::string(event.key.key),
-                         event.name);
+      (void)pubsub_.notify(Space::channel, "__keyspace" + at + std::string(event.key.key),
+                           event.name);
     }
     if (wants('E')) {
-      (void)pubsub_.tell(Space::channel, "__keyevent" + at + std::string(event.name),
-                         event.key.key);
+      (void)pubsub_.notify(Space::channel, "__keyevent" + at + std::string(event.name),
+                           event.key.key);
     }
   }
 }
 
 // ---------------------------------------------------------------- peers, native clients, expiry
 
-void KeyEvents::tell_changes() {
+void KeyEvents::notify_changes() {
   if (!backend_.replica().keyspace_events().watched()) {
     return;
   }
@@ -506,7 +506,7 @@ void KeyEvents::tell_changes() {
     }
     killed = change.is_kill ? &change.key : nullptr;
   }
-  tell(events);
+  notify(events);
 }
 
 }  // namespace starling::resp

@@ -43,7 +43,7 @@ struct KeysBefore {
 
 // Publishes on this node only. Every other node publishes its own message when the change arrives
 // there.
-// Runs on: core strand.
+// Runs on: main thread.
 class KeyEvents {
  public:
   KeyEvents(Backend& backend, PubSub& pubsub) : backend_(backend), pubsub_(pubsub) {}
@@ -61,9 +61,9 @@ class KeyEvents {
   // command's events to `events`, and `tell` publishes them after the transaction has succeeded.
   [[nodiscard]] KeysBefore look(const Call& call) const;
   void note(const Call& call, const KeysBefore& before, std::vector<KeyEvent>& events) const;
-  void tell(const std::vector<KeyEvent>& events);
+  void notify(const std::vector<KeyEvent>& events);
   // Publishes changes that peers, native clients and expiry have made since the last call.
-  void tell_changes();
+  void notify_changes();
 
  private:
   Backend& backend_;

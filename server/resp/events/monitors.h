@@ -14,7 +14,7 @@ class Session;
 
 // A connection that reads too slowly is closed. A line hides passwords and has at most
 // `most_line_bytes` of its command. Commands that change the server itself are not shown.
-// Runs on: core strand.
+// Runs on: main thread.
 class Monitors {
  public:
   static constexpr std::size_t most_line_bytes = 4096;
@@ -29,7 +29,7 @@ class Monitors {
   [[nodiscard]] static std::string line(const Call& call, std::uint64_t unix_ms,
                                         std::string_view from);
   // Sends a line to all monitors.
-  void tell(std::string_view line);
+  void notify(std::string_view line);
   void sent() { unsent_bytes_ = 0; }
 
  private:

@@ -89,10 +89,10 @@ void PubSub::leave(Session& session) {
 
 std::size_t PubSub::publish(Space space, std::string_view channel, std::string_view message) {
   others().publish(channel, message, space == Space::shard);
-  return tell(space, channel, message);
+  return notify(space, channel, message);
 }
 
-std::size_t PubSub::tell(Space space, std::string_view channel, std::string_view message) {
+std::size_t PubSub::notify(Space space, std::string_view channel, std::string_view message) {
   std::size_t receivers = 0;
   if (const auto found = names(space).find(channel); found != names(space).end()) {
     receivers +=
@@ -110,10 +110,10 @@ std::size_t PubSub::tell(Space space, std::string_view channel, std::string_view
 }
 
 // Messages of peers have the same limits as messages of this node's clients.
-void PubSub::tell_heard() {
+void PubSub::deliver_from_peers() {
   for (const wire::Message& message : others().take_heard()) {
     if (message.channel.size() <= max_channel_bytes) {
-      (void)tell(message.to_shard ? Space::shard : Space::channel, message.channel, message.text);
+      (void)notify(message.to_shard ? Space::shard : Space::channel, message.channel, message.text);
     }
   }
 }

@@ -27,7 +27,7 @@ enum class Space : std::uint8_t { channel, shard };
 // A message reaches the clients that are subscribed at that moment, on all connected nodes, at most
 // once. It is not stored. A client that reads too slowly is disconnected, so that it notices the
 // loss.
-// Runs on: core strand.
+// Runs on: main thread.
 class PubSub {
  public:
   // The limit for the names and patterns of one connection, each with its overhead.
@@ -47,10 +47,10 @@ class PubSub {
   // channel and pattern.
   std::size_t publish(Space space, std::string_view channel, std::string_view message);
   // Publishes to the clients of this node only.
-  std::size_t tell(Space space, std::string_view channel, std::string_view message);
+  std::size_t notify(Space space, std::string_view channel, std::string_view message);
   // Delivers the messages that peers have published since the last call. Call it before the
   // sessions are flushed.
-  void tell_heard();
+  void deliver_from_peers();
 
   [[nodiscard]] std::vector<std::string_view> channels(Space space) const;
   [[nodiscard]] std::size_t listeners(Space space, std::string_view channel) const;

@@ -11,7 +11,7 @@ namespace starling::resp {
 class Session;
 
 // Each receiver gets a copy of a message, and no copy leaves before the end of the tick (R2.2).
-// Runs on: core strand.
+// Runs on: main thread.
 class PushBudget {
  public:
   PushBudget(Backend& backend, std::size_t most_bytes)

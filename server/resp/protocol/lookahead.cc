@@ -2,8 +2,8 @@
 
 #include <cstddef>
 
+#include "server/resp/protocol/arguments.h"
 #include "server/resp/protocol/short_line.h"
-#include "server/resp/protocol/words.h"
 
 namespace starling::resp {
 namespace {

@@ -157,8 +157,8 @@ void ReplyWriter::sort_parts(std::span<Part> parts) {
 }
 
 void ReplyWriter::error(std::string_view text) {
-  if (hear_error_) {
-    hear_error_(text);
+  if (on_error_) {
+    on_error_(text);
   }
   out_.push_back('-');
   out_.append(text);

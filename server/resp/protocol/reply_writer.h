@@ -71,7 +71,7 @@ class ReplyWriter {
 
   // Sets a function that is called with each error. It may be empty.
   void report_errors_to(std::function<void(std::string_view text)> hear) {
-    hear_error_ = std::move(hear);
+    on_error_ = std::move(hear);
   }
   // Writes -text. The caller includes the code, such as "ERR". Line ends become spaces, so that no
   // input can split a reply.
@@ -103,7 +103,7 @@ class ReplyWriter {
   std::size_t end_ = std::numeric_limits<std::size_t>::max();
   bool overflowed_ = false;
   std::size_t announced_ = 0;  // parts of a large aggregate, before the first of them is written
-  std::function<void(std::string_view)> hear_error_;
+  std::function<void(std::string_view)> on_error_;
   std::function<void()> on_overflow_;
   Protocol protocol_ = Protocol::resp2;
   std::string unsorted_;  // parts while they are sorted; keeps its memory while it is small

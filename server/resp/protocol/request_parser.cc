@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "crdt/free_buffer.h"
-#include "server/resp/protocol/quoted_words.h"
+#include "server/resp/protocol/inline_arguments.h"
 #include "server/resp/protocol/short_line.h"
 
 namespace starling::resp {
@@ -110,7 +110,7 @@ RequestParser::Status RequestParser::read_inline(std::string_view request) {
   }
   at_ = end + 1;
   unquoted_.clear();
-  if (!split_words(request.substr(0, end), unquoted_)) {
+  if (!split_arguments(request.substr(0, end), unquoted_)) {
     return broken("unbalanced quotes in request");
   }
   arguments_.assign(unquoted_.begin(), unquoted_.end());

@@ -12,7 +12,7 @@
 
 namespace starling::resp {
 
-// The words of one request, its name first. Views: see RequestParser::arguments.
+// The arguments of one request, its name first. Views: see RequestParser::arguments.
 using Arguments = SmallVector<std::string_view, 8>;
 
 // Parses requests from a stream that may be split at any byte. A request is an array of bulk
@@ -36,7 +36,7 @@ class RequestParser {
         false;  // the errors say that these are the limits of a client without login
 
     // A client that has to log in needs no more for it.
-    [[nodiscard]] static Limits of_stranger() {
+    [[nodiscard]] static Limits unauthenticated() {
       return {.line = 16u << 10,
               .arguments = 10,
               .bulk = 16u << 10,

@@ -107,8 +107,8 @@ void Functions::name_functions() {
 
 bool Functions::refresh(Call& call) {
   const std::uint64_t writes = server_.backend().replica().watched_keys().internal_writes();
-  const auto& in_turns = server_.scripts().in_turns();
-  if (fresh_at_ == writes || (in_turns && &in_turns->call.session != &call.session)) {
+  const auto& cooperative = server_.scripts().cooperative();
+  if (fresh_at_ == writes || (cooperative && &cooperative->call.session != &call.session)) {
     return true;
   }
   const auto texts = InternalTexts(*call.tx, InternalTexts::functions).all();
@@ -207,13 +207,13 @@ void Functions::call(Call& call) {
   }
   const scripts::RegisteredFunction& function = *found->second;
   const bool reads_only = (function.flags & scripts::script_flag::no_writes) != 0;
-  if (!reads_only && call.facts.has(flag::readonly)) {
+  if (!reads_only && call.info.has(flag::readonly)) {
     call.reply.error("ERR Can not execute a script with write flag using *_ro command.");
     return;
   }
   const auto rest = call.args.subspan(3);
   const auto count = static_cast<std::size_t>(*keys);
-  ScriptHost host(call, server_.scripts().in_turns(), reply_, reads_only);
+  ScriptHost host(call, server_.scripts().cooperative(), reply_, reads_only);
   (void)interpreter_->run(
       {function.function, function.name, rest.first(count), rest.subspan(count)}, host, call.reply);
   constexpr std::size_t much = 64U << 20U;
@@ -357,8 +357,8 @@ void Functions::stats(Call& call) {
   if (!refresh(call)) {
     return;
   }
-  const auto& running = server_.scripts().in_turns();
-  if (running && !running->call.facts.name.starts_with("fcall")) {
+  const auto& running = server_.scripts().cooperative();
+  if (running && !running->call.info.name.starts_with("fcall")) {
     call.reply.error(server_.scripts().busy());
     return;
   }
@@ -416,7 +416,7 @@ void Functions::restore(Call& call) {
         "ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.");
     return;
   }
-  if (!rdb::has_right_checksum(call[2])) {
+  if (!rdb::has_valid_checksum(call[2])) {
     call.reply.error("ERR DUMP payload version or checksum are wrong");
     return;
   }

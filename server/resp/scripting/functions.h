@@ -20,7 +20,7 @@ class InternalTexts;
 // The code of each library is replicated. If two nodes load a library under the same name at the
 // same time, the later one stays. If two libraries register the same function, FCALL runs that of
 // the library whose name comes first.
-// Runs on: core strand.
+// Runs on: main thread.
 class Functions {
  public:
   explicit Functions(Server& server);

@@ -7,20 +7,20 @@
 namespace starling::resp {
 namespace {
 
-constexpr std::uint64_t most_at_once_us = 5000;  // then a script runs again cooperatively
+constexpr std::uint64_t max_at_once_us = 5000;  // then a script runs again cooperatively
 constexpr std::uint64_t longest_run_us = 60'000'000;
 
 }  // namespace
 
-ScriptHost::ScriptHost(Call& call, std::optional<ScriptInTurns>& in_turns, std::string& reply,
-                       bool reads_only)
+ScriptHost::ScriptHost(Call& call, std::optional<CooperativeScript>& cooperative,
+                       std::string& reply, bool reads_only)
     : call_(call),
-      in_turns_(in_turns),
+      cooperative_(cooperative),
       reply_(reply),
       reads_only_(reads_only),
       callers_db_(call.session.db),
       writer_(reply),
-      begun_us_(in_turns ? in_turns->since_us : call.session.data_since_us()) {
+      begun_us_(cooperative ? cooperative->since_us : call.session.data_since_us()) {
   call.session.script_output().note_lua_changes();
 }
 
@@ -28,20 +28,20 @@ ScriptHost::~ScriptHost() { call_.session.db = callers_db_; }
 
 std::uint64_t ScriptHost::now_us() const { return call_.server.backend().now().monotonic_us; }
 
-const std::string* ScriptHost::call(scripts::Words words) {
+const std::string* ScriptHost::call(scripts::Words args) {
   reply_.clear();
   writer_.limit(call_.server.options().max_reply_bytes);
-  const Command* const command = find(words);
-  if (const std::string_view problem = refusal(command, words); !problem.empty()) {
+  const Command* const command = find(args);
+  if (const std::string_view problem = refusal(command, args); !problem.empty()) {
     writer_.error(problem);
-    call_.session.script_output().count_rejection(command != nullptr ? command->facts : nullptr,
+    call_.session.script_output().count_rejection(command != nullptr ? command->info : nullptr,
                                                   problem);
     return &reply_;
   }
-  if (in_turns_ && command->facts->has(flag::write)) {
-    in_turns_->wrote = true;
+  if (cooperative_ && command->info->has(flag::write)) {
+    cooperative_->wrote = true;
   }
-  return call_.session.run_in_script(call_, *command, words, writer_) ? &reply_ : nullptr;
+  return call_.session.run_in_script(call_, *command, args, writer_) ? &reply_ : nullptr;
 }
 
 scripts::Host::Next ScriptHost::look() {
@@ -53,13 +53,13 @@ scripts::Host::Next ScriptHost::look() {
              " seconds, which is the limit of a transaction; nothing that it wrote was kept"});
     return Next::stop;
   }
-  if (in_turns_) {
-    return in_turns_->turns.should_yield() ? yield() : Next::go_on;
+  if (cooperative_) {
+    return cooperative_->turns.should_yield() ? yield() : Next::go_on;
   }
-  return ran_us >= most_at_once_us && restart_cooperatively() ? Next::stop : Next::go_on;
+  return ran_us >= max_at_once_us && restart_cooperatively() ? Next::stop : Next::go_on;
 }
 
-bool ScriptHost::allow_irreversible_step() { return in_turns_ || !restart_cooperatively(); }
+bool ScriptHost::allow_irreversible_step() { return cooperative_ || !restart_cooperatively(); }
 
 bool ScriptHost::restart_cooperatively() {
   if (!call_.session.may_take_turns()) {
@@ -83,12 +83,12 @@ void ScriptHost::log(int level, std::string_view text) {
 scripts::Host::Next ScriptHost::yield() {
   const replica::Replica& replica = call_.server.backend().replica();
   const VersionVector before = replica.applied();
-  if (!in_turns_->turns.yield()) {
+  if (!cooperative_->turns.yield()) {
     call_.tx->fail({StoreError::Code::stopped, "the client has gone"});
     return Next::stop;
   }
   const bool is_overtaken = replica.applied() != before;
-  if (std::exchange(in_turns_->killed, false)) {
+  if (std::exchange(cooperative_->killed, false)) {
     if (call_.session.is_dry_run() || is_overtaken) {  // the next run would need a second kill
       call_.tx->fail({StoreError::Code::stopped, why_killed()});
     }
@@ -102,34 +102,34 @@ scripts::Host::Next ScriptHost::yield() {
   return Next::go_on;
 }
 
-const Command* ScriptHost::find(scripts::Words words) const {
+const Command* ScriptHost::find(scripts::Words args) const {
   const Registry& registry = call_.server.registry();
-  const Command* const command = registry.find(words[0]);
-  return command == nullptr || command->facts->subcommands.empty() || words.size() < 2
+  const Command* const command = registry.find(args[0]);
+  return command == nullptr || command->info->subcommands.empty() || args.size() < 2
              ? command
-             : registry.find_subcommand(*command, words[1]);
+             : registry.find_subcommand(*command, args[1]);
 }
 
-std::string_view ScriptHost::refusal(const Command* command, scripts::Words words) const {
+std::string_view ScriptHost::refusal(const Command* command, scripts::Words args) const {
   if (command == nullptr) {
     return "ERR Unknown Redis command called from script";
   }
-  if (!command->facts->takes(words.size()) || command->run == nullptr) {
+  if (!command->info->takes(args.size()) || command->run == nullptr) {
     return "ERR Wrong number of args calling Redis command from script";
   }
-  if (command->facts->has(flag::noscript)) {
+  if (command->info->has(flag::noscript)) {
     return "ERR This Redis command is not allowed from script";
   }
-  if (reads_only_ && writes_or_publishes(*command->facts)) {
+  if (reads_only_ && writes_or_publishes(*command->info)) {
     return "ERR Write commands are not allowed from read-only scripts.";
   }
-  return call_.session.script_denial(*command->facts, words);
+  return call_.session.script_denial(*command->info, args);
 }
 
-bool ScriptHost::may_call(scripts::Words words) const {
-  const Command* const command = find(words);
+bool ScriptHost::may_call(scripts::Words args) const {
+  const Command* const command = find(args);
   return command != nullptr &&
-         call_.session.user()->check(*command->facts, words).denial == Denial::none;
+         call_.session.user()->check(*command->info, args).denial == Denial::none;
 }
 
 }  // namespace starling::resp

@@ -13,13 +13,13 @@ namespace starling::resp {
 
 // True for the commands that neither a read-only script nor a client during CLIENT PAUSE WRITE may
 // run. In Redis, PFCOUNT writes its result into the key.
-[[nodiscard]] inline bool writes_or_publishes(const CommandFacts& facts) {
-  return facts.has(flag::write) || facts.name == "publish" || facts.name == "spublish" ||
-         facts.name == "pfcount";
+[[nodiscard]] inline bool writes_or_publishes(const CommandInfo& info) {
+  return info.has(flag::write) || info.name == "publish" || info.name == "spublish" ||
+         info.name == "pfcount";
 }
 
 // A script that runs cooperatively, because it takes long. Other clients read while it pauses.
-struct ScriptInTurns {
+struct CooperativeScript {
   replica::Yielder& turns;
   const Call& call;
   std::uint64_t since_us = 0;
@@ -27,11 +27,11 @@ struct ScriptInTurns {
   bool killed = false;  // by SCRIPT KILL or FUNCTION KILL
 };
 
-// Runs on: core strand, like the script.
+// Runs on: main thread, like the script.
 class ScriptHost final : public scripts::Host {
  public:
   // `reply` is the buffer for the replies to the script's commands.
-  ScriptHost(Call& call, std::optional<ScriptInTurns>& in_turns, std::string& reply,
+  ScriptHost(Call& call, std::optional<CooperativeScript>& cooperative, std::string& reply,
              bool reads_only);
   ~ScriptHost() override;
   ScriptHost(const ScriptHost&) = delete;
@@ -63,7 +63,7 @@ class ScriptHost final : public scripts::Host {
   [[nodiscard]] std::string_view refusal(const Command* command, scripts::Words words) const;
 
   Call& call_;
-  std::optional<ScriptInTurns>& in_turns_;
+  std::optional<CooperativeScript>& cooperative_;
   std::string& reply_;
   bool reads_only_;
   std::uint8_t callers_db_;

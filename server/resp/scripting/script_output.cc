@@ -15,10 +15,10 @@ void ScriptLog::write(bool warns, std::string_view line) {
     if (const std::size_t lines = std::exchange(left_out_, 0); lines > 0) {
       backend_.log_line(true, std::to_string(lines) +
                                   " lines of scripts were left out; the limit is " +
-                                  std::to_string(most_per_second) + " lines a second");
+                                  std::to_string(max_per_second) + " lines a second");
     }
   }
-  if (written_ == most_per_second) {
+  if (written_ == max_per_second) {
     leave_out(1);
     return;
   }
@@ -40,7 +40,7 @@ void ScriptOutput::monitor(std::string line) {
 }
 
 void ScriptOutput::log(bool warns, std::string_view line) {
-  if (logged_.size() < ScriptLog::most_per_second) {
+  if (logged_.size() < ScriptLog::max_per_second) {
     logged_.push_back({warns, std::string(line)});
   } else {
     ++unlogged_;
@@ -54,9 +54,9 @@ void ScriptOutput::deny(DenialLog::Entry denial) {
   }
 }
 
-ScriptOutput::Counts& ScriptOutput::counts_of(const CommandFacts* facts) {
-  const auto found = std::ranges::find(counts_, facts, &Counts::facts);
-  return found != counts_.end() ? *found : counts_.emplace_back(Counts{facts});
+ScriptOutput::Counts& ScriptOutput::counts_of(const CommandInfo* info) {
+  const auto found = std::ranges::find(counts_, info, &Counts::info);
+  return found != counts_.end() ? *found : counts_.emplace_back(Counts{info});
 }
 
 void ScriptOutput::count_error(std::string_view error) {
@@ -65,8 +65,8 @@ void ScriptOutput::count_error(std::string_view error) {
   last_error_ = error.substr(0, enough);
 }
 
-void ScriptOutput::count_call(const CommandFacts& facts, std::string_view error) {
-  Counts& counts = counts_of(&facts);
+void ScriptOutput::count_call(const CommandInfo& info, std::string_view error) {
+  Counts& counts = counts_of(&info);
   ++counts.calls;
   if (!error.empty()) {
     ++counts.failed;
@@ -74,8 +74,8 @@ void ScriptOutput::count_call(const CommandFacts& facts, std::string_view error)
   }
 }
 
-void ScriptOutput::count_rejection(const CommandFacts* facts, std::string_view error) {
-  ++counts_of(facts).rejected;
+void ScriptOutput::count_rejection(const CommandInfo* info, std::string_view error) {
+  ++counts_of(info).rejected;
   count_error(error);
 }
 
@@ -83,8 +83,8 @@ void ScriptOutput::take_counts(bool runs_again) {
   Statistics& statistics = server_.statistics();
   if (!runs_again) {
     for (const Counts& mine : counts_) {
-      if (mine.facts != nullptr) {
-        CommandCounts& all = statistics.commands[mine.facts];
+      if (mine.info != nullptr) {
+        CommandCounts& all = statistics.commands[mine.info];
         all.calls += mine.calls;
         all.rejected += mine.rejected;
         all.failed += mine.failed;
@@ -107,7 +107,7 @@ void ScriptOutput::take_lines(bool runs_again) {
     return;
   }
   for (const std::string& line : monitored) {
-    server_.monitors().tell(line);
+    server_.monitors().notify(line);
   }
   for (DenialLog::Entry& denial : denials) {
     server_.users().denials().note(std::move(denial));

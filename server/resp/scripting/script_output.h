@@ -18,10 +18,10 @@ namespace starling::resp {
 class Server;
 
 // redis.log: passes lines on to the log of the node, at a bounded rate.
-// Runs on: core strand.
+// Runs on: main thread.
 class ScriptLog {
  public:
-  static constexpr std::size_t most_per_second = 10;
+  static constexpr std::size_t max_per_second = 10;
 
   explicit ScriptLog(Backend& backend) : backend_(backend) {}
   void write(bool warns, std::string_view line);
@@ -36,7 +36,7 @@ class ScriptLog {
 
 // The output of one request's scripts. It waits until a script has ended, because the script may
 // have to run again. Then nothing of the first run may be seen.
-// Runs on: core strand.
+// Runs on: main thread.
 class ScriptOutput {
  public:
   explicit ScriptOutput(Server& server) : server_(server) {}
@@ -54,9 +54,9 @@ class ScriptOutput {
   // The state of Lua has changes that `end_transaction` must keep or take back.
   void note_lua_changes() { has_lua_changes_ = true; }
   // A command of the script has run. `error` is its reply, or empty.
-  void count_call(const CommandFacts& facts, std::string_view error);
-  // A command could not run. `facts` is null if it is unknown.
-  void count_rejection(const CommandFacts* facts, std::string_view error);
+  void count_call(const CommandInfo& info, std::string_view error);
+  // A command could not run. `info` is null if it is unknown.
+  void count_rejection(const CommandInfo* info, std::string_view error);
   // True if this error of the script only passes on the latest error of one of its commands.
   [[nodiscard]] bool has_counted(std::string_view error) const {
     return !last_error_.empty() && error.starts_with(last_error_);
@@ -87,13 +87,13 @@ class ScriptOutput {
   };
 
   struct Counts {
-    const CommandFacts* facts;
+    const CommandInfo* info;
     std::uint64_t calls = 0;
     std::uint64_t rejected = 0;
     std::uint64_t failed = 0;
   };
 
-  Counts& counts_of(const CommandFacts* facts);
+  Counts& counts_of(const CommandInfo* info);
   void count_error(std::string_view error);
   void take_lines(bool runs_again);
   void take_counts(bool runs_again);

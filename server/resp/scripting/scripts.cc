@@ -10,7 +10,7 @@
 namespace starling::resp {
 namespace {
 
-constexpr std::size_t most_compiled = 4096;
+constexpr std::size_t max_compiled = 4096;
 constexpr std::size_t max_compiled_text_bytes = 8U << 20U;
 
 constexpr std::string_view no_script = "NOSCRIPT No matching script. Please use EVAL.";
@@ -63,7 +63,7 @@ Scripts::BySha::value_type* Scripts::compile(Call& call, std::string_view text) 
     call.reply.error("ERR " + head.error());
     return nullptr;
   }
-  if (scripts_.size() >= most_compiled || holds_much_memory() ||
+  if (scripts_.size() >= max_compiled || holds_much_memory() ||
       text_bytes_ + text.size() > max_compiled_text_bytes) {
     forget_all();
   }
@@ -110,13 +110,13 @@ Scripts::BySha::value_type* Scripts::find(Call& call, std::string_view sha) {
 void Scripts::run(Call& call, BySha::value_type& script) {
   const scripts::ScriptHead& head = script.second.head;
   const bool says_reads = (head.flags & scripts::script_flag::no_writes) != 0;
-  if (head.declares && !says_reads && call.facts.has(flag::readonly)) {
+  if (head.declares && !says_reads && call.info.has(flag::readonly)) {
     call.reply.error("ERR Can not execute a script with write flag using *_ro command.");
     return;
   }
   const auto rest = call.args.subspan(3);
   const std::size_t count = count_of_keys(call).value_or(0);
-  ScriptHost host(call, in_turns_, reply_, says_reads || call.facts.has(flag::readonly));
+  ScriptHost host(call, cooperative_, reply_, says_reads || call.info.has(flag::readonly));
   (void)interpreter_->run(
       {script.second.function, script.first, rest.first(count), rest.subspan(count)}, host,
       call.reply);
@@ -164,7 +164,7 @@ void Scripts::eval_sha(Call& call) {
 }
 
 bool Scripts::declares_no_writes(const Call& call) {
-  const auto text = call.facts.name.starts_with("evalsha")
+  const auto text = call.info.name.starts_with("evalsha")
                         ? InternalTexts(*call.tx, InternalTexts::scripts).get(lower(call[1]))
                         : std::optional<std::string>(call[1]);
   const auto head = scripts::script_head(text.value_or(""));
@@ -204,10 +204,10 @@ void Scripts::flush(Call& call) {
 }
 
 void Scripts::kill(Call& call) {
-  const bool kills_function = call.facts.name.starts_with("function");
-  if (!in_turns_) {
+  const bool kills_function = call.info.name.starts_with("function");
+  if (!cooperative_) {
     call.reply.error("NOTBUSY No scripts in execution right now.");
-  } else if (in_turns_->wrote) {
+  } else if (cooperative_->wrote) {
     call.reply.error(
         "UNKILLABLE Sorry the script already executed write commands against the dataset. You can "
         "either wait the script termination or kill the server in a hard way using the SHUTDOWN "
@@ -215,12 +215,12 @@ void Scripts::kill(Call& call) {
   } else if (kills_function != runs_function()) {
     call.reply.error(busy());
   } else {
-    in_turns_->killed = true;
+    cooperative_->killed = true;
     call.reply.ok();
   }
 }
 
-bool Scripts::runs_function() const { return in_turns_->call.facts.name.starts_with("fcall"); }
+bool Scripts::runs_function() const { return cooperative_->call.info.name.starts_with("fcall"); }
 
 std::string_view Scripts::busy() const {
   return runs_function()

@@ -17,24 +17,24 @@
 namespace starling::resp {
 
 // True for the commands that write to InternalTexts, though Redis has no write flag for them.
-[[nodiscard]] inline bool changes_scripts(const CommandFacts& facts) {
-  return facts.name == "script|load" || facts.name == "script|flush";
+[[nodiscard]] inline bool changes_scripts(const CommandInfo& info) {
+  return info.name == "script|load" || info.name == "script|flush";
 }
 
 // EVAL, EVALSHA, FCALL and their read-only forms: commands that run other commands.
-[[nodiscard]] inline bool runs_scripts(const CommandFacts& facts) {
-  return facts.name.starts_with("eval") || facts.name.starts_with("fcall");
+[[nodiscard]] inline bool runs_scripts(const CommandInfo& info) {
+  return info.name.starts_with("eval") || info.name.starts_with("fcall");
 }
 
 // True unless the name of the command rules out writes and messages.
-[[nodiscard]] inline bool may_write(const CommandFacts& facts) {
-  return writes_or_publishes(facts) || (runs_scripts(facts) && !facts.has(flag::readonly));
+[[nodiscard]] inline bool may_write(const CommandInfo& info) {
+  return writes_or_publishes(info) || (runs_scripts(info) && !info.has(flag::readonly));
 }
 
-// A script runs on the strand like any command, and its writes become one entry. After 5 ms it is
-// stopped, and its writes are discarded. Then it runs again cooperatively: until it ends, other
+// A script runs on the main thread like any command, and its writes become one entry. After 5 ms it
+// is stopped, and its writes are discarded. Then it runs again cooperatively: until it ends, other
 // clients may read, but no client and no entry of a peer may write (decision 0045).
-// Runs on: core strand.
+// Runs on: main thread.
 class Scripts {
  public:
   explicit Scripts(Server& server);
@@ -63,17 +63,18 @@ class Scripts {
   // -- a cooperative script --
   // Runs `work` as the cooperative script. Requires that there is none.
   template <typename Work>
-  auto run_in_turns(replica::Yielder& turns, const Call& call, std::uint64_t now_us,
-                    const Work& work) {
-    in_turns_.emplace(turns, call, now_us);
+  auto run_cooperatively(replica::Yielder& turns, const Call& call, std::uint64_t now_us,
+                         const Work& work) {
+    cooperative_.emplace(turns, call, now_us);
     auto result = work();
-    in_turns_.reset();
+    cooperative_.reset();
     return result;
   }
-  [[nodiscard]] std::optional<ScriptInTurns>& in_turns() { return in_turns_; }
+  [[nodiscard]] std::optional<CooperativeScript>& cooperative() { return cooperative_; }
   // True if a script has run for so long that other clients get an error instead of waiting.
   [[nodiscard]] bool is_busy(std::uint64_t now_us) const {
-    return in_turns_ && busy_after_ms > 0 && (now_us - in_turns_->since_us) / 1000 >= busy_after_ms;
+    return cooperative_ && busy_after_ms > 0 &&
+           (now_us - cooperative_->since_us) / 1000 >= busy_after_ms;
   }
   [[nodiscard]] std::string_view busy() const;  // the error; requires a cooperative script
   std::uint64_t busy_after_ms = 5000;           // busy-reply-threshold
@@ -111,7 +112,7 @@ class Scripts {
   std::size_t text_bytes_ = 0;  // of `scripts_`
   std::unordered_map<std::string_view, BySha::value_type*> by_text_;  // in `scripts_`
   std::string reply_;  // to the latest command of a script
-  std::optional<ScriptInTurns> in_turns_;
+  std::optional<CooperativeScript> cooperative_;
 };
 
 }  // namespace starling::resp

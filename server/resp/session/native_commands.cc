@@ -27,24 +27,24 @@ wire::Error error_of(std::string_view reply) {
   return {code, std::string(reply)};
 }
 
-const Command* find(const Registry& registry, std::span<const std::string_view> words) {
-  const Command* command = words.empty() ? nullptr : registry.find(words[0]);
-  return command == nullptr || command->facts->subcommands.empty() || words.size() < 2
+const Command* find(const Registry& registry, std::span<const std::string_view> args) {
+  const Command* command = args.empty() ? nullptr : registry.find(args[0]);
+  return command == nullptr || command->info->subcommands.empty() || args.size() < 2
              ? command
-             : registry.find_subcommand(*command, words[1]);
+             : registry.find_subcommand(*command, args[1]);
 }
 
-bool is_read(const CommandFacts& facts) {
-  return !facts.has(flag::write) && facts.name != "pfcount";  // it may store what it has counted
+bool is_read(const CommandInfo& info) {
+  return !info.has(flag::write) && info.name != "pfcount";  // it may store what it has counted
 }
 
 // The other commands that wait are refused by their flags.
-bool asks_for_block(const CommandFacts& facts, std::span<const std::string_view> words) {
-  if (!facts.name.starts_with("xread")) {
+bool asks_for_block(const CommandInfo& info, std::span<const std::string_view> args) {
+  if (!info.name.starts_with("xread")) {
     return false;
   }
-  const std::size_t first_option = facts.name == "xreadgroup" ? 4 : 1;
-  const auto options = words.subspan(std::min(first_option, words.size()));
+  const std::size_t first_option = info.name == "xreadgroup" ? 4 : 1;
+  const auto options = args.subspan(std::min(first_option, args.size()));
   const auto streams =
       std::ranges::find_if(options, [](std::string_view word) { return is_word(word, "STREAMS"); });
   return std::any_of(options.begin(), streams,
@@ -52,31 +52,31 @@ bool asks_for_block(const CommandFacts& facts, std::span<const std::string_view>
 }
 
 std::optional<wire::Error> problem_of(const Command* command,
-                                      std::span<const std::string_view> words, bool only_reads) {
+                                      std::span<const std::string_view> args, bool only_reads) {
   const auto invalid = [](std::string message, wire::ErrorReason reason = {}) {
     return wire::Error{ErrorCode::bad_request, std::move(message), reason};
   };
   if (command == nullptr) {
     return invalid("there is no such command of Redis", wire::ErrorReason::unknown_redis_command);
   }
-  const CommandFacts& facts = *command->facts;
-  const std::string name = upper_case(facts.name);
-  if (!facts.takes(words.size()) || command->run == nullptr) {
+  const CommandInfo& info = *command->info;
+  const std::string name = upper_case(info.name);
+  if (!info.takes(args.size()) || command->run == nullptr) {
     return invalid(name + " has a wrong number of arguments");
   }
-  if (!command->on_data || !takes_keys(facts) || facts.has(flag::noscript)) {
+  if (!command->on_data || !takes_keys(info) || info.has(flag::noscript)) {
     return invalid(name +
                    " runs only for Redis clients; here are those that read or write named keys");
   }
-  if (asks_for_block(facts, words)) {
+  if (asks_for_block(info, args)) {
     return invalid(name + " cannot wait here; leave out BLOCK, or use a Redis client");
   }
-  if (only_reads && !is_read(facts)) {
+  if (only_reads && !is_read(info)) {
     return invalid(name + " writes; send it with the code for writes",
                    wire::ErrorReason::write_in_query);
   }
-  const auto keys = places_of_keys(facts, words);
-  if (std::ranges::any_of(keys, [&](std::size_t i) { return words[i].size() > max_key_size; })) {
+  const auto keys = key_positions(info, args);
+  if (std::ranges::any_of(keys, [&](std::size_t i) { return args[i].size() > max_key_size; })) {
     return invalid("a key has more than " + std::to_string(max_key_size) + " bytes");
   }
   return std::nullopt;
@@ -85,23 +85,23 @@ std::optional<wire::Error> problem_of(const Command* command,
 }  // namespace
 
 bool NativeCommands::frees_room(const wire::Command& command) const {
-  const std::vector<std::string_view> words(command.args.begin(), command.args.end());
-  const Command* const found = find(server_.registry(), words);
-  return found != nullptr && resp::frees_room(*found->facts);
+  const std::vector<std::string_view> args(command.args.begin(), command.args.end());
+  const Command* const found = find(server_.registry(), args);
+  return found != nullptr && resp::frees_room(*found->info);
 }
 
 bool NativeCommands::keys_are_unlocked(const wire::Command& command) const {
-  const std::vector<std::string_view> words(command.args.begin(), command.args.end());
-  const Command* const found = find(server_.registry(), words);
-  const bool is_refused = problem_of(found, words, /*only_reads=*/false).has_value();
+  const std::vector<std::string_view> args(command.args.begin(), command.args.end());
+  const Command* const found = find(server_.registry(), args);
+  const bool is_refused = problem_of(found, args, /*only_reads=*/false).has_value();
   return is_refused || resp::keys_are_unlocked(server_.backend().replica().locks(), command.db,
-                                               *found->facts, words);
+                                               *found->info, args);
 }
 
 wire::Result NativeCommands::run(replica::Transaction& transaction, const wire::Command& command) {
-  const std::vector<std::string_view> words(command.args.begin(), command.args.end());
-  const Command* const found = find(server_.registry(), words);
-  if (auto problem = problem_of(found, words, command.code == wire::CommandCode::redis_read)) {
+  const std::vector<std::string_view> args(command.args.begin(), command.args.end());
+  const Command* const found = find(server_.registry(), args);
+  if (auto problem = problem_of(found, args, command.code == wire::CommandCode::redis_read)) {
     return std::move(*problem);
   }
   Session session(server_, "native", "native");  // handlers read the state of their client
@@ -116,7 +116,7 @@ wire::Result NativeCommands::run(replica::Transaction& transaction, const wire::
                                           std::to_string(server_.options().max_reply_bytes) +
                                           " bytes; ask for less at a time"});
   });
-  Call call{server_, session, *found->facts, words, reply, &transaction, command.db};
+  Call call{server_, session, *found->info, args, reply, &transaction, command.db};
   found->run(call);
   if (const auto& error = transaction.error()) {
     return replica::client_error(*error);

@@ -7,7 +7,7 @@
 
 namespace starling::resp {
 
-// Runs on: core strand.
+// Runs on: main thread.
 class NativeCommands final : public replica::RedisCommands {
  public:
   explicit NativeCommands(Server& server) : server_(server) {}

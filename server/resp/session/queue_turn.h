@@ -12,7 +12,7 @@ namespace starling::resp {
 // The node that took last is the active one, and goes on at once. When the queue has stood still
 // for a while, the nodes get time slots by their rank, round after round. The first node that has a
 // waiting client in its slot becomes the active one. All times are monotonic.
-// Runs on: core strand.
+// Runs on: main thread.
 class QueueTurn {
  public:
   // A take counts for this long.

@@ -14,7 +14,7 @@ namespace starling::resp {
 namespace {
 
 constexpr std::size_t most_rows = 1024;
-constexpr std::size_t most_requests = 512;
+constexpr std::size_t max_requests = 512;
 
 class Rows {
  public:
@@ -74,10 +74,10 @@ class Rows {
 }  // namespace
 
 RowsAhead rows_ahead(const replica::Replica& replica, std::string missing, std::uint8_t db,
-                     const CommandFacts& facts, std::span<const std::string_view> args,
+                     const CommandInfo& info, std::span<const std::string_view> args,
                      std::string_view behind) {
   Rows rows(replica, std::move(missing), db);
-  for (const std::size_t place : places_of_keys(facts, args)) {
+  for (const std::size_t place : key_positions(info, args)) {
     rows.add_object(args[place]);
   }
   for (std::size_t i = 2; i < args.size() && !rows.full(); ++i) {
@@ -86,7 +86,7 @@ RowsAhead rows_ahead(const replica::Replica& replica, std::string missing, std::
   const std::size_t size = behind.size();
   std::size_t requests = 0;
   bool all = true;  // true if `rows` has everything that these requests are known to need
-  while (requests < most_requests && !rows.full()) {
+  while (requests < max_requests && !rows.full()) {
     const Ahead ahead = look_ahead(behind);
     for (const auto& [key, element] : ahead.asked) {
       all = rows.add_object(key) && all;

@@ -22,7 +22,7 @@ struct RowsAhead {
 // `missing` is the row that the command needed. A small object is read as a whole. Of a large
 // object only those cells are read that the requests name.
 [[nodiscard]] RowsAhead rows_ahead(const replica::Replica& replica, std::string missing,
-                                   std::uint8_t db, const CommandFacts& facts,
+                                   std::uint8_t db, const CommandInfo& info,
                                    std::span<const std::string_view> args, std::string_view behind);
 
 }  // namespace starling::resp

@@ -4,8 +4,8 @@
 #include <functional>
 #include <utility>
 
+#include "server/resp/protocol/arguments.h"
 #include "server/resp/protocol/lookahead.h"
-#include "server/resp/protocol/words.h"
 #include "server/resp/session/session_turns.h"
 
 namespace starling::resp {
@@ -84,7 +84,7 @@ void Session::push(std::string_view bytes) {
 void Session::schedule_flush() {
   if (!flush_pending_) {
     flush_pending_ = true;
-    server_.spoke(*this);
+    server_.schedule_flush(*this);
     server_.backend().want_tick(0);
   }
 }
@@ -102,7 +102,7 @@ void Session::resume() {
   waits_ = false;
   serve();
   if (!waits_) {
-    schedule_flush();  // even without output, so that the door reads again
+    schedule_flush();  // even without output, so that the listener reads again
   }
 }
 
@@ -251,7 +251,7 @@ void Session::request(Args args) {
   answered(offset);
 }
 
-bool Session::is_patient() const {
+bool Session::is_long_blocked() const {
   constexpr std::uint64_t long_us = 100'000;
   return !unanswered_.empty() && (is_open_ended(awaits_) || awaits_ == Awaits::token) &&
          now_.monotonic_us >= asked_since_us_ + long_us;
@@ -302,7 +302,7 @@ void Session::end_wait(Waiters::End how) {
   const auto words = views(args);
   const std::size_t offset = out_.size();
   running_ = true;
-  Call call{server_, *this, *server_.registry().find(words[0])->facts, words, reply_, nullptr, db};
+  Call call{server_, *this, *server_.registry().find(words[0])->info, words, reply_, nullptr, db};
   run_and_count(call, how == Waiters::End::timeout ? answer_nothing : answer_unblocked);
   running_ = false;
   answered(offset);
@@ -380,7 +380,7 @@ void Session::reset() {
   unwatch();
   server_.pubsub().leave(*this);
   server_.monitors().leave(*this);
-  server_.near_caches().stop(*this);
+  server_.client_tracking().stop(*this);
   monitors = false;
   multi.reset();
   db = 0;

@@ -13,7 +13,7 @@
 #include "server/replica/state_machine/watched_keys.h"
 #include "server/resp/access/user.h"
 #include "server/resp/call.h"
-#include "server/resp/events/near_caches.h"
+#include "server/resp/events/client_tracking.h"
 #include "server/resp/protocol/reply_writer.h"
 #include "server/resp/protocol/request_parser.h"
 #include "server/resp/request_traces.h"
@@ -24,10 +24,9 @@
 
 namespace starling::resp {
 
-// Does no I/O: the door passes in the bytes that it has read, and sends `output` after the record
-// of its tick was committed (R2.2). Requests run in the order of their arrival. A request that must
-// wait delays only those behind it.
-// Runs on: core strand.
+// Does no I/O: the listener passes in the bytes that it has read, and sends `output` after the
+// record of its tick was committed (R2.2). Requests run in the order of their arrival. A request
+// that must wait delays only those behind it. Runs on: main thread.
 class Session {
  public:
   Session(Server& server, std::string remote, std::string local);
@@ -55,7 +54,7 @@ class Session {
            awaits == Awaits::pause;
   }
 
-  // -- called by the door --
+  // -- called by the listener --
   // `ready_since_us`: the bytes have waited since then at the longest (monotonic; 0: unknown).
   void received(std::string_view bytes, std::uint64_t ready_since_us = 0) {
     add_input(bytes);
@@ -72,7 +71,7 @@ class Session {
   void resume();
   [[nodiscard]] LoadShedder::Client& load() { return load_; }
   [[nodiscard]] std::string& output() { return out_; }
-  void flushed() { flush_pending_ = false; }  // the door takes the output
+  void flushed() { flush_pending_ = false; }  // the listener takes the output
   // True if there will be no more output: close the connection after the last byte.
   [[nodiscard]] bool closing() const { return closing_; }
   [[nodiscard]] bool waits() const { return waits_; }
@@ -81,7 +80,7 @@ class Session {
   // True if the command has waited for 0.1 s for other nodes, a sync or the end of a pause. It then
   // runs again less often. Waits for locks and memory do not count: newer commands would overtake
   // them again and again.
-  [[nodiscard]] bool is_patient() const;
+  [[nodiscard]] bool is_long_blocked() const;
   // The client has closed its sending side, and may be gone. Its requests are still answered, but
   // none of them waits for an event that may never happen. True if a command waits for one now; the
   // session then ends.
@@ -97,7 +96,7 @@ class Session {
   [[nodiscard]] bool writes() const;  // true if that long command writes
   // The client has disconnected: a long command that only reads ends.
   void client_gone();
-  // The reason for closing if the bytes were not meant for this door.
+  // The reason for closing if the bytes were not meant for this listener.
   enum class Offence : std::uint8_t { none, not_the_protocol, http, tls };
   [[nodiscard]] Offence offence() const { return offence_; }
   // The memory of its buffers, in bytes.
@@ -117,7 +116,8 @@ class Session {
   [[nodiscard]] ReplyWriter& reply() { return reply_; }
   [[nodiscard]] Protocol protocol() const { return reply_.protocol(); }
   void close();
-  // Tells the door that there is output outside of a command, such as a message to a subscriber.
+  // Tells the listener that there is output outside of a command, such as a message to a
+  // subscriber.
   void schedule_flush();
   // Adds output behind the reply of the running command, even if that has no reply.
   void push(std::string_view bytes);
@@ -133,7 +133,7 @@ class Session {
   [[nodiscard]] bool needs_login() const;
   void log_in(std::shared_ptr<const User> user);
   void users_changed();  // called by Users
-  void trust();          // a session of the node itself: it has all rights for ever
+  void trust();          // a session of the node itself: it has all permissions for ever
   // The check of a password that AUTH or HELLO waits for.
   struct Login {
     bool begins = false;  // the command is running
@@ -141,7 +141,7 @@ class Session {
   };
   std::optional<Login> login;
   // The error for a script of this user that calls the command; empty if it may.
-  [[nodiscard]] std::string_view script_denial(const CommandFacts& facts,
+  [[nodiscard]] std::string_view script_denial(const CommandInfo& info,
                                                std::span<const std::string_view> args);
   void note_denial(std::string_view reason, std::string_view context, std::string_view object,
                    std::string_view user);
@@ -197,7 +197,7 @@ class Session {
   // The number in replies to SUBSCRIBE and PSUBSCRIBE.
   [[nodiscard]] std::size_t subscriptions() const { return channels.size() + patterns.size(); }
   [[nodiscard]] bool listens() const { return subscriptions() + shards.size() > 0; }
-  std::unique_ptr<Tracking> tracking;  // CLIENT TRACKING; null: off. Set by NearCaches
+  std::unique_ptr<Tracking> tracking;  // CLIENT TRACKING; null: off. Set by ClientTracking
   std::size_t subscribed_bytes = 0;    // memory of the subscriptions, updated by PubSub
   // CLIENT TRACEPARENT: the context of the next command or transaction; null: none.
   std::unique_ptr<wire::TraceContext> trace_context;
@@ -251,8 +251,8 @@ class Session {
   void execute(Args args);
   // Answers the error if the user may not run the command, or has to log in first.
   [[nodiscard]] bool is_forbidden(const Command& command, Args args);
-  // The same for a command of EXEC, whose user may have lost rights since it was queued.
-  [[nodiscard]] bool has_become_forbidden(const CommandFacts& facts, Args args, ReplyWriter& reply);
+  // The same for a command of EXEC, whose user may have lost permissions since it was queued.
+  [[nodiscard]] bool has_become_forbidden(const CommandInfo& info, Args args, ReplyWriter& reply);
   void log_out();  // a new connection
   void take_rights();
   const Command* resolve(Args args);
@@ -260,7 +260,7 @@ class Session {
   [[nodiscard]] bool waits_for_pause(const Command& command, Args args);
   [[nodiscard]] bool counts_as_write(const Command& command, Args args);
   // True if the script or function that this command runs has the flag no-writes.
-  [[nodiscard]] bool declares_no_writes(const CommandFacts& facts, Args args);
+  [[nodiscard]] bool declares_no_writes(const CommandInfo& info, Args args);
   void queue(const Command& command, Args args);
   void run(const Command& command, Args args);
   [[nodiscard]] static replica::Replica::ExecOptions demand_of(const Command& command, Args args);
@@ -270,9 +270,9 @@ class Session {
             std::size_t offset);
   // False if a long command has locked a key of this command, or if it must wait for another
   // script.
-  [[nodiscard]] bool may_touch_keys(const CommandFacts& facts, Args args) const;
+  [[nodiscard]] bool may_touch_keys(const CommandInfo& info, Args args) const;
   // True if the request has to wait for a lock or a backfill first; it then runs again later.
-  [[nodiscard]] bool waits_for_keys(const CommandFacts& facts, Args args);
+  [[nodiscard]] bool waits_for_keys(const CommandInfo& info, Args args);
   void wait_for_lock();
   // `queued`: the commands of EXEC.
   void start_long(const Command& command, Args args, std::span<const Queued> queued = {});
@@ -289,7 +289,7 @@ class Session {
     return !backfills_.backfills.empty() &&
            server_.backend().replica().backfills().hold_up(backfills_);
   }
-  void fetch(std::string row, const CommandFacts& facts, Args args);
+  void fetch(std::string row, const CommandInfo& info, Args args);
   void refuse(const wire::Error& error);
   [[nodiscard]] std::string too_much() const;
   void refuse_large_reply();
@@ -298,7 +298,7 @@ class Session {
   void run_and_count(Call& call, Handler handler);
   void tell_events(bool kept);
   void error(std::string_view text);
-  void refuse(const CommandFacts& facts, const std::string& why);
+  void refuse(const CommandInfo& info, const std::string& why);
   void end(Offence offence);
 
   Server& server_;

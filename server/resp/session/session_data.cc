@@ -3,7 +3,7 @@
 #include <functional>
 #include <utility>
 
-#include "server/resp/protocol/words.h"
+#include "server/resp/protocol/arguments.h"
 #include "server/resp/session/rows_ahead.h"
 #include "server/resp/session/session_turns.h"
 #include "server/resp/table/command_keys.h"
@@ -12,32 +12,32 @@ namespace starling::resp {
 namespace {
 
 // True for commands such as BLPOP. XREAD and XREADGROUP wait only if the client asks for it.
-bool may_wait(const CommandFacts& facts, std::span<const std::string_view> args) {
+bool may_wait(const CommandInfo& info, std::span<const std::string_view> args) {
   const auto has = [&](std::string_view wanted) {
     return std::ranges::any_of(args, [&](std::string_view word) { return is_word(word, wanted); });
   };
-  if (!facts.has(flag::blocking)) {
+  if (!info.has(flag::blocking)) {
     return false;
   }
-  if (facts.name == "xreadgroup") {
+  if (info.name == "xreadgroup") {
     return has("BLOCK") && has(">");  // a history is answered at once
   }
-  return facts.name != "xread" || has("BLOCK");
+  return info.name != "xread" || has("BLOCK");
 }
 
 // False for commands that change something outside of their transaction, which would then happen
 // twice. For example, BLPOP enters its client into a queue.
-bool may_run_in_vain(const CommandFacts& facts, std::span<const std::string_view> args) {
-  return takes_keys(facts) && !may_wait(facts, args);
+bool may_run_in_vain(const CommandInfo& info, std::span<const std::string_view> args) {
+  return takes_keys(info) && !may_wait(info, args);
 }
 
 bool is_publish(const Session::Queued& queued) {
-  return queued.command->facts->name == "publish" || queued.command->facts->name == "spublish";
+  return queued.command->info->name == "publish" || queued.command->info->name == "spublish";
 }
 
 // True if a run of EXEC that is discarded leaves nothing of this command behind.
 bool is_repeatable(const Session::Queued& queued) {
-  const std::string_view name = queued.command->facts->name;
+  const std::string_view name = queued.command->info->name;
   return queued.command->on_data || name == "select" || is_publish(queued) || name == "ping" ||
          name == "echo" || name == "time";
 }
@@ -45,10 +45,10 @@ bool is_repeatable(const Session::Queued& queued) {
 }  // namespace
 
 replica::Replica::ExecOptions Session::demand_of(const Command& command, Args args) {
-  return {.writes = command.facts->has(flag::write) || runs_scripts(*command.facts) ||
-                    changes_scripts(*command.facts),
+  return {.writes = command.info->has(flag::write) || runs_scripts(*command.info) ||
+                    changes_scripts(*command.info),
           .payload = bytes_of(args),
-          .frees = frees_room(*command.facts)};
+          .frees = frees_room(*command.info)};
 }
 
 std::string Session::too_much() const {
@@ -72,10 +72,10 @@ void Session::run_within(replica::Transaction& transaction, Call& call, Handler 
     transaction.belongs_to(traced_->carried);
   }
   if (tracking) {
-    server_.near_caches().remember(*this, call);
+    server_.client_tracking().remember(*this, call);
   }
   const KeyEvents& key_events = server_.key_events();
-  const bool tells = key_events.wanted() && call.facts.has(flag::write);
+  const bool tells = key_events.wanted() && call.info.has(flag::write);
   const KeysBefore before = tells ? key_events.look(call) : KeysBefore{};
   run_and_count(call, handler);
   if (tells) {
@@ -84,12 +84,12 @@ void Session::run_within(replica::Transaction& transaction, Call& call, Handler 
   transaction_ = nullptr;
 }
 
-bool Session::waits_for_keys(const CommandFacts& facts, Args args) {
+bool Session::waits_for_keys(const CommandInfo& info, Args args) {
   if (awaits_backfill()) {
     awaits_ = Awaits::keys;
     return true;
   }
-  if (!may_touch_keys(facts, args)) {
+  if (!may_touch_keys(info, args)) {
     wait_for_lock();
     return true;
   }
@@ -97,7 +97,7 @@ bool Session::waits_for_keys(const CommandFacts& facts, Args args) {
 }
 
 void Session::run_on_data(const Command& command, Args args) {
-  if (waits_for_keys(*command.facts, args)) {
+  if (waits_for_keys(*command.info, args)) {
     return;
   }
   if (takes_long_) {
@@ -109,29 +109,29 @@ void Session::run_on_data(const Command& command, Args args) {
   Backend& backend = server_.backend();
   auto demand = demand_of(command, args);
   const auto run = [&] {
-    Call call{server_, *this, *command.facts, args, reply_, nullptr, db, true};
+    Call call{server_, *this, *command.info, args, reply_, nullptr, db, true};
     const auto work = [&](replica::Transaction& transaction) {
       run_within(transaction, call, command.run);
     };
     return backend.replica().run(std::ref(work), demand, now_);  // avoids a copy on the heap
   };
-  if (server_.options().start_long && !is_one_entry(*command.facts) &&
-      !may_wait(*command.facts, args)) {
+  if (server_.options().start_long && !is_one_entry(*command.info) &&
+      !may_wait(*command.info, args)) {
     demand.most_cells = server_.options().long_cells;
-  } else if (server_.options().start_long && is_flush(*command.facts)) {
+  } else if (server_.options().start_long && is_flush(*command.info)) {
     demand.most_cells = server_.options().long_flush_cells;
   }
   may_take_turns_ = demand.most_cells.has_value();
-  server_.near_caches().tell_changes(0);
+  server_.client_tracking().notify_changes(0);
   // A script shows its next key only when it runs, so it may wait for the disk many times.
-  const unsigned most_fetches = runs_scripts(*command.facts) ? 32 : 1;
-  demand.stops_at_disk = fetches_ < most_fetches && may_run_in_vain(*command.facts, args);
-  demand.backfills = takes_keys(*command.facts) ? &backfills_ : nullptr;
+  const unsigned max_fetches = runs_scripts(*command.info) ? 32 : 1;
+  demand.stops_at_disk = fetches_ < max_fetches && may_run_in_vain(*command.info, args);
+  demand.backfills = takes_keys(*command.info) ? &backfills_ : nullptr;
   auto outcome = run();
   if (outcome.ran == replica::Replica::ExecStatus::takes_long) {
     out_.resize(offset);
     tell_events(false);
-    if (!reads_its_target(*command.facts, args)) {
+    if (!reads_its_target(*command.info, args)) {
       takes_long_ = true;
       start_long(command, args);
       return;
@@ -146,7 +146,7 @@ void Session::run_on_data(const Command& command, Args args) {
       awaits_ = Awaits::keys;
       backend.want_tick(0);
     } else if (awaits_ == Awaits::nothing) {
-      fetch(std::move(outcome.row), *command.facts, args);
+      fetch(std::move(outcome.row), *command.info, args);
     }
     return;
   }
@@ -156,12 +156,12 @@ void Session::run_on_data(const Command& command, Args args) {
 // Reads rows from the disk while other clients are served. Also reads those of the command's other
 // keys and of the requests behind it. When the command runs again, it waits for any row that is
 // still missing.
-void Session::fetch(std::string row, const CommandFacts& facts, Args args) {
+void Session::fetch(std::string row, const CommandInfo& info, Args args) {
   awaits_ = Awaits::rows;
   ++fetches_;
   const auto at = static_cast<std::size_t>(behind_.data() - in_.data());
   const bool looks_ahead = at >= fetched_until_;
-  auto [rows, bytes] = rows_ahead(server_.backend().replica(), std::move(row), db, facts, args,
+  auto [rows, bytes] = rows_ahead(server_.backend().replica(), std::move(row), db, info, args,
                                   looks_ahead ? behind_ : std::string_view());
   fetched_until_ = looks_ahead ? at + bytes : fetched_until_;
   server_.backend().fetch(std::move(rows), [&server = server_, id = id_] { server.fetched(id); });
@@ -184,8 +184,8 @@ void Session::run_queued(replica::Transaction& transaction, std::span<const Queu
     }
     const auto args = views(queued.args);
     exec_.is_repeat = exec_.is_dry_run || i < exec_.counted;
-    if (has_all_rights_ || !has_become_forbidden(*queued.command->facts, args, reply)) {
-      Call call{server_, *this, *queued.command->facts, args, reply, &transaction, db};
+    if (has_all_rights_ || !has_become_forbidden(*queued.command->info, args, reply)) {
+      Call call{server_, *this, *queued.command->info, args, reply, &transaction, db};
       run_within(transaction, call, queued.command->run);
     }
     exec_.is_repeat = false;
@@ -222,7 +222,7 @@ std::optional<replica::Replica::Outcome> Session::dry_run(
   exec_.is_dry_run = false;
   tell_events(false);
   if (long_) {  // the real run has the whole limit of time
-    server_.scripts().in_turns()->since_us = server_.backend().now().monotonic_us;
+    server_.scripts().cooperative()->since_us = server_.backend().now().monotonic_us;
   }
   return has_passed ? std::nullopt : std::optional(std::move(outcome));
 }
@@ -231,10 +231,10 @@ bool Session::run_on_data(std::span<const Queued> commands) {
   replica::Replica::ExecOptions demand;
   bool has_scripts = false;
   for (const Queued& queued : commands) {
-    if (waits_for_keys(*queued.command->facts, views(queued.args))) {
+    if (waits_for_keys(*queued.command->info, views(queued.args))) {
       return false;
     }
-    has_scripts = has_scripts || runs_scripts(*queued.command->facts);
+    has_scripts = has_scripts || runs_scripts(*queued.command->info);
     const auto part = demand_of(*queued.command, views(queued.args));
     demand.frees = (demand.frees || !demand.writes) && (part.frees || !part.writes);
     demand.writes = demand.writes || part.writes;
@@ -255,7 +255,7 @@ bool Session::run_on_data(std::span<const Queued> commands) {
   if (takes_long_ || (may_take_turns_ && !may_run_again)) {
     return start_in_turns();
   }
-  server_.near_caches().tell_changes(0);
+  server_.client_tracking().notify_changes(0);
   data_since_us_ = now_.monotonic_us;
   const auto failure = dry_run(commands, demand, now_);
   const auto outcome = failure ? *failure
@@ -279,7 +279,7 @@ void Session::took(const replica::Replica::Outcome& outcome,
   if (outcome.ran != replica::Replica::ExecStatus::wait) {  // otherwise it would run again at once
     server_.backend().want_tick(demand.payload);
   }
-  server_.near_caches().tell_changes(id_);
+  server_.client_tracking().notify_changes(id_);
   tell_events(!outcome.refusal && outcome.ran == replica::Replica::ExecStatus::done);
   if (outcome.refusal) {
     awaits_ = Awaits::nothing;
@@ -304,7 +304,7 @@ void Session::tell_events(bool kept) {
   if (!events_.empty()) {
     const auto events = std::exchange(events_, {});
     if (kept) {
-      server_.key_events().tell(events);
+      server_.key_events().notify(events);
     }
   }
   script_output_.end_transaction(kept);

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "server/resp/cluster_nodes.h"
-#include "server/resp/protocol/words.h"
+#include "server/resp/protocol/arguments.h"
 #include "server/resp/session/session_turns.h"
 #include "server/resp/table/command_keys.h"
 #include "server/resp/table/refusals.h"
@@ -33,8 +33,8 @@ void Session::error(std::string_view text) {
 
 // Answers why a command does not run, and aborts its transaction. If the command is EXEC, this is
 // the end of the transaction.
-void Session::refuse(const CommandFacts& facts, const std::string& why) {
-  if (facts.name == "exec") {
+void Session::refuse(const CommandInfo& info, const std::string& why) {
+  if (info.name == "exec") {
     error("EXECABORT Transaction discarded because of: " + why);
     multi.reset();
     unwatch();
@@ -59,24 +59,24 @@ const Command* Session::resolve(Args args) {
     error(refusal_of(args).value_or(unknown_command(args)));
     return nullptr;
   }
-  if (!command->facts->subcommands.empty() && args.size() > 1) {
+  if (!command->info->subcommands.empty() && args.size() > 1) {
     const Command* sub = server_.registry().find_subcommand(*command, args[1]);
     if (sub == nullptr) {
       error(refusal_of(args).value_or("ERR unknown subcommand " + quoted(args[1]) + ". Try " +
-                                      upper_case(command->facts->name) + " HELP."));
+                                      upper_case(command->info->name) + " HELP."));
       return nullptr;
     }
     command = sub;
   }
-  if (!command->facts->takes(args.size()) || command->run == nullptr) {
-    ++server_.statistics().commands[command->facts].rejected;
+  if (!command->info->takes(args.size()) || command->run == nullptr) {
+    ++server_.statistics().commands[command->info].rejected;
     const std::string why =
-        "wrong number of arguments for '" + std::string(command->facts->name) + "' command";
-    refuse(*command->facts, command->facts->name == "exec" ? why : "ERR " + why);
+        "wrong number of arguments for '" + std::string(command->info->name) + "' command";
+    refuse(*command->info, command->info->name == "exec" ? why : "ERR " + why);
     return nullptr;
   }
-  if (const auto problem = overlong_key(*command->facts, args)) {
-    ++server_.statistics().commands[command->facts].rejected;
+  if (const auto problem = overlong_key(*command->info, args)) {
+    ++server_.statistics().commands[command->info].rejected;
     error(*problem);
     return nullptr;
   }
@@ -97,7 +97,7 @@ void Session::execute(Args args) {
     }
     return;
   }
-  const std::string_view name = command->facts->name;
+  const std::string_view name = command->info->name;
   last_command = name;
   if (!has_all_rights_ && is_forbidden(*command, args)) {
     return;
@@ -111,11 +111,11 @@ void Session::execute(Args args) {
   if (now_.monotonic_us < server_.pause().until_us && waits_for_pause(*command, args)) {
     return;
   }
-  if (server_.scripts().is_busy(now_.monotonic_us) && !command->facts->has(flag::allow_busy)) {
-    refuse(*command->facts, std::string(server_.scripts().busy()));
+  if (server_.scripts().is_busy(now_.monotonic_us) && !command->info->has(flag::allow_busy)) {
+    refuse(*command->info, std::string(server_.scripts().busy()));
     return;
   }
-  if (knows_members && !multi && takes_keys(*command->facts) && tells_members(args)) {
+  if (knows_members && !multi && takes_keys(*command->info) && tells_members(args)) {
     return;
   }
   if (is_too_late(*command)) {
@@ -137,14 +137,14 @@ bool Session::tells_members(Args args) {
     return false;
   }
   const ClusterNode nearest = cluster_nodes(server_, *this).front();
-  const auto keys = places_of_keys(*server_.registry().find(args[0])->facts, args);
+  const auto keys = key_positions(*server_.registry().find(args[0])->info, args);
   const std::uint16_t slot = keys.empty() ? 0 : key_slot(args[keys.front()]);
   error("MOVED " + std::to_string(slot) + " " + nearest.host + ":" + std::to_string(nearest.port));
   return true;
 }
 
 void Session::queue(const Command& command, Args args) {
-  if (command.facts->has(flag::no_multi)) {
+  if (command.info->has(flag::no_multi)) {
     error("ERR Command not allowed inside a transaction");
     multi->aborted = true;
     return;
@@ -171,7 +171,7 @@ void Session::run(const Command& command, Args args) {
     run_on_data(command, args);
     return;
   }
-  Call call{server_, *this, *command.facts, args, reply_, nullptr, db};
+  Call call{server_, *this, *command.info, args, reply_, nullptr, db};
   run_and_count(call, command.run);
   if (awaits_ == Awaits::nothing) {  // otherwise the command would run again at once
     server_.backend().want_tick(bytes_of(args));
@@ -180,7 +180,7 @@ void Session::run(const Command& command, Args args) {
 
 void Session::tell_monitors(const Call& call) {
   if (!has_told_monitors_) {
-    server_.monitors().tell(Monitors::line(call, now_.unix_ms, remote_));
+    server_.monitors().notify(Monitors::line(call, now_.unix_ms, remote_));
   }
 }
 
@@ -188,7 +188,7 @@ void Session::run_and_count(Call& call, Handler handler) {
   const std::uint64_t begun_us = now_.monotonic_us;
   const std::uint64_t errors_before = errors_;
   const std::size_t reply_begin = call.reply.size();
-  const KeyspaceLooks looks_before = server_.statistics().looks;
+  const KeyspaceLookups looks_before = server_.statistics().looks;
   handler(call);
   if (awaits_ != Awaits::nothing || exec_.is_repeat ||
       (call.tx != nullptr && call.tx->must_retry())) {
@@ -208,19 +208,19 @@ void Session::run_and_count(Call& call, Handler handler) {
   const std::uint64_t took_us =
       long_ && long_->run ? long_->run->busy_us()
                           : now_.monotonic_us - (call.counts_wait ? asked_since_us_ : begun_us);
-  CommandCounts& counts = server_.statistics().commands[&call.facts];
+  CommandCounts& counts = server_.statistics().commands[&call.info];
   ++counts.calls;
   counts.us += took_us;
   counts.latency.note(took_us);
   if (errors_ > errors_before && !call.reply.error_at(reply_begin).empty()) {
     ++counts.failed;  // EXEC does not fail with one of its commands
-  } else if (call.facts.group == Group::scripting &&
-             (call.facts.name.ends_with("|flush") || call.facts.name.ends_with("|restore"))) {
+  } else if (call.info.group == Group::scripting &&
+             (call.info.name.ends_with("|flush") || call.info.name.ends_with("|restore"))) {
     audit(upper_case(call[0]) + " " + upper_case(call[1]));
   }
-  server_.latency_monitor().note(call.facts, took_us, now_.unix_ms);
-  if (!call.facts.has(flag::skip_slowlog)) {
-    server_.slow_log().note(call.facts, call.args, took_us, now_.unix_ms / 1000, {remote_, name});
+  server_.latency_monitor().note(call.info, took_us, now_.unix_ms);
+  if (!call.info.has(flag::skip_slowlog)) {
+    server_.slow_log().note(call.info, call.args, took_us, now_.unix_ms / 1000, {remote_, name});
   }
 }
 

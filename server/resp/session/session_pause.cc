@@ -1,7 +1,7 @@
 // Decides which commands of a session wait during CLIENT PAUSE.
 #include <algorithm>
 
-#include "server/resp/protocol/words.h"
+#include "server/resp/protocol/arguments.h"
 #include "server/resp/session/session.h"
 
 namespace starling::resp {
@@ -18,21 +18,21 @@ bool Session::waits_for_pause(const Command& command, Args args) {
 
 // True if CLIENT PAUSE … WRITE delays the command.
 bool Session::counts_as_write(const Command& command, Args args) {
-  const CommandFacts& facts = *command.facts;
-  if (facts.name == "exec" && multi) {
+  const CommandInfo& info = *command.info;
+  if (info.name == "exec" && multi) {
     return std::ranges::any_of(multi->commands, [&](const Queued& queued) {
       return counts_as_write(*queued.command, views(queued.args));
     });
   }
-  return may_write(facts) && !(runs_scripts(facts) && declares_no_writes(facts, args));
+  return may_write(info) && !(runs_scripts(info) && declares_no_writes(info, args));
 }
 
-bool Session::declares_no_writes(const CommandFacts& facts, Args args) {
+bool Session::declares_no_writes(const CommandInfo& info, Args args) {
   bool declares = false;
   const auto look = [&](replica::Transaction& transaction) {
-    Call call{server_, *this, facts, args, reply_, &transaction, db};
-    declares = facts.name.starts_with("fcall") ? server_.functions().declares_no_writes(call)
-                                               : Scripts::declares_no_writes(call);
+    Call call{server_, *this, info, args, reply_, &transaction, db};
+    declares = info.name.starts_with("fcall") ? server_.functions().declares_no_writes(call)
+                                              : Scripts::declares_no_writes(call);
   };
   (void)server_.backend().replica().run(look, {}, now_);
   return declares;

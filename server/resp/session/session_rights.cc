@@ -16,12 +16,12 @@ std::string_view reason_of(Denial denial) {
 }
 
 // Redis reads keys that the request does not name only for users who may read all keys.
-std::string_view refused_option(const User& user, const CommandFacts& facts,
+std::string_view refused_option(const User& user, const CommandInfo& info,
                                 std::span<const std::string_view> args) {
-  if (facts.name == "crdt.conflicts" && !user.may_read_any_key(facts)) {
+  if (info.name == "crdt.conflicts" && !user.may_read_any_key(info)) {
     return "NOPERM this user has no permissions to access all keys, whose lost values are listed";
   }
-  if (!names_keys_by_patterns(facts) || user.may_read_any_key(facts)) {
+  if (!names_keys_by_patterns(info) || user.may_read_any_key(info)) {
     return {};
   }
   for (const SortOption& option : sort_options(args)) {
@@ -64,7 +64,8 @@ void Session::trust() {
 void Session::take_rights() {
   const bool is_stranger = needs_login() && !is_trusted_;
   has_all_rights_ = is_trusted_ || (!is_stranger && !is_provisional_ && user_->allows_everything());
-  parser_.set_limits(is_stranger ? RequestParser::Limits::of_stranger() : server_.parser_limits());
+  parser_.set_limits(is_stranger ? RequestParser::Limits::unauthenticated()
+                                 : server_.parser_limits());
 }
 
 // Ends the session if its user was removed, has changed since a provisional login, or may no longer
@@ -123,40 +124,40 @@ bool Session::is_forbidden(const Command& command, Args args) {
   if (has_all_rights_ || closing_) {
     return closing_;
   }
-  const CommandFacts& facts = *command.facts;
+  const CommandInfo& info = *command.info;
   std::string problem;
-  const bool lacks_login = needs_login() && !facts.has(flag::no_auth);
+  const bool lacks_login = needs_login() && !info.has(flag::no_auth);
   if (lacks_login ? !server_.users().are_known()
-                  : is_provisional_ && (facts.has(flag::admin) || facts.has(flag::pubsub))) {
+                  : is_provisional_ && (info.has(flag::admin) || info.has(flag::pubsub))) {
     problem = "LOADING " + std::string(server_.users().why_unknown());
   } else if (lacks_login) {
     problem = "NOAUTH Authentication required.";
-  } else if (const Verdict verdict = user_->check(facts, args); verdict.denial != Denial::none) {
+  } else if (const Verdict verdict = user_->check(info, args); verdict.denial != Denial::none) {
     const bool is_command = verdict.denial == Denial::command;
     const std::string_view reason = reason_of(verdict.denial);
-    note_denial(reason, multi ? "multi" : "toplevel", is_command ? facts.name : args[verdict.place],
+    note_denial(reason, multi ? "multi" : "toplevel", is_command ? info.name : args[verdict.place],
                 user_->name);
     problem = "NOPERM this user has no permissions to " +
-              (is_command ? "run the '" + std::string(facts.name) + "' command"
+              (is_command ? "run the '" + std::string(info.name) + "' command"
                           : "access one of the " + std::string(reason) + "s used as arguments");
   } else {
-    problem = refused_option(*user_, facts, args);
+    problem = refused_option(*user_, info, args);
   }
   if (problem.empty()) {
     return false;
   }
-  ++server_.statistics().commands[&facts].rejected;
-  refuse(facts, problem);
+  ++server_.statistics().commands[&info].rejected;
+  refuse(info, problem);
   return true;
 }
 
-bool Session::has_become_forbidden(const CommandFacts& facts, Args args, ReplyWriter& reply) {
-  const Verdict verdict = user_->check(facts, args);
+bool Session::has_become_forbidden(const CommandInfo& info, Args args, ReplyWriter& reply) {
+  const Verdict verdict = user_->check(info, args);
   if (verdict.denial == Denial::none) {
     return false;
   }
   note_denial(reason_of(verdict.denial), "multi",
-              verdict.denial == Denial::command ? facts.name : args[verdict.place], user_->name);
+              verdict.denial == Denial::command ? info.name : args[verdict.place], user_->name);
   reply.error(
       "NOPERM ACLs rules changed between the moment the transaction was accumulated and the EXEC "
       "call. This command is no longer allowed for the following reason: " +
@@ -168,16 +169,16 @@ bool Session::has_become_forbidden(const CommandFacts& facts, Args args, ReplyWr
   return true;
 }
 
-std::string_view Session::script_denial(const CommandFacts& facts, Args args) {
+std::string_view Session::script_denial(const CommandInfo& info, Args args) {
   if (has_all_rights_) {
     return {};
   }
-  const Verdict verdict = user_->check(facts, args);
+  const Verdict verdict = user_->check(info, args);
   if (verdict.denial == Denial::none) {
-    return refused_option(*user_, facts, args);
+    return refused_option(*user_, info, args);
   }
   note_denial(reason_of(verdict.denial), "lua",
-              verdict.denial == Denial::command ? facts.name : args[verdict.place], user_->name);
+              verdict.denial == Denial::command ? info.name : args[verdict.place], user_->name);
   switch (verdict.denial) {
     case Denial::key:
       return "ERR The user executing the script can't access at least one of the keys mentioned in "

@@ -12,23 +12,23 @@ bool Session::run_in_script(const Call& script, const Command& command, Args arg
   replica::Transaction& transaction = *script.tx;
   auto problem = overlong_argument(args, server_.options().max_value_bytes);
   if (!problem) {
-    problem = overlong_key(*command.facts, args);
+    problem = overlong_key(*command.info, args);
   }
   if (problem) {
     reply.error(*problem);
-    script_output_.count_rejection(command.facts, *problem);
+    script_output_.count_rejection(command.info, *problem);
     return true;
   }
-  if (!server_.scripts().in_turns() && !may_touch_keys(*command.facts, args)) {
+  if (!server_.scripts().cooperative() && !may_touch_keys(*command.info, args)) {
     wait_for_lock();
     transaction.fail({StoreError::Code::would_block, ""});
     return false;
   }
   const KeyEvents& key_events = server_.key_events();
-  const bool tells = key_events.wanted() && command.facts->has(flag::write);
-  Call call{server_, *this, *command.facts, args, reply, &transaction, db};
+  const bool tells = key_events.wanted() && command.info->has(flag::write);
+  Call call{server_, *this, *command.info, args, reply, &transaction, db};
   if (tracking) {
-    server_.near_caches().remember(*this, call);
+    server_.client_tracking().remember(*this, call);
   }
   const KeysBefore before = tells ? key_events.look(call) : KeysBefore{};
   reply.on_overflow([this] { refuse_large_reply(); });
@@ -42,7 +42,7 @@ bool Session::run_in_script(const Call& script, const Command& command, Args arg
   if (server_.monitors().any()) {
     script_output_.monitor(Monitors::line(call, server_.backend().now().unix_ms, "lua"));
   }
-  script_output_.count_call(*command.facts, reply.error_at(0));
+  script_output_.count_call(*command.info, reply.error_at(0));
   if (transaction.bytes() + script_output_.message_bytes() > max_entry_size &&
       !transaction.error()) {
     transaction.fail({StoreError::Code::stopped,
@@ -58,7 +58,7 @@ void Session::run_script_in_turns(Call& call, replica::Yielder& turns) {
   const replica::Now begun = backend.now();
   auto demand = demand_of(mine.command, mine.words);
   demand.writes = true;
-  mine.outcome = server_.scripts().run_in_turns(turns, call, begun.monotonic_us, [&] {
+  mine.outcome = server_.scripts().run_cooperatively(turns, call, begun.monotonic_us, [&] {
     if (auto failure = dry_run(mine.queued, demand, begun)) {
       return std::move(*failure);
     }

@@ -8,7 +8,7 @@ namespace starling::resp {
 // A request begins a trace only if it works on data, so that the traces are not full of PING. A
 // request that has to run again goes on with its first record.
 void Session::begin_trace(const Command& command) {
-  const std::string_view name = command.facts->name;
+  const std::string_view name = command.info->name;
   const bool is_recorded = trace_context ? name != "multi" && !name.starts_with("client")
                                          : command.on_data || name == "exec";
   if (is_recorded && !traced_) {

@@ -33,16 +33,16 @@ struct Session::Long {
   std::unique_ptr<LongCommand> run;  // null: the system has refused a thread
 };
 
-[[nodiscard]] bool is_flush(const CommandFacts& facts);
+[[nodiscard]] bool is_flush(const CommandInfo& info);
 // True if the command stays one entry although it takes long, for example MSET.
-[[nodiscard]] bool is_one_entry(const CommandFacts& facts);
+[[nodiscard]] bool is_one_entry(const CommandInfo& info);
 // True if no long command holds a key of this command against it.
 [[nodiscard]] bool keys_are_unlocked(const replica::KeyLocks& locks, std::uint8_t db,
-                                     const CommandFacts& facts,
+                                     const CommandInfo& info,
                                      std::span<const std::string_view> args);
 // True if the command writes a key that it also reads. If its writes were split, a crash between
 // two parts could lose data that it has read.
-[[nodiscard]] bool reads_its_target(const CommandFacts& facts,
+[[nodiscard]] bool reads_its_target(const CommandInfo& info,
                                     std::span<const std::string_view> args);
 
 }  // namespace starling::resp

@@ -11,7 +11,7 @@
 namespace starling::resp {
 namespace {
 
-constexpr std::size_t most_idle = 10'000;
+constexpr std::size_t max_idle = 10'000;
 
 }  // namespace
 
@@ -91,7 +91,7 @@ Waiters::Key& Waiters::remember(const ObjectKey& name, std::uint64_t now_us) {
 
 void Waiters::forget_idle(std::uint64_t now_us) {
   while (!idle_.empty() &&
-         (idle_.size() > most_idle || idle_.front().first + QueueTurn::remembered_us <= now_us)) {
+         (idle_.size() > max_idle || idle_.front().first + QueueTurn::remembered_us <= now_us)) {
     const auto [since_us, name] = std::move(idle_.front());
     idle_.pop_front();
     const auto key = keys_.find(name);

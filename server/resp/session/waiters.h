@@ -51,7 +51,7 @@ struct StreamWait {
 //
 // Nodes that take from the same queue take turns (QueueTurn), so that two of them rarely take the
 // same element.
-// Runs on: core strand.
+// Runs on: main thread.
 class Waiters {
  public:
   explicit Waiters(Backend& backend) : backend_(backend) {}

@@ -61,16 +61,16 @@ bool among(std::span<const std::string_view> names, std::string_view name) {
 
 }  // namespace
 
-std::vector<std::string_view> categories_of(const CommandFacts& facts) {
-  const std::string_view container = facts.name.substr(0, facts.name.find('|'));
-  const bool is_container = !facts.subcommands.empty();
-  const bool admin = facts.has(flag::admin) || among(also_admin, facts.name);
-  std::string_view group = is_container ? "" : category_of(facts.group);
-  if (among(also_connection, container) || among(also_connection, facts.name)) {
+std::vector<std::string_view> categories_of(const CommandInfo& info) {
+  const std::string_view container = info.name.substr(0, info.name.find('|'));
+  const bool is_container = !info.subcommands.empty();
+  const bool admin = info.has(flag::admin) || among(also_admin, info.name);
+  std::string_view group = is_container ? "" : category_of(info.group);
+  if (among(also_connection, container) || among(also_connection, info.name)) {
     group = "@connection";
-  } else if (among(also_keyspace, facts.name)) {
+  } else if (among(also_keyspace, info.name)) {
     group = "@keyspace";
-  } else if (among(of_collections, facts.name)) {
+  } else if (among(of_collections, info.name)) {
     group = "";
   }
   std::vector<std::string_view> categories;
@@ -81,16 +81,16 @@ std::vector<std::string_view> categories_of(const CommandFacts& facts) {
   };
   add_if(!group.empty(), group);
   for (const std::string_view type : {"@set", "@sortedset", "@list"}) {
-    add_if(among(of_collections, facts.name), type);
+    add_if(among(of_collections, info.name), type);
   }
-  add_if(facts.has(flag::write), "@write");
-  add_if(facts.has(flag::readonly) && facts.group != Group::scripting, "@read");
+  add_if(info.has(flag::write), "@write");
+  add_if(info.has(flag::readonly) && info.group != Group::scripting, "@read");
   add_if(admin, "@admin");
-  add_if(facts.has(flag::pubsub), "@pubsub");
-  add_if(facts.has(flag::fast), "@fast");
-  add_if(!facts.has(flag::fast), "@slow");
-  add_if(facts.has(flag::blocking), "@blocking");
-  add_if(admin || among(also_dangerous, facts.name), "@dangerous");
+  add_if(info.has(flag::pubsub), "@pubsub");
+  add_if(info.has(flag::fast), "@fast");
+  add_if(!info.has(flag::fast), "@slow");
+  add_if(info.has(flag::blocking), "@blocking");
+  add_if(admin || among(also_dangerous, info.name), "@dangerous");
   return categories;
 }
 

@@ -9,6 +9,6 @@
 namespace starling::resp {
 
 // The names begin with "@", as in COMMAND INFO: "@read", "@string".
-[[nodiscard]] std::vector<std::string_view> categories_of(const CommandFacts& facts);
+[[nodiscard]] std::vector<std::string_view> categories_of(const CommandInfo& info);
 
 }  // namespace starling::resp

@@ -24,14 +24,15 @@ std::int64_t leading_number(std::string_view text) {
   return read.ec == std::errc{} ? number : 0;
 }
 
-// These functions read the options as their commands do, because rights and locks hold only for
-// the keys that they find. The argument of an option is no option, even if it is spelled like one.
+// These functions read the options as their commands do, because permissions and locks hold only
+// for the keys that they find. The argument of an option is no option, even if it is spelled like
+// one.
 
 // GEORADIUS … STORE key, STOREDIST key: the last of both counts.
-void add_stored_key(const CommandFacts& facts, std::span<const std::string_view> args,
+void add_stored_key(const CommandInfo& info, std::span<const std::string_view> args,
                     std::vector<std::size_t>& places) {
   std::size_t target = 0;
-  for (auto i = static_cast<std::size_t>(-facts.arity); i + 1 < args.size(); ++i) {
+  for (auto i = static_cast<std::size_t>(-info.arity); i + 1 < args.size(); ++i) {
     if (is_word(args[i], "STORE") || is_word(args[i], "STOREDIST")) {
       target = ++i;
     }
@@ -83,10 +84,10 @@ std::optional<KeyPattern> key_pattern(std::string_view word) {
                     has_field ? word.substr(at + arrow.size()) : std::string_view()};
 }
 
-std::vector<KeyPattern> patterns_of_keys(const CommandFacts& facts,
+std::vector<KeyPattern> patterns_of_keys(const CommandInfo& info,
                                          std::span<const std::string_view> args) {
   std::vector<KeyPattern> patterns;
-  if (!names_keys_by_patterns(facts)) {
+  if (!names_keys_by_patterns(info)) {
     return patterns;
   }
   for (const SortOption& option : sort_options(args)) {
@@ -101,42 +102,42 @@ std::vector<KeyPattern> patterns_of_keys(const CommandFacts& facts,
 
 // Taken from the syntax line of the table: if keys have no fixed position, their number stands
 // before them.
-std::size_t key_count_place(const CommandFacts& facts) {
-  if (!facts.has(flag::movablekeys)) {
+std::size_t key_count_place(const CommandInfo& info) {
+  if (!info.has(flag::movablekeys)) {
     return 0;
   }
-  const std::size_t at = facts.arguments.find("numkeys");
+  const std::size_t at = info.arguments.find("numkeys");
   if (at == std::string_view::npos) {
     return 0;
   }
-  return 1 + static_cast<std::size_t>(std::ranges::count(facts.arguments.substr(0, at), ' '));
+  return 1 + static_cast<std::size_t>(std::ranges::count(info.arguments.substr(0, at), ' '));
 }
 
-std::optional<std::vector<std::size_t>> keys_of(const CommandFacts& facts,
+std::optional<std::vector<std::size_t>> keys_of(const CommandInfo& info,
                                                 std::span<const std::string_view> args) {
-  if (streams_word_from(facts) > 0) {
+  if (streams_word_from(info) > 0) {
     return keys_of_streams(args);
   }
   std::vector<std::size_t> places;
   const auto words = static_cast<std::ptrdiff_t>(args.size());
-  if (facts.first_key > 0) {
-    const std::ptrdiff_t last = facts.last_key < 0 ? words + facts.last_key : facts.last_key;
-    for (std::ptrdiff_t i = facts.first_key; i <= last; i += facts.key_step) {
+  if (info.first_key > 0) {
+    const std::ptrdiff_t last = info.last_key < 0 ? words + info.last_key : info.last_key;
+    for (std::ptrdiff_t i = info.first_key; i <= last; i += info.key_step) {
       if (i >= words) {
         return std::nullopt;
       }
       places.push_back(static_cast<std::size_t>(i));
     }
   }
-  if (names_stored_keys(facts)) {
-    add_stored_key(facts, args, places);
-  } else if (names_keys_by_patterns(facts) && facts.has(flag::write)) {
+  if (names_stored_keys(info)) {
+    add_stored_key(info, args, places);
+  } else if (names_keys_by_patterns(info) && info.has(flag::write)) {
     add_sorted_target(args, places);
   }
-  if (const std::size_t place = key_count_place(facts); place > 0) {
+  if (const std::size_t place = key_count_place(info); place > 0) {
     const std::int64_t count = place < args.size() ? leading_number(args[place]) : 0;
     const auto left = words - 1 - static_cast<std::ptrdiff_t>(place);
-    const bool may_be_none = facts.has(flag::no_mandatory_keys);
+    const bool may_be_none = info.has(flag::no_mandatory_keys);
     if (count < (may_be_none ? 0 : 1) || count > left) {
       return std::nullopt;
     }

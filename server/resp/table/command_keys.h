@@ -15,20 +15,20 @@ namespace starling::resp {
 // because a count of keys is no number or is larger than the number of arguments behind it. The
 // caller has checked the arity.
 [[nodiscard]] std::optional<std::vector<std::size_t>> keys_of(
-    const CommandFacts& facts, std::span<const std::string_view> args);
+    const CommandInfo& info, std::span<const std::string_view> args);
 
 // Like keys_of, but empty if the arguments do not tell.
-[[nodiscard]] inline std::vector<std::size_t> places_of_keys(
-    const CommandFacts& facts, std::span<const std::string_view> args) {
-  return keys_of(facts, args).value_or(std::vector<std::size_t>{});
+[[nodiscard]] inline std::vector<std::size_t> key_positions(
+    const CommandInfo& info, std::span<const std::string_view> args) {
+  return keys_of(info, args).value_or(std::vector<std::size_t>{});
 }
 
 // The index of the argument that counts the keys, as in ZUNION; 0 if the command has none.
-[[nodiscard]] std::size_t key_count_place(const CommandFacts& facts);
+[[nodiscard]] std::size_t key_count_place(const CommandInfo& info);
 
 // True if an option can name the key for the result: STORE key, STOREDIST key.
-[[nodiscard]] inline bool names_stored_keys(const CommandFacts& facts) {
-  return facts.arguments.ends_with("[STORE key|STOREDIST key]");
+[[nodiscard]] inline bool names_stored_keys(const CommandInfo& info) {
+  return info.arguments.ends_with("[STORE key|STOREDIST key]");
 }
 
 // A pattern of SORT, from which each element makes a key to read. "user_*->name" is
@@ -41,22 +41,22 @@ struct KeyPattern {
 // nullopt if the pattern has no `*`.
 [[nodiscard]] std::optional<KeyPattern> key_pattern(std::string_view word);
 // The patterns in SORT's options BY and GET.
-[[nodiscard]] std::vector<KeyPattern> patterns_of_keys(const CommandFacts& facts,
+[[nodiscard]] std::vector<KeyPattern> patterns_of_keys(const CommandInfo& info,
                                                        std::span<const std::string_view> args);
 
 // True for SORT: its patterns and the elements of its source determine which keys it reads.
-[[nodiscard]] inline bool names_keys_by_patterns(const CommandFacts& facts) {
-  return facts.name.starts_with("sort");
+[[nodiscard]] inline bool names_keys_by_patterns(const CommandInfo& info) {
+  return info.name.starts_with("sort");
 }
 
 // XREAD and XREADGROUP name their keys behind the word STREAMS, and an ID for each behind the keys.
 // Returns the first index at which that word may be; 0 for other commands.
-[[nodiscard]] inline std::size_t streams_word_from(const CommandFacts& facts) {
-  return facts.name == "xread" ? 1 : facts.name == "xreadgroup" ? 4 : 0;
+[[nodiscard]] inline std::size_t streams_word_from(const CommandInfo& info) {
+  return info.name == "xread" ? 1 : info.name == "xreadgroup" ? 4 : 0;
 }
 
-[[nodiscard]] inline bool takes_keys(const CommandFacts& facts) {
-  return facts.first_key > 0 || key_count_place(facts) > 0 || streams_word_from(facts) > 0;
+[[nodiscard]] inline bool takes_keys(const CommandInfo& info) {
+  return info.first_key > 0 || key_count_place(info) > 0 || streams_word_from(info) > 0;
 }
 
 }  // namespace starling::resp

@@ -511,10 +511,10 @@ constexpr CommandNotes none{};
 
 }  // namespace
 
-const CommandNotes& notes_of(const CommandFacts& facts) {
+const CommandNotes& notes_of(const CommandInfo& info) {
   const auto found = std::ranges::lower_bound(
-      by_name, facts.name, {}, [](const CommandNotes* notes) { return notes->name; });
-  return found != by_name.end() && (*found)->name == facts.name ? **found : none;
+      by_name, info.name, {}, [](const CommandNotes* notes) { return notes->name; });
+  return found != by_name.end() && (*found)->name == info.name ? **found : none;
 }
 
 }  // namespace starling::resp

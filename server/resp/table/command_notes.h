@@ -17,6 +17,6 @@ struct CommandNotes {
 };
 
 // Every command and every subcommand of the table has notes.
-[[nodiscard]] const CommandNotes& notes_of(const CommandFacts& facts);
+[[nodiscard]] const CommandNotes& notes_of(const CommandInfo& info);
 
 }  // namespace starling::resp

@@ -5,44 +5,44 @@
 #include <cstddef>
 #include <utility>
 
-#include "server/resp/command_facts/bitmaps.h"
-#include "server/resp/command_facts/cluster.h"
-#include "server/resp/command_facts/connection.h"
-#include "server/resp/command_facts/crdt.h"
-#include "server/resp/command_facts/geo.h"
-#include "server/resp/command_facts/hash_deadlines.h"
-#include "server/resp/command_facts/hashes.h"
-#include "server/resp/command_facts/hyperloglogs.h"
-#include "server/resp/command_facts/keys.h"
-#include "server/resp/command_facts/lists.h"
-#include "server/resp/command_facts/pubsub.h"
-#include "server/resp/command_facts/scripting.h"
-#include "server/resp/command_facts/server.h"
-#include "server/resp/command_facts/sets.h"
-#include "server/resp/command_facts/sorted_sets.h"
-#include "server/resp/command_facts/streams.h"
-#include "server/resp/command_facts/strings.h"
-#include "server/resp/command_facts/transactions.h"
-#include "server/resp/command_facts/users.h"
+#include "server/resp/command_rows/bitmaps.h"
+#include "server/resp/command_rows/cluster.h"
+#include "server/resp/command_rows/connection.h"
+#include "server/resp/command_rows/crdt.h"
+#include "server/resp/command_rows/geo.h"
+#include "server/resp/command_rows/hash_deadlines.h"
+#include "server/resp/command_rows/hashes.h"
+#include "server/resp/command_rows/hyperloglogs.h"
+#include "server/resp/command_rows/keys.h"
+#include "server/resp/command_rows/lists.h"
+#include "server/resp/command_rows/pubsub.h"
+#include "server/resp/command_rows/scripting.h"
+#include "server/resp/command_rows/server.h"
+#include "server/resp/command_rows/sets.h"
+#include "server/resp/command_rows/sorted_sets.h"
+#include "server/resp/command_rows/streams.h"
+#include "server/resp/command_rows/strings.h"
+#include "server/resp/command_rows/transactions.h"
+#include "server/resp/command_rows/users.h"
 
 namespace starling::resp {
 namespace {
 
 // Joins the tables of all families into one array, at compile time.
 template <std::size_t... sizes>
-consteval auto joined(const CommandFacts (&... families)[sizes]) {
-  std::array<CommandFacts, (sizes + ...)> all{};
+consteval auto joined(const CommandInfo (&... families)[sizes]) {
+  std::array<CommandInfo, (sizes + ...)> all{};
   auto* end = all.data();
   ((end = std::ranges::copy(families, end).out), ...);
   return all;
 }
 
 constexpr auto commands = [] {
-  using namespace command_facts;
-  return joined(string_facts, key_facts, hash_facts, hash_deadline_facts, set_facts, list_facts,
-                sorted_set_facts, bitmap_facts, hyperloglog_facts, geo_facts, stream_facts,
-                transaction_facts, pubsub_facts, connection_facts, server_facts, scripting_facts,
-                cluster_facts, user_facts, crdt_facts);
+  using namespace command_rows;
+  return joined(string_rows, key_rows, hash_rows, hash_deadline_rows, set_rows, list_rows,
+                sorted_set_rows, bitmap_rows, hyperloglog_rows, geo_rows, stream_rows,
+                transaction_rows, pubsub_rows, connection_rows, server_rows, scripting_rows,
+                cluster_rows, user_rows, crdt_rows);
 }();
 
 constexpr char lowered(char c) {
@@ -90,7 +90,7 @@ constexpr auto slots = [] {
 
 constexpr std::size_t longest_name = [] {
   std::size_t longest = 0;
-  for (const CommandFacts& command : commands) {
+  for (const CommandInfo& command : commands) {
     longest = command.name.size() > longest ? command.name.size() : longest;
   }
   return longest;
@@ -98,15 +98,15 @@ constexpr std::size_t longest_name = [] {
 
 }  // namespace
 
-std::span<const CommandFacts> command_table() { return commands; }
+std::span<const CommandInfo> command_table() { return commands; }
 
-const CommandFacts* find_command(std::string_view name) {
+const CommandInfo* find_command(std::string_view name) {
   if (name.size() > longest_name) {  // do not hash names of any length that a client may send
     return nullptr;
   }
   for (std::size_t slot = home_slot(name); slots[slot] != free_slot;
        slot = (slot + 1) % slot_count) {
-    const CommandFacts& command = commands[slots[slot]];
+    const CommandInfo& command = commands[slots[slot]];
     if (same_name(command.name, name)) {
       return &command;
     }
@@ -114,8 +114,8 @@ const CommandFacts* find_command(std::string_view name) {
   return nullptr;
 }
 
-const CommandFacts* find_subcommand(const CommandFacts& container, std::string_view name) {
-  for (const CommandFacts& subcommand : container.subcommands) {
+const CommandInfo* find_subcommand(const CommandInfo& container, std::string_view name) {
+  for (const CommandInfo& subcommand : container.subcommands) {
     if (same_name(subcommand.name.substr(container.name.size() + 1), name)) {
       return &subcommand;
     }
@@ -211,9 +211,9 @@ std::string_view reply_shape_name(ReplyShape shape) {
 
 // Redis serves the commands without `denyoom` while its memory is full. Three of them write a whole
 // value here.
-bool frees_room(const CommandFacts& facts) {
-  return facts.has(flag::write) && !facts.has(flag::denyoom) && facts.name != "rename" &&
-         facts.name != "renamenx" && facts.name != "move";
+bool frees_room(const CommandInfo& info) {
+  return info.has(flag::write) && !info.has(flag::denyoom) && info.name != "rename" &&
+         info.name != "renamenx" && info.name != "move";
 }
 
 }  // namespace starling::resp

@@ -112,7 +112,7 @@ enum class ReplyShape : std::uint8_t {
 
 // Name, arity, flags, key positions, since and group are those of Redis 7.0.15, byte for byte.
 // ZRANK and ZREVRANK have the arity of 7.2.
-struct CommandFacts {
+struct CommandInfo {
   std::string_view name;  // in lower case; a subcommand has its full name, as in "config|get"
   int arity;              // with the name; -n: n or more
   std::uint32_t flags;
@@ -121,7 +121,7 @@ struct CommandFacts {
   std::string_view since;
   std::string_view summary;
   ReplyShape reply;
-  std::span<const CommandFacts> subcommands;
+  std::span<const CommandInfo> subcommands;
   std::string_view arguments;  // the syntax in one line, without the name
 
   [[nodiscard]] constexpr bool has(CommandFlag flag) const { return (flags & flag) != 0; }
@@ -133,16 +133,16 @@ struct CommandFacts {
 };
 
 // All commands. Subcommands are in the facts of their command.
-[[nodiscard]] std::span<const CommandFacts> command_table();
+[[nodiscard]] std::span<const CommandInfo> command_table();
 
 // Ignores upper and lower case, and returns null for an unknown name. find_command does not find
 // subcommands.
-[[nodiscard]] const CommandFacts* find_command(std::string_view name);
-[[nodiscard]] const CommandFacts* find_subcommand(const CommandFacts& container,
-                                                  std::string_view name);
+[[nodiscard]] const CommandInfo* find_command(std::string_view name);
+[[nodiscard]] const CommandInfo* find_subcommand(const CommandInfo& container,
+                                                 std::string_view name);
 
 // True for a write that adds hardly anything, such as DEL or EXPIRE. It is served while the disk is
 // nearly full.
-[[nodiscard]] bool frees_room(const CommandFacts& facts);
+[[nodiscard]] bool frees_room(const CommandInfo& info);
 
 }  // namespace starling::resp

@@ -81,22 +81,22 @@ bool only_gets_fields(std::span<const std::string_view> args) {
 
 }  // namespace
 
-std::optional<std::string_view> key_flags_by_options(const CommandFacts& facts,
+std::optional<std::string_view> key_flags_by_options(const CommandInfo& info,
                                                      std::span<const std::string_view> args) {
-  if (facts.name == "set") {
+  if (info.name == "set") {
     const auto options = args.subspan(std::min<std::size_t>(args.size(), 3));
     const auto is_get = [](std::string_view word) { return is_word(word, "GET"); };
     return std::ranges::any_of(options, is_get) ? "RW access update" : "OW update";
   }
-  if (facts.name == "bitfield") {
+  if (info.name == "bitfield") {
     return only_gets_fields(args) ? "RO access" : "RW access update";
   }
   return std::nullopt;
 }
 
-KeyFlags key_flags(const CommandFacts& facts) {
+KeyFlags key_flags(const CommandInfo& info) {
   const auto* found = std::ranges::find_if(
-      groups, [&](const Alike& group) { return holds(group.commands, facts.name); });
+      groups, [&](const Alike& group) { return holds(group.commands, info.name); });
   // All other commands read.
   return found == groups.end() ? KeyFlags{"RO access", ""} : found->flags;
 }

@@ -17,10 +17,10 @@ struct KeyFlags {
   std::string_view others;
 };
 // The command must take keys.
-[[nodiscard]] KeyFlags key_flags(const CommandFacts& facts);
+[[nodiscard]] KeyFlags key_flags(const CommandInfo& info);
 // The flags of the key of SET and BITFIELD, which depend on their options. Nullopt for any other
 // command.
 [[nodiscard]] std::optional<std::string_view> key_flags_by_options(
-    const CommandFacts& facts, std::span<const std::string_view> args);
+    const CommandInfo& info, std::span<const std::string_view> args);
 
 }  // namespace starling::resp

@@ -56,56 +56,56 @@ Registry::Registry() : commands_(command_table().size()) {
   for (const CommandFamily& family : command_families()) {
     bind(family);
   }
-  for (const CommandFacts& facts : command_table()) {
-    const auto has_function = [&](const CommandFacts& sub) { return subcommands_.contains(&sub); };
-    if (std::ranges::any_of(facts.subcommands, has_function)) {
-      command(facts).facts = &facts;
+  for (const CommandInfo& info : command_table()) {
+    const auto has_function = [&](const CommandInfo& sub) { return subcommands_.contains(&sub); };
+    if (std::ranges::any_of(info.subcommands, has_function)) {
+      command(info).info = &info;
     }
   }
 }
 
-Command& Registry::command(const CommandFacts& facts) {
-  return commands_[static_cast<std::size_t>(&facts - command_table().data())];
+Command& Registry::command(const CommandInfo& info) {
+  return commands_[static_cast<std::size_t>(&info - command_table().data())];
 }
 
 void Registry::bind(const CommandFamily& family) {
   for (const Binding& binding :
        family.bindings) {  // a test checks that every binding is in the table
     const std::size_t bar = binding.name.find('|');
-    const CommandFacts* facts = find_command(binding.name.substr(0, bar));
-    if (facts == nullptr) {
+    const CommandInfo* info = find_command(binding.name.substr(0, bar));
+    if (info == nullptr) {
       continue;
     }
     if (bar == std::string_view::npos) {
-      command(*facts) = {facts, binding.run, family.on_data};
-    } else if (const auto* sub = resp::find_subcommand(*facts, binding.name.substr(bar + 1))) {
+      command(*info) = {info, binding.run, family.on_data};
+    } else if (const auto* sub = resp::find_subcommand(*info, binding.name.substr(bar + 1))) {
       subcommands_.emplace(sub, Command{sub, binding.run, family.on_data});
     }
   }
 }
 
 const Command* Registry::find(std::string_view name) const {
-  const CommandFacts* facts = find_command(name);
-  if (facts == nullptr) {
+  const CommandInfo* info = find_command(name);
+  if (info == nullptr) {
     return nullptr;
   }
-  const Command& command = commands_[static_cast<std::size_t>(facts - command_table().data())];
-  return command.facts == nullptr ? nullptr : &command;
+  const Command& command = commands_[static_cast<std::size_t>(info - command_table().data())];
+  return command.info == nullptr ? nullptr : &command;
 }
 
 const Command* Registry::find_subcommand(const Command& container, std::string_view name) const {
-  const CommandFacts* facts = resp::find_subcommand(*container.facts, name);
-  const auto found = facts == nullptr ? subcommands_.end() : subcommands_.find(facts);
+  const CommandInfo* info = resp::find_subcommand(*container.info, name);
+  const auto found = info == nullptr ? subcommands_.end() : subcommands_.find(info);
   return found == subcommands_.end() ? nullptr : &found->second;
 }
 
 std::vector<std::string_view> Registry::unbound() const {
   std::vector<std::string_view> names;
-  for (const CommandFacts& facts : command_table()) {
-    if (find(facts.name) == nullptr) {
-      names.push_back(facts.name);
+  for (const CommandInfo& info : command_table()) {
+    if (find(info.name) == nullptr) {
+      names.push_back(info.name);
     }
-    for (const CommandFacts& sub : facts.subcommands) {
+    for (const CommandInfo& sub : info.subcommands) {
       if (!subcommands_.contains(&sub)) {
         names.push_back(sub.name);
       }

@@ -13,7 +13,7 @@
 namespace starling::resp {
 
 struct Command {
-  const CommandFacts* facts = nullptr;
+  const CommandInfo* info = nullptr;
   Handler run = nullptr;  // null for a command that only has subcommands
   bool on_data = false;   // runs within a transaction
 };
@@ -38,11 +38,11 @@ class Registry {
 
  private:
   void bind(const CommandFamily& family);
-  [[nodiscard]] Command& command(const CommandFacts& facts);
+  [[nodiscard]] Command& command(const CommandInfo& info);
 
   std::vector<Command>
-      commands_;  // in the order of the table; `facts` is null if there is no function
-  std::unordered_map<const CommandFacts*, Command> subcommands_;
+      commands_;  // in the order of the table; `info` is null if there is no function
+  std::unordered_map<const CommandInfo*, Command> subcommands_;
 };
 
 }  // namespace starling::resp

@@ -32,13 +32,13 @@ std::optional<std::string> overlong_argument(std::span<const std::string_view> a
          std::to_string(limit);
 }
 
-std::optional<std::string> overlong_key(const CommandFacts& facts,
+std::optional<std::string> overlong_key(const CommandInfo& info,
                                         std::span<const std::string_view> args) {
   const auto is_long = [](std::string_view arg) { return arg.size() > max_key_size; };
   if (std::ranges::none_of(args, is_long)) {
     return std::nullopt;
   }
-  const auto keys = places_of_keys(facts, args);
+  const auto keys = key_positions(info, args);
   const auto found = std::ranges::find_if(keys, [&](std::size_t i) { return is_long(args[i]); });
   if (found == keys.end()) {
     return std::nullopt;

@@ -25,7 +25,7 @@ namespace starling::resp {
                                                            std::uint64_t limit);
 
 // The error text if a key exceeds the limit. Peers could not accept such a key.
-[[nodiscard]] std::optional<std::string> overlong_key(const CommandFacts& facts,
+[[nodiscard]] std::optional<std::string> overlong_key(const CommandInfo& info,
                                                       std::span<const std::string_view> args);
 
 }  // namespace starling::resp

@@ -1,5 +1,5 @@
-// Splits the arguments of SORT into options. The command, its rights and its locks all use this
-// split, so they agree on the keys.
+// Splits the arguments of SORT into options. The command, its permissions and its locks all use
+// this split, so they agree on the keys.
 #pragma once
 
 #include <cstddef>

@@ -38,7 +38,7 @@ class DumpWriter {
   std::string bytes_;
 };
 
-// Also reads what Redis, Valkey and KeyDB dump. nullopt if the bytes are damaged. The returned
+// Also reads what Redis, Valkey and KeyDB dump. nullopt if the bytes are corrupt. The returned
 // value can be stored: no element comes twice, no score is NaN, nothing is missing.
 [[nodiscard]] std::optional<Dumped> read_dump(std::string_view bytes);
 

@@ -57,7 +57,7 @@ struct ScanOptions {
 std::optional<ScanOptions> scan_options(const Call& call, std::size_t first) {
   ScanOptions options;
   for (std::size_t i = first; i < call.size(); i += 2) {
-    if (is_word(call[i], "NOVALUES") && call.facts.name == "hscan") {
+    if (is_word(call[i], "NOVALUES") && call.info.name == "hscan") {
       options.names_only = true;
       --i;  // it has no value
     } else if (is_word(call[i], "COUNT") && i + 1 < call.size()) {
@@ -105,7 +105,7 @@ ScanPage scan_page(const Object& object, ObjectType type, std::uint32_t first,
     page.found += options.matches(element) ? 1 : 0;
     bytes += element.bytes();
   };
-  if (object.size(type) <= static_cast<std::int64_t>(most_in_order)) {
+  if (object.size(type) <= static_cast<std::int64_t>(max_in_order)) {
     for_each_element(object, type, count, page.places);
     if (bytes <= most_bytes) {
       page.in_order = true;

@@ -215,7 +215,7 @@ void sort_copies(std::vector<ElementCopy>& elements, ObjectType type) {
 
 void for_each_in_order(const Object& object, ObjectType type, const VisitElement& visit,
                        Places places) {
-  if (object.size(type) > static_cast<std::int64_t>(most_in_order)) {
+  if (object.size(type) > static_cast<std::int64_t>(max_in_order)) {
     for_each_element(object, type, visit, places);
     return;
   }
@@ -237,7 +237,7 @@ void for_each_in_order(const Object& object, ObjectType type, const VisitElement
 }
 
 void sort_integers(std::vector<std::string>& names) {
-  if (names.size() > most_in_order) {
+  if (names.size() > max_in_order) {
     return;
   }
   std::vector<std::pair<std::int64_t, std::size_t>> numbers;  // and their places in `names`
@@ -259,10 +259,10 @@ void sort_integers(std::vector<std::string>& names) {
 }
 
 RedisOrder::RedisOrder(ReplyWriter& reply, ObjectType type, std::size_t size)
-    : reply_(reply), type_(type), sorts_(size > 1 && size <= most_in_order) {}
+    : reply_(reply), type_(type), sorts_(size > 1 && size <= max_in_order) {}
 
 void RedisOrder::add(const Element& element) {
-  if (!sorts_ || size_ == most_in_order) {
+  if (!sorts_ || size_ == max_in_order) {
     return;
   }
   const auto rank =

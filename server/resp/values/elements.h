@@ -55,7 +55,7 @@ void for_each_element(const replica::Object& object, ObjectType type, const Visi
 // Collections of up to this size have the order that Redis shows: integers of a set by value,
 // fields of a hash by the time of their latest write, members of a sorted set by score and name.
 // Sets with other elements and larger collections stay in hash order.
-inline constexpr std::size_t most_in_order = 512;
+inline constexpr std::size_t max_in_order = 512;
 
 // Like for_each_element, but in the order that Redis shows. Copies the elements to sort them.
 void for_each_in_order(const replica::Object& object, ObjectType type, const VisitElement& visit,
@@ -81,7 +81,7 @@ class RedisOrder {
   ObjectType type_;
   bool sorts_;
   std::size_t size_ = 0;
-  std::array<ReplyWriter::Part, most_in_order> parts_;  // the first `size_` are set
+  std::array<ReplyWriter::Part, max_in_order> parts_;  // the first `size_` are set
 };
 
 }  // namespace starling::resp

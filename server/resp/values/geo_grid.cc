@@ -36,8 +36,8 @@ struct Degrees {
   double min;
   double max;
 };
-constexpr Degrees longitudes{-most_longitude, most_longitude};
-constexpr Degrees latitudes{-most_latitude, most_latitude};
+constexpr Degrees longitudes{-max_longitude, max_longitude};
+constexpr Degrees latitudes{-max_latitude, max_latitude};
 
 // The upper end of the range gives a line outside the grid, as in Redis.
 std::uint32_t line_of(double degrees, const Degrees& range, unsigned depth) {

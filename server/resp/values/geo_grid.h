@@ -12,8 +12,8 @@ struct GeoPlace {
   double longitude = 0;
   double latitude = 0;
 };
-inline constexpr double most_longitude = 180;
-inline constexpr double most_latitude = 85.05112878;
+inline constexpr double max_longitude = 180;
+inline constexpr double max_latitude = 85.05112878;
 
 // A cell of a grid that halves longitude and latitude `depth` times. The bits of row and column
 // alternate in the score (geohash: Niemeyer 2008; Morton 1966), so all places of a cell have

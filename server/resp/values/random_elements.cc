@@ -25,8 +25,8 @@ constexpr std::uint64_t window_bound = 32;
 constexpr int most_tries = 1000;
 
 // Limits for one reply.
-constexpr std::int64_t most_choices = 1 << 20;
-constexpr std::size_t most_chosen_bytes = 256u << 20;
+constexpr std::int64_t max_choices = 1 << 20;
+constexpr std::size_t max_chosen_bytes = 256u << 20;
 
 }  // namespace
 
@@ -37,7 +37,7 @@ std::uint64_t Chooser::below(std::uint64_t bound) {
 // Draws among the cells in memory, if each element is exactly one of them. Returns nullopt
 // otherwise, and if most of the cells are removed ones.
 std::optional<std::string> Chooser::pick_in_memory() {
-  constexpr int most_draws = 64;
+  constexpr int max_draws = 64;
   replica::Transaction& tx = object_.transaction();
   const CellKind kind = register_kind(type_);
   if (tx.has_changed(object_.key()) || !tx.step() ||
@@ -45,7 +45,7 @@ std::optional<std::string> Chooser::pick_in_memory() {
     return std::nullopt;
   }
   const MemTable::Glance glance = tx.memtable().glance(object_.key());
-  for (int draws = 0; glance.complete && draws < most_draws; ++draws) {
+  for (int draws = 0; glance.complete && draws < max_draws; ++draws) {
     const auto* const cell = glance.cells->draw(call_.server.backend().random());
     if (cell != nullptr && cell->first.kind() == kind && is_present(cell->second.value())) {
       return std::string(cell->first.subkey());
@@ -168,7 +168,7 @@ std::optional<std::vector<std::string>> Chooser::any(std::uint64_t count) {
     chosen.push_back(one_by_one ? pick() : all[below(all.size())]);
     bytes += chosen.back().size();
     call_.tx->charge(chosen.back().size());
-    if (bytes > most_chosen_bytes) {
+    if (bytes > max_chosen_bytes) {
       return std::nullopt;
     }
   }
@@ -192,7 +192,7 @@ std::optional<std::vector<std::string>> choose(Call& call, const Object& object,
   if (count >= 0) {
     return chooser.different(static_cast<std::uint64_t>(count));
   }
-  auto chosen = count < -most_choices && object.exists()
+  auto chosen = count < -max_choices && object.exists()
                     ? std::nullopt
                     : chooser.any(static_cast<std::uint64_t>(-count));
   if (!chosen) {

@@ -60,7 +60,7 @@ std::optional<std::string> elements(const rdb::Part& part, ObjectType type, std:
   for (std::size_t i = 0; i < part.items.size(); i += step) {
     order.emplace_back(hash_key(part.items[i]), i);
   }
-  if (order.size() > most_in_order) {
+  if (order.size() > max_in_order) {
     std::ranges::sort(order);
   }
   DumpWriter dump(type, !part.field_deadlines.empty());
@@ -169,7 +169,7 @@ void add_to_groups(const std::vector<std::string>& words, std::vector<DumpedGrou
 std::string foreign_kind_of_redis_dump(std::string_view bytes) {
   std::string foreign;
   const bool is_good =
-      rdb::has_right_checksum(bytes) &&
+      rdb::has_valid_checksum(bytes) &&
       rdb::read_payload(
           bytes, {}, [](const rdb::Part&) { return false; },
           [&foreign](const std::string& kind, const std::string&) { foreign = kind; });
@@ -177,7 +177,7 @@ std::string foreign_kind_of_redis_dump(std::string_view bytes) {
 }
 
 std::optional<TranslatedDump> translate_redis_dump(std::string_view bytes) {
-  const auto part = rdb::has_right_checksum(bytes) ? whole_value(bytes) : std::nullopt;
+  const auto part = rdb::has_valid_checksum(bytes) ? whole_value(bytes) : std::nullopt;
   auto own = part ? in_own_form(*part) : std::nullopt;
   if (!own) {
     return std::nullopt;

@@ -25,7 +25,7 @@ struct TranslatedDump {
   std::string bytes;  // in the form of our own DUMP, which has no place for consumer groups
   std::vector<DumpedGroup> groups;
 };
-// nullopt if the bytes are damaged, or if their type has no counterpart here.
+// nullopt if the bytes are corrupt, or if their type has no counterpart here.
 [[nodiscard]] std::optional<TranslatedDump> translate_redis_dump(std::string_view bytes);
 
 // Names a value that has no counterpart here, such as "value of the type array". Empty for all

@@ -9,7 +9,7 @@
 namespace starling::resp {
 
 std::optional<StreamReadOptions> stream_read_options(const Call& call) {
-  const bool in_group = call.facts.name == "xreadgroup";
+  const bool in_group = call.info.name == "xreadgroup";
   const auto refuse = [&](std::string why) {
     call.reply.error("ERR " + std::move(why));
     return std::nullopt;

@@ -15,7 +15,7 @@
 
 namespace {
 
-using starling::resp::CommandFacts;
+using starling::resp::CommandInfo;
 using starling::resp::Group;
 
 constexpr std::array groups{
@@ -41,7 +41,7 @@ constexpr std::array groups{
 constexpr std::string_view introduction =
     R"(# Redis commands
 
-`build/bin/command_docs` makes this page from the command table (`server/resp/command_facts/`, `command_notes.cc`); do not edit it. Names, arguments and
+`build/bin/command_docs` makes this page from the command table (`server/resp/command_rows/`, `command_notes.cc`); do not edit it. Names, arguments and
 *since* are those of Redis 7.0.15, or of Starling for its own commands. [redis-compatibility.md](redis-compatibility.md) lists the differences from Redis.
 
 A node that is cut off from others answers every command. The last column says what that means for the result; [merge-rules.md](merge-rules.md) has the rules for
@@ -62,7 +62,7 @@ std::string escaped(std::string_view text) {
   return out;
 }
 
-std::string row(const CommandFacts& facts) {
+std::string row(const CommandInfo& facts) {
   std::string call = starling::resp::upper_case(facts.name);
   std::ranges::replace(call, '|', ' ');
   if (!facts.arguments.empty()) {
@@ -79,20 +79,20 @@ std::string document() {
   for (const auto& [group, title] : groups) {
     text += "\n## " + std::string(title) + "\n\n";
     text += "| Command | Since | Summary | Cost | When cut off |\n|---|---|---|---|---|\n";
-    std::vector<const CommandFacts*> commands;
-    for (const CommandFacts& facts : starling::resp::command_table()) {
+    std::vector<const CommandInfo*> commands;
+    for (const CommandInfo& facts : starling::resp::command_table()) {
       if (facts.group != group) {
         continue;
       }
       if (facts.subcommands.empty()) {
         commands.push_back(&facts);
       }
-      for (const CommandFacts& subcommand : facts.subcommands) {
+      for (const CommandInfo& subcommand : facts.subcommands) {
         commands.push_back(&subcommand);
       }
     }
-    std::ranges::sort(commands, {}, [](const CommandFacts* facts) { return facts->name; });
-    for (const CommandFacts* facts : commands) {
+    std::ranges::sort(commands, {}, [](const CommandInfo* facts) { return facts->name; });
+    for (const CommandInfo* facts : commands) {
       text += row(*facts);
     }
   }
@@ -101,7 +101,7 @@ std::string document() {
 
 // A group without a title would be missing on the page without a word.
 bool every_group_has_a_title() {
-  return std::ranges::all_of(starling::resp::command_table(), [](const CommandFacts& facts) {
+  return std::ranges::all_of(starling::resp::command_table(), [](const CommandInfo& facts) {
     return std::ranges::any_of(groups, [&](const auto& one) { return one.first == facts.group; });
   });
 }

@@ -8,11 +8,11 @@
 namespace {
 
 using starling::JsonWriter;
-using starling::resp::CommandFacts;
+using starling::resp::CommandInfo;
 
-void write_commands(JsonWriter& json, std::span<const CommandFacts> commands) {
+void write_commands(JsonWriter& json, std::span<const CommandInfo> commands) {
   json.begin_array();
-  for (const CommandFacts& command : commands) {
+  for (const CommandInfo& command : commands) {
     json.begin_object();
     json.key("name").value(command.name);
     json.key("arity").value(command.arity);

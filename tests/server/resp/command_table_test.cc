@@ -14,29 +14,29 @@ namespace {
 // Visits every command and subcommand. Also passes the container of a subcommand, else null.
 template <typename Visit>
 void for_each_command(const Visit& visit) {
-  for (const CommandFacts& command : command_table()) {
+  for (const CommandInfo& command : command_table()) {
     visit(command, nullptr);
-    for (const CommandFacts& subcommand : command.subcommands) {
+    for (const CommandInfo& subcommand : command.subcommands) {
       visit(subcommand, &command);
     }
   }
 }
 
-const CommandFacts& command(std::string_view name) {
-  const CommandFacts* found = find_command(name);
+const CommandInfo& command(std::string_view name) {
+  const CommandInfo* found = find_command(name);
   REQUIRE_MESSAGE(found != nullptr, name);
   return *found;
 }
 
 TEST_CASE("every command is found by its name, in any case") {
-  for (const CommandFacts& facts : command_table()) {
+  for (const CommandInfo& facts : command_table()) {
     std::string loud(facts.name);
     std::ranges::transform(loud, loud.begin(), [](char c) {
       return c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c;
     });
     CHECK(find_command(facts.name) == &facts);
     CHECK(find_command(loud) == &facts);
-    for (const CommandFacts& subcommand : facts.subcommands) {
+    for (const CommandInfo& subcommand : facts.subcommands) {
       CHECK(find_subcommand(facts, loud = subcommand.name.substr(facts.name.size() + 1)) ==
             &subcommand);
     }
@@ -58,7 +58,7 @@ TEST_CASE("what is not a command is not found") {
 
 TEST_CASE("names are unique, in lower case, and a subcommand's begins with its container's") {
   std::set<std::string_view> names;
-  for_each_command([&](const CommandFacts& facts, const CommandFacts* container) {
+  for_each_command([&](const CommandInfo& facts, const CommandInfo* container) {
     CAPTURE(facts.name);
     CHECK(names.insert(facts.name).second);
     CHECK(std::ranges::none_of(facts.name, [](char c) { return c >= 'A' && c <= 'Z'; }));
@@ -70,7 +70,7 @@ TEST_CASE("names are unique, in lower case, and a subcommand's begins with its c
 }
 
 TEST_CASE("the facts of one command agree with each other") {
-  for_each_command([](const CommandFacts& facts, const CommandFacts* container) {
+  for_each_command([](const CommandInfo& facts, const CommandInfo* container) {
     CAPTURE(facts.name);
     const int least_parts = facts.arity < 0 ? -facts.arity : facts.arity;
     CHECK(least_parts >= (container == nullptr ? 1 : 2));
@@ -105,7 +105,7 @@ TEST_CASE("arity counts the name, and its sign says whether more may follow") {
 // These facts come from the expectations of clients, not from the dump that gave the table its
 // content.
 TEST_CASE("facts that clients rely on") {
-  const CommandFacts& mset = command("MSET");
+  const CommandInfo& mset = command("MSET");
   CHECK(mset.arity == -3);
   CHECK(mset.flags == (flag::write | flag::denyoom));
   CHECK(mset.first_key == 1);
@@ -114,7 +114,7 @@ TEST_CASE("facts that clients rely on") {
   CHECK(mset.group == Group::string);
   CHECK(mset.since == "1.0.1");
 
-  const CommandFacts& zunionstore = command("ZUNIONSTORE");
+  const CommandInfo& zunionstore = command("ZUNIONSTORE");
   CHECK(zunionstore.arity == -4);
   CHECK(zunionstore.first_key == 1);
   CHECK(zunionstore.last_key == 1);
@@ -129,14 +129,14 @@ TEST_CASE("facts that clients rely on") {
   CHECK(command("SMEMBERS").reply == ReplyShape::set);
   CHECK(command("CRDT.WHY").group == Group::starling);
 
-  const CommandFacts* encoding = find_subcommand(command("OBJECT"), "ENCODING");
+  const CommandInfo* encoding = find_subcommand(command("OBJECT"), "ENCODING");
   REQUIRE(encoding != nullptr);
   CHECK(encoding->arity == 3);
   CHECK(encoding->first_key == 2);
 }
 
 TEST_CASE("every command says what it costs") {
-  for_each_command([](const CommandFacts& facts, const CommandFacts*) {
+  for_each_command([](const CommandInfo& facts, const CommandInfo*) {
     CAPTURE(facts.name);
     CHECK(notes_of(facts).name == facts.name);
     CHECK_FALSE(notes_of(facts).complexity.empty());
@@ -152,7 +152,7 @@ TEST_CASE("flags, groups and shapes have names of their own") {
     flags |= name.flag;
   }
   std::set<std::string_view> groups;
-  for_each_command([&](const CommandFacts& facts, const CommandFacts*) {
+  for_each_command([&](const CommandInfo& facts, const CommandInfo*) {
     CHECK_MESSAGE((facts.flags & ~flags) == 0, facts.name);
     groups.insert(group_name(facts.group));
     CHECK_FALSE(reply_shape_name(facts.reply).empty());

@@ -13,7 +13,7 @@
 
 namespace {
 
-using starling::resp::CommandFacts;
+using starling::resp::CommandInfo;
 using starling::resp::Group;
 
 // Commands that differ from Redis. All others work as in Redis. The name of a container stands for
@@ -150,14 +150,14 @@ struct Row {
 };
 
 // The table is about Redis 7.0.
-bool is_newer(const CommandFacts& facts) { return facts.since >= "7.2"; }
+bool is_newer(const CommandInfo& facts) { return facts.since >= "7.2"; }
 
 std::string section() {
   std::map<std::string_view, Row> rows;
-  for (const CommandFacts& facts : starling::resp::command_table()) {
+  for (const CommandInfo& facts : starling::resp::command_table()) {
     if (facts.group != Group::starling && !is_newer(facts)) {
       rows.emplace(facts.name, Row{"works", ""});
-      for (const CommandFacts& subcommand : facts.subcommands) {
+      for (const CommandInfo& subcommand : facts.subcommands) {
         if (is_newer(subcommand) || subcommand.group == Group::starling) {
           continue;
         }

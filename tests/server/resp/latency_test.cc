@@ -70,7 +70,7 @@ TEST_CASE("LATENCY HISTOGRAM and INFO latencystats show how long commands took")
 
 TEST_CASE("the latency monitor keeps the longest delay of each of the latest 160 seconds") {
   resp::LatencyMonitor monitor;
-  const resp::CommandFacts& keys = *resp::find_command("keys");
+  const resp::CommandInfo& keys = *resp::find_command("keys");
   monitor.note(keys, 900'000, 0);
   CHECK(monitor.events().empty());
   monitor.threshold_ms = 10;

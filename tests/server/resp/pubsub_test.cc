@@ -144,7 +144,7 @@ TEST_CASE("what other nodes publish reaches those who listen here") {
   CHECK(others.own_interest()->more.size() == 1);  // both have the same number
   others.heard({{{"news", "one", false}, {"news", "two", true}, {"other", "x", false}}, 1});
   others.heard({{{std::string(resp::max_channel_bytes + 1, 'x'), "x", false}}, 4});
-  room.redis.server.pubsub().tell_heard();
+  room.redis.server.pubsub().deliver_from_peers();
   CHECK(heard(room.listener) == Texts{"['message', 'news', 'one']", "['smessage', 'news', 'two']"});
   say(room.listener, "UNSUBSCRIBE");
   say(room.listener, "SUNSUBSCRIBE");

@@ -145,7 +145,7 @@ TEST_CASE("what is always refused is documented as that, and nothing else is") {
   for (const std::string& name : names) {
     CAPTURE(name);
     const std::size_t bar = std::min(name.find('|'), name.size());
-    const resp::CommandFacts* facts = resp::find_command(name.substr(0, bar));
+    const resp::CommandInfo* facts = resp::find_command(name.substr(0, bar));
     Words request{name.substr(0, bar)};
     if (bar < name.size()) {
       request.push_back(name.substr(bar + 1));

@@ -76,7 +76,7 @@ TEST_CASE("the description of a user keeps the right to each command of the cata
   }
   std::vector<std::string> commands;
   std::vector<std::string> families;  // commands with subcommands, and these
-  for (const resp::CommandFacts* facts : catalog.commands()) {
+  for (const resp::CommandInfo* facts : catalog.commands()) {
     const bool has_family = facts->name.contains('|') || !facts->subcommands.empty();
     (has_family ? families : commands).emplace_back(facts->name);
   }
@@ -89,7 +89,7 @@ TEST_CASE("the description of a user keeps the right to each command of the cata
     }
     const User user = User::parse("u", rules);
     const User again = User::parse("u", user.describe());
-    for (const resp::CommandFacts* facts : catalog.commands()) {
+    for (const resp::CommandInfo* facts : catalog.commands()) {
       const std::array words{facts->name};
       RC_ASSERT(again.check(*facts, words).denial == user.check(*facts, words).denial);
     }

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "server/resp/access/command_catalog.h"
-#include "server/resp/access/native_rights.h"
+#include "server/resp/access/native_permissions.h"
 #include "server/resp/table/command_keys.h"
 #include "tests/server/resp/guest.h"
 #include "tests/server/resp/quick_tools.h"
@@ -136,7 +136,7 @@ TEST_CASE("a command whose arguments do not tell its keys refuses them") {
   Guest guest(server.redis);
   REQUIRE(guest.says("AUTH u pw").hears() == "OK");
   std::size_t refused = 0;
-  for (const resp::CommandFacts* facts : resp::CommandCatalog::get().commands()) {
+  for (const resp::CommandInfo* facts : resp::CommandCatalog::get().commands()) {
     if (!resp::takes_keys(*facts) || facts->name.contains('|')) {
       continue;
     }
@@ -500,7 +500,7 @@ TEST_CASE("no order of options, and no key that is spelled like an option, gets 
 TEST_CASE("the rights for a command that lacks arguments depend only on those that it has") {
   const resp::User user = resp::User::parse("u", "on ~a &a +@all");
   const std::string_view words[] = {"", "a", "a", "a"};
-  for (const resp::CommandFacts& facts : resp::command_table()) {
+  for (const resp::CommandInfo& facts : resp::command_table()) {
     CAPTURE(facts.name);
     const std::string_view with_others[] = {facts.name, "other"};
     CHECK(user.check(facts, std::span(with_others, 1)).denial == resp::Denial::none);

@@ -356,7 +356,7 @@ bool RedisPort::fits_a_script(const wire::Request& request) const {
   bool writes = false;
   for (const wire::Command& command : request.commands) {
     const resp::Command* known = node_->server().registry().find(command.args.front());
-    writes = writes || (known != nullptr && known->facts->has(resp::flag::write));
+    writes = writes || (known != nullptr && known->info->has(resp::flag::write));
     if (command.args.front() == "SCRIPT") {
       return false;
     }
@@ -435,8 +435,8 @@ bool RedisPort::writes_locked_key(const wire::Request& request) const {
   return locks.any() && std::ranges::any_of(request.commands, [&](const wire::Command& command) {
            const std::vector<std::string_view> words(command.args.begin(), command.args.end());
            const resp::Command* known = node_->server().registry().find(words.front());
-           return known != nullptr && known->facts->has(resp::flag::write) &&
-                  std::ranges::any_of(resp::places_of_keys(*known->facts, words),
+           return known != nullptr && known->info->has(resp::flag::write) &&
+                  std::ranges::any_of(resp::key_positions(*known->info, words),
                                       [&](std::size_t place) {
                                         return !locks.allows(command.db, words[place],
                                                              replica::KeyLocks::Use::write);

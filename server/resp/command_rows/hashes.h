@@ -3,12 +3,12 @@
 
 #include "server/resp/table/command_table.h"
 
-namespace starling::resp::command_facts {
+namespace starling::resp::command_rows {
 
 using namespace flag;
 
 // clang-format off
-inline constexpr CommandFacts hash_facts[] = {
+inline constexpr CommandInfo hash_rows[] = {
     {"hdel", -3, write | fast, 1, 1, 1, Group::hash, "2.0.0",
      "Deletes fields, and the key with its last field", ReplyShape::integer, {},
      "key field [field ...]"},
@@ -60,4 +60,4 @@ inline constexpr CommandFacts hash_facts[] = {
 };
 // clang-format on
 
-}  // namespace starling::resp::command_facts
+}  // namespace starling::resp::command_rows

@@ -3,12 +3,12 @@
 
 #include "server/resp/table/command_table.h"
 
-namespace starling::resp::command_facts {
+namespace starling::resp::command_rows {
 
 using namespace flag;
 
 // clang-format off
-inline constexpr CommandFacts xgroup_facts[] = {
+inline constexpr CommandInfo xgroup_rows[] = {
     {"xgroup|create", -5, write | denyoom, 2, 2, 1, Group::stream, "5.0.0",
      "Creates a consumer group, which reads the entries behind an ID", ReplyShape::ok, {},
      "key group id|$ [MKSTREAM] [ENTRIESREAD entries_read]"},
@@ -29,7 +29,7 @@ inline constexpr CommandFacts xgroup_facts[] = {
      "key group id|$ [ENTRIESREAD entries_read]"},
 };
 
-inline constexpr CommandFacts xinfo_facts[] = {
+inline constexpr CommandInfo xinfo_rows[] = {
     {"xinfo|consumers", 4, readonly, 2, 2, 1, Group::stream, "5.0.0",
      "The consumers of a group", ReplyShape::array, {},
      "key group"},
@@ -44,7 +44,7 @@ inline constexpr CommandFacts xinfo_facts[] = {
      "key [FULL [COUNT count]]"},
 };
 
-inline constexpr CommandFacts stream_facts[] = {
+inline constexpr CommandInfo stream_rows[] = {
     {"xack", -4, write | fast, 1, 1, 1, Group::stream, "5.0.0",
      "Removes entries from the pending ones of a group", ReplyShape::integer, {},
      "key group id [id ...]"},
@@ -61,10 +61,10 @@ inline constexpr CommandFacts stream_facts[] = {
      "Removes entries by their IDs", ReplyShape::integer, {},
      "key id [id ...]"},
     {"xgroup", -2, no_flags, 0, 0, 0, Group::stream, "5.0.0",
-     "Manages consumer groups", ReplyShape::mixed, xgroup_facts,
+     "Manages consumer groups", ReplyShape::mixed, xgroup_rows,
      "subcommand [argument ...]"},
     {"xinfo", -2, no_flags, 0, 0, 0, Group::stream, "5.0.0",
-     "Facts about streams", ReplyShape::mixed, xinfo_facts,
+     "Facts about streams", ReplyShape::mixed, xinfo_rows,
      "subcommand [argument ...]"},
     {"xlen", 2, readonly | fast, 1, 1, 1, Group::stream, "5.0.0",
      "The number of entries of a stream", ReplyShape::integer, {},
@@ -93,4 +93,4 @@ inline constexpr CommandFacts stream_facts[] = {
 };
 // clang-format on
 
-}  // namespace starling::resp::command_facts
+}  // namespace starling::resp::command_rows

@@ -1,4 +1,4 @@
-// The words of a request: the name of the command and its arguments.
+// The arguments of a request. The first one names the command.
 #pragma once
 
 #include <algorithm>
@@ -10,13 +10,13 @@
 
 namespace starling::resp {
 
-[[nodiscard]] inline std::vector<std::string_view> views(const std::vector<std::string>& words) {
-  return {words.begin(), words.end()};
+[[nodiscard]] inline std::vector<std::string_view> views(const std::vector<std::string>& args) {
+  return {args.begin(), args.end()};
 }
 
-[[nodiscard]] inline std::size_t bytes_of(std::span<const std::string_view> words) {
+[[nodiscard]] inline std::size_t bytes_of(std::span<const std::string_view> args) {
   std::size_t bytes = 0;
-  for (const std::string_view word : words) {
+  for (const std::string_view word : args) {
     bytes += word.size();
   }
   return bytes;

@@ -1,4 +1,4 @@
-#include "server/resp/events/near_caches.h"
+#include "server/resp/events/client_tracking.h"
 
 #include <algorithm>
 #include <limits>
@@ -44,22 +44,22 @@ std::string message_about(std::span<const std::string_view> keys, Protocol proto
 
 // ---------------------------------------------------------------- who is tracked
 
-void NearCaches::set_limits() {
+void ClientTracking::set_limits() {
   constexpr std::size_t least = 16u << 20;
   const std::size_t memory = server_.backend().facts().memory_limit;
   server_.backend().replica().tracked_keys().limit(
-      {.keys = most_keys_ == 0 ? std::numeric_limits<std::size_t>::max() : most_keys_,
+      {.keys = max_keys_ == 0 ? std::numeric_limits<std::size_t>::max() : max_keys_,
        .bytes = std::max(least, memory / 8)});
 }
 
-void NearCaches::limit_keys(std::size_t most) {
-  most_keys_ = most;
+void ClientTracking::limit_keys(std::size_t most) {
+  max_keys_ = most;
   if (any()) {
     set_limits();
   }
 }
 
-void NearCaches::start(Session& session, Tracking how) {
+void ClientTracking::start(Session& session, Tracking how) {
   if (session.tracking == nullptr) {
     session.tracking = std::make_unique<Tracking>();
     if (++clients_ == 1) {
@@ -80,14 +80,14 @@ void NearCaches::start(Session& session, Tracking how) {
   }
 }
 
-void NearCaches::follow(Session& session, std::string_view prefix) {
+void ClientTracking::follow(Session& session, std::string_view prefix) {
   session.tracking->prefixes.emplace(prefix);
   const auto [at, is_new] = prefixes_.try_emplace(std::string(prefix));
   at->second.followers.emplace(session.id(), &session);
   lengths_[prefix.size()] += is_new ? 1 : 0;
 }
 
-void NearCaches::stop(Session& session) {
+void ClientTracking::stop(Session& session) {
   const auto how = std::exchange(session.tracking, nullptr);
   if (how == nullptr) {
     return;
@@ -110,15 +110,15 @@ void NearCaches::stop(Session& session) {
   }
 }
 
-void NearCaches::remember(const Session& session, const Call& call) {
+void ClientTracking::remember(const Session& session, const Call& call) {
   const Tracking& how = *session.tracking;
   const bool wants = how.optin ? how.caching : !(how.optout && how.caching);
-  if (how.bcast || !wants || !call.facts.has(flag::readonly) || runs_scripts(call.facts)) {
+  if (how.bcast || !wants || !call.info.has(flag::readonly) || runs_scripts(call.info)) {
     return;  // a script's commands are remembered one by one
   }
   session.tracking->has_read = true;
   replica::TrackedKeys& keys = server_.backend().replica().tracked_keys();
-  for (const std::size_t place : places_of_keys(call.facts, call.args)) {
+  for (const std::size_t place : key_positions(call.info, call.args)) {
     const ObjectKey key{call.db, call[place]};
     keys.remember(key, session.id(), call.tx->next_deadline(key));
   }
@@ -126,14 +126,14 @@ void NearCaches::remember(const Session& session, const Call& call) {
 
 // ---------------------------------------------------------------- messages
 
-void NearCaches::take_changes(std::uint64_t writer) {
+void ClientTracking::take_changes(std::uint64_t writer) {
   replica::TrackedKeys& keys = server_.backend().replica().tracked_keys();
   if (!keys.has_changes()) {
     return;
   }
   const auto changes = keys.take();
   if (changes.everything) {
-    tell_everything();
+    invalidate_all();
   }
   for (const auto& [key, readers] : changes.read) {
     const std::string_view name = key.key.view();
@@ -145,7 +145,7 @@ void NearCaches::take_changes(std::uint64_t writer) {
         continue;
       }
       if (!found->second->tracking->noloop || reader != writer) {
-        tell(*found->second, {&name, 1});
+        notify(*found->second, {&name, 1});
       } else if (found->second->tracking->has_read) {
         keys.remember(key, reader);  // its transaction may have read the value after the write
       }
@@ -156,7 +156,7 @@ void NearCaches::take_changes(std::uint64_t writer) {
   }
 }
 
-void NearCaches::batch(std::string_view key, std::uint64_t writer) {
+void ClientTracking::batch(std::string_view key, std::uint64_t writer) {
   for (const auto& [length, count] : lengths_) {
     if (length > key.size()) {
       break;
@@ -167,19 +167,19 @@ void NearCaches::batch(std::string_view key, std::uint64_t writer) {
     }
   }
   if (batch_bytes_ > max_batch_bytes) {
-    tell_everything();
+    invalidate_all();
   }
 }
 
-void NearCaches::end_tick() {
+void ClientTracking::end_tick() {
   if (any()) {
-    tell_changes(0);
-    tell_batches();
+    notify_changes(0);
+    invalidate_batches();
   }
 }
 
 // One message for each prefix, as in Redis.
-void NearCaches::tell_batches() {
+void ClientTracking::invalidate_batches() {
   if (batch_bytes_ == 0) {
     return;
   }
@@ -194,25 +194,25 @@ void NearCaches::tell_batches() {
         }
       }
       if (!keys.empty()) {
-        tell(*session, keys);
+        notify(*session, keys);
       }
     }
   }
 }
 
-void NearCaches::tell_everything() {
+void ClientTracking::invalidate_all() {
   batch_bytes_ = 0;
   for (auto& [name, prefix] : prefixes_) {
     prefix.changed.clear();
   }
   for (const auto& [id, session] : server_.sessions()) {
     if (session->tracking != nullptr) {
-      tell(*session, {});
+      notify(*session, {});
     }
   }
 }
 
-void NearCaches::tell(Session& session, Keys keys) {
+void ClientTracking::notify(Session& session, Keys keys) {
   Tracking& how = *session.tracking;
   if (how.redirect == 0) {
     if (session.protocol() == Protocol::resp3) {  // RESP2 has no messages between replies

@@ -4,12 +4,12 @@
 
 #include "server/resp/table/command_table.h"
 
-namespace starling::resp::command_facts {
+namespace starling::resp::command_rows {
 
 using namespace flag;
 
 // clang-format off
-inline constexpr CommandFacts hash_deadline_facts[] = {
+inline constexpr CommandInfo hash_deadline_rows[] = {
     {"hexpire", -6, write | denyoom | fast, 1, 1, 1, Group::hash, "7.4.0",
      "Sets the seconds that fields have left", ReplyShape::array, {},
      "key seconds [NX|XX|GT|LT] FIELDS numfields field [field ...]"},
@@ -49,4 +49,4 @@ inline constexpr CommandFacts hash_deadline_facts[] = {
 };
 // clang-format on
 
-}  // namespace starling::resp::command_facts
+}  // namespace starling::resp::command_rows

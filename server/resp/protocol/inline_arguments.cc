@@ -1,4 +1,4 @@
-#include "server/resp/protocol/quoted_words.h"
+#include "server/resp/protocol/inline_arguments.h"
 
 #include <cstddef>
 #include <optional>
@@ -13,9 +13,9 @@ bool is_space(char c) {
 }
 
 // Reads one word.
-class WordReader {
+class ArgumentReader {
  public:
-  explicit WordReader(std::string_view text) : text_(text) {}
+  explicit ArgumentReader(std::string_view text) : text_(text) {}
 
   // False if a quote is not closed, or does not end its word.
   bool read(std::string& word) {
@@ -83,7 +83,7 @@ class WordReader {
 
 }  // namespace
 
-bool split_words(std::string_view line, std::deque<std::string>& words) {
+bool split_arguments(std::string_view line, std::deque<std::string>& words) {
   for (;;) {
     while (!line.empty() && is_space(line.front())) {
       line.remove_prefix(1);
@@ -91,7 +91,7 @@ bool split_words(std::string_view line, std::deque<std::string>& words) {
     if (line.empty()) {
       return true;
     }
-    WordReader reader(line);
+    ArgumentReader reader(line);
     if (!reader.read(words.emplace_back())) {
       return false;
     }

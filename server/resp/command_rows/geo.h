@@ -3,12 +3,12 @@
 
 #include "server/resp/table/command_table.h"
 
-namespace starling::resp::command_facts {
+namespace starling::resp::command_rows {
 
 using namespace flag;
 
 // clang-format off
-inline constexpr CommandFacts geo_facts[] = {
+inline constexpr CommandInfo geo_rows[] = {
     {"geoadd", -5, write | denyoom, 1, 1, 1, Group::geo, "3.2.0",
      "Adds members with positions on earth, or moves them", ReplyShape::integer, {},
      "key [NX|XX] [CH] longitude latitude member [longitude latitude member ...]"},
@@ -42,4 +42,4 @@ inline constexpr CommandFacts geo_facts[] = {
 };
 // clang-format on
 
-}  // namespace starling::resp::command_facts
+}  // namespace starling::resp::command_rows

@@ -3,12 +3,12 @@
 
 #include "server/resp/table/command_table.h"
 
-namespace starling::resp::command_facts {
+namespace starling::resp::command_rows {
 
 using namespace flag;
 
 // clang-format off
-inline constexpr CommandFacts crdt_facts[] = {
+inline constexpr CommandInfo crdt_rows[] = {
     {"crdt.explain", 2, readonly | fast, 1, 1, 1, Group::starling, "0.1.0",
      "The stored values of a key with their dots, origins and times", ReplyShape::mixed, {},
      "key"},
@@ -39,4 +39,4 @@ inline constexpr CommandFacts crdt_facts[] = {
 };
 // clang-format on
 
-}  // namespace starling::resp::command_facts
+}  // namespace starling::resp::command_rows

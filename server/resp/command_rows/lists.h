@@ -3,12 +3,12 @@
 
 #include "server/resp/table/command_table.h"
 
-namespace starling::resp::command_facts {
+namespace starling::resp::command_rows {
 
 using namespace flag;
 
 // clang-format off
-inline constexpr CommandFacts list_facts[] = {
+inline constexpr CommandInfo list_rows[] = {
     {"blmove", 6, write | denyoom | noscript | blocking, 1, 2, 1, Group::list, "6.2.0",
      "LMOVE that waits for an element", ReplyShape::bulk_or_nil, {},
      "source destination LEFT|RIGHT LEFT|RIGHT timeout"},
@@ -78,4 +78,4 @@ inline constexpr CommandFacts list_facts[] = {
 };
 // clang-format on
 
-}  // namespace starling::resp::command_facts
+}  // namespace starling::resp::command_rows

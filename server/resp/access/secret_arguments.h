@@ -1,4 +1,4 @@
-// The words of a request that no log may show.
+// The arguments of a request that no log may show.
 #pragma once
 
 #include <cstddef>
@@ -12,7 +12,7 @@ namespace starling::resp {
 inline constexpr std::string_view redacted = "(redacted)";
 
 // True for passwords, and for the rules of users, which may hold some.
-[[nodiscard]] bool is_secret(const CommandFacts& facts, std::span<const std::string_view> args,
+[[nodiscard]] bool is_secret(const CommandInfo& info, std::span<const std::string_view> args,
                              std::size_t i);
 
 }  // namespace starling::resp

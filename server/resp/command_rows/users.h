@@ -1,14 +1,14 @@
-// Users and their rights. Rows of the command table, which command_table.cc joins.
+// Users and their permissions. Rows of the command table, which command_table.cc joins.
 #pragma once
 
 #include "server/resp/table/command_table.h"
 
-namespace starling::resp::command_facts {
+namespace starling::resp::command_rows {
 
 using namespace flag;
 
 // clang-format off
-inline constexpr CommandFacts acl_subcommands[] = {
+inline constexpr CommandInfo acl_subcommands[] = {
     {"acl|cat", -2, noscript | loading | stale, 0, 0, 0, Group::server, "6.0.0",
      "The categories of commands, or the commands of one", ReplyShape::set, {},
      "[category]"},
@@ -50,11 +50,11 @@ inline constexpr CommandFacts acl_subcommands[] = {
      ""},
 };
 
-inline constexpr CommandFacts user_facts[] = {
+inline constexpr CommandInfo user_rows[] = {
     {"acl", -2, no_flags, 0, 0, 0, Group::server, "6.0.0",
      "Users and their rights", ReplyShape::mixed, acl_subcommands,
      "subcommand ..."},
 };
 // clang-format on
 
-}  // namespace starling::resp::command_facts
+}  // namespace starling::resp::command_rows

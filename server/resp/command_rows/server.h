@@ -3,12 +3,12 @@
 
 #include "server/resp/table/command_table.h"
 
-namespace starling::resp::command_facts {
+namespace starling::resp::command_rows {
 
 using namespace flag;
 
 // clang-format off
-inline constexpr CommandFacts config_subcommands[] = {
+inline constexpr CommandInfo config_subcommands[] = {
     {"config|get", -3, admin | noscript | loading | stale, 0, 0, 0, Group::server, "2.0.0",
      "The values of settings, by name or pattern", ReplyShape::map, {},
      "parameter [parameter ...]"},
@@ -26,7 +26,7 @@ inline constexpr CommandFacts config_subcommands[] = {
      "parameter value [parameter value ...]"},
 };
 
-inline constexpr CommandFacts command_subcommands[] = {
+inline constexpr CommandInfo command_subcommands[] = {
     {"command|count", 2, loading | stale, 0, 0, 0, Group::server, "2.8.13",
      "The number of commands", ReplyShape::integer, {},
      ""},
@@ -50,7 +50,7 @@ inline constexpr CommandFacts command_subcommands[] = {
      "[FILTERBY MODULE module|ACLCAT category|PATTERN pattern]"},
 };
 
-inline constexpr CommandFacts slowlog_subcommands[] = {
+inline constexpr CommandInfo slowlog_subcommands[] = {
     {"slowlog|get", -2, admin | loading | stale, 0, 0, 0, Group::server, "2.2.12",
      "The latest slow commands", ReplyShape::array, {},
      "[count]"},
@@ -65,7 +65,7 @@ inline constexpr CommandFacts slowlog_subcommands[] = {
      ""},
 };
 
-inline constexpr CommandFacts latency_subcommands[] = {
+inline constexpr CommandInfo latency_subcommands[] = {
     {"latency|doctor", 2, admin | noscript | loading | stale, 0, 0, 0, Group::server, "2.8.13",
      "A report on delays", ReplyShape::text, {},
      ""},
@@ -86,7 +86,7 @@ inline constexpr CommandFacts latency_subcommands[] = {
      "[event [event ...]]"},
 };
 
-inline constexpr CommandFacts memory_subcommands[] = {
+inline constexpr CommandInfo memory_subcommands[] = {
     {"memory|doctor", 2, no_flags, 0, 0, 0, Group::server, "4.0.0",
      "A report on memory", ReplyShape::text, {},
      ""},
@@ -101,7 +101,7 @@ inline constexpr CommandFacts memory_subcommands[] = {
      "key [SAMPLES count]"},
 };
 
-inline constexpr CommandFacts module_subcommands[] = {
+inline constexpr CommandInfo module_subcommands[] = {
     {"module|help", 2, loading | stale, 0, 0, 0, Group::server, "5.0.0",
      "Help on MODULE", ReplyShape::array, {},
      ""},
@@ -116,7 +116,7 @@ inline constexpr CommandFacts module_subcommands[] = {
      "name"},
 };
 
-inline constexpr CommandFacts server_facts[] = {
+inline constexpr CommandInfo server_rows[] = {
     {"config", -2, no_flags, 0, 0, 0, Group::server, "2.0.0",
      "Settings", ReplyShape::mixed, config_subcommands,
      "subcommand ..."},
@@ -177,4 +177,4 @@ inline constexpr CommandFacts server_facts[] = {
 };
 // clang-format on
 
-}  // namespace starling::resp::command_facts
+}  // namespace starling::resp::command_rows

@@ -3,12 +3,12 @@
 
 #include "server/resp/table/command_table.h"
 
-namespace starling::resp::command_facts {
+namespace starling::resp::command_rows {
 
 using namespace flag;
 
 // clang-format off
-inline constexpr CommandFacts set_facts[] = {
+inline constexpr CommandInfo set_rows[] = {
     {"sadd", -3, write | denyoom | fast, 1, 1, 1, Group::set, "1.0.0",
      "Adds members and returns the number of new ones", ReplyShape::integer, {},
      "key member [member ...]"},
@@ -63,4 +63,4 @@ inline constexpr CommandFacts set_facts[] = {
 };
 // clang-format on
 
-}  // namespace starling::resp::command_facts
+}  // namespace starling::resp::command_rows

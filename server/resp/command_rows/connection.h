@@ -3,12 +3,12 @@
 
 #include "server/resp/table/command_table.h"
 
-namespace starling::resp::command_facts {
+namespace starling::resp::command_rows {
 
 using namespace flag;
 
 // clang-format off
-inline constexpr CommandFacts client_subcommands[] = {
+inline constexpr CommandInfo client_subcommands[] = {
     {"client|caching", 3, noscript | loading | stale, 0, 0, 0, Group::connection, "6.0.0",
      "Whether the keys of the next command or transaction are tracked", ReplyShape::ok, {},
      "YES|NO"},
@@ -68,7 +68,7 @@ inline constexpr CommandFacts client_subcommands[] = {
      ""},
 };
 
-inline constexpr CommandFacts connection_facts[] = {
+inline constexpr CommandInfo connection_rows[] = {
     {"ping", -1, fast, 0, 0, 0, Group::connection, "1.0.0",
      "Returns PONG, or the message", ReplyShape::mixed, {},
      "[message]"},
@@ -96,4 +96,4 @@ inline constexpr CommandFacts connection_facts[] = {
 };
 // clang-format on
 
-}  // namespace starling::resp::command_facts
+}  // namespace starling::resp::command_rows

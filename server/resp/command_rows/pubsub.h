@@ -3,12 +3,12 @@
 
 #include "server/resp/table/command_table.h"
 
-namespace starling::resp::command_facts {
+namespace starling::resp::command_rows {
 
 using namespace flag;
 
 // clang-format off
-inline constexpr CommandFacts pubsub_subcommands[] = {
+inline constexpr CommandInfo pubsub_subcommands[] = {
     {"pubsub|channels", -2, pubsub | loading | stale, 0, 0, 0, Group::pubsub, "2.8.0",
      "The channels with subscribers", ReplyShape::set, {},
      "[pattern]"},
@@ -29,7 +29,7 @@ inline constexpr CommandFacts pubsub_subcommands[] = {
      "[shardchannel [shardchannel ...]]"},
 };
 
-inline constexpr CommandFacts pubsub_facts[] = {
+inline constexpr CommandInfo pubsub_rows[] = {
     {"subscribe", -2, pubsub | noscript | loading | stale, 0, 0, 0, Group::pubsub, "2.0.0",
      "Subscribes to channels", ReplyShape::push, {},
      "channel [channel ...]"},
@@ -60,4 +60,4 @@ inline constexpr CommandFacts pubsub_facts[] = {
 };
 // clang-format on
 
-}  // namespace starling::resp::command_facts
+}  // namespace starling::resp::command_rows

@@ -3,12 +3,12 @@
 
 #include "server/resp/table/command_table.h"
 
-namespace starling::resp::command_facts {
+namespace starling::resp::command_rows {
 
 using namespace flag;
 
 // clang-format off
-inline constexpr CommandFacts string_facts[] = {
+inline constexpr CommandInfo string_rows[] = {
     {"get", 2, readonly | fast, 1, 1, 1, Group::string, "1.0.0",
      "The value of a key", ReplyShape::bulk_or_nil, {},
      "key"},
@@ -78,4 +78,4 @@ inline constexpr CommandFacts string_facts[] = {
 };
 // clang-format on
 
-}  // namespace starling::resp::command_facts
+}  // namespace starling::resp::command_rows

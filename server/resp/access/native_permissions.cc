@@ -1,4 +1,4 @@
-#include "server/resp/access/native_rights.h"
+#include "server/resp/access/native_permissions.h"
 
 #include <algorithm>
 #include <array>
@@ -16,12 +16,12 @@ namespace {
 
 using wire::CommandCode;
 
-struct NeededRight {
+struct NeededPermission {
   std::string_view command;
   std::optional<KeyUse> use_of_all_keys = {};  // nullopt: it needs only the key that it names
 };
 
-NeededRight right_for(CommandCode code) {
+NeededPermission permission_for(CommandCode code) {
   switch (code) {
     case CommandCode::get:
     case CommandCode::flag_get:
@@ -104,25 +104,25 @@ NeededRight right_for(CommandCode code) {
   return {};
 }
 
-wire::Error no_right(const User& user, const std::string& what) {
+wire::Error no_permission(const User& user, const std::string& what) {
   return {wire::ErrorCode::refused, "the user " + user.name + " has no right to " + what};
 }
 
-std::optional<NativeRefusal> refusal_of(const User& user, const CommandFacts& facts,
+std::optional<NativeRefusal> refusal_of(const User& user, const CommandInfo& info,
                                         std::span<const std::string_view> args) {
-  const Verdict verdict = user.check(facts, args);
+  const Verdict verdict = user.check(info, args);
   if (verdict.denial == Denial::none) {
     return std::nullopt;
   }
   if (verdict.denial == Denial::command) {
-    return NativeRefusal{no_right(user, "run " + upper_case(facts.name)), "command",
-                         std::string(facts.name)};
+    return NativeRefusal{no_permission(user, "run " + upper_case(info.name)), "command",
+                         std::string(info.name)};
   }
   const std::string_view kind = verdict.denial == Denial::channel ? "channel" : "key";
   const std::string_view name = args[verdict.place];
   return NativeRefusal{
-      no_right(user, "use the " + std::string(kind) + " '" + std::string(name.substr(0, 128)) +
-                         "' with " + upper_case(facts.name)),
+      no_permission(user, "use the " + std::string(kind) + " '" + std::string(name.substr(0, 128)) +
+                              "' with " + upper_case(info.name)),
       kind, std::string(name)};
 }
 
@@ -143,30 +143,30 @@ std::optional<NativeRefusal> native_refusal(const User& user, const wire::Reques
     if (auto refused = refusal_of_users(user, command)) {
       return refused;
     }
-    const NeededRight right = right_for(command.code);
+    const NeededPermission right = permission_for(command.code);
     std::vector<std::string_view> args;
-    const CommandFacts* facts = nullptr;
+    const CommandInfo* info = nullptr;
     if (right.command.empty()) {
       args.assign(command.args.begin(), command.args.end());
-      facts = args.empty() ? nullptr : find_command(args[0]);
-      if (facts != nullptr && !facts->subcommands.empty() && args.size() > 1) {
-        facts = find_subcommand(*facts, args[1]);
+      info = args.empty() ? nullptr : find_command(args[0]);
+      if (info != nullptr && !info->subcommands.empty() && args.size() > 1) {
+        info = find_subcommand(*info, args[1]);
       }
-      if (facts == nullptr || !facts->takes(args.size())) {
+      if (info == nullptr || !info->takes(args.size())) {
         continue;  // the command is refused later, with its reason
       }
     } else {
-      facts = find_command(right.command);
+      info = find_command(right.command);
       args = {right.command, command.key};
     }
     const auto use_of_all_keys =
-        patterns_of_keys(*facts, args).empty() ? right.use_of_all_keys : KeyUse{.reads = true};
-    if (use_of_all_keys && !user.may_use_any_key(*facts, *use_of_all_keys)) {
-      return NativeRefusal{no_right(user, "run " + upper_case(facts->name) + " with all keys"),
-                           "command", std::string(facts->name)};
+        patterns_of_keys(*info, args).empty() ? right.use_of_all_keys : KeyUse{.reads = true};
+    if (use_of_all_keys && !user.may_use_any_key(*info, *use_of_all_keys)) {
+      return NativeRefusal{no_permission(user, "run " + upper_case(info->name) + " with all keys"),
+                           "command", std::string(info->name)};
     }
     const bool has_key = command.code != CommandCode::begin_restore;
-    if (auto refused = refusal_of(user, *facts, args);
+    if (auto refused = refusal_of(user, *info, args);
         refused && !right.use_of_all_keys && (has_key || refused->reason == "command")) {
       return refused;
     }
@@ -195,12 +195,12 @@ std::string_view native_name(const wire::Request& request) {
     return "batch";
   }
   const wire::Command& command = request.commands.front();
-  const std::string_view name = right_for(command.code).command;
+  const std::string_view name = permission_for(command.code).command;
   if (!name.empty()) {
     return name;
   }
-  const CommandFacts* facts = command.args.empty() ? nullptr : find_command(command.args.front());
-  return facts == nullptr ? "unknown" : facts->name;
+  const CommandInfo* info = command.args.empty() ? nullptr : find_command(command.args.front());
+  return info == nullptr ? "unknown" : info->name;
 }
 
 bool may_see_data(const User& user) {

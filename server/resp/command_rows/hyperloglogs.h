@@ -3,12 +3,12 @@
 
 #include "server/resp/table/command_table.h"
 
-namespace starling::resp::command_facts {
+namespace starling::resp::command_rows {
 
 using namespace flag;
 
 // clang-format off
-inline constexpr CommandFacts hyperloglog_facts[] = {
+inline constexpr CommandInfo hyperloglog_rows[] = {
     {"pfadd", -2, write | denyoom | fast, 1, 1, 1, Group::hyperloglog, "2.8.9",
      "Adds elements, and returns whether the estimate may have changed", ReplyShape::integer, {},
      "key [element [element ...]]"},
@@ -24,4 +24,4 @@ inline constexpr CommandFacts hyperloglog_facts[] = {
 };
 // clang-format on
 
-}  // namespace starling::resp::command_facts
+}  // namespace starling::resp::command_rows

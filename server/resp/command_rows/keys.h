@@ -3,12 +3,12 @@
 
 #include "server/resp/table/command_table.h"
 
-namespace starling::resp::command_facts {
+namespace starling::resp::command_rows {
 
 using namespace flag;
 
 // clang-format off
-inline constexpr CommandFacts object_subcommands[] = {
+inline constexpr CommandInfo object_subcommands[] = {
     {"object|encoding", 3, readonly, 2, 2, 1, Group::generic, "2.2.3",
      "The encoding that Redis would use for a value", ReplyShape::bulk_or_nil, {},
      "key"},
@@ -26,7 +26,7 @@ inline constexpr CommandFacts object_subcommands[] = {
      "key"},
 };
 
-inline constexpr CommandFacts key_facts[] = {
+inline constexpr CommandInfo key_rows[] = {
     {"del", -2, write, 1, -1, 1, Group::generic, "1.0.0",
      "Deletes keys and returns their number", ReplyShape::integer, {},
      "key [key ...]"},
@@ -123,4 +123,4 @@ inline constexpr CommandFacts key_facts[] = {
 };
 // clang-format on
 
-}  // namespace starling::resp::command_facts
+}  // namespace starling::resp::command_rows

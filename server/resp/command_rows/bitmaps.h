@@ -3,12 +3,12 @@
 
 #include "server/resp/table/command_table.h"
 
-namespace starling::resp::command_facts {
+namespace starling::resp::command_rows {
 
 using namespace flag;
 
 // clang-format off
-inline constexpr CommandFacts bitmap_facts[] = {
+inline constexpr CommandInfo bitmap_rows[] = {
     {"bitcount", -2, readonly, 1, 1, 1, Group::bitmap, "2.6.0",
      "The number of bits that are set", ReplyShape::integer, {},
      "key [start end [BYTE|BIT]]"},
@@ -33,4 +33,4 @@ inline constexpr CommandFacts bitmap_facts[] = {
 };
 // clang-format on
 
-}  // namespace starling::resp::command_facts
+}  // namespace starling::resp::command_rows

@@ -3,12 +3,12 @@
 
 #include "server/resp/table/command_table.h"
 
-namespace starling::resp::command_facts {
+namespace starling::resp::command_rows {
 
 using namespace flag;
 
 // clang-format off
-inline constexpr CommandFacts function_subcommands[] = {
+inline constexpr CommandInfo function_subcommands[] = {
     {"function|delete", 3, write | noscript, 0, 0, 0, Group::scripting, "7.0.0",
      "Deletes a library, on all nodes", ReplyShape::ok, {},
      "library-name"},
@@ -38,7 +38,7 @@ inline constexpr CommandFacts function_subcommands[] = {
      ""},
 };
 
-inline constexpr CommandFacts script_subcommands[] = {
+inline constexpr CommandInfo script_subcommands[] = {
     {"script|debug", 3, noscript, 0, 0, 0, Group::scripting, "3.2.0",
      "Refused here: there is no debugger", ReplyShape::ok, {},
      "YES|SYNC|NO"},
@@ -59,7 +59,7 @@ inline constexpr CommandFacts script_subcommands[] = {
      "script"},
 };
 
-inline constexpr CommandFacts scripting_facts[] = {
+inline constexpr CommandInfo scripting_rows[] = {
     {"eval", -3, noscript | stale | skip_monitor | no_mandatory_keys | movablekeys, 0, 0, 0, Group::scripting, "2.6.0",
      "Runs a Lua script", ReplyShape::mixed, {},
      "script numkeys [key ...] [argument ...]"},
@@ -87,4 +87,4 @@ inline constexpr CommandFacts scripting_facts[] = {
 };
 // clang-format on
 
-}  // namespace starling::resp::command_facts
+}  // namespace starling::resp::command_rows

@@ -3,12 +3,12 @@
 
 #include "server/resp/table/command_table.h"
 
-namespace starling::resp::command_facts {
+namespace starling::resp::command_rows {
 
 using namespace flag;
 
 // clang-format off
-inline constexpr CommandFacts transaction_facts[] = {
+inline constexpr CommandInfo transaction_rows[] = {
     {"multi", 1, noscript | loading | stale | fast | allow_busy, 0, 0, 0, Group::transactions, "1.2.0",
      "Begins a transaction: queues the following commands", ReplyShape::ok, {},
      ""},
@@ -27,4 +27,4 @@ inline constexpr CommandFacts transaction_facts[] = {
 };
 // clang-format on
 
-}  // namespace starling::resp::command_facts
+}  // namespace starling::resp::command_rows

@@ -34,15 +34,15 @@ struct Tracking {
 // A node tells its clients about every change of a key that they have read here, whoever made the
 // change: a client, another node or an expiry. The message follows the reply with the old value.
 // Clients that are slow to read their messages are disconnected, so that they drop their copies.
-// Runs on: core strand.
-class NearCaches {
+// Runs on: main thread.
+class ClientTracking {
  public:
   // The limit for the names that wait for the end of the tick in BCAST mode. Beyond it, clients are
   // told to drop everything.
   static constexpr std::size_t max_batch_bytes = 16u << 20;
   static constexpr std::size_t max_prefixes = 1024;  // of one connection
 
-  explicit NearCaches(Server& server) : server_(server) {}
+  explicit ClientTracking(Server& server) : server_(server) {}
 
   // -- called by commands and sessions --
   // If the session is tracked already, its prefixes are kept and those of `how` are added.
@@ -53,7 +53,7 @@ class NearCaches {
   // Called before a command of a tracked session reads.
   void remember(const Session& session, const Call& call);
   // Sends the changes since the last call. `writer` is the session that made them; 0: another one.
-  void tell_changes(std::uint64_t writer) {
+  void notify_changes(std::uint64_t writer) {
     if (any()) {
       take_changes(writer);
     }
@@ -62,7 +62,7 @@ class NearCaches {
   void end_tick();
 
   void limit_keys(std::size_t most);  // 0: no limit but that of memory
-  [[nodiscard]] std::size_t most_keys() const { return most_keys_; }
+  [[nodiscard]] std::size_t most_keys() const { return max_keys_; }
   [[nodiscard]] std::size_t clients() const { return clients_; }
   [[nodiscard]] std::size_t prefixes() const { return prefixes_.size(); }
 
@@ -77,14 +77,14 @@ class NearCaches {
   void take_changes(std::uint64_t writer);
   void follow(Session& session, std::string_view prefix);
   void batch(std::string_view key, std::uint64_t writer);
-  void tell_batches();
-  void tell_everything();
+  void invalidate_batches();
+  void invalidate_all();
   // No keys: all of them.
-  void tell(Session& session, Keys keys);
+  void notify(Session& session, Keys keys);
 
   Server& server_;
   std::size_t clients_ = 0;
-  std::size_t most_keys_ = 1'000'000;
+  std::size_t max_keys_ = 1'000'000;
   std::map<std::string, Prefix, std::less<>> prefixes_;
   std::map<std::size_t, std::size_t> lengths_;  // of prefixes, and how many have each
   std::size_t batch_bytes_ = 0;

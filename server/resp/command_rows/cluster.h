@@ -3,12 +3,12 @@
 
 #include "server/resp/table/command_table.h"
 
-namespace starling::resp::command_facts {
+namespace starling::resp::command_rows {
 
 using namespace flag;
 
 // clang-format off
-inline constexpr CommandFacts cluster_subcommands[] = {
+inline constexpr CommandInfo cluster_subcommands[] = {
     {"cluster|countkeysinslot", 3, stale, 0, 0, 0, Group::cluster, "3.0.0",
      "The number of keys in a hash slot", ReplyShape::integer, {},
      "slot"},
@@ -38,7 +38,7 @@ inline constexpr CommandFacts cluster_subcommands[] = {
      ""},
 };
 
-inline constexpr CommandFacts cluster_facts[] = {
+inline constexpr CommandInfo cluster_rows[] = {
     {"cluster", -2, no_flags, 0, 0, 0, Group::cluster, "3.0.0",
      "This cluster as clients for Redis Cluster see it (kvd --redis-cluster)", ReplyShape::mixed, cluster_subcommands,
      "subcommand ..."},
@@ -54,4 +54,4 @@ inline constexpr CommandFacts cluster_facts[] = {
 };
 // clang-format on
 
-}  // namespace starling::resp::command_facts
+}  // namespace starling::resp::command_rows

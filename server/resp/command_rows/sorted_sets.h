@@ -3,12 +3,12 @@
 
 #include "server/resp/table/command_table.h"
 
-namespace starling::resp::command_facts {
+namespace starling::resp::command_rows {
 
 using namespace flag;
 
 // clang-format off
-inline constexpr CommandFacts sorted_set_facts[] = {
+inline constexpr CommandInfo sorted_set_rows[] = {
     {"bzmpop", -5, write | blocking | movablekeys, 0, 0, 0, Group::sorted_set, "7.0.0",
      "ZMPOP that waits for a member", ReplyShape::scored, {},
      "timeout numkeys key [key ...] MIN|MAX [COUNT count]"},
@@ -117,4 +117,4 @@ inline constexpr CommandFacts sorted_set_facts[] = {
 };
 // clang-format on
 
-}  // namespace starling::resp::command_facts
+}  // namespace starling::resp::command_rows
