@@ -103,8 +103,8 @@ def scenario_three_machines_with_users(lab):
     for environment, words, why in (
             (tls, ("get", "app:k"), "this cluster has users: log in"),
             (login_by_environment("app", "no", tls), ("get", "app:k"), "wrong user or password"),
-            (by_kvctl, ("get", "k"), "no right to use the key 'k' with GET"), (by_kvctl, ("del", "app:k"), "no right to run DEL"),
-            (by_kvctl, ("status",), "no right to run CRDT.STATUS")):
+            (by_kvctl, ("get", "k"), "no permission to use the key 'k' with GET"), (by_kvctl, ("del", "app:k"), "no permission to run DEL"),
+            (by_kvctl, ("status",), "no permission to run CRDT.STATUS")):
         refused = c.kvctl(*words, env=environment)
         check_equal(refused.returncode, 7, f"kvctl {words}")
         check_contains(refused.stderr, why, f"kvctl {words}")

@@ -105,7 +105,7 @@ NeededPermission permission_for(CommandCode code) {
 }
 
 wire::Error no_permission(const User& user, const std::string& what) {
-  return {wire::ErrorCode::refused, "the user " + user.name + " has no right to " + what};
+  return {wire::ErrorCode::refused, "the user " + user.name + " has no permission to " + what};
 }
 
 std::optional<NativeRefusal> refusal_of(const User& user, const CommandInfo& info,

@@ -59,7 +59,7 @@ void Users::refresh() {
 
 std::string_view Users::why_unknown() const {
   return unreadable_
-             ? "this node cannot read its users, because stored data is damaged; wait until "
+             ? "this node cannot read its users, because stored data is corrupt; wait until "
                "another member has replaced it, or start kvd with --default-password-file"
              : "this node is new and does not know the users of the cluster yet";
 }

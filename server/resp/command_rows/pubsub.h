@@ -55,7 +55,7 @@ inline constexpr CommandInfo pubsub_rows[] = {
      "Sends a message to the subscribers of a shard channel", ReplyShape::integer, {},
      "shardchannel message"},
     {"pubsub", -2, no_flags, 0, 0, 0, Group::pubsub, "2.8.0",
-     "Facts about channels and subscribers", ReplyShape::mixed, pubsub_subcommands,
+     "Information about channels and subscribers", ReplyShape::mixed, pubsub_subcommands,
      "subcommand ..."},
 };
 // clang-format on

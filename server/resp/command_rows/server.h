@@ -124,7 +124,7 @@ inline constexpr CommandInfo server_rows[] = {
      "The commands and their facts", ReplyShape::mixed, command_subcommands,
      "[subcommand ...]"},
     {"info", -1, loading | stale, 0, 0, 0, Group::server, "1.0.0",
-     "Facts and counters of the server", ReplyShape::text, {},
+     "Information and statistics of the server", ReplyShape::text, {},
      "[section [section ...]]"},
     {"time", 1, loading | stale | fast, 0, 0, 0, Group::server, "2.6.0",
      "The time of the server", ReplyShape::array, {},

@@ -25,7 +25,7 @@ inline constexpr CommandInfo xgroup_rows[] = {
      "Explains the subcommands", ReplyShape::text, {},
      ""},
     {"xgroup|setid", -5, write, 2, 2, 1, Group::stream, "5.0.0",
-     "Lets a group go on behind another ID", ReplyShape::ok, {},
+     "Sets the last delivered ID of a group", ReplyShape::ok, {},
      "key group id|$ [ENTRIESREAD entries_read]"},
 };
 
@@ -40,7 +40,7 @@ inline constexpr CommandInfo xinfo_rows[] = {
      "Explains the subcommands", ReplyShape::text, {},
      ""},
     {"xinfo|stream", -3, readonly, 2, 2, 1, Group::stream, "5.0.0",
-     "Facts about a stream; with FULL also its first entries", ReplyShape::map, {},
+     "Information about a stream; with FULL also its first entries", ReplyShape::map, {},
      "key [FULL [COUNT count]]"},
 };
 
@@ -64,7 +64,7 @@ inline constexpr CommandInfo stream_rows[] = {
      "Manages consumer groups", ReplyShape::mixed, xgroup_rows,
      "subcommand [argument ...]"},
     {"xinfo", -2, no_flags, 0, 0, 0, Group::stream, "5.0.0",
-     "Facts about streams", ReplyShape::mixed, xinfo_rows,
+     "Information about streams", ReplyShape::mixed, xinfo_rows,
      "subcommand [argument ...]"},
     {"xlen", 2, readonly | fast, 1, 1, 1, Group::stream, "5.0.0",
      "The number of entries of a stream", ReplyShape::integer, {},

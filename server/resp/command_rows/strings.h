@@ -31,7 +31,7 @@ inline constexpr CommandInfo string_rows[] = {
      "Returns the value of a key and deletes the key", ReplyShape::bulk_or_nil, {},
      "key"},
     {"getex", -2, write | fast, 1, 1, 1, Group::string, "6.2.0",
-     "Returns the value of a key and changes its deadline", ReplyShape::bulk_or_nil, {},
+     "Returns the value of a key and changes its TTL", ReplyShape::bulk_or_nil, {},
      "key [EX seconds|PX milliseconds|EXAT unix-seconds|PXAT unix-milliseconds|PERSIST]"},
     {"mget", -2, readonly | fast, 1, -1, 1, Group::string, "1.0.0",
      "The values of several keys", ReplyShape::array, {},

@@ -22,7 +22,7 @@ inline constexpr CommandInfo acl_subcommands[] = {
      "A random password", ReplyShape::bulk, {},
      "[bits]"},
     {"acl|getuser", 3, admin | noscript | loading | stale, 0, 0, 0, Group::server, "6.0.0",
-     "The passwords and rights of a user", ReplyShape::map, {},
+     "The passwords and permissions of a user", ReplyShape::map, {},
      "username"},
     {"acl|help", 2, loading | stale, 0, 0, 0, Group::server, "6.0.0",
      "Help on ACL", ReplyShape::array, {},
@@ -52,7 +52,7 @@ inline constexpr CommandInfo acl_subcommands[] = {
 
 inline constexpr CommandInfo user_rows[] = {
     {"acl", -2, no_flags, 0, 0, 0, Group::server, "6.0.0",
-     "Users and their rights", ReplyShape::mixed, acl_subcommands,
+     "Users and their permissions", ReplyShape::mixed, acl_subcommands,
      "subcommand ..."},
 };
 // clang-format on

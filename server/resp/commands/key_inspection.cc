@@ -148,8 +148,7 @@ void debug_sleep(Call& call) {
 void debug(Call& call) {
   if (!call.server.options().allow_debug) {
     call.reply.error(
-        "ERR DEBUG is for tests: it is there if kvd was started with --allow-faults, which nobody "
-        "should do who has users");
+        "ERR DEBUG is for tests: start kvd with --allow-faults, but never in production");
   } else if (call.size() == 3 && is_word(call[1], "OBJECT")) {
     debug_object(call);
   } else if (call.size() == 3 && is_word(call[1], "SLEEP")) {

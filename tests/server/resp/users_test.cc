@@ -412,14 +412,15 @@ TEST_CASE("native requests need the right of the command of Redis that does the 
   using wire::CommandCode;
   CHECK(refusal(CommandCode::get, "a").empty());
   CHECK(refusal(CommandCode::set, "a", {"v"}).empty());
-  CHECK(refusal(CommandCode::get, "b") == "the user u has no right to use the key 'b' with GET");
-  CHECK(refusal(CommandCode::del, "a") == "the user u has no right to run DEL");
+  CHECK(refusal(CommandCode::get, "b") ==
+        "the user u has no permission to use the key 'b' with GET");
+  CHECK(refusal(CommandCode::del, "a") == "the user u has no permission to run DEL");
   CHECK(refusal(CommandCode::redis, "", {"SADD", "a", "x"}).empty());
   CHECK(refusal(CommandCode::redis, "", {"SADD", "b", "x"}) ==
-        "the user u has no right to use the key 'b' with SADD");
-  CHECK(refusal(CommandCode::export_) == "the user u has no right to run DUMP with all keys");
-  CHECK(refusal(CommandCode::status) == "the user u has no right to run CRDT.STATUS");
-  CHECK(refusal(CommandCode::restore, "a") == "the user u has no right to run RESTORE");
+        "the user u has no permission to use the key 'b' with SADD");
+  CHECK(refusal(CommandCode::export_) == "the user u has no permission to run DUMP with all keys");
+  CHECK(refusal(CommandCode::status) == "the user u has no permission to run CRDT.STATUS");
+  CHECK(refusal(CommandCode::restore, "a") == "the user u has no permission to run RESTORE");
 }
 
 TEST_CASE("a user who may read all keys may read by patterns and export, but not write") {
@@ -517,7 +518,8 @@ TEST_CASE("ACL LOG has the refusals of the other doors") {
   request.commands.push_back({wire::CommandCode::redis, 0, "", {"PUBLISH", "news", "x"}, 0});
   auto refused = resp::native_refusal(user, request);
   REQUIRE(refused);
-  CHECK(refused->error.message == "the user u has no right to use the channel 'news' with PUBLISH");
+  CHECK(refused->error.message ==
+        "the user u has no permission to use the channel 'news' with PUBLISH");
   resp::note_denial(server.redis.server, refused->reason, refused->object, "u", "10.0.0.1:5");
   resp::note_denial(server.redis.server, "auth", "HELLO", "no name", "10.0.0.2:6");
   const std::string log = server.redis.ask("ACL LOG");
@@ -537,13 +539,14 @@ TEST_CASE(
     return refused ? refused->error.message : "";
   };
   using wire::CommandCode;
-  CHECK(refusal("~* +dump", CommandCode::backup, 0) == "the user u has no right to run ACL|LIST");
+  CHECK(refusal("~* +dump", CommandCode::backup, 0) ==
+        "the user u has no permission to run ACL|LIST");
   CHECK(refusal("~* +acl|list", CommandCode::backup, 0) ==
-        "the user u has no right to run DUMP with all keys");
+        "the user u has no permission to run DUMP with all keys");
   CHECK(refusal("~* +dump +acl|list", CommandCode::backup, 0).empty());
   CHECK(refusal("~k +restore", CommandCode::restore, 0).empty());
   CHECK(refusal("~* +restore", CommandCode::restore, 255) ==
-        "the user u has no right to run ACL|SETUSER");
+        "the user u has no permission to run ACL|SETUSER");
   CHECK(refusal("~* +restore +acl|setuser", CommandCode::restore, 255).empty());
 }
 
