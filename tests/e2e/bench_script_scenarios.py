@@ -9,24 +9,15 @@ from harness import BIN, ROOT, check, check_equal, need_program, need_redis_py
 
 ARGUMENTS = {
     "backup": "2000 100 1",
-    "beyond_memory": "2000 256MiB 0.05",
-    "catch_up": "--writers 2 --commands 2000 --pairs 1",
     "cold_keys": "2000",
     "distant_queues": "--delays 1 --rates 0 --work 1 --jobs 40",
-    "idle": "--kvd {kvd} --rounds 1",
-    "key_churn": "--rounds 1 --keys 1000",
     "large_collections": "--kvd {kvd} --elements 2000 --rounds 1 --only SMEMBERS",
     "large_state": "--keys 20000 --kvd-flag=--checkpoint-age=200",
     "long_streams": "--entries 2000 --seconds 0.1",
     "migration": "2000",
     "pauses": "--events trim",
-    "rewrite": "--keys 2000",
     "scan": "--keys 2000 --pairs 1",
-    "slow_links": "--delays 1 --rates 100000 --megabytes 1",
-    "traces": "--kvd {kvd} --rounds 1 --commands 4000",
     "two_builds": "{kvd} {kvd} --workloads SET --commands 2000 --keys 1000 --pairs 1",
-    "two_writers": "--workloads SET --commands 2000 --keys 1000 --pairs 1",
-    "verify": "--keys 2000",
 }
 OTHERS = {"redis_tools", "small_memory"}  # a module, and the program of memory_scenarios
 
