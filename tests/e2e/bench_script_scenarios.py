@@ -1,4 +1,4 @@
-"""Each Python program in bench/ runs to its end with little data. No test judges a figure."""
+"""Each Python program in bench/scenarios runs to its end with little data. No test judges a figure."""
 
 import re
 import shlex
@@ -7,6 +7,7 @@ import sys
 
 from harness import BIN, ROOT, check, check_equal, need_program, need_redis_py
 
+FOLDER = ROOT / "bench" / "scenarios"
 ARGUMENTS = {
     "backup": "2000 100 1",
     "cold_keys": "2000",
@@ -33,8 +34,8 @@ def make_scenario(program):
         check_equal(done.returncode, 0, f"exit code after {done.stdout}{done.stderr}")
         check(re.search(r"\d.*\s*\Z", done.stdout), f"the last line has no figure: {done.stdout}")
 
-    scenario.__doc__ = f"bench/{program.name} prints its figures"
+    scenario.__doc__ = f"bench/scenarios/{program.name} prints its figures"
     return scenario
 
 
-globals().update({f"scenario_{path.stem}": make_scenario(path) for path in (ROOT / "bench").glob("*.py") if path.stem not in OTHERS})
+globals().update({f"scenario_{path.stem}": make_scenario(path) for path in FOLDER.glob("*.py") if path.stem not in OTHERS})

@@ -1,4 +1,4 @@
-"""Nodes with little memory, by short runs of bench/small_memory.py (needs a memory cgroup, so root), and memory that is freed."""
+"""Nodes with little memory, by short runs of bench/scenarios/small_memory.py (needs a memory cgroup, so root), and memory that is freed."""
 
 import contextlib
 import json
@@ -15,7 +15,7 @@ from tls_scenarios import redis_py
 
 def small_memory(lab, *args):
     done = subprocess.run(
-        [ROOT / "bench" / "small_memory.py", *args, "--kvd", BIN / "kvd", "--dir", lab.path],
+        [ROOT / "bench/scenarios" / "small_memory.py", *args, "--kvd", BIN / "kvd", "--dir", lab.path],
         capture_output=True, text=True, timeout=300,
     )  # fmt: skip
     if done.returncode == 3:

@@ -240,7 +240,7 @@ def scenario_resp_large_answers(lab):
         reading.join()
         check_equal(len(set(answers[0])), 200_000, "SMEMBERS")
         check_equal(len(set(answers[1])), 200_002, "KEYS")
-        # How long exactly is measured by bench/large_collections.py, not on a machine that runs tests side by side.
+        # How long exactly is measured by bench/scenarios/large_collections.py, not on a machine that runs tests side by side.
         check_in_time(slowest < 1, f"another client waited {slowest:.1f} s for a PING")
     still_well(node, node.process.pid)
     return f"another client waited {slowest * 1000:.0f} ms at most for {pings} PINGs"

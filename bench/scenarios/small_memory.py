@@ -27,7 +27,7 @@ import sys
 import tempfile
 import time
 
-ROOT = pathlib.Path(__file__).resolve().parent.parent
+ROOT = pathlib.Path(__file__).resolve().parents[2]
 MIB = 1 << 20
 POOL = random.Random(1).randbytes(MIB)  # bytes that do not compress; a value is a piece of it
 

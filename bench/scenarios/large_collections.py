@@ -162,7 +162,7 @@ def fill(client, elements):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    parser.add_argument("--kvd", default=os.path.join(os.path.dirname(__file__), "../build/bin/kvd"))
+    parser.add_argument("--kvd", default=os.path.join(os.path.dirname(__file__), "../../build/bin/kvd"))
     parser.add_argument("--redis", action="store_true", help="the same against Debian's redis-server")
     parser.add_argument("--memory", default="1GiB")
     parser.add_argument("--elements", type=int, default=1_000_000)
