@@ -115,4 +115,7 @@ def main(keys: str = "1000000", value_bytes: str = "100", runs: str = "7") -> No
 
 
 if __name__ == "__main__":
-    main(*sys.argv[1:])
+    if {"-h", "--help"} & set(sys.argv):
+        print(__doc__)
+    else:
+        main(*sys.argv[1:])

@@ -46,4 +46,7 @@ def main(keys: str = "4000000", memory: str = "64MiB") -> None:
 
 
 if __name__ == "__main__":
-    main(*sys.argv[1:])
+    if {"-h", "--help"} & set(sys.argv):
+        print(__doc__)
+    else:
+        main(*sys.argv[1:])

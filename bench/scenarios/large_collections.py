@@ -9,7 +9,7 @@ Before each command the same open loop runs for a while beside nothing: its p99 
 command is judged against it. The time that the hypervisor gave to others (steal) stands beside it, and the rounds in
 which it was little are shown once more, by themselves: what others waited for in the rest says nothing of the server.
 
-  bench/large_collections.py [--kvd build/bin/kvd | --redis] [--elements 1000000] [--rounds 20]
+  ./dev bench large-collections [--kvd build/bin/kvd | --redis] [--elements 1000000] [--rounds 20]
 """
 
 import argparse

@@ -67,4 +67,7 @@ def main(keys=1_000_000):
 
 
 if __name__ == "__main__":
-    main(*sys.argv[1:])
+    if {"-h", "--help"} & set(sys.argv):
+        print(__doc__)
+    else:
+        main(*sys.argv[1:])

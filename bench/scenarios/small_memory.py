@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Checks that a kvd stays within its memory limit, in a cgroup in which the kernel kills it otherwise.
 
-  bench/small_memory.py capped    data ten times as large as a memory cgroup, read-heavy, zipfian
-  bench/small_memory.py edge      a sensor workload in a cgroup of 64 MiB; does anything grow?
+  ./dev bench small-memory capped    data ten times as large as a memory cgroup, read-heavy, zipfian
+  ./dev bench small-memory edge      a sensor workload in a cgroup of 64 MiB; does anything grow?
 
 Starts one kvd on one core inside a memory cgroup of its own (version 1 or 2, as root) and asks from the other. The limit
 counts everything: the process, the page cache of its files, what the kernel keeps for it. Every answer is checked. Exit
