@@ -226,13 +226,6 @@ add_test(NAME command_docs COMMAND command_docs --check ${PROJECT_SOURCE_DIR}/do
 set_tests_properties(command_docs PROPERTIES LABELS unit)
 add_dependencies(unit_tests command_docs)
 
-starling_executable(compatibility_docs  # prints the table of every command in docs/internals/testing.md
-  SOURCES server/resp/compatibility_docs.cc
-  DEPS starling_resp)
-add_test(NAME compatibility_docs COMMAND compatibility_docs --check ${PROJECT_SOURCE_DIR}/docs/reference/compatibility.md)
-set_tests_properties(compatibility_docs PROPERTIES LABELS unit)
-add_dependencies(unit_tests compatibility_docs)
-
 starling_test(test_scripts LABEL unit
   SOURCES
     server/scripts/interpreter_test.cc
@@ -298,6 +291,9 @@ add_test(NAME metrics_table COMMAND ${PROJECT_SOURCE_DIR}/tools/metrics_table.py
 add_test(NAME metrics_table_self_test COMMAND ${PROJECT_SOURCE_DIR}/tools/metrics_table.py --self-test)
 set_tests_properties(simulation_tables simulation_tables_self_test metrics_table metrics_table_self_test PROPERTIES LABELS tools)
 starling_test_target(simulation_tables simulation_tables_self_test metrics_table metrics_table_self_test)
+add_test(NAME usage_tables COMMAND ${PROJECT_SOURCE_DIR}/tools/usage_tables.py $<TARGET_FILE:kvctl> --check)
+set_tests_properties(usage_tables PROPERTIES LABELS tools)
+starling_test_target(usage_tables NEEDS kvctl)
 
 # The scenarios of tests/e2e, which run real processes.
 foreach(shim fault_shim stall_shim)
@@ -367,6 +363,6 @@ starling_test_target(${differential_tests} NEEDS command_table_json kvd kvctl)
 
 # `./dev test` runs these, the unit tests and the simulator. They need no clients of other languages, no browser and no proxy.
 set(core_tests e2e_cluster e2e_faults e2e_redis)
-set_property(TEST ${core_tests} resp_in_turns command_docs compatibility_docs simulation_tables metrics_table APPEND PROPERTY LABELS core)
+set_property(TEST ${core_tests} resp_in_turns command_docs usage_tables simulation_tables metrics_table APPEND PROPERTY LABELS core)
 set_tests_properties(e2e_cluster e2e_redis e2e_redis_clients PROPERTIES COST 1000)  # the longest start first
 starling_test_target(core_tests NEEDS ${core_tests} unit_tests sim)

@@ -24,8 +24,8 @@ def headings_with_rows(rows: str) -> set[str]:
 
 def differences(page: str, rows: str) -> list[str]:
     lines, headings = lines_of(page), headings_with_rows(rows)
-    return ([f"docs/{PAGE.name}: no row of tests/{ROWS.name} tests '{line}'" for line in sorted(lines - headings)]
-            + [f"tests/{ROWS.name}: docs/{PAGE.name} has no line '{heading}'" for heading in sorted(headings - lines)])
+    return ([f"{PAGE.relative_to(ROOT)}: no row of tests/{ROWS.name} tests '{line}'" for line in sorted(lines - headings)]
+            + [f"tests/{ROWS.name}: {PAGE.relative_to(ROOT)} has no line '{heading}'" for heading in sorted(headings - lines)])
 
 
 def self_test() -> int:

@@ -53,7 +53,7 @@ def main() -> int:
     if sys.argv[1:] != ["--check"]:
         PAGE.write_text(written)
     elif written != page:
-        print(f"docs/{PAGE.name} is not up to date: run tools/metrics_table.py")
+        print(f"{PAGE.relative_to(ROOT)} is not up to date: run tools/metrics_table.py")
         return 1
     return 0
 

@@ -94,7 +94,7 @@ def main() -> int:
     wrong = not_hunted(source, "".join(text_of(ROOT / folder) for folder in SHIPPED))
     written = with_tables(page, source)
     if sys.argv[1:] == ["--check"]:
-        wrong += [f"docs/{PAGE.name} is not up to date: run tools/simulation_tables.py"] if written != page else []
+        wrong += [f"{PAGE.relative_to(ROOT)} is not up to date: run tools/simulation_tables.py"] if written != page else []
     else:
         PAGE.write_text(written)
     print("\n".join(wrong), end="\n" if wrong else "")

@@ -43,7 +43,8 @@ _PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs/reference/commands.m
 
 def missing_in_page(connection):
     """Commands that only Redis has or only docs/reference/commands.md names, one line each."""
-    told = set(re.findall(r"^\| `([A-Z][^`]*)` \| (?:works|differs|refused) \|", _PAGE.read_text(), re.MULTILINE))
+    told = set(re.findall(r"^\| `([A-Z][^`]*)`.* \| (?:works|differs|refused)\b", _PAGE.read_text(), re.MULTILINE))
+    told |= {name.split()[0] for name in told}
     there = {name.decode().upper().replace("|", " ") for name in connection.ask(b"COMMAND", b"LIST")}
     return ([f"{name}: docs/reference/commands.md says nothing of it" for name in sorted(there - told)]
             + [f"{name}: docs/reference/commands.md has it, Redis does not" for name in sorted(told - there)])

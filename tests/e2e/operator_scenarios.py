@@ -1,4 +1,4 @@
-"""docs/operate/sizing.md, docs/operate/upgrade.md and docs/reference/messages.md: their commands work, and their figures and messages are those of today."""
+"""Sizing, upgrade and troubleshooting in the manual: their commands work, and their figures and messages are those of today."""
 
 import contextlib
 import re
@@ -11,7 +11,8 @@ from harness import BIN, PATIENCE, ROOT, check, check_contains, check_equal, cou
 from expiry_scenarios import HOUR, clock_off
 from tutorial_scenarios import Shell, commands_and_outputs
 
-SIZING, UPGRADE, TROUBLES = (ROOT / "docs" / f"{name}.md" for name in ("sizing", "upgrade", "troubleshooting"))
+SIZING, UPGRADE, TROUBLES = (ROOT / f"docs/operate/{name}.md" for name in ("sizing", "upgrade", "troubleshoot"))
+MESSAGES = ROOT / "docs/reference/messages.md"
 
 
 def size(text):
@@ -145,7 +146,7 @@ def scenario_database_255(lab):
 
 def first_column(text):
     """Whether a message stands in the first column of a table."""
-    return any(text in line.split("|")[1] for line in TROUBLES.read_text().splitlines() if line.startswith("|"))
+    return any(text in line.split("|")[1] for line in MESSAGES.read_text().splitlines() if line.startswith("|"))
 
 
 def scenario_troubles_at_the_start(lab):
@@ -189,7 +190,7 @@ def scenario_troubles_at_the_start(lab):
 
 
 def scenario_mends(lab):
-    """every kvctl command of the three pages does what it is there for, from a member that is away to one that was forgotten"""
+    """every kvctl command of the four pages does what it is there for, from a member that is away to one that was forgotten"""
     a, b, c = lab.cluster("a", "b", "c")
     a.ok("set", "KEY", "old")
     a.ok("set", "KEY", "new")
@@ -218,7 +219,7 @@ def scenario_mends(lab):
     }
     # Run by other scenarios, because they need another situation.
     elsewhere = {"backup", "restore", "import", "cert", "repair", "salvage", "top", "redis", "-n", "--user", "--tls-ca", "--timeout"}
-    pages = "\n".join(page.read_text() for page in (SIZING, UPGRADE, TROUBLES))
+    pages = "\n".join(page.read_text() for page in (SIZING, UPGRADE, TROUBLES, MESSAGES))
     shown = {re.sub(r"\s+", " ", found) for found in re.findall(r"`kvctl ([^`]+)`", pages)}
     unknown = {command for command in shown if command not in expected and command.split()[0] not in elsewhere}
     unknown -= {"forget", "forget --force"}

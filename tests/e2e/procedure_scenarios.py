@@ -1,4 +1,4 @@
-"""The procedures of docs/operate/membership.md for members, damage and conflicts, run by their literal commands."""
+"""The procedures of docs/operate/membership.md and repair.md, run by their literal commands."""
 
 import json
 import re
@@ -7,12 +7,9 @@ import shutil
 import manual
 from backup_scenarios import ask_all, redis
 from harness import check, check_contains, check_equal, count_up, cut_off, eventually, free_address
+from manual import section
 from recovery_scenarios import ask, empty_and_join
 from resp_client import is_error
-
-
-def section(heading):
-    return manual.section("operations.md", heading)
 
 
 def numbered_steps(heading):
@@ -48,7 +45,7 @@ def scenario_forgotten_member_returns(lab):
     a, b, c = lab.cluster("a", "b", "c")
     with cut_off(c):
         ask(c, "INCRBY n 5")
-        forget = manual.commands(section("Members that are away").split("will not return**")[1])[0]
+        forget = manual.commands(section("Unreachable members").split("will not return**")[1])[0]
         run_once_possible(a, forget, {"NAME": "c"})
     eventually(lambda: not c.is_ready(), "c is refused")
     (salvage,) = numbered_steps("A forgotten member that returns")
@@ -62,7 +59,7 @@ def scenario_verify_and_repair(lab):
     a, b = lab.cluster("a", "b")
     ask(a, "INCR n")
     a.wait_converged()
-    *_, verify, repair = manual.commands(section("New, wiped and damaged nodes"))
+    *_, verify, repair = manual.commands(section("Corrupt data"))
     run_once_possible(a, repair, {"NODE": b.doors["client"]})
     eventually(lambda: b.metrics()["starling_state_syncs_total"] and b.is_ready(), "b has copied the state")
     run_once_possible(a, verify)

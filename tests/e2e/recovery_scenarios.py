@@ -1,4 +1,4 @@
-"""The procedures of docs/operate/disaster-recovery.md: differences from a backup, --replace, and a cluster that is rebuilt."""
+"""The procedures of docs/operate: differences from a backup, --replace, and a cluster that is rebuilt."""
 
 import json
 import shutil
@@ -38,7 +38,7 @@ def scenario_first_example(lab):
     ask(a, "SADD cart:17 a b", "SADD cart:99 a b c", "MSET " + " ".join(f"cart:x{i} v" for i in range(4120)),
         "SCRIPT LOAD return(1)", "ACL SETUSER ann on")
     names = {BACKUPS: lab.path / "backups"}
-    (backup, _), *restores = manual.transcript(manual.section("backup.md", "Backup and restore"))
+    (backup, _), *restores = manual.transcript(manual.section("Back up and restore"))
     check_contains(manual.run(a, backup, names), "4122 keys", backup)
     names["2026-12-21T03-00-00Z.backup"] = next(names[BACKUPS].glob("*.backup")).name
     ask(a, "DEL cart:17 cart:99")
@@ -56,7 +56,7 @@ def check_rebuild(lab, a, b, *options):
     ask(b, "SET plan newer", "SET later v")
     b.stop()
     empty_and_join(a)
-    manual.replay(a, manual.section("backup.md", "Rebuild a lost cluster"), names)
+    manual.replay(a, manual.section("Rebuild a lost cluster"), names)
     a.kill()
     a.start()
     b.join = []
@@ -65,7 +65,7 @@ def check_rebuild(lab, a, b, *options):
     eventually(lambda: "kvctl backup old.backup" in " ".join(a.status()["reasons"]), "the status has the remedy")
     reads = "GET balance", "LRANGE jobs 0 -1", "GET plan", "GET later"
     check_equal(ask(a, *reads), [b"100", [b"j1", b"j2"], b"old", None], "the new cluster")
-    manual.replay(a, manual.section("backup.md", "A node of the old cluster returns"), names)
+    manual.replay(a, manual.section("A node of the old cluster returns"), names)
     empty_and_join(b, a).wait_converged()
     check_equal(ask(b, *reads), [b"100", [b"j1", b"j2"], b"newer", b"v"], "the data with the saved writes")
 
@@ -146,7 +146,7 @@ def scenario_keys_that_differ(lab):
     file = backup_into(a, lab.path / "backups")
     ask(a, "FLUSHALL", "RPUSH orders new", "INCR balance", "ACL SETUSER ann on >secret ~* +restore")
     check_contains(a.fails(7, "--user", "ann", "restore", file, "--replace", env={"KVCTL_PASSWORD": "secret"}), "DEL", "without +del")
-    manual.replay(a, manual.section("backup.md", "Keys that differ"), {BACKUPS: file.parent})
+    manual.replay(a, manual.section("Keys that differ"), {BACKUPS: file.parent})
     check_equal(ask(a, "LLEN orders", "GET balance"), [2000, b"1"], "the data")
 
 

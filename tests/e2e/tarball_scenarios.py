@@ -59,7 +59,7 @@ def scenario_tarball(lab):
     def inside(script, user="root"):
         return output_of("chroot", f"--userspec={user}", root, "/bin/sh", "-ec", f"export PATH=/usr/local/bin:/bin\n{script}")
 
-    commands = re.search(r"### From the tarball.*?```sh\n(.*?)```", (ROOT / "docs/operate/install.md").read_text(), re.DOTALL)[1]
+    commands = re.search(r"## From the tarball.*?```sh\n(.*?)```", (ROOT / "docs/operate/install.md").read_text(), re.DOTALL)[1]
     before = owners_and_modes(root.rglob("*"))
     inside(commands)
     unit = dict(re.findall(r"^(\w+)=(.*)", (root / "usr/local/lib/systemd/system/kvd.service").read_text(), re.MULTILINE))

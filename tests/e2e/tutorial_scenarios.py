@@ -1,4 +1,4 @@
-"""docs/tutorial and README.md: every command prints the output that stands there, and the tutorial's code is that of the examples."""
+"""docs/guide: every command prints the output that stands there, and the tutorial's code is that of the examples."""
 
 import os
 import re
@@ -9,8 +9,9 @@ import textwrap
 from harness import BIN, PIPE_PATIENCE, ROOT, TooLate, check, check_contains, check_equal, need_program, need_redis_py
 from semantics_scenarios import converge
 
-README = ROOT / "README.md"
+QUICKSTART = ROOT / "docs/guide/quickstart.md"
 TUTORIAL = ROOT / "docs/guide/tutorial.md"
+PATTERNS = ROOT / "docs/guide/patterns.md"
 EXAMPLES = ROOT / "examples"
 DOORS = {"client": "127.0.0.1:7001", "peer": "127.0.0.1:7002", "resp": "127.0.0.1:6380", "http": "127.0.0.1:7080"}
 
@@ -116,13 +117,13 @@ def play(lab, starts, typed):
     return count
 
 
-def scenario_the_readme_is_true(lab):
-    """every command in README.md prints the output that stands there"""
+def scenario_the_quickstart_is_true(lab):
+    """every command in the quickstart prints the output that stands there"""
     need_program("redis-cli", "redis-tools")
-    typed = list(commands_and_outputs(README))
+    typed = list(commands_and_outputs(QUICKSTART))
     starts = [command for command, _ in typed if starts_a_node(command)]
     count = play(lab, starts, [(command, shown) for command, shown in typed if not starts_a_node(command)])
-    check(count > 5, f"only {count} commands in {README}")
+    check(count > 5, f"only {count} commands in {QUICKSTART}")
     return f"{count} commands"
 
 
@@ -131,12 +132,12 @@ def scenario_the_tutorial_is_true(lab):
     need_redis_py()
     need_program("redis-cli", "redis-tools")
     starts = [line for block in blocks(TUTORIAL, "bash") for line in block.splitlines() if starts_a_node(line)]
-    count = play(lab, starts, commands_and_outputs(TUTORIAL))
+    count = play(lab, starts, [*commands_and_outputs(TUTORIAL), *commands_and_outputs(PATTERNS)])
     sources = {path.name: path.read_text() for path in EXAMPLES.glob("*.py")}
-    for block in blocks(TUTORIAL, "python") + blocks(TUTORIAL, "lua"):
+    for block in blocks(TUTORIAL, "python") + blocks(PATTERNS, "python") + blocks(PATTERNS, "lua"):
         as_in_a_class = [textwrap.indent(block, " " * depth) for depth in (0, 4, 8)]
         found = any(text in source for text in as_in_a_class for source in sources.values())
         check(found, f"code of the tutorial that is in no example:\n{block}")
     for name in sources:
-        check_contains(TUTORIAL.read_text(), name, "the tutorial")
+        check_contains(TUTORIAL.read_text() + PATTERNS.read_text(), name, "the tutorial")
     return f"{count} commands"

@@ -6,9 +6,12 @@ import shlex
 from harness import ROOT, check, check_contains, check_equal, run_kvctl
 
 
-def section(page, heading):
-    """The text up to the next heading."""
-    return re.search(rf"^#+ {re.escape(heading)}\n(.*?)(?=^#|\Z)", (ROOT / "docs" / page).read_text(), re.DOTALL | re.MULTILINE)[1]
+def section(heading):
+    """The text under a heading of docs/operate, up to the next heading."""
+    pages = "".join(page.read_text() for page in (ROOT / "docs/operate").glob("*.md"))
+    found = re.findall(rf"^#+ {re.escape(heading)}\n(.*?)(?=^#|\Z)", pages, re.DOTALL | re.MULTILINE)
+    check_equal(len(found), 1, f"sections named '{heading}'")
+    return found[0]
 
 
 def commands(text):
