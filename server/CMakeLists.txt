@@ -387,7 +387,7 @@ starling_library(starling_node
     traces/node_traces.cc
     traces/otlp.cc
     traces/tracer.cc
-  DEPS starling_config starling_replica starling_resp starling_turns starling_rocksdb starling_tls starling_wire lib::asio lib::fmt lib::spdlog lib::microhttpd)
+  DEPS starling_config starling_replica starling_resp starling_turns starling_rocksdb starling_tls starling_wire lib::asio lib::curl lib::fmt lib::spdlog lib::microhttpd)
 # The page for people becomes a part of the program.
 set(overview_page ${PROJECT_BINARY_DIR}/generated/server/http/overview_page.h)
 file(READ http/overview.html STARLING_OVERVIEW)

@@ -39,7 +39,7 @@ SHELL = {
     "node": ["security", "traces", "http", "net", "runtime", "telemetry", "config", "resp"],
     "offline": ["security", "config", "resp"],
     "security": ["net", "runtime", "telemetry", "config", "resp"],
-    "traces": ["net", "runtime", "telemetry", "config", "resp"],
+    "traces": ["runtime", "telemetry", "config", "resp"],
     "http": ["net", "runtime", "telemetry", "config"],
     "net": ["runtime", "telemetry", "config", "resp"],
     "runtime": ["telemetry", "resp"],
@@ -101,7 +101,7 @@ ROCKSDB_STORE_USERS = ["storage/rocksdb/", "server/node/", "server/offline/", "b
 COMMANDS_USERS = ["server/resp/commands/", "server/resp/table/registry", "tests/"]
 
 # Libraries with one home: (what it is, what its includes look like, who may include it).
-ASIO_HOMES = ["server/net/", "server/http/", "server/traces/", "server/node/", "client/", "bench/",
+ASIO_HOMES = ["server/net/", "server/http/", "server/node/", "client/", "bench/",
               "tests/server/", "tests/client/", "tests/e2e/"]
 HOMES = [
     ("RocksDB", r"rocksdb/", ["storage/rocksdb/", "tests/storage/"]),
@@ -113,6 +113,7 @@ HOMES = [
     ("LZ4", r"lz4\.h$", ["server/replica/base/lz4_block"]),
     ("libmicrohttpd", r"microhttpd\.h$", ["server/http/", "server/net/"]),
     ("OpenSSL", r"openssl/", ["wire/tls/", "wire/text/base64.cc", "server/scripts/sha1.cc", "tests/wire/tls/"]),
+    ("libcurl", r"curl/", ["server/traces/"]),
     ("GnuTLS", r"gnutls/", ["server/http/"]),
     ("Lua", r"lua5\.1/|lua.*\.h(pp)?$|lauxlib\.h$", ["server/scripts/", "tests/server/scripts/"]),
     ("the internals of Lua", r"l(do|gc|state|string|table)\.h$", ["server/scripts/lua/"]),

@@ -1,11 +1,14 @@
-// Sends data to an HTTP server of somebody else, such as a collector of traces.
+// Sends data to a foreign HTTP server, such as a collector of traces.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <expected>
 #include <memory>
 #include <string>
 #include <string_view>
+
+#include <curl/curl.h>
 
 #include "server/config/url.h"
 
@@ -13,30 +16,27 @@ namespace starling::http {
 
 struct PostAnswer {
   unsigned status = 0;                  // 200
-  std::string body;                     // empty if the server did not say how long it is
-  std::chrono::seconds retry_after{0};  // as the server wishes; 0: it said nothing
+  std::string body;                     // its first 64 KiB at most
+  std::chrono::seconds retry_after{0};  // 0 without that header
 };
 
-// A client of HTTP/1.1 that keeps its connection open between two requests. With https the server
-// must have a certificate for its name, of a CA that the system trusts; $SSL_CERT_FILE
-// names other ones.
+// Keeps its connection open between two requests, and uses no proxy. With https the server needs a
+// certificate for its name, of a CA that the system, $SSL_CERT_FILE or $SSL_CERT_DIR has.
 // Runs on: one thread, which may block; `cancel` on any.
 class HttpPost {
  public:
-  HttpPost(Url url, std::string content_type);
-  ~HttpPost();
-  HttpPost(const HttpPost&) = delete;
-  HttpPost& operator=(const HttpPost&) = delete;
+  HttpPost(const Url& url, const std::string& content_type);
 
   // The error is the second half of a sentence about the server: "does not answer in time".
   [[nodiscard]] std::expected<PostAnswer, std::string> send(std::string_view body,
                                                             std::chrono::milliseconds timeout);
-  // Ends a running `send` and all later ones at once.
-  void cancel();
+  // Ends a running `send` within a second, and all later ones at once.
+  void cancel() { cancelled_ = true; }
 
  private:
-  struct Impl;
-  std::unique_ptr<Impl> impl_;
+  std::atomic<bool> cancelled_ = false;
+  std::unique_ptr<curl_slist, decltype(&curl_slist_free_all)> headers_;
+  std::unique_ptr<CURL, decltype(&curl_easy_cleanup)> curl_;
 };
 
 }  // namespace starling::http

@@ -161,7 +161,7 @@ def scenario_collector_with_tls(lab):
         b = lab.node("b", "--traces", collector.url)
         b.ok("set", "k", "v")
         eventually(lambda: "takes no traces" in b.log(), "a line in the log")
-        check_contains(b.log(), "authority", "the reason")
+        check_contains(b.log(), "unknown CA", "the reason")
 
 
 def scenario_slow_collector(lab):
