@@ -15,11 +15,22 @@ constexpr std::chrono::seconds silent{2};  // a core that is silent for longer i
 
 double seconds_of(std::uint64_t microseconds) { return static_cast<double>(microseconds) / 1e6; }
 
+void write_problems(JsonWriter& json, const replica::View& view) {
+  json.key("problems").begin_array();
+  for (const replica::Problem& problem : view.problems()) {
+    json.begin_object();
+    json.key("code").value(code_name(problem.code));
+    json.key("text").value(problem.text);
+    json.end_object();
+  }
+  json.end_array();
+}
+
 std::vector<std::string> reasons_not_ready(const Answer& answer) {
   if (!answer.snapshot) {
     return {"starting: recovering what the data directory holds"};
   }
-  std::vector<std::string> reasons = answer.snapshot->view.not_ready_reasons;
+  std::vector<std::string> reasons = answer.snapshot->view.not_ready_reasons();
   if (answer.age > silent) {
     reasons.emplace_back("the core does not answer");
   }
@@ -342,7 +353,7 @@ Page health(const Facts& facts) {
   const NodeStatus* snapshot = facts.answer.snapshot.get();
   std::vector<std::string> reasons = reasons_not_ready(facts.answer);
   if (snapshot != nullptr) {
-    const auto& degraded = snapshot->view.degraded_reasons;
+    const auto degraded = snapshot->view.degraded_reasons();
     reasons.insert(reasons.end(), degraded.begin(), degraded.end());
   }
   const bool draining = snapshot != nullptr && snapshot->stopping;
@@ -361,6 +372,7 @@ Page health(const Facts& facts) {
     json.key("name").value(snapshot->name);
     json.key("cluster").value(snapshot->cluster);
     json.key("node").value(std::to_string(snapshot->view.node));
+    write_problems(json, snapshot->view);
     write_load(json, facts);
     write_peers(json, snapshot->view);
   }

@@ -21,6 +21,7 @@
 #include "server/replica/effects.h"
 #include "server/replica/memtable/backfills.h"
 #include "server/replica/objects/transaction.h"
+#include "server/replica/problem.h"
 #include "server/replica/replication/channels.h"
 #include "server/replica/replication/peer_view.h"
 #include "server/replica/state_machine/blocked_keys.h"
@@ -38,8 +39,8 @@ namespace starling::replica {
 struct View {
   bool ready = false;
   bool serves_reads = false;  // also with a disk that takes no writes
-  std::vector<std::string> not_ready_reasons;
-  std::vector<std::string> degraded_reasons;
+  std::vector<Problem> not_ready;
+  std::vector<Problem> degraded;
   bool has_damaged_data = false;
   std::uint64_t node = 0;
   Origin origin;
@@ -84,6 +85,11 @@ struct View {
   Channels::Counts messages;      // published between nodes
   std::uint64_t state_syncs = 0;  // completed by this process
   std::uint64_t state_bytes_sent = 0;
+
+  // Both lists of problems, and the texts of each.
+  [[nodiscard]] std::vector<Problem> problems() const;
+  [[nodiscard]] std::vector<std::string> not_ready_reasons() const;
+  [[nodiscard]] std::vector<std::string> degraded_reasons() const;
 };
 
 class RedisCommands;

@@ -56,7 +56,7 @@ std::string not_joined(const Replicator& replicator) {
 
 // Describes clocks that differ by more than the delay of a heartbeat explains. If all peers agree
 // with each other, the clock of this node is the wrong one.
-std::vector<std::string> wrong_clocks(const std::vector<PeerView>& peers) {
+std::vector<Problem> wrong_clocks(const std::vector<PeerView>& peers) {
   constexpr std::int64_t much_ms = 2000;
   std::vector<std::pair<std::string, std::int64_t>> skews;
   for (const PeerView& peer : peers) {
@@ -72,14 +72,16 @@ std::vector<std::string> wrong_clocks(const std::vector<PeerView>& peers) {
       std::ranges::minmax_element(skews, {}, &std::pair<std::string, std::int64_t>::second);
   if (skews.size() > 1 && std::abs(least->second) > much_ms &&
       most->second - least->second <= much_ms) {
-    return {"the clock of this node is " + shown(-least->second) +
-            "those of all other members: set it right (NTP)"};
+    return {{Problem::Code::clock_skew, "the clock of this node is " + shown(-least->second) +
+                                            "those of all other members: set it right (NTP)"}};
   }
-  std::vector<std::string> found;
+  std::vector<Problem> found;
   for (const auto& [name, skew_ms] : skews) {
     if (std::abs(skew_ms) > much_ms) {
-      found.push_back("the clock of " + name + " is " + shown(skew_ms) +
-                      "this node's: set the wrong one right (NTP)");
+      found.push_back({Problem::Code::clock_skew,
+                       "the clock of " + name + " is " + shown(skew_ms) +
+                           "this node's: set the wrong one right (NTP)",
+                       name});
     }
   }
   return found;
@@ -102,12 +104,10 @@ std::string version_text(const VersionVector& v) {
 
 void write_readiness(JsonWriter& json, const View& view, const DigestRound* round) {
   json.key("ready").value(view.ready);
-  json.key("ready_for_writes").value(view.ready && view.not_ready_reasons.empty());  // as /readyz
+  json.key("ready_for_writes").value(view.ready && view.not_ready.empty());  // as /readyz
   json.key("reasons").begin_array();
-  for (const auto* reasons : {&view.not_ready_reasons, &view.degraded_reasons}) {
-    for (const std::string& reason : *reasons) {
-      json.value(reason);
-    }
+  for (const Problem& problem : view.problems()) {
+    json.value(problem.text);
   }
   if (round != nullptr && !round->failure.empty()) {
     json.value(round->failure);
@@ -174,7 +174,22 @@ bool write_comparison(JsonWriter& json, const wire::DigestReply* own,
   return agrees;
 }
 
+std::vector<std::string> texts_of(const std::vector<Problem>& problems) {
+  std::vector<std::string> texts(problems.size());
+  std::ranges::transform(problems, texts.begin(), &Problem::text);
+  return texts;
+}
+
 }  // namespace
+
+std::vector<Problem> View::problems() const {
+  std::vector<Problem> all = not_ready;
+  all.insert(all.end(), degraded.begin(), degraded.end());
+  return all;
+}
+
+std::vector<std::string> View::not_ready_reasons() const { return texts_of(not_ready); }
+std::vector<std::string> View::degraded_reasons() const { return texts_of(degraded); }
 
 std::vector<std::string> Replica::Impl::client_addresses() const {
   std::vector<std::string> addresses{config_.client_address};
@@ -195,18 +210,21 @@ View Replica::Impl::view(Now now) const {
   note_state_transfer(view);
   note_storage(view);
   for (const std::string& conflict : replicator_.conflicts(now)) {
-    view.degraded_reasons.push_back(conflict);
+    view.degraded.push_back({Problem::Code::member_refused, conflict, conflict});
   }
-  for (std::string& stall : replicator_.stalls()) {
-    view.degraded_reasons.push_back(std::move(stall));
+  for (const std::string& stall : replicator_.stalls()) {
+    view.degraded.push_back({Problem::Code::replication_stalled, stall, stall});
   }
   if (checkpoints_.quarantined() > 0) {
-    view.degraded_reasons.push_back(std::to_string(checkpoints_.quarantined()) +
-                                    " stored cells did not decode and were left alone");
+    view.degraded.push_back({Problem::Code::corrupt,
+                             std::to_string(checkpoints_.quarantined()) +
+                                 " stored cells did not decode and were left alone",
+                             "cells"});
   }
   note_peers(view);
-  view.degraded_reasons.insert(view.degraded_reasons.end(), config_.certificate_warnings.begin(),
-                               config_.certificate_warnings.end());
+  for (const std::string& warning : config_.certificate_warnings) {
+    view.degraded.push_back({Problem::Code::certificate, warning, warning});
+  }
   note_stalls(view);
   return view;
 }
@@ -266,17 +284,18 @@ View Replica::Impl::figures(Now now) const {
 void Replica::Impl::note_membership(View& view) const {
   const std::string& refused = replicator_.refused_for_good();
   if (!refused.empty()) {
-    view.not_ready_reasons.push_back(refused);
+    view.not_ready.push_back({Problem::Code::expelled, refused});
   }
   if (readiness_.stopping()) {
-    view.not_ready_reasons.emplace_back("shutting down");
+    view.not_ready.push_back({Problem::Code::stopping, "shutting down"});
   }
   if (!readiness_.joined()) {
-    view.not_ready_reasons.push_back(
-        replicator_.join_goal() ? "catching up with the member it joined"
-        : config_.join.empty()  ? "its first start had --join, and it has not joined yet: start it "
+    view.not_ready.push_back(
+        {Problem::Code::joining,
+         replicator_.join_goal() ? "catching up with the member it joined"
+         : config_.join.empty() ? "its first start had --join, and it has not joined yet: start it "
                                   "with --join, or empty the directory to begin a new cluster"
-                                : not_joined(replicator_));
+                                : not_joined(replicator_)});
   }
 }
 
@@ -285,42 +304,50 @@ void Replica::Impl::note_state_transfer(View& view) const {
     const std::string& name = view.state_sync->name;
     const std::string percent = std::to_string(view.state_sync->permille / 10);
     if (transfer_.replaces()) {
-      view.not_ready_reasons.push_back("the damaged state is replaced by that of " + name + ", " +
-                                       percent + " % copied");
+      view.not_ready.push_back(
+          {Problem::Code::state_transfer,
+           "the damaged state is replaced by that of " + name + ", " + percent + " % copied",
+           name});
     } else {
-      (readiness_.joined() ? view.degraded_reasons : view.not_ready_reasons)
-          .push_back("no log reaches back to what this node lacks: it takes over the state of " +
-                     name + ", " + percent + (transfer_.copies() ? " % copied" : " % compared"));
+      (readiness_.joined() ? view.degraded : view.not_ready)
+          .push_back({Problem::Code::state_transfer,
+                      "no log reaches back to what this node lacks: it takes over the state of " +
+                          name + ", " + percent +
+                          (transfer_.copies() ? " % copied" : " % compared"),
+                      name});
     }
   }
   const std::string& failure = transfer_.failure();
   if (!view.has_damaged_data && !failure.empty() &&
       (view.state_sync || !replicator_.state_sources().empty())) {
-    (readiness_.joined() ? view.degraded_reasons : view.not_ready_reasons)
-        .push_back("the last attempt failed to take over the state of " + failure);
+    (readiness_.joined() ? view.degraded : view.not_ready)
+        .push_back({Problem::Code::state_transfer_failed,
+                    "the last attempt failed to take over the state of " + failure});
   }
   if (view.has_damaged_data) {
     const std::string next = view.state_sync ? ""
                              : failure.empty()
                                  ? "; the state of another member replaces it once one is connected"
                                  : "; it could not be replaced yet by the state of " + failure;
-    view.not_ready_reasons.push_back(damage_.text() + next);
+    view.not_ready.push_back({Problem::Code::corrupt, damage_.text() + next});
   }
 }
 
 void Replica::Impl::note_storage(View& view) const {
   if (!checkpoints_.failure().empty()) {
-    view.not_ready_reasons.push_back("the last checkpoint failed: " + checkpoints_.failure());
+    view.not_ready.push_back({Problem::Code::checkpoint_failed,
+                              "the last checkpoint failed: " + checkpoints_.failure()});
   }
   const std::string writes_wait =
       "writes wait for a checkpoint: memory is full of what is not on disk yet (--memory)";
   if (checkpoints_.started_full()) {
-    view.not_ready_reasons.push_back(writes_wait);
+    view.not_ready.push_back({Problem::Code::memory_full, writes_wait});
   } else if (group_->full()) {
-    view.degraded_reasons.push_back(writes_wait);
+    view.degraded.push_back({Problem::Code::memory_full, writes_wait});
   }
   if (!store_.has_room_to_grow(0)) {
-    view.not_ready_reasons.emplace_back("the disk is nearly full: writes are refused");
+    view.not_ready.push_back(
+        {Problem::Code::disk_full, "the disk is nearly full: writes are refused"});
   }
 }
 
@@ -329,18 +356,21 @@ void Replica::Impl::note_peers(View& view) const {
   const bool is_refused = !replicator_.refused_for_good().empty();
   for (const PeerView& peer : view.peers) {
     if (peer.cut) {
-      view.degraded_reasons.push_back("the link to " + peer.name + " is cut on purpose");
+      view.degraded.push_back({Problem::Code::member_unreachable,
+                               "the link to " + peer.name + " is cut on purpose",
+                               "link to " + peer.name});
     } else if (!peer.connected && !is_refused) {
-      view.degraded_reasons.push_back(cost_of(peer, advice_about(peer, view.peers)));
+      view.degraded.push_back({Problem::Code::member_unreachable,
+                               cost_of(peer, advice_about(peer, view.peers)), peer.name});
     }
   }
   // A node whose first start had no --join serves at once, also if a later start has it.
   if (readiness_.joined() && replicator_.members().all().size() == 1 && !config_.join.empty()) {
-    view.degraded_reasons.push_back(not_joined(replicator_) +
-                                    "; this node serves only its own data");
+    view.degraded.push_back(
+        {Problem::Code::joining, not_joined(replicator_) + "; this node serves only its own data"});
   }
-  for (std::string& clock : wrong_clocks(view.peers)) {
-    view.degraded_reasons.push_back(std::move(clock));
+  for (Problem& clock : wrong_clocks(view.peers)) {
+    view.degraded.push_back(std::move(clock));
   }
 }
 
@@ -355,13 +385,16 @@ void Replica::Impl::note_stalls(View& view) const {
           : "check the disk, the memory and the log of this node";
   for (const PeerView& peer : view.peers) {
     if (peer.stall.inbound_ms >= reported_ms && !view.state_sync) {
-      view.degraded_reasons.push_back(
-          stalled("replication from " + peer.name, peer.stall.inbound_ms) + cause);
+      view.degraded.push_back(
+          {Problem::Code::replication_stalled,
+           stalled("replication from " + peer.name, peer.stall.inbound_ms) + cause,
+           "from " + peer.name});
     }
     if (peer.stall.outbound_ms >= reported_ms && peer.ready) {
-      view.degraded_reasons.push_back(
-          stalled("replication to " + peer.name, peer.stall.outbound_ms) +
-          "run `kvctl doctor` at that member");
+      view.degraded.push_back({Problem::Code::replication_stalled,
+                               stalled("replication to " + peer.name, peer.stall.outbound_ms) +
+                                   "run `kvctl doctor` at that member",
+                               "to " + peer.name});
     }
   }
 }

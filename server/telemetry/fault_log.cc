@@ -1,45 +1,38 @@
 #include "server/telemetry/fault_log.h"
 
 #include <algorithm>
-#include <string_view>
 
 #include "wire/text/json_writer.h"
 
 namespace starling {
 namespace {
 
-// "b is away: 3 KiB of log wait for it" gives "b is away". "the clock of b is 5 s ahead of this
-// node's" gives "the clock of b", because the seconds may change.
-std::string_view first_clause(std::string_view text) {
-  if (is_about_clock(text)) {
-    return text.substr(0, text.find(" is "));
-  }
-  return text.substr(
-      0, std::min({text.find(": "), text.find(", "), text.find("; "), text.find(" (")}));
+bool is_same(const replica::Problem& a, const replica::Problem& b) {
+  return a.code == b.code && a.subject == b.subject;
 }
 
 }  // namespace
 
-bool is_about_clock(std::string_view text) { return text.starts_with("the clock of "); }
-
-FaultLog::Changes FaultLog::note(const std::vector<std::string>& reasons, std::int64_t unix_ms) {
+FaultLog::Changes FaultLog::note(const std::vector<replica::Problem>& problems,
+                                 std::int64_t unix_ms) {
   Changes changes;
-  for (const std::string& reason : reasons) {
+  for (const replica::Problem& problem : problems) {
     const auto found = std::ranges::find_if(faults_, [&](const Fault& fault) {
-      return !fault.ended_ms && first_clause(fault.text) == first_clause(reason);
+      return !fault.ended_ms && is_same(fault.problem, problem);
     });
     if (found != faults_.end()) {
-      found->text = reason;
+      found->problem = problem;
     } else {
-      faults_.push_front({.text = reason, .began_ms = unix_ms});
-      changes.begun.push_back(reason);
+      faults_.push_front({.problem = problem, .began_ms = unix_ms});
+      changes.begun.push_back(problem);
     }
   }
   for (Fault& fault : faults_) {
-    const bool lasts = std::ranges::find(reasons, fault.text) != reasons.end();
+    const bool lasts = std::ranges::any_of(
+        problems, [&](const auto& problem) { return is_same(fault.problem, problem); });
     if (!fault.ended_ms && !lasts) {
       fault.ended_ms = unix_ms;
-      changes.ended.push_back(fault.text);
+      changes.ended.push_back(fault.problem);
     }
   }
   while (faults_.size() > most) {
@@ -53,7 +46,7 @@ std::string to_json(const std::deque<Fault>& faults) {
   json.begin_array();
   for (const Fault& fault : faults) {
     json.begin_object();
-    json.key("text").value(fault.text);
+    json.key("text").value(fault.problem.text);
     json.key("began_ms").value(fault.began_ms);
     json.key("ended_ms");
     fault.ended_ms ? json.value(*fault.ended_ms) : json.null();

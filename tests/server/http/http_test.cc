@@ -167,29 +167,20 @@ TEST_CASE("a web page whose name points here reads no data") {
   }
 }
 
-TEST_CASE("a fault lasts while its first clause is among the reasons") {
+TEST_CASE("a fault lasts while a problem has its code and subject, whatever the text") {
+  using enum replica::Problem::Code;
   FaultLog log;
-  log.note({"b is away: 3 KiB of log are kept for it"}, 1000);
-  log.note({"c is away: 1 KiB", "b is away: 2 MiB of log are kept for it"}, 2000);
-  log.note({"c is away: 1 KiB"}, 5000);
-  REQUIRE(log.faults().size() == 2);
-  CHECK(to_json(log.faults()) ==
-        R"([{"text":"c is away: 1 KiB","began_ms":2000,"ended_ms":null},)"
-        R"({"text":"b is away: 2 MiB of log are kept for it","began_ms":1000,"ended_ms":5000}])");
+  CHECK(log.note({{member_unreachable, "3 KiB", "b"}}, 1000).begun.size() == 1);
+  CHECK(
+      log.note({{clock_skew, "5 s", "b"}, {member_unreachable, "2 MiB", "b"}}, 2000).begun.size() ==
+      1);
+  CHECK(log.note({{clock_skew, "6 s", "b"}}, 5000).ended.size() == 1);
+  CHECK(to_json(log.faults()) == R"([{"text":"6 s","began_ms":2000,"ended_ms":null},)"
+                                 R"({"text":"2 MiB","began_ms":1000,"ended_ms":5000}])");
   for (int i = 0; i < 300; ++i) {
-    log.note({"fault " + std::to_string(i)}, 6000 + i);
+    log.note({{clock_skew, "5 s", std::to_string(i)}}, 6000 + i);
   }
   CHECK(log.faults().size() == FaultLog::most);
-}
-
-TEST_CASE("a wrong clock is one fault, however wrong it is") {
-  FaultLog log;
-  CHECK(log.note({"the clock of b is 3599 s ahead of this node's: set it right"}, 1000).begun ==
-        std::vector<std::string>{"the clock of b is 3599 s ahead of this node's: set it right"});
-  CHECK(log.note({"the clock of b is 3600 s ahead of this node's: set it right"}, 2000)
-            .begun.empty());
-  CHECK(log.note({}, 3000).ended.size() == 1);
-  CHECK(log.faults().size() == 1);
 }
 
 TEST_CASE("a core that does not answer makes the node unready, not slow and not dead") {
@@ -290,13 +281,14 @@ TEST_CASE("health is ok, degraded or draining, with reasons") {
   facts.answer = answer(ready_status());
   CHECK(health(facts).body.contains("\"status\":\"ok\""));
   NodeStatus lonely = ready_status();
-  lonely.view.degraded_reasons.emplace_back("n2 is away");
+  lonely.view.degraded.push_back({replica::Problem::Code::member_unreachable, "n2 is away"});
   facts.answer = answer(lonely);
   CHECK(health(facts).body.contains(
       "\"status\":\"degraded\",\"ready\":true,\"reasons\":[\"n2 is away\"]"));
   CHECK(readyz(facts.answer).status == 200);  // a node serves without a majority
   NodeStatus full = ready_status();
-  full.view.not_ready_reasons.emplace_back("the disk is nearly full: writes are refused");
+  full.view.not_ready.push_back(
+      {replica::Problem::Code::disk_full, "the disk is nearly full: writes are refused"});
   facts.answer = answer(full);
   CHECK(readyz(facts.answer).status == 503);
   CHECK(readyz(facts.answer).body == "the disk is nearly full: writes are refused\n");

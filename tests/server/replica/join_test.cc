@@ -31,7 +31,7 @@ TEST_CASE("a new node that joins serves nothing until it has what its first cont
   cluster.add("b", {"a"});
   cluster.run_ms(2000);
   CHECK_FALSE(cluster.view("b").ready);
-  CHECK(any_contains(cluster.view("b").not_ready_reasons, "catching up"));
+  CHECK(any_contains(cluster.view("b").not_ready_reasons(), "catching up"));
   CHECK(cluster.refusal("b", get("k")) == ErrorCode::not_ready);
   CHECK(cluster.refusal("b", set("k", "w")) == ErrorCode::not_ready);
   CHECK_FALSE(cluster.refusal("b", command(CommandCode::status, "")));
@@ -62,8 +62,8 @@ TEST_CASE("a new node that reaches nobody says so, and waits") {
   cluster.add("b", {"a"});
   cluster.run_ms(10'000);
   CHECK_FALSE(cluster.view("b").ready);
-  CHECK(any_contains(cluster.view("b").not_ready_reasons, "no member"));
-  CHECK(any_contains(cluster.view("b").not_ready_reasons, "nobody answers there"));
+  CHECK(any_contains(cluster.view("b").not_ready_reasons(), "no member"));
+  CHECK(any_contains(cluster.view("b").not_ready_reasons(), "nobody answers there"));
   CHECK(cluster.times_said("b", "--join a has led to no member yet") == 1);
   cluster.add("a");
   REQUIRE(cluster.within_ms(10'000, [&] { return cluster.view("b").ready; }));
@@ -75,7 +75,7 @@ TEST_CASE("a new node that is to join itself says so") {
   cluster.add("b", {"elsewhere"});
   cluster.run_ms(3000);
   CHECK_FALSE(cluster.view("b").ready);
-  CHECK(any_contains(cluster.view("b").not_ready_reasons, "that is this node itself"));
+  CHECK(any_contains(cluster.view("b").not_ready_reasons(), "that is this node itself"));
   CHECK(cluster.times_said("b", "that is this node itself") == 1);
 }
 

@@ -65,7 +65,7 @@ TEST_CASE("a second process with the identity of a node is refused, and health s
   const bool refused = has(goodbyes(cluster, "b", "copy"), Reason::same_node) ||
                        has(goodbyes(cluster, "copy", "b"), Reason::same_node);
   CHECK(refused);
-  const auto reasons = cluster.view("b").degraded_reasons;
+  const auto reasons = cluster.view("b").degraded_reasons();
   CHECK(std::ranges::any_of(reasons, [](const auto& r) { return r.contains("identity"); }));
 }
 
@@ -75,7 +75,7 @@ TEST_CASE("two processes with one identity that reach a third one both replicate
   cluster.clone("b", "copy");
   cluster.run_ms(2000);
   const auto told = [&] {
-    const auto reasons = cluster.view("a").degraded_reasons;
+    const auto reasons = cluster.view("a").degraded_reasons();
     return std::ranges::any_of(reasons, [](const auto& r) { return r.contains("identity"); });
   };
   CHECK(told());
@@ -127,12 +127,12 @@ TEST_CASE("impostors under ever new names do not fill the memory of a node") {
     node.replica->step(replica::PeerClosed{connection}, cluster.now);
     cluster.run_ms(1);
   }
-  const auto reasons = cluster.view("a").degraded_reasons;
+  const auto reasons = cluster.view("a").degraded_reasons();
   CHECK(reasons.size() >= 1);
   CHECK(reasons.size() <= 16);
   CHECK(reasons.back().contains("impostor 1999"));
   cluster.run_ms(11'000);
-  CHECK(cluster.view("a").degraded_reasons.empty());
+  CHECK(cluster.view("a").degraded_reasons().empty());
 }
 
 TEST_CASE("two processes with one identity do not keep a third node busy") {

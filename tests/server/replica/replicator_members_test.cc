@@ -74,14 +74,14 @@ TEST_CASE("nobody waits for a member that was forgotten, and it is refused when 
         ErrorCode::bad_request);
   CHECK_FALSE(cluster.refusal("a", forget));  // the refused command has forgotten nobody
   REQUIRE(cluster.within_ms(5000, [&] { return cluster.view("b").peers.size() == 1; }));
-  CHECK(cluster.view("a").degraded_reasons.empty());
+  CHECK(cluster.view("a").degraded_reasons().empty());
   CHECK(cluster.refusal("a", forget) == ErrorCode::bad_request);  // it is no member any more
   cluster.ask("a", set("k", "v"));
   cluster.start("c");
   REQUIRE(cluster.within_ms(10'000, [&] { return !cluster.view("c").ready; }));
-  CHECK(cluster.view("c").not_ready_reasons.front().contains("kvctl salvage"));
+  CHECK(cluster.view("c").not_ready_reasons().front().contains("kvctl salvage"));
   cluster.run_ms(7000);
-  for (const std::string& reason : cluster.view("c").degraded_reasons) {
+  for (const std::string& reason : cluster.view("c").degraded_reasons()) {
     // The node c itself is forgotten, so it must not advise to forget others.
     CHECK_MESSAGE(!reason.contains("kvctl forget"), reason);
   }
@@ -159,7 +159,7 @@ TEST_CASE("status says what a member costs that is away, and what to do about it
     // A status with digests makes a checkpoint.
     (void)cluster.ask("a", command(CommandCode::status, "", {}, 1));
     cluster.run_ms(6000);
-    const auto reasons = cluster.view("a").degraded_reasons;
+    const auto reasons = cluster.view("a").degraded_reasons();
     return std::ranges::any_of(reasons, [&](const auto& one) { return one.contains(text); });
   };
   CHECK(costs("KiB of log are kept for it, and "));
@@ -168,7 +168,7 @@ TEST_CASE("status says what a member costs that is away, and what to do about it
   CHECK(cluster.view("a").peers.front().tombstone_bytes < 200);
   cluster.start("b");
   REQUIRE(cluster.converge());
-  CHECK(cluster.view("a").degraded_reasons.empty());
+  CHECK(cluster.view("a").degraded_reasons().empty());
 }
 
 TEST_CASE("status says whose clock is wrong") {
@@ -176,7 +176,7 @@ TEST_CASE("status says whose clock is wrong") {
   meet(cluster, {"b", "c"});
   cluster.run_ms(1000);
   for (const char* name : {"a", "b", "c"}) {
-    CHECK(cluster.view(name).degraded_reasons.empty());
+    CHECK(cluster.view(name).degraded_reasons().empty());
   }
   cluster.network = [](const std::string& from, const std::string& to, wire::PeerMessage& sent) {
     if (auto* heartbeat = std::get_if<wire::Heartbeat>(&sent)) {
@@ -187,7 +187,7 @@ TEST_CASE("status says whose clock is wrong") {
   };
   cluster.run_ms(1000);
   const auto only_reason = [&](const std::string& name) {
-    const auto reasons = cluster.view(name).degraded_reasons;
+    const auto reasons = cluster.view(name).degraded_reasons();
     REQUIRE(reasons.size() == 1);
     return reasons.front();
   };
@@ -205,7 +205,7 @@ TEST_CASE("a third node says that two others have one name") {
   cluster.restart("c");
   REQUIRE(cluster.within_ms(10'000, [&] { return cluster.connections("a", "c") == 1; }));
   cluster.run_ms(1000);
-  const auto reasons = cluster.view("a").degraded_reasons;
+  const auto reasons = cluster.view("a").degraded_reasons();
   CHECK(std::ranges::any_of(reasons, [](const std::string& reason) {
     return reason.contains("two live nodes are named \"b\"");
   }));
@@ -289,7 +289,7 @@ TEST_CASE("a disk from before a member was forgotten and sealed is refused if it
   REQUIRE(cluster.within_ms(20'000, [&] { return !cluster.view("c").ready; }));
   REQUIRE(cluster.within_ms(20'000, [&] { return !cluster.view("b").ready; }));
   CHECK(cluster.text("a", get("k")) == "shared");
-  CHECK(cluster.view("b").not_ready_reasons.front().contains("kvctl salvage"));
+  CHECK(cluster.view("b").not_ready_reasons().front().contains("kvctl salvage"));
 }
 
 }  // namespace

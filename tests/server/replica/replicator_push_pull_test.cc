@@ -369,7 +369,7 @@ TEST_CASE(
   cluster.run_ms(100);
   const auto reasons = [&] {
     const auto view = cluster.view("a");
-    return std::pair(view.not_ready_reasons, view.degraded_reasons);
+    return std::pair(view.not_ready_reasons(), view.degraded_reasons());
   };
   const std::vector<std::string> none;
   const std::vector<std::string> writes_wait{

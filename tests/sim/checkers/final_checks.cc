@@ -39,7 +39,7 @@ std::string lacking(const Cluster& cluster, std::size_t node, const VersionVecto
   }
   const auto view = cluster.view(node);
   if (!view.ready) {
-    return name + " is not ready: " + view.not_ready_reasons.front();
+    return name + " is not ready: " + view.not_ready_reasons().front();
   }
   if (view.peers.size() + 1 != cluster.size()) {
     return name + " knows " + std::to_string(view.peers.size()) + " other members";
@@ -55,7 +55,7 @@ std::string lacking(const Cluster& cluster, std::size_t node, const VersionVecto
   if (view.held_bytes != 0) {
     return name + " still holds entries back";
   }
-  for (const std::string& reason : view.degraded_reasons) {
+  for (const std::string& reason : view.degraded_reasons()) {
     if (!reason.starts_with("the clock of ")) {  // many seeds keep wrong clocks to the end
       return name + " is degraded: " + reason;
     }

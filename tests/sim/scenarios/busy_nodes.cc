@@ -157,7 +157,7 @@ void renewal_behind_a_lock(Stage& stage) {
   stage.run(6 * second);
   const auto expect_reports = [&](std::size_t reasons) {
     for (const NodeIndex node : {pair.busy, pair.other}) {
-      stage.expect(stage.view(node).degraded_reasons.size() == reasons, "progress",
+      stage.expect(stage.view(node).degraded_reasons().size() == reasons, "progress",
                    "health is wrong about the progress of replication");
     }
   };

@@ -127,7 +127,7 @@ void copy_goes_unseen(Stage& stage) {
                "a process that nobody sees keeps all others from sealing");
   stage.heal();
   stage.run(5 * second);
-  stage.expect(says(stage.view(n0).degraded_reasons, "refused for good"), "R8.1",
+  stage.expect(says(stage.view(n0).degraded_reasons(), "refused for good"), "R8.1",
                "n0 does not tell that it refuses a process on a copied directory");
   stage.expect_value(n0, "a", "copy");
   const auto alone = stage.ask(n0, {get, 0, "alone", {}, 0});
@@ -290,7 +290,7 @@ LoneSeal meet_lone_seal(Stage& stage, SealComes comes) {
   const char* const complaint =
       comes == SealComes::in_the_log ? "are not accepted" : "failed to take over";
   const auto has_met_seal = [&] {
-    return stage.cluster().failed() || says(stage.view(n2).degraded_reasons, complaint);
+    return stage.cluster().failed() || says(stage.view(n2).degraded_reasons(), complaint);
   };
   for (int i = 0; i < 2000 && !has_met_seal(); ++i) {
     stage.run(10 * ms);

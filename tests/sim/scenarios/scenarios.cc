@@ -401,7 +401,7 @@ void copied_directory(Stage& stage) {
     stage.run(3 * second);
     stage.set(copy, "of its copy", round);
   }
-  const auto reasons = stage.view(n0).degraded_reasons;
+  const auto reasons = stage.view(n0).degraded_reasons();
   stage.expect(std::ranges::any_of(reasons, [](const auto& r) { return r.contains("identity"); }),
                "R1.2", "two processes have the identity of n1, and n0 does not say so");
   const NodeIndex late = stage.node();

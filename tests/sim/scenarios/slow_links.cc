@@ -85,7 +85,7 @@ void heartbeats_in_a_queue(Stage& stage) {
   for (int i = 0; i < 10; ++i) {
     stage.run(1200 * ms);
     stage.expect_redis(n1, "EXISTS session", wire::Result(std::int64_t{0}));
-    for (const std::string& reason : stage.view(n1).degraded_reasons) {
+    for (const std::string& reason : stage.view(n1).degraded_reasons()) {
       stage.expect(!reason.contains("clock"), "R6.2", "n1 says that " + reason);
     }
   }

@@ -87,7 +87,7 @@ bool is_refused(const Cluster& cluster, std::size_t node) {
     return false;
   }
   const auto view = cluster.view(node);
-  return !view.ready && view.not_ready_reasons.front().contains("kvctl salvage");
+  return !view.ready && view.not_ready_reasons().front().contains("kvctl salvage");
 }
 
 }  // namespace

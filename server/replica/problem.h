@@ -1,0 +1,53 @@
+// A reason why a node is degraded or not ready.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+namespace starling::replica {
+
+struct Problem {
+  enum class Code : std::uint8_t {
+    expelled,
+    stopping,
+    joining,
+    state_transfer,
+    state_transfer_failed,
+    corrupt,
+    checkpoint_failed,
+    memory_full,
+    disk_full,
+    member_refused,
+    member_unreachable,
+    clock_skew,
+    certificate,
+    replication_stalled,
+  };
+
+  Code code = Code::expelled;
+  std::string text;       // for people; its figures may change while the problem lasts
+  std::string subject{};  // tells problems of one code apart: a member, for example
+};
+
+[[nodiscard]] constexpr std::string_view code_name(Problem::Code code) {
+  constexpr std::array names{"expelled",
+                             "stopping",
+                             "joining",
+                             "state_transfer",
+                             "state_transfer_failed",
+                             "corrupt",
+                             "checkpoint_failed",
+                             "memory_full",
+                             "disk_full",
+                             "member_refused",
+                             "member_unreachable",
+                             "clock_skew",
+                             "certificate",
+                             "replication_stalled"};
+  static_assert(names.size() == static_cast<std::size_t>(Problem::Code::replication_stalled) + 1);
+  return names[static_cast<std::size_t>(code)];
+}
+
+}  // namespace starling::replica
