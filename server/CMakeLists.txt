@@ -334,56 +334,62 @@ starling_library(starling_config
 # The shell: sockets, disks, clocks and threads.
 starling_library(starling_node
   SOURCES
-    security/access_tools.cc
-    runtime/allocator.cc
-    runtime/driver.cc
-    runtime/fetcher.cc
-    telemetry/fault_log.cc
-    security/first_users.cc
-    runtime/freed_memory.cc
-    runtime/host.cc
-    telemetry/log.cc
-    telemetry/metrics.cc
-    node/node.cc
-    node/node_serving.cc
-    node/node_settings.cc
-    node/setup.cc
-    telemetry/node_status.cc
-    node/node_stop.cc
-    node/admin_client.cc
-    runtime/service_manager.cc
-    node/state_rewrite.cc
-    security/tls_files.cc
-    security/user_files.cc
-    runtime/worker.cc
+    http/admin_query.cc
     http/admin_server.cc
     http/daemons.cc
     http/deadlines.cc
-    http/tls_detector.cc
-    traces/http_post.cc
     http/http_tls.cc
     http/page_access.cc
     http/page_server.cc
     http/pages.cc
-    http/admin_query.cc
     http/request.cc
+    http/tls_detector.cc
     net/acceptor.cc
-    net/io_thread.cc
     net/asio_loop.cc
     net/client_listener.cc
     net/client_session.cc
     net/dialer.cc
-    net/read_coalescing.cc
+    net/io_thread.cc
     net/listen_socket.cc
     net/peer_listener.cc
     net/read_batch.cc
+    net/read_coalescing.cc
     net/resp_listener.cc
     net/send_queue.cc
     net/socket_set.cc
     net/tcp_connection.cc
     net/tls_connection.cc
     net/tls_loop.cc
+    node/admin_client.cc
+    node/config_reloader.cc
+    node/idle_cleanup.cc
+    node/listeners.cc
+    node/live_config.cc
+    node/load_sampler.cc
+    node/node.cc
+    node/redis_backend.cc
+    node/resources.cc
+    node/setup.cc
+    node/shutdown.cc
+    node/startup.cc
+    node/state_rewrite.cc
+    runtime/allocator.cc
+    runtime/driver.cc
+    runtime/fetcher.cc
+    runtime/freed_memory.cc
+    runtime/host.cc
+    runtime/service_manager.cc
+    runtime/worker.cc
+    security/access_tools.cc
+    security/first_users.cc
+    security/tls_files.cc
+    security/user_files.cc
+    telemetry/fault_log.cc
+    telemetry/log.cc
+    telemetry/metrics.cc
+    telemetry/node_status.cc
     traces/exporter.cc
+    traces/http_post.cc
     traces/node_traces.cc
     traces/otlp.cc
     traces/tracer.cc

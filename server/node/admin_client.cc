@@ -3,6 +3,8 @@
 #include <string>
 #include <utility>
 
+#include "server/resp/access/native_rights.h"
+
 namespace starling {
 namespace {
 
@@ -21,7 +23,50 @@ wire::Command command_for(const http::AdminQuery& query) {
   return {wire::CommandCode::status, 0, {}, {}, 1};  // 1: with digests
 }
 
+http::PagePermission page_permission(const resp::User& user) {
+  return resp::may_see_data(user)     ? http::PagePermission::data
+         : resp::may_see_status(user) ? http::PagePermission::status
+                                      : http::PagePermission::none;
+}
+
 }  // namespace
+
+AdminClient::AdminClient(http::AdminServer* http, Loop& loop, net::Core& core, resp::Server& redis)
+    : http_(http), core_(core), redis_(redis) {
+  if (http == nullptr) {
+    return;
+  }
+  end_tick();
+  const auto on_main_thread = [&](auto method) {
+    return [this, &loop, method](auto... arguments) {
+      loop.post(std::bind_front(method, this, std::move(arguments)...));
+    };
+  };
+  http->access().serve(on_main_thread(&AdminClient::log_in));
+  http->serve(on_main_thread(&AdminClient::ask));
+}
+
+void AdminClient::end_tick() {
+  resp::Users& users = redis_.users();
+  if (http_ != nullptr &&
+      std::exchange(users_generation_, users.generation()) != users.generation()) {
+    http_->access().set_open(users.is_open() ? page_permission(*users.default_user())
+                                             : http::PagePermission::none);
+  }
+}
+
+void AdminClient::log_in(const std::string& remote, const std::string& user,
+                         const std::string& password,
+                         std::function<void(http::PagePermission)> done) {
+  redis_.users().logins().ask(
+      remote, user, password,
+      [this, done = std::move(done), user, remote](const resp::Logins::Result& result) {
+        if (!result.user && redis_.users().are_known()) {
+          resp::note_denial(redis_, "auth", "HTTP", user, remote);
+        }
+        done(result.user ? page_permission(*result.user) : http::PagePermission::none);
+      });
+}
 
 void AdminClient::ask(const http::AdminQuery& query, std::function<void(http::CoreAnswer)> done) {
   const replica::RequestId id = ++last_;  // sessions of clients begin at 1 << 32

@@ -1,229 +1,219 @@
-// A node opens its disk, its listeners and its core.
-#include <algorithm>
-#include <optional>
+#include "server/node/node.h"
+
+#include <chrono>
 #include <unistd.h>
 #include <utility>
+#include <vector>
 
-#include "server/node/node_impl.h"
-#include "server/runtime/command_thread.h"
+#include <asio/steady_timer.hpp>
+
+#include "server/node/admin_client.h"
+#include "server/node/config_reloader.h"
+#include "server/node/disk_workers.h"
+#include "server/node/idle_cleanup.h"
+#include "server/node/listeners.h"
+#include "server/node/load_sampler.h"
+#include "server/node/redis_backend.h"
+#include "server/node/resources.h"
+#include "server/node/shutdown.h"
+#include "server/node/startup.h"
+#include "server/runtime/freed_memory.h"
+#include "server/runtime/service_manager.h"
+#include "server/security/access_tools.h"
+#include "server/security/user_files.h"
+#include "server/telemetry/fault_log.h"
+#include "server/traces/node_traces.h"
 
 namespace starling {
 
-std::expected<void, std::string> Node::Impl::open() {
-  open_files_limit = raise_open_files_limit();
-  if (open_files_limit < fewest_open_files) {
-    return std::unexpected("the limit of open files is " + std::to_string(open_files_limit) +
-                           ", and a node needs at least " + std::to_string(fewest_open_files) +
-                           "; raise it with `ulimit -n`, or LimitNOFILE of systemd");
-  }
-  const FileBudget files = share_files(open_files_limit, config.max_clients);
-  if (files.clients < config.max_clients) {
-    log.warning("fewer clients than --max-clients: the limit of open files is low",
-                {{"clients", std::to_string(files.clients)}});
-  }
-  if (config.tls) {
-    auto files = TlsFiles::open(*config.tls, config.cluster, !config.join.empty(), log, rejections);
-    if (!files) {
-      return std::unexpected("TLS: " + files.error());
-    }
-    tls_files.emplace(std::move(*files));
-  }
-  if (!config.default_password_file.empty()) {
-    auto password = read_password_file(config.default_password_file);
-    if (!password) {
-      return std::unexpected(password.error());
-    }
-    default_password = std::move(*password);
-  }
-  for (const std::string& file : {config.default_password_file, config.acl_file}) {
-    if (!file.empty() && is_open_to_others(file)) {
-      log.warning("every user of this machine can read the passwords: close the file (chmod 0600)",
-                  {{"file", file}});
-    }
-  }
-  auto sockets = open_sockets(config);
-  if (!sockets) {
-    return std::unexpected(sockets.error());
-  }
-  if (sockets->resp) {
-    resp_address = advertised_address(config, *sockets->resp, config.advertise_resp);
-  }
-  ready_line = "ready name=" + config.name + " client=" + address_of(sockets->client) +
-               " peer=" + address_of(sockets->peer) + " resp=" + address_of(sockets->resp) +
-               " http=" + address_of(sockets->http);
-  if (sockets->http) {  // first, so that it can answer "starting" while the log is replayed
-    auto opened = http::AdminServer::open(std::move(*sockets->http),
-                                          {.data = config.data,
-                                           .memory_limit_bytes = config.memory_bytes,
-                                           .connections = files.http,
-                                           .tls = http_tls()},
-                                          board, rejections);
-    if (!opened) {
-      return std::unexpected("--http: " + opened.error());
-    }
-    http = std::move(*opened);
-  }
+// Owns the parts, and passes them the effects of each tick and the end of each second.
+class Node::Impl final : public Outputs {
+ public:
+  explicit Impl(NodeResources& node) : node_(node) {}
+  ~Impl() override { stop_threads(); }
 
-  RocksDbOptions options = RocksDbOptions::for_memory(config.memory_bytes);
-  options.accept_loss = config.accept_loss;
-  options.state_file_bytes = config.state_file_bytes;
-  auto opened = RocksDbStore::open(config.data, options);
-  if (!opened) {
-    return std::unexpected(opened.error().message);
+  void run(const Startup::Ready& ready);
+  void stop(const char* why) { shutdown_.request(why); }
+
+ private:
+  void finish_reads() override { listeners_.redis().run_batch(); }
+  void reply(replica::Reply reply) override {
+    if (!admin_.take(reply)) {
+      listeners_.native().reply(std::move(reply));
+    }
   }
-  store = std::move(*opened);
-  if (const std::error_code error = close_to_others(config.data)) {
-    log.warning("other users of this machine may read the data: close the directory (chmod 0700)",
-                {{"directory", config.data.string()}, {"error", error.message()}});
+  void send(replica::Send send) override { listeners_.peers().send(send); }
+  void dial(replica::Dial dial) override { listeners_.dial(dial); }
+  void close(replica::Close close) override { listeners_.peers().close(close); }
+  void trace(std::vector<replica::TracedStep> steps) override {
+    if (traces_) {
+      traces_->tracer().add(std::move(steps));
+    }
   }
-  fetcher.emplace([this] { return store->latest_rows(); }, loop);
-  freed_memory.add(fetcher->threads());
-  if (const auto& damage = store->accepted_damage()) {
-    log.warning("opened with loss, as --accept-loss allows", {{"damage", *damage}});
-  }
-  auto recovered = replica::Replica::open(
-      *store, replica_config(config, *sockets, options.block_cache_bytes), loop.now());
-  if (!recovered) {
-    return std::unexpected(recovered.error().message);
-  }
-  core = std::move(*recovered);
-  node_id = core->view(loop.now()).node;
-  build_doors(files);
-  build_driver();
-  build_acceptors(std::move(*sockets));
-  use_certificates();
-  return {};
+  void flush() override;
+
+  void after_second();
+  void note_faults();
+  void publish_status();
+  void stop_threads();
+  [[noreturn]] void fatal(std::string_view doing, const StoreError& error);
+
+  // Each part may use those above it.
+  NodeResources& node_;
+  const Config& config_ = node_.config;
+  net::AsioLoop& loop_ = node_.events.loop;
+  DiskWorkers workers_{*node_.store, loop_};
+  AccessTools access_tools_{loop_, node_.log, node_.rejections, config_.acl_file};
+  std::unique_ptr<traces::NodeTraces> traces_ =
+      config_.traces ? std::make_unique<traces::NodeTraces>(config_, random_number(), node_.log)
+                     : nullptr;
+  Driver driver_{Driver::Parts{.store = *node_.store,
+                               .replica = *node_.core,
+                               .loop = loop_,
+                               .outputs = *this,
+                               .background = workers_.executors(),
+                               .log = node_.log,
+                               .counters = node_.counters,
+                               .fatal = std::bind_front(&Impl::fatal, this),
+                               .sync = config_.sync}};
+  LoadSampler load_;
+  UserFiles user_files_{node_.log, config_.acl_file, config_.default_password_file};
+  RedisBackend backend_{node_,
+                        {driver_, workers_.fetcher, load_, user_files_,
+                         std::bind_front(&Impl::stop, this, "SHUTDOWN")}};
+  Listeners listeners_{node_, driver_, backend_, access_tools_,
+                       traces_ ? &traces_->tracer() : nullptr};
+  ConfigReloader reloader_{node_, driver_, listeners_};
+  Startup startup_{node_, listeners_};
+  Shutdown shutdown_{node_.events.context, listeners_, node_.log};
+  AdminClient admin_{node_.http.get(), loop_, listeners_, listeners_.redis().server()};
+  FaultLog faults_;
+  FreedMemory freed_memory_{loop_, workers_.of_state()};
+  IdleCleanup idle_cleanup_{*node_.store, workers_.checkpoints, node_.log};
+  asio::steady_timer second_timer_{node_.events.context};
+};
+
+void Node::Impl::run(const Startup::Ready& ready) {
+  loop_.on_wake([this] { driver_.wake(); });
+  shutdown_.watch_signals();
+  reloader_.watch_signal();
+  after_second();
+  node_.status_board.serve([this] { loop_.post([this] { publish_status(); }); });
+  ask_for_short_slices();  // not earlier, or the background threads would inherit them
+  startup_.begin(ready);
+  node_.events.context.run();
+  node_.status_board.serve({});
+  stop_threads();
+  node_.log.info("stopped");
 }
 
-void Node::Impl::build_doors(const FileBudget& files) {
-  net::ClientListener::Limits clients;
-  clients.clients = files.clients;
-  clients.lingering = files.lingering;
-  clients.unsent = config.output_limit_bytes;
-  // The largest request must fit, or its sender would be disconnected without an error. The buffer
-  // doubles as it grows, so it may take twice the size of the request.
-  constexpr std::uint64_t least_held = 160u << 20;
-  static_assert(2 * resp::RequestParser::Limits{}.request < least_held);
-  clients.held = std::clamp<std::uint64_t>(config.memory_bytes / 4, least_held, 1u << 30);
-  clients.hello_us = static_cast<std::uint64_t>(config.hello_timeout.count()) * 1000;
-  client_door.emplace(*this, clients, counters, rejections);
-  // The output of a peer must have room for the credit in use, the run of one tick with the largest
-  // entry, an answer to a pull, and the largest published message.
-  static_assert(replica::Config::largest_window + max_entry_size + (2u << 20) +
-                    replica::Config::largest_pull_answer + largest_max_value_bytes + (2u << 20) <
-                net::PeerListener::Limits{}.unsent);
-  net::PeerListener::Limits peers;
-  peers.connections = files.peers;
-  peers.hello_us = clients.hello_us;
-  peer_door.emplace(*this, peers, counters, rejections);
-  build_resp_door(clients);
+void Node::Impl::flush() {
+  if (traces_) {  // first: clients that are resumed below belong to the next tick
+    traces_->end_tick(loop_.now().monotonic_us);
+  }
+  backend_.end_tick();
+  listeners_.flush();
+  admin_.end_tick();
+  startup_.resume();
 }
 
-// Redis clients have the same limits as native ones.
-void Node::Impl::build_resp_door(const net::ClientListener::Limits& clients) {
-  resp::Options options;
-  options.max_value_bytes = config.max_value_bytes;
-  options.lua.memory = std::min(options.lua.memory, config.command_memory_bytes);
-  options.max_clients = clients.clients;
-  options.long_cells = config.long_cells;
-  options.allow_debug = config.allow_faults;
-  options.as_cluster = config.redis_cluster;
-  options.member_address = resp_address;
-  if (config.advertise_resp) {
-    options.told_address = net::to_string(*config.advertise_resp);
+void Node::Impl::after_second() {
+  tell_service_manager("WATCHDOG=1");
+  listeners_.after_second();
+  reloader_.after_second();
+  if (startup_.has_stored_users()) {
+    user_files_.check(listeners_.redis().server().users());
   }
-  options.pace.turn_us = config.turn_us;
-  options.start_long = CommandThread::start;
-  options.access_tools = &access_tools;
-  options.max_reply_bytes = resp::Options::max_reply_of(clients.unsent);
-  options.max_push_bytes = clients.held;
-  if (config.traces) {
-    tracing = std::make_unique<traces::NodeTraces>(config, randomness(), log);
-    options.traces = &tracing->tracer();
-    client_door->record_in(tracing->tracer());
-  }
-  net::RespListener::Limits resp_clients;
-  resp_clients.clients = clients.clients;
-  resp_clients.lingering = clients.lingering;
-  resp_clients.unsent = clients.unsent;
-  resp_clients.held = clients.held;
-  resp_clients.login_us = clients.hello_us;
-  resp_door.emplace(*this, options, resp_clients, counters, rejections);
-  client_door->use_users(resp_door->server());
-  resp::use_settings(resp_door->server(), config.redis);
-  set_overload_mode();
-  if (!default_password.empty() || !config.acl_file.empty()) {
-    first_users.emplace(resp_door->server(), log, default_password, !config.acl_file.empty());
-  }
-  core->serve_redis(native_commands.emplace(resp_door->server()));
-}
-
-void Node::Impl::build_driver() {
-  state_rewrite.emplace(*store, log, [this] {
-    core->request_checkpoint();
-    want_tick(0);
+  note_faults();
+  load_.sample(node_.counters);
+  const double headroom = static_cast<double>(config_.memory_bound()) -
+                          static_cast<double>(process_usage().resident_bytes);
+  freed_memory_.after_second(load_.rates().cpu_cores, load_.rates().traffic_bytes, headroom);
+  idle_cleanup_.after_second();
+  second_timer_.expires_after(std::chrono::seconds(1));
+  second_timer_.async_wait([this](std::error_code error) {
+    if (!error) {
+      after_second();
+    }
   });
-  driver.emplace(Driver::Parts{
-      .store = *store,
-      .replica = *core,
-      .loop = loop,
-      .ports = *this,
-      .background = {log_sync, checkpoints, urgent, readers, transfer, fetcher->threads()},
-      .log = log,
-      .counters = counters,
-      .fatal = [this](std::string_view doing, const StoreError& error) { fatal(doing, error); },
-      .sync = config.sync});
-  loop.on_wake([this] { driver->wake(); });
 }
 
-void Node::Impl::build_acceptors(Sockets sockets) {
-  for (std::uint64_t i = 0; i < config.io_threads; ++i) {
-    io.push_back(std::make_unique<net::IoThread>(context, i, tls_limits(config)));
+// Only wrong clocks are logged here. The parts that find the other faults log them themselves.
+void Node::Impl::note_faults() {
+  const auto changes =
+      faults_.note(node_.view().problems(), static_cast<std::int64_t>(loop_.now().unix_ms));
+  for (const replica::Problem& problem : changes.begun) {
+    if (problem.code == replica::Problem::Code::clock_skew) {
+      node_.log.warning(problem.text);
+    }
   }
-  if (sockets.client) {
-    client_acceptor.emplace(context, std::move(*sockets.client), socket_set, io,
-                            [this](std::unique_ptr<net::Connection> connection) {
-                              client_door->accept(std::move(connection));
-                            });
+  for (const replica::Problem& problem : changes.ended) {
+    if (problem.code == replica::Problem::Code::clock_skew) {
+      node_.log.info("a wrong clock was set right, or its member has left",
+                     {{"fault", problem.text}});
+    }
   }
-  if (sockets.resp) {
-    resp_port = sockets.resp->address().port;
-    resp_acceptor.emplace(context, std::move(*sockets.resp), socket_set, io,
-                          [this](std::unique_ptr<net::Connection> connection) {
-                            resp_door->accept(std::move(connection));
-                          });
+}
+
+void Node::Impl::publish_status() {
+  auto status = std::make_shared<NodeStatus>();
+  status->name = config_.name;
+  status->cluster = config_.cluster;
+  status->stopping = shutdown_.has_begun();
+  status->view = node_.view();
+  status->counters = node_.counters;
+  status->counters.resp_clients_waiting = listeners_.redis().waiting();
+  if (traces_) {
+    status->counters.trace_spans_sent = traces_->exporter().sent();
+    status->counters.trace_spans_dropped = traces_->exporter().dropped();
   }
-  if (sockets.peer) {
-    peer_acceptor.emplace(context, std::move(*sockets.peer), socket_set, no_io,
-                          [this](std::unique_ptr<net::Connection> connection) {
-                            peer_door->accept(std::move(connection));
-                          });
+  status->requests_per_second = load_.rates().requests;
+  status->cpu_cores = load_.rates().cpu_cores;
+  status->faults = faults_.faults();
+  if (node_.tls) {
+    status->certificates = node_.tls->expiries();
   }
+  node_.status_board.publish(std::move(status));
+}
+
+// Syncs the log before it stops the other threads: a running checkpoint may take long, and the
+// process may be killed meanwhile.
+void Node::Impl::stop_threads() {
+  node_.http.reset();
+  workers_.log_sync.stop();
+  driver_.final_sync();
+  access_tools_.stop();
+  for (Worker* worker : workers_.of_state()) {
+    worker->stop();
+  }
+  if (traces_) {
+    traces_->stop();
+  }
+  Shutdown::finish();
 }
 
 void Node::Impl::fatal(std::string_view doing, const StoreError& error) {
-  log.error(
+  node_.log.error(
       "the process ends at once: nothing unacknowledged was served; after the cause is gone, "
       "start it again",
       {{"doing", std::string(doing)}, {"error", error.message}});
   ::_exit(exit_storage);
 }
 
-Node::Node(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
+Node::Node(std::unique_ptr<NodeResources> resources)
+    : resources_(std::move(resources)), impl_(std::make_unique<Impl>(*resources_)) {}
 Node::~Node() = default;
 
 std::expected<std::unique_ptr<Node>, std::string> Node::open(Config config, Log& log) {
-  auto impl = std::make_unique<Impl>(std::move(config), log);
-  if (auto opened = impl->open(); !opened) {
+  auto resources = std::make_unique<NodeResources>(std::move(config), log);
+  if (auto opened = resources->open(); !opened) {
     return std::unexpected(opened.error());
   }
-  return std::unique_ptr<Node>(new Node(std::move(impl)));
+  return std::unique_ptr<Node>(new Node(std::move(resources)));
 }
 
 void Node::run(const std::function<void(const std::string&)>& ready) { impl_->run(ready); }
 
-void Node::stop() {
-  asio::post(impl_->context, [impl = impl_.get()] { impl->begin_stop("asked"); });
-}
+void Node::stop() { impl_->stop("asked"); }
 
 }  // namespace starling

@@ -11,6 +11,8 @@
 
 namespace starling {
 
+struct NodeResources;
+
 // Exit codes of kvd besides 0.
 inline constexpr int exit_failed = 1;
 inline constexpr int exit_usage = 2;
@@ -35,7 +37,9 @@ class Node {
 
  private:
   class Impl;
-  explicit Node(std::unique_ptr<Impl> impl);
+  explicit Node(std::unique_ptr<NodeResources> resources);
+
+  std::unique_ptr<NodeResources> resources_;
   std::unique_ptr<Impl> impl_;
 };
 

@@ -20,7 +20,6 @@ class FreedMemory {
   // Each thread has a heap of its own, and only this thread can return its pages.
   FreedMemory(Loop& loop, std::vector<Worker*> workers)
       : loop_(loop), workers_(std::move(workers)) {}
-  void add(Worker& worker) { workers_.push_back(&worker); }
 
   // Called once a second with the processor time that the process took in it, in cores, and the
   // bytes that it has sent and received. `headroom_bytes`: the distance of the process to its
