@@ -127,7 +127,7 @@ std::string page_of_kvctl() {
       ".SH DESCRIPTION\n";
   page += roff(
       "Talks to a node of Starling, a replicated key-value store. Off a terminal it prints one raw "
-      "value a line. `kvctl demo` shows three nodes on this machine that are cut apart and "
+      "value a line. `kvctl demo` shows three nodes on this machine that are partitioned and "
       "heal.\n");
   page += ".SH OPTIONS\n" + option_list(starling::cli::global_options());
   std::string_view group;

@@ -293,7 +293,7 @@ void check_ports(Reader& reader, const Config& config) {
                     "is not an address that other nodes can dial");
   }
   if (!config.peer && !config.join.empty()) {
-    reader.complain("--join", config.join.front(), "needs a peer door; --peer is off");
+    reader.complain("--join", config.join.front(), "needs a peer port; --peer is off");
   }
 }
 

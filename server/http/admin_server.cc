@@ -25,8 +25,10 @@ namespace starling::http {
 namespace {
 
 constexpr std::string_view needs_https =
-    "HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain\r\nConnection: close\r\n\r\n"
-    "this door needs TLS: write https:// instead of http://\n";
+    "HTTP/1.1 400 Bad Request\r\n"
+    "Content-Type: text/plain\r\n"
+    "Connection: close\r\n\r\n"
+    "this port requires TLS: write https:// instead of http://\n";
 
 std::string address_text(const TlsDetector::Arrival& arrival) {
   std::array<char, NI_MAXHOST> host{};
@@ -161,8 +163,8 @@ void AdminServer::Impl::let_in() {
     }
     rejections.note(Port::http, Rejection::tls, address_text(arrival),
                     arrival.speaks_tls
-                        ? "this is TLS, and the door speaks without"
-                        : "the other end speaks without TLS, and this door needs it");
+                        ? "TLS handshake on a plaintext port"
+                        : "the other end connects without TLS, and this port requires it");
     detector->turn_away(arrival.socket, arrival.speaks_tls ? "" : needs_https);
   }
 }

@@ -139,13 +139,13 @@ std::optional<Page> PageServer::refusal(const Request& request, bool has_right) 
          .body = "this page needs the certificate of a client; /livez and /readyz do not\n"});
   }
   if (!has_right) {
-    return refuse(Rejection::login, "no user with the right to this page",
+    return refuse(Rejection::login, "no user with permission for this page",
                   {.status = MHD_HTTP_UNAUTHORIZED,
                    .body = permission == PagePermission::data
-                               ? "this page shows data and needs a user with the rights "
+                               ? "this page shows data and needs a user with the permissions "
                                  "+crdt.status, +crdt.conflicts and allkeys (HTTP Basic)\n"
-                               : "this page needs a user with the right +crdt.status (HTTP Basic); "
-                                 "/livez and /readyz do not\n"});
+                               : "this page needs a user with the permission +crdt.status (HTTP "
+                                 "Basic); /livez and /readyz do not\n"});
   }
   if (permission == PagePermission::data && !database_of(request)) {
     return refuse(Rejection::bad_request, "no such database",
@@ -184,7 +184,7 @@ Page PageServer::page(const Request& request) {
     const CoreAnswer* answer = queries_.find(request.connection);
     if (answer == nullptr) {
       return {.status = MHD_HTTP_SERVICE_UNAVAILABLE,
-              .body = "the node is starting or busy with such questions: try again\n"};
+              .body = "the node is starting or busy with such queries: try again\n"};
     }
     return *answer ? Page{.content_type = "application/json", .body = **answer + "\n"}
                    : Page{.status = MHD_HTTP_SERVICE_UNAVAILABLE, .body = answer->error() + "\n"};

@@ -127,10 +127,10 @@ void write_peer_metrics(MetricsText& text, const replica::View& view) {
              "Time for which replication from or to this connected member has made no progress.");
   per_peer(text, view, [](const PeerView& p) { return p.stall.longest_ms() / 1000; });
   text.gauge("starling_peer_last_heard_seconds",
-             "Time since this member was last heard; absent if it never was since the start.");
+             "Time since the last message of this member; absent if none came since the start.");
   per_heard_peer(text, view, &PeerView::Heard::ms_ago);
   text.gauge("starling_peer_clock_skew_seconds",
-             "Clock of this member minus ours, when it was last heard.");
+             "Clock of this member minus ours, at its last message.");
   per_heard_peer(text, view, &PeerView::Heard::clock_skew_ms);
   text.gauge("starling_peer_round_trip_seconds",
              "Round trip to this member, the least of the last 16 heartbeats. It includes the time "
@@ -150,10 +150,10 @@ void write_peer_metrics(MetricsText& text, const replica::View& view) {
              "Bytes of entries sent to this member that it has not acknowledged yet.");
   per_peer(text, view, [](const PeerView& p) { return p.bytes_under_way; });
   text.gauge("starling_peer_log_bytes",
-             "Log behind what this member has on its disk: kept for it while it is away.");
+             "Log behind what this member has on its disk: kept for it while it is unreachable.");
   per_peer(text, view, [](const PeerView& p) { return p.log_bytes; });
   text.gauge("starling_peer_below_log",
-             "1 if the log no longer reaches back to this member: it will get the state itself.");
+             "1 if the log no longer reaches back to this member: it needs a state transfer.");
   per_peer(text, view, [](const PeerView& p) { return std::uint64_t{p.below_log ? 1u : 0u}; });
 }
 
@@ -202,12 +202,12 @@ void write_core_metrics(MetricsText& text, const NodeStatus& snapshot) {
   text.gauge("starling_quarantined_cells", "Stored cells that do not decode.")
       .sample(view.quarantined);
   text.gauge("starling_data_damaged",
-             "1 if the node has found damage in its state files, such as a wrong checksum.")
+             "1 if the node has found corruption in its state files, such as a wrong checksum.")
       .sample(std::uint64_t{view.has_damaged_data ? 1u : 0u});
   text.gauge("starling_log_position", "Number of the last record of the log.")
       .sample(view.log_position);
   text.gauge("starling_log_bytes", "Size of the log on the disk, about.").sample(view.log_bytes);
-  text.gauge("starling_log_budget_bytes", "Log to keep for members that are away: --log-budget.")
+  text.gauge("starling_log_budget_bytes", "Log to keep for unreachable members: --log-budget.")
       .sample(view.log_budget_bytes);
   text.gauge(
           "starling_state_sync_progress",
@@ -248,7 +248,7 @@ void write_shell_metrics(MetricsText& text, const ShellCounters& c) {
   text.counter("starling_resp_sent_bytes_total", "Bytes sent to Redis clients.")
       .sample(c.resp_bytes_sent);
   text.gauge("starling_resp_clients_waiting",
-             "Redis clients whose request waits for memory, a turn, other nodes or a pause.")
+             "Redis clients whose request waits for memory, a time slice, other nodes or a pause.")
       .sample(c.resp_clients_waiting);
   text.gauge("starling_resp_buffered_bytes", "Bytes of Redis clients held, both directions.")
       .sample(c.resp_buffered_bytes);
@@ -267,7 +267,7 @@ void write_shell_metrics(MetricsText& text, const ShellCounters& c) {
                "Times that a command of a Redis client waited for the disk while others ran.")
       .sample(c.disk_fetches);
   text.counter("starling_ticks_total",
-               "Turns of the event loop in which commands ran or messages came.")
+               "Iterations of the event loop in which commands ran or messages came.")
       .sample(c.ticks);
   text.counter("starling_tick_seconds_total", "Time spent ending ticks, log writes included.")
       .sample(seconds_of(c.tick_us));
@@ -302,7 +302,7 @@ void write_refused_peers(MetricsText& text, const replica::View& view) {
 }
 
 void write_rejections(MetricsText& text, const Rejections& rejections, const NodeStatus* snapshot) {
-  text.counter("starling_rejected_total", "Connections and requests turned away.");
+  text.counter("starling_rejected_total", "Rejected connections and requests.");
   const auto list = [&](Port port, std::initializer_list<Rejection> reasons) {
     for (const Rejection reason : reasons) {
       text.sample(rejections.count(port, reason), {{"door", name(port)}, {"reason", name(reason)}});
@@ -409,7 +409,7 @@ Page metrics(const Facts& facts, const Rejections& rejections) {
   }
   if (snapshot != nullptr && !snapshot->certificates.empty()) {
     text.gauge("starling_tls_certificate_expiry_time_seconds",
-               "When a certificate of this node ends, since the Unix epoch.");
+               "When a certificate of this node expires, since the Unix epoch.");
     for (const auto& file : snapshot->certificates) {
       text.sample(static_cast<std::uint64_t>(file.expiry.time_since_epoch().count()),
                   {{"file", file.path}});

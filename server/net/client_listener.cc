@@ -146,8 +146,8 @@ void ClientListener::account(ClientSession& session) {
 void ClientListener::cut_off_the_largest() {
   const auto largest = std::ranges::max_element(
       sessions_, {}, [](const auto& entry) { return entry.second->held_noted; });
-  largest->second->cut_off(Rejection::memory,
-                           "it held the most while all clients together held too much");
+  largest->second->cut_off(
+      Rejection::memory, "it had the largest buffers when those of all clients exceeded the limit");
 }
 
 }  // namespace starling::net

@@ -90,7 +90,7 @@ void ClientSession::decode_all() {
     const auto body = reader_.next();
     if (!body) {
       refuse(Rejection::bad_frame, {wire::ErrorCode::bad_request,
-                                    begins_as_tls_ ? "this is TLS, and the door speaks without"
+                                    begins_as_tls_ ? "TLS handshake on a plaintext port"
                                                    : std::string(wire::message(body.error()))});
       return;
     }

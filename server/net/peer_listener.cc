@@ -67,7 +67,7 @@ class PeerListener::Session final : public ConnectionHandler {
     while (state_ == State::greeting || state_ == State::open) {
       const auto body = reader_.next();
       if (!body) {
-        turn_away(Rejection::bad_frame, begins_as_tls_ ? "this is TLS, and the door speaks without"
+        turn_away(Rejection::bad_frame, begins_as_tls_ ? "TLS handshake on a plaintext port"
                                                        : wire::message(body.error()));
         return;
       }

@@ -277,12 +277,11 @@ class RespConnection final : public ConnectionHandler, public ReadBatch::Client 
         note(Rejection::bad_frame, "this is not Redis's protocol");
         break;
       case Offence::http:
-        note(
-            Rejection::wrong_protocol,
-            "this is HTTP, perhaps of a browser that was made to attack; the admin door is --http");
+        note(Rejection::wrong_protocol,
+             "this is HTTP, perhaps of a browser that was made to attack; the HTTP port is --http");
         break;
       case Offence::tls:
-        note(Rejection::wrong_protocol, "this is TLS, and the door speaks without");
+        note(Rejection::wrong_protocol, "TLS handshake on a plaintext port");
         break;
     }
   }
@@ -475,8 +474,9 @@ void RespListener::account(RespConnection& connection) {
   while (held_ > limits_.held && !connections_.empty()) {
     const auto largest = std::ranges::max_element(
         connections_, {}, [](const auto& entry) { return entry.second->held_noted; });
-    largest->second->cut_off(Rejection::memory,
-                             "it held the most while all clients together held too much");
+    largest->second->cut_off(
+        Rejection::memory,
+        "it had the largest buffers when those of all clients exceeded the limit");
   }
   counters_.resp_buffered_bytes = held_;
 }

@@ -253,7 +253,7 @@ class TlsStream final : public ConnectionHandler,
 
   void meet_plain(std::string_view bytes) {
     if (!rules_->allow_plain) {
-      refuse("speaks without TLS, and this door needs it", rules_->refusal);
+      refuse("connects without TLS, and this port requires it", rules_->refusal);
       return;
     }
     state_ = State::plain;

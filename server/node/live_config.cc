@@ -28,7 +28,7 @@ void LiveConfig::reload() {
   auto wanted = parse_command_line(config_.args, {host_name(), system_memory_bytes_});
   if (!wanted) {
     const std::string& text = wanted.error().text;  // the other lines are for the terminal
-    log_.error("the configuration file has a mistake; the node goes on with its present settings",
+    log_.error("the configuration file is invalid; the node keeps its current settings",
                {{"error", text.substr(0, text.find('\n'))}});
     return;
   }

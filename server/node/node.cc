@@ -149,7 +149,7 @@ void Node::Impl::note_faults() {
   }
   for (const replica::Problem& problem : changes.ended) {
     if (problem.code == replica::Problem::Code::clock_skew) {
-      node_.log.info("a wrong clock was set right, or its member has left",
+      node_.log.info("a wrong clock was corrected, or its member has left",
                      {{"fault", problem.text}});
     }
   }

@@ -46,8 +46,9 @@ std::expected<void, std::string> NodeResources::read_secrets() {
   }
   for (const std::string& file : {config.default_password_file, config.acl_file}) {
     if (!file.empty() && is_open_to_others(file)) {
-      log.warning("every user of this machine can read the passwords: close the file (chmod 0600)",
-                  {{"file", file}});
+      log.warning(
+          "every user of this machine can read the passwords: restrict the file (chmod 0600)",
+          {{"file", file}});
     }
   }
   return {};
@@ -87,8 +88,9 @@ std::expected<void, std::string> NodeResources::open_data() {
   }
   store = std::move(*opened);
   if (const std::error_code error = close_to_others(config.data)) {
-    log.warning("other users of this machine may read the data: close the directory (chmod 0700)",
-                {{"directory", config.data.string()}, {"error", error.message()}});
+    log.warning(
+        "other users of this machine may read the data: restrict the directory (chmod 0700)",
+        {{"directory", config.data.string()}, {"error", error.message()}});
   }
   if (const auto& damage = store->accepted_damage()) {
     log.warning("opened with loss, as --accept-loss allows", {{"damage", *damage}});

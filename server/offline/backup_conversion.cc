@@ -54,7 +54,7 @@ Converted write_blocks(const std::shared_ptr<const Snapshot>& state,
   } while (!page.cursor.empty());
   if (stored && seen != *stored) {
     return not_converted(
-        fmt::format("the state has {} keys where {} were counted: it is damaged", seen, *stored),
+        fmt::format("the state has {} keys where {} were counted: it is corrupt", seen, *stored),
         /*is_damage=*/true);
   }
   return conversion_pipe::write_block("") ? Converted() : not_converted(reader_has_gone);

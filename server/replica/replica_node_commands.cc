@@ -173,7 +173,7 @@ wire::Result Replica::Impl::repair() {
 wire::Result Replica::Impl::cut_or_heal(const wire::Command& command) {
   if (!config_.allow_faults) {
     return wire::Error{wire::ErrorCode::refused,
-                       "faults on purpose need a node started with --allow-faults"};
+                       "fault injection needs a node started with --allow-faults"};
   }
   std::vector<std::uint64_t> nodes;
   for (const std::string& name : command.args) {

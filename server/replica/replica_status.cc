@@ -22,12 +22,12 @@ std::string size_text(std::uint64_t bytes) {
 
 // Describes the cost of a member that is away (R9.3).
 std::string cost_of(const PeerView& away, const std::string& advice) {
-  return away.name + " is away" +
+  return away.name + " is unreachable" +
          (away.dial_problem.empty() ? "" : " (" + away.address + ": " + away.dial_problem + ")") +
          ": " +
-         (away.below_log ? "the log no longer reaches back to it, so it gets the state itself when "
-                           "it returns"
-                         : size_text(away.log_bytes) + " of log are kept for it") +
+         (away.below_log
+              ? "the log no longer reaches back to it, so it needs a state transfer when it returns"
+              : size_text(away.log_bytes) + " of log are kept for it") +
          (away.tombstone_bytes > 0
               ? ", and " + size_text(away.tombstone_bytes) + " of deleted counters"
               : "") +
@@ -45,8 +45,8 @@ std::string advice_about(const PeerView& away, const std::vector<PeerView>& peer
   if (!away.sign_of_life.empty()) {
     return away.sign_of_life + ", so check the network";
   }
-  return may_forget(away, peers) ? "if it will not return, say `kvctl forget " + away.name + "`"
-                                 : "this node may be cut off, so check the network";
+  return may_forget(away, peers) ? "if it will not return, run `kvctl forget " + away.name + "`"
+                                 : "this node may be partitioned, so check the network";
 }
 
 std::string not_joined(const Replicator& replicator) {
@@ -73,14 +73,14 @@ std::vector<Problem> wrong_clocks(const std::vector<PeerView>& peers) {
   if (skews.size() > 1 && std::abs(least->second) > much_ms &&
       most->second - least->second <= much_ms) {
     return {{Problem::Code::clock_skew, "the clock of this node is " + shown(-least->second) +
-                                            "those of all other members: set it right (NTP)"}};
+                                            "those of all other members: correct it (NTP)"}};
   }
   std::vector<Problem> found;
   for (const auto& [name, skew_ms] : skews) {
     if (std::abs(skew_ms) > much_ms) {
       found.push_back({Problem::Code::clock_skew,
                        "the clock of " + name + " is " + shown(skew_ms) +
-                           "this node's: set the wrong one right (NTP)",
+                           "this node's: correct the wrong one (NTP)",
                        name});
     }
   }
@@ -169,7 +169,7 @@ bool write_comparison(JsonWriter& json, const wire::DigestReply* own,
   json.key("version_equal").value(equal_v);
   json.key("converged").value(agrees);
   if (equal_v && !agrees) {
-    json.key("alarm").value("equal versions, different content: stored data is damaged");
+    json.key("alarm").value("equal versions, different content: stored data is corrupt");
   }
   return agrees;
 }
@@ -306,7 +306,7 @@ void Replica::Impl::note_state_transfer(View& view) const {
     if (transfer_.replaces()) {
       view.not_ready.push_back(
           {Problem::Code::state_transfer,
-           "the damaged state is replaced by that of " + name + ", " + percent + " % copied",
+           "the corrupt state is replaced by that of " + name + ", " + percent + " % copied",
            name});
     } else {
       (readiness_.joined() ? view.degraded : view.not_ready)

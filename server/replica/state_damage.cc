@@ -39,7 +39,7 @@ std::string StateDamage::text() const {
       keys.push_back(std::move(key));
     }
   }
-  std::string text = "stored data is damaged";
+  std::string text = "stored data is corrupt";
   for (std::size_t i = 0; i < keys.size(); ++i) {
     text += (i == 0 ? ", first seen at " : ", ") + keys[i];
   }

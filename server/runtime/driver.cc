@@ -129,7 +129,7 @@ void Driver::commit(replica::Effects& effects) {
   }
   for (const replica::FactWrite& fact : effects.facts) {
     if (auto put = parts_.store.put_fact(fact.name, fact.value); !put) {
-      parts_.fatal("keeping a fact about this node", put.error());
+      parts_.fatal("storing metadata of this node", put.error());
     }
   }
   if (effects.record) {

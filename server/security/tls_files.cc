@@ -11,8 +11,8 @@ namespace starling {
 namespace {
 
 constexpr std::string_view needs_tls =
-    "this node takes only connections with TLS; the client needs the certificate of the authority "
-    "(kvctl --tls-ca)";
+    "this node takes only connections with TLS; the client needs the certificate of the CA (kvctl "
+    "--tls-ca)";
 
 std::string refusal_of_clients() {
   wire::Response response;
@@ -68,8 +68,9 @@ std::expected<TlsFiles, std::string> TlsFiles::open(const TlsConfig& config,
                                                           : files.member_problem_}});
   }
   if (is_open_to_others(config.key)) {
-    log.warning("every user of this machine can read the key of this node: close it (chmod 0600)",
-                {{"file", config.key}});
+    log.warning(
+        "every user of this machine can read the key of this node: restrict it (chmod 0600)",
+        {{"file", config.key}});
   }
   return files;
 }
@@ -107,8 +108,8 @@ std::expected<void, std::string> TlsFiles::admit(const tls::Pems& pems, const tl
   }
   if (is_signed_ && !is_signed) {
     return std::unexpected(
-        "no authority in " + config_.authority + " has signed " + config_.certificate +
-        "; add the new authority to that file first, or the intermediate one to the certificate");
+        "no CA in " + config_.authority + " has signed " + config_.certificate +
+        "; add the new CA to that file first, or the intermediate one to the certificate");
   }
   is_signed_ = is_signed;
   must_suit_members_ = member_problem.empty();
@@ -172,7 +173,7 @@ bool TlsFiles::poll() {
 bool TlsFiles::reload() {
   if (auto loaded = load(); !loaded) {
     if (std::exchange(refusal_, loaded.error()) != loaded.error()) {
-      log_.warning("the new certificates are not used, the old ones stay: mend the files",
+      log_.warning("the new certificates are not used, the old ones stay: fix the files",
                    {{"error", refusal_}});
     }
     return false;

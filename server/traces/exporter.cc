@@ -140,8 +140,9 @@ bool Exporter::must_retry(const std::expected<http::PostAnswer, std::string>& an
       log_.info("the collector takes traces again");
     }
     if (lacked_room_.exchange(false) || refused > 0) {
-      note_loss(refused > 0 ? "it refuses some of them; its own log tells why"
-                            : "it has been away, or is too slow for so many; raise --trace-one-in");
+      note_loss(refused > 0
+                    ? "it refuses some of them; its own log tells why"
+                    : "it has been unreachable, or is too slow for so many; raise --trace-one-in");
     }
     return false;
   }
@@ -170,7 +171,7 @@ void Exporter::note_loss(std::string_view problem) {
 void Exporter::note_problem(std::string_view problem) {
   if (!std::exchange(fails_, true)) {
     log_.warning(
-        "the collector of --traces takes no traces: look whether it runs, and accepts OTLP over "
+        "the collector of --traces takes no traces: check whether it runs, and accepts OTLP over "
         "HTTP at this address; traces that it refuses are dropped, and others wait while there is "
         "room",
         {{"collector", collector_}, {"problem", std::string(problem)}});

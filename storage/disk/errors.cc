@@ -40,7 +40,7 @@ StoreError io_or_no_space(bool no_space, std::string what) {
 }
 
 StoreError corrupted(std::string what) {
-  return {StoreError::Code::corruption, std::move(what) + "; the bytes on disk are damaged"};
+  return {StoreError::Code::corruption, std::move(what) + "; the bytes on disk are corrupt"};
 }
 
 StoreError refused(std::string message) { return {StoreError::Code::refused, std::move(message)}; }

@@ -55,7 +55,7 @@ StoreResult<Facts> Facts::open(const std::filesystem::path& path) {
   auto facts = decode_facts(*bytes);
   if (!facts) {
     return std::unexpected(
-        corrupted("what the node knows about itself, in " + path.string() + ", does not decode"));
+        corrupted("the metadata of the node, in " + path.string() + ", does not decode"));
   }
   return Facts(path, std::move(*facts));
 }

@@ -44,7 +44,7 @@ StoreResult<std::optional<std::string>> SegmentLog::read_record(std::uint64_t po
 }
 
 StoreError SegmentLog::no_record(std::uint64_t position) const {
-  return corrupted(fmt::format("the log in {} has no sound record at position {} although it must",
+  return corrupted(fmt::format("the log in {} has no valid record at position {} although it must",
                                path_.string(), position));
 }
 

@@ -140,11 +140,10 @@ StoreResult<unsigned> check_format(const fs::path& path) {
   }
   const auto format = parse_format(*text);
   if (!format) {
-    return std::unexpected(
-        refused(fmt::format("{} does not say that this is a Starling data directory: it is damaged "
-                            "or belongs to another "
-                            "program; name another directory with --data, or {}",
-                            (path / "FORMAT").string(), restore_advice())));
+    return std::unexpected(refused(
+        fmt::format("{} does not say that this is a Starling data directory: it is corrupt or "
+                    "belongs to another program; name another directory with --data, or {}",
+                    (path / "FORMAT").string(), restore_advice())));
   }
   if (*format > directory_format_version) {
     return std::unexpected(

@@ -59,7 +59,7 @@ class FooterCheck final : public rocksdb::FileSystemWrapper {
     }
     return !status.ok() || is_plausible_footer(view(footer), size)
                ? status
-               : rocksdb::IOStatus::Corruption("the footer of a table is damaged", path);
+               : rocksdb::IOStatus::Corruption("the footer of a table is corrupt", path);
   }
 };
 

@@ -111,7 +111,7 @@ std::optional<std::string> find_damage(const Evidence& found) {
                        found.w);
   }
   if (found.log.gap) {
-    return fmt::format("its log has no sound record at {} of {}..{}", *found.log.gap, found.w + 1,
+    return fmt::format("its log has no valid record at {} of {}..{}", *found.log.gap, found.w + 1,
                        last);
   }
   if (!found.outside) {
@@ -157,7 +157,7 @@ std::shared_ptr<rocksdb::Cache> new_block_cache(std::size_t bytes) {
 // Corrupted bytes make the whole directory unusable.
 StoreError as_refusal(StoreError error, const std::filesystem::path& directory) {
   if (error.code == StoreError::Code::corruption) {
-    return refused(fmt::format("data directory {} is damaged: {}; {}", directory.string(),
+    return refused(fmt::format("data directory {} is corrupt: {}; {}", directory.string(),
                                error.message, restore_advice()));
   }
   return error;
@@ -195,7 +195,7 @@ StoreResult<void> RocksDbStore::Parts::check_damage(bool accept_loss) {
   accepted_damage = find_damage(found);
   if (accepted_damage && !accept_loss) {
     return std::unexpected(
-        refused(fmt::format("data directory {} is damaged: {}; {}", directory.path().string(),
+        refused(fmt::format("data directory {} is corrupt: {}; {}", directory.path().string(),
                             *accepted_damage, restore_log_advice())));
   }
   // If no part of the log continues the state, the log continues empty behind W.

@@ -199,7 +199,7 @@ def scenario_mends(lab):
     c.ok("set", "only c has it", "yes")
     c.kill()
     eventually(lambda: "c is away" in a.http("/faults")[1], "c is away")
-    check_contains(a.ok("status"), "if it will not return, say `kvctl forget c`", "the reason")
+    check_contains(a.ok("status"), "if it will not return, run `kvctl forget c`", "the reason")
     first_look = [command.replace("127.0.0.1:7080", a.doors["http"]) for command, _ in commands_and_outputs(TROUBLES)]
     with Shell({"KVCTL_NODE": a.doors["client"], "PATH": f"{BIN}:/usr/bin:/bin"}) as shell:
         for command, part in zip(first_look, ("look  c is away", "c is away", '"c'), strict=True):
@@ -253,4 +253,4 @@ def scenario_wrong_clock(lab):
     check_equal(a.log().count("the clock of b is"), 1, "lines about the clock")
     b.stop()
     eventually(lambda: "lost the connection to b: it stops" in a.log(), "a names the member that stops")
-    eventually(lambda: "a wrong clock was set right" in a.log(), "the end of the fault")
+    eventually(lambda: "a wrong clock was corrected" in a.log(), "the end of the fault")

@@ -118,7 +118,7 @@ def scenario_plain_to_tls_and_back(lab):
         host, port = plain.doors[door].split(":")
         with contextlib.suppress(OSError), socket.create_connection((host, int(port)), 5) as raw:
             ssl.create_default_context().wrap_socket(raw, server_hostname="localhost")
-        named = rf"door={door} .*this is TLS, and the door speaks without"
+        named = rf"door={door} .*TLS handshake on a plaintext port"
         eventually(lambda text=named: re.search(text, plain.log()), f"the log names TLS at the plain {door} door")
     wrong = plain.kvctl("get", "k", env=tls_environment(authority.client))
     check_equal(wrong.returncode, 4, "kvctl with TLS at a plain door")
@@ -310,7 +310,7 @@ def scenario_renewed_certificates(lab):
     own_key = key.read_text()
     for file in (certificate, key):
         file.write_text((lab.path / "other" / "a" / file.name).read_text())
-    eventually(lambda: "add the new authority to that file first" in a.log(), "a certificate of an unknown authority is named")
+    eventually(lambda: "add the new CA to that file first" in a.log(), "a certificate of an unknown authority is named")
     check_equal(redis_py(a, authority.client).ping(), True, "the old certificate stays again")
     key.write_text(own_key)
     certificate.write_text(whole)

@@ -315,7 +315,7 @@ TEST_CASE("what earlier versions have written in format 1 is read, and means the
 
 TEST_CASE("streams are written to a disk as the bytes of format 2") { check_written(format_2); }
 
-TEST_CASE("deadlines of hash fields are written to a disk as the bytes of format 2") {
+TEST_CASE("TTLs of hash fields are written to a disk as the bytes of format 2") {
   check_written(format_2_of_fields);
 }
 

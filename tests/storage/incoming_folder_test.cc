@@ -60,7 +60,7 @@ TEST_CASE_FIXTURE(TwoStores, "received files become the state, at our own log po
   CHECK(rows_of(*store) == Rows{{member_key("s", "e"), "9"}});
 }
 
-TEST_CASE_FIXTURE(TwoStores, "received files that are damaged are refused and deleted") {
+TEST_CASE_FIXTURE(TwoStores, "received files that are corrupt are refused and deleted") {
   SUBCASE("a changed bit") { files[table][5] ^= 1; }
   SUBCASE("a short table") { files[table].pop_back(); }
   SUBCASE("a missing table") { files.erase(table); }

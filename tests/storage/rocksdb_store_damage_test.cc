@@ -51,7 +51,7 @@ TEST_CASE("a byte flipped in the middle of the log is refused") {
   flip_byte(segment, fs::file_size(segment) / 2);
   const auto message = refusal(dir / "data");
   CHECK_SAYS(message, "damaged");
-  CHECK_SAYS(message, "no sound record at");
+  CHECK_SAYS(message, "no valid record at");
   CHECK_SAYS(message, "--join");
   refusal(dir / "data");  // the refusal has changed nothing
 
@@ -177,7 +177,7 @@ TEST_CASE("a gap after the state is damage") {
   TempDir dir;
   fill(dir / "data", 9, 3);
   tamper(dir / "data", 7);
-  CHECK_SAYS(refusal(dir / "data"), "no sound record at 7 of 4..9");
+  CHECK_SAYS(refusal(dir / "data"), "no valid record at 7 of 4..9");
   {
     const auto store = open(dir / "data", accepting_loss);
     CHECK(store->bounds().last == 6);
@@ -225,7 +225,7 @@ TEST_CASE("a record proves what was synced before it, however far the outside po
   write_file(dir / "data" / "outside", encode_position(1));
   SUBCASE("what was synced is missing") {
     tamper(dir / "data", 4);
-    CHECK_SAYS(refusal(dir / "data"), "no sound record at 4 of 1..9");
+    CHECK_SAYS(refusal(dir / "data"), "no valid record at 4 of 1..9");
   }
   SUBCASE("what was not synced is missing") {
     tamper(dir / "data", 7);
@@ -306,7 +306,7 @@ TEST_CASE("a flipped byte in a state file makes reads fail, never rows vanish") 
   CHECK(it->status().error().code == StoreError::Code::corruption);
 }
 
-TEST_CASE("missing or damaged files are named") {
+TEST_CASE("missing or corrupt files are named") {
   TempDir dir;
   fill(dir / "data", 5, 3);
   std::string culprit;

@@ -263,7 +263,7 @@ TEST_CASE("a state with more tables than may be open is read whole, from disk an
   CHECK(std::ranges::all_of(rows, [](const auto& row) { return row.second.starts_with("5"); }));
 }
 
-TEST_CASE("a damaged block ends a scan with an error, in whichever table it lies") {
+TEST_CASE("a corrupt block ends a scan with an error, in whichever table it lies") {
   TempDir dir;
   fill_many_tables(dir / "data");
   const std::size_t count_of_tables = tables_of(dir / "data");

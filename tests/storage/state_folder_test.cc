@@ -123,7 +123,7 @@ TEST_CASE("a changed byte of a linked file is found, or changes no row") {
   CHECK(found > 100);
 }
 
-TEST_CASE("a damaged footer is an error, in a backup and at a start") {
+TEST_CASE("a corrupt footer is an error, in a backup and at a start") {
   TempDir dir;
   write_round(*open(dir / "data"), 1, 5000);
   const auto table = std::ranges::max(files_in(dir / "data" / "state", ".sst"));
@@ -133,8 +133,8 @@ TEST_CASE("a damaged footer is an error, in a backup and at a start") {
   SUBCASE("no checksums") { bytes[footer] = 0; }
   SUBCASE("an old version") { bytes[footer + 41] = 1; }
   write_file(table, bytes);
-  CHECK_SAYS(message_of(check_state_file(table)), "the footer of a table is damaged");
-  CHECK_SAYS(refusal(dir / "data"), "the footer of a table is damaged");
+  CHECK_SAYS(message_of(check_state_file(table)), "the footer of a table is corrupt");
+  CHECK_SAYS(refusal(dir / "data"), "the footer of a table is corrupt");
 }
 
 }  // namespace

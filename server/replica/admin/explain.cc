@@ -110,7 +110,7 @@ StoreResult<std::string> Explainer::why(const ObjectKey& key) {
   sentences_of(key, found->cells, visible, sentences);
   if (found->truncated) {
     sentences.push_back("Only the first " + std::to_string(found->cells.size()) +
-                        " parts are told of.");
+                        " parts are shown.");
   }
   journal_sentences(key, *found, sentences);
   JsonWriter json;
@@ -170,7 +170,7 @@ void Explainer::register_sentences(const std::string& what, const DottedCell& ce
   for (const Sibling& sibling : cell.siblings()) {
     if (&sibling != winner) {
       out.push_back("At the same time, " + shown(sibling.bytes) + " was " + written(sibling) +
-                    "; neither had seen the other, and the later clock is read.");
+                    "; neither had seen the other, and the last writer wins.");
     }
   }
 }

@@ -75,7 +75,7 @@ std::expected<std::vector<std::string>, wire::Error> SalvageSession::read(
   if (!args.empty()) {
     auto there = MemberCoverage::decode(args.front());
     if (!there) {
-      return std::unexpected(refused("this is nothing that a member says"));
+      return std::unexpected(refused("this is no valid salvage request"));
     }
     if (auto begun = begin(std::move(*there)); !begun) {
       return std::unexpected(begun.error());
@@ -89,7 +89,7 @@ std::expected<std::vector<std::string>, wire::Error> SalvageSession::read(
     const auto bytes = store_.read_record(next_);
     const auto record = bytes && *bytes ? Record::decode(**bytes) : std::nullopt;
     if (!record) {
-      return std::unexpected(refused("the log of this node is damaged"));
+      return std::unexpected(refused("the log of this node is corrupt"));
     }
     for (const Run& run : record->runs()) {
       const auto stream = group_.streams().find(run.origin);
@@ -117,7 +117,7 @@ std::optional<wire::Error> adopt_salvaged(const std::vector<std::string>& runs, 
     // Salvaged entries have origins of their own, never that of a member.
     if (!in.complete() || replicator.has_ended(run.origin) || !is_salvaged_name(run.origin) ||
         replicator.members().find(run.origin.node) != nullptr) {
-      return wire::Error{wire::ErrorCode::bad_request, "this is nothing that was salvaged"};
+      return wire::Error{wire::ErrorCode::bad_request, "these are no valid salvaged entries"};
     }
     if (auto problem = readiness.cannot_write(bytes.size())) {
       return problem;
@@ -125,7 +125,7 @@ std::optional<wire::Error> adopt_salvaged(const std::vector<std::string>& runs, 
     const auto admitted = group.admit(std::move(run), group.stamp_ms(now));
     if (!group.applied().covers(last)) {
       return wire::Error{wire::ErrorCode::busy,
-                         "what was salvaged cannot be taken in now" +
+                         "the salvaged entries cannot be applied now" +
                              (admitted.problem.empty() ? std::string() : ": " + admitted.problem)};
     }
   }

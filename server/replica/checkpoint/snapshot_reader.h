@@ -44,7 +44,7 @@ class SnapshotReader {
     }
     const auto row = CheckpointRow::decode(**bytes);
     if (!row) {
-      return fail({StoreError::Code::corruption, "the checkpoint row is damaged"});
+      return fail({StoreError::Code::corruption, "the checkpoint row is corrupt"});
     }
     for (const Origin& origin : row->origins) {
       origins_.intern(origin);
@@ -101,10 +101,10 @@ class SnapshotReader {
     const bool ours = ByteReader(stored_key).be<std::uint16_t>() == only_group;
     const auto key = ours ? decode_cell_key(stored_key) : std::nullopt;
     auto value = key ? decode_stored(key->cell.kind(), stored, origins_)
-                     : std::expected<CellValue, std::string>(std::unexpected("damaged key"));
+                     : std::expected<CellValue, std::string>(std::unexpected("corrupt key"));
     if (!value) {
       fail({StoreError::Code::corruption,
-            "a stored cell does not decode (" + value.error() + "); the disk is likely damaged"});
+            "a stored cell does not decode (" + value.error() + "); the disk is likely corrupt"});
       return std::nullopt;
     }
     return SnapshotRow{std::string(stored_key), *key, std::move(*value),

@@ -135,7 +135,7 @@ void StateCheck::check_row(std::string_view key, std::string_view value) {
   const bool ours = ByteReader(key).be<std::uint16_t>() == only_group;
   const auto cell = ours ? decode_cell_key(key) : std::nullopt;
   if (!cell) {
-    tell({}, "a row has a damaged key");
+    tell({}, "a row has a corrupt key");
     return;
   }
   if (!object_ || object_->key != cell->object) {

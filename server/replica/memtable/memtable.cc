@@ -14,7 +14,7 @@ namespace {
 StoreError damaged_cell(const ObjectKey& object, const std::string& why) {
   return {StoreError::Code::corruption, "a stored cell of key \"" + std::string(object.key) +
                                             "\" does not decode (" + why +
-                                            "); the disk is likely damaged"};
+                                            "); the disk is likely corrupt"};
 }
 
 // For a set of kinds that are no elements.
@@ -37,7 +37,7 @@ StoreError out_of_command_memory(std::size_t limit) {
 
 StoreError damaged_row() {
   return {StoreError::Code::corruption,
-          "a row of the state database has a damaged key; the disk is likely damaged"};
+          "a row of the state database has a corrupt key; the disk is likely corrupt"};
 }
 
 // ---------------------------------------------------------------- objects

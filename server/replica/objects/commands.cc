@@ -182,7 +182,7 @@ class Execution {
       case CommandCode::redis:
       case CommandCode::redis_read:
         return limits_.redis == nullptr
-                   ? Error{ErrorCode::unsupported, "this node has no door for Redis commands"}
+                   ? Error{ErrorCode::unsupported, "this node does not serve Redis commands"}
                    : limits_.redis->run(tx_, command_);
       case CommandCode::restore:
         return restore_record(object_, command_, limits_);

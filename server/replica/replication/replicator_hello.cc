@@ -11,8 +11,8 @@ constexpr std::uint64_t conflict_memory_us = 10'000'000;
 constexpr std::size_t max_conflicts = 16;
 
 constexpr const char* is_outdated =
-    "its program is too old for this cluster, which has streams, users, functions or deadlines of "
-    "hash fields; upgrade it";
+    "its program is too old for this cluster, which has streams, users, functions or TTLs of hash "
+    "fields; upgrade it";
 
 std::string refusal_as_outdated(const std::string& name) {
   return "node " + name + " is refused: " + is_outdated;

@@ -77,8 +77,8 @@ std::optional<FeatureRules> Replicator::new_feature_rules() {
     if (member.node != node_ && member.state == wire::MemberState::active &&
         (level == features_.end() || level->second < wire::format_2_feature)) {
       rules.problem =
-          "streams, users, functions and deadlines of hash fields work once every member knows "
-          "them, and " +
+          "streams, users, functions and TTLs of hash fields work once every member knows them, "
+          "and " +
           member.name +
           (level == features_.end()
                ? " has not met this node: start it, write at a node that has met it,"
@@ -115,7 +115,7 @@ std::string Replicator::misses_most() const {
   }
   return "this node sees only " + std::to_string(seen.size()) + " of " +
          std::to_string(seen.size() + missed.size()) +
-         " members: if it is cut off, it would forget what others still have; say it on a node "
+         " members: if it is partitioned, it would forget what others still have; run it on a node "
          "that sees more of them, or with --force if they are gone for good";
 }
 
@@ -137,13 +137,12 @@ std::expected<std::vector<wire::Member>, std::string> Replicator::away_with_name
   if (away.empty()) {
     return std::unexpected(
         "no member called \"" + std::string(name) +
-        "\" is away; `kvctl status` lists them, and who is up cannot be forgotten");
+        "\" is unreachable; `kvctl status` lists them, and a connected member cannot be forgotten");
   }
   if (away.size() > 1 && !replaced) {
-    return std::unexpected(
-        "several members called \"" + std::string(name) +
-        "\" are away; one may have taken the place of another: say its node id, as in `kvctl "
-        "status -o json`");
+    return std::unexpected("several members called \"" + std::string(name) +
+                           "\" are unreachable; one may have taken the place of another: give its "
+                           "node id, as in `kvctl status -o json`");
   }
   return away;
 }
@@ -165,7 +164,7 @@ std::string Replicator::sign_of_life(std::uint64_t node) const {
   for (const wire::Member& member : members_.all()) {
     if (member.state == wire::MemberState::active && member.node != node_ &&
         !is_linked(member.node) && link_that_hears(member.node) != nullptr) {
-      return member.name + " runs out of reach of this node, and may be connected to it";
+      return member.name + " runs but is unreachable from this node, and may be connected to it";
     }
   }
   return {};
@@ -202,7 +201,7 @@ void Replicator::forget(wire::Member member, const std::string& why) {
   members_changed_ = members_.merge(member) || members_changed_;
   event(Severity::warning, "member " + member.name + " (node " + std::to_string(member.node) +
                                ") is " + why +
-                               ": nobody waits for it, and nothing more is taken from it");
+                               ": it is removed permanently, and its further writes are refused");
 }
 
 bool Replicator::is_long_away(std::uint64_t node, Now now) const {
@@ -250,7 +249,7 @@ void Replicator::forget_long_away(Now now) {
   }
   for (const std::uint64_t node : away) {
     if (is_long_away(node, now) && others_miss(node, now)) {
-      forget(*members_.find(node), "away for longer than --away-limit, and forgotten");
+      forget(*members_.find(node), "unreachable for longer than --away-limit, and forgotten");
     }
   }
 }

@@ -295,7 +295,7 @@ void StateTransfer::begin_replacement(Now now) {
   transfer.begun_us = transfer.heard_us = now.monotonic_us;
   transfer.salt = splitmix64(config_.random_seed ^ now.monotonic_us);
   transfer.place = copy_place_;
-  pending_.report(Severity::warning, "the damaged state is replaced by that of " + transfer.name);
+  pending_.report(Severity::warning, "the corrupt state is replaced by that of " + transfer.name);
 }
 
 void StateTransfer::ask_for_rows(Now now) {
@@ -303,7 +303,7 @@ void StateTransfer::ask_for_rows(Now now) {
   const Link* source = replicator_.link_to(transfer.node);
   if (source == nullptr) {
     if (now.monotonic_us >= transfer.heard_us + source_lost_us) {
-      give_up(transfer.name + " is away", now);
+      give_up(transfer.name + " is unreachable", now);
     }
     return;
   }

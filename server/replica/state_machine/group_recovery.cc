@@ -49,8 +49,8 @@ StoreResult<void> Group::restore_checkpoint(std::uint64_t unix_ms) {
   auto row = CheckpointRow::decode(**stored);
   if (!row) {
     return std::unexpected(StoreError{StoreError::Code::corruption,
-                                      "the checkpoint row of the state database is damaged; "
-                                      "start with an empty directory and --join"});
+                                      "the checkpoint row of the state database is corrupt; start "
+                                      "with an empty directory and --join"});
   }
   for (const Origin& origin : row->origins) {
     origins_.intern(origin);
@@ -80,9 +80,9 @@ StoreResult<void> Group::replay(std::uint64_t position, std::uint64_t unix_ms) {
   auto record = *bytes ? Record::decode(**bytes) : std::nullopt;
   if (!record) {
     return std::unexpected(
-        StoreError{StoreError::Code::corruption, "log record " + std::to_string(position) +
-                                                     " is missing or damaged; start with an empty "
-                                                     "directory and --join"});
+        StoreError{StoreError::Code::corruption,
+                   "log record " + std::to_string(position) +
+                       " is missing or corrupt; start with an empty directory and --join"});
   }
   for (const Run& run : record->runs()) {
     const Admitted admitted = admit_one(run, unix_ms);

@@ -173,7 +173,7 @@ TEST_CASE("what is refused is refused with flag, value and what is allowed") {
       {{"--data", "d", "--join", ""}, "--join"},
       {{"--data", "d", "--join", "a:1,,b:2"}, "--join \"\" has no port"},
       {{"--data", "d", "--join", "a:0"}, "has port 0"},
-      {{"--data", "d", "--join", "a:1", "--peer", "off"}, "needs a peer door"},
+      {{"--data", "d", "--join", "a:1", "--peer", "off"}, "needs a peer port"},
       {{"--data", "d", "--sync", "never"}, "allowed: os, everysec, always"},
       {{"--data", "d", "--overload", "off"}, "--overload \"off\" is not a mode; allowed: refuse"},
       {{"--data", "d", "--memory", "10 MB"}, "--memory \"10 MB\" is not a size such as 64M"},

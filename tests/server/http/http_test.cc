@@ -281,10 +281,10 @@ TEST_CASE("health is ok, degraded or draining, with reasons") {
   facts.answer = answer(ready_status());
   CHECK(health(facts).body.contains("\"status\":\"ok\""));
   NodeStatus lonely = ready_status();
-  lonely.view.degraded.push_back({replica::Problem::Code::member_unreachable, "n2 is away"});
+  lonely.view.degraded.push_back({replica::Problem::Code::member_unreachable, "n2 is unreachable"});
   facts.answer = answer(lonely);
   CHECK(health(facts).body.contains(
-      "\"status\":\"degraded\",\"ready\":true,\"reasons\":[\"n2 is away\"]"));
+      "\"status\":\"degraded\",\"ready\":true,\"reasons\":[\"n2 is unreachable\"]"));
   CHECK(readyz(facts.answer).status == 200);  // a node serves without a majority
   NodeStatus full = ready_status();
   full.view.not_ready.push_back(

@@ -128,7 +128,7 @@ TEST_CASE("a node that connects anew is told what is listened to") {
   CHECK(heard(cluster, "b") == Texts{"news: again"});
 }
 
-TEST_CASE("what is published while a node is away is not kept for it") {
+TEST_CASE("what is published while a node is unreachable is not kept for it") {
   TestCluster cluster;
   meet(cluster, {"b"});
   channels(cluster, "b").listen("news");

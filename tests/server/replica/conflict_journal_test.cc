@@ -241,7 +241,7 @@ TEST_CASE("a preview ends between characters, and binary values are cut where th
 }
 
 TEST_CASE(
-    "damaged rows are refused: every prefix, every flipped byte is an error or another line") {
+    "corrupt rows are refused: every prefix, every flipped byte is an error or another line") {
   const std::string key = replica::conflict_key(line(1).id());
   const std::string value = replica::encode_conflict(line(1));
   for (std::size_t size = 0; size < value.size(); ++size) {

@@ -93,7 +93,7 @@ TEST_CASE("tombstones go although each checkpoint changes their hash and deletes
   CHECK(tombstones_on_disk(cluster, "a") == 0);
 }
 
-TEST_CASE("a member that is away keeps what is left of deleted counters, and nothing else") {
+TEST_CASE("a member that is unreachable keeps what is left of deleted counters, and nothing else") {
   Three cluster;
   cluster.ask("a", incr("n", 5));
   cluster.ask("a", set_add("set", {"x"}));

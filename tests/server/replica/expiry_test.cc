@@ -409,7 +409,7 @@ TEST_CASE("a key that expires soon does not wait for the next look at all keys")
   }
 }
 
-TEST_CASE("keys of a node that is away are taken away by those that are left") {
+TEST_CASE("keys of a node that is unreachable are taken away by those that are left") {
   TestCluster cluster;
   Config config;
   config.expiry_wait = std::chrono::seconds(4);

@@ -93,7 +93,7 @@ TEST_CASE("the hold buffer empties while more entries arrive") {
   CHECK(b->applied() == a->applied());
 }
 
-TEST_CASE("damaged entries stall their origin, visibly, and nothing of them is applied") {
+TEST_CASE("corrupt entries stall their origin, visibly, and nothing of them is applied") {
   TestGroup a(1);
   TestGroup b(2);
   a.run(set("k", "v"));

@@ -79,7 +79,7 @@ TEST_CASE("a new node that is to join itself says so") {
   CHECK(cluster.times_said("b", "that is this node itself") == 1);
 }
 
-TEST_CASE("a node that was ready once is ready at once after a restart, whoever is away") {
+TEST_CASE("a node that was ready once is ready at once after a restart, whoever is unreachable") {
   TestCluster cluster;
   cluster.add("a");
   cluster.add("b", {"a"});

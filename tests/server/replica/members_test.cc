@@ -52,7 +52,7 @@ TEST_CASE("beyond the capacity nobody new is taken, and whoever is known is foll
   CHECK(members.size() == Members::capacity);
 }
 
-TEST_CASE("facts survive their bytes; damaged bytes are no facts") {
+TEST_CASE("facts survive their bytes; corrupt bytes are no facts") {
   Members members;
   members.merge(member(1, "a", 1));
   Member gone = member(2, "b", 9);

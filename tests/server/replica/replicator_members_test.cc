@@ -4,7 +4,8 @@
 namespace starling::test {
 namespace {
 
-TEST_CASE("when a member was last heard, and what it was sent, stays known while it is away") {
+TEST_CASE(
+    "when a member was last heard, and what it was sent, stays known while it is unreachable") {
   TestCluster cluster;
   meet(cluster, {"b"});
   cluster.ask("a", set("k", "for b"));
@@ -146,7 +147,7 @@ TEST_CASE("who misses most of the others forgets nobody unless it is forced to")
   CHECK(cluster.view("a").peers.empty());
 }
 
-TEST_CASE("status says what a member costs that is away, and what to do about it") {
+TEST_CASE("status says what a member costs that is unreachable, and what to do about it") {
   TestCluster cluster;
   meet(cluster, {"b"});
   cluster.ask("a", incr("n", 5));
@@ -163,7 +164,7 @@ TEST_CASE("status says what a member costs that is away, and what to do about it
     return std::ranges::any_of(reasons, [&](const auto& one) { return one.contains(text); });
   };
   CHECK(costs("KiB of log are kept for it, and "));
-  CHECK(costs("bytes of deleted counters; if it will not return, say `kvctl forget b`"));
+  CHECK(costs("bytes of deleted counters; if it will not return, run `kvctl forget b`"));
   CHECK(cluster.view("a").peers.front().tombstone_bytes > 0);
   CHECK(cluster.view("a").peers.front().tombstone_bytes < 200);
   cluster.start("b");
@@ -211,7 +212,7 @@ TEST_CASE("a third node says that two others have one name") {
   }));
 }
 
-TEST_CASE("who is away for too long is forgotten by those who see most of the others") {
+TEST_CASE("who is unreachable for too long is forgotten by those who see most of the others") {
   Config config;
   config.away_limit = std::chrono::seconds(10);
   TestCluster cluster;

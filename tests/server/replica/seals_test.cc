@@ -152,7 +152,7 @@ TEST_CASE("after 1,000 restarts a version vector has one component for each node
   CHECK(cluster.view("b").applied.components().size() <= 4);
 }
 
-TEST_CASE("nothing is sealed while a member is away, and it is once that one is back") {
+TEST_CASE("nothing is sealed while a member is unreachable, and it is once that one is back") {
   TestCluster cluster;
   cluster.add("a");
   cluster.add("b", {"a"});

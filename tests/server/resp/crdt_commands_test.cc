@@ -91,7 +91,7 @@ TEST_CASE("CRDT.CONFLICTS lists what lost, newest first") {
   CHECK(all.find("'three of a'") < all.find("'two of a'"));
   CHECK(all.find("'two of a'") < all.find("'one of a'"));
   CHECK(all.find("'won', ['value', 'one of b', ") != std::string::npos);
-  CHECK(all.find("neither write had seen the other, and the later clock is read.'") !=
+  CHECK(all.find("neither write had seen the other, and the last writer wins.'") !=
         std::string::npos);
   redis.speak_resp3();
   CHECK(redis.ask("CRDT.CONFLICTS COUNT 1")
@@ -174,7 +174,7 @@ TEST_CASE(
     "CRDT.WHY of a large key says that it tells of a part, and calls nothing there replaced") {
   TestServer redis({}, usual_options(), prepare_large_conflict);
   const std::string why = redis.ask("CRDT.WHY h");
-  CHECK(why.find("'Only the first 1000 parts are told of.'") != std::string::npos);
+  CHECK(why.find("'Only the first 1000 parts are shown.'") != std::string::npos);
   CHECK(why.find("At the same time, \"of a\" was written by node 1") != std::string::npos);
   CHECK(why.find("Earlier: ") == std::string::npos);
 }

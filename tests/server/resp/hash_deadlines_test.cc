@@ -190,7 +190,7 @@ TEST_CASE("copies and dumps keep the deadlines of fields") {
   CHECK(redis.ask(Words{"RESTORE", "bad", "0", damaged}) == "-ERR Bad data format");
 }
 
-TEST_CASE("a user needs the right to write a hash to set deadlines of its fields") {
+TEST_CASE("a user needs permission to write a hash to set deadlines of its fields") {
   TestServer redis;
   CHECK(redis.ask("COMMAND GETKEYSANDFLAGS HEXPIRE h 1 FIELDS 1 a") == "[['h', [RW, update]]]");
   CHECK(redis.ask("COMMAND GETKEYSANDFLAGS HGETDEL h FIELDS 1 a") ==

@@ -128,7 +128,7 @@ TEST_CASE("the answer of a collector tells how many spans it has refused") {
   }
 }
 
-TEST_CASE("spans wait while the collector is away, and one line of the log says so") {
+TEST_CASE("spans wait while the collector is unreachable, and one line of the log says so") {
   test::ReadableLog log;
   FakeCollector collector({std::unexpected("cannot be reached"),
                            std::unexpected("cannot be reached"),

@@ -25,7 +25,7 @@ constexpr const char* wanted[] = {
     // disks
     "fault checkpoint without room", "fault checkpoint cut short", "fault slow checkpoints",
     "fault stalled checkpoints", "fault disk nearly full", "fault restored directory",
-    "fault wiped disk", "fault damaged directory", "fault forgotten member",
+    "fault wiped disk", "fault corrupt directory", "fault forgotten member",
     "fault copied directory", "branch refused node salvaged", "branch entry salvaged",
     // clients
     "client request lost", "client answer lost", "client gone", "client retry",

@@ -483,7 +483,7 @@ constexpr std::array of_faults = {
              rare_retries},
     Scenario{"volatile_ack", "an Ack calls durable only the entries that are on a disk",
              volatile_ack},
-    Scenario{"eager_floor", "the log keeps entries for members that are away", eager_floor},
+    Scenario{"eager_floor", "the log keeps entries for unreachable members", eager_floor},
     Scenario{"state_ahead", "a checkpoint waits until its log is synced", state_ahead},
     Scenario{"torn_checkpoint", "a checkpoint that is cut short has no effect", torn_checkpoint},
     Scenario{"early_reply", "an acknowledged write is in the log", early_reply},

@@ -207,12 +207,12 @@ void spoil(Stage& stage, NodeIndex node, const std::string& key) {
   FaultyStore& disk = stage.cluster().disk(node);
   const std::string rows = encode_object_prefix(0, {0, key});
   disk.spoil(rows);
-  stage.expect(!disk.get(rows), "sim", "a damaged row can be read: this scenario proves nothing");
+  stage.expect(!disk.get(rows), "sim", "a corrupt row can be read: this scenario proves nothing");
 }
 
 void expect_unready(Stage& stage, NodeIndex node) {
   stage.expect(!stage.view(node).ready, "R7.1",
-               "a node with a damaged state says that it is ready");
+               "a node with a corrupt state says that it is ready");
 }
 
 // The only log with the entries that n1 lacks has a damaged record. Its node once left the pulls of
@@ -261,7 +261,7 @@ void damaged_state(Stage& stage) {
   stage.cluster().network.drop({});
   stage.settle();
   stage.run(60 * second);
-  stage.expect(stage.view(n1).ready, "R7.1", "a damaged state was not replaced");
+  stage.expect(stage.view(n1).ready, "R7.1", "a corrupt state was not replaced");
   expect_taken_over(stage, n1);
   for (const NodeIndex node : {n0, n1}) {
     stage.expect_value(node, "k", "v");
@@ -309,7 +309,7 @@ void damaged_state_in_use(Stage& stage) {
   for (int round = 0; round < 6000; ++round) {
     read_on();
   }
-  stage.expect(stage.view(n1).ready, "R5.8", "reads of a damaged state kept it in use");
+  stage.expect(stage.view(n1).ready, "R5.8", "reads of a corrupt state kept it in use");
   expect_taken_over(stage, n1);
   stage.run(second);
   stage.expect(std::ranges::none_of(readers, &Reader::waits), "liveness",
@@ -326,7 +326,7 @@ void replaced_beside_long_write(Stage& stage) {
   stage.set(n0, "k", "v");
   stage.settle();
   stage.isolate(n1);
-  stage.cluster().disk(n1).known_damage().note({}, "a row is damaged");
+  stage.cluster().disk(n1).known_damage().note({}, "a row is corrupt");
   std::string line = "SADD basket";
   for (std::int64_t i = 0; i < elements; ++i) {
     line += " item" + std::to_string(i);
@@ -351,7 +351,7 @@ void damaged_source(Stage& stage) {
   stage.run(2 * second);
   stage.start(n1);
   stage.run(60 * second);
-  stage.expect(stage.view(n1).state_syncs == 0, "R7.1", "a damaged state was taken over");
+  stage.expect(stage.view(n1).state_syncs == 0, "R7.1", "a corrupt state was taken over");
 }
 
 // If checkpoints fail, data can leave neither memory nor the log. /readyz must report it.
@@ -439,9 +439,9 @@ constexpr std::array of_states = {
              expires_after_first_copy},
     Scenario{"damaged_log", "a peer gets the state if a record that it needs cannot be read",
              damaged_log},
-    Scenario{"damaged_state", "a damaged state is replaced, and nothing that was written is lost",
+    Scenario{"damaged_state", "a corrupt state is replaced, and nothing that was written is lost",
              damaged_state},
-    Scenario{"damaged_state_in_use", "a damaged state is replaced while clients read all of it",
+    Scenario{"damaged_state_in_use", "a corrupt state is replaced while clients read all of it",
              damaged_state_in_use},
     Scenario{"failed_checkpoint", "a node is not ready while its checkpoints fail",
              failed_checkpoint},
@@ -449,9 +449,9 @@ constexpr std::array of_states = {
              "two nodes restore one backup while they are apart, and have it once when they meet",
              restored_on_both_sides},
     Scenario{"replaced_beside_long_write",
-             "a damaged state is replaced although a long write fills the memory",
+             "a corrupt state is replaced although a long write fills the memory",
              replaced_beside_long_write},
-    Scenario{"damaged_source", "nobody takes the state of a node that knows it to be damaged",
+    Scenario{"damaged_source", "nobody takes the state of a node that knows it to be corrupt",
              damaged_source},
 };
 

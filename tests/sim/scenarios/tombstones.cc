@@ -162,7 +162,7 @@ void deleted_before_the_backup(Stage& stage) {
 
 constexpr std::array of_tombstones = {
     Scenario{"adds_to_what_was_deleted",
-             "DEL || INCR of a node that is away: the new increment survives",
+             "DEL || INCR of a node that is unreachable: the new increment survives",
              adds_to_what_was_deleted},
     Scenario{"adds_to_a_deleted_field", "a read drops no tombstone that an absent node still needs",
              adds_to_a_deleted_field},

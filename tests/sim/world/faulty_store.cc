@@ -121,7 +121,7 @@ class SpoiledSnapshot final : public Snapshot {
 };
 
 StoreError FaultyStore::spoiled(std::string_view key) const {
-  StoreError error{StoreError::Code::corruption, "a block is damaged"};
+  StoreError error{StoreError::Code::corruption, "a block is corrupt"};
   known_damage().note(key, error.message);
   return error;
 }
@@ -144,7 +144,7 @@ void FaultyStore::revive() {
 
 StoreResult<std::optional<std::string>> FaultyStore::get(std::string_view key) const {
   if (damaged_) {
-    return std::unexpected(StoreError{StoreError::Code::corruption, "a block is damaged"});
+    return std::unexpected(StoreError{StoreError::Code::corruption, "a block is corrupt"});
   }
   if (is_spoiled(key)) {
     return std::unexpected(spoiled(key));

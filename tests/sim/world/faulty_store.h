@@ -54,7 +54,7 @@ class FaultyStore final : public Store {
   StoreResult<std::uint64_t> sync() override;
   StoreResult<std::optional<std::string>> read_record(std::uint64_t position) const override {
     if (position == spoiled_record_) {
-      return std::unexpected(StoreError{StoreError::Code::corruption, "a damaged record"});
+      return std::unexpected(StoreError{StoreError::Code::corruption, "a corrupt record"});
     }
     return disk_->read_record(position);
   }

@@ -180,7 +180,7 @@ void Operator::begin(std::size_t node, const char* kind, const std::string& what
 }
 
 void Operator::damage(std::size_t node) {
-  begin(node, "damaged directory", "has a damaged directory");
+  begin(node, "corrupt directory", "has a corrupt directory");
   const std::uint64_t id = cluster_.view(node).node;
   cluster_.kill(node);
   cluster_.disk(node).damage();

@@ -15,7 +15,7 @@ StoreResult<std::unique_ptr<Snapshot>> load_rows(std::string_view bytes, MemoryS
   for (ByteReader in(bytes); !in.at_end();) {
     const std::string_view key = in.bytes();
     if (!writer->put(key, in.bytes()) || !in.ok()) {
-      return std::unexpected(StoreError{StoreError::Code::corruption, "a file is damaged"});
+      return std::unexpected(StoreError{StoreError::Code::corruption, "a file is corrupt"});
     }
   }
   (void)writer->ingest();
