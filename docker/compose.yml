@@ -22,7 +22,7 @@ x-node: &node
     KVCTL_PASSWORD_FILE: /certs/client/password
 
 services:
-  # Makes an authority and a password at the first start, and renews the certificates at each. The volume is in the place of the
+  # Makes a CA and a password at the first start, and renews the certificates at each. The volume is in the place of the
   # data, because that directory belongs to the user of the image.
   setup:
     <<: *image

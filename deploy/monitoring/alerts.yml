@@ -17,7 +17,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: '{{ $labels.instance }} serves no clients'
-          description: 'Its page /readyz names the reason: a start, a full disk, a failed checkpoint or damaged data.'
+          description: 'Its page /readyz names the reason: a start, a full disk, a failed checkpoint or corrupt data.'
       - alert: StarlingMemberUnreachable
         expr: starling_peer_connected == 0
         for: 10m
@@ -49,7 +49,7 @@ groups:
         expr: starling_data_damaged == 1 or starling_quarantined_cells > 0
         labels: {severity: critical}
         annotations:
-          summary: '{{ $labels.instance }} has damaged data on its disk'
+          summary: '{{ $labels.instance }} has corrupt data on its disk'
           description: 'Suspect the disk. `kvctl repair` copies the data of another member.'
       - alert: StarlingWritesStall
         expr: rate(starling_write_stall_seconds_total[5m]) > 0.05
@@ -85,7 +85,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'The log of {{ $labels.instance }} has {{ $value | humanizePercentage }} of its budget'
-          description: 'It keeps operations for a member that is away. Beyond the budget that member has to copy the whole state.'
+          description: 'It keeps operations for a member that is unreachable. Beyond the budget that member has to copy the whole state.'
       - alert: StarlingCertificateEnds
         expr: >  # the second line is for nodes before 0.3.0
           (starling_tls_certificate_expiry_time_seconds - time() and starling_tls_certificate_renewal_time_seconds < time())

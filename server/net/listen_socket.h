@@ -13,7 +13,11 @@ class ListenSocket {
  public:
   ListenSocket(int fd, Address address) : fd_(fd), address_(std::move(address)) {}
   ListenSocket(ListenSocket&& other) noexcept;
-  ListenSocket& operator=(ListenSocket&&) = delete;
+  ListenSocket& operator=(ListenSocket&& other) noexcept {
+ std::swap(fd_, other.fd_);
+ std::swap(address_, other.address_);
+ return *this;
+}
   ~ListenSocket();
 
   [[nodiscard]] int fd() const { return fd_; }

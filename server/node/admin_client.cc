@@ -3,7 +3,7 @@
 #include <string>
 #include <utility>
 
-#include "server/resp/access/native_rights.h"
+#include "server/resp/access/native_permissions.h"
 
 namespace starling {
 namespace {

@@ -26,8 +26,6 @@ class Fetcher {
   // Reads the rows whose keys begin with one of the prefixes. Afterwards `done` runs on the main
   // thread, even if a read failed: the command meets the same error when it runs again.
   void fetch(std::vector<std::string> prefixes, Task done);
-  // Drops the reads that have not begun.
-  void stop() { threads_.stop(); }
   [[nodiscard]] Worker& threads() { return threads_; }
 
  private:

@@ -62,7 +62,7 @@ def scenario_damaged_tables_heal(lab):
     eventually(a.is_live, "the damaged node begins")
     check_equal(a.kvctl("export").returncode == 0, False, "an export of damaged tables ends as if it were whole")
     eventually(lambda: not a.is_ready(), "a damaged node is not ready")
-    check_contains(reasons(a), "stored data is damaged", "why it is not ready")
+    check_contains(reasons(a), "stored data is corrupt", "why it is not ready")
     c = lab.prepare("c", *SMALL_TABLES, join=[a])
     c.launch()
     eventually(c.is_live, "a new node begins, while only a damaged one is there")

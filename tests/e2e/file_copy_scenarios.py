@@ -55,5 +55,5 @@ def scenario_damaged_files_do_not_spread(lab):
     b = lab.prepare("b", join=[a])
     b.launch()
     eventually(lambda: "checksum mismatch" in b.log(), "the new member finds the damage")
-    eventually(lambda: "stored data is damaged" in "; ".join(a.status()["reasons"]), "the source finds it in its rows")
+    eventually(lambda: "stored data is corrupt" in "; ".join(a.status()["reasons"]), "the source finds it in its rows")
     check(not b.is_ready(), "a member with a damaged copy is ready")

@@ -203,7 +203,7 @@ def scenario_top_on_a_screen(lab):
     eventually(lambda: "user:" in a.ok("conflicts"), "the conflicts are known")
     c.kill()
     with Terminal(a, "top", "--every", "100ms", "--timeout", "10s", environment={"NO_COLOR": "1"}) as terminal:
-        terminal.until(b"is away")
+        terminal.until(b"is unreachable")
         terminal.until(b"\x1b[3J")
         rows = terminal.until(b"\x1b[H").decode().split("\r\n")
         check(len(rows) <= 24 and max(map(len, rows)) <= 80, "the frame is too large:\n" + "\n".join(rows))

@@ -223,7 +223,7 @@ def scenario_damaged_log(lab):
     said = a.refuses_to_start(1)
     check_contains(said, str(a.data), "a flipped byte in the middle of the log")
     with_log(content[: len(content) // 2])
-    check_contains(a.refuses_to_start(1), "damaged", "half a log")
+    check_contains(a.refuses_to_start(1), "corrupt", "half a log")
     with_log(content + b"\0" * 100)
     a.start()
     check_equal(a.ok("get", "n"), "20", "n after a torn tail")
