@@ -364,7 +364,7 @@ def scenario_stop_and_continue(lab):
     for i in range(50):
         a.ok("incr", "k")
     eventually(lambda: a.status()["members"][0]["state"] == "down", "a notices that b is silent")
-    check(any("away" in reason for reason in a.status()["reasons"]), "a says that b is away")
+    check(any("unreachable" in reason for reason in a.status()["reasons"]), "a says that b is away")
     check(a.is_ready(), "a is still ready: there is no quorum")
     b.process.send_signal(signal.SIGCONT)
     eventually(lambda: count_up(a) == 1 and count_up(b) == 1, "b is back")

@@ -266,7 +266,7 @@ def scenario_admin_door(lab):
     status, body = a.http("/health")
     check_equal(status, 200, f"/health: {body}")
     b.stop()
-    eventually(lambda: "away" in a.http("/health")[1], "/health says that b is away")
+    eventually(lambda: "unreachable" in a.http("/health")[1], "/health says that b is away")
     check_equal(a.http("/readyz")[0], 200, "/readyz without b")
     check_equal(a.http("/no-such-path")[0], 404, "an unknown path")
     check(a.http("/../../etc/passwd")[0] in (400, 404), "a path upwards")

@@ -371,7 +371,7 @@ def scenario_users_that_cannot_be_read(lab):
     a.launch("--default-password-file", password_file(lab, "way in"))
     eventually(lambda: accepts(a), "a listens")
     check_equal(connection(a, b"way in").ask(b"CONFIG", b"GET", b"appendonly"), [b"appendonly", b"yes"], "a command of the operator")
-    check_contains(" ".join(status_for(a, "way in")["reasons"]), "damaged", "kvctl status")
+    check_contains(" ".join(status_for(a, "way in")["reasons"]), "corrupt", "kvctl status")
     a.stop()
 
     file = lab.path / "users.acl"

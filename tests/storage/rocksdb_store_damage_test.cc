@@ -50,7 +50,7 @@ TEST_CASE("a byte flipped in the middle of the log is refused") {
   const fs::path segment = last_segment(dir / "data");
   flip_byte(segment, fs::file_size(segment) / 2);
   const auto message = refusal(dir / "data");
-  CHECK_SAYS(message, "damaged");
+  CHECK_SAYS(message, "corrupt");
   CHECK_SAYS(message, "no valid record at");
   CHECK_SAYS(message, "--join");
   refusal(dir / "data");  // the refusal has changed nothing
