@@ -62,7 +62,7 @@ std::expected<void, std::string> LiveConfig::save() {
   return written;
 }
 
-// Takes the settings that can change while the node runs, and names the others in the log_.
+// Takes the settings that can change while the node runs, and names the others in the log.
 void LiveConfig::adopt(Config wanted) {
   std::string changed;
   std::string after_restart;

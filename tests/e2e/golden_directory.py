@@ -29,14 +29,15 @@ ZINCRBY zset 1 one
 RPUSH list a b c
 LPUSH list first
 PFADD visitors a b c
+SET gone x
+DEL gone"""
+OF_FORMAT_2 = """
 XADD stream 1-1 field one
 XADD stream 2-1 field two
 XGROUP CREATE stream group 0
 XREADGROUP GROUP group reader COUNT 1 STREAMS stream >
 HSET fields kept x expiring y
-HPEXPIREAT fields 4000000000000 FIELDS 1 expiring
-SET gone x
-DEL gone"""
+HPEXPIREAT fields 4000000000000 FIELDS 1 expiring"""
 
 
 def write(lab):
@@ -63,7 +64,7 @@ def write(lab):
 def fill(node, prefix):
     with power_cuts.Resp(node) as client:
         client.ask(b"SELECT", b"0" if prefix == "mine" else b"1")
-        for line in COMMANDS.splitlines():
+        for line in (COMMANDS if sys.argv[1] == "0.1.0" else COMMANDS + OF_FORMAT_2).splitlines():
             client.ask(*(word.strip('"').encode() for word in line.replace("some words", "some-words").split()))
 
 
