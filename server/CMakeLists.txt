@@ -259,19 +259,18 @@ starling_library(starling_resp
     resp/scripting/script_host.cc
     resp/scripting/script_output.cc
     resp/scripting/scripts.cc
+    resp/session/auth_state.cc
+    resp/session/dispatch.cc
+    resp/session/executor.cc
+    resp/session/long_request.cc
+    resp/session/multi_state.cc
     resp/session/native_commands.cc
+    resp/session/permissions.cc
     resp/session/queue_turn.cc
+    resp/session/request_state.cc
     resp/session/rows_ahead.cc
     resp/session/session.cc
-    resp/session/session_data.cc
-    resp/session/session_dispatch.cc
-    resp/session/session_overload.cc
-    resp/session/session_pause.cc
-    resp/session/session_rights.cc
-    resp/session/session_scripts.cc
     resp/session/session_token.cc
-    resp/session/session_traces.cc
-    resp/session/session_turns.cc
     resp/session/take_or_wait.cc
     resp/session/waiters.cc
     resp/table/command_categories.cc

@@ -29,12 +29,12 @@ class RespConnection final : public ConnectionHandler, public ReadBatch::Client 
 
   [[nodiscard]] std::uint64_t id() const { return session_.id(); }
   [[nodiscard]] bool gone() const { return state_ == State::gone; }
-  [[nodiscard]] std::size_t held() const { return session_.held() + connection_->unsent(); }
+  [[nodiscard]] std::size_t held() const { return session_.memory_bytes() + connection_->unsent(); }
   std::size_t held_noted = 0;
   void trim_buffers() { session_.trim_buffers(); }
 
   void start() { connection_->start(*this); }
-  [[nodiscard]] bool awaits_shutdown() const { return session_.awaits_shutdown; }
+  [[nodiscard]] bool awaits_shutdown() const { return session_.client.awaits_shutdown; }
   [[nodiscard]] bool sends_last_replies() const {
     return awaits_shutdown() && connection_->unsent() > 0;
   }
@@ -56,7 +56,7 @@ class RespConnection final : public ConnectionHandler, public ReadBatch::Client 
     progress_us_ = now();
     session_.load().received(bytes.size());
     ready_since_us_ = connection_->ready_since_us();
-    session_.add_input(bytes);
+    session_.input().append(bytes);
     listener_.add_to_batch(*this, bytes.size());
   }
 
@@ -64,7 +64,7 @@ class RespConnection final : public ConnectionHandler, public ReadBatch::Client 
 
   void serve() override {
     session_.serve_input(ready_since_us_);
-    if (session_.waits() && session_.input_bytes() >= most_ahead()) {
+    if (session_.is_blocked() && session_.input().size() >= most_ahead()) {
       connection_->pause_reading();  // further commands wait in the socket
       hold_back();
     }
@@ -105,10 +105,10 @@ class RespConnection final : public ConnectionHandler, public ReadBatch::Client 
   void abandoned() override { cut_off(Rejection::abandoned, abandoned_text); }
   [[nodiscard]] bool serves_client() const override { return true; }
 
-  [[nodiscard]] bool waits() const { return session_.waits(); }
+  [[nodiscard]] bool waits() const { return session_.is_blocked(); }
   // True while a writing command still runs for a client that has disconnected.
-  [[nodiscard]] bool works() const { return session_.works(); }
-  [[nodiscard]] bool writes() const { return session_.writes(); }
+  [[nodiscard]] bool works() const { return session_.runs_long_command(); }
+  [[nodiscard]] bool writes() const { return session_.runs_long_write(); }
 
   // `now_us`: the end of the tick; 0: not at the end of one.
   void flush(std::uint64_t now_us = 0) {
@@ -127,21 +127,21 @@ class RespConnection final : public ConnectionHandler, public ReadBatch::Client 
       session_.lose_replies();
     }
     constexpr std::size_t most_of_stranger = 16 << 10;
-    if (session_.needs_login() && connection_->unsent() > most_of_stranger) {
+    if (session_.auth().needs_login() && connection_->unsent() > most_of_stranger) {
       cut_off(Rejection::slow_reader, "it has to log in, and does not read");
       return;
     }
-    if (session_.is_held_back() && connection_->unsent() > listener_.limits_.unsent) {
+    if (session_.blocked().has_backpressure() && connection_->unsent() > listener_.limits_.unsent) {
       cut_off(Rejection::slow_reader, "it does not read what it has subscribed to");
       return;
     }
     hold_back();
     if ((state_ == State::open && session_.closing()) ||
-        (state_ == State::draining && !session_.waits())) {
+        (state_ == State::draining && !session_.is_blocked())) {
       note_offence();
       leave();
     }
-    if (!session_.waits() || session_.input_bytes() < most_ahead()) {
+    if (!session_.is_blocked() || session_.input().size() < most_ahead()) {
       connection_->resume_reading();
     }
     listener_.account(*this);
@@ -164,16 +164,17 @@ class RespConnection final : public ConnectionHandler, public ReadBatch::Client 
   void sweep() {
     if (state_ == State::leaving && now() >= leaving_since_us_ + listener_.limits_.linger_us) {
       go();
-    } else if (state_ == State::open && session_.input_bytes() > 0 && !session_.waits() &&
+    } else if (state_ == State::open && session_.input().size() > 0 && !session_.is_blocked() &&
                now() >= progress_us_ + listener_.limits_.partial_us) {
       cut_off(Rejection::slow_sender, "a request was begun and not finished");
-    } else if (state_ == State::open && session_.needs_login() && !session_.waits() &&
-               now() >= session_.since_us + listener_.limits_.login_us) {
+    } else if (state_ == State::open && session_.auth().needs_login() && !session_.is_blocked() &&
+               now() >= session_.connected_us() + listener_.limits_.login_us) {
       cut_off(Rejection::no_hello, "no login came in time");
     } else if (reads_nothing()) {
       cut_off(Rejection::slow_reader, "it does not read the replies to its commands");
     } else {
-      if (session_.waits() && !session_.may_wait_for_ever() && !session_.is_held_back()) {
+      if (session_.is_blocked() && !session_.blocked().is_open_ended() &&
+          !session_.blocked().has_backpressure()) {
         sample_backlog(now());  // with slow commands a client gets no reply for seconds
       }
       hold_back();
@@ -209,7 +210,7 @@ class RespConnection final : public ConnectionHandler, public ReadBatch::Client 
 
   void sample_backlog(std::uint64_t now_us) {
     if (session_.load().wants_sample(now_us)) {
-      session_.load().sample(session_.input_bytes(), connection_->unread(), now_us);
+      session_.load().sample(session_.input().size(), connection_->unread(), now_us);
     }
   }
 
@@ -226,9 +227,9 @@ class RespConnection final : public ConnectionHandler, public ReadBatch::Client 
   // in the order of their requests, not in the order in which we read the sockets.
   [[nodiscard]] std::size_t most_ahead() const {
     constexpr std::size_t of_waiting = 64 << 10;
-    return session_.is_held_back()        ? listener_.limits_.unsent
-           : session_.may_wait_for_ever() ? of_waiting
-                                          : 0;
+    return session_.blocked().has_backpressure() ? listener_.limits_.unsent
+           : session_.blocked().is_open_ended()  ? of_waiting
+                                                 : 0;
   }
 
   // Back-pressure: delays the next commands until the client has read enough of its replies. A
@@ -236,19 +237,19 @@ class RespConnection final : public ConnectionHandler, public ReadBatch::Client 
   // room.
   void hold_back() {
     const std::size_t limit = listener_.limits_.unsent;
-    const std::size_t most = session_.input_bytes() >= limit ? 2 * limit : listener_.most_unread_;
+    const std::size_t most = session_.input().size() >= limit ? 2 * limit : listener_.most_unread_;
     const auto has_much = [&] { return connection_->unsent() > most; };
     if (has_much()) {
-      took_us_ = session_.is_held_back() ? took_us_ : now();
+      took_us_ = session_.blocked().has_backpressure() ? took_us_ : now();
       connection_->call_when_sent();
     }
-    session_.hold_back(has_much());
+    session_.set_backpressure(has_much());
   }
 
   // True if the client has read no replies for too long. Called once a second.
   [[nodiscard]] bool reads_nothing() {
     const std::size_t unsent = connection_->unsent();
-    if (!session_.is_held_back() || unsent < std::exchange(unsent_before_, unsent)) {
+    if (!session_.blocked().has_backpressure() || unsent < std::exchange(unsent_before_, unsent)) {
       took_us_ = now();
     }
     return now() >= took_us_ + listener_.limits_.partial_us;
@@ -266,21 +267,20 @@ class RespConnection final : public ConnectionHandler, public ReadBatch::Client 
   }
 
   void note_offence() {
-    using Offence = resp::Session::Offence;
     const auto note = [this](Rejection reason, std::string_view detail) {
       listener_.rejections_.note(Port::resp, reason, connection_->remote(), detail);
     };
-    switch (session_.offence()) {
-      case Offence::none:
+    switch (session_.protocol_error()) {
+      case resp::ProtocolError::none:
         break;
-      case Offence::not_the_protocol:
+      case resp::ProtocolError::malformed:
         note(Rejection::bad_frame, "this is not Redis's protocol");
         break;
-      case Offence::http:
+      case resp::ProtocolError::http:
         note(Rejection::wrong_protocol,
              "this is HTTP, perhaps of a browser that was made to attack; the HTTP port is --http");
         break;
-      case Offence::tls:
+      case resp::ProtocolError::tls:
         note(Rejection::wrong_protocol, "TLS handshake on a plaintext port");
         break;
     }

@@ -21,7 +21,7 @@ void count_lookup(const Call& call, const replica::Object& object) {
     KeyspaceLookups& looks = call.server.statistics().looks;
     ++(object.exists() ? looks.hits : looks.misses);
     if (!object.exists() && call.server.key_events().wants('m')) {
-      call.session.queue_event({object.key(), "keymiss", 'm'});
+      call.session.effects().add_event({object.key(), "keymiss", 'm'});
     }
   }
 }

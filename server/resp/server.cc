@@ -57,13 +57,13 @@ void Server::look_at_members() {
   }
 }
 
-void Server::waits(Session& session) {
+void Server::poll(Session& session) {
   (session.is_long_blocked() ? long_blocked_ : waiting_).push_back(&session);
 }
 
-void Server::fetched(std::uint64_t session) {
+void Server::wake(std::uint64_t session) {
   if (const auto found = sessions_.find(session); found != sessions_.end()) {
-    waits(*found->second);
+    poll(*found->second);
     backend_.want_tick(0);
   }
 }

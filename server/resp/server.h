@@ -112,15 +112,15 @@ class Server {
   // Sessions with new output since the last call.
   [[nodiscard]] std::vector<Session*> take_sessions_to_flush();
   void schedule_flush(Session& session);
-  // Resumes sessions that wait for memory, for a turn or for other nodes, if they can go on.
+  // Tries to resume the blocked sessions.
   void resume();
-  void waits(Session& session);
+  void poll(Session& session);  // `resume` tries it again
   // Notices members that have come or gone. Called once a second, and by READONLY.
   void look_at_members();
   // How often the connected members have changed. Always 0 unless `as_cluster` is set.
   [[nodiscard]] std::uint64_t member_changes() const { return member_changes_; }
-  // The rows that the session waited for are in the cache.
-  void fetched(std::uint64_t session);
+  // The event for which the session is blocked has happened. The session may be gone.
+  void wake(std::uint64_t session);
 
   // The number of long commands that are running.
   [[nodiscard]] std::size_t& long_commands() { return long_commands_; }
@@ -173,7 +173,7 @@ class Server {
   std::map<std::uint64_t, Session*> sessions_;
   std::vector<Session*> to_flush_;
   std::vector<Session*> waiting_;
-  std::vector<Session*> long_blocked_;  // they wait, too (Session::is_long_blocked)
+  std::vector<Session*> long_blocked_;  // polled less often (Session::is_long_blocked)
   std::uint64_t next_round_us_ = 0;
   std::vector<std::uint64_t> members_;  // that are connected and serve clients
   std::uint64_t member_changes_ = 0;

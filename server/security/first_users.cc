@@ -59,7 +59,7 @@ std::expected<FirstUsers::State, std::string> FirstUsers::resume() {
 
 void FirstUsers::send_commands() {
   session_ = std::make_unique<resp::Session>(server_, "kvd:0", "kvd:0");
-  session_->trust();
+  session_->auth().trust();
   replies_ = 0;
   if (load_ && !server_.users().are_stored()) {
     ++replies_;

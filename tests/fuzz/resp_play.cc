@@ -127,12 +127,14 @@ void RespPlay::connect(std::size_t client) {
 }
 
 RespPlay::Before RespPlay::before(const Session& session) {
-  Before before{session.replies, session.protocol(),
-                session.subscriptions() + session.shards.size(), session.multi.has_value(), false};
-  if (session.multi) {
+  Before before{session.replies().mode(), session.protocol(),
+                session.subscriptions().count(resp::Space::channel) +
+                    session.subscriptions().count(resp::Space::shard),
+                session.multi().is_open(), false};
+  if (session.multi().is_open()) {
     before.multi_subscribes = std::ranges::any_of(
-        session.multi->commands,
-        [](const Session::Queued& queued) { return subscribes(queued.command->info->name); });
+        session.multi().commands(),
+        [](const resp::QueuedCommand& queued) { return subscribes(queued.command->info->name); });
   }
   return before;
 }
@@ -144,7 +146,7 @@ RespPlay::Expected RespPlay::replies_to(const Words& words, const Before& before
   }
   const bool answers_often = (subscribes(name) && !before.in_multi) ||
                              (is_word(name, "EXEC") && before.in_multi && before.multi_subscribes);
-  if (before.replies != Session::Replies::on) {
+  if (before.replies != resp::ReplyMode::on) {
     const bool on_again = is_reply_switch(words, "ON") && !before.in_multi;
     if (on_again || (is_word(name, "RESET") && words.size() == 1)) {
       return 1;
@@ -164,7 +166,7 @@ RespPlay::Expected RespPlay::replies_to(const Words& words, const Before& before
 // True if no more replies can be matched. A connection in MONITOR also gets lines about other
 // clients.
 bool RespPlay::is_over(std::size_t client) const {
-  return sessions_[client]->closing() || sessions_[client]->monitors || stuck_;
+  return sessions_[client]->closing() || server_->monitors().has(sessions_[client]->id()) || stuck_;
 }
 
 void RespPlay::raw(std::string_view stream, std::size_t piece) {
@@ -180,7 +182,7 @@ void RespPlay::raw(std::string_view stream, std::size_t piece) {
     if (status == RequestParser::Status::request) {
       words.assign(probe.arguments().begin(), probe.arguments().end());
       expected = replies_to(words, state);
-    } else if (state.replies != Session::Replies::on) {
+    } else if (state.replies != resp::ReplyMode::on) {
       expected = 0;
     }
     send(client, sent, piece);
@@ -261,7 +263,7 @@ void RespPlay::ask_at_once(std::size_t client, const std::vector<Words>& request
   }
   send(client, bytes, 0);
   const bool plain = std::ranges::all_of(requests, is_plain);
-  const bool on = state.replies == Session::Replies::on;
+  const bool on = state.replies == resp::ReplyMode::on;
   if (plain && on && !stuck_) {
     check(client, all, state, requests.size());
   } else {
@@ -290,7 +292,7 @@ void RespPlay::send(std::size_t client, std::string_view bytes, std::size_t piec
 void RespPlay::settle(std::size_t client) {
   constexpr int rounds = 64;
   const Session& session = *sessions_[client];
-  for (int round = 0; round < rounds && session.waits(); ++round) {
+  for (int round = 0; round < rounds && session.is_blocked(); ++round) {
     node_.end_tick();
     server_->resume();
     if (round > rounds / 8) {
@@ -302,7 +304,7 @@ void RespPlay::settle(std::size_t client) {
   }
   node_.end_tick();
   (void)server_->take_sessions_to_flush();
-  stuck_ = session.waits();
+  stuck_ = session.is_blocked();
 }
 
 // ---------------------------------------------------------------- checks
@@ -322,14 +324,13 @@ void RespPlay::check(std::size_t client, const Words& words, const Before& befor
                                  }),
             "replies are of the version that the client speaks", words, output);
   }
-  const bool may_hear =
-      exec || before.subscriptions > 0 || session.subscriptions() + session.shards.size() > 0;
+  const bool may_hear = exec || before.subscriptions > 0 || session.subscriptions().any();
   const auto messages = may_hear ? std::ranges::count_if(*replies, is_message) : 0;
   const std::size_t answers = replies->size() - static_cast<std::size_t>(messages);
   if (stuck_) {
     promise(answers == 0, "nobody is answered before the answer is known", words, output);
   } else if (!expected) {
-    promise(answers > 0 || before.replies != Session::Replies::on, "a request is answered", words,
+    promise(answers > 0 || before.replies != resp::ReplyMode::on, "a request is answered", words,
             output);
   } else {
     promise(answers == (ends_unanswered(words, session) ? 0 : *expected),
@@ -356,8 +357,8 @@ void RespPlay::check_others(std::size_t client, const Words& words) {
 
 void RespPlay::check_bounds(const Words& words) {
   for (const auto& session : sessions_) {
-    promise(session->held() <= most_held, "what a connection holds is bounded", words,
-            std::to_string(session->held()));
+    promise(session->memory_bytes() <= most_held, "what a connection holds is bounded", words,
+            std::to_string(session->memory_bytes()));
   }
   const auto bytes = node_.replica().view(node_.time).table_bytes;
   promise(bytes <= most_in_tables, "the tables are bounded", words, std::to_string(bytes));
@@ -375,7 +376,7 @@ class Auditor {
 
   const RespValue& ask(Words words) {
     session_.received(encoded(words));
-    for (int round = 0; round < 64 && session_.waits(); ++round) {
+    for (int round = 0; round < 64 && session_.is_blocked(); ++round) {
       node_.end_tick();
       server_.resume();
     }

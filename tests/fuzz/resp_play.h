@@ -39,7 +39,7 @@ class RespPlay {
   using Words = std::vector<std::string>;
   // The state of a connection before a request. It decides which replies are right.
   struct Before {
-    resp::Session::Replies replies;
+    resp::ReplyMode replies;
     resp::Protocol protocol;
     std::size_t subscriptions;
     bool in_multi;

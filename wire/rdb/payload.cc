@@ -49,7 +49,7 @@ ReadBytes reader_of(std::string_view bytes) {
 
 }  // namespace
 
-bool has_right_checksum(std::string_view payload) {
+bool has_valid_checksum(std::string_view payload) {
   if (payload.size() < footer_bytes) {
     return false;
   }

@@ -15,7 +15,7 @@ namespace starling::rdb {
 
 // A payload ends with its version (u16) and a checksum (u64), both little endian. The readers below
 // do not verify the checksum, because Redis writes 0 there when it moves whole slots.
-[[nodiscard]] bool has_right_checksum(std::string_view payload);
+[[nodiscard]] bool has_valid_checksum(std::string_view payload);
 
 // Passes the value on in parts, with the database, the key and the deadline of `head`. Returns
 // false if the bytes are damaged or have an unknown type.

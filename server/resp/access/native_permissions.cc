@@ -143,10 +143,10 @@ std::optional<NativeRefusal> native_refusal(const User& user, const wire::Reques
     if (auto refused = refusal_of_users(user, command)) {
       return refused;
     }
-    const NeededPermission right = permission_for(command.code);
+    const NeededPermission needed = permission_for(command.code);
     std::vector<std::string_view> args;
     const CommandInfo* info = nullptr;
-    if (right.command.empty()) {
+    if (needed.command.empty()) {
       args.assign(command.args.begin(), command.args.end());
       info = args.empty() ? nullptr : find_command(args[0]);
       if (info != nullptr && !info->subcommands.empty() && args.size() > 1) {
@@ -156,18 +156,18 @@ std::optional<NativeRefusal> native_refusal(const User& user, const wire::Reques
         continue;  // the command is refused later, with its reason
       }
     } else {
-      info = find_command(right.command);
-      args = {right.command, command.key};
+      info = find_command(needed.command);
+      args = {needed.command, command.key};
     }
     const auto use_of_all_keys =
-        patterns_of_keys(*info, args).empty() ? right.use_of_all_keys : KeyUse{.reads = true};
+        patterns_of_keys(*info, args).empty() ? needed.use_of_all_keys : KeyUse{.reads = true};
     if (use_of_all_keys && !user.may_use_any_key(*info, *use_of_all_keys)) {
       return NativeRefusal{no_permission(user, "run " + upper_case(info->name) + " with all keys"),
                            "command", std::string(info->name)};
     }
     const bool has_key = command.code != CommandCode::begin_restore;
     if (auto refused = refusal_of(user, *info, args);
-        refused && !right.use_of_all_keys && (has_key || refused->reason == "command")) {
+        refused && !needed.use_of_all_keys && (has_key || refused->reason == "command")) {
       return refused;
     }
   }

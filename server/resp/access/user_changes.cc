@@ -35,14 +35,14 @@ bool WantedKeys::must_wait() {
         "ERR a password cannot be set within MULTI, because its key takes time to compute");
     return true;
   }
-  call_.session.ask_again(Session::Awaits::rows);
+  call_.session.block(BlockReason::password_hash);
   const auto left = std::make_shared<std::size_t>(missing_.size());
   for (const auto& [digest, salt] : missing_) {
     const auto done = [&server = call_.server, id = call_.session.id(), left, digest,
                        salt](std::string key) {
       server.users().keys().remember(digest, salt, std::move(key));
       if (--*left == 0) {
-        server.fetched(id);
+        server.wake(id);
       }
     };
     call_.server.users().keys().tools().derive(digest, salt, done);
@@ -63,7 +63,7 @@ bool with_users(Call& call, Access access, const std::function<void(UserStore&)>
   const auto outcome =
       backend.replica().run(run, {.writes = access == Access::write}, backend.now());
   if (outcome.refusal || outcome.ran != replica::Replica::ExecStatus::done) {
-    call.session.discard_audit();
+    call.session.effects().discard_audit();
   }
   if (outcome.refusal) {
     const bool is_loading = outcome.refusal->code == wire::ErrorCode::not_ready;
@@ -71,7 +71,7 @@ bool with_users(Call& call, Access access, const std::function<void(UserStore&)>
     return false;
   }
   if (outcome.ran != replica::Replica::ExecStatus::done) {
-    call.session.ask_again(Session::Awaits::node);
+    call.session.block(BlockReason::node_busy);
     return false;
   }
   call.server.users().refresh();

@@ -103,7 +103,7 @@ void Users::notify_sessions() {
     sessions.push_back(session);
   }
   for (Session* session : sessions) {
-    session->users_changed();
+    session->auth().users_changed();
   }
 }
 

@@ -22,7 +22,9 @@ namespace {
 
 enum class Kind : std::uint8_t { normal, pubsub, replica };
 
-Kind kind_of(const Session& session) { return session.listens() ? Kind::pubsub : Kind::normal; }
+Kind kind_of(const Session& session) {
+  return session.subscriptions().any() ? Kind::pubsub : Kind::normal;
+}
 
 // Clients are never masters or replicas here: nodes use the peer protocol.
 std::optional<Kind> kind(const Call& call, std::size_t i) {
@@ -43,14 +45,14 @@ std::optional<Kind> kind(const Call& call, std::size_t i) {
 
 std::string flags_of(const Session& session) {
   std::string flags;
-  flags += session.listens() ? "P" : "";
-  flags += session.multi ? "x" : "";
-  flags += session.waits() ? "b" : "";
+  flags += session.subscriptions().any() ? "P" : "";
+  flags += session.multi().is_open() ? "x" : "";
+  flags += session.is_blocked() ? "b" : "";
   flags += session.tracking ? "t" : "";
   flags += session.tracking && session.tracking->redirect_broken ? "R" : "";
   flags += session.tracking && session.tracking->bcast ? "B" : "";
   flags += session.closing() ? "c" : "";
-  flags += session.no_evict ? "e" : "";
+  flags += session.client.no_evict ? "e" : "";
   return flags.empty() ? "N" : flags;
 }
 
@@ -67,32 +69,34 @@ std::string line_about(const Session& session, std::uint64_t now_us) {
   field("addr", session.remote());
   field("laddr", session.local());
   field("fd", "-1");
-  field("name", session.name);
-  number("age", (now_us - session.since_us) / 1'000'000);
-  number("idle", (now_us - session.last_active_us) / 1'000'000);
+  field("name", session.client.name);
+  number("age", (now_us - session.connected_us()) / 1'000'000);
+  number("idle", (now_us - session.request().arrived_us()) / 1'000'000);
   field("flags", flags_of(session));
   number("db", session.db);
-  number("sub", session.channels.size());
-  number("psub", session.patterns.size());
-  number("ssub", session.shards.size());
-  field("multi", session.multi ? std::to_string(session.multi->commands.size()) : "-1");
-  number("qbuf", session.input_bytes());
-  number("qbuf-free", session.input_room());
+  number("sub", session.subscriptions().channels(Space::channel).size());
+  number("psub", session.subscriptions().patterns().size());
+  number("ssub", session.subscriptions().channels(Space::shard).size());
+  field("multi",
+        session.multi().is_open() ? std::to_string(session.multi().commands().size()) : "-1");
+  number("qbuf", session.input().size());
+  number("qbuf-free", session.input().capacity() - session.input().size());
   number("argv-mem", 0);
-  number("multi-mem", session.multi ? session.multi->bytes : 0);
-  number("rbs", session.output_room());
-  number("rbp", session.output_room());
-  number("obl", session.output_bytes());
+  number("multi-mem", session.multi().is_open() ? session.multi().bytes() : 0);
+  number("rbs", session.replies().bytes().capacity());
+  number("rbp", session.replies().bytes().capacity());
+  number("obl", session.replies().bytes().size());
   number("oll", 0);
   number("omem", 0);
-  number("tot-mem", sizeof(Session) + session.held());
+  number("tot-mem", sizeof(Session) + session.memory_bytes());
   field("events", "r");
-  field("cmd", session.last_command.empty() ? "NULL" : session.last_command);
-  field("user", session.user()->name);
+  field("cmd",
+        session.request().command_name().empty() ? "NULL" : session.request().command_name());
+  field("user", session.auth().user()->name);
   field("redir", session.tracking ? std::to_string(session.tracking->redirect) : "-1");
   number("resp", static_cast<std::uint64_t>(session.protocol()));
-  field("lib-name", session.library);
-  field("lib-ver", session.library_version);
+  field("lib-name", session.client.library);
+  field("lib-ver", session.client.library_version);
   return line + "\n";
 }
 
@@ -161,7 +165,7 @@ struct Victims {
   [[nodiscard]] bool include(const Session& session, const Session& me) const {
     return (!id || session.id() == *id) && (!remote || session.remote() == *remote) &&
            (!local || session.local() == *local) && (!kind || kind_of(session) == *kind) &&
-           (!user || session.user() == user) && session.since_us <= latest_since_us &&
+           (!user || session.auth().user() == user) && session.connected_us() <= latest_since_us &&
            !(spare_me && &session == &me);
   }
 };
@@ -252,10 +256,10 @@ void kill(Call& call) {
 void id(Call& call) { call.reply.integer(static_cast<std::int64_t>(call.session.id())); }
 
 void getname(Call& call) {
-  if (call.session.name.empty()) {
+  if (call.session.client.name.empty()) {
     call.reply.nil();
   } else {
-    call.reply.bulk(call.session.name);
+    call.reply.bulk(call.session.client.name);
   }
 }
 
@@ -264,13 +268,13 @@ void setname(Call& call) {
     call.reply.error(bad_client_name);
     return;
   }
-  call.session.name = call[2];
+  call.session.client.name = call[2];
   call.reply.ok();
 }
 
 void reply(Call& call) {
   if (is_word(call[2], "ON")) {
-    call.session.replies = Session::Replies::on;
+    call.session.replies().set_mode(ReplyMode::on);
     call.reply.ok();
   } else if (!is_word(call[2], "OFF") && !is_word(call[2], "SKIP")) {
     call.syntax_error();
@@ -278,9 +282,9 @@ void reply(Call& call) {
     // Redis leaves a gap in EXEC's reply here, and the client waits for ever.
     call.reply.error("ERR replies cannot be turned off inside a transaction");
   } else if (is_word(call[2], "OFF")) {
-    call.session.replies = Session::Replies::off;
-  } else if (call.session.replies != Session::Replies::off) {
-    call.session.replies = Session::Replies::skip_next;
+    call.session.replies().set_mode(ReplyMode::off);
+  } else if (call.session.replies().mode() != ReplyMode::off) {
+    call.session.replies().set_mode(ReplyMode::skip_next);
   }
 }
 
@@ -291,7 +295,7 @@ void no_evict(Call& call) {
     call.syntax_error();
     return;
   }
-  call.session.no_evict = is_word(call[2], "ON");
+  call.session.client.no_evict = is_word(call[2], "ON");
   call.reply.ok();
 }
 
@@ -308,7 +312,7 @@ void setinfo(Call& call) {
     call.reply.error("ERR " + lower(call[2]) +
                      " cannot contain spaces, newlines or special characters.");
   } else {
-    (is_name ? call.session.library : call.session.library_version) = call[3];
+    (is_name ? call.session.client.library : call.session.client.library_version) = call[3];
     call.reply.ok();
   }
 }
@@ -330,7 +334,8 @@ void traceparent(Call& call) {
   } else {
     if (call.server.options().traces != nullptr) {
       context->baggage = baggage;
-      call.session.trace_context = std::make_unique<wire::TraceContext>(std::move(*context));
+      call.session.request().set_trace_context(
+          std::make_unique<wire::TraceContext>(std::move(*context)));
     }
     call.reply.ok();
   }
@@ -394,7 +399,7 @@ void unblock(Call& call) {
   const auto found = sessions.find(static_cast<std::uint64_t>(*id));
   const auto how = error ? Waiters::End::error : Waiters::End::timeout;
   const bool ended = found != sessions.end() && (call.server.waiters().end(*found->second, how) ||
-                                                 found->second->interrupt(how));
+                                                 found->second->blocked().interrupt(how));
   call.reply.integer(ended ? 1 : 0);
 }
 

@@ -164,12 +164,12 @@ void list_keys_in_slot(Call& call) {
 // The client takes this node for a replica, which it may read. Nothing else changes.
 void take_for_replica(Call& call) {
   call.server.look_at_members();  // a member that goes before the next sweep must count as a change
-  call.session.knows_members = call.server.member_changes();
+  call.session.client.known_member_changes = call.server.member_changes();
   call.reply.ok();
 }
 
 void take_for_master(Call& call) {
-  call.session.knows_members.reset();
+  call.session.client.known_member_changes.reset();
   call.reply.ok();
 }
 

@@ -8,6 +8,7 @@
 #include "crdt/string.h"
 #include "server/resp/commands/families.h"
 #include "server/resp/session/client_name.h"
+#include "server/resp/session/permissions.h"
 #include "server/resp/session/session.h"
 
 namespace starling::resp {
@@ -24,7 +25,7 @@ void ping(Call& call) {
     return;
   }
   const bool has_message = call.size() == 2;
-  if (call.session.listens() && call.reply.protocol() == Protocol::resp2) {
+  if (call.session.subscriptions().any() && call.reply.protocol() == Protocol::resp2) {
     // A subscriber in RESP2 recognises replies between messages by their form.
     call.reply.array(2);
     call.reply.bulk("pong");
@@ -70,37 +71,20 @@ std::shared_ptr<const User> check_password(Call& call, std::string_view user,
     call.reply.error("ERR a login within MULTI is not possible, because it may have to wait");
     return nullptr;
   }
-  if (!session.login) {
-    Session::Login login;
-    login.begins = true;
-    session.login = std::move(login);
-    const auto done = [&server = call.server, id = session.id()](Logins::Result result) {
-      const auto found = server.sessions().find(id);
-      if (found != server.sessions().end() && found->second->login) {
-        found->second->login->result = std::move(result);
-        if (!found->second->login->begins) {
-          server.fetched(id);
-        }
-      }
-    };
-    call.server.users().logins().ask(session.remote(), user, password, done);
-    session.login->begins = false;
-  }
-  if (!session.login->result) {
-    session.ask_again(Session::Awaits::rows);
+  auto result = session.auth().check_password(user, password);
+  if (!result) {
     return nullptr;
   }
-  Logins::Result result = *std::exchange(session.login, std::nullopt)->result;
-  if (!result.user && !call.server.users().are_known()) {
+  if (!result->user && !call.server.users().are_known()) {
     call.reply.error("LOADING " + std::string(call.server.users().why_unknown()));
-  } else if (!result.user) {
-    session.note_denial("auth", "toplevel", call[0], user);
+  } else if (!result->user) {
+    log_failed_login(session, call[0], user);
     if (AccessTools* const tools = call.server.options().access_tools) {
       tools->refused_login(session.remote());
     }
-    call.reply.error(result.is_busy ? too_many_logins : wrong_password);
+    call.reply.error(result->is_busy ? too_many_logins : wrong_password);
   }
-  return std::move(result.user);
+  return std::move(result->user);
 }
 
 void auth(Call& call) {
@@ -112,7 +96,7 @@ void auth(Call& call) {
         "sure your configuration is correct?");
   } else if (auto user =
                  check_password(call, call.size() == 2 ? "default" : call[1], call.args.back())) {
-    call.session.log_in(std::move(user));
+    call.session.auth().log_in(std::move(user));
     call.reply.ok();
   }
 }
@@ -173,8 +157,8 @@ void hello(Call& call) {
     }
   }
   if (user) {
-    call.session.log_in(std::move(user));
-  } else if (call.session.needs_login()) {
+    call.session.auth().log_in(std::move(user));
+  } else if (call.session.auth().needs_login()) {
     call.reply.error(
         "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO "
         "AUTH <user> <pass> option can be used to authenticate the client and select the RESP "
@@ -182,7 +166,7 @@ void hello(Call& call) {
     return;
   }
   if (name) {
-    call.session.name = *name;
+    call.session.client.name = *name;
   }
   if (protocol) {
     call.reply.set_protocol(*protocol);

@@ -159,7 +159,7 @@ void session(Call& call) {
     return;
   }
   const bool within_multi = call.tx != nullptr;
-  const std::uint64_t deadline_us = call.session.asked_since_us() + timeout_us;
+  const std::uint64_t deadline_us = call.session.request().arrived_us() + timeout_us;
   if (within_multi || call.server.backend().now().monotonic_us >= deadline_us) {
     call.reply.error(
         "BEHIND this node has not yet applied all that the token names; try again, or ask the node "
@@ -167,7 +167,7 @@ void session(Call& call) {
     return;
   }
   call.server.backend().wake_by(deadline_us);
-  call.session.ask_again(Session::Awaits::token);
+  call.session.block(BlockReason::session_token);
 }
 
 void status(Call& call) {

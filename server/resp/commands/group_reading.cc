@@ -185,7 +185,7 @@ void xreadgroup(Call& call) {
   if (!found.empty()) {
     found.write(call.reply);
   } else if (is_unfinished) {
-    call.session.ask_again(Session::Awaits::turn);
+    call.session.block(BlockReason::time_slice);
   } else if (waits) {
     std::vector<ObjectKey> keys;
     for (std::size_t i = 0; i < options->streams; ++i) {

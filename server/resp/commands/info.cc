@@ -109,9 +109,9 @@ void clients_section(Report& out) {
   std::uint64_t largest_output = 0;
   for (const auto& [id, session] : out.server.sessions()) {
     connected += session->closing() ? 0 : 1;
-    waiting += session->waits() ? 1 : 0;
+    waiting += session->is_blocked() ? 1 : 0;
     largest_output = std::max<std::uint64_t>(largest_output, session->output().size());
-    largest_input = std::max<std::uint64_t>(largest_input, session->input_bytes());
+    largest_input = std::max<std::uint64_t>(largest_input, session->input().size());
   }
   out.title("Clients");
   out.line("connected_clients", connected);
@@ -126,7 +126,7 @@ void clients_section(Report& out) {
 void memory_section(Report& out) {
   std::uint64_t clients = 0;
   for (const auto& [id, session] : out.server.sessions()) {
-    clients += session->held();
+    clients += session->memory_bytes();
   }
   out.title("Memory");
   // The resident memory of the process stands for all figures of the allocator.

@@ -134,7 +134,7 @@ void debug_sleep(Call& call) {
     return;
   }
   const std::uint64_t until_us =
-      call.session.asked_since_us() + static_cast<std::uint64_t>(*seconds * 1e6);
+      call.session.request().arrived_us() + static_cast<std::uint64_t>(*seconds * 1e6);
   if (!call.may_wait || call.server.backend().now().monotonic_us >= until_us) {
     call.counts_wait = call.may_wait;
     call.reply.ok();
@@ -142,7 +142,7 @@ void debug_sleep(Call& call) {
   }
   call.server.pause() = {.until_us = until_us};
   call.server.backend().wake_by(until_us);
-  call.session.ask_again(Session::Awaits::node);
+  call.session.block(BlockReason::node_busy);
 }
 
 void debug(Call& call) {

@@ -20,7 +20,7 @@ void confirm(Call& call, std::string_view verb, std::optional<std::string_view> 
   std::string apart;
   ReplyWriter writer(apart);
   writer.set_protocol(call.reply.protocol());
-  const bool off = call.session.replies != Session::Replies::on;
+  const bool off = call.session.replies().mode() != ReplyMode::on;
   ReplyWriter& reply = off ? writer : call.reply;
   reply.push(3);
   reply.bulk(verb);
@@ -46,18 +46,18 @@ bool names_fit(const Call& call, std::string_view what, std::size_t limit) {
     if (!name_fits(call, what, name, limit)) {
       return false;
     }
-    more += name.size() + PubSub::bytes_besides_name;
+    more += Subscriptions::bytes_for(name);
   }
-  if (call.session.subscribed_bytes + more > PubSub::max_bytes_of_session) {
+  if (call.session.subscriptions().bytes() + more > Subscriptions::max_bytes) {
     call.reply.error("ERR too many subscriptions: one connection may hold " +
-                     std::to_string(PubSub::max_bytes_of_session) + " bytes of them");
+                     std::to_string(Subscriptions::max_bytes) + " bytes of them");
     return false;
   }
   return true;
 }
 
 std::size_t count(const Call& call, Space space) {
-  return space == Space::shard ? call.session.shards.size() : call.session.subscriptions();
+  return call.session.subscriptions().count(space);
 }
 
 template <Space space>
@@ -81,7 +81,7 @@ void psubscribe(Call& call) {
   }
   for (const std::string_view pattern : call.args.subspan(1)) {
     call.server.pubsub().subscribe_pattern(call.session, pattern);
-    confirm(call, "psubscribe", pattern, call.session.subscriptions());
+    confirm(call, "psubscribe", pattern, count(call, Space::channel));
   }
 }
 
@@ -95,7 +95,7 @@ std::vector<std::string> names(const Call& call, const auto& all) {
 
 template <Space space>
 void unsubscribe(Call& call) {
-  const auto channels = names(call, call.session.names(space));
+  const auto channels = names(call, call.session.subscriptions().channels(space));
   for (const std::string& channel : channels) {
     call.server.pubsub().unsubscribe(call.session, space, channel);
     confirm(call, call.info.name, channel, count(call, space));
@@ -106,13 +106,13 @@ void unsubscribe(Call& call) {
 }
 
 void punsubscribe(Call& call) {
-  const auto patterns = names(call, call.session.patterns);
+  const auto patterns = names(call, call.session.subscriptions().patterns());
   for (const std::string& pattern : patterns) {
     call.server.pubsub().unsubscribe_pattern(call.session, pattern);
-    confirm(call, "punsubscribe", pattern, call.session.subscriptions());
+    confirm(call, "punsubscribe", pattern, count(call, Space::channel));
   }
   if (patterns.empty()) {
-    confirm(call, "punsubscribe", std::nullopt, call.session.subscriptions());
+    confirm(call, "punsubscribe", std::nullopt, count(call, Space::channel));
   }
 }
 
@@ -120,22 +120,23 @@ void punsubscribe(Call& call) {
 // cannot wait in its middle.
 bool waits_for_peers(Call& call) {
   Backend& backend = call.server.backend();
-  const std::uint64_t since_us = call.session.asked_since_us();
-  const std::uint64_t now_us = call.session.now_us();
+  const std::uint64_t since_us = call.session.request().arrived_us();
+  const std::uint64_t now_us = call.session.request().now_us();
   const std::uint64_t delay_us = backend.replica().channels().delay_us(call[1], now_us);
   if (call.tx != nullptr || now_us >= since_us + delay_us) {
     return false;
   }
   backend.wake_by(since_us + delay_us);
-  call.session.ask_again(Session::Awaits::node);
+  call.session.block(BlockReason::node_busy);
   return true;
 }
 
 template <Space space>
 void publish(Call& call) {
   if (name_fits(call, "channel's name", call[1], max_channel_bytes)) {
-    if (call.session.holds_messages()) {
-      call.session.script_output().publish({space, std::string(call[1]), std::string(call[2])});
+    if (call.session.executor().defers_messages()) {
+      call.session.effects().script_output().publish(
+          {space, std::string(call[1]), std::string(call[2])});
       call.reply.integer(static_cast<std::int64_t>(call.server.pubsub().reach(space, call[1])));
       return;
     }

@@ -51,29 +51,25 @@ std::optional<std::uint64_t> wait_until_us(const Call& call, std::size_t argumen
   }
   return *timeout_ms == 0
              ? std::numeric_limits<std::uint64_t>::max()
-             : call.session.asked_since_us() + static_cast<std::uint64_t>(*timeout_ms) * 1000;
+             : call.session.request().arrived_us() + static_cast<std::uint64_t>(*timeout_ms) * 1000;
 }
 
-// V of this node when the command arrived.
 const VersionVector& awaited_version(const Call& call) {
-  if (!call.session.waits_for) {
-    call.session.waits_for = call.server.backend().replica().applied();
-  }
-  return *call.session.waits_for;
+  return call.session.blocked().awaited_version(call.server.backend().replica());
 }
 
 // True if the command goes on waiting. False after its deadline or CLIENT UNBLOCK, and within
 // MULTI.
 bool waits_on(const Call& call, std::uint64_t deadline_us,
-              Session::Awaits awaits = Session::Awaits::others) {
+              BlockReason reason = BlockReason::replication) {
   const bool within_multi = call.tx != nullptr;
-  if (within_multi || call.session.interruption() ||
+  if (within_multi || call.session.blocked().interruption() ||
       call.server.backend().now().monotonic_us >= deadline_us) {
     return false;
   }
   call.server.backend().replica().hurry();
   call.server.backend().wake_by(deadline_us);
-  call.session.ask_again(awaits);
+  call.session.block(reason);
   return true;
 }
 
@@ -88,7 +84,6 @@ void wait(Call& call) {
   const auto have = static_cast<std::int64_t>(
       call.server.backend().replica().members_with(awaited_version(call)));
   if (have >= *wanted || !waits_on(call, *deadline_us)) {
-    call.session.waits_for.reset();
     call.reply.integer(have);
   }
 }
@@ -114,7 +109,6 @@ void waitaof(Call& call) {
   const std::int64_t own = replica.has_synced(upto) ? 1 : 0;
   const auto others = static_cast<std::int64_t>(replica.members_synced(upto));
   if ((own >= *here && others >= *wanted) || !waits_on(call, *deadline_us)) {
-    call.session.waits_for.reset();
     call.reply.array(2);
     call.reply.integer(own);
     call.reply.integer(others);
@@ -124,12 +118,11 @@ void waitaof(Call& call) {
 // Answers when everything that this node had applied is on its disk.
 void save(Call& call) {
   replica::Replica& replica = call.server.backend().replica();
-  if (!call.session.waits_for) {
+  if (!call.session.blocked().has_awaited_version()) {
     replica.request_checkpoint();
   }
   constexpr std::uint64_t never = std::numeric_limits<std::uint64_t>::max();
-  if (replica.has_synced(awaited_version(call)) || !waits_on(call, never, Session::Awaits::sync)) {
-    call.session.waits_for.reset();
+  if (replica.has_synced(awaited_version(call)) || !waits_on(call, never, BlockReason::log_sync)) {
     call.reply.ok();
   }
 }
@@ -184,7 +177,7 @@ void shutdown(Call& call) {
   } else if (abort) {
     call.reply.error("ERR No shutdown in progress.");
   } else {
-    call.session.awaits_shutdown = true;
+    call.session.client.awaits_shutdown = true;
     call.session.close();
     call.server.backend().shut_down();
   }
@@ -206,7 +199,7 @@ void memory_stats(Call& call) {
   const replica::View view = backend.replica().view(backend.now());
   std::size_t clients = 0;
   for (const auto& [id, session] : call.server.sessions()) {
-    clients += session->held();
+    clients += session->memory_bytes();
   }
   const std::array<std::pair<std::string_view, std::uint64_t>, 4> figures{{
       {"total.allocated", backend.facts().memory_bytes},

@@ -226,7 +226,7 @@ void sort(Call& call) {
     return;
   }
   // Redis defines the order of a set if the result is stored, or if a script gets it.
-  if (!request->in_order && (request->target || call.session.runs_script()) &&
+  if (!request->in_order && (request->target || call.session.executor().in_script()) &&
       object.type() == ObjectType::set) {
     request->in_order = request->by_text = true;
     request->by.reset();

@@ -144,7 +144,7 @@ void name_users(Call& call) {
   }
 }
 
-void whoami(Call& call) { call.reply.bulk(call.session.user()->name); }
+void whoami(Call& call) { call.reply.bulk(call.session.auth().user()->name); }
 
 // ---------------------------------------------------------------- the file
 

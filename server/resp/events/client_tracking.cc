@@ -223,7 +223,7 @@ void ClientTracking::notify(Session& session, Keys keys) {
   const auto target = server_.sessions().find(how.redirect);
   if (target != server_.sessions().end() && !target->second->closing()) {
     const Protocol protocol = target->second->protocol();
-    if (protocol == Protocol::resp3 || target->second->listens()) {
+    if (protocol == Protocol::resp3 || target->second->subscriptions().any()) {
       server_.push_budget().push(*target->second, message_about(keys, protocol));
     }
     return;

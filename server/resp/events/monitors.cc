@@ -36,10 +36,7 @@ void put_quoted(std::string& line, std::string_view arg) {
 
 }  // namespace
 
-void Monitors::enter(Session& session) {
-  session.monitors = true;
-  sessions_.emplace(session.id(), &session);
-}
+void Monitors::enter(Session& session) { sessions_.emplace(session.id(), &session); }
 
 void Monitors::leave(const Session& session) { sessions_.erase(session.id()); }
 

@@ -23,6 +23,7 @@ class Monitors {
 
   void enter(Session& session);
   void leave(const Session& session);
+  [[nodiscard]] bool has(std::uint64_t session) const { return sessions_.contains(session); }
   [[nodiscard]] bool any() const { return !sessions_.empty(); }
 
   // The line for a command; empty if it is not shown. `from`: the address of the client, or "lua".

@@ -23,10 +23,9 @@ std::string message_bytes(Protocol protocol, const std::vector<std::string_view>
 }  // namespace
 
 bool PubSub::subscribe(Session& session, Space space, std::string_view channel) {
-  if (!session.names(space).emplace(channel).second) {
+  if (!session.subscriptions().add(space, channel)) {
     return false;
   }
-  session.subscribed_bytes += channel.size() + bytes_besides_name;
   Listeners& listeners = names(space)[std::string(channel)];
   if (listeners.empty()) {
     others().listen(channel);
@@ -41,8 +40,7 @@ bool PubSub::unsubscribe(Session& session, Space space, std::string_view channel
   if (found == names(space).end() || found->second.erase(session.id()) == 0) {
     return false;
   }
-  session.names(space).erase(session.names(space).find(channel));
-  session.subscribed_bytes -= channel.size() + bytes_besides_name;
+  session.subscriptions().remove(space, channel);
   others().count(channel, space == Space::shard, found->second.size());
   if (found->second.empty()) {
     names(space).erase(found);
@@ -52,10 +50,9 @@ bool PubSub::unsubscribe(Session& session, Space space, std::string_view channel
 }
 
 bool PubSub::subscribe_pattern(Session& session, std::string_view pattern) {
-  if (!session.patterns.emplace(pattern).second) {
+  if (!session.subscriptions().add_pattern(pattern)) {
     return false;
   }
-  session.subscribed_bytes += pattern.size() + bytes_besides_name;
   const auto [at, is_new] = patterns_.try_emplace(std::string(pattern), Pattern{Glob(pattern), {}});
   at->second.listeners.emplace(session.id(), &session);
   others().listen_to_patterns(true);
@@ -67,8 +64,7 @@ bool PubSub::unsubscribe_pattern(Session& session, std::string_view pattern) {
   if (found == patterns_.end() || found->second.listeners.erase(session.id()) == 0) {
     return false;
   }
-  session.patterns.erase(session.patterns.find(pattern));
-  session.subscribed_bytes -= pattern.size() + bytes_besides_name;
+  session.subscriptions().remove_pattern(pattern);
   if (found->second.listeners.empty()) {
     patterns_.erase(found);
     others().listen_to_patterns(!patterns_.empty());
@@ -78,12 +74,12 @@ bool PubSub::unsubscribe_pattern(Session& session, std::string_view pattern) {
 
 void PubSub::leave(Session& session) {
   for (const Space space : {Space::channel, Space::shard}) {
-    while (!session.names(space).empty()) {
-      unsubscribe(session, space, std::string(*session.names(space).begin()));
+    while (!session.subscriptions().channels(space).empty()) {
+      unsubscribe(session, space, std::string(*session.subscriptions().channels(space).begin()));
     }
   }
-  while (!session.patterns.empty()) {
-    unsubscribe_pattern(session, std::string(*session.patterns.begin()));
+  while (!session.subscriptions().patterns().empty()) {
+    unsubscribe_pattern(session, std::string(*session.subscriptions().patterns().begin()));
   }
 }
 

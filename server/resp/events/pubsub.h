@@ -30,10 +30,6 @@ enum class Space : std::uint8_t { channel, shard };
 // Runs on: main thread.
 class PubSub {
  public:
-  // The limit for the names and patterns of one connection, each with its overhead.
-  static constexpr std::size_t max_bytes_of_session = 16u << 20;
-  static constexpr std::size_t bytes_besides_name = 256;
-
   PubSub(Backend& backend, PushBudget& budget) : backend_(backend), budget_(budget) {}
 
   // False if the session was subscribed already, or was not subscribed.

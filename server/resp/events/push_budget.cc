@@ -12,7 +12,7 @@ bool PushBudget::push(Session& session, std::string_view message) {
     return false;
   }
   if (bytes_ + message.size() > most_bytes_ &&
-      session.unsent_bytes() + message.size() > few_bytes) {
+      session.replies().unsent_bytes() + message.size() > few_bytes) {
     ++closed_;
     session.close();
     session.schedule_flush();

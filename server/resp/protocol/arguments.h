@@ -10,11 +10,13 @@
 
 namespace starling::resp {
 
+using Args = std::span<const std::string_view>;
+
 [[nodiscard]] inline std::vector<std::string_view> views(const std::vector<std::string>& args) {
   return {args.begin(), args.end()};
 }
 
-[[nodiscard]] inline std::size_t bytes_of(std::span<const std::string_view> args) {
+[[nodiscard]] inline std::size_t bytes_of(Args args) {
   std::size_t bytes = 0;
   for (const std::string_view word : args) {
     bytes += word.size();

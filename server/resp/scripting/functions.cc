@@ -75,7 +75,7 @@ void Functions::retire(Call& call, Named library) {
     forget(library.library);
   } else {
     retired_.emplace(std::move(library.name), std::move(library.library));
-    call.session.script_output().note_lua_changes();
+    call.session.effects().script_output().note_lua_changes();
   }
 }
 

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "server/resp/session/permissions.h"
 #include "server/resp/session/session.h"
 
 namespace starling::resp {
@@ -20,8 +21,8 @@ ScriptHost::ScriptHost(Call& call, std::optional<CooperativeScript>& cooperative
       reads_only_(reads_only),
       callers_db_(call.session.db),
       writer_(reply),
-      begun_us_(cooperative ? cooperative->since_us : call.session.data_since_us()) {
-  call.session.script_output().note_lua_changes();
+      begun_us_(cooperative ? cooperative->since_us : call.session.executor().run_start_us()) {
+  call.session.effects().script_output().note_lua_changes();
 }
 
 ScriptHost::~ScriptHost() { call_.session.db = callers_db_; }
@@ -34,14 +35,14 @@ const std::string* ScriptHost::call(scripts::Words args) {
   const Command* const command = find(args);
   if (const std::string_view problem = refusal(command, args); !problem.empty()) {
     writer_.error(problem);
-    call_.session.script_output().count_rejection(command != nullptr ? command->info : nullptr,
-                                                  problem);
+    call_.session.effects().script_output().count_rejection(
+        command != nullptr ? command->info : nullptr, problem);
     return &reply_;
   }
   if (cooperative_ && command->info->has(flag::write)) {
     cooperative_->wrote = true;
   }
-  return call_.session.run_in_script(call_, *command, args, writer_) ? &reply_ : nullptr;
+  return call_.session.executor().run_in_script(call_, *command, args, writer_) ? &reply_ : nullptr;
 }
 
 scripts::Host::Next ScriptHost::look() {
@@ -62,7 +63,7 @@ scripts::Host::Next ScriptHost::look() {
 bool ScriptHost::allow_irreversible_step() { return cooperative_ || !restart_cooperatively(); }
 
 bool ScriptHost::restart_cooperatively() {
-  if (!call_.session.may_take_turns()) {
+  if (!call_.session.executor().may_become_long()) {
     return false;
   }
   call_.tx->limit_steps(0);
@@ -74,7 +75,7 @@ bool ScriptHost::restart_cooperatively() {
 void ScriptHost::log(int level, std::string_view text) {
   constexpr int notice = 2;
   if (level >= notice) {
-    call_.session.script_output().log(level > notice, text);
+    call_.session.effects().script_output().log(level > notice, text);
   }
 }
 
@@ -89,7 +90,8 @@ scripts::Host::Next ScriptHost::yield() {
   }
   const bool is_overtaken = replica.applied() != before;
   if (std::exchange(cooperative_->killed, false)) {
-    if (call_.session.is_dry_run() || is_overtaken) {  // the next run would need a second kill
+    if (call_.session.executor().is_dry_run() ||
+        is_overtaken) {  // the next run would need a second kill
       call_.tx->fail({StoreError::Code::stopped, why_killed()});
     }
     return Next::kill;
@@ -123,13 +125,13 @@ std::string_view ScriptHost::refusal(const Command* command, scripts::Words args
   if (reads_only_ && writes_or_publishes(*command->info)) {
     return "ERR Write commands are not allowed from read-only scripts.";
   }
-  return call_.session.script_denial(*command->info, args);
+  return script_denial(call_.session, *command->info, args);
 }
 
 bool ScriptHost::may_call(scripts::Words args) const {
   const Command* const command = find(args);
   return command != nullptr &&
-         call_.session.user()->check(*command->info, args).denial == Denial::none;
+         call_.session.auth().user()->check(*command->info, args).denial == Denial::none;
 }
 
 }  // namespace starling::resp

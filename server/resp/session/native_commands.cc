@@ -7,8 +7,8 @@
 #include <utility>
 #include <vector>
 
+#include "server/resp/session/long_request.h"
 #include "server/resp/session/session.h"
-#include "server/resp/session/session_turns.h"
 #include "server/resp/table/command_keys.h"
 #include "server/resp/table/registry.h"
 
@@ -17,6 +17,7 @@ namespace {
 
 using wire::ErrorCode;
 
+// These are Redis's error texts, which are a part of its protocol.
 wire::Error error_of(std::string_view reply) {
   reply.remove_prefix(1);                     // '-'
   reply = reply.substr(0, reply.find('\r'));  // an error has one line
@@ -112,9 +113,7 @@ wire::Result NativeCommands::run(replica::Transaction& transaction, const wire::
   reply.limit(server_.options().max_reply_bytes);
   reply.on_overflow([&] {
     transaction.fail(
-        {StoreError::Code::too_large, "the reply would have more than " +
-                                          std::to_string(server_.options().max_reply_bytes) +
-                                          " bytes; ask for less at a time"});
+        {StoreError::Code::too_large, reply_too_large(server_.options().max_reply_bytes)});
   });
   Call call{server_, session, *found->info, args, reply, &transaction, command.db};
   found->run(call);

@@ -1,396 +1,301 @@
 #include "server/resp/session/session.h"
 
-#include <algorithm>
-#include <functional>
-#include <utility>
-
-#include "server/resp/protocol/arguments.h"
-#include "server/resp/protocol/lookahead.h"
-#include "server/resp/session/session_turns.h"
+#include "server/resp/session/dispatch.h"
+#include "server/resp/session/trim_buffer.h"
 
 namespace starling::resp {
 namespace {
 
-// The beginning of a TLS handshake, in any version.
-constexpr std::string_view tls_greeting = "\x16\x03";
+// One client's share of a tick. With slow commands a tick would otherwise last for seconds, and no
+// client would get a reply before its end.
+constexpr std::uint64_t time_slice_us = 5'000;
 
-// After this time the other clients have their turn. With slow commands a tick would otherwise last
-// for seconds, and nobody would get a reply before its end.
-constexpr std::uint64_t longest_turn_us = 5'000;
-
-void answer_nothing(Call& call) { call.reply.nil_array(); }
 constexpr std::string_view unblocked_error = "UNBLOCKED client unblocked via CLIENT UNBLOCK";
 void answer_unblocked(Call& call) { call.reply.error(unblocked_error); }
+void answer_timeout(Call& call) { call.reply.nil_array(); }
+
+// Probably a browser, perhaps misused by a web page to send commands.
+bool is_http(Args args) { return is_word(args[0], "POST") || is_word(args[0], "HOST:"); }
 
 }  // namespace
 
 Session::Session(Server& server, std::string remote, std::string local)
-    : server_(server),
-      id_(server.next_id()),
-      remote_(std::move(remote)),
-      local_(std::move(local)),
-      parser_(server.parser_limits()),
-      reply_(out_),
-      script_output_(server) {
-  since_us = last_active_us = server_.backend().now().monotonic_us;
-  hear_errors_of(reply_);
+    : server_(server), id_(server.next_id()), remote_(std::move(remote)), local_(std::move(local)) {
   server_.enter(*this);
-  log_out();
+  auth_.log_out();
 }
 
 Session::~Session() {
-  long_.reset();
-  unwatch();
+  executor_.abort_long();
   server_.leave(*this);
 }
 
-void Session::hear_errors_of(ReplyWriter& reply) {
-  reply.on_overflow([this] { refuse_large_reply(); });
-  reply.report_errors_to([this](std::string_view text) {
-    if (exec_.is_repeat || (transaction_ != nullptr && transaction_->must_retry())) {
+// ---------------------------------------------------------------- the pipeline
+
+void Session::serve_input(std::uint64_t ready_since_us) {
+  if (!is_blocked()) {
+    serve(ready_since_us);
+  }
+}
+
+void Session::resume() {
+  // Only a wait for the next time slice is queue delay. Requests behind other waits are not late.
+  const bool has_yielded = blocked_.reason() == BlockReason::time_slice && !blocked_.has_request();
+  if (runs_long_command()) {
+    executor_.resume_long();
+    if (is_blocked()) {
+      server_.poll(*this);
       return;
     }
-    ++errors_;
-    if (!script_output_.has_counted(text)) {
-      server_.statistics().errors.note(text);
-    }
-  });
+    finish_request();
+    server_.waiters().serve_all();
+  }
+  serve(has_yielded ? request_.ready_since_us() : 0);
+  if (!is_blocked()) {
+    schedule_flush();  // even without output, so that the listener reads again
+  }
 }
 
-std::size_t Session::held() const {
-  return in_.capacity() + out_.capacity() + (long_ ? long_->out.capacity() : 0) +
-         (multi ? multi->bytes : 0) + subscribed_bytes;
-}
-
-void Session::trim_buffers() {
-  if (running_) {
+void Session::serve(std::uint64_t ready_since_us) {
+  if (blocked_.has_backpressure()) {
+    blocked_.stall();
     return;
   }
-  constexpr std::size_t most_kept = 16 << 10;
-  for (std::string* buffer : {&in_, &out_}) {
-    if (buffer->capacity() > std::max(most_kept, 4 * buffer->size())) {
-      buffer->shrink_to_fit();
-    }
+  blocked_.unblock();
+  request_.read_clock();
+  request_.set_ready_since(ready_since_us);
+  if (blocked_.has_request() && !is_closing_) {
+    retry_request();
   }
-  events_.shrink_to_fit();
-  parser_.trim();
+  serve_pipeline();
+  if (is_closing_ && !runs_long_command()) {
+    input_.drop_all();
+    blocked_.unblock();
+  } else if (blocked_.is_polled()) {
+    server_.poll(*this);
+  }
 }
 
-void Session::push(std::string_view bytes) {
-  (running_ ? pushed_ : out_).append(bytes);
+void Session::serve_pipeline() {
+  const std::uint64_t end_us = request_.now_us() + time_slice_us;
+  while (!is_blocked() && !is_closing_) {
+    if (server_.backend().tick_is_full() || request_.now_us() > end_us) {
+      block(BlockReason::time_slice);
+    } else if (input_.has_tls_handshake()) {
+      fail(ProtocolError::tls);  // otherwise both sides would wait for each other
+    } else if (!serve_next()) {
+      break;
+    }
+  }
+  input_.drop_parsed();
+}
+
+// False if the input has no further request.
+bool Session::serve_next() {
+  input_.prefetch_keys(server_.backend(), db);
+  switch (input_.next()) {
+    case RequestReader::Status::request:
+      request_.begin();
+      run_request(input_.args());
+      // Serves blocked clients before the next command, as Redis does. Not if this request has
+      // blocked: it has changed nothing, and its own timeout must not resume this session here.
+      if (!blocked_.has_request()) {
+        server_.waiters().serve();
+      }
+      return true;
+    case RequestReader::Status::too_large:
+      replies_.begin(server_.options().max_reply_bytes);
+      reply().error("ERR " + input_.error());
+      multi_.abort();
+      finish_request();
+      return true;
+    case RequestReader::Status::broken:
+      if (!replies_.is_muted()) {
+        reply().error("ERR " + input_.error());
+      }
+      fail(ProtocolError::malformed);
+      break;
+    case RequestReader::Status::incomplete:
+      break;
+  }
+  return false;
+}
+
+// ---------------------------------------------------------------- one request
+
+void Session::run_request(Args args) {
+  replies_.begin(server_.options().max_reply_bytes);
+  if (blocked_.interruption() == Waiters::End::error) {
+    reply().error(unblocked_error);
+  } else if (is_http(args)) {
+    fail(ProtocolError::http);
+  } else {
+    dispatch(*this, args);
+  }
+  if (blocked_.reason() != BlockReason::key_lock && blocked_.reason() != BlockReason::disk_read) {
+    blocked_.lock_wait().leave();
+  }
+  if (runs_long_command()) {
+    block(BlockReason::long_command);
+  } else if (is_blocked()) {
+    suspend_request(args);
+  } else {
+    finish_request();
+  }
+}
+
+void Session::retry_request() {
+  blocked_.unblock();
+  run_request(views(blocked_.take_request()));
+}
+
+void Session::suspend_request(Args args) {
+  replies_.cancel();
+  if (has_hung_up_ && blocked_.is_open_ended()) {
+    close();
+    schedule_flush();
+  } else {
+    blocked_.save_request(args);
+  }
+}
+
+void Session::finish_request() {
+  server_.waiters().leave(*this);
+  if (reply().overflowed()) {
+    const std::size_t max_bytes = server_.options().max_reply_bytes;
+    replies_.replace_with_error("ERR " + reply_too_large(max_bytes), max_bytes);
+  }
+  effects_.write_audit(remote_);
+  executor_.end_request();
+  blocked_.end_request();
+  request_.end(multi_.is_open());
+  if (tracking) {
+    tracking->has_read = false;
+    tracking->caching =
+        tracking->caching && (multi_.is_open() || request_.command_name().starts_with("client"));
+  }
+  // Replies count towards the size of a tick, so a pipeline waits until large ones have been sent.
+  server_.backend().want_tick(replies_.commit());
+  schedule_flush();
+}
+
+// ---------------------------------------------------------------- blocked requests
+
+// Waits for locks and memory do not count: newer commands would overtake them again and again.
+bool Session::is_long_blocked() const {
+  constexpr std::uint64_t long_us = 100'000;
+  return (blocked_.is_open_ended() || blocked_.reason() == BlockReason::session_token) &&
+         request_.now_us() >= request_.arrived_us() + long_us;
+}
+
+void Session::set_backpressure(bool is_on) {
+  if (is_on) {
+    blocked_.begin_backpressure();
+  } else if (blocked_.end_backpressure()) {
+    server_.wake(id_);
+  }
+}
+
+BlockReason Session::take_offered() {
+  request_.read_clock();
+  retry_request();
+  blocked_.lock_wait().leave();  // Waiters waits for locks on behalf of its clients
+  const BlockReason reason = blocked_.reason();
+  if (reason == BlockReason::none) {
+    resume_pipeline_later();
+  } else {
+    block(BlockReason::element);
+  }
+  return reason;
+}
+
+void Session::end_wait(Waiters::End how) {
+  request_.read_clock();
+  blocked_.unblock();
+  const auto args = blocked_.take_request();
+  replies_.begin(server_.options().max_reply_bytes);
+  executor_.run_handler(*server_.registry().find(args[0])->info, views(args),
+                        how == Waiters::End::timeout ? answer_timeout : answer_unblocked);
+  finish_request();
+  resume_pipeline_later();
+}
+
+// Waiters answers a request in the time slice of another client.
+void Session::resume_pipeline_later() {
+  if (input_.size() > 0) {
+    block(BlockReason::next_tick);
+    server_.poll(*this);
+  }
+}
+
+// ---------------------------------------------------------------- the connection
+
+void Session::push(std::string_view message) {
+  replies_.push(message);
   schedule_flush();
 }
 
 void Session::schedule_flush() {
-  if (!flush_pending_) {
-    flush_pending_ = true;
+  if (!std::exchange(is_flush_scheduled_, true)) {
     server_.schedule_flush(*this);
     server_.backend().want_tick(0);
   }
 }
 
-// ---------------------------------------------------------------- bytes to requests
-
-void Session::serve_input(std::uint64_t ready_since_us) {
-  if (!waits_) {
-    ready_since_us_ = ready_since_us;
-    serve();
-  }
+// A script writes all or nothing when it ends, so it can be stopped at any time.
+bool Session::runs_long_write() const {
+  return runs_long_command() && executor_.long_request()->command().info->has(flag::write);
 }
 
-void Session::resume() {
-  waits_ = false;
-  serve();
-  if (!waits_) {
-    schedule_flush();  // even without output, so that the listener reads again
-  }
+std::size_t Session::memory_bytes() const {
+  return input_.capacity() + replies_.bytes().capacity() + multi_.bytes() + subscriptions_.bytes() +
+         (runs_long_command() ? executor_.long_request()->reply_capacity() : 0);
 }
 
-void Session::serve() {
-  const auto wait = [&] {
-    waits_ = true;
-    if (awaits_ != Awaits::element && awaits_ != Awaits::rows) {
-      server_.waits(*this);
-    }
-  };
-  if (long_) {
-    if (!take_turn()) {
-      wait();
-      return;
-    }
-    server_.waiters().serve_all();
-    ready_since_us_ = 0;
+void Session::trim_buffers() {
+  if (!replies_.is_open()) {  // a running command has views of them
+    input_.trim();
+    trim_buffer(replies_.bytes());
   }
-  if (held_back_) {
-    lock_wait_.leave();
-    ready_since_us_ = 0;
-    waits_ = runs_when_read_ = true;
-    return;
-  }
-  now_ = server_.backend().now();
-  if (ready_since_us_ == 0 || !unanswered_.empty()) {
-    ready_since_us_ = now_.monotonic_us;  // a request behind one that had to wait is not late
-  }
-  if (!unanswered_.empty() && !closing_) {
-    const auto args = std::exchange(unanswered_, {});
-    behind_ = in_;
-    request(views(args));
-  }
-  const std::uint64_t end_us = now_.monotonic_us + longest_turn_us;
-  std::size_t done = 0;
-  std::size_t expected = 0;  // requests whose keys were prefetched
-  bool more = true;
-  while (more && unanswered_.empty() && !long_ && !closing_) {
-    if (server_.backend().tick_is_full() || now_.monotonic_us > end_us) {
-      drop_input(done);
-      wait();  // the next tick will continue
-      return;
-    }
-    const std::string_view rest = std::string_view(in_).substr(done);
-    if (parser_.at_boundary() && rest.starts_with(tls_greeting)) {
-      end(Offence::tls);  // otherwise both sides would wait for each other
-      break;
-    }
-    if (parser_.at_boundary() && rest == tls_greeting.substr(0, 1)) {
-      break;  // the next byte tells
-    }
-    if (expected == 0 && parser_.at_boundary()) {
-      expected = prefetch(rest);
-    }
-    expected -= expected > 0 ? 1 : 0;
-    switch (parser_.next(rest)) {
-      case RequestParser::Status::incomplete:
-        more = false;
-        break;
-      case RequestParser::Status::request: {
-        const Arguments& args = parser_.arguments();
-        behind_ = rest.substr(parser_.consumed());
-        request({args.data(), args.size()});
-        // Serves waiting clients before the next command runs, as Redis does. A command that waits
-        // has changed nothing. Its own deadline may have passed already, and this session is not
-        // ready to be resumed yet.
-        if (unanswered_.empty()) {
-          server_.waiters().serve();
-        }
-        break;
-      }
-      case RequestParser::Status::too_large: {
-        const std::size_t offset = out_.size();
-        error("ERR " + parser_.error());
-        if (multi) {
-          multi->aborted = true;
-        }
-        answered(offset);
-        break;
-      }
-      case RequestParser::Status::broken:
-        if (!drops_replies()) {
-          error("ERR " + parser_.error());
-        }
-        end(Offence::not_the_protocol);
-        break;
-    }
-    done += parser_.consumed();
-  }
-  drop_input(done);
-  if (closing_) {
-    in_.clear();
-  }
-  if ((!unanswered_.empty() || long_) && !closing_) {
-    wait();
-  }
-}
-
-void Session::drop_input(std::size_t bytes) {
-  in_.erase(0, bytes);
-  fetched_until_ -= std::min(fetched_until_, bytes);
-}
-
-std::size_t Session::prefetch(std::string_view bytes) {
-  const Ahead ahead = look_ahead(bytes);
-  if (ahead.asked.size() > 1) {
-    server_.backend().replica().prefetch(db, {ahead.asked.data(), ahead.asked.size()});
-  }
-  return ahead.requests;
-}
-
-// Runs a request, and keeps it if it has to run again.
-void Session::request(Args args) {
-  const std::size_t offset = out_.size();
-  if (asked_since_us_ == 0) {
-    asked_since_us_ = now_.monotonic_us;
-    last_active_us = now_.monotonic_us;
-  }
-  awaits_ = Awaits::nothing;
-  running_ = true;
-  reply_.limit(server_.options().max_reply_bytes);
-  if (interruption_ == Waiters::End::error) {
-    waits_for.reset();
-    reply_.error(unblocked_error);
-  } else {
-    execute(args);
-  }
-  if (awaits_ != Awaits::lock && awaits_ != Awaits::rows) {
-    lock_wait_.leave();
-  }
-  if (long_) {
-    return;  // a long command is still running
-  }
-  running_ = false;
-  if (awaits_ != Awaits::nothing) {
-    out_.resize(offset);
-    out_.append(std::exchange(pushed_, {}));
-    if (hung_up_ && is_open_ended(awaits_)) {
-      close();
-      schedule_flush();
-    } else {
-      unanswered_.assign(args.begin(), args.end());
-    }
-    return;
-  }
-  answered(offset);
-}
-
-bool Session::is_long_blocked() const {
-  constexpr std::uint64_t long_us = 100'000;
-  return !unanswered_.empty() && (is_open_ended(awaits_) || awaits_ == Awaits::token) &&
-         now_.monotonic_us >= asked_since_us_ + long_us;
-}
-
-bool Session::hang_up() {
-  hung_up_ = true;
-  return may_wait_for_ever();
-}
-
-bool Session::interrupt(Waiters::End how) {
-  if (!waits_ || awaits_ != Awaits::others) {
-    return false;
-  }
-  interruption_ = how;
-  server_.backend().want_tick(0);
-  return true;
-}
-
-void Session::hold_back(bool held) {
-  held_back_ = held;
-  if (!held && std::exchange(runs_when_read_, false)) {
-    server_.waits(*this);
-    server_.backend().want_tick(0);
-  }
-}
-
-// ---------------------------------------------------------------- waiting for an element
-
-Session::Awaits Session::take_offered() {
-  now_ = server_.backend().now();
-  behind_ = in_;
-  const auto args = std::exchange(unanswered_, {});
-  request(views(args));
-  lock_wait_.leave();  // Waiters waits for its clients
-  const Awaits awaits = std::exchange(awaits_, Awaits::element);
-  if (awaits == Awaits::nothing) {
-    awaits_ = awaits;
-    go_on_later();
-  }
-  return awaits;
-}
-
-void Session::end_wait(Waiters::End how) {
-  now_ = server_.backend().now();
-  awaits_ = Awaits::nothing;
-  const auto args = std::exchange(unanswered_, {});
-  const auto words = views(args);
-  const std::size_t offset = out_.size();
-  running_ = true;
-  Call call{server_, *this, *server_.registry().find(words[0])->info, words, reply_, nullptr, db};
-  run_and_count(call, how == Waiters::End::timeout ? answer_nothing : answer_unblocked);
-  running_ = false;
-  answered(offset);
-  go_on_later();
-}
-
-void Session::go_on_later() {
-  ready_since_us_ = 0;
-  waits_ = !in_.empty();
-  if (waits_) {
-    server_.waits(*this);
-  }
-}
-
-// Finishes a request. Its reply begins at `offset`.
-void Session::answered(std::size_t offset) {
-  server_.waiters().leave(*this);
-  if (reply_.overflowed()) {
-    out_.resize(offset);
-    error("ERR " + too_much());
-  }
-  for (const auto& [action, by] : audited_) {
-    server_.options().access_tools->audit(action, by, remote_);
-  }
-  audited_.clear();
-  asked_since_us_ = 0;
-  fetches_ = 0;
-  exec_ = {};
-  backfills_.backfills.clear();
-  takes_long_ = false;
-  has_told_monitors_ = false;
-  interruption_.reset();
-  if (server_.options().traces != nullptr) {
-    end_trace();
-  }
-  ++server_.commands_processed;
-  ++server_.statistics().commands_processed;
-  if (drops_replies()) {
-    out_.resize(offset);
-  }
-  if (!pushed_.empty()) {
-    out_.append(std::exchange(pushed_, {}));
-  }
-  if (tracking) {
-    tracking->has_read = false;
-    tracking->caching = tracking->caching && (multi || last_command.starts_with("client"));
-  }
-  if (replies == Replies::skip) {
-    replies = Replies::on;
-  } else if (replies == Replies::skip_next) {
-    replies = Replies::skip;
-  }
-  // Replies count towards the size of a tick, so a pipeline with large replies waits until they
-  // have left.
-  server_.backend().want_tick(out_.size() - offset);
-  schedule_flush();
-}
-
-// ---------------------------------------------------------------- state of the connection
-
-void Session::unwatch() {
-  for (const Watched& key : watched) {
-    server_.backend().replica().watched_keys().unwatch(key.key);
-  }
-  watched.clear();
-}
-
-void Session::close() {
-  closing_ = true;
-  lock_wait_.leave();
-  server_.waiters().leave(*this);
 }
 
 void Session::reset() {
-  unwatch();
+  multi_.reset();
   server_.pubsub().leave(*this);
   server_.monitors().leave(*this);
   server_.client_tracking().stop(*this);
-  monitors = false;
-  multi.reset();
   db = 0;
-  name.clear();
-  replies = Replies::on;
-  no_evict = false;
-  knows_members.reset();
-  trace_context.reset();
-  reply_.set_protocol(Protocol::resp2);
-  log_out();
+  client.name.clear();
+  client.no_evict = false;
+  client.known_member_changes.reset();
+  request_.set_trace_context(nullptr);
+  replies_.set_mode(ReplyMode::on);
+  reply().set_protocol(Protocol::resp2);
+  auth_.log_out();
+}
+
+bool Session::hang_up() {
+  has_hung_up_ = true;
+  return blocked_.is_open_ended();
+}
+
+void Session::close() {
+  is_closing_ = true;
+  blocked_.lock_wait().leave();
+  server_.waiters().leave(*this);
+}
+
+void Session::client_gone() {
+  close();
+  if (runs_long_command() && executor_.long_request()->is_read_only()) {
+    executor_.abort_long();
+  }
+}
+
+void Session::fail(ProtocolError error) {
+  protocol_error_ = error;
+  close();
+  schedule_flush();
 }
 
 }  // namespace starling::resp

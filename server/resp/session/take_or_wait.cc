@@ -52,7 +52,7 @@ void wait_for_keys(Call& call, const std::vector<ObjectKey>& keys, ObjectType ty
                  std::move(streams));
   }
   waiters.defer(call.session, std::move(deferral));
-  call.session.ask_again(Session::Awaits::element);
+  call.session.block(BlockReason::element);
 }
 
 void take_or_wait(Call& call, const Taking& taking) {

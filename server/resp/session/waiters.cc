@@ -154,7 +154,7 @@ bool Waiters::offer(const ObjectKey& name) {
 // element now keeps its place and is skipped. Readers of a stream take nothing away, and each reads
 // from an ID of its own. If one consumer of a group finds nothing, the others will not either.
 bool Waiters::offer_to_line(const ObjectKey& name, ObjectType type) {
-  using enum Session::Awaits;
+  using enum BlockReason;
   std::set<std::string> dry_groups;
   for (auto next = next_in_line(name, type, 0); next; next = next_in_line(name, type, *next)) {
     const std::optional<std::string> group = waits_.at(*next).streams.group;
@@ -162,24 +162,24 @@ bool Waiters::offer_to_line(const ObjectKey& name, ObjectType type) {
       continue;
     }
     offered_ = &name;
-    const Session::Awaits awaits = waits_.at(*next).session->take_offered();
+    const BlockReason reason = waits_.at(*next).session->take_offered();
     offered_ = nullptr;
-    if (group && (awaits == element || awaits == turn)) {
+    if (group && (reason == element || reason == time_slice)) {
       dry_groups.insert(*group);
     }
-    switch (awaits) {
-      case nothing:
+    switch (reason) {
+      case none:
         break;
       case element:
         if (type != ObjectType::stream && !passes_over(*next, name)) {
           return true;
         }
         break;
-      case node:
-      case pause:
+      case node_busy:
+      case write_pause:
         hold_up(name);
         return false;
-      case lock:
+      case key_lock:
         is_blocked_ = true;
         [[fallthrough]];
       default:

@@ -18,7 +18,7 @@ std::optional<StreamReadOptions> stream_read_options(const Call& call) {
   for (std::size_t i = 1; i < call.size() && options.keys == 0; ++i) {
     const std::size_t left = call.size() - i - 1;
     if (left > 0 && is_word(call[i], "BLOCK")) {
-      if (call.session.runs_script()) {
+      if (call.session.executor().in_script()) {
         return refuse(std::string(call[0]) +
                       " command is not allowed with BLOCK option from scripts");
       }

@@ -22,7 +22,7 @@ struct Line {
       redis.session.received(bytes.substr(0, piece));
       bytes.remove_prefix(std::min(piece, bytes.size()));
     }
-    for (int ticks = 0; ticks < 10'000 && redis.session.waits(); ++ticks) {
+    for (int ticks = 0; ticks < 10'000 && redis.session.is_blocked(); ++ticks) {
       redis.backend.end_tick();
       redis.server.resume();
     }
@@ -39,7 +39,7 @@ struct Line {
     return std::exchange(session.output(), {});
   }
   [[nodiscard]] bool closed() const { return redis.session.closing(); }
-  [[nodiscard]] bool holds_little() const { return redis.session.held() < (1u << 20); }
+  [[nodiscard]] bool holds_little() const { return redis.session.memory_bytes() < (1u << 20); }
 
   TestServer redis;
 };
@@ -52,7 +52,7 @@ void check_breaks(std::string_view bytes, std::string_view error) {
   CHECK(line.says(std::string(bytes) + "*1\r\n$4\r\nPING\r\n") ==
         "-" + std::string(error) + "\r\n");
   CHECK(line.closed());
-  CHECK(line.redis.session.offence() == resp::Session::Offence::not_the_protocol);
+  CHECK(line.redis.session.protocol_error() == resp::ProtocolError::malformed);
   CHECK(line.other("PING\r\n") == "+PONG\r\n");
 }
 
@@ -108,7 +108,7 @@ TEST_CASE("row 15: HTTP ends the connection before a later line runs") {
     const std::string reply = line.says(std::string(first) + "Host: x\r\n\r\nSET k v\r\n");
     CAPTURE(reply);
     CHECK(line.closed());
-    CHECK(line.redis.session.offence() == resp::Session::Offence::http);
+    CHECK(line.redis.session.protocol_error() == resp::ProtocolError::http);
     CHECK(reply.find("+OK") == std::string::npos);
     CHECK(line.other("EXISTS k\r\n") == ":0\r\n");
   }
@@ -118,7 +118,7 @@ TEST_CASE("row 15: TLS is seen at once, instead of both sides waiting for each o
   Line line;
   CHECK(line.says(std::string("\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03", 11)).empty());
   CHECK(line.closed());
-  CHECK(line.redis.session.offence() == resp::Session::Offence::tls);
+  CHECK(line.redis.session.protocol_error() == resp::ProtocolError::tls);
 }
 
 TEST_CASE("row 17: reply types sent as requests are unknown commands") {
@@ -152,10 +152,10 @@ TEST_CASE(
   Line line;
   line.says(request({"SET", "big", std::string(1u << 20, 'b')}));
   line.redis.session.received(times(1000, "GET big\r\n"));
-  CHECK(line.redis.session.waits());
+  CHECK(line.redis.session.is_blocked());
   CHECK(line.redis.session.output().size() < (3u << 20));
   std::size_t replies = 0;
-  for (int ticks = 0; ticks < 2000 && line.redis.session.waits(); ++ticks) {
+  for (int ticks = 0; ticks < 2000 && line.redis.session.is_blocked(); ++ticks) {
     replies += std::exchange(line.redis.session.output(), {}).size();
     line.redis.backend.end_tick();
     line.redis.server.resume();
@@ -398,7 +398,7 @@ TEST_CASE("row 46: a transaction holds so many commands and bytes, and no more")
   SUBCASE("bytes") {
     const std::string large = request({"SET", "k", std::string(600'000, 'v')});
     CHECK(line.says("MULTI\r\n" + large + large) == "+OK\r\n+QUEUED\r\n" + refusal);
-    CHECK(line.redis.session.held() < (3u << 20));
+    CHECK(line.redis.session.memory_bytes() < (3u << 20));
     CHECK(line.says("EXEC\r\n") == abort);
   }
   CHECK(line.says("DBSIZE\r\n") == ":0\r\n");

@@ -63,7 +63,7 @@ TEST_CASE("who asks for what only the disk has waits for it, and nobody else doe
   node.backend.store.set_far(true);
 
   patient->received(request(words("GET cold")));
-  CHECK(patient->waits());
+  CHECK(patient->is_blocked());
   CHECK(said(*patient).empty());
   CHECK(node.backend.fetched.size() == 1);
   other->received(request(words("GET warm")));
@@ -71,7 +71,7 @@ TEST_CASE("who asks for what only the disk has waits for it, and nobody else doe
 
   node.read_disk();
   CHECK(said(*patient) == "'1'");
-  CHECK_FALSE(patient->waits());
+  CHECK_FALSE(patient->is_blocked());
 }
 
 TEST_CASE("whatever lies under a key, others run while the disk is read for it") {
@@ -100,7 +100,7 @@ TEST_CASE("whatever lies under a key, others run while the disk is read for it")
                   "RPUSH l x y", "PFADD p 1 2", "ZADD z 1 a 2 b"};
     const auto client = node.client();
     client->received(request(words(command)));
-    CHECK(client->waits());
+    CHECK(client->is_blocked());
     CHECK(said(*client).empty());
     CHECK(node.backend.fetched.size() == 1);
     node.read_disk();
@@ -135,10 +135,10 @@ TEST_CASE("a script whose keys only the disk has is unwound, and nothing of that
   const auto client = node.client();
   client->received(
       request({"EVAL", "redis.call('INCR', 'n') return redis.call('GET', 'a')", "1", "n"}));
-  CHECK(client->waits());
+  CHECK(client->is_blocked());
   CHECK(said(*client).empty());
   constexpr int most_reads = 40;  // this disk stays cold, so the script stops each time
-  for (int i = 0; i < most_reads && client->waits(); ++i) {
+  for (int i = 0; i < most_reads && client->is_blocked(); ++i) {
     node.read_disk();
   }
   CHECK(said(*client) == "'1'");
@@ -194,10 +194,10 @@ TEST_CASE("a pipeline on a large collection asks the disk once for what each com
     pipeline += request(words("HGET h f" + std::to_string(i)));
   }
   client->received(pipeline);
-  for (std::size_t i = 0; client->waits() && i < 10 * requests; ++i) {
+  for (std::size_t i = 0; client->is_blocked() && i < 10 * requests; ++i) {
     node.read_disk();
   }
-  CHECK_FALSE(client->waits());
+  CHECK_FALSE(client->is_blocked());
   std::size_t rows = 0;
   for (const auto& fetch : node.backend.fetched) {
     rows += fetch.size();

@@ -67,7 +67,7 @@ TEST_CASE("HELLO refuses as a whole") {
   CHECK(redis.ask("HELLO 3 SETNAME me AUTH nobody x") ==
         "-WRONGPASS invalid username-password pair or user is disabled.");
   CHECK(redis.session.protocol() == resp::Protocol::resp2);
-  CHECK(redis.session.name.empty());
+  CHECK(redis.session.client.name.empty());
   redis.ask("HELLO 3 AUTH default x SETNAME me");
   CHECK(redis.ask("CLIENT GETNAME") == "'me'");
 }
@@ -115,8 +115,8 @@ TEST_CASE("RESET makes a connection as new") {
             .size() == 7);
   CHECK(redis.session.protocol() == resp::Protocol::resp2);
   CHECK(redis.session.db == 0);
-  CHECK(redis.session.name.empty());
-  CHECK(redis.session.watched.empty());
+  CHECK(redis.session.client.name.empty());
+  CHECK_FALSE(redis.session.multi().is_watching());
   CHECK(redis.ask("EXEC") == "-ERR EXEC without MULTI");
 }
 
@@ -213,7 +213,7 @@ TEST_CASE("a killed client is not heard any more, not even what it had said alre
   resp::Session other(redis.server, "10.0.0.1:1", "server");
   redis.ask("CLIENT PAUSE 1000 WRITE");
   other.received(request({"SET", "k", "v"}));
-  CHECK(other.waits());
+  CHECK(other.is_blocked());
   redis.ask("CLIENT KILL 10.0.0.1:1");
   redis.backend.pass_ms(2000);
   redis.server.resume();

@@ -59,7 +59,7 @@ TEST_CASE_FIXTURE(DiscardingServer, "a function whose session ends leaves its li
   Guest client(*this);
   client.says("FCALL count 0 1e12");
   server.resume();
-  REQUIRE(client.session().works());
+  REQUIRE(client.session().runs_long_command());
   client.goes();
   CHECK(ask("FCALL count 0") == "1");
 }

@@ -14,7 +14,7 @@ replica::Config small_memory() {
 
 // Writes new lists until one of them has to wait.
 void fill(TestServer& redis, const std::string& name) {
-  for (int i = 0; !redis.session.waits(); ++i) {
+  for (int i = 0; !redis.session.is_blocked(); ++i) {
     REQUIRE(i < 10'000);
     redis.session.received(request({"RPUSH", name + std::to_string(i), std::string(100, 'x')}));
   }
@@ -34,11 +34,11 @@ TEST_SUITE("resp: full memory") {
     redis.backend.end_tick();
     redis.backend.ticks_wanted = 0;
     redis.server.resume();
-    CHECK(redis.session.waits());
+    CHECK(redis.session.is_blocked());
     CHECK(redis.backend.ticks_wanted == 0);
     redis.backend.hold_checkpoints = false;
     finish_tick(redis);
-    CHECK(!redis.session.waits());
+    CHECK(!redis.session.is_blocked());
   }
 
   // The cells that the first checkpoint has written become clean in small steps.
@@ -46,10 +46,10 @@ TEST_SUITE("resp: full memory") {
     TestServer redis(small_memory(), resp::Options{});
     fill(redis, "first");
     finish_tick(redis);
-    REQUIRE(!redis.session.waits());
+    REQUIRE(!redis.session.is_blocked());
     fill(redis, "second");
     finish_tick(redis);
-    CHECK(!redis.session.waits());
+    CHECK(!redis.session.is_blocked());
   }
 
   // As a backup, an export or a new member needs it.

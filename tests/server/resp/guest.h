@@ -37,7 +37,7 @@ class Guest {
       redis_.backend.end_tick();
       redis_.server.resume();
       std::this_thread::yield();
-    } while (session_->waits() && !session_->may_wait_for_ever() &&
+    } while (session_->is_blocked() && !session_->blocked().is_open_ended() &&
              std::chrono::steady_clock::now() < patience);
     return has_heard();
   }

@@ -22,7 +22,7 @@ TEST_CASE("while a script takes long others read, and nobody writes") {
   Guest writer(redis);
   script.session().received(request(
       {"EVAL", "redis.call('SET', 'k', 'after') for i = 1, 1e7 do end return 'done'", "0"}));
-  REQUIRE(script.session().works());
+  REQUIRE(script.session().runs_long_command());
   redis.server.resume();  // its first turn
   CHECK(reader.says("GET k").has_heard() == "'before'");
   CHECK(writer.says("APPEND k !").has_heard().empty());
@@ -38,7 +38,7 @@ TEST_CASE("a long script on a single node makes the IDs that Redis makes") {
   Guest script(redis);
   script.session().received(request(
       {"EVAL", "for i = 1, 1e7 do end return redis.call('XADD', 's', '*', 'f', 'v')", "0"}));
-  REQUIRE(script.session().works());
+  REQUIRE(script.session().runs_long_command());
   CHECK(script.hears().ends_with("-0'"));
 }
 
@@ -49,14 +49,14 @@ TEST_CASE("a long script does not starve behind other long commands") {
   Guest script(redis);
   Guest after(redis);
   before.says("SMEMBERS big");
-  REQUIRE(before.session().works());
+  REQUIRE(before.session().runs_long_command());
   redis.backend.idle_ms(1);
   script.session().received(request(
       {"EVAL", "return #redis.call('SMEMBERS', 'big') + #redis.call('SMEMBERS', 'big')", "0"}));
-  REQUIRE_FALSE(script.session().works());  // it waits
+  REQUIRE_FALSE(script.session().runs_long_command());  // it waits
   redis.backend.idle_ms(1);
   after.says("SMEMBERS big");
-  CHECK_FALSE(after.session().works());
+  CHECK_FALSE(after.session().runs_long_command());
   CHECK(before.hears().starts_with("["));
   CHECK(script.hears() == "18");
   CHECK(after.hears().starts_with("["));
@@ -102,7 +102,7 @@ TEST_CASE("a busy script can be killed if it has written nothing") {
   Guest script(redis);
   Guest other(redis);
   script.session().received(request({"EVAL", "while true do end", "0"}));
-  REQUIRE(script.session().works());
+  REQUIRE(script.session().runs_long_command());
   redis.server.resume();  // its first turn
   redis.backend.idle_ms(20);
   CHECK(other.says("GET k").has_heard() ==

@@ -203,9 +203,9 @@ class TestServer {
     // Waits for a time and not for a number of ticks. A part of a long command runs on another
     // thread, which may get no processor for thousands of ticks on a busy machine.
     const auto patience = std::chrono::steady_clock::now() + std::chrono::seconds(30);
-    for (int ticks = 0;
-         session.works() ? std::chrono::steady_clock::now() < patience
-                         : ticks < 1000 && (session.output().empty() || session.waits());
+    for (int ticks = 0; session.runs_long_command()
+                            ? std::chrono::steady_clock::now() < patience
+                            : ticks < 1000 && (session.output().empty() || session.is_blocked());
          ++ticks) {
       backend.end_tick();
       server.resume();

@@ -29,7 +29,7 @@ class Other {
     return answer();
   }
   std::string answer() {
-    if (session_.waits()) {
+    if (session_.is_blocked()) {
       return "waits";
     }
     const std::string bytes = std::exchange(session_.output(), {});
@@ -60,14 +60,14 @@ struct LargeSet {
 
   void begin(std::string_view line) {
     server.session.received(request(words(line)));
-    REQUIRE(server.session.waits());
+    REQUIRE(server.session.is_blocked());
   }
   void turn() {
     server.backend.end_tick();
     server.server.resume();
   }
   std::string finish() {
-    for (int turns = 0; server.session.waits(); ++turns) {
+    for (int turns = 0; server.session.is_blocked(); ++turns) {
       REQUIRE(turns < 10'000);
       turn();
     }
@@ -122,7 +122,7 @@ TEST_SUITE("resp: commands that take long") {
       CHECK(other.ask("EXEC") == "waits");
     }
     CHECK(finish() == "OK");
-    for (int turns = 0; other.session().waits(); ++turns) {
+    for (int turns = 0; other.session().is_blocked(); ++turns) {
       REQUIRE(turns < 100);
       turn();
     }
@@ -191,7 +191,7 @@ TEST_SUITE("resp: commands that take long") {
     LargeSet large;
     large.begin("SMEMBERS large");
     int served = 0;
-    while (large.server.session.waits()) {
+    while (large.server.session.is_blocked()) {
       CHECK(large.other.ask("INCR n") == std::to_string(++served));
       large.turn();
     }
@@ -233,7 +233,7 @@ TEST_SUITE("resp: commands that take long") {
       large.turn();
       CHECK(large.other.ask("INCR n") == std::to_string(i));
     }
-    CHECK(large.server.session.waits());
+    CHECK(large.server.session.is_blocked());
     large.server.backend.hold_checkpoints = false;
     CHECK(large.finish() == "100");
   }
@@ -243,7 +243,7 @@ TEST_SUITE("resp: commands that take long") {
   TEST_CASE("a target that is read too is written at once") {
     LargeSet large;
     large.server.session.received(request(words("SUNIONSTORE large none large")));
-    CHECK(!large.server.session.waits());
+    CHECK(!large.server.session.is_blocked());
     CHECK(large.finish() == "100");
   }
 
@@ -270,7 +270,7 @@ TEST_SUITE("resp: commands that take long") {
     large.server.session.received(request(words("SCARD large")) + request(words("SMEMBERS large")) +
                                   request(words("PING")));
     large.server.session.received(request(words("ECHO last")));
-    for (int turns = 0; large.server.session.waits() && turns < 10'000; ++turns) {
+    for (int turns = 0; large.server.session.is_blocked() && turns < 10'000; ++turns) {
       large.turn();
     }
     const std::string bytes = std::exchange(large.server.session.output(), {});
@@ -287,7 +287,7 @@ TEST_SUITE("resp: commands that take long") {
     {
       Other going(large.server);
       going.session().received(request(words("SMEMBERS large")));
-      REQUIRE(going.session().waits());
+      REQUIRE(going.session().is_blocked());
       large.turn();
       CHECK(large.other.ask("SADD large new") == "waits");
     }
@@ -317,10 +317,10 @@ TEST_SUITE("resp: commands that take long") {
     server.ask(with_elements({"SADD", "a"}, 50));
     Other other(server);
     server.session.received(request(words("SMEMBERS a")));
-    REQUIRE(server.session.waits());
+    REQUIRE(server.session.is_blocked());
     CHECK(other.ask("SMEMBERS a") == "waits");
-    for (int turns = 0; (server.session.waits() || other.session().waits()) && turns < 10'000;
-         ++turns) {
+    for (int turns = 0;
+         (server.session.is_blocked() || other.session().is_blocked()) && turns < 10'000; ++turns) {
       server.backend.end_tick();
       server.server.resume();
     }
@@ -353,11 +353,11 @@ TEST_SUITE("resp: commands that take long") {
       fields.emplace_back("new");
     }
     large.server.session.received(request(fields));
-    REQUIRE(large.server.session.works());
+    REQUIRE(large.server.session.runs_long_command());
     large.turn();
     CHECK(large.other.ask("SORT ids GET user_*->f0 GET user_*->f99") == "waits");
     CHECK(large.finish() == "100");
-    for (int turns = 0; large.other.session().waits() && turns < 10'000; ++turns) {
+    for (int turns = 0; large.other.session().is_blocked() && turns < 10'000; ++turns) {
       large.turn();  // SORT is a long command, too; the slower the machine, the more turns it takes
     }
     CHECK(large.other.answer() == "['new', 'new']");
@@ -383,7 +383,7 @@ TEST_SUITE("resp: commands that take long") {
     }
     large.server.session.received(request(keys));
     int served = 0;
-    while (large.server.session.waits()) {
+    while (large.server.session.is_blocked()) {
       CHECK(large.other.ask("INCR n") == std::to_string(++served));
       large.turn();
     }

@@ -79,12 +79,12 @@ TEST_SUITE("resp: clients that wait") {
       push.push_back("job" + std::to_string(i));
     }
     redis.session.received(request(push));
-    REQUIRE(redis.session.works());
+    REQUIRE(redis.session.runs_long_command());
     Guest three(redis);
     CHECK(three.says("RPUSH low job").hears() == "1");
-    REQUIRE(redis.session.works());
+    REQUIRE(redis.session.runs_long_command());
     CHECK(two.hears() == "['low', 'job']");
-    while (redis.session.works()) {
+    while (redis.session.runs_long_command()) {
       CHECK(one.has_heard().empty());
       redis.backend.end_tick();
       redis.server.resume();

@@ -377,7 +377,7 @@ void RedisPort::give_up(replica::RequestId id) {
 }
 
 void RedisPort::bury() {
-  std::erase_if(graveyard_, [](const auto& one) { return !one->session.works(); });
+  std::erase_if(graveyard_, [](const auto& one) { return !one->session.runs_long_command(); });
 }
 
 void RedisPort::resume() {
@@ -399,7 +399,7 @@ std::shared_ptr<LongRun> RedisPort::begin_long() {
   run->times.push_back({replica_.expiry_ms(shell_.now()), replica_.deadline_offsets()});
   const auto pending = std::ranges::find_if(pending_, [](const auto& one) {
     return (one.second.run == nullptr || one.second.run->ended) &&
-           one.second.connection->session.works();
+           one.second.connection->session.runs_long_command();
   });
   if (pending != pending_.end()) {
     run->id = pending->first;
@@ -421,13 +421,15 @@ void RedisPort::wrote_part(const std::shared_ptr<LongRun>& run) {
 
 bool RedisPort::works() const {
   return std::ranges::any_of(
-             pending_, [](const auto& one) { return one.second.connection->session.works(); }) ||
-         std::ranges::any_of(graveyard_, [](const auto& one) { return one->session.works(); });
+             pending_,
+             [](const auto& one) { return one.second.connection->session.runs_long_command(); }) ||
+         std::ranges::any_of(graveyard_,
+                             [](const auto& one) { return one->session.runs_long_command(); });
 }
 
 bool RedisPort::works_for(replica::RequestId id) const {
   const auto pending = pending_.find(id);
-  return pending != pending_.end() && pending->second.connection->session.works();
+  return pending != pending_.end() && pending->second.connection->session.runs_long_command();
 }
 
 bool RedisPort::writes_locked_key(const wire::Request& request) const {

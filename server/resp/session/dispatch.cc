@@ -1,0 +1,224 @@
+#include "server/resp/session/dispatch.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "server/resp/cluster_nodes.h"
+#include "server/resp/session/permissions.h"
+#include "server/resp/session/session.h"
+#include "server/resp/table/command_keys.h"
+#include "server/resp/table/refusals.h"
+#include "server/resp/table/request_problems.h"
+#include "wire/resp/key_slot.h"
+
+namespace starling::resp {
+namespace {
+
+bool runs_while_subscribed(std::string_view name) {
+  return name == "ping" || name == "subscribe" || name == "unsubscribe" || name == "psubscribe" ||
+         name == "punsubscribe" || name == "ssubscribe" || name == "sunsubscribe" ||
+         name == "quit" || name == "reset";
+}
+
+bool runs_within_multi(std::string_view name) {
+  return name == "exec" || name == "discard" || name == "multi" || name == "watch" ||
+         name == "quit" || name == "reset";
+}
+
+void count_rejected(Session& session, const CommandInfo& info) {
+  ++session.server().statistics().commands[&info].rejected;
+}
+
+// Answers the error and aborts the transaction. A rejected EXEC ends the transaction.
+void reject_command(Session& session, const CommandInfo& info, const std::string& error) {
+  if (info.name == "exec") {
+    session.reply().error("EXECABORT Transaction discarded because of: " + error);
+    session.multi().reset();
+  } else {
+    session.reply().error(error);
+    session.multi().abort();
+  }
+}
+
+// Answers the error and returns null if the request is no valid call of a command.
+const Command* resolve_command(Session& session, Args args) {
+  const Registry& registry = session.server().registry();
+  const Command* command = registry.find(args[0]);
+  if (command == nullptr) {
+    session.reply().error(refusal_of(args).value_or(unknown_command(args)));
+    return nullptr;
+  }
+  if (const CommandInfo& parent = *command->info; !parent.subcommands.empty() && args.size() > 1) {
+    command = registry.find_subcommand(*command, args[1]);
+    if (command == nullptr) {
+      session.reply().error(refusal_of(args).value_or("ERR unknown subcommand " + quoted(args[1]) +
+                                                      ". Try " + upper_case(parent.name) +
+                                                      " HELP."));
+      return nullptr;
+    }
+  }
+  const CommandInfo& info = *command->info;
+  if (!info.takes(args.size()) || command->run == nullptr) {
+    const std::string why =
+        "wrong number of arguments for '" + std::string(info.name) + "' command";
+    reject_command(session, info, info.name == "exec" ? why : "ERR " + why);
+  } else if (const auto problem = overlong_key(info, args)) {
+    session.reply().error(*problem);
+  } else {
+    return command;
+  }
+  count_rejected(session, info);
+  return nullptr;
+}
+
+// True if the script or function that this command runs has the flag no-writes.
+bool script_declares_no_writes(Session& session, const CommandInfo& info, Args args) {
+  Server& server = session.server();
+  bool declares = false;
+  const auto check = [&](replica::Transaction& transaction) {
+    Call call{server, session, info, args, session.reply(), &transaction, session.db};
+    declares = info.name.starts_with("fcall") ? server.functions().declares_no_writes(call)
+                                              : Scripts::declares_no_writes(call);
+  };
+  (void)server.backend().replica().run(check, {}, session.request().now());
+  return declares;
+}
+
+// True if CLIENT PAUSE … WRITE delays the command.
+bool counts_as_write(Session& session, const CommandInfo& info, Args args) {
+  if (info.name == "exec" && session.multi().is_open()) {
+    return std::ranges::any_of(session.multi().commands(), [&](const QueuedCommand& queued) {
+      return counts_as_write(session, *queued.command->info, views(queued.args));
+    });
+  }
+  return may_write(info) && !(runs_scripts(info) && script_declares_no_writes(session, info, args));
+}
+
+// ---------------------------------------------------------------- admission
+// A check that returns false has answered or blocked the request.
+
+bool passes_permissions(Session& session, const CommandInfo& info, Args args) {
+  if (session.auth().is_unrestricted()) {
+    return true;
+  }
+  session.server().users().refresh();  // the users may have changed in this tick
+  if (session.closing()) {
+    return false;
+  }
+  const std::string denial = request_denial(session, info, args);
+  if (!denial.empty()) {
+    count_rejected(session, info);
+    reject_command(session, info, denial);
+  }
+  return denial.empty();
+}
+
+bool passes_subscriber_mode(Session& session, const CommandInfo& info) {
+  if (!session.subscriptions().any() || session.protocol() != Protocol::resp2 ||
+      runs_while_subscribed(info.name)) {
+    return true;
+  }
+  session.reply().error(
+      "ERR Can't execute '" + std::string(info.name) +
+      "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this "
+      "context");
+  return false;
+}
+
+bool passes_pause(Session& session, const CommandInfo& info, Args args) {
+  const Pause& pause = session.server().pause();
+  const std::uint64_t now_us = session.request().now_us();
+  if (now_us >= pause.until_us) {
+    return true;
+  }
+  const bool writes = counts_as_write(session, info, args);
+  if (!pause.holds(writes, now_us)) {
+    return true;
+  }
+  session.server().backend().wake_by(pause.until_us);
+  session.block(writes ? BlockReason::write_pause : BlockReason::node_busy);
+  return false;
+}
+
+bool passes_busy_script(Session& session, const CommandInfo& info) {
+  const Scripts& scripts = session.server().scripts();
+  if (!scripts.is_busy(session.request().now_us()) || info.has(flag::allow_busy)) {
+    return true;
+  }
+  reject_command(session, info, std::string(scripts.busy()));
+  return false;
+}
+
+// Some clients for Redis Cluster refresh their list of nodes only after MOVED, and would wait for a
+// dead node for ever. So each READONLY connection is redirected once after a member has changed.
+bool passes_redirection(Session& session, const CommandInfo& info, Args args) {
+  auto& known = session.client.known_member_changes;
+  if (!known || session.multi().is_open() || !takes_keys(info)) {
+    return true;
+  }
+  Server& server = session.server();
+  if (std::exchange(known, server.member_changes()) == server.member_changes()) {
+    return true;
+  }
+  const ClusterNode nearest = cluster_nodes(server, session).front();
+  const auto keys = key_positions(*server.registry().find(args[0])->info, args);
+  const std::uint16_t slot = keys.empty() ? 0 : key_slot(args[keys.front()]);
+  session.reply().error("MOVED " + std::to_string(slot) + " " + nearest.host + ":" +
+                        std::to_string(nearest.port));
+  return false;
+}
+
+// Never sheds a transaction, because a part of it would be wrong, or a muted client, which would
+// not see the error. Scripts and blocking commands are served, too: their clients expect to wait.
+bool passes_load_shedding(Session& session, const Command& command) {
+  const CommandInfo& info = *command.info;
+  if ((!session.load().is_shed() && !session.are_replies_lost()) || session.multi().is_open() ||
+      runs_scripts(info)) {
+    return true;
+  }
+  if (session.are_replies_lost() && info.has(flag::readonly)) {
+    return false;  // nobody would get the reply
+  }
+  const bool may_shed = session.load().is_shed() && command.on_data && takes_keys(info) &&
+                        !info.has(flag::blocking) && !session.replies().is_muted();
+  if (!may_shed || !session.load().refuses(session.request().queue_delay_us())) {
+    return true;
+  }
+  count_rejected(session, info);
+  session.reply().error("TRYAGAIN this node gets more requests than it can serve; retry later");
+  return false;
+}
+
+bool admit_command(Session& session, const Command& command, Args args) {
+  const CommandInfo& info = *command.info;
+  return passes_permissions(session, info, args) && passes_subscriber_mode(session, info) &&
+         passes_pause(session, info, args) && passes_busy_script(session, info) &&
+         passes_redirection(session, info, args) && passes_load_shedding(session, command);
+}
+
+}  // namespace
+
+void dispatch(Session& session, Args args) {
+  MultiState& multi = session.multi();
+  const Command* command = resolve_command(session, args);
+  if (command == nullptr) {
+    if (multi.is_open()) {
+      multi.abort();
+    } else {
+      session.request().set_trace_context(nullptr);  // it was meant for this command
+    }
+    return;
+  }
+  session.request().set_command(*command->info);
+  if (!admit_command(session, *command, args)) {
+    return;
+  }
+  if (multi.is_open() && !runs_within_multi(command->info->name)) {
+    multi.enqueue(*command, args, session.reply());
+  } else {
+    session.executor().run(*command, args);
+  }
+}
+
+}  // namespace starling::resp

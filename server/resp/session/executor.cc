@@ -1,0 +1,528 @@
+#include "server/resp/session/executor.h"
+
+#include <algorithm>
+#include <functional>
+#include <utility>
+
+#include "crdt/entry.h"
+#include "server/resp/session/permissions.h"
+#include "server/resp/session/rows_ahead.h"
+#include "server/resp/session/session.h"
+#include "server/resp/table/command_keys.h"
+#include "server/resp/table/request_problems.h"
+
+namespace starling::resp {
+namespace {
+
+// True for commands such as BLPOP. XREAD and XREADGROUP wait only if the client asks for it.
+bool may_wait(const CommandInfo& info, Args args) {
+  const auto has = [&](std::string_view wanted) {
+    return std::ranges::any_of(args, [&](std::string_view arg) { return is_word(arg, wanted); });
+  };
+  if (!info.has(flag::blocking)) {
+    return false;
+  }
+  if (info.name == "xreadgroup") {
+    return has("BLOCK") && has(">");  // a history is answered at once
+  }
+  return info.name != "xread" || has("BLOCK");
+}
+
+// True if the command stays one entry although it takes long, for example MSET.
+bool is_one_entry(const CommandInfo& info) {
+  return info.name == "mset" || info.name == "msetnx" ||
+         (info.has(flag::write) && !takes_keys(info));
+}
+
+// True if the command writes a key that it also reads. If its writes were split, a crash between
+// two parts could lose data that it has read.
+bool reads_its_target(const CommandInfo& info, Args args) {
+  const auto keys = key_positions(info, args);
+  const auto is_target = [&](std::size_t i) { return args[i] == args[keys.front()]; };
+  return info.has(flag::write) && !is_flush(info) &&
+         (keys.empty() || std::any_of(keys.begin() + 1, keys.end(), is_target));
+}
+
+// Such a command learns only at its end whether its reply fits.
+bool replies_while_writing(const CommandInfo& info) {
+  return info.name == "xreadgroup" || info.name == "xclaim" || info.name == "xautoclaim" ||
+         info.name == "hgetdel" || info.name == "hgetex";
+}
+
+// True if a rollback of EXEC leaves nothing of this command behind.
+bool is_repeatable(const QueuedCommand& queued) {
+  const std::string_view name = queued.command->info->name;
+  return queued.command->on_data || name == "select" || name == "publish" || name == "spublish" ||
+         name == "ping" || name == "echo" || name == "time";
+}
+
+replica::Replica::ExecOptions demand_of(const CommandInfo& info, Args args) {
+  return {.writes = info.has(flag::write) || runs_scripts(info) || changes_scripts(info),
+          .payload = bytes_of(args),
+          .frees = frees_room(info)};
+}
+
+void add_demand(replica::Replica::ExecOptions& sum, const replica::Replica::ExecOptions& part) {
+  sum.frees = (sum.frees || !sum.writes) && (part.frees || !part.writes);
+  sum.writes = sum.writes || part.writes;
+  sum.payload += part.payload;
+}
+
+}  // namespace
+
+Executor::Executor(Server& server, Session& session) : server_(server), session_(session) {
+  observe(session.reply());
+}
+
+void Executor::run(const Command& command, Args args) {
+  if (server_.options().traces != nullptr) {
+    session_.request().begin_trace(command);
+  }
+  if (command.on_data) {
+    run_on_data(command, args);
+    return;
+  }
+  run_handler(*command.info, args, command.run);
+  if (!session_.is_blocked()) {  // otherwise the command would run again at once
+    server_.backend().want_tick(bytes_of(args));
+  }
+}
+
+void Executor::run_handler(const CommandInfo& info, Args args, Handler handler) {
+  Call call = make_call(info, args, session_.reply());
+  invoke(call, handler);
+}
+
+// ---------------------------------------------------------------- one call
+
+Call Executor::make_call(const CommandInfo& info, Args args, ReplyWriter& reply) const {
+  return {server_, session_, info, args, reply, nullptr, session_.db};
+}
+
+void Executor::invoke(Call& call, Handler handler) {
+  RequestState& request = session_.request();
+  const RequestState::CallStart start = request.start_call(call);
+  handler(call);
+  if (session_.is_blocked() || is_repeat() || (call.tx != nullptr && call.tx->must_retry())) {
+    request.discard_call(call, start);
+  } else if (long_ && long_->is_started()) {
+    request.record_call(call, start, long_->busy_us());
+  } else {
+    request.record_call(call, start, std::nullopt);
+  }
+}
+
+void Executor::invoke_in(replica::Transaction& transaction, Call& call, Handler handler) {
+  call.tx = transaction_ = &transaction;
+  transaction.begin_command();
+  if (const TracedRequest* trace = session_.request().trace()) {
+    transaction.belongs_to(trace->carried);
+  }
+  if (session_.tracking) {
+    server_.client_tracking().remember(session_, call);
+  }
+  session_.effects().collect_events(call, [&] { invoke(call, handler); });
+  transaction_ = nullptr;
+}
+
+// Counts the errors in a reply, and stops its command if it grows too large.
+void Executor::observe(ReplyWriter& reply) {
+  reply.on_overflow([this] { fail_for_large_reply(); });
+  reply.report_errors_to([this](std::string_view text) {
+    if (is_repeat() || (transaction_ != nullptr && transaction_->must_retry())) {
+      return;
+    }
+    session_.request().count_error();
+    if (!session_.effects().script_output().has_counted(text)) {
+      server_.statistics().errors.note(text);
+    }
+  });
+}
+
+// If the reply is too large to be sent, the writes of the command are discarded, too.
+void Executor::fail_for_large_reply() {
+  if (transaction_ != nullptr && !transaction_->error()) {
+    const std::size_t max_bytes = server_.options().max_reply_bytes;
+    server_.backend().want_tick(max_bytes);  // building the reply was work for this tick
+    transaction_->fail({StoreError::Code::stopped, reply_too_large(max_bytes)});
+  }
+}
+
+// ---------------------------------------------------------------- one run
+
+void Executor::run_on_data(const Command& command, Args args) {
+  const CommandInfo& info = *command.info;
+  if (block_on_keys(info, args)) {
+    return;
+  }
+  if (progress_.is_long) {
+    start_long(command, args);
+    return;
+  }
+  ExecOptions options = options_for(info, args);
+  progress_.may_become_long = options.most_cells.has_value();
+  const auto work = [&](replica::Transaction& transaction) {
+    Call call = make_call(info, args, session_.reply());
+    call.may_wait = true;
+    invoke_in(transaction, call, command.run);
+  };
+  begin_run();
+  // std::ref avoids a copy on the heap.
+  Outcome outcome = core().run(std::ref(work), options, session_.request().now());
+  if (outcome.ran == ExecStatus::takes_long) {
+    roll_back();
+    if (!reads_its_target(info, args)) {
+      start_long(command, args);
+      return;
+    }
+    options.most_cells.reset();
+    outcome = core().run(std::ref(work), options, session_.request().now());
+  }
+  if (outcome.ran == ExecStatus::would_block) {
+    roll_back();
+    block_on_data(std::move(outcome.row), info, args);
+  } else {
+    end_run(outcome, options);
+  }
+}
+
+// A command that may wait is not stopped early: its client would enter the queue of Waiters twice.
+Executor::ExecOptions Executor::options_for(const CommandInfo& info, Args args) {
+  const Options& limits = server_.options();
+  const bool may_stop = !may_wait(info, args);
+  ExecOptions options = demand_of(info, args);
+  if (limits.start_long && may_stop && !is_one_entry(info)) {
+    options.most_cells = limits.long_cells;
+  } else if (limits.start_long && is_flush(info)) {
+    options.most_cells = limits.long_flush_cells;
+  }
+  if (takes_keys(info)) {
+    // A script shows its next key only when it runs, so it may wait for the disk many times.
+    const unsigned max_disk_reads = runs_scripts(info) ? 32 : 1;
+    options.stops_at_disk = may_stop && progress_.disk_reads < max_disk_reads;
+    options.backfills = &backfills_;
+  }
+  return options;
+}
+
+bool Executor::is_unlocked(const CommandInfo& info, Args args) const {
+  const replica::KeyLocks& locks = core().locks();
+  if (locks.is_idle()) {
+    return true;
+  }
+  if (info.group == Group::scripting && !info.has(flag::allow_busy) &&
+      server_.scripts().cooperative()) {
+    return false;  // one script at a time
+  }
+  if (!takes_keys(info) && info.has(flag::write)) {
+    return false;  // a flush
+  }
+  return keys_are_unlocked(locks, session_.db, info, args);
+}
+
+bool Executor::awaits_backfill() const {
+  return !backfills_.backfills.empty() && core().backfills().hold_up(backfills_);
+}
+
+// Before a run. True if the request must wait for a backfill or a lock.
+bool Executor::block_on_keys(const CommandInfo& info, Args args) {
+  if (awaits_backfill()) {
+    session_.block(BlockReason::backfill);
+  } else if (!is_unlocked(info, args)) {
+    session_.blocked().block_on_lock(core().locks());
+  }
+  return session_.is_blocked();
+}
+
+// After a run that lacked data. The disk read also covers the command's other keys, and those of
+// the requests behind it.
+void Executor::block_on_data(std::string row, const CommandInfo& info, Args args) {
+  if (awaits_backfill()) {
+    session_.block(BlockReason::backfill);
+    server_.backend().want_tick(0);
+  } else if (!session_.is_blocked()) {
+    session_.block(BlockReason::disk_read);
+    ++progress_.disk_reads;
+    RequestReader& input = session_.input();
+    auto [rows, bytes] =
+        rows_ahead(core(), std::move(row), session_.db, info, args, input.to_read_ahead());
+    input.mark_read_ahead(bytes);
+    server_.backend().fetch(std::move(rows),
+                            [&server = server_, id = session_.id()] { server.wake(id); });
+  }
+}
+
+void Executor::begin_run() {
+  progress_.run_start_us = session_.request().now_us();
+  server_.client_tracking().notify_changes(0);
+}
+
+void Executor::end_run(const Outcome& outcome, const ExecOptions& options) {
+  if (outcome.ran != ExecStatus::wait) {  // otherwise it would run again at once
+    server_.backend().want_tick(options.payload);
+  }
+  server_.client_tracking().notify_changes(session_.id());
+  if (outcome.ran == ExecStatus::done && !outcome.refusal) {
+    session_.effects().commit();
+    return;
+  }
+  roll_back();
+  if (outcome.refusal) {
+    refuse(*outcome.refusal);
+  } else if (outcome.ran == ExecStatus::wait) {
+    session_.block(BlockReason::node_busy);  // memory is short
+  } else if (session_.blocked().reason() != BlockReason::key_lock) {
+    session_.block(BlockReason::backfill);
+  }
+}
+
+void Executor::roll_back_effects() {
+  session_.effects().roll_back();
+  session_.db = progress_.first_db.value_or(session_.db);
+}
+
+// The replica has discarded the writes of a run. This discards everything else.
+void Executor::roll_back() {
+  session_.replies().rewind();
+  roll_back_effects();
+}
+
+// Answers an error of the replica in a form that Redis clients understand.
+void Executor::refuse(const wire::Error& error) {
+  const char* code = error.code == wire::ErrorCode::not_ready ? "LOADING " : "ERR ";
+  session_.blocked().unblock();
+  session_.replies().replace_with_error(code + error.message, server_.options().max_reply_bytes);
+}
+
+// ---------------------------------------------------------------- EXEC
+
+bool Executor::run_exec(QueuedCommands commands) {
+  ExecOptions options;
+  bool has_scripts = false;
+  for (const QueuedCommand& queued : commands) {
+    const CommandInfo& info = *queued.command->info;
+    const auto args = views(queued.args);
+    if (block_on_keys(info, args)) {
+      return false;
+    }
+    has_scripts = has_scripts || runs_scripts(info);
+    add_demand(options, demand_of(info, args));
+  }
+  const bool may_run_again = std::ranges::all_of(commands, is_repeatable);
+  options.backfills = may_run_again ? &backfills_ : nullptr;
+  progress_.defers_messages = has_scripts || may_run_again;
+  progress_.may_become_long = has_scripts && server_.options().start_long;
+  if (!progress_.is_long && (may_run_again || !may_become_long())) {
+    begin_run();
+    const Outcome outcome =
+        run_queue(commands, options, session_.request().now(), session_.reply());
+    if (outcome.ran != ExecStatus::takes_long) {
+      end_run(outcome, options);
+      return !session_.is_blocked();
+    }
+    roll_back();
+  }
+  constexpr std::string_view name = "exec";
+  start_long(*server_.registry().find(name), {&name, 1}, commands);
+  return false;
+}
+
+Executor::Outcome Executor::run_queue(QueuedCommands commands, const ExecOptions& options,
+                                      replica::Now now, ReplyWriter& reply) {
+  if (auto failure = dry_run(commands, options, now)) {
+    return std::move(*failure);
+  }
+  const auto work = [&](replica::Transaction& transaction) {
+    invoke_queue(transaction, commands, reply);
+  };
+  return core().run(std::ref(work), options, now);
+}
+
+// Commands such as CONFIG SET cannot be rolled back. So an EXEC with one first tries its other
+// commands, and discards their effects. Returns the outcome if that run has failed.
+std::optional<Executor::Outcome> Executor::dry_run(QueuedCommands commands,
+                                                   const ExecOptions& options, replica::Now now) {
+  if (std::ranges::all_of(commands, is_repeatable) ||
+      std::ranges::none_of(commands, is_repeatable)) {
+    return std::nullopt;
+  }
+  std::string bytes;
+  ReplyWriter reply(bytes);
+  reply.set_protocol(session_.protocol());
+  reply.limit(server_.options().max_reply_bytes);
+  reply.on_overflow([this] { fail_for_large_reply(); });
+  bool has_passed = false;
+  const auto work = [&](replica::Transaction& transaction) {
+    invoke_queue(transaction, commands, reply);
+    if (!transaction.fits_entry()) {
+      transaction.fail(transaction.too_large());
+    }
+    has_passed = !transaction.error() && !transaction.must_retry();
+    transaction.fail({StoreError::Code::stopped, "a dry run"});
+  };
+  progress_.is_dry_run = true;
+  Outcome outcome = core().run(work, options, now);
+  progress_.is_dry_run = false;
+  roll_back_effects();
+  if (long_) {  // the real run has the whole time limit
+    server_.scripts().cooperative()->since_us = server_.backend().now().monotonic_us;
+  }
+  return has_passed ? std::nullopt : std::optional(std::move(outcome));
+}
+
+void Executor::invoke_queue(replica::Transaction& transaction, QueuedCommands commands,
+                            ReplyWriter& reply) {
+  if (session_.multi().watched_key_expired(transaction)) {
+    reply.nil_array();
+    return;
+  }
+  reply.array(commands.size());
+  progress_.first_db = session_.db;
+  for (std::size_t i = 0; i < commands.size() && !transaction.error(); ++i) {
+    if (is_dry_run() && !is_repeatable(commands[i])) {
+      continue;
+    }
+    const Command& command = *commands[i].command;
+    const auto args = views(commands[i].args);
+    progress_.is_repeat = is_dry_run() || i < progress_.recorded;
+    if (const std::string denial = exec_denial(session_, *command.info, args); !denial.empty()) {
+      reply.error(denial);
+    } else {
+      Call call = make_call(*command.info, args, reply);
+      invoke_in(transaction, call, command.run);
+    }
+    progress_.is_repeat = false;
+    if (transaction.must_retry() && !is_dry_run()) {
+      progress_.recorded = std::max(progress_.recorded, i);
+    }
+  }
+}
+
+// ---------------------------------------------------------------- scripts
+
+bool Executor::run_in_script(const Call& script, const Command& command, Args args,
+                             ReplyWriter& reply) {
+  const CommandInfo& info = *command.info;
+  replica::Transaction& transaction = *script.tx;
+  ScriptOutput& output = session_.effects().script_output();
+  const auto overlong = overlong_argument(args, server_.options().max_value_bytes);
+  if (const auto problem = overlong ? overlong : overlong_key(info, args)) {
+    reply.error(*problem);
+    output.count_rejection(&info, *problem);
+    return true;
+  }
+  if (!server_.scripts().cooperative() && !is_unlocked(info, args)) {
+    session_.blocked().block_on_lock(core().locks());
+    transaction.fail({StoreError::Code::would_block, ""});
+    return false;
+  }
+  Call call = make_call(info, args, reply);
+  call.tx = &transaction;
+  if (session_.tracking) {
+    server_.client_tracking().remember(session_, call);
+  }
+  reply.on_overflow([this] { fail_for_large_reply(); });
+  session_.effects().collect_events(call, [&] {
+    transaction.begin_command();
+    in_script_ = true;
+    command.run(call);
+    in_script_ = false;
+  });
+  if (server_.monitors().any()) {
+    output.monitor(Monitors::line(call, server_.backend().now().unix_ms, "lua"));
+  }
+  output.count_call(info, reply.error_at(0));
+  if (transaction.bytes() + output.message_bytes() > max_entry_size && !transaction.error()) {
+    transaction.fail({StoreError::Code::stopped,
+                      "the script would write or publish more than 64 MiB at once; split it"});
+  }
+  return !transaction.error() && !transaction.must_retry();
+}
+
+// ---------------------------------------------------------------- long commands
+
+void Executor::start_long(const Command& command, Args args, QueuedCommands queued) {
+  progress_.is_long = true;
+  if (!session_.blocked().lock_wait().enqueue(core().locks()) ||
+      !LongRequest::can_start(server_, *command.info)) {
+    constexpr std::uint64_t retry_us = 100'000;  // a client before this one may disconnect
+    server_.backend().wake_by(server_.backend().now().monotonic_us + retry_us);
+    session_.blocked().block_on_lock(core().locks());
+    return;
+  }
+  long_ = std::make_unique<LongRequest>(server_, session_.db, command, args, queued);
+  long_->reply().set_protocol(session_.protocol());
+  observe(long_->reply());
+  long_->start([this, &request = *long_](replica::Yielder& yielder) {
+    return needs_all_keys(*request.command().info) ? run_long_script(request, yielder)
+                                                   : run_long(request, yielder);
+  });
+}
+
+Executor::Outcome Executor::run_long(LongRequest& request, replica::Yielder& yielder) {
+  Call call = make_call(*request.command().info, request.args(), request.reply());
+  const auto work = [&](replica::Transaction& transaction) {
+    if (replies_while_writing(call.info)) {
+      transaction.keep_in_one_entry();
+    }
+    invoke_in(transaction, call, request.command().run);
+  };
+  return core().run_cooperatively(work, demand_of(call.info, call.args), server_.backend().now(),
+                                  yielder);
+}
+
+// Its transaction stays open between two time slices, and everything that it has read is unchanged.
+Executor::Outcome Executor::run_long_script(LongRequest& request, replica::Yielder& yielder) {
+  Call call = make_call(*request.command().info, request.args(), request.reply());
+  const replica::Now start = server_.backend().now();
+  ExecOptions options = demand_of(call.info, call.args);
+  options.writes = true;
+  const auto work = [&](replica::Transaction& transaction) {
+    invoke_in(transaction, call, request.command().run);
+  };
+  Outcome outcome = server_.scripts().run_cooperatively(yielder, call, start.monotonic_us, [&] {
+    return request.queued().empty() ? core().run(work, options, start)
+                                    : run_queue(request.queued(), options, start, request.reply());
+  });
+  if (outcome.ran != ExecStatus::done) {
+    roll_back_effects();  // at once, because the session may be ending
+  }
+  (void)core().run([](replica::Transaction&) {}, {}, start);  // asks for a tick
+  return outcome;
+}
+
+void Executor::resume_long() {
+  session_.blocked().unblock();
+  server_.client_tracking().notify_changes(0);
+  const bool has_ended = long_->run_slice();
+  server_.client_tracking().notify_changes(session_.id());
+  session_.block(has_ended ? BlockReason::none : BlockReason::long_command);
+  if (has_ended) {
+    end_long(*std::exchange(long_, nullptr));
+  }
+}
+
+void Executor::end_long(LongRequest& request) {
+  const Outcome& outcome = request.outcome();
+  ReplyBuffer& replies = session_.replies();
+  replies.begin(server_.options().max_reply_bytes);  // again: the listener has taken older output
+  if (outcome.ran == ExecStatus::wait || outcome.ran == ExecStatus::would_block) {
+    roll_back_effects();
+    replies.cancel();
+    session_.blocked().save_request(request.args());
+    session_.block(BlockReason::node_busy);
+    return;
+  }
+  if (outcome.refusal) {
+    roll_back_effects();
+    refuse(*outcome.refusal);
+  } else {
+    session_.effects().commit();
+    replies.adopt(request.take_reply());
+  }
+  if (!request.queued().empty()) {
+    session_.multi().reset();
+  }
+}
+
+}  // namespace starling::resp

@@ -1,0 +1,74 @@
+// The effects of a request besides its writes and its reply.
+#pragma once
+
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "crdt/free_buffer.h"
+#include "server/resp/server.h"
+
+namespace starling::resp {
+
+// A run of a command may be discarded. So its keyspace events, audit records and script output wait
+// here until the outcome of its transaction is known.
+class PendingEffects {
+ public:
+  explicit PendingEffects(Server& server) : server_(server), script_output_(server) {}
+
+  [[nodiscard]] ScriptOutput& script_output() { return script_output_; }
+  void add_event(KeyEvent event) { events_.push_back(std::move(event)); }
+  // Calls `run`, and adds the events for the keys that it has written.
+  void collect_events(const Call& call, const auto& run) {
+    const KeyEvents& key_events = server_.key_events();
+    if (!key_events.wanted() || !call.info.has(flag::write)) {
+      run();
+      return;
+    }
+    const KeysBefore before = key_events.look(call);
+    run();
+    key_events.note(call, before, events_);
+  }
+
+  // Equal actions are logged once, since a script may repeat a flush any number of times.
+  void add_audit(std::string action, const User& user) {
+    if (server_.options().access_tools != nullptr &&
+        std::ranges::find(audit_, action, &AuditRecord::action) == audit_.end()) {
+      audit_.push_back({std::move(action), user.name});
+    }
+  }
+  void discard_audit() { audit_.clear(); }
+  void write_audit(const std::string& remote) {
+    for (const auto& [action, user] : audit_) {
+      server_.options().access_tools->audit(action, user, remote);
+    }
+    audit_.clear();
+  }
+
+  // The writes are kept. Audit records still wait for the end of the request.
+  void commit() {
+    if (!events_.empty()) {
+      server_.key_events().notify(std::exchange(events_, {}));
+    }
+    script_output_.end_transaction(true);
+  }
+  void roll_back() {
+    discard_audit();
+    free_buffer(events_);
+    script_output_.end_transaction(false);
+  }
+
+ private:
+  struct AuditRecord {
+    std::string action;
+    std::string user;
+  };
+
+  Server& server_;
+  std::vector<KeyEvent> events_;
+  std::vector<AuditRecord> audit_;
+  ScriptOutput script_output_;
+};
+
+}  // namespace starling::resp
