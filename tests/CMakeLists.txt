@@ -38,13 +38,16 @@ set_tests_properties(test_crdt PROPERTIES TIMEOUT 14400)  # --deep runs a millio
 
 starling_test(test_wire LABEL unit
   SOURCES
+    wire/atomic_file_test.cc
     wire/codec_test.cc
     wire/frame_test.cc
     wire/glob_test.cc
     wire/golden_test.cc
     wire/hostile_test.cc
+    wire/reply_parser_test.cc
+    wire/text_test.cc
     wire/trace_context_test.cc
-  DEPS starling_wire starling_text starling_trace_context)
+  DEPS starling_wire starling_file starling_text starling_trace_context)
 
 starling_test(test_storage LABEL unit OPTIMIZED
   SOURCES

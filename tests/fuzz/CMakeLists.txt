@@ -4,6 +4,7 @@ add_custom_target(fuzz_programs)
 starling_fuzz(fuzz_frame SOURCES fuzz_frame.cc DEPS starling_wire)
 starling_fuzz(fuzz_peer_codec SOURCES fuzz_peer_codec.cc DEPS starling_wire)
 starling_fuzz(fuzz_client_codec SOURCES fuzz_client_codec.cc DEPS starling_wire)
+starling_fuzz(fuzz_resp_reply SOURCES fuzz_resp_reply.cc DEPS starling_wire)
 starling_fuzz(fuzz_resp_request SOURCES fuzz_resp_request.cc DEPS starling_resp)
 starling_fuzz(fuzz_resp_session SOURCES fuzz_resp_session.cc resp_commands.cc resp_play.cc resp_value.cc
   DEPS starling_resp starling_turns starling_storage)

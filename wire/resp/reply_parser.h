@@ -24,6 +24,7 @@ struct Reply {
   [[nodiscard]] bool is_error(std::string_view code) const {  // such as "MOVED"
     return is_error() && text.starts_with(code);
   }
+  friend bool operator==(const Reply&, const Reply&) = default;
 };
 
 class ReplyParser {
