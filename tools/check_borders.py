@@ -62,6 +62,19 @@ def layers(parent, folders, outside):
     return [(f"{parent}{folder}/", outside + [f"{parent}{other}/" for other in (folder, *below)]) for folder, below in folders.items()]
 
 
+# The folders of kvctl, each with the folders below it that it may include.
+KVCTL_FOLDERS = {
+    "commands": ["backup", "export", "import", "base", "redis", "os"],
+    "backup": ["follow", "base", "redis", "os"],
+    "export": ["import/text", "follow", "load", "base", "redis", "os"],
+    "import/text": ["follow", "load", "base", "redis", "os"],
+    "import": ["follow", "load", "base", "redis", "os"],
+    "follow": ["load", "base", "redis", "os"],
+    "load": ["base", "redis", "os"],
+    "base": ["redis"],
+    "redis": ["os"],
+    "os": [],
+}
 # Which of our files a folder may include. The first prefix that fits a file decides; "" is every folder of ours.
 BORDERS = [
     ("crdt/", ["crdt/"]),
@@ -87,7 +100,11 @@ BORDERS = [
     ("server/resp/", [*OUTSIDE_RESP, "server/resp/"]),
     *layers("server/", SHELL, BELOW_THE_SHELL),
     ("server/", ["crdt/", "storage/", "wire/", "server/"]),
-    ("client/", ["crdt/", "wire/", "client/"]),
+    *((f"client/kvctl/{folder}/", ["crdt/", "wire/"] + [f"client/kvctl/{other}/" for other in (folder, *below)])
+      for folder, below in KVCTL_FOLDERS.items()),
+    ("client/kvctl/", ["client/kvctl/commands/", "client/kvctl/base/"]),
+    ("client/src/", ["crdt/", "wire/", "client/src/"]),
+    ("client/", ["client/include/"]),
     ("bench/kvbench/", ["crdt/", "storage/", "wire/", "client/", "server/replica/", "bench/kvbench/"]),
     ("bench/", ["crdt/", "storage/", "wire/", "server/replica/", "server/resp/", "bench/"]),
     *layers("tests/sim/", SIMULATOR, BELOW_THE_SIMULATOR),
@@ -202,6 +219,9 @@ def self_test():
         ("server/resp/parser.cc", "#include <asio/buffer.hpp>"),
         ("server/node/node.cc", '#include "wire/peer.capnp.h"'),
         ("server/node/node.cc", '#include "client/client.h"'),
+        ("client/src/engine.cc", '#include "client/kvctl/base/output.h"'),
+        ("client/include/starling/error.h", '#include "wire/messages.h"'),
+        ("client/kvctl/follow/follow.cc", '#include "client/kvctl/import/aof_import.h"'),
         ("client/client.h", '#include "server/config/config.h"'),
         ("tests/sim/world.cc", "#include <asio.hpp>"),
         ("tests/sim/world.cc", "#include <rocksdb/db.h>"),

@@ -15,7 +15,7 @@ starling_library(starling_cli_os
     os/child_process.cc
     os/partial_file.cc
     os/removal_on_signal.cc
-  DEPS lib::fmt lib::zlib lib::zstd)
+  DEPS starling_file lib::fmt lib::zlib lib::zstd)
 
 starling_library(starling_migration
   SOURCES
@@ -37,7 +37,7 @@ starling_library(starling_migration
     redis/replication/slot_imports.cc
     redis/replication/spool.cc
     redis/replication/stream_trim.cc
-  DEPS starling_text starling_rdb starling_tls)
+  DEPS starling_text starling_wire starling_rdb starling_tls)
 
 # The file format of backups, which a fuzzer links.
 starling_library(starling_backup_files
@@ -97,23 +97,28 @@ starling_library(starling_cli
     commands/top.cc
     commands/value_commands.cc
     commands/verify.cc
+    export/export_command.cc
     export/export_file.cc
     export/export_pages.cc
     export/export_redis.cc
     export/redis_target.cc
+    follow/batch_sender.cc
     follow/change_applier.cc
-    follow/change_applier_batches.cc
-    follow/change_applier_deletes.cc
-    follow/change_applier_expiries.cc
     follow/change_effects.cc
+    follow/change_translator.cc
+    follow/command_writer.cc
     follow/follow.cc
     follow/follow_notes.cc
     follow/followed_server.cc
+    follow/key_refetcher.cc
     follow/key_sample.cc
+    follow/key_sweeper.cc
     follow/message_relay.cc
     follow/postponed_ttls.cc
     follow/resume_point.cc
+    follow/resume_store.cc
     follow/run_fence.cc
+    follow/ttl_tracker.cc
     import/aof_import.cc
     import/aof_manifest.cc
     import/dump_import.cc

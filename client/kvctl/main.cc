@@ -7,11 +7,12 @@
 
 #include <fmt/format.h>
 
-#include "client/kvctl/commands/help.h"
 #include "client/kvctl/base/output.h"
-#include "client/kvctl/commands/parse.h"
 #include "client/kvctl/base/terminal.h"
 #include "client/kvctl/base/trace.h"
+#include "client/kvctl/commands/command_table.h"
+#include "client/kvctl/commands/help.h"
+#include "client/kvctl/commands/parse.h"
 
 namespace {
 

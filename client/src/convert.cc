@@ -1,5 +1,6 @@
 #include "client/src/convert.h"
 
+#include <tuple>
 #include <utility>
 
 #include "crdt/entry.h"
@@ -88,6 +89,29 @@ struct ToValue {
   Value operator()(wire::Error&) const { return std::monostate{}; }
 };
 
+// Nodes before 0.3.0 send no reason. This is the only code that matches their error messages.
+ErrorReason reason_of_old_node(const Error& error) {
+  using enum ErrorCode;
+  using enum ErrorReason;
+  constexpr std::tuple<ErrorCode, std::string_view, ErrorReason> messages[] = {
+      {too_large, "the command took effect at the first attempt", already_applied},
+      {bad_request, " writes; send it with the code for writes", write_in_query},
+      {bad_request, "there is no such command of Redis", unknown_redis_command},
+      {bad_request, "this op id was used", op_id_reused},
+      {not_ready, "the other members refuse this node for good", node_expelled},
+      {refused, "no other member is connected", no_repair_source},
+      {refused, " use `kvctl ", salvage_unavailable},
+      {refused, "this node takes only connections with TLS", tls_required}};
+  for (const auto& [code, text, reason] : messages) {
+    const bool matches =
+        text.starts_with(' ') ? error.message.contains(text) : error.message.starts_with(text);
+    if (error.code == code && matches) {
+      return reason;
+    }
+  }
+  return none;
+}
+
 }  // namespace
 
 std::vector<wire::Command> to_wire(std::vector<Command> commands) {
@@ -112,16 +136,17 @@ Reply from_wire(wire::Response response) {
   return reply;
 }
 
-// Two errors of a node get the meaning that they have for a program. The protocol gives them no
-// code of their own, so their texts tell (docs/internals/client-protocol.md, `redis`).
 Error from_wire(wire::Error error) {
-  constexpr std::string_view applied = "the command took effect at the first attempt";
-  constexpr std::string_view writes = " writes; send it with the code for writes";
-  Error converted{static_cast<ErrorCode>(std::to_underlying(error.code)), std::move(error.message)};
-  converted.maybe_applied = converted.message.starts_with(applied);
-  if (converted.message.ends_with(writes)) {
-    converted.message.resize(converted.message.size() - writes.size());
-    converted.message += " writes; call command() instead of query()";
+  Error converted{.code = static_cast<ErrorCode>(std::to_underlying(error.code)),
+                  .message = std::move(error.message),
+                  .reason = static_cast<ErrorReason>(std::to_underlying(error.reason))};
+  if (converted.reason == ErrorReason::none) {
+    converted.reason = reason_of_old_node(converted);
+  }
+  converted.maybe_applied = converted.reason == ErrorReason::already_applied;
+  if (converted.reason == ErrorReason::write_in_query) {  // the node's advice is about the protocol
+    converted.message = converted.message.substr(0, converted.message.find(';')) +
+                        "; call command() instead of query()";
   }
   return converted;
 }

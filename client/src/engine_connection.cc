@@ -58,6 +58,11 @@ Error cannot_connect(const std::string& address, const std::string& why) {
   return {ErrorCode::unreachable, "cannot connect to " + address + ": " + why};
 }
 
+Error tls_setup_error(const std::string& why) {
+  return {
+      .code = ErrorCode::unreachable, .message = "TLS: " + why, .reason = ErrorReason::tls_failed};
+}
+
 }  // namespace
 
 asio::awaitable<void> Engine::run() {
@@ -219,17 +224,16 @@ asio::awaitable<std::optional<Error>> Engine::read_greeting(std::string address)
 asio::awaitable<std::optional<Error>> Engine::secure(std::string host) {
   const Tls& files = *options_.tls;
   if (files.certificate.empty() != files.key.empty()) {
-    co_return Error{ErrorCode::unreachable, files.key.empty()
-                                                ? "TLS: the certificate needs the file of its key"
-                                                : "TLS: the key needs the file of its certificate"};
+    co_return tls_setup_error(files.key.empty() ? "the certificate needs the file of its key"
+                                                : "the key needs the file of its certificate");
   }
   const auto pems = tls::read_pems(files.certificate, files.key, files.authority);
   if (!pems) {
-    co_return Error{ErrorCode::unreachable, "TLS: " + pems.error()};
+    co_return tls_setup_error(pems.error());
   }
   const auto context = tls::Context::make(*pems, {});
   if (!context) {
-    co_return Error{ErrorCode::unreachable, "TLS: " + context.error()};
+    co_return tls_setup_error(context.error());
   }
   channel_ = tls::Channel::connect(*context, files.server_name.empty() ? host : files.server_name);
   plain_.resize(tls::Channel::room_for(input_.size()));
@@ -300,7 +304,10 @@ asio::awaitable<std::optional<Error>> Engine::read_some() {
   reader_.feed({plain_.data(), channel_->read(bytes, plain_)});
   flush();
   if (channel_->state() == tls::Channel::State::failed) {
-    co_return Error{ErrorCode::protocol, address() + " " + channel_->error()};
+    co_return Error{
+        .code = ErrorCode::protocol,
+        .message = address() + " " + channel_->error(),
+        .reason = channel_->heard_tls() ? ErrorReason::tls_failed : ErrorReason::tls_unsupported};
   }
   co_return std::nullopt;
 }

@@ -7,6 +7,8 @@
 
 #include <starling/redis_reply.h>
 
+#include "wire/resp/reply_token.h"
+
 namespace starling {
 namespace {
 
@@ -14,81 +16,34 @@ Error another_shape() {
   return {ErrorCode::protocol, "the node's answer has another shape than this command promises"};
 }
 
-// Parses RESP2. Every function returns false if the bytes are no reply.
-class Parser {
- public:
-  explicit Parser(std::string_view bytes) : rest_(bytes) {}
-
-  [[nodiscard]] bool at_end() const { return rest_.empty(); }
-
-  bool read(RedisReply& out, int depth = 0) {
-    constexpr int deepest = 16;
-    const char type = rest_.empty() ? '\0' : rest_.front();
-    std::string_view line;
-    if (depth > deepest || !take_line(line)) {
-      return false;
-    }
-    if (type == '+') {
-      out.value = std::string(line);
+// Removes one RESP2 reply from `input`. False if there is none.
+bool take_reply(std::string_view& input, RedisReply& out, int depth = 0) {
+  using Type = resp::ReplyToken::Type;
+  constexpr int max_depth = 16;
+  const auto token = resp::take_token(input);
+  if (!token || depth > max_depth) {
+    return false;
+  }
+  switch (token->type) {
+    case Type::status:
+    case Type::bulk:
+      out.value = std::string(token->text);
       return true;
-    }
-    std::int64_t number = 0;
-    const auto [end, error] = std::from_chars(line.data(), line.data() + line.size(), number);
-    if (error != std::errc{} || end != line.data() + line.size()) {
-      return false;
-    }
-    if (type == ':') {
-      out.value = number;
+    case Type::integer:
+      out.value = token->number;
       return true;
-    }
-    if (type != '$' && type != '*') {
-      return false;
-    }
-    if (number == -1) {
-      return true;  // nil
-    }
-    // Each part of a list takes at least four bytes.
-    if (number < 0 || static_cast<std::size_t>(number) > rest_.size()) {
-      return false;
-    }
-    return type == '$' ? read_text(out, static_cast<std::size_t>(number))
-                       : read_list(out, static_cast<std::size_t>(number), depth);
-  }
-
- private:
-  // The rest of the line behind its first byte.
-  bool take_line(std::string_view& line) {
-    const std::size_t end = rest_.find("\r\n");
-    if (end == std::string_view::npos || end == 0) {
-      return false;
-    }
-    line = rest_.substr(1, end - 1);
-    rest_.remove_prefix(end + 2);
-    return true;
-  }
-
-  bool read_text(RedisReply& out, std::size_t size) {
-    if (rest_.size() < size + 2 || rest_.substr(size, 2) != "\r\n") {
-      return false;
-    }
-    out.value = std::string(rest_.substr(0, size));
-    rest_.remove_prefix(size + 2);
-    return true;
-  }
-
-  bool read_list(RedisReply& out, std::size_t parts, int depth) {
-    std::vector<RedisReply> list;
-    for (std::size_t i = 0; i < parts; ++i) {
-      if (!read(list.emplace_back(), depth + 1)) {
-        return false;
+    case Type::array:
+      for (auto& list = out.value.emplace<std::vector<RedisReply>>();
+           std::ssize(list) < token->number;) {
+        if (!take_reply(input, list.emplace_back(), depth + 1)) {
+          return false;
+        }
       }
-    }
-    out.value = std::move(list);
-    return true;
+      return true;
+    default:
+      return token->type == Type::nil;
   }
-
-  std::string_view rest_;
-};
+}
 
 template <typename T>
 Result<T> take(RedisReply& reply) {
@@ -122,8 +77,8 @@ Result<RedisReply> parse_redis_reply(const Value& value) {
   const auto* bytes = std::get_if<std::string>(&value);
   RedisReply reply;
   if (bytes != nullptr) {
-    Parser parser(*bytes);
-    if (parser.read(reply) && parser.at_end()) {
+    std::string_view input = *bytes;
+    if (take_reply(input, reply) && input.empty()) {
       return reply;
     }
   }

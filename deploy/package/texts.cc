@@ -12,7 +12,7 @@
 
 #include <fmt/format.h>
 
-#include "client/kvctl/base/command.h"
+#include "client/kvctl/commands/command_table.h"
 #include "client/kvctl/commands/completion.h"
 #include "client/kvctl/commands/help.h"
 #include "server/config/flags.h"

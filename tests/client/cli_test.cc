@@ -5,15 +5,19 @@
 
 #include <doctest/doctest.h>
 
-#include "client/kvctl/commands/completion.h"
-#include "client/kvctl/commands/help.h"
 #include "client/kvctl/base/input.h"
 #include "client/kvctl/base/json.h"
 #include "client/kvctl/base/output.h"
-#include "client/kvctl/commands/parse.h"
 #include "client/kvctl/base/status_view.h"
 #include "client/kvctl/base/terminal.h"
+#include "client/kvctl/commands/command_table.h"
+#include "client/kvctl/commands/completion.h"
+#include "client/kvctl/commands/help.h"
+#include "client/kvctl/commands/parse.h"
 #include "client/kvctl/import/text/ndjson.h"
+#include "client/src/convert.h"
+#include "wire/text/base64.h"
+#include "wire/text/utf8.h"
 
 namespace starling::cli {
 namespace {
@@ -183,12 +187,12 @@ TEST_CASE("words of a batch line") {
 TEST_CASE("base64 goes both ways for every length and every byte") {
   std::string bytes;
   for (int i = 0; i < 300; ++i) {
-    CHECK(from_base64(base64(bytes)) == bytes);
+    CHECK(from_base64(to_base64(bytes)) == bytes);
     bytes += static_cast<char>(i * 7);
   }
-  CHECK(base64("foobar") == "Zm9vYmFy");
-  CHECK(base64("fooba") == "Zm9vYmE=");
-  CHECK(base64("foob") == "Zm9vYg==");
+  CHECK(to_base64("foobar") == "Zm9vYmFy");
+  CHECK(to_base64("fooba") == "Zm9vYmE=");
+  CHECK(to_base64("foob") == "Zm9vYg==");
   CHECK_FALSE(from_base64("Zm9*").has_value());
   CHECK_FALSE(from_base64("Z").has_value());
   CHECK_FALSE(from_base64("Zm9vYh==")
@@ -320,7 +324,7 @@ TEST_CASE("a node is not the member that it has replaced, though both have one n
   CHECK(view->converged);
 }
 
-TEST_CASE("what to do about an error is something that helps") {
+TEST_CASE("the advice fits the error code") {
   const auto advice = [](ErrorCode code) {
     return describe({.code = code, .message = "no"}, "get", "h:1", true).advice;
   };
@@ -328,16 +332,36 @@ TEST_CASE("what to do about an error is something that helps") {
   CHECK(advice(ErrorCode::too_large).starts_with("use a shorter key, "));
 }
 
-TEST_CASE("before the greeting, trouble with certificates is told from a wrong port") {
-  const auto advice = [](ErrorCode code, const char* message) {
-    return describe({.code = code, .message = message}, "get", "h:1", false).advice;
+TEST_CASE("the reason of a handshake error chooses the advice, and its message does not") {
+  const auto advice = [](ErrorCode code, ErrorReason reason) {
+    return describe({.code = code, .message = "TLS", .reason = reason}, "get", "h:1", false).advice;
   };
-  CHECK(advice(ErrorCode::protocol, "h:1 refuses our certificate: it has expired")
-            .contains("--tls-cert"));
-  CHECK(advice(ErrorCode::refused, "h:1 turned us away: this node takes only connections with TLS")
-            .contains("--tls-cert"));
-  CHECK(advice(ErrorCode::protocol, "h:1 does not speak TLS").contains("leave out --tls-ca"));
-  CHECK(advice(ErrorCode::protocol, "h:1 did not greet as a Starling node").contains("ready"));
+  CHECK(advice(ErrorCode::protocol, ErrorReason::tls_failed).contains("kvctl cert show"));
+  CHECK(advice(ErrorCode::refused, ErrorReason::tls_required).contains("kvctl cert show"));
+  CHECK(advice(ErrorCode::protocol, ErrorReason::tls_unsupported).contains("unset $KVCTL_TLS_CA"));
+  CHECK(advice(ErrorCode::protocol, ErrorReason::none).contains("ready"));
+}
+
+TEST_CASE(
+    "an error has the reason that the node sends, or that the message of an old node implies") {
+  using enum wire::ErrorCode;
+  CHECK(from_wire(wire::Error{too_large, "reworded", wire::ErrorReason::already_applied})
+            .maybe_applied);
+  const std::string old = "this op id was used for another request before";
+  CHECK(from_wire(wire::Error{bad_request, old}).reason == ErrorReason::op_id_reused);
+  CHECK(from_wire(wire::Error{wrong_type, old}).reason == ErrorReason::none);
+}
+
+TEST_CASE("the messages in a status count only if it lacks the fields of 0.3.0") {
+  const std::string rest = R"("reasons":["the disk is nearly full","say `kvctl forget b`"],
+      "members":[{"name":"b","state":"down"}]})";
+  const auto old = parse_status("{" + rest);
+  CHECK(old->disk_full);
+  CHECK(old->members.back().may_forget);
+  const auto current = parse_status(R"({"disk_full":false,"expelled":"why",)" + rest);
+  CHECK_FALSE(current->disk_full);
+  CHECK_FALSE(current->members.back().may_forget);
+  CHECK(current->expelled == "why");
 }
 
 TEST_CASE("exit codes are those that scripts depend on") {

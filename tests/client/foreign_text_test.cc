@@ -32,8 +32,8 @@ class TextFile {
   ~TextFile() { std::filesystem::remove(path_); }
   TextFile(const TextFile&) = delete;
   TextFile& operator=(const TextFile&) = delete;
-  [[nodiscard]] migration::ByteSource open(const std::string& encoding) const {
-    auto source = migration::ByteSource::open(path_);
+  [[nodiscard]] ByteSource open(const std::string& encoding) const {
+    auto source = ByteSource::open(path_);
     REQUIRE(source);
     REQUIRE(source->decode(encoding));
     return std::move(*source);

@@ -17,7 +17,7 @@ struct World {
   KeyHolders holders{[this] { return map; }};
   std::uint64_t reads = 0;
   KeyHolders::Takeover takeover;
-  std::uint16_t slot = slot_of("k");
+  std::uint16_t slot = resp::key_slot("k");
 
   World() {
     map.owners.assign(cluster_slots, "a");

@@ -5,9 +5,9 @@
 
 #include <doctest/doctest.h>
 
+#include "client/kvctl/redis/redis_cluster.h"
 #include "client/kvctl/redis/replication/change.h"
 #include "client/kvctl/redis/replication/command_parser.h"
-#include "client/kvctl/redis/redis_cluster.h"
 
 namespace starling::migration {
 namespace {
@@ -89,11 +89,11 @@ TEST_CASE("the uses of a change tell which keys get a new value, and which keys 
 }
 
 TEST_CASE("a key has the slot that Redis gives it") {
-  CHECK(slot_of("123456789") == 0x31C3 % cluster_slots);
-  CHECK(slot_of("foo") == 12'182);
-  CHECK(slot_of("{user1000}.following") == slot_of("user1000"));
-  CHECK(slot_of("foo{}{bar}") != slot_of("bar"));
-  CHECK(slot_of("foo{{bar}}zap") == slot_of("{bar"));
+  CHECK(resp::key_slot("123456789") == 0x31C3 % cluster_slots);
+  CHECK(resp::key_slot("foo") == 12'182);
+  CHECK(resp::key_slot("{user1000}.following") == resp::key_slot("user1000"));
+  CHECK(resp::key_slot("foo{}{bar}") != resp::key_slot("bar"));
+  CHECK(resp::key_slot("foo{{bar}}zap") == resp::key_slot("{bar"));
 }
 
 TEST_CASE("a redirection without a host means the node that answered") {

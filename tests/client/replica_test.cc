@@ -40,7 +40,7 @@ TEST_CASE("a followed server that falls silent counts as lost, in the copy and b
          std::chrono::steady_clock::now() < deadline) {
     std::this_thread::sleep_for(10ms);
   }
-  CHECK((replica ? (*replica)->error() : replica.error()).contains("it does not answer"));
+  CHECK((replica ? (*replica)->error() : replica.error()).reason == RedisError::Reason::timeout);
   (void)::close(accepted.get());
   (void)::close(listener);
 }

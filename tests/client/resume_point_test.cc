@@ -6,20 +6,20 @@ namespace starling::cli {
 namespace {
 
 TEST_CASE("a mark is read as it was written") {
-  const StoredMark mark{
+  const ResumeState mark{
       {"8c2f", 5120, 2}, {0, 3}, 1'790'000'000'000, true, "a", {{7712094, 5377}}, true, "5f0c"};
   CHECK(mark.text() == "8c2f 5120 2 0,3,@1790000000000,?,!,=a,#5f0c 7712094 5377");
-  CHECK((StoredMark::parse(mark.text()) == mark));
+  CHECK((ResumeState::parse(mark.text()) == mark));
 }
 
 TEST_CASE("the mark of an import without keys names no database") {
-  const StoredMark mark{{"8c2f", 1, 0}};
-  CHECK((StoredMark::parse(mark.text()) == mark));
+  const ResumeState mark{{"8c2f", 1, 0}};
+  CHECK((ResumeState::parse(mark.text()) == mark));
 }
 
 TEST_CASE("a text without stream, offset and database is no mark") {
-  CHECK_FALSE(StoredMark::parse(""));
-  CHECK_FALSE(StoredMark::parse("8c2f 5120"));
+  CHECK_FALSE(ResumeState::parse(""));
+  CHECK_FALSE(ResumeState::parse("8c2f 5120"));
 }
 
 }  // namespace

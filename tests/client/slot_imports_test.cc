@@ -37,9 +37,9 @@ TEST_CASE("the begin and the end of an import of slots are told in the words of 
 
 TEST_CASE("the changes of an import wait with their databases, and other changes pass") {
   SlotImports imports;
-  imports.begin({.name = "n", .slots = SlotSet().set(slot_of("b"))});
+  imports.begin({.name = "n", .slots = SlotSet().set(resp::key_slot("b"))});
   CHECK(imports.hold(0, {"SET", "b", "of an attempt that failed"}));
-  imports.restart(SlotSet().set(slot_of("b")));
+  imports.restart(SlotSet().set(resp::key_slot("b")));
   CHECK(imports.hold(2, {"INCR", "{b}n"}));
   CHECK_FALSE(imports.hold(0, {"INCR", "other"}));
   CHECK_FALSE(imports.hold(0, {"PUBLISH", "b", "message"}));

@@ -243,4 +243,13 @@ std::string& Channel::output() { return impl_->output; }
 const std::string& Channel::error() const { return impl_->error; }
 bool Channel::heard_tls() const { return impl_->heard_tls; }
 
+bool Channel::has_unknown_ca() const {
+  return is_unknown_issuer(SSL_get_verify_result(impl_->ssl.get()));
+}
+
+bool Channel::has_hostname_mismatch() const {
+  const long result = SSL_get_verify_result(impl_->ssl.get());
+  return result == X509_V_ERR_HOSTNAME_MISMATCH || result == X509_V_ERR_IP_ADDRESS_MISMATCH;
+}
+
 }  // namespace starling::tls

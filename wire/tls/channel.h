@@ -54,6 +54,9 @@ class Channel {
   // True once a byte of TLS has arrived. After a failure, false means that the other end may not
   // speak TLS.
   [[nodiscard]] bool heard_tls() const;
+  // Two reasons for which this end rejects the certificate of the other one.
+  [[nodiscard]] bool has_unknown_ca() const;
+  [[nodiscard]] bool has_hostname_mismatch() const;
 
  private:
   struct Impl;

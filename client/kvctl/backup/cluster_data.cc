@@ -99,7 +99,7 @@ Result<std::set<std::string_view>> ClusterData::missing_fields(const ObjectRecor
   }
   const auto reply = node_.ask(std::move(commands));
   if (!reply) {
-    return std::unexpected(reply.error());
+    return std::unexpected(reply.error().message);
   }
   std::set<std::string_view> names;
   for (std::size_t i = 0; i < reply->values.size(); ++i) {
@@ -154,7 +154,9 @@ std::string ClusterData::try_library(std::string_view code) {
     door_.emplace(std::move(*opened));
   }
   const auto reply = door_->call({"FUNCTION", "RESTORE", rdb::write_libraries({code, "none"})});
-  return reply || reply.error().contains("Missing library metadata") ? "" : reply.error();
+  return reply || reply.error().message.contains("Missing library metadata")
+             ? ""
+             : reply.error().message;
 }
 
 Result<bool> ClusterData::admit_user(const std::string& name,

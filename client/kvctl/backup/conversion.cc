@@ -6,9 +6,9 @@
 
 #include <fmt/format.h>
 
-#include "client/kvctl/os/child_process.h"
 #include "client/kvctl/backup/new_backup.h"
 #include "client/kvctl/base/terminal.h"
+#include "client/kvctl/os/child_process.h"
 #include "crdt/varint.h"
 
 namespace starling::backup {

@@ -20,7 +20,6 @@
 #include "client/kvctl/backup/snapshot_copy.h"
 #include "client/kvctl/base/terminal.h"
 #include "client/kvctl/follow/follow_notes.h"
-#include "wire/text/glob.h"
 #include "wire/restore.h"
 #include "wire/text/glob.h"
 

@@ -8,6 +8,8 @@
 
 #include <fmt/format.h>
 
+#include "wire/text/hex.h"
+
 namespace starling::cli {
 namespace {
 
@@ -33,15 +35,12 @@ std::expected<char, std::string> escape(std::string_view line, std::size_t& at) 
     case 'r':
       return '\r';
     case 'x': {
-      unsigned value = 0;
-      const std::string_view digits = line.substr(at + 1, 2);
-      const auto [end, error] =
-          std::from_chars(digits.data(), digits.data() + digits.size(), value, 16);
-      if (error != std::errc{} || digits.size() != 2 || end != digits.data() + 2) {
+      const auto value = read_hex<std::uint8_t>(line.substr(at + 1));
+      if (!value) {
         return std::unexpected("\\x wants two hexadecimal digits");
       }
       at += 2;
-      return static_cast<char>(value);
+      return static_cast<char>(*value);
     }
     default:
       return line[at];
@@ -119,6 +118,28 @@ std::expected<std::vector<std::string>, std::string> split_words(std::string_vie
     return std::unexpected(fmt::format("a {} is not closed", quote));
   }
   return words;
+}
+
+std::optional<std::chrono::milliseconds> parse_duration(std::string_view text) {
+  std::int64_t number = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+  if (error != std::errc{} || number < 0 || number > 1'000'000'000) {
+    return std::nullopt;
+  }
+  const std::string_view unit(end, text.data() + text.size());
+  if (unit == "ms") {
+    return std::chrono::milliseconds(number);
+  }
+  if (unit == "s") {
+    return std::chrono::seconds(number);
+  }
+  if (unit == "m") {
+    return std::chrono::minutes(number);
+  }
+  if (unit == "h") {
+    return std::chrono::hours(number);
+  }
+  return std::nullopt;
 }
 
 }  // namespace starling::cli

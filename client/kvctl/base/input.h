@@ -1,6 +1,7 @@
 // Reads and parses user input: files, numbers and command lines.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <expected>
 #include <optional>
@@ -20,5 +21,8 @@ namespace starling::cli {
 // Example: set 'my key' "a\tb" gives three words. An empty line or a # comment gives none.
 [[nodiscard]] std::expected<std::vector<std::string>, std::string> split_words(
     std::string_view line);
+
+// "10s", "500ms", "2m", "1h"
+[[nodiscard]] std::optional<std::chrono::milliseconds> parse_duration(std::string_view text);
 
 }  // namespace starling::cli

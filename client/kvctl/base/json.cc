@@ -2,18 +2,16 @@
 
 #include <nlohmann/json.hpp>
 
-#include "client/kvctl/base/terminal.h"
+#include "wire/text/base64.h"
+#include "wire/text/utf8.h"
 
 namespace starling::cli {
 namespace {
 
 using Json = nlohmann::ordered_json;
 
-constexpr std::string_view alphabet =
-    "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-
 Json bytes_json(std::string_view bytes) {
-  return is_utf8(bytes) ? Json(bytes) : Json{{"b64", base64(bytes)}};
+  return is_utf8(bytes) ? Json(bytes) : Json{{"b64", to_base64(bytes)}};
 }
 
 Json fields_json(const std::vector<std::string>& list) {
@@ -55,46 +53,7 @@ Json value_json(Show show, const Value& value) {
 
 }  // namespace
 
-std::string base64(std::string_view bytes) {
-  std::string text;
-  for (std::size_t i = 0; i < bytes.size(); i += 3) {
-    unsigned group = 0;
-    for (std::size_t j = 0; j < 3; ++j) {
-      group = (group << 8) | (i + j < bytes.size() ? static_cast<unsigned char>(bytes[i + j]) : 0u);
-    }
-    for (std::size_t j = 0; j < 4; ++j) {
-      text += i + j > bytes.size() ? '=' : alphabet[(group >> (18 - 6 * j)) & 63u];
-    }
-  }
-  return text;
-}
-
-std::optional<std::string> from_base64(std::string_view text) {
-  while (!text.empty() && text.back() == '=') {
-    text.remove_suffix(1);
-  }
-  std::string bytes;
-  unsigned group = 0;
-  unsigned bits = 0;
-  for (const char character : text) {
-    const auto value = alphabet.find(character);
-    if (value == std::string_view::npos) {
-      return std::nullopt;
-    }
-    group = (group << 6) | static_cast<unsigned>(value);
-    bits += 6;
-    if (bits >= 8) {
-      bits -= 8;
-      bytes += static_cast<char>((group >> bits) & 0xFFu);
-    }
-  }
-  // The remaining bits must be zero padding, not a part of a byte.
-  return bits < 6 && (group & ((1u << bits) - 1)) == 0 ? std::optional(bytes) : std::nullopt;
-}
-
 std::string json_bytes(std::string_view bytes) { return bytes_json(bytes).dump(); }
-
-std::string json_value(Show show, const Value& value) { return value_json(show, value).dump(); }
 
 std::string json_result(Show show, std::string_view key, const Value& value) {
   return Json{{"key", bytes_json(key)}, {"result", value_json(show, value)}}.dump();

@@ -13,7 +13,6 @@ namespace starling::cli {
 [[nodiscard]] std::string json_bytes(std::string_view bytes);
 // {"key":...,"result":...}
 [[nodiscard]] std::string json_result(Show show, std::string_view key, const Value& value);
-[[nodiscard]] std::string json_value(Show show, const Value& value);
 [[nodiscard]] std::string json_failure(std::string_view code, std::string_view what,
                                        std::string_view where, std::string_view cause,
                                        std::string_view advice);
@@ -27,8 +26,5 @@ template <typename Json>
 
 // Returns the "sentences" array in the answer to `why`. Empty if there is none.
 [[nodiscard]] std::vector<std::string> json_sentences(std::string_view json);
-
-[[nodiscard]] std::string base64(std::string_view bytes);
-[[nodiscard]] std::optional<std::string> from_base64(std::string_view text);
 
 }  // namespace starling::cli

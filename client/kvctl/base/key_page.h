@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "client/kvctl/base/command.h"
-#include "client/kvctl/commands/parse.h"
 
 namespace starling::cli {
 

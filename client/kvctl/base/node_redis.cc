@@ -61,15 +61,15 @@ std::expected<migration::RedisConnection, Failure> open_redis_door(
   }
   auto redis = migration::RedisConnection::open(server, patience.value_or(globals.timeout_or(5s)));
   if (!redis) {
-    return failed(fmt::format("{}: {}", address, redis.error()),
-                  migration::is_about_access(redis.error())
+    return failed(fmt::format("{}: {}", address, redis.error().message),
+                  redis.error().is_about_access()
                       ? "--tls-ca, --user and --password-file count for this door, too"
                       : "the node names this address for Redis clients; look at its --resp, "
                         "--advertise-resp and --max-clients");
   }
   if (globals.db != 0) {
     if (const auto chosen = redis->call({"SELECT", std::to_string(globals.db)}); !chosen) {
-      return failed(chosen.error(), "--db needs the right to run SELECT");
+      return failed(chosen.error().message, "--db needs the right to run SELECT");
     }
   }
   return std::move(*redis);

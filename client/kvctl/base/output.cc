@@ -78,15 +78,11 @@ Hint hint(ErrorCode code) {
   return {};
 }
 
-// The error says itself that waiting does not help, and what to do.
-constexpr std::string_view refused_for_good = "the other members refuse this node for good";
-
-// An error before the greeting, whose text is ours alone: it names no key and no user.
 Hint hint_before_greeting(const Error& error) {
-  if (error.message.ends_with("does not speak TLS")) {
+  if (error.reason == ErrorReason::tls_unsupported) {
     return no_tls;
   }
-  if (error.message.contains("TLS") || error.message.contains("certificate")) {
+  if (error.reason == ErrorReason::tls_required || error.reason == ErrorReason::tls_failed) {
     return wrong_certificate;
   }
   if (error.code == ErrorCode::refused) {
@@ -156,8 +152,9 @@ int exit_code(ErrorCode code) {
 Failure describe(const Error& error, std::string_view command, const std::string& where,
                  bool greeted) {
   Hint known = greeted ? hint(error.code) : hint_before_greeting(error);
-  if (error.message.contains(refused_for_good)) {
-    known = {};
+  if (error.reason == ErrorReason::node_expelled ||
+      error.reason == ErrorReason::salvage_unavailable) {
+    known = {};  // the message has the remedy
   }
   Failure failure{.exit = exit_code(error.code),
                   .code = std::string(name(error.code)),
@@ -249,6 +246,16 @@ int show_value(const Globals& globals, const CommandSpec& command, const std::st
     }
   }
   return exit;
+}
+
+Failure file_failure(std::string_view command, std::string_view what, const std::string& path,
+                     const std::string& problem) {
+  return {.exit = exit_failed,
+          .code = "file",
+          .what = fmt::format("{}: cannot {} {}: {}", command, what, path, problem),
+          .where = {},
+          .cause = {},
+          .advice = {}};
 }
 
 }  // namespace starling::cli

@@ -21,6 +21,9 @@ struct Failure {
 };
 // The command line is wrong.
 [[nodiscard]] Failure usage_failure(std::string what, std::string advice);
+// "COMMAND: cannot WHAT PATH: PROBLEM"
+[[nodiscard]] Failure file_failure(std::string_view command, std::string_view what,
+                                   const std::string& path, const std::string& problem);
 // Prints to standard error, as JSON with --json. Returns failure.exit.
 int fail(const Globals& globals, const Failure& failure);
 int fail(const Globals& globals, const Session& session, std::string_view command,

@@ -1,4 +1,6 @@
 #include <algorithm>
+#include <filesystem>
+#include <system_error>
 #include <utility>
 
 #include <fmt/format.h>
@@ -41,5 +43,14 @@ void Session::log_in(std::string user, std::string password) {
 }
 
 std::string Session::where() const { return fmt::format("{}", fmt::join(globals_.nodes, ", ")); }
+
+std::string find_kvd(const Invocation& call) {
+  if (call.has("--kvd")) {
+    return call.option("--kvd");
+  }
+  std::error_code error;
+  const auto self = std::filesystem::read_symlink("/proc/self/exe", error);
+  return (self.parent_path() / "kvd").string();
+}
 
 }  // namespace starling::cli

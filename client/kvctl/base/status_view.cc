@@ -37,6 +37,20 @@ void add_texts(const Json& object, const char* name, std::vector<std::string>& t
   }
 }
 
+// Nodes before 0.3.0 lack these fields. This is the only code that matches their status messages.
+void infer_fields_of_old_node(StatusView& view) {
+  for (const std::string& reason : view.reasons) {
+    view.disk_full = view.disk_full || reason.starts_with("the disk is nearly full");
+    if (reason.contains("refuse this node for good")) {
+      view.expelled = reason;
+    }
+    for (MemberView& member : view.members) {
+      member.may_forget =
+          member.may_forget || reason.contains("`kvctl forget " + member.name + "`");
+    }
+  }
+}
+
 }  // namespace
 
 std::expected<StatusView, std::string> parse_status(std::string_view json) {
@@ -84,6 +98,7 @@ std::expected<StatusView, std::string> parse_status(std::string_view json) {
       member.last_heard_ms = number(item, "last_heard_ms", -1);
       member.digest = text(item, "digest");
       member.converged = truth(item, "converged");
+      member.may_forget = truth(item, "may_forget");
       member.slow = text(item, "breaker") == "open";
       if (member.reachable() && !member.self) {
         equal =
@@ -105,6 +120,11 @@ std::expected<StatusView, std::string> parse_status(std::string_view json) {
     view.members.insert(view.members.begin(), std::move(self));
   }
   view.converged = document.contains("converged") ? truth(document, "converged") : equal;
+  view.disk_full = truth(document, "disk_full");
+  view.expelled = text(document, "expelled");
+  if (!document.contains("disk_full")) {
+    infer_fields_of_old_node(view);
+  }
   return view;
 }
 

@@ -22,7 +22,8 @@ struct MemberView {
   std::int64_t last_heard_ms = -1;
   std::string digest;
   bool converged = false;
-  bool slow = false;  // the asked node gets its answers too late and prefers other members
+  bool may_forget = false;  // it is down, and no other member hears it
+  bool slow = false;        // the asked node gets its answers too late and prefers other members
 
   [[nodiscard]] bool reachable() const { return self || state == "up"; }
   [[nodiscard]] bool is_away() const { return !reachable() && state != "left"; }
@@ -35,6 +36,8 @@ struct StatusView {
   bool ready = false;
   bool ready_for_writes = false;  // as /readyz: false on a full disk, too
   bool converged = false;
+  bool disk_full = false;
+  std::string expelled;  // why the members refuse this node permanently; empty if they do not
   std::string version;
   std::string digest;
   std::string certificate_expires;  // of the asked node; empty without TLS

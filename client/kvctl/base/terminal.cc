@@ -10,6 +10,8 @@
 
 #include <fmt/format.h>
 
+#include "wire/text/utf8.h"
+
 namespace starling::cli {
 namespace {
 
@@ -41,32 +43,6 @@ std::string_view code(Style style) {
   return "0";
 }
 
-// Returns the length of the first UTF-8 sequence (RFC 3629), or 0 if it is malformed.
-std::size_t utf8_sequence(std::string_view bytes) {
-  const auto at = [&](std::size_t i) {
-    return i < bytes.size() ? static_cast<unsigned char>(bytes[i]) : 0u;
-  };
-  const auto continues = [&](std::size_t i) { return (at(i) & 0xC0u) == 0x80u; };
-  const unsigned first = at(0);
-  if (first < 0x80) {
-    return bytes.empty() ? 0 : 1;
-  }
-  if (first >= 0xC2 && first <= 0xDF) {
-    return continues(1) ? 2 : 0;
-  }
-  if (first >= 0xE0 && first <= 0xEF) {
-    const unsigned least = first == 0xE0 ? 0xA0 : 0x80;
-    const unsigned most = first == 0xED ? 0x9F : 0xBF;
-    return at(1) >= least && at(1) <= most && continues(2) ? 3 : 0;
-  }
-  if (first >= 0xF0 && first <= 0xF4) {
-    const unsigned least = first == 0xF0 ? 0x90 : 0x80;
-    const unsigned most = first == 0xF4 ? 0x8F : 0xBF;
-    return at(1) >= least && at(1) <= most && continues(2) && continues(3) ? 4 : 0;
-  }
-  return 0;
-}
-
 // The length of the beginning of `line` that fits. A colour takes no room. A character of three or
 // four bytes may be a wide one, so it counts as two columns.
 std::size_t fitting_bytes(std::string_view line, std::size_t columns) {
@@ -76,7 +52,7 @@ std::size_t fitting_bytes(std::string_view line, std::size_t columns) {
       at = std::min(line.find('m', at), line.size() - 1) + 1;
       continue;
     }
-    const std::size_t size = std::max<std::size_t>(utf8_sequence(line.substr(at)), 1);
+    const std::size_t size = std::max<std::size_t>(first_utf8_character(line.substr(at)).size, 1);
     used += size > 2 ? 2 : 1;
     if (used > columns) {
       break;
@@ -169,7 +145,7 @@ bool flush_output() { return std::fflush(stdout) == 0 && std::ferror(stdout) == 
 std::string escaped(std::string_view bytes) {
   std::string text;
   while (!bytes.empty()) {
-    const std::size_t size = utf8_sequence(bytes);
+    const std::size_t size = first_utf8_character(bytes).size;
     const auto byte = static_cast<unsigned char>(bytes[0]);
     // C1 controls are two bytes long in UTF-8.
     const bool control = byte < 0x20 || byte == 0x7F ||
@@ -196,17 +172,6 @@ std::string escaped(std::string_view bytes) {
 std::string escaped_key(std::string_view key) {
   constexpr std::size_t most_shown = 200;
   return escaped(key.substr(0, most_shown)) + (key.size() > most_shown ? "…" : "");
-}
-
-bool is_utf8(std::string_view bytes) {
-  while (!bytes.empty()) {
-    const std::size_t size = utf8_sequence(bytes);
-    if (size == 0) {
-      return false;
-    }
-    bytes.remove_prefix(size);
-  }
-  return true;
 }
 
 std::string human_bytes(std::uint64_t bytes) {

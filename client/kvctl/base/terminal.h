@@ -42,7 +42,6 @@ bool flush_output();
 [[nodiscard]] std::string escaped(std::string_view bytes);
 // The same for a key in a message: "…" stands for all but the first 200 bytes.
 [[nodiscard]] std::string escaped_key(std::string_view key);
-[[nodiscard]] bool is_utf8(std::string_view bytes);
 
 // "12.3 MB"
 [[nodiscard]] std::string human_bytes(std::uint64_t bytes);

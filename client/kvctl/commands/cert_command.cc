@@ -7,12 +7,12 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "client/kvctl/commands/certificate_files.h"
-#include "client/kvctl/base/command.h"
 #include "client/kvctl/base/input.h"
 #include "client/kvctl/base/json.h"
 #include "client/kvctl/base/output.h"
 #include "client/kvctl/base/terminal.h"
+#include "client/kvctl/commands/certificate_files.h"
+#include "client/kvctl/commands/command_table.h"
 
 namespace starling::cli {
 namespace {

@@ -1,14 +1,10 @@
 #include "client/kvctl/commands/certificate_files.h"
 
 #include <algorithm>
-#include <cerrno>
-#include <cstring>
-#include <fcntl.h>
 #include <string_view>
-#include <sys/stat.h>
-#include <unistd.h>
 
 #include "client/kvctl/base/input.h"
+#include "wire/file/atomic_file.h"
 #include "wire/tls/password.h"
 
 namespace starling::cli {
@@ -24,24 +20,11 @@ tls::Certificate certificate_in(const fs::path& file) {
   return found ? found->front() : tls::Certificate();
 }
 
-std::unexpected<std::string> file_error(const fs::path& path) {
-  return std::unexpected("cannot write " + path.string() + ": " + std::strerror(errno));
-}
-
 // Replaces the file in one step, so that a running kvd never reads half of it.
 std::expected<void, std::string> replace_file(const fs::path& path, std::string_view text,
-                                              mode_t rights) {
-  const fs::path fresh = path.string() + ".new";
-  (void)::unlink(fresh.c_str());
-  const int file = ::open(fresh.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, rights);
-  if (file < 0) {
-    return file_error(fresh);
-  }
-  const ssize_t written = ::write(file, text.data(), text.size());
-  const bool synced = ::fsync(file) == 0;
-  if (::close(file) != 0 || !synced || written != static_cast<ssize_t>(text.size()) ||
-      ::rename(fresh.c_str(), path.c_str()) != 0) {
-    return file_error(path);
+                                              mode_t mode) {
+  if (const auto written = write_file_atomically(path, text, mode); !written) {
+    return std::unexpected("cannot write " + path.string() + ": " + written.error().message());
   }
   return {};
 }

@@ -3,7 +3,7 @@
 
 #include <vector>
 
-#include "client/kvctl/base/command.h"
+#include "client/kvctl/commands/command_table.h"
 
 namespace starling::cli {
 

@@ -1,10 +1,8 @@
-#include "client/kvctl/base/command.h"
+#include "client/kvctl/commands/command_table.h"
 
 #include <algorithm>
 #include <array>
-#include <filesystem>
 #include <limits>
-#include <system_error>
 
 #include "client/kvctl/commands/command_lists.h"
 
@@ -90,15 +88,6 @@ std::optional<std::string> check_arguments(const CommandSpec& command,
     return "'" + args[most] + "' is one argument too many; quote values that contain spaces";
   }
   return std::nullopt;
-}
-
-std::string find_kvd(const Invocation& call) {
-  if (call.has("--kvd")) {
-    return call.option("--kvd");
-  }
-  std::error_code error;
-  const auto self = std::filesystem::read_symlink("/proc/self/exe", error);
-  return (self.parent_path() / "kvd").string();
 }
 
 }  // namespace starling::cli

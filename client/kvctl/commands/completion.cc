@@ -9,6 +9,7 @@
 
 #include "client/kvctl/base/output.h"
 #include "client/kvctl/base/terminal.h"
+#include "client/kvctl/commands/command_table.h"
 
 namespace starling::cli {
 namespace {

@@ -13,6 +13,7 @@
 #include "client/kvctl/base/key_page.h"
 #include "client/kvctl/base/output.h"
 #include "client/kvctl/base/terminal.h"
+#include "client/kvctl/commands/command_table.h"
 #include "wire/text/editor_text.h"
 
 namespace starling::cli {

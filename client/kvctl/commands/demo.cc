@@ -5,12 +5,12 @@
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
+#include <cstring>
 #include <fcntl.h>
 #include <filesystem>
 #include <fstream>
 #include <mutex>
 #include <string_view>
-#include <sys/prctl.h>
 #include <sys/wait.h>
 #include <thread>
 #include <unistd.h>
@@ -19,11 +19,13 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "client/kvctl/commands/certificate_files.h"
 #include "client/kvctl/base/json.h"
 #include "client/kvctl/base/output.h"
 #include "client/kvctl/base/status_view.h"
 #include "client/kvctl/base/terminal.h"
+#include "client/kvctl/commands/certificate_files.h"
+#include "client/kvctl/commands/command_table.h"
+#include "client/kvctl/os/child_process.h"
 
 namespace starling::cli {
 namespace {
@@ -104,24 +106,18 @@ class Nursery {
       args.insert(args.end(), {"--tls-ca", tls_->authority, "--tls-cert", tls_->certificate,
                                "--tls-key", tls_->key});
     }
-    std::vector<char*> argv;
-    argv.reserve(args.size() + 1);
-    for (std::string& arg : args) {
-      argv.push_back(arg.data());
+    constexpr int writing = O_WRONLY | O_CREAT | O_CLOEXEC;
+    const std::array streams{::open("/dev/null", O_RDONLY | O_CLOEXEC),
+                             ::open(output_file(node).c_str(), writing, 0600),
+                             ::open(log_file(node).c_str(), writing, 0600)};
+    const auto process = spawn_process(std::move(args), streams, ChildLifetime::tied_to_parent);
+    std::ranges::for_each(streams, ::close);
+    if (!process) {
+      return std::unexpected(
+          fmt::format("cannot start {}: {}", program, std::strerror(process.error())));
     }
-    argv.push_back(nullptr);
-    const std::string out = output_file(node);
-    const std::string err = log_file(node);
-    const pid_t parent = getpid();
-    const pid_t process = fork();
-    if (process < 0) {
-      return std::unexpected("cannot start a process");
-    }
-    if (process == 0) {
-      become_child(parent, out.c_str(), err.c_str(), argv.data());
-    }
-    node.process = process;
-    processes_[count_] = process;
+    node.process = *process;
+    processes_[count_] = *process;
     ++count_;
     return {};
   }
@@ -187,26 +183,6 @@ class Nursery {
     if (!directory_.empty()) {
       std::filesystem::remove_all(directory_, ignored);
     }
-  }
-
-  // Runs in the child after fork, so it makes only async-signal-safe calls.
-  [[noreturn]] static void become_child(pid_t parent, const char* out, const char* err,
-                                        char* const* argv) {
-    setpgid(0, 0);  // Ctrl-C must reach only the parent
-    prctl(PR_SET_PDEATHSIG, SIGKILL);
-    if (getppid() != parent) {
-      _exit(1);
-    }
-    sigset_t none;
-    sigemptyset(&none);
-    sigprocmask(SIG_SETMASK, &none, nullptr);
-    dup2(::open("/dev/null", O_RDONLY | O_CLOEXEC), STDIN_FILENO);
-    dup2(::open(out, O_WRONLY | O_CREAT | O_CLOEXEC, 0600), STDOUT_FILENO);
-    dup2(::open(err, O_WRONLY | O_CREAT | O_CLOEXEC, 0600), STDERR_FILENO);
-    execv(argv[0], argv);
-    constexpr std::string_view sorry = "this program cannot be run\n";
-    (void)!write(STDERR_FILENO, sorry.data(), sorry.size());
-    _exit(127);
   }
 
   [[nodiscard]] std::span<const pid_t> running() const {

@@ -8,11 +8,11 @@
 
 #include "client/kvctl/base/input.h"
 #include "client/kvctl/base/json.h"
-#include "client/kvctl/base/output.h"
-#include "client/kvctl/commands/parse.h"
 #include "client/kvctl/base/node_redis.h"
+#include "client/kvctl/base/output.h"
 #include "client/kvctl/base/status_view.h"
 #include "client/kvctl/base/terminal.h"
+#include "client/kvctl/commands/command_table.h"
 #include "wire/messages.h"
 
 namespace starling::cli {
@@ -69,8 +69,8 @@ class Examination {
     }
     for (const std::string& reason : view.reasons) {
       trouble(reason);
-      is_disk_full_ = is_disk_full_ || reason.starts_with("the disk is nearly full");
     }
+    is_disk_full_ = view.disk_full;
   }
 
   // The status of a node does not show CLIENT PAUSE.
@@ -132,15 +132,15 @@ class Examination {
     }
   }
 
-  void unchecked(std::string_view subject, const std::string& error) {
-    trouble(fmt::format("{} could not be checked: {}", subject, error),
-            error.contains("NOPERM") ? "log in as a user who has this right (--user NAME)"
-                                     : "run `kvctl doctor` again when the node serves clients");
+  void unchecked(std::string_view subject, const migration::RedisError& error) {
+    trouble(fmt::format("{} could not be checked: {}", subject, error.message),
+            error.is_denied() ? "log in as a user who has this right (--user NAME)"
+                              : "run `kvctl doctor` again when the node serves clients");
   }
 
   // Empty if the node does not know the setting.
-  static std::expected<std::string, std::string> setting(RedisConnection& redis,
-                                                         std::string_view name) {
+  static migration::RedisResult<std::string> setting(RedisConnection& redis,
+                                                     std::string_view name) {
     const auto reply = redis.call({"CONFIG", "GET", name});
     if (!reply) {
       return std::unexpected(reply.error());

@@ -7,6 +7,7 @@
 
 #include "client/kvctl/base/output.h"
 #include "client/kvctl/base/terminal.h"
+#include "client/kvctl/commands/command_table.h"
 #include "crdt/nearest.h"
 
 namespace starling::cli {

@@ -10,6 +10,7 @@
 #include "client/kvctl/base/json.h"
 #include "client/kvctl/base/output.h"
 #include "client/kvctl/base/terminal.h"
+#include "client/kvctl/commands/command_table.h"
 
 namespace starling::cli {
 namespace {
@@ -19,7 +20,7 @@ Result<T> ask_about_lost(Session& session, const Invocation& call, CommandCode c
   Command command{.code = code, .db = session.globals().db, .args = call.args};
   command.args.insert(command.args.begin(), fmt::format("crdt.{}", call.command->name));
   auto answer = session.client().call<FromRedis<T>>(std::move(command));
-  if (!answer && answer.error().message.contains("no such command")) {
+  if (!answer && answer.error().reason == ErrorReason::unknown_redis_command) {
     answer.error().code = ErrorCode::unsupported;
     answer.error().message = "this needs a node of version 0.3.0 or later";
   }

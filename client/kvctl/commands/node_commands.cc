@@ -14,6 +14,7 @@
 #include "client/kvctl/base/output.h"
 #include "client/kvctl/base/status_view.h"
 #include "client/kvctl/base/terminal.h"
+#include "client/kvctl/commands/command_table.h"
 
 namespace starling::cli {
 namespace {
@@ -328,12 +329,7 @@ int run_salvage(Session& session, const Invocation& call) {
     const auto page = session.client().call<std::vector<std::string>>(
         {.code = CommandCode::salvage, .db = 0, .key = {}, .args = args, .number = 0});
     if (!page) {
-      Failure failure = describe(page.error(), "salvage", session.where(), session.greeted());
-      if (page.error().message.contains("use `kvctl ")) {  // the remedy is in it
-        failure.cause.clear();
-        failure.advice.clear();
-      }
-      return fail(globals, failure);
+      return fail(globals, session, "salvage", page.error());
     }
     if (page->empty()) {
       break;
@@ -361,13 +357,8 @@ int run_partition(Session& session, const Invocation& call) {
 // Why the links of a node are down although nobody has cut them there.
 std::string reason_of_silence(Session& session) {
   const auto answer = ask(session, {.code = CommandCode::status});
-  if (const auto view = answer ? parse_status(*answer) : std::unexpected(std::string()); view) {
-    const auto refused = std::ranges::find_if(view->reasons, [](const std::string& reason) {
-      return reason.contains("refuse this node for good");
-    });
-    if (refused != view->reasons.end()) {
-      return *refused;
-    }
+  if (const auto view = parse_status(answer.value_or("")); view && !view->expelled.empty()) {
+    return view->expelled;
   }
   return "a node may be down, or have cut the link itself (`kvctl heal` there)";
 }

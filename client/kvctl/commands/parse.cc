@@ -11,6 +11,7 @@
 #include "client/kvctl/base/input.h"
 #include "client/kvctl/base/password.h"
 #include "client/kvctl/base/trace.h"
+#include "client/kvctl/commands/command_table.h"
 #include "crdt/nearest.h"
 
 namespace starling::cli {
@@ -373,28 +374,6 @@ std::optional<bool> asks_for_json(const std::vector<std::string>& args) {
     }
   }
   return json;
-}
-
-std::optional<std::chrono::milliseconds> parse_duration(std::string_view text) {
-  std::int64_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error != std::errc{} || number < 0 || number > 1'000'000'000) {
-    return std::nullopt;
-  }
-  const std::string_view unit(end, text.data() + text.size());
-  if (unit == "ms") {
-    return std::chrono::milliseconds(number);
-  }
-  if (unit == "s") {
-    return std::chrono::seconds(number);
-  }
-  if (unit == "m") {
-    return std::chrono::minutes(number);
-  }
-  if (unit == "h") {
-    return std::chrono::hours(number);
-  }
-  return std::nullopt;
 }
 
 std::expected<Parsed, std::string> parse(std::vector<std::string> args,

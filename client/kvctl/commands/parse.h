@@ -1,14 +1,13 @@
 // Parses the command line. No other file uses CLI11.
 #pragma once
 
-#include <chrono>
 #include <expected>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
-#include "client/kvctl/base/command.h"
+#include "client/kvctl/commands/command_table.h"
 
 namespace starling::cli {
 
@@ -27,8 +26,5 @@ struct Parsed {
 
 // Looks for `-o json` in a command line that `parse` may refuse. nullopt: it names no output.
 [[nodiscard]] std::optional<bool> asks_for_json(const std::vector<std::string>& args);
-
-// "10s", "500ms", "2m", "1h"
-[[nodiscard]] std::optional<std::chrono::milliseconds> parse_duration(std::string_view text);
 
 }  // namespace starling::cli

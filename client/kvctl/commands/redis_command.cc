@@ -11,9 +11,10 @@
 #include <fmt/format.h>
 
 #include "client/kvctl/base/json.h"
-#include "client/kvctl/base/output.h"
 #include "client/kvctl/base/node_redis.h"
+#include "client/kvctl/base/output.h"
 #include "client/kvctl/base/terminal.h"
+#include "client/kvctl/commands/command_table.h"
 #include "client/kvctl/redis/words.h"
 
 namespace starling::cli {
@@ -202,7 +203,7 @@ void name_trace(migration::RedisConnection& redis, const Trace& trace) {
                          : redis.call({"CLIENT", "TRACEPARENT", trace.traceparent, trace.baggage});
   if (!named && !redis.is_broken()) {
     fmt::print(stderr, "kvctl: redis: the trace does not have this command: {}\n",
-               escaped(named.error()));
+               escaped(named.error().message));
   }
 }
 
@@ -241,7 +242,8 @@ int print_messages(Session& session, const std::vector<std::string>& words, Shel
       return exit_ok;
     }
     if (!message) {
-      return fail(session.globals(), connection_failure(session, *redis, message.error(), {}));
+      return fail(session.globals(),
+                  connection_failure(session, *redis, message.error().message, {}));
     }
     if (message->is_error()) {
       return fail(session.globals(), reply_failure(*message));
@@ -282,7 +284,7 @@ RedisOutcome ask_redis(const Session& session, migration::RedisConnection& redis
                          ctrl_c.was_pressed()
                              ? interruption_failure()
                              : connection_failure(
-                                   session, redis, reply.error(),
+                                   session, redis, reply.error().message,
                                    "see whether the node runs; a write may have taken effect"))};
   }
   if (reply->is_error()) {

@@ -9,15 +9,15 @@
 
 #include <fmt/format.h>
 
-#include "client/kvctl/base/command.h"
-#include "client/kvctl/commands/help.h"
 #include "client/kvctl/base/input.h"
 #include "client/kvctl/base/json.h"
 #include "client/kvctl/base/line_editor.h"
-#include "client/kvctl/base/output.h"
-#include "client/kvctl/commands/parse.h"
 #include "client/kvctl/base/node_redis.h"
+#include "client/kvctl/base/output.h"
 #include "client/kvctl/base/terminal.h"
+#include "client/kvctl/commands/command_table.h"
+#include "client/kvctl/commands/help.h"
+#include "client/kvctl/commands/parse.h"
 #include "client/kvctl/redis/words.h"
 
 namespace starling::cli {

@@ -14,9 +14,9 @@
 #include "client/kvctl/base/input.h"
 #include "client/kvctl/base/json.h"
 #include "client/kvctl/base/output.h"
-#include "client/kvctl/commands/parse.h"
 #include "client/kvctl/base/status_view.h"
 #include "client/kvctl/base/terminal.h"
+#include "client/kvctl/commands/command_table.h"
 
 namespace starling::cli {
 namespace {

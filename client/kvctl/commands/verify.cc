@@ -10,11 +10,12 @@
 #include <nlohmann/json.hpp>
 
 #include "client/kvctl/base/input.h"
-#include "client/kvctl/commands/member_comparison.h"
 #include "client/kvctl/base/node_answers.h"
 #include "client/kvctl/base/output.h"
 #include "client/kvctl/base/status_view.h"
 #include "client/kvctl/base/terminal.h"
+#include "client/kvctl/commands/command_table.h"
+#include "client/kvctl/commands/member_comparison.h"
 
 namespace starling::cli {
 namespace {
@@ -168,7 +169,7 @@ int run_repair(Session& session, const Invocation& /*call*/) {
   const Globals& globals = session.globals();
   const auto done = session.client().execute(
       {{.code = CommandCode::repair, .db = 0, .key = {}, .args = {}, .number = 0}});
-  if (!done && done.error().message.starts_with("no other member")) {
+  if (!done && done.error().reason == ErrorReason::no_repair_source) {
     Failure failure = describe(done.error(), "repair", session.where());
     failure.cause = "a node repairs its state only by that of another member";
     failure.advice =

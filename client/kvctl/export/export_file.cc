@@ -38,7 +38,7 @@ bool ExportFile::open(const std::string& path) {
   const bool exists =
       ::statx(AT_FDCWD, path.c_str(), AT_SYMLINK_NOFOLLOW, STATX_BASIC_STATS, &earlier) == 0;
   if (exists ? may_be_replaced(earlier) : errno == ENOENT) {
-    auto partial = backup::PartialFile::create(path, exists ? S_IRUSR | S_IWUSR : DEFFILEMODE);
+    auto partial = PartialFile::create(path, exists ? S_IRUSR | S_IWUSR : DEFFILEMODE);
     if (!partial && partial.error() != EACCES && partial.error() != ENAMETOOLONG) {
       errno = partial.error() == EEXIST ? EBUSY : partial.error();
       return false;

@@ -30,7 +30,7 @@ class ExportFile {
   };
 
   std::string in_place_;  // the path of such a file
-  std::optional<backup::PartialFile> partial_;
+  std::optional<PartialFile> partial_;
   std::unique_ptr<std::FILE, Close> file_;
 };
 

@@ -10,16 +10,16 @@
 
 #include <fmt/format.h>
 
-#include "client/kvctl/base/output.h"
 #include "client/kvctl/base/node_redis.h"
+#include "client/kvctl/base/output.h"
 #include "client/kvctl/base/terminal.h"
-#include "client/kvctl/redis/redis_source.h"
 #include "client/kvctl/export/export_pages.h"
+#include "client/kvctl/export/redis_target.h"
+#include "client/kvctl/import/text/ndjson.h"
 #include "client/kvctl/load/function_libraries.h"
 #include "client/kvctl/load/import_messages.h"
 #include "client/kvctl/load/import_options.h"
-#include "client/kvctl/export/redis_target.h"
-#include "client/kvctl/import/text/ndjson.h"
+#include "client/kvctl/redis/redis_source.h"
 
 namespace starling::cli {
 namespace {
@@ -29,8 +29,8 @@ class StreamStates {
  public:
   explicit StreamStates(Session& session) : session_(session) {}
 
-  std::expected<std::vector<std::vector<std::string>>, std::string> of(std::uint8_t db,
-                                                                       const std::string& key) {
+  migration::RedisResult<std::vector<std::vector<std::string>>> of(std::uint8_t db,
+                                                                   const std::string& key) {
     if (!door_) {
       auto opened = open_redis_door(session_);
       if (!opened) {
@@ -68,11 +68,11 @@ class StreamStates {
   migration::LeftOut refusals_;
 };
 
-std::expected<void, std::string> export_libraries(Session& session, RedisTarget& target) {
+migration::RedisResult<void> export_libraries(Session& session, RedisTarget& target) {
   auto door = open_redis_door(session);
   const auto libraries = door ? ask_libraries(*door) : std::unexpected(door.error().what);
   if (!libraries) {
-    target.leave_out("function libraries that the node may have: " + libraries.error());
+    target.leave_out("function libraries that the node may have: " + libraries.error().message);
     return {};
   }
   for (const std::string& code : *libraries) {
@@ -91,7 +91,7 @@ int export_to_redis(Session& session, const Invocation& call) {
   if (!server) {
     return fail(globals, server.error());
   }
-  const auto broken = [&](const std::string& error) {
+  const auto broken = [&](const migration::RedisError& error) {
     return fail(globals,
                 redis_failure("export", *server, error,
                               "run the same command again: what was written is written anew"));

@@ -9,9 +9,9 @@
 #include <fmt/format.h>
 
 #include "client/kvctl/base/terminal.h"
-#include "client/kvctl/redis/stream_ids.h"
 #include "client/kvctl/follow/follow_notes.h"
 #include "client/kvctl/load/function_libraries.h"
+#include "client/kvctl/redis/stream_ids.h"
 
 namespace starling::cli {
 namespace {
@@ -57,8 +57,8 @@ std::size_t words_of_old_form(std::string_view command) {
 
 }  // namespace
 
-std::expected<RedisTarget, std::string> RedisTarget::open(const migration::RedisServer& server,
-                                                          std::chrono::milliseconds timeout) {
+migration::RedisResult<RedisTarget> RedisTarget::open(const migration::RedisServer& server,
+                                                      std::chrono::milliseconds timeout) {
   auto redis = migration::RedisConnection::open(server, timeout);
   if (!redis) {
     return std::unexpected(redis.error());
@@ -84,7 +84,7 @@ std::expected<RedisTarget, std::string> RedisTarget::open(const migration::Redis
   return target;
 }
 
-std::expected<migration::RedisConnection*, std::string> RedisTarget::node(const std::string& at) {
+migration::RedisResult<migration::RedisConnection*> RedisTarget::node(const std::string& at) {
   return cluster_ ? cluster_->node(at) : &redis_;
 }
 
@@ -92,7 +92,7 @@ RedisTarget::Done RedisTarget::ask(const std::vector<std::string_view>& words,
                                    const std::string& key) {
   Open command{.key = key, .node = {}, .words = {}, .db = db_, .claims = words.front() == "XCLAIM"};
   if (cluster_) {
-    command.node = map_.owners[migration::slot_of(key)];
+    command.node = map_.owners[resp::key_slot(key)];
     command.words.assign(words.begin(), words.end());
     if (command.node.empty()) {
       return std::unexpected(
@@ -121,7 +121,7 @@ RedisTarget::Done RedisTarget::select_at(const std::string& master, std::uint8_t
     return std::unexpected(redis.error());
   }
   const auto reply = (*redis)->call({"SELECT", std::to_string(db)});
-  return reply ? Done() : std::unexpected(master + ": " + reply.error());
+  return reply ? Done() : std::unexpected(reply.error().after(master + ": "));
 }
 
 RedisTarget::Done RedisTarget::load_library(const std::string& code) {
@@ -135,9 +135,10 @@ RedisTarget::Done RedisTarget::load_library(const std::string& code) {
       return std::unexpected(reply.error());
     }
     if (!reply) {
-      const bool is_unknown = reply.error().contains("unknown command");  // it repeats the code
+      const bool is_unknown =
+          reply.error().message.contains("unknown command");  // it repeats the code
       left_out_.note("function library, which that Redis " +
-                         (is_unknown ? "does not know" : "refuses: " + reply.error()),
+                         (is_unknown ? "does not know" : "refuses: " + reply.error().message),
                      name_of_library(code));
       break;
     }
@@ -145,7 +146,7 @@ RedisTarget::Done RedisTarget::load_library(const std::string& code) {
   return {};
 }
 
-std::expected<bool, std::string> RedisTarget::select(std::uint8_t db) {
+migration::RedisResult<bool> RedisTarget::select(std::uint8_t db) {
   if (db == db_ || missing_dbs_.contains(db)) {
     return db == db_;
   }
@@ -255,7 +256,8 @@ RedisTarget::Done RedisTarget::add_stream_state() {
   const auto& [db, key] = *last_;
   auto commands = stream_state_(db, key);
   if (!commands) {
-    left_out_.note("consumer groups of a stream (its entries are there): " + commands.error(), key);
+    left_out_.note(
+        "consumer groups of a stream (its entries are there): " + commands.error().message, key);
     return {};
   }
   Done asked;
@@ -301,11 +303,11 @@ RedisTarget::Done RedisTarget::settle() {
   std::vector<std::pair<Open, RedisReply>> moved;
   for (Open& command : std::exchange(open_, {})) {
     const auto redis = node(command.node);
-    auto reply = redis ? (*redis)->read()
-                       : std::expected<RedisReply, std::string>(std::unexpect, redis.error());
+    auto reply =
+        redis ? (*redis)->read() : migration::RedisResult<RedisReply>(std::unexpect, redis.error());
     if (!reply) {
       return std::unexpected(
-          fmt::format("at the key \"{}\": {}", escaped_key(command.key), reply.error()));
+          reply.error().after(fmt::format("at the key \"{}\": ", escaped_key(command.key))));
     }
     if (cluster_ && (redirect_of(*reply, command.node) || reply->is_error("TRYAGAIN") ||
                      reply->is_error("CLUSTERDOWN"))) {
@@ -324,7 +326,7 @@ RedisTarget::Done RedisTarget::settle() {
 
 // Follows the slot of the key to its new master.
 RedisTarget::Done RedisTarget::send_again(const Open& command, RedisReply reply) {
-  const std::uint16_t slot = migration::slot_of(command.key);
+  const std::uint16_t slot = resp::key_slot(command.key);
   std::string from = command.node;
   constexpr int most_attempts = 100;
   for (int attempt = 0; attempt < most_attempts; ++attempt) {
@@ -354,7 +356,7 @@ RedisTarget::Done RedisTarget::send_again(const Open& command, RedisReply reply)
     auto again = (*redis)->read();
     if (!again) {
       return std::unexpected(
-          fmt::format("at the key \"{}\": {}", escaped_key(command.key), again.error()));
+          again.error().after(fmt::format("at the key \"{}\": ", escaped_key(command.key))));
     }
     reply = std::move(*again);
     if (redirect && redirect->asks) {

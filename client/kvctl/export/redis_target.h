@@ -12,41 +12,40 @@
 #include <utility>
 #include <vector>
 
+#include "client/kvctl/import/text/ndjson.h"
 #include "client/kvctl/redis/redis_cluster.h"
 #include "client/kvctl/redis/redis_part.h"
-#include "client/kvctl/import/text/ndjson.h"
 
 namespace starling::cli {
 
 // Each key replaces the Redis key of the same name.
 class RedisTarget {
  public:
-  [[nodiscard]] static std::expected<RedisTarget, std::string> open(
+  [[nodiscard]] static migration::RedisResult<RedisTarget> open(
       const migration::RedisServer& server, std::chrono::milliseconds timeout);
 
   // The commands that give a stream its last ID and its consumer groups. The lines have only its
   // entries. The error says why they are missing.
-  using StreamState =
-      std::function<std::expected<std::vector<std::vector<std::string>>, std::string>(
-          std::uint8_t db, const std::string& key)>;
+  using StreamState = std::function<migration::RedisResult<std::vector<std::vector<std::string>>>(
+      std::uint8_t db, const std::string& key)>;
   void set_stream_state(StreamState ask) { stream_state_ = std::move(ask); }
 
   // Several lines of one key must come one behind the other. `asked_at_ms`: the Unix time from
   // which the times to live of the line count.
-  std::expected<void, std::string> write(const ImportLine& line, std::int64_t asked_at_ms);
+  migration::RedisResult<void> write(const ImportLine& line, std::int64_t asked_at_ms);
   void leave_out(const std::string& why) { left_out_.note(why, ""); }
   // Loads a function library into the server, or into each master. Call it when all is settled.
-  std::expected<void, std::string> load_library(const std::string& code);
+  migration::RedisResult<void> load_library(const std::string& code);
   // Waits for the replies to all open commands. The error names the key.
-  std::expected<void, std::string> settle();
+  migration::RedisResult<void> settle();
   // Call it behind the last line.
-  std::expected<void, std::string> finish();
+  migration::RedisResult<void> finish();
 
   [[nodiscard]] std::uint64_t keys() const { return keys_; }
   [[nodiscard]] const migration::LeftOut& left_out() const { return left_out_; }
 
  private:
-  using Done = std::expected<void, std::string>;
+  using Done = migration::RedisResult<void>;
   struct Open {  // a command without a reply
     std::string key;
     std::string node;                // of the cluster; empty without one
@@ -59,13 +58,13 @@ class RedisTarget {
   explicit RedisTarget(migration::RedisConnection redis) : redis_(std::move(redis)) {}
 
   // Selects the database for the next commands. False if that Redis does not have it.
-  std::expected<bool, std::string> select(std::uint8_t db);
+  migration::RedisResult<bool> select(std::uint8_t db);
   // Selects the database at a master of a cluster, which must owe no reply.
   Done select_at(const std::string& master, std::uint8_t db);
   Done end_stream();
   Done add_stream_state();
   Done ask(const std::vector<std::string_view>& words, const std::string& key);
-  [[nodiscard]] std::expected<migration::RedisConnection*, std::string> node(const std::string& at);
+  [[nodiscard]] migration::RedisResult<migration::RedisConnection*> node(const std::string& at);
   Done check(const Open& command, const migration::RedisReply& reply);
   Done send_again(const Open& command, migration::RedisReply reply);
 

@@ -11,8 +11,8 @@
 #include <utility>
 
 #include "client/kvctl/redis/redis_part.h"
-#include "client/kvctl/redis/stream_ids.h"
 #include "client/kvctl/redis/replication/stream_trim.h"
+#include "client/kvctl/redis/stream_ids.h"
 
 namespace starling::cli {
 namespace {

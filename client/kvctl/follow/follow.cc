@@ -158,8 +158,8 @@ class Follower {
         map_ = std::move(*map);
         return std::nullopt;
       }
-      const std::string problem = "a master of the cluster does not answer: " + map.error();
-      if (migration::is_about_access(map.error()) || stop_asked != 0 || Clock::now() > end) {
+      const std::string problem = "a master of the cluster does not answer: " + map.error().message;
+      if (map.error().is_about_access() || stop_asked != 0 || Clock::now() > end) {
         return import_failure("import: " + problem,
                               "`redis-cli --cluster check` names the masters; run the same command "
                               "again when all of them let this user in");
@@ -398,8 +398,8 @@ class Follower {
 
   // The server whose changes this master writes; nullptr: a master that we do not follow yet. A
   // replica that was promoted knows the stream of its old master, another new master does not.
-  [[nodiscard]] std::expected<FollowedServer*, std::string> server_of(const std::string& master,
-                                                                      const ClusterMap& map) const {
+  [[nodiscard]] migration::RedisResult<FollowedServer*> server_of(const std::string& master,
+                                                                  const ClusterMap& map) const {
     const auto find = [&](const auto& is_it) {
       const auto found = std::ranges::find_if(servers_, is_it);
       return found == servers_.end() ? nullptr : found->get();
@@ -416,7 +416,7 @@ class Follower {
     const auto redis = cluster_->node(master);
     const auto info =
         redis ? (*redis)->call({"INFO", "replication"})
-              : std::expected<migration::RedisReply, std::string>(std::unexpect, redis.error());
+              : migration::RedisResult<migration::RedisReply>(std::unexpect, redis.error());
     if (!info) {
       return std::unexpected(info.error());
     }

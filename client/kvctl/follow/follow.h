@@ -4,8 +4,8 @@
 #include <optional>
 
 #include "client/kvctl/base/command.h"
-#include "client/kvctl/redis/redis_cluster.h"
 #include "client/kvctl/load/import_options.h"
+#include "client/kvctl/redis/redis_cluster.h"
 
 namespace starling::cli {
 

@@ -222,7 +222,7 @@ std::expected<OtherRuns, Failure> forget_places(Session& session, const Streams&
         ++others.places;
         writes.push_back(note_command(CommandCode::del, key));
         // No active run gets a fence: if it has a lease, this function fails before it writes.
-        const auto mark = is_one(**value) ? StoredMark::parse(**value) : std::nullopt;
+        const auto mark = is_one(**value) ? ResumeState::parse(**value) : std::nullopt;
         if (mark && mark->is_of_other_run(id_of_this_run())) {
           writes.push_back(set_fence(mark->run));
         }

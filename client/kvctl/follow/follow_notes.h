@@ -29,7 +29,7 @@
 namespace starling::cli {
 
 inline constexpr std::uint8_t follow_notes_db = 254;
-// Marks and fences vanish by themselves when they are too old to be of use.
+// Resume points and fences vanish by themselves when they are too old to be of use.
 inline constexpr std::chrono::days follow_notes_time{7};
 
 // True for the notes, which belong to this cluster alone. An export to a Redis leaves them out.

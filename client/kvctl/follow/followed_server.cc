@@ -9,11 +9,10 @@
 #include <fmt/format.h>
 
 #include "client/kvctl/base/terminal.h"
-#include "client/kvctl/redis/replication/plain_changes.h"
-#include "client/kvctl/redis/replication/rdb_reader.h"
-#include "client/kvctl/redis/redis_source.h"
 #include "client/kvctl/load/import_messages.h"
 #include "client/kvctl/load/key_loader.h"
+#include "client/kvctl/redis/redis_source.h"
+#include "client/kvctl/redis/replication/plain_changes.h"
 
 namespace starling::cli {
 
@@ -24,8 +23,12 @@ constexpr std::chrono::seconds question_patience(2);  // for questions between t
 
 namespace {
 
-// The node of the last run may have later changes than the mark here says. Waits until they are
-// here.
+FollowedServer::Ended failure_in(const Applied& result) {
+  return result ? std::nullopt : std::optional(result.error());
+}
+
+// The node of the last run may have later changes than the resume point here says. Waits until they
+// are here.
 std::optional<Failure> await_last_node(const FollowContext& context, const std::string& name) {
   const auto end = std::chrono::steady_clock::now() + context.options.loader.retry_for;
   while (true) {
@@ -38,16 +41,13 @@ std::optional<Failure> await_last_node(const FollowContext& context, const std::
       return std::nullopt;
     }
     if (member->is_away()) {
-      // The node suggests it only for a member that no other one hears.
       const std::string forget = fmt::format("`kvctl forget {}`", name);
-      const bool may_forget = std::ranges::any_of(
-          status.reasons, [&](const std::string& reason) { return reason.contains(forget); });
       return import_failure(
           fmt::format("import: the last run wrote to the node {}, which is away; it may have later "
                       "changes, which would count twice when it returns",
                       name),
           fmt::format("run the same command again when {} is back with its directory{}", name,
-                      may_forget ? ", or after " + forget : ""));
+                      member->may_forget ? ", or after " + forget : ""));
     }
     if (context.is_stopped() || std::chrono::steady_clock::now() > end) {
       return import_failure(
@@ -71,7 +71,7 @@ FollowedServer::FollowedServer(FollowContext& context, migration::RedisServer se
                {.retry_for = context.options.loader.retry_for,
                 .is_strict = context.options.loader.is_strict,
                 .is_stopped = context.is_stopped,
-                .mark_key = fmt::format("follow {} {}", name_, context.options.selection.name()),
+                .resume_key = fmt::format("follow {} {}", name_, context.options.selection.name()),
                 .filter = [this](std::uint32_t db,
                                  migration::Words& words) -> std::vector<migration::KeyName> {
                   if (!context_.holders) {
@@ -95,13 +95,14 @@ FollowedServer::FollowedServer(FollowContext& context, migration::RedisServer se
                 .read = [this](std::uint32_t db,
                                const std::string& key) { return read_key(db, key); }}) {}
 
-Failure FollowedServer::unreachable(const std::string& error) const {
+Failure FollowedServer::unreachable(const migration::RedisError& error) const {
   return redis_failure("import", server_, error,
                        "run the same command again: it goes on where it stood");
 }
 
 Failure FollowedServer::incomplete() const {
-  const std::string reason = replica_->error().empty() ? side_error_ : replica_->error();
+  const std::string reason =
+      replica_->error().message.empty() ? side_error_ : replica_->error().message;
   return import_failure(
       fmt::format("import: there is no connection to the Redis at {} ({}); all that it has sent is "
                   "here, but changes that it may have written later are missing",
@@ -114,19 +115,21 @@ Failure FollowedServer::stopped() const {
                         "run the same command again: it begins the copy again");
 }
 
-std::expected<std::optional<StoredMark>, Failure> FollowedServer::last_place(bool is_fresh) {
+std::expected<std::optional<ResumeState>, Failure> FollowedServer::last_resume_state(
+    bool is_fresh) {
   if (is_fresh && replica_) {
-    return std::nullopt;  // the place is of this run
+    return std::nullopt;  // the resume point is of this run
   }
-  auto found = applier_.mark();
+  auto found = applier_.take_over();
   // A new copy would not replace the later changes of that node either.
-  for (std::string awaited; found && *found && (*found)->node != awaited; found = applier_.mark()) {
+  for (std::string awaited; found && *found && (*found)->node != awaited;
+       found = applier_.take_over()) {
     awaited = (*found)->node;
     if (auto failure = await_last_node(context_, awaited)) {
       return std::unexpected(std::move(*failure));
     }
   }
-  const auto is_emptied = found && *found && !is_fresh ? applier_.is_emptied() : false;
+  const auto is_emptied = found && *found && !is_fresh ? applier_.keys().is_emptied() : false;
   if (!found || !is_emptied) {
     return std::unexpected(
         describe(found ? is_emptied.error() : found.error(), "import", context_.session.where()));
@@ -151,11 +154,11 @@ FollowedServer::Ended FollowedServer::start(bool is_fresh) {
     return taken.error();
   }
   head_at_start_ = head->offset;
-  const auto place = last_place(is_fresh);
-  if (!place) {
-    return place.error();
+  const auto last = last_resume_state(is_fresh);
+  if (!last) {
+    return last.error();
   }
-  const ChangeMark* const mark = *place ? &(*place)->at : nullptr;
+  const ResumePoint* const resume = *last ? &(*last)->at : nullptr;
   replica_.reset();
   parser_ = {};
   changes_ = {};
@@ -165,10 +168,11 @@ FollowedServer::Ended FollowedServer::start(bool is_fresh) {
   before_.reset();
   head_.reset();
   unresponsive_since_.reset();
-  auto replica = Replica::start(
-      server_,
-      mark ? migration::StreamPosition{mark->stream, mark->offset} : migration::StreamPosition{},
-      {.retry_for = context_.options.loader.retry_for, .timeout = redis_patience});
+  auto replica =
+      Replica::start(server_,
+                     resume ? migration::StreamPosition{resume->stream, resume->offset}
+                            : migration::StreamPosition{},
+                     {.retry_for = context_.options.loader.retry_for, .timeout = redis_patience});
   if (!replica) {
     return unreachable(replica.error());
   }
@@ -176,20 +180,19 @@ FollowedServer::Ended FollowedServer::start(bool is_fresh) {
   if (auto taken = context_.lease.take(replica_->stream()); !taken) {  // the first copy begins one
     return taken.error();
   }
-  const bool goes_on = mark && !replica_->has_copy();
-  db_ = goes_on ? mark->db : 0;
-  applier_.set_backlog_end(goes_on ? head_at_start_ : 0);
-  if (goes_on) {
+  const bool resumes = resume && !replica_->has_copy();
+  db_ = resumes ? resume->db : 0;
+  if (resumes) {
     context_.tell("going on where the last run stood");
-    if ((*place)->has_unnamed_losses) {
+    if ((*last)->has_unnamed_losses) {
       left_out_.note(
           "data that an earlier run has left out, and ended before it could name; --fresh names it",
           "");
     }
-  } else if (mark) {
+  } else if (resume) {
     context_.tell(fmt::format(
         "{}; copying everything again. Keys that were deleted there meanwhile stay here",
-        mark->stream == ChangeMark::no_stream
+        resume->stream == ResumePoint::no_stream
             ? "the last run has ended at a place from which no run can go on"
             : "the server has forgotten the changes since the last run"));
   }
@@ -214,11 +217,11 @@ FollowedServer::Ended FollowedServer::await_copy() {
 
 FollowedServer::Ended FollowedServer::begin_again() {
   constexpr int most_lost_copies = 3;  // in a row; the server may end each of them
-  const std::string problem = replica_->error();
+  const migration::RedisError problem = replica_->error();
   if (++lost_copies_ == most_lost_copies) {
     return unreachable(problem);
   }
-  context_.tell(fmt::format("{}: {}; beginning the copy again", address(), problem));
+  context_.tell(fmt::format("{}: {}; beginning the copy again", address(), problem.message));
   const auto end = std::chrono::steady_clock::now() + context_.options.loader.retry_for;
   auto ended = start(true);
   while (ended && !context_.is_stopped() && std::chrono::steady_clock::now() < end) {
@@ -229,103 +232,100 @@ FollowedServer::Ended FollowedServer::begin_again() {
 }
 
 FollowedServer::Ended FollowedServer::load(bool is_late) {
-  auto ended = load_copy(is_late);
+  auto ended = load_once(is_late);
   while (ended && replica_->has_lost_copy() && !context_.is_stopped()) {
     if (auto failed = begin_again()) {
       return failed;
     }
-    ended = load_copy(is_late);
+    ended = load_once(is_late);
   }
   lost_copies_ = 0;
   return ended;
 }
 
-FollowedServer::Ended FollowedServer::forget_old_places() {
-  if (!applier_.forget_mark()) {
-    return applier_.failure();
-  }
-  Streams own{.ids = streams_at_start_};
-  own.ids.push_back(replica_->stream());
-  const auto places = forget_places(context_.session, own, context_.options.selection);
-  return places ? std::nullopt : Ended(places.error());
-}
-
-FollowedServer::Ended FollowedServer::load_copy(bool is_late) {
+FollowedServer::Ended FollowedServer::load_once(bool is_late) {
   if (replica_->has_copy()) {
-    if (!applier_.flush(true)) {  // no change of the old stream may follow the copy
-      return applier_.failure();
+    const auto copied = applier_.full_copy(replica_->stream(), [&] { return load_copy(is_late); });
+    if (!copied) {
+      return copied.error();
     }
-    applier_.forget_keys();
-    if (auto ended = forget_old_places()) {
-      return ended;
-    }
-    warn_of_absent_members(context_.session);
-    KeyLoader::Options options = context_.options.loader;
-    options.is_stopped = context_.is_stopped;
-    KeyLoader loader(context_.session, options);
-    Intake intake(context_.options.selection, loader);
-    migration::Spool& copy = replica_->copy();
-    const auto read = [&](char* to, std::size_t size) {
-      std::size_t got = 0;
-      while (got == 0 && !copy.is_finished() && copy.error().empty() && !context_.is_stopped()) {
-        got = copy.read(to, size, std::chrono::milliseconds(100));
-      }
-      return got;
-    };
-    if (context_.holders && is_late) {
-      context_.holders->refresh();
-    }
-    // Keys whose time is over are read, too: a later change may give them a new deadline.
-    const migration::RdbOptions reading{
-        .importing = [this](const auto& import) { (void)follow_slot_import(import, 0); },
-        .is_wanted = context_.options.selection.filter()};
-    const std::int64_t now_ms = unix_ms();
-    const auto loaded = migration::read_rdb(read, reading, [&](RedisPart part) {
-      if (imports_.is_open() && imports_.has(migration::slot_of(part.key))) {
-        const std::uint32_t db = part.db;
-        for (const migration::Words& words : migration::commands_of_part(std::move(part))) {
-          (void)imports_.hold(db, words);
-        }
-        return true;
-      }
-      if (context_.holders &&
-          !context_.holders->accepts_copy(name_, {part.db, part.key}, is_late)) {
-        return true;
-      }
-      context_.copied(loader.keys());
-      applier_.know(part);
-      if (part.expires_at_ms && *part.expires_at_ms <= now_ms) {
-        return true;
-      }
-      return intake.take(std::move(part));
-    });
-    if (auto failure = loader.finish()) {
-      return failure;
-    }
-    if (!loaded) {
-      const std::string lost = replica_->error();
-      return context_.is_stopped() ? stopped()
-                                   : unreachable(!copy.error().empty() ? copy.error()
-                                                 : lost.empty()        ? loaded.error()
-                                                                       : lost);
-    }
-    if (!applier_.delete_missing_keys(replica_->stream())) {
-      return applier_.failure();
-    }
-    db_ = loaded->stream_db;
-    applier_.libraries().load(loaded->libraries);
-    left_out_ = loaded->left_out;
-    left_out_.add(intake.left_out());
-    left_out_.add(loader.left_out());
-    keys_ = loader.keys() - loader.refused_keys();
-  }
-  if (!left_out_.empty()) {
-    applier_.note_unnamed_losses();
   }
   const migration::StreamPosition begin = replica_->begin();
   first_ = begin.offset;
-  applier_.begin({begin.stream, begin.offset, db_});
-  return applier_.save_mark() ? std::nullopt : applier_.failure();
+  return failure_in(applier_.start({.at = {begin.stream, begin.offset, db_},
+                                    .backlog_end = is_resumed() ? head_at_start_ : 0,
+                                    .has_losses = !left_out_.empty()}));
+}
+
+Applied FollowedServer::load_copy(bool is_late) {
+  Streams own{.ids = streams_at_start_};
+  own.ids.push_back(replica_->stream());
+  if (const auto erased = forget_places(context_.session, own, context_.options.selection);
+      !erased) {
+    return std::unexpected(erased.error());
+  }
+  warn_of_absent_members(context_.session);
+  KeyLoader::Options options = context_.options.loader;
+  options.is_stopped = context_.is_stopped;
+  KeyLoader loader(context_.session, options);
+  Intake intake(context_.options.selection, loader);
+  const std::int64_t now_ms = unix_ms();
+  const auto loaded = read_copy(is_late, [&](RedisPart part) {
+    context_.copied(loader.keys());
+    applier_.record(part);  // an expired key, too: a later change may extend its TTL
+    return (part.expires_at_ms && *part.expires_at_ms <= now_ms) || intake.take(std::move(part));
+  });
+  if (auto failure = loader.finish()) {
+    return std::unexpected(std::move(*failure));
+  }
+  if (!loaded) {
+    return std::unexpected(context_.is_stopped() ? stopped() : unreachable(loaded.error()));
+  }
+  db_ = loaded->stream_db;
+  applier_.libraries().load(loaded->libraries);
+  left_out_ = loaded->left_out;
+  left_out_.add(intake.left_out());
+  left_out_.add(loader.left_out());
+  keys_ = loader.keys() - loader.refused_keys();
+  return {};
+}
+
+migration::RedisResult<migration::RdbSummary> FollowedServer::read_copy(
+    bool is_late, const migration::TakePart& take) {
+  migration::Spool& copy = replica_->copy();
+  const auto read = [&](char* to, std::size_t size) {
+    std::size_t got = 0;
+    while (got == 0 && !copy.is_finished() && copy.error().empty() && !context_.is_stopped()) {
+      got = copy.read(to, size, std::chrono::milliseconds(100));
+    }
+    return got;
+  };
+  if (context_.holders && is_late) {
+    context_.holders->refresh();
+  }
+  const migration::RdbOptions reading{
+      .importing = [this](const auto& import) { (void)follow_slot_import(import, 0); },
+      .is_wanted = context_.options.selection.filter()};
+  auto summary = migration::read_rdb(read, reading, [&](RedisPart part) {
+    if (imports_.is_open() && imports_.has(resp::key_slot(part.key))) {
+      const std::uint32_t db = part.db;
+      for (const migration::Words& words : migration::commands_of_part(std::move(part))) {
+        (void)imports_.hold(db, words);
+      }
+      return true;
+    }
+    const bool is_foreign =
+        context_.holders && !context_.holders->accepts_copy(name_, {part.db, part.key}, is_late);
+    return is_foreign || take(std::move(part));
+  });
+  if (summary) {
+    return std::move(*summary);
+  }
+  if (!copy.error().empty()) {
+    return std::unexpected(copy.error());
+  }
+  const migration::RedisError lost = replica_->error();
+  return std::unexpected(lost.message.empty() ? summary.error() : lost);
 }
 
 FollowedServer::Ended FollowedServer::apply(std::chrono::milliseconds patience) {
@@ -339,20 +339,19 @@ FollowedServer::Ended FollowedServer::apply(std::chrono::milliseconds patience) 
     const std::uint64_t before = std::exchange(end, first_ + parser_.position() - 1);
     changes_.add(std::move(**words), before, end);
   }
-  auto [changes, ends] = changes_.take();
   applier_.set_stream(replica_->stream());  // it has a new id if the server was promoted
-  applier_.ask_deadlines(changes);
-  for (std::size_t i = 0; i < changes.size(); ++i) {
-    if (auto ended =
-            applier_.failure() ? applier_.failure() : take(std::move(changes[i]), ends[i])) {
-      return ended;
-    }
+  if (const auto done = applier_.apply(changes_, std::bind_front(&FollowedServer::intercept, this));
+      !done) {
+    return done.error();
   }
   if (!words) {
     return unreachable(words.error());
   }
-  if (!applier_.flush(got == 0) || !publish_messages()) {
-    return applier_.failure();
+  const auto sent = messages_.has_messages() ? publish_messages()
+                    : got == 0               ? applier_.drain()
+                                             : applier_.send();
+  if (!sent) {
+    return sent.error();
   }
   replica_->applied(applier_.applied());
   std::ranges::for_each(replica_->take_news(), context_.tell);
@@ -371,17 +370,17 @@ FollowedServer::Ended FollowedServer::catch_up() {
   return ended;
 }
 
-FollowedServer::Ended FollowedServer::take(migration::Words words, std::uint64_t end) {
+Applied FollowedServer::intercept(migration::Words& words, std::uint64_t end) {
   if (const auto event = migration::slot_import_event(words)) {
     if (auto ended = follow_slot_import(*event, end)) {
-      return ended;
+      return std::unexpected(std::move(*ended));
     }
   } else if (is_application_message(words)) {
     take_message(words);
   } else if (imports_.hold(applier_.db(), words)) {
     words = {"PING"};  // only the offset moves on
   }
-  return applier_.take(std::move(words), end) ? std::nullopt : applier_.failure();
+  return {};
 }
 
 // A channel is selected like a key, so imports that run side by side publish no message twice.
@@ -397,15 +396,12 @@ void FollowedServer::take_message(const migration::Words& message) {
 }
 
 // A subscriber can read the writes that came before a message, and a resumed run repeats none.
-bool FollowedServer::publish_messages() {
-  if (!messages_.has_messages()) {
-    return true;
+Applied FollowedServer::publish_messages() {
+  auto done = applier_.commit();
+  if (done) {
+    messages_.publish();
   }
-  if (!applier_.flush(true) || !applier_.save_mark()) {
-    return false;
-  }
-  messages_.publish();
-  return true;
+  return done;
 }
 
 FollowedServer::Ended FollowedServer::follow_slot_import(const migration::SlotImportEvent& event,
@@ -442,7 +438,7 @@ FollowedServer::Ended FollowedServer::take_over_slots(const std::string& import,
       if (use.is_pattern) {
         continue;
       }
-      if (!slots[migration::slot_of(key.key)]) {
+      if (!slots[resp::key_slot(key.key)]) {
         counts = false;
         if (context_.holders->give_up_if_gone(key)) {
           (void)applier_.replay(key.db, {"DEL", key.key});
@@ -463,7 +459,7 @@ FollowedServer::Ended FollowedServer::take_over_slots(const std::string& import,
         "for the wrong database; import again with --fresh",
         "");
   }
-  return applier_.flush(true) ? std::nullopt : applier_.failure();
+  return failure_in(applier_.drain());
 }
 
 FollowedServer::Ended FollowedServer::retire() {
@@ -475,11 +471,11 @@ FollowedServer::Ended FollowedServer::retire() {
   replica_.reset();
   // Its last deletions may be lost with the connection. The keys that live on come from their new
   // masters.
-  return applier_.delete_own_keys() && applier_.forget_mark() ? std::nullopt : applier_.failure();
+  return failure_in(applier_.retire());
 }
 
 FollowedServer::Ended FollowedServer::read_moved_keys(std::vector<migration::KeyName>& keys) {
-  return applier_.read_moved_keys(keys) ? std::nullopt : applier_.failure();
+  return failure_in(applier_.refetch_moved(keys));
 }
 
 void FollowedServer::move_to(migration::RedisServer server) {
@@ -491,8 +487,8 @@ void FollowedServer::move_to(migration::RedisServer server) {
 
 FollowedServer::Ended FollowedServer::save() {
   applier_.set_stream(replica_->stream());
-  if (!applier_.read_doubtful_keys()) {
-    return applier_.failure();
+  if (const auto done = applier_.refetch_expired(); !done) {
+    return done.error();
   }
   if (const auto redis = ask(side_, question_patience)) {
     auto missing = sample_.missing(**redis, context_.options.selection, context_.session.client());
@@ -503,7 +499,7 @@ FollowedServer::Ended FollowedServer::save() {
       migration::note_lost_master(**redis, left_out_);
     }
   }
-  return applier_.flush(true) && applier_.save_last_mark() ? std::nullopt : applier_.failure();
+  return failure_in(applier_.finish());
 }
 
 FollowedServer::Asked FollowedServer::ask(std::unique_ptr<migration::RedisConnection>& redis,
@@ -519,8 +515,7 @@ FollowedServer::Asked FollowedServer::ask(std::unique_ptr<migration::RedisConnec
   return redis.get();
 }
 
-std::expected<std::optional<ValueOfSource>, Failure> FollowedServer::read_key(
-    std::uint32_t db, const std::string& key) {
+SourceRead FollowedServer::read_key(std::uint32_t db, const std::string& key) {
   const auto end = std::chrono::steady_clock::now() + context_.options.loader.retry_for;
   while (true) {
     const auto redis = ask(reader_, redis_patience);
@@ -529,7 +524,7 @@ std::expected<std::optional<ValueOfSource>, Failure> FollowedServer::read_key(
       return std::nullopt;
     }
     if (value) {
-      ValueOfSource found{.offset = (*value)->offset};
+      SourceValue found{.offset = (*value)->offset};
       if ((*value)->dump) {
         const std::int64_t left_ms = (*value)->left_ms;
         found.restore = {std::to_string(left_ms < 0 ? 0 : unix_ms() + left_ms),
@@ -538,11 +533,12 @@ std::expected<std::optional<ValueOfSource>, Failure> FollowedServer::read_key(
       return found;
     }
     const bool may_pass = !redis || (*redis)->is_broken();
-    if (!may_pass || migration::is_about_access(value.error()) || context_.is_stopped() ||
+    if (!may_pass || value.error().is_about_access() || context_.is_stopped() ||
         std::chrono::steady_clock::now() > end) {
+      const std::string need =
+          fmt::format("a change needs the value that \"{}\" has there, but ", escaped_key(key));
       return std::unexpected(
-          unreachable(fmt::format("a change needs the value that \"{}\" has there, but {}",
-                                  escaped_key(key), value.error())));
+          SourceReadError{unreachable(value.error().after(need)), value.error().is_denied()});
     }
     std::this_thread::sleep_for(std::chrono::milliseconds(100));
   }
@@ -558,8 +554,10 @@ bool FollowedServer::look() {
   if (is_connected()) {
     (void)context_.lease.take(replica_->stream());  // it has a new id if the server was promoted
   }
-  if (!head && std::exchange(side_error_, head.error()) != head.error() && is_connected()) {
-    context_.tell(fmt::format("{} does not say how far it is: {}", address(), head.error()));
+  if (!head && std::exchange(side_error_, head.error().message) != head.error().message &&
+      is_connected()) {
+    context_.tell(
+        fmt::format("{} does not say how far it is: {}", address(), head.error().message));
   }
   if (head) {
     unresponsive_since_.reset();

@@ -10,16 +10,17 @@
 #include <string>
 #include <vector>
 
-#include "client/kvctl/redis/replication/command_parser.h"
-#include "client/kvctl/redis/replication/key_holders.h"
-#include "client/kvctl/redis/replication/replica.h"
-#include "client/kvctl/redis/replication/slot_imports.h"
-#include "client/kvctl/redis/replication/whole_transactions.h"
 #include "client/kvctl/follow/change_applier.h"
 #include "client/kvctl/follow/follow_notes.h"
 #include "client/kvctl/follow/key_sample.h"
 #include "client/kvctl/follow/message_relay.h"
 #include "client/kvctl/load/import_options.h"
+#include "client/kvctl/redis/replication/command_parser.h"
+#include "client/kvctl/redis/replication/key_holders.h"
+#include "client/kvctl/redis/replication/rdb_reader.h"
+#include "client/kvctl/redis/replication/replica.h"
+#include "client/kvctl/redis/replication/slot_imports.h"
+#include "client/kvctl/redis/replication/whole_transactions.h"
 
 namespace starling::cli {
 
@@ -55,14 +56,14 @@ class FollowedServer {
   Ended catch_up();
   // A replica of the server was promoted: goes on with the stream there.
   void move_to(migration::RedisServer server);
-  // Waits until the node has all changes that were read.
-  void settle() { (void)applier_.flush(true); }
+  // Waits until the node has all changes that were read. The next `apply` returns a failure.
+  void settle() { (void)applier_.drain(); }
   // Replaces the keys by the values that the server has now. Leaves those that are elsewhere.
   Ended read_moved_keys(std::vector<migration::KeyName>& keys);
   // The server has given all its slots away. Applies the changes that have come, and closes the
   // connection. Only the counts may be asked afterwards.
   Ended retire();
-  // Stores the place, so that the next run goes on there.
+  // Stores the resume point, so that the next run goes on there.
   Ended save();
   // Some keys that the server has, and the node has not.
   [[nodiscard]] const migration::LeftOut& missing() const { return missing_; }
@@ -101,17 +102,18 @@ class FollowedServer {
   [[nodiscard]] migration::LeftOut left_out() const;
 
  private:
-  [[nodiscard]] Failure unreachable(const std::string& error) const;
+  [[nodiscard]] Failure unreachable(const migration::RedisError& error) const;
   [[nodiscard]] Failure stopped() const;
-  // The place at which the last run stood; nullopt if this run has to begin with a copy.
-  std::expected<std::optional<StoredMark>, Failure> last_place(bool is_fresh);
-  // Before a copy: no later run may go on at a place in a stream of this server.
-  Ended forget_old_places();
-  // Loads the copy once.
-  Ended load_copy(bool is_late);
-  Ended take(migration::Words words, std::uint64_t end);
+  // The state of the last run; nullopt if this run has to begin with a copy.
+  std::expected<std::optional<ResumeState>, Failure> last_resume_state(bool is_fresh);
+  Ended load_once(bool is_late);
+  Applied load_copy(bool is_late);
+  // Passes the parts of the keys that this server holds to `take`.
+  migration::RedisResult<migration::RdbSummary> read_copy(bool is_late,
+                                                          const migration::TakePart& take);
+  Applied intercept(migration::Words& words, std::uint64_t end);
   void take_message(const migration::Words& message);
-  bool publish_messages();
+  Applied publish_messages();
   // A server pauses its writers while FAILOVER or SHUTDOWN waits for its replicas.
   void watch_pauses(migration::RedisConnection& redis);
   // `end`: the offset of the last byte of the event.
@@ -119,9 +121,8 @@ class FollowedServer {
   Ended take_over_slots(const std::string& import, std::uint64_t end);
   // The connection was lost during the copy: asks for another one.
   Ended begin_again();
-  std::expected<std::optional<ValueOfSource>, Failure> read_key(std::uint32_t db,
-                                                                const std::string& key);
-  using Asked = std::expected<migration::RedisConnection*, std::string>;
+  SourceRead read_key(std::uint32_t db, const std::string& key);
+  using Asked = migration::RedisResult<migration::RedisConnection*>;
   // Opens the connection again if it is broken. The error is a sentence about the server.
   Asked ask(std::unique_ptr<migration::RedisConnection>& redis,
             std::chrono::milliseconds patience) const;

@@ -8,9 +8,9 @@
 
 #include <starling/client.h>
 
+#include "client/kvctl/load/import_options.h"
 #include "client/kvctl/redis/redis_connection.h"
 #include "client/kvctl/redis/redis_part.h"
-#include "client/kvctl/load/import_options.h"
 
 namespace starling::cli {
 

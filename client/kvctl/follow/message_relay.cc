@@ -27,7 +27,7 @@ void MessageRelay::publish() {
   }
   for (const migration::Words& message : messages) {
     if (const auto reply = node_->read(); !reply || reply->is_error()) {
-      leave_out(message, reply ? reply->text : reply.error());
+      leave_out(message, reply ? reply->text : reply.error().message);
     }
   }
 }

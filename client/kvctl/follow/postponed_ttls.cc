@@ -6,9 +6,9 @@
 
 #include <starling/redis_reply.h>
 
-#include "client/kvctl/redis/replication/ttl_arguments.h"
 #include "client/kvctl/follow/redis_batches.h"
 #include "client/kvctl/load/import_options.h"
+#include "client/kvctl/redis/replication/ttl_arguments.h"
 
 namespace starling::cli {
 namespace {
@@ -78,7 +78,7 @@ Result<std::uint64_t> restore_deadlines(Client& client, const PostponedKeys& key
 
 }  // namespace
 
-void PostponedDeadlines::postpone(std::uint8_t db, migration::RedisPart& part) {
+void PostponedTtls::postpone(std::uint8_t db, migration::RedisPart& part) {
   if (part.expires_at_ms && needs_postponement(*part.expires_at_ms, false)) {
     *part.expires_at_ms += postponement_ms;
     keys_.try_emplace({db, part.key});
@@ -91,7 +91,7 @@ void PostponedDeadlines::postpone(std::uint8_t db, migration::RedisPart& part) {
   }
 }
 
-void PostponedDeadlines::postpone(std::uint8_t db, migration::Words& words) {
+void PostponedTtls::postpone(std::uint8_t db, migration::Words& words) {
   if (words.size() == 2 && (words.front() == "DEL" || words.front() == "UNLINK")) {
     keys_.erase({db, words[1]});  // most keys of the file have expired at the source
   }
@@ -112,14 +112,14 @@ void PostponedDeadlines::postpone(std::uint8_t db, migration::Words& words) {
   }
 }
 
-void PostponedDeadlines::copy(std::uint8_t db, const std::string& key, std::uint8_t to_db,
-                              const std::string& to_key) {
+void PostponedTtls::copy(std::uint8_t db, const std::string& key, std::uint8_t to_db,
+                         const std::string& to_key) {
   if (const auto found = keys_.find({db, key}); found != keys_.end()) {
     keys_[{to_db, to_key}] = found->second;
   }
 }
 
-Result<std::uint64_t> PostponedDeadlines::restore(Client& client) {
+Result<std::uint64_t> PostponedTtls::restore(Client& client) {
   std::uint64_t expired = 0;
   while (!keys_.empty()) {
     constexpr std::size_t most_keys = 1000;

@@ -18,7 +18,7 @@ namespace starling::cli {
 // near deadline reaches the node with some centuries added, and `restore` takes these off again.
 // The node meanwhile keeps, moves and clears the deadlines as the source did.
 // Databases have the numbers of the node.
-class PostponedDeadlines {
+class PostponedTtls {
  public:
   void postpone(std::uint8_t db, migration::RedisPart& part);
   void postpone(std::uint8_t db, migration::Words& words);

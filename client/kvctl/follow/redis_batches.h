@@ -11,6 +11,7 @@
 #include <starling/client.h>
 #include <starling/redis_reply.h>
 
+#include "client/kvctl/redis/replication/change.h"
 #include "client/kvctl/redis/words.h"
 
 namespace starling::cli {
@@ -19,6 +20,12 @@ namespace starling::cli {
 [[nodiscard]] inline Command redis_words(CommandCode code, std::uint8_t db,
                                          migration::Words words) {
   return {.code = code, .db = db, .key = {}, .args = std::move(words)};
+}
+
+[[nodiscard]] inline const std::string& first_key_of(const Command& command) {
+  const auto keys = command.code == CommandCode::redis ? migration::keys_of_change(command.args)
+                                                       : std::vector<std::size_t>();
+  return keys.empty() ? command.key : command.args[keys.front()];
 }
 
 // Runs the commands in batches of a size that every node takes.

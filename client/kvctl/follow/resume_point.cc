@@ -9,7 +9,7 @@
 
 namespace starling::cli {
 
-std::string StoredMark::text() const {
+std::string ResumeState::text() const {
   std::string text = fmt::format("{} {} {} {},@{}{}", at.stream, at.offset, at.db,
                                  fmt::join(filled, ","), first_deadline, has_doubts ? ",?" : "");
   text += has_unnamed_losses ? ",!" : "";
@@ -21,8 +21,8 @@ std::string StoredMark::text() const {
   return text;
 }
 
-std::optional<StoredMark> StoredMark::parse(const std::string& text) {
-  StoredMark mark;
+std::optional<ResumeState> ResumeState::parse(const std::string& text) {
+  ResumeState mark;
   std::istringstream words(text);
   if (!(words >> mark.at.stream >> mark.at.offset >> mark.at.db)) {
     return std::nullopt;

@@ -1,4 +1,4 @@
-// The note with which a node remembers how far an import has followed a server.
+// The record with which a node remembers how far an import has followed a server.
 #pragma once
 
 #include <cstdint>
@@ -10,22 +10,22 @@
 
 namespace starling::cli {
 
-// Where the changes stand that a node has. The node keeps it in the same entry as the changes, so
-// each of them takes effect once, whatever is killed meanwhile.
-struct ChangeMark {
+// The replication offset up to which a node has the changes. The node keeps it in the same entry as
+// the changes, so each of them takes effect once, whatever is killed meanwhile.
+struct ResumePoint {
   static constexpr std::string_view no_stream = "none";  // no server goes on with it
   std::string stream;                                    // the replication id of the server
   std::uint64_t offset = 0;                              // of the next change
   std::uint32_t db = 0;                                  // selected there
 
-  friend bool operator==(const ChangeMark&, const ChangeMark&) = default;
+  friend bool operator==(const ResumePoint&, const ResumePoint&) = default;
 };
 
-// A mark with all that the next run has to know. Example of its text, in which ? stands for
+// A resume point with all that the next run has to know. Example of its text, in which ? stands for
 // `has_doubts`, ! for `has_unnamed_losses`, = for `node` and # for `run`:
 //   8c2f…e1 5120 0 0,3,@1790000000000,?,!,=a,#5f0c…7b 7712094 5377
-struct StoredMark {
-  ChangeMark at;
+struct ResumeState {
+  ResumePoint at;
   std::set<std::uint8_t> filled{};  // the databases into which the import has written keys
   std::int64_t first_deadline = 1;  // the earliest that it has written, in Unix ms; 1: unknown
   bool has_doubts = false;          // a change may have made an expired key anew
@@ -39,10 +39,10 @@ struct StoredMark {
     return !run.empty() && run != own;
   }
   [[nodiscard]] std::string text() const;
-  // nullopt: the text is no mark.
-  [[nodiscard]] static std::optional<StoredMark> parse(const std::string& text);
+  // nullopt: the text is malformed.
+  [[nodiscard]] static std::optional<ResumeState> parse(const std::string& text);
 
-  friend bool operator==(const StoredMark&, const StoredMark&) = default;
+  friend bool operator==(const ResumeState&, const ResumeState&) = default;
 };
 
 }  // namespace starling::cli

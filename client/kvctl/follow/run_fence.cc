@@ -2,9 +2,9 @@
 
 #include <chrono>
 
-#include "client/kvctl/os/random_id.h"
 #include "client/kvctl/follow/follow_notes.h"
 #include "client/kvctl/follow/redis_batches.h"
+#include "client/kvctl/os/random_id.h"
 
 namespace starling::cli {
 namespace {

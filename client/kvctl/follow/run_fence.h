@@ -1,7 +1,8 @@
 // Keeps the late requests of an earlier run of `import --follow` from taking effect.
 //
 // A killed run may have left a request in a socket, and a suspended run may wake up. Its changes
-// would count twice once a later run has read the mark. So the later run first sets a fence:
+// would count twice once a later run has read the resume point. So the later run first sets a
+// fence:
 //
 //   follow fence 5f0c9a1e33d2847b  ->  ""      for the run with this id
 //

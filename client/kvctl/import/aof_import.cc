@@ -11,20 +11,19 @@
 
 #include "client/kvctl/base/output.h"
 #include "client/kvctl/base/terminal.h"
+#include "client/kvctl/follow/change_applier.h"
+#include "client/kvctl/follow/follow_notes.h"
+#include "client/kvctl/import/aof_manifest.h"
+#include "client/kvctl/load/import_options.h"
+#include "client/kvctl/load/key_loader.h"
 #include "client/kvctl/redis/replication/command_parser.h"
 #include "client/kvctl/redis/replication/rdb_reader.h"
 #include "client/kvctl/redis/replication/whole_transactions.h"
-#include "client/kvctl/import/aof_manifest.h"
-#include "client/kvctl/follow/change_applier.h"
-#include "client/kvctl/follow/follow_notes.h"
-#include "client/kvctl/load/import_options.h"
-#include "client/kvctl/load/key_loader.h"
 
 namespace starling::cli {
 namespace {
 
 namespace fs = std::filesystem;
-using migration::ByteSource;
 using migration::RedisPart;
 
 // The deadlines of an append-only file are among its commands.
@@ -69,7 +68,7 @@ class AofImport {
            .is_wanted = options_.selection.filter()},
           [&](RedisPart part) {
             progress.show(source.position(), loader_.keys());
-            applier_.know(part);
+            applier_.record(part);
             return intake_.take(std::move(part));
           });
       if (auto failure = loader_.finish()) {
@@ -83,15 +82,15 @@ class AofImport {
       parser.feed(dump->unread);
     }
     const auto damage = load_commands(source, parser, progress, is_last);
-    if (applier_.failure() || !applier_.flush(true)) {
-      return applier_.failure();
+    if (const auto done = applier_.drain(); !done) {
+      return done.error();
     }
     return damage ? std::optional(wrong(*damage)) : std::nullopt;
   }
 
-  // Call it behind the last file, or with the failure that has ended the import.
+  // Restores the TTLs even after a failure, and prints the result.
   int finish(const Globals& globals, const std::optional<Failure>& failure) {
-    const auto expired = applier_.restore_deadlines();
+    const auto expired = applier_.restore_ttls();
     if (failure || !expired) {
       return fail(globals, failure ? *failure : expired.error());
     }
@@ -105,10 +104,11 @@ class AofImport {
     if (!globals.json) {
       fmt::print(stderr, "repeated {} changes\n", applier_.changes());
     }
-    return report(globals, options_,
-                  {.done = options_.loader.is_dry ? "would import" : "imported",
-                   .keys = applier_.count_own_keys().value_or(named - std::min(named, *expired)),
-                   .left_out = left_out_});
+    return report(
+        globals, options_,
+        {.done = options_.loader.is_dry ? "would import" : "imported",
+         .keys = applier_.keys().count_imported().value_or(named - std::min(named, *expired)),
+         .left_out = left_out_});
   }
 
  private:
@@ -146,17 +146,11 @@ class AofImport {
     return std::nullopt;
   }
 
-  bool take(migration::Words words, migration::WholeTransactions& changes) {
+  Applied take(migration::Words words, migration::WholeTransactions& changes) {
     pace_.wait(loader_.keys() + applier_.changes());
     changes.add(std::move(words), changes_, changes_ + 1);
     ++changes_;
-    auto whole = changes.take();
-    for (std::size_t i = 0; i < whole.words.size(); ++i) {
-      if (!applier_.take(std::move(whole.words[i]), whole.ends[i])) {
-        return false;
-      }
-    }
-    return true;
+    return applier_.apply(changes);
   }
 
   const ImportOptions& options_;

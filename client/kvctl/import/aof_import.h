@@ -14,7 +14,7 @@ namespace starling::cli {
 
 // Both return the exit code. A key replaces what the node has under its name.
 int import_append_only_file(Session& session, const Invocation& call, const std::string& path,
-                            migration::ByteSource source);
+                            ByteSource source);
 int import_append_only_folder(Session& session, const Invocation& call, const std::string& path);
 
 }  // namespace starling::cli

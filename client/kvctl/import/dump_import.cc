@@ -6,14 +6,15 @@
 
 #include "client/kvctl/base/output.h"
 #include "client/kvctl/base/terminal.h"
-#include "client/kvctl/redis/replication/rdb_reader.h"
-#include "client/kvctl/import/aof_import.h"
 #include "client/kvctl/follow/follow_notes.h"
+#include "client/kvctl/import/aof_import.h"
 #include "client/kvctl/load/function_libraries.h"
 #include "client/kvctl/load/import_journal.h"
 #include "client/kvctl/load/import_messages.h"
 #include "client/kvctl/load/import_options.h"
 #include "client/kvctl/load/key_loader.h"
+#include "client/kvctl/redis/replication/rdb_reader.h"
+#include "wire/text/hex.h"
 
 namespace starling::cli {
 namespace {
@@ -21,7 +22,7 @@ namespace {
 using migration::LeftOut;
 using migration::RedisPart;
 
-std::expected<migration::RdbSummary, std::string> read_dump(migration::ByteSource& source,
+std::expected<migration::RdbSummary, std::string> read_dump(ByteSource& source,
                                                             const Selection& selection,
                                                             const migration::TakePart& take) {
   auto summary =
@@ -31,15 +32,88 @@ std::expected<migration::RdbSummary, std::string> read_dump(migration::ByteSourc
 }
 
 // `redis-cli --rdb -` leaves the 40 characters behind the dump that end a diskless transfer.
-bool is_end_of_transfer(std::string_view tail) {
-  return tail.size() == 40 && tail.find_first_not_of("0123456789abcdef") == std::string_view::npos;
+bool is_end_of_transfer(std::string_view tail) { return tail.size() == 40 && is_lower_hex(tail); }
+
+struct DumpJournal {
+  ImportJournal& journal;
+  std::string dump;
+  std::uint64_t loaded_keys = 0;  // by an earlier run
+};
+
+std::expected<migration::RdbSummary, std::string> load_keys(ByteSource& source,
+                                                            const ImportOptions& options,
+                                                            const DumpJournal& at,
+                                                            KeyLoader& loader, Intake& intake) {
+  Progress progress(source.size());
+  std::uint64_t keys = 0;  // expired ones count, too, so that a later run counts the same
+  std::uint64_t expired = 0;
+  const std::int64_t now_ms = unix_ms();
+  auto loaded = read_dump(source, options.selection, [&](RedisPart part) {
+    progress.show(source.position(), loader.keys());
+    constexpr std::uint64_t keys_a_note = 10'000;
+    if (part.first && keys++ % keys_a_note == 0) {
+      loader.when_loaded([at, &loader, keys] {
+        at.journal.note_refused(loader.refused_keys());
+        at.journal.note({.server = at.dump, .db = 0, .cursor = std::to_string(keys - 1)});
+      });
+    }
+    if (part.expires_at_ms && *part.expires_at_ms <= now_ms && !options.loader.ignore_ttl) {
+      expired += part.first ? 1 : 0;
+      return true;
+    }
+    return keys <= at.loaded_keys || intake.take(std::move(part));
+  });
+  progress.clear();
+  if (loaded && expired > 0) {
+    loaded->left_out.note(expired_key, "", expired);
+  }
+  return loaded;
+}
+
+std::expected<Summary, Failure> load_dump(Session& session, const Invocation& call,
+                                          const ImportOptions& options, ByteSource& source,
+                                          const migration::RdbSummary& checked) {
+  const std::string name = fmt::format("dump-{}-{:x}", checked.bytes, checked.checksum);
+  ImportJournal journal(call.option("--journal"), journal_setting(session, call, options) + name);
+  if (!journal.good()) {
+    return std::unexpected(journal_failure(call));
+  }
+  const std::uint64_t done = std::stoull("0" + journal.begin(name).cursor);
+  if (done > 0) {
+    tell_of_journal();
+  }
+  KeyLoader loader(session, options.loader);
+  Intake intake(options.selection, loader);
+  const auto loaded = load_keys(source, options, {journal, name, done}, loader, intake);
+  const auto failure = loader.finish();
+  if (failure) {
+    return std::unexpected(*failure);
+  }
+  if (!loaded) {
+    return std::unexpected(
+        import_failure(fmt::format("import: {}: {}", call.args.front(), loaded.error()),
+                       "the file has changed while it was read; run again"));
+  }
+  journal.end();
+  FunctionLibraries libraries(session, options.selection, options.loader.is_dry);
+  libraries.load(loaded->libraries);
+  LeftOut left_out = loaded->left_out;
+  left_out.add(libraries.left_out());
+  left_out.add(intake.left_out());
+  left_out.add(loader.left_out());
+  if (journal.refused_earlier() > 0) {
+    left_out.note(refused_earlier, "", journal.refused_earlier());
+  }
+  return Summary{.done = options.loader.is_dry ? "would import" : "imported",
+                 .keys = loader.keys() - loader.refused_keys(),
+                 .left_out = std::move(left_out)};
 }
 
 }  // namespace
 
 // Reads the file twice: first to verify the checksum, which is at the end, and then to load it.
 int import_dump_of_redis(Session& session, const Invocation& call, const std::string& path,
-                         migration::ByteSource source) {
+                         ByteSource source) {
   const Globals& globals = session.globals();
   const auto options = import_options(call);
   if (!options) {
@@ -72,62 +146,8 @@ int import_dump_of_redis(Session& session, const Invocation& call, const std::st
   if (const auto failure = prepare_to_replace(session, *options, {checked->stream})) {
     return fail(globals, *failure);
   }
-  const std::string name = fmt::format("dump-{}-{:x}", checked->bytes, checked->checksum);
-  ImportJournal journal(call.option("--journal"), journal_setting(session, call, *options) + name);
-  if (!journal.good()) {
-    return fail(globals, journal_failure(call));
-  }
-  const std::uint64_t done = std::stoull("0" + journal.begin(name).cursor);
-  if (done > 0) {
-    tell_of_journal();
-  }
-  KeyLoader loader(session, options->loader);
-  Intake intake(options->selection, loader);
-  Progress progress(source.size());
-  std::uint64_t keys = 0;  // expired ones count, too, so that a later run counts the same
-  std::uint64_t expired = 0;
-  const std::int64_t now_ms = unix_ms();
-  const auto loaded = read_dump(source, options->selection, [&](RedisPart part) {
-    progress.show(source.position(), loader.keys());
-    constexpr std::uint64_t keys_a_note = 10'000;
-    if (part.first && keys++ % keys_a_note == 0) {
-      loader.when_loaded([&journal, &loader, &name, keys] {
-        journal.note_refused(loader.refused_keys());
-        journal.note({.server = name, .db = 0, .cursor = std::to_string(keys - 1)});
-      });
-    }
-    if (part.expires_at_ms && *part.expires_at_ms <= now_ms && !options->loader.ignore_ttl) {
-      expired += part.first ? 1 : 0;
-      return true;
-    }
-    return keys <= done || intake.take(std::move(part));
-  });
-  const auto failure = loader.finish();
-  progress.clear();
-  if (failure) {
-    return fail(globals, *failure);
-  }
-  if (!loaded) {
-    return fail(globals, import_failure(fmt::format("import: {}: {}", path, loaded.error()),
-                                        "the file has changed while it was read; run again"));
-  }
-  journal.end();
-  FunctionLibraries libraries(session, options->selection, options->loader.is_dry);
-  libraries.load(loaded->libraries);
-  LeftOut left_out = loaded->left_out;
-  left_out.add(libraries.left_out());
-  left_out.add(intake.left_out());
-  left_out.add(loader.left_out());
-  if (journal.refused_earlier() > 0) {
-    left_out.note(refused_earlier, "", journal.refused_earlier());
-  }
-  if (expired > 0) {
-    left_out.note(expired_key, "", expired);
-  }
-  return report(globals, *options,
-                {.done = options->loader.is_dry ? "would import" : "imported",
-                 .keys = loader.keys() - loader.refused_keys(),
-                 .left_out = std::move(left_out)});
+  const auto summary = load_dump(session, call, *options, source, *checked);
+  return summary ? report(globals, *options, *summary) : fail(globals, summary.error());
 }
 
 }  // namespace starling::cli

@@ -10,6 +10,6 @@ namespace starling::cli {
 
 // Returns the exit code. `source` is at its beginning.
 int import_dump_of_redis(Session& session, const Invocation& call, const std::string& path,
-                         migration::ByteSource source);
+                         ByteSource source);
 
 }  // namespace starling::cli

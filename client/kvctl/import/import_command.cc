@@ -1,4 +1,5 @@
-// import and export: data into and out of a cluster.
+#include "client/kvctl/import/import_command.h"
+
 #include <algorithm>
 #include <array>
 #include <cerrno>
@@ -16,41 +17,28 @@
 #include "client/kvctl/base/json.h"
 #include "client/kvctl/base/output.h"
 #include "client/kvctl/base/terminal.h"
-#include "client/kvctl/os/byte_source.h"
 #include "client/kvctl/import/aof_import.h"
 #include "client/kvctl/import/aof_manifest.h"
 #include "client/kvctl/import/dump_import.h"
-#include "client/kvctl/export/export_file.h"
-#include "client/kvctl/export/export_pages.h"
-#include "client/kvctl/export/export_redis.h"
-#include "client/kvctl/load/import_journal.h"
-#include "client/kvctl/load/import_messages.h"
-#include "client/kvctl/load/import_options.h"
 #include "client/kvctl/import/server_import.h"
 #include "client/kvctl/import/text/json_records.h"
 #include "client/kvctl/import/text/line_import.h"
 #include "client/kvctl/import/text/record_shape.h"
 #include "client/kvctl/import/text/table_records.h"
+#include "client/kvctl/load/import_journal.h"
+#include "client/kvctl/load/import_messages.h"
+#include "client/kvctl/load/import_options.h"
+#include "client/kvctl/os/byte_source.h"
 
 namespace starling::cli {
 namespace {
-
-Failure file_failure(std::string_view command, std::string_view what, const std::string& path,
-                     const std::string& problem = std::strerror(errno)) {
-  return {.exit = exit_failed,
-          .code = "file",
-          .what = fmt::format("{}: cannot {} {}: {}", command, what, path, problem),
-          .where = {},
-          .cause = {},
-          .advice = {}};
-}
 
 bool is_dump_of_redis(std::string_view first_bytes) {
   return first_bytes.starts_with("REDIS0") || first_bytes.starts_with("VALKEY");
 }
 
 // The lines of an export.
-NextRecord exported_lines(migration::ByteSource& source, std::uint8_t db) {
+NextRecord exported_lines(ByteSource& source, std::uint8_t db) {
   return [&source, db, number = std::uint64_t{0}](Record& record) mutable {
     while (const auto line = source.line()) {
       ++number;
@@ -59,7 +47,7 @@ NextRecord exported_lines(migration::ByteSource& source, std::uint8_t db) {
       }
       record.line = number;
       record.text = *line;
-      record.content = line->size() > migration::longest_line
+      record.content = line->size() > longest_line
                            ? std::unexpected(std::string("the line is longer than 64 MiB"))
                            : parse_ndjson(*line, db);
       return true;
@@ -74,20 +62,20 @@ enum class TextForm : std::uint8_t { exported, json, table };
 constexpr std::size_t first_bytes_of_text = 512u << 10;
 
 // True if another JSON value follows the first one, which may be as long as a line.
-bool has_several_records(migration::ByteSource& source) {
+bool has_several_records(ByteSource& source) {
   for (std::size_t size = first_bytes_of_text;; size *= 2) {
     const std::string_view text = source.peek(size);
     if (has_several_values(text)) {
       return true;
     }
-    if (text.size() < size || size >= migration::longest_line) {
+    if (text.size() < size || size >= longest_line) {
       return false;
     }
   }
 }
 
 // An export is told by the names in its first line. A single object may have one of them by chance.
-TextForm form_of(migration::ByteSource& source) {
+TextForm form_of(ByteSource& source) {
   std::string_view text = source.peek(first_bytes_of_text);
   text.remove_prefix(std::min(text.find_first_not_of(" \t\r\n"), text.size()));
   if (text.starts_with('[')) {
@@ -105,15 +93,15 @@ TextForm form_of(migration::ByteSource& source) {
 }
 
 // True for an export that a tool has indented, or turned into an array.
-bool is_reformatted_export(migration::ByteSource& source) {
+bool is_reformatted_export(ByteSource& source) {
   const auto names = first_record(source.peek(first_bytes_of_text)).names;
   const auto has = [&](const char* name) { return std::ranges::find(names, name) != names.end(); };
   return has("key") && has("type") && (has("db") || has("value"));
 }
 
 // Tables and JSON of any shape. Without --key only an object whose names are the keys will do.
-int import_foreign_text(Session& session, const Invocation& call, migration::ByteSource& source,
-                        TextForm form, LineImportOptions options) {
+int import_foreign_text(Session& session, const Invocation& call, ByteSource& source, TextForm form,
+                        LineImportOptions options) {
   const Globals& globals = session.globals();
   if (!options.common.selection.wants(globals.db)) {
     return fail(
@@ -222,7 +210,7 @@ constexpr auto unsupported_formats = std::to_array<UnsupportedFormat>({
 });
 
 // Content that is no text of records, although it is no dump and no append-only file either.
-std::optional<Failure> problem_of_text(const std::string& path, migration::ByteSource& source) {
+std::optional<Failure> problem_of_text(const std::string& path, ByteSource& source) {
   const std::string_view first = source.peek(512);
   for (const auto& [offset, magic, name, advice] : unsupported_formats) {
     if (first.size() > offset && first.substr(offset).starts_with(magic)) {
@@ -258,22 +246,6 @@ Failure directory_failure(const std::string& path) {
                                       : fmt::format("{}", fmt::join(files, ", or ")));
 }
 
-// A sentence if an option would do nothing.
-std::string problem_of_export(const Invocation& call) {
-  if (!call.has("--to-redis")) {
-    const bool names_files =
-        call.has("--redis-ca") || call.has("--redis-cert") || call.has("--redis-key");
-    return names_files ? "--redis-ca, --redis-cert and --redis-key belong to --to-redis"
-           : call.has("--redis-skip-hostname-check")
-               ? "--redis-skip-hostname-check belongs to --to-redis"
-               : "";
-  }
-  if (!call.args.empty()) {
-    return "wants either a file or --to-redis URL";
-  }
-  return call.has("--db") ? "--db does not go with --to-redis, which copies all databases" : "";
-}
-
 }  // namespace
 
 int run_import(Session& session, const Invocation& call) {
@@ -295,7 +267,7 @@ int run_import(Session& session, const Invocation& call) {
   if (std::filesystem::is_directory(path, ignored)) {
     return fail(globals, directory_failure(path));
   }
-  auto source = migration::ByteSource::open(path);
+  auto source = ByteSource::open(path);
   if (!source) {
     return fail(globals, file_failure("import", "read", path, source.error()));
   }
@@ -341,70 +313,6 @@ int run_import(Session& session, const Invocation& call) {
                                std::move(*options));
   }
   return import_records(session, std::move(*options), exported_lines(*source, globals.db), *source);
-}
-
-int run_export(Session& session, const Invocation& call) {
-  const Globals& globals = session.globals();
-  const std::string problem = problem_of_export(call);
-  if (!problem.empty()) {
-    return fail(globals, usage_failure("export: " + problem, "kvctl help export"));
-  }
-  if (call.has("--to-redis")) {
-    return export_to_redis(session, call);
-  }
-  const std::string path = call.args.empty() ? "-" : call.args.front();
-  const bool to_file = path != "-";
-  const auto cannot_write = [&] {
-    const bool reader_left = errno == EPIPE && !to_file;
-    return reader_left
-               ? exit_ok
-               : fail(globals, file_failure("export", "write", to_file ? path : "standard output"));
-  };
-  ExportFile file;
-  if (!file.open(path)) {
-    return cannot_write();
-  }
-  Progress progress(0);
-  std::uint64_t bytes = 0;
-  std::uint64_t lines = 0;
-  ExportPages pages(session);
-  do {
-    const bool is_first = !pages.has_more();
-    auto page = pages.next();
-    if (!page) {
-      progress.clear();
-      return fail(globals, session, "export", page.error());
-    }
-    if (is_first) {
-      file.begin();
-    }
-    if (call.has("--db")) {
-      const std::string begin = fmt::format(R"({{"db":{},)", globals.db);
-      std::erase_if(*page, [&](const std::string& line) { return !line.starts_with(begin); });
-    }
-    for (std::string& line : *page) {
-      if (!line.ends_with('\n')) {
-        line += '\n';
-      }
-      if (!file.write(line)) {
-        progress.clear();
-        return cannot_write();
-      }
-      bytes += line.size();
-      ++lines;
-    }
-    if (to_file || !stdout_is_terminal()) {
-      progress.show(bytes, lines);
-    }
-  } while (pages.has_more());
-  progress.clear();
-  if (!file.finish()) {
-    return cannot_write();
-  }
-  if (to_file && stderr_is_terminal()) {
-    fmt::print(stderr, "exported {} lines, {}\n", lines, human_bytes(bytes));
-  }
-  return exit_ok;
 }
 
 }  // namespace starling::cli

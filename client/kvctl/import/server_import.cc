@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <cstdlib>
 #include <functional>
 #include <optional>
 #include <thread>
@@ -14,16 +13,17 @@
 #include "client/kvctl/base/output.h"
 #include "client/kvctl/base/status_view.h"
 #include "client/kvctl/base/terminal.h"
-#include "client/kvctl/redis/live_source.h"
-#include "client/kvctl/redis/replication/replica.h"
 #include "client/kvctl/follow/follow.h"
 #include "client/kvctl/follow/follow_notes.h"
+#include "client/kvctl/import/source_settings.h"
 #include "client/kvctl/load/function_libraries.h"
 #include "client/kvctl/load/import_journal.h"
 #include "client/kvctl/load/import_messages.h"
 #include "client/kvctl/load/import_options.h"
 #include "client/kvctl/load/key_loader.h"
-#include "client/kvctl/import/source_settings.h"
+#include "client/kvctl/redis/live_source.h"
+#include "client/kvctl/redis/replication/replica.h"
+#include "wire/text/hex.h"
 
 namespace starling::cli {
 namespace {
@@ -35,25 +35,25 @@ using migration::ScanPosition;
 using namespace std::chrono_literals;
 
 // Tries again for some time, unless the server refuses the login or speaks another protocol.
-std::expected<RedisConnection, std::string> open_patiently(const migration::RedisServer& server,
-                                                           std::chrono::milliseconds retry_for) {
+migration::RedisResult<RedisConnection> open_patiently(const migration::RedisServer& server,
+                                                       std::chrono::milliseconds retry_for) {
   const auto end = std::chrono::steady_clock::now() + retry_for;
   for (bool is_first = true;; is_first = false) {
     auto redis = RedisConnection::open(server, redis_patience);
-    if (redis || migration::is_about_access(redis.error()) ||
+    if (redis || redis.error().is_about_access() ||
         std::chrono::steady_clock::now() + 200ms > end) {
       return redis;
     }
     if (is_first) {
       tell_of_import(fmt::format("no connection to {} yet ({}); trying again", server.url.address(),
-                                 redis.error()));
+                                 redis.error().message));
     }
     std::this_thread::sleep_for(200ms);
   }
 }
 
 // The ids of the streams of changes of a server, or of all masters of its cluster.
-std::expected<std::vector<std::string>, std::string> streams_of(
+migration::RedisResult<std::vector<std::string>> streams_of(
     RedisConnection& redis, std::optional<migration::RedisCluster>& cluster) {
   std::vector<std::string> masters{""};
   if (cluster) {
@@ -90,7 +90,7 @@ std::optional<Failure> unfit_source(Session& session, RedisConnection& redis,
   }
   // The run id of a node begins with its id, and the status has the ids of all members.
   const auto facts = migration::ask_facts(redis);
-  const auto node = std::strtoull((facts ? facts->run_id : "").substr(0, 16).c_str(), nullptr, 16);
+  const auto node = read_hex<std::uint64_t>(facts ? facts->run_id : "").value_or(0);
   const StatusView view = status_of_node(session);
   const auto is_source = [&](const MemberView& member) {
     return member.node == std::to_string(node);
@@ -119,7 +119,7 @@ std::optional<Failure> select_database_of_url(const Invocation& call,
 }
 
 Failure source_failure(const Invocation& call, const migration::RedisServer& server,
-                       const std::string& error) {
+                       const migration::RedisError& error) {
   std::string advice = "run the same command again: the keys that are loaded already do no harm";
   advice += call.has("--follow") ? "" : "; with --journal it goes on where it stood";
   return redis_failure("import", server, error, std::move(advice));
@@ -174,7 +174,7 @@ class ServerImport {
   std::string writes_there() {
     return migration::ask_info(redis_, "persistence", "rdb_changes_since_last_save");
   }
-  std::expected<std::uint64_t, std::string> keys_there() {
+  migration::RedisResult<std::uint64_t> keys_there() {
     return migration::count_keys(server_, cluster_, wants_db(), redis_patience);
   }
 

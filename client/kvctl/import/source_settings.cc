@@ -8,9 +8,9 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "client/kvctl/redis/redis_source.h"
 #include "client/kvctl/load/import_messages.h"
 #include "client/kvctl/load/import_options.h"
+#include "client/kvctl/redis/redis_source.h"
 
 namespace starling::cli {
 namespace {
@@ -22,7 +22,7 @@ using SourceSetting = std::expected<std::string, std::string>;
 SourceSetting source_config(RedisConnection& redis, std::string_view name) {
   const auto reply = redis.call({"CONFIG", "GET", name});
   if (!reply || reply->parts.size() != 2) {
-    return std::unexpected(reply ? "CONFIG GET does not list it" : reply.error());
+    return std::unexpected(reply ? "CONFIG GET does not list it" : reply.error().message);
   }
   return reply->parts[1].text;
 }
@@ -30,7 +30,7 @@ SourceSetting source_config(RedisConnection& redis, std::string_view name) {
 SourceSetting source_users(RedisConnection& redis) {
   const auto reply = redis.call({"ACL", "USERS"});
   if (!reply) {
-    return std::unexpected(reply.error());
+    return std::unexpected(reply.error().message);
   }
   std::vector<std::string_view> names;
   names.reserve(reply->parts.size());

@@ -16,8 +16,7 @@ std::string name_of_library(const std::string& code) {
   return rest.substr(0, rest.find_first_of(" \t\r"));
 }
 
-std::expected<std::vector<std::string>, std::string> ask_libraries(
-    migration::RedisConnection& redis) {
+migration::RedisResult<std::vector<std::string>> ask_libraries(migration::RedisConnection& redis) {
   redis.ask({"FUNCTION", "LIST", "WITHCODE"});
   auto reply = redis.read();
   if (!reply) {
@@ -53,7 +52,7 @@ void FunctionLibraries::copy(migration::RedisConnection& redis) {
   if (const auto libraries = ask_libraries(redis)) {
     load(*libraries);
   } else {
-    left_out_.note("function libraries of the source: " + libraries.error(), "");
+    left_out_.note("function libraries of the source: " + libraries.error().message, "");
   }
 }
 
@@ -95,7 +94,8 @@ void FunctionLibraries::send(const std::vector<std::string_view>& words,
       door_.emplace(std::move(*opened));
     }
     const auto reply = door_->call(words);
-    problem = reply || reply.error().contains("Library not found") ? "" : reply.error();
+    problem =
+        reply || reply.error().message.contains("Library not found") ? "" : reply.error().message;
     if (!door_->is_broken()) {
       break;
     }

@@ -8,10 +8,10 @@
 #include <vector>
 
 #include "client/kvctl/base/command.h"
+#include "client/kvctl/load/import_options.h"
 #include "client/kvctl/redis/redis_connection.h"
 #include "client/kvctl/redis/redis_part.h"
 #include "client/kvctl/redis/words.h"
-#include "client/kvctl/load/import_options.h"
 
 namespace starling::cli {
 
@@ -45,7 +45,7 @@ class FunctionLibraries {
 };
 
 // The code of each library of a server; none if the server is older than Redis 7.
-[[nodiscard]] std::expected<std::vector<std::string>, std::string> ask_libraries(
+[[nodiscard]] migration::RedisResult<std::vector<std::string>> ask_libraries(
     migration::RedisConnection& redis);
 
 }  // namespace starling::cli

@@ -15,6 +15,7 @@
 #include <fmt/format.h>
 
 #include "client/kvctl/load/import_messages.h"
+#include "wire/text/hex.h"
 
 namespace starling::cli {
 namespace {
@@ -40,13 +41,12 @@ std::vector<std::string_view> words_of(std::string_view line) {
 
 bool is_line_of_journal(std::string_view line, JournalKind kind) {
   constexpr std::string_view digits = "0123456789";
-  constexpr std::string_view hexadecimal = "0123456789abcdef";
   constexpr std::size_t shortest_run_id = 16;  // 40 letters in Redis and Valkey
   const auto words = words_of(line);
   if (kind == JournalKind::lines) {
     return words.size() == 2 && is_made_of(words[0], digits) && is_made_of(words[1], digits);
   }
-  return words.size() == 3 && is_made_of(words[1], digits) && is_made_of(words[2], hexadecimal) &&
+  return words.size() == 3 && is_made_of(words[1], digits) && is_made_of(words[2], hex_digits) &&
          (words[0] == line_of_setting || words[0] == line_of_refusals ||
           words[0].starts_with("dump-") || words[0].size() >= shortest_run_id);
 }

@@ -12,32 +12,34 @@
 namespace starling::cli {
 namespace {
 
-// The mend for an error that stays however often the command is run; else empty.
-std::string_view mend_of(std::string_view error) {
-  if (error.contains("authority that is not known here")) {
+// Empty if running the command again may help. Only error codes of Redis itself are matched as
+// text.
+std::string_view remedy_of(const migration::RedisError& error) {
+  using enum migration::RedisError::Reason;
+  if (error.reason == unknown_ca) {
     return "name the certificate of that authority with --redis-ca";
   }
-  if (error.contains("certificate that does not name")) {
+  if (error.reason == hostname_mismatch) {
     return "write the host in the address as the certificate names it; if it names none, give "
            "--redis-ca and --redis-skip-hostname-check";
   }
-  if (error.contains("changes while it is read")) {
+  if (error.reason == busy_list) {
     return "import with --follow or from a dump file, or stop the clients of that list";
   }
-  if (error.contains("cannot be followed")) {
+  if (error.reason == no_replication) {
     return "stop its writers, and import without --follow";
   }
-  if (migration::is_about_access(error)) {
+  if (error.is_about_access()) {
     return "correct the address, the login, its rights or the certificates, and run the command "
            "again; see docs/operate/migrate.md";
   }
-  if (error.contains("ERR unknown command")) {
+  if (error.message.contains("ERR unknown command")) {
     return "the server lacks this command or has renamed it (rename-command); use a file instead";
   }
-  if (error.contains("READONLY ")) {
+  if (error.message.contains("READONLY ")) {
     return "this server is a replica; name its master";
   }
-  return error.contains("OOM ") ? "raise its maxmemory, and run the command again" : "";
+  return error.message.contains("OOM ") ? "raise its maxmemory, and run the command again" : "";
 }
 
 }  // namespace
@@ -56,10 +58,11 @@ Failure journal_failure(const Invocation& call) {
 }
 
 Failure redis_failure(std::string_view command, const migration::RedisServer& server,
-                      const std::string& error, std::string advice) {
-  const std::string_view mend = mend_of(error);
-  return import_failure(fmt::format("{}: Redis at {}: {}", command, server.url.address(), error),
-                        mend.empty() ? std::move(advice) : std::string(mend));
+                      const migration::RedisError& error, std::string advice) {
+  const std::string_view remedy = remedy_of(error);
+  return import_failure(
+      fmt::format("{}: Redis at {}: {}", command, server.url.address(), error.message),
+      remedy.empty() ? std::move(advice) : std::string(remedy));
 }
 
 }  // namespace starling::cli

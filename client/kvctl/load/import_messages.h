@@ -20,6 +20,6 @@ void tell_of_journal();
 // The command, "import" or "export", cannot go on because of the Redis. The advice is given unless
 // the error has a mend of its own, as a wrong login, a renamed command or a full Redis has.
 [[nodiscard]] Failure redis_failure(std::string_view command, const migration::RedisServer& server,
-                                    const std::string& error, std::string advice);
+                                    const migration::RedisError& error, std::string advice);
 
 }  // namespace starling::cli

@@ -12,7 +12,6 @@
 #include "client/kvctl/base/input.h"
 #include "client/kvctl/base/json.h"
 #include "client/kvctl/base/output.h"
-#include "client/kvctl/commands/parse.h"
 #include "client/kvctl/base/terminal.h"
 
 namespace starling::cli {

@@ -9,10 +9,10 @@
 
 #include "client/kvctl/base/command.h"
 #include "client/kvctl/base/status_view.h"
-#include "client/kvctl/redis/redis_connection.h"
-#include "client/kvctl/redis/redis_part.h"
 #include "client/kvctl/load/key_loader.h"
 #include "client/kvctl/load/selection.h"
+#include "client/kvctl/redis/redis_connection.h"
+#include "client/kvctl/redis/redis_part.h"
 
 namespace starling::cli {
 

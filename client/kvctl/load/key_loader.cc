@@ -10,8 +10,8 @@
 #include <fmt/format.h>
 
 #include "client/kvctl/base/terminal.h"
-#include "client/kvctl/redis/replication/change.h"
 #include "client/kvctl/load/import_options.h"
+#include "client/kvctl/redis/replication/change.h"
 
 namespace starling::cli {
 namespace {

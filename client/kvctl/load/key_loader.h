@@ -18,9 +18,9 @@
 
 #include "client/kvctl/base/command.h"
 #include "client/kvctl/base/output.h"
-#include "client/kvctl/redis/redis_part.h"
-#include "client/kvctl/os/pace.h"
 #include "client/kvctl/load/packed_commands.h"
+#include "client/kvctl/os/pace.h"
+#include "client/kvctl/redis/redis_part.h"
 
 namespace starling::cli {
 

@@ -5,7 +5,6 @@
 #include <fmt/format.h>
 
 #include "client/kvctl/base/input.h"
-#include "client/kvctl/commands/parse.h"
 
 namespace starling::cli {
 namespace {

@@ -15,7 +15,7 @@
 #include "client/kvctl/os/temporary_file.h"
 #include "wire/text/editor_text.h"
 
-namespace starling::migration {
+namespace starling {
 namespace {
 
 constexpr std::size_t step = 256u << 10;
@@ -341,4 +341,4 @@ std::expected<void, std::string> ByteSource::rewind() {
   return {};
 }
 
-}  // namespace starling::migration
+}  // namespace starling

@@ -11,7 +11,7 @@
 #include <string_view>
 #include <vector>
 
-namespace starling::migration {
+namespace starling {
 
 inline constexpr std::size_t longest_line = 64u << 20;
 
@@ -79,4 +79,4 @@ class ByteSource {
   std::string error_;
 };
 
-}  // namespace starling::migration
+}  // namespace starling

@@ -3,17 +3,65 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <csignal>
 #include <cstring>
 #include <fcntl.h>
+#include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
 #include <utility>
 
 #include <fmt/format.h>
-#include <spawn.h>
 
-namespace starling::backup {
+namespace starling {
+namespace {
+
+// Runs between fork and exec, so it makes only async-signal-safe calls.
+void tie_to_parent(pid_t parent) {
+  ::setpgid(0, 0);
+  ::prctl(PR_SET_PDEATHSIG, SIGKILL);
+  if (::getppid() != parent) {
+    ::_exit(1);
+  }
+  sigset_t none;
+  sigemptyset(&none);
+  ::sigprocmask(SIG_SETMASK, &none, nullptr);
+}
+
+}  // namespace
+
+std::expected<pid_t, int> spawn_process(std::vector<std::string> args, std::array<int, 3> streams,
+                                        ChildLifetime lifetime) {
+  std::vector<char*> argv(args.size() + 1);
+  std::ranges::transform(args, argv.begin(), [](std::string& arg) { return arg.data(); });
+  std::array report{-1, -1};  // carries the errno of exec, which closes it if it succeeds
+  if (::pipe2(report.data(), O_CLOEXEC) != 0) {
+    return std::unexpected(errno);
+  }
+  const pid_t parent = ::getpid();
+  const pid_t child = ::fork();
+  int error = child < 0 ? errno : 0;
+  if (child == 0) {
+    if (lifetime == ChildLifetime::tied_to_parent) {
+      tie_to_parent(parent);
+    }
+    for (int number = STDIN_FILENO; const int stream : streams) {
+      ::dup2(stream, number);
+      ::fcntl(number++, F_SETFD, 0);  // dup2 keeps O_CLOEXEC if both numbers are equal
+    }
+    ::execv(argv[0], argv.data());
+    error = errno;
+    (void)!::write(report[1], &error, sizeof error);
+    ::_exit(127);
+  }
+  ::close(report[1]);
+  if (TEMP_FAILURE_RETRY(::read(report[0], &error, sizeof error)) > 0) {
+    ::waitpid(child, nullptr, 0);
+  }
+  ::close(report[0]);
+  return error == 0 ? std::expected<pid_t, int>(child) : std::unexpected(error);
+}
 
 std::expected<std::unique_ptr<ChildProcess>, int> ChildProcess::start(std::string program,
                                                                       std::string flag) {
@@ -24,16 +72,10 @@ std::expected<std::unique_ptr<ChildProcess>, int> ChildProcess::start(std::strin
                        ::pipe2(errors.data(), O_CLOEXEC) == 0;
   int error = is_open ? 0 : errno;
   if (is_open) {
-    posix_spawn_file_actions_t streams;
-    ::posix_spawn_file_actions_init(&streams);
-    ::posix_spawn_file_actions_adddup2(&streams, data[1], STDIN_FILENO);
-    ::posix_spawn_file_actions_adddup2(&streams, data[1], STDOUT_FILENO);
-    ::posix_spawn_file_actions_adddup2(&streams, errors[1], STDERR_FILENO);
-    std::array<char*, 3> args{program.data(), flag.data(), nullptr};
-    pid_t process = 0;
-    error = ::posix_spawn(&process, program.c_str(), &streams, nullptr, args.data(), environ);
-    child->process_ = error == 0 ? process : 0;
-    ::posix_spawn_file_actions_destroy(&streams);
+    const auto process = spawn_process({program, std::move(flag)}, {data[1], data[1], errors[1]},
+                                       ChildLifetime::independent);
+    child->process_ = process.value_or(0);
+    error = process ? 0 : process.error();
   }
   ::close(data[1]);
   ::close(errors[1]);
@@ -90,4 +132,4 @@ std::string ChildProcess::last_words() {
              : fmt::format("{} has ended too early, with code {}", program_, WEXITSTATUS(status));
 }
 
-}  // namespace starling::backup
+}  // namespace starling

@@ -1,17 +1,31 @@
-// A program that reads what this process sends, and answers on its standard output.
+// Starts other programs.
 #pragma once
 
+#include <array>
 #include <cstddef>
+#include <cstdint>
 #include <expected>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <sys/types.h>
+#include <vector>
 
-namespace starling::backup {
+namespace starling {
 
-// The program must end when its input or output is closed. The destructor waits for that.
+enum class ChildLifetime : std::uint8_t {
+  independent,
+  tied_to_parent,  // Ctrl-C reaches only the parent, and the child is killed when the parent dies
+};
+// `args[0]` is the path of the program. `streams` become its standard input, output and error. The
+// error is an `errno`.
+[[nodiscard]] std::expected<pid_t, int> spawn_process(std::vector<std::string> args,
+                                                      std::array<int, 3> streams,
+                                                      ChildLifetime lifetime);
+
+// A program that reads what this process sends, and answers on its standard output.
+// It must end when its input or output is closed. The destructor waits for that.
 class ChildProcess {
  public:
   // The error is an `errno`.
@@ -39,4 +53,4 @@ class ChildProcess {
   int errors_ = -1;  // from standard error
 };
 
-}  // namespace starling::backup
+}  // namespace starling

@@ -5,7 +5,7 @@
 #include <unistd.h>
 #include <utility>
 
-namespace starling::backup {
+namespace starling {
 namespace {
 
 std::atomic<const char*> path_to_remove = nullptr;  // NOLINT: for the handler
@@ -45,4 +45,4 @@ RemovalOnSignal::~RemovalOnSignal() {
   }
 }
 
-}  // namespace starling::backup
+}  // namespace starling

@@ -3,7 +3,7 @@
 
 #include <string>
 
-namespace starling::backup {
+namespace starling {
 
 // While it lives, SIGINT, SIGTERM and SIGHUP first remove the file, and then end the program as
 // usual. A signal that is ignored, as under `nohup`, stays so. A handler can reach only static
@@ -19,4 +19,4 @@ class RemovalOnSignal {
   const std::string path_;
 };
 
-}  // namespace starling::backup
+}  // namespace starling

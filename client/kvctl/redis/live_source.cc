@@ -12,9 +12,10 @@ namespace starling::migration {
 using namespace std::chrono_literals;
 using Clock = std::chrono::steady_clock;
 
-std::expected<std::uint64_t, std::string> count_keys(
-    const RedisServer& server, std::optional<RedisCluster>& cluster,
-    const std::function<bool(std::uint32_t db)>& wants_db, std::chrono::milliseconds timeout) {
+RedisResult<std::uint64_t> count_keys(const RedisServer& server,
+                                      std::optional<RedisCluster>& cluster,
+                                      const std::function<bool(std::uint32_t db)>& wants_db,
+                                      std::chrono::milliseconds timeout) {
   std::vector<RedisServer> servers;
   if (cluster) {
     const auto map = cluster->map();
@@ -63,7 +64,7 @@ LiveSource::LiveSource(RedisServer server, std::optional<RedisCluster>& cluster,
       options_(std::move(options)),
       keys_(cluster_ ? cluster_slots : 1) {
   options_.source.key_done = [this](const std::string& key) {
-    ++keys_[cluster_ ? slot_of(key) : 0];
+    ++keys_[cluster_ ? resp::key_slot(key) : 0];
   };
 }
 
@@ -71,7 +72,7 @@ std::uint64_t LiveSource::keys() const {
   return std::accumulate(keys_.begin(), keys_.end(), std::uint64_t{0});
 }
 
-std::expected<void, std::string> LiveSource::read() {
+RedisResult<void> LiveSource::read() {
   if (cluster_) {
     return read_cluster();
   }
@@ -98,7 +99,7 @@ LiveSource::Done LiveSource::read_server(const RedisServer& server) {
   Counts counted = keys_;  // up to `reached`: the keys behind it are read again
   while (true) {
     auto redis = RedisConnection::open(server, options_.timeout);
-    std::string problem = redis ? "" : redis.error();
+    RedisError problem = redis ? "" : redis.error();
     const auto facts = redis ? ask_facts(*redis) : std::unexpected(problem);
     if (facts) {
       RedisSource::Options options = options_.source;
@@ -129,15 +130,16 @@ LiveSource::Done LiveSource::read_server(const RedisServer& server) {
       return {};  // its slots have other owners now, and are read there
     }
     if (!pause.wait()) {
-      return std::unexpected(cluster_ ? address + ": " + problem : problem);
+      return std::unexpected(cluster_ ? problem.after(address + ": ") : problem);
     }
-    options_.tell("the connection to " + address + " was lost (" + problem + "); trying again");
+    options_.tell("the connection to " + address + " was lost (" + problem.message +
+                  "); trying again");
   }
 }
 
 // ---------------------------------------------------------------- a cluster
 
-std::expected<ClusterMap, std::string> LiveSource::map_of_cluster() {
+RedisResult<ClusterMap> LiveSource::map_of_cluster() {
   Pause pause(options_.retry_for);
   while (true) {
     auto map = cluster_->map();
@@ -279,7 +281,7 @@ LiveSource::Done LiveSource::read_slot(const std::string& address, std::uint16_t
   Pause pause(options_.retry_for);
   while (true) {
     const auto redis = cluster_->node(address);
-    std::string problem = redis ? "" : redis.error();
+    RedisError problem = redis ? "" : redis.error();
     if (redis) {
       const Done result = read_keys_of_slot(**redis, slot, asks);
       if (result || stopped_ || !(*redis)->is_broken()) {
@@ -292,7 +294,7 @@ LiveSource::Done LiveSource::read_slot(const std::string& address, std::uint16_t
       return {};
     }
     if (!pause.wait()) {
-      return std::unexpected(address + ": " + problem);
+      return std::unexpected(problem.after(address + ": "));
     }
   }
 }

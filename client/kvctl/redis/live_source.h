@@ -17,7 +17,7 @@
 namespace starling::migration {
 
 // The number of keys in the databases that are wanted, on all masters of a cluster.
-[[nodiscard]] std::expected<std::uint64_t, std::string> count_keys(
+[[nodiscard]] RedisResult<std::uint64_t> count_keys(
     const RedisServer& server, std::optional<RedisCluster>& cluster,
     const std::function<bool(std::uint32_t db)>& wants_db, std::chrono::milliseconds timeout);
 
@@ -35,13 +35,13 @@ class LiveSource {
   };
   LiveSource(RedisServer server, std::optional<RedisCluster>& cluster, Options options);
 
-  [[nodiscard]] std::expected<void, std::string> read();
+  [[nodiscard]] RedisResult<void> read();
   [[nodiscard]] std::uint64_t keys() const;  // that were read completely; each counts once
   [[nodiscard]] const LeftOut& left_out() const { return left_out_; }
   [[nodiscard]] bool is_stopped() const { return stopped_; }
 
  private:
-  using Done = std::expected<void, std::string>;
+  using Done = RedisResult<void>;
   using Slots = std::set<std::uint16_t>;
   using Counts = std::vector<std::uint64_t>;
   struct Pause;  // between two attempts
@@ -54,7 +54,7 @@ class LiveSource {
   Done read_slots(const Slots& slots, const ClusterMap& map);
   Done read_slot(const std::string& address, std::uint16_t slot, bool asks);
   Done read_keys_of_slot(RedisConnection& redis, std::uint16_t slot, bool asks);
-  [[nodiscard]] std::expected<ClusterMap, std::string> map_of_cluster();
+  [[nodiscard]] RedisResult<ClusterMap> map_of_cluster();
   Done end_of(const RedisSource& source, Done result);
 
   RedisServer server_;

@@ -10,19 +10,6 @@
 namespace starling::migration {
 namespace {
 
-// CRC-16 with the polynomial 0x1021, as XMODEM has it.
-std::uint16_t crc16(std::string_view bytes) {
-  std::uint16_t crc = 0;
-  for (const char byte : bytes) {
-    crc = static_cast<std::uint16_t>(crc ^ (static_cast<std::uint8_t>(byte) << 8));
-    for (int bit = 0; bit < 8; ++bit) {
-      const bool carries = (crc & 0x8000) != 0;
-      crc = static_cast<std::uint16_t>(crc << 1 ^ (carries ? 0x1021 : 0));
-    }
-  }
-  return crc;
-}
-
 std::string_view next_word(std::string_view& text) {
   const std::size_t end = std::min(text.find(' '), text.size());
   const std::string_view word = text.substr(0, end);
@@ -131,17 +118,6 @@ void add_slots(SlotSet& slots, std::uint64_t first, std::uint64_t last) {
   }
 }
 
-std::uint16_t slot_of(std::string_view key) {
-  const std::size_t open = key.find('{');
-  if (open != std::string_view::npos) {
-    const std::size_t close = key.find('}', open);
-    if (close != std::string_view::npos && close > open + 1) {
-      key = key.substr(open + 1, close - open - 1);
-    }
-  }
-  return crc16(key) % cluster_slots;
-}
-
 std::vector<std::string> ClusterMap::masters() const {
   std::vector<std::string> found;
   for (const std::string& owner : owners) {
@@ -181,8 +157,9 @@ std::vector<std::uint16_t> ClusterMap::moved_since(const ClusterMap& before) con
   return moved;
 }
 
-std::expected<std::optional<RedisCluster>, std::string> RedisCluster::find(
-    RedisConnection& redis, const RedisServer& server, std::chrono::milliseconds timeout) {
+RedisResult<std::optional<RedisCluster>> RedisCluster::find(RedisConnection& redis,
+                                                            const RedisServer& server,
+                                                            std::chrono::milliseconds timeout) {
   redis.ask({"CLUSTER", "INFO"});
   const auto reply = redis.read();
   if (!reply) {
@@ -194,7 +171,7 @@ std::expected<std::optional<RedisCluster>, std::string> RedisCluster::find(
     redis.ask({"INFO", "cluster"});
     const auto info = redis.read();
     return info && info->text.contains("cluster_enabled:1")
-               ? std::expected<std::optional<RedisCluster>, std::string>(
+               ? RedisResult<std::optional<RedisCluster>>(
                      std::unexpect,
                      "it belongs to a cluster, and the user needs the right +cluster "
                      "to find the other masters (" +
@@ -226,7 +203,7 @@ RedisServer RedisCluster::server_at(const std::string& address) const {
   return server;
 }
 
-std::expected<RedisConnection*, std::string> RedisCluster::node(const std::string& address) {
+RedisResult<RedisConnection*> RedisCluster::node(const std::string& address) {
   auto found = nodes_.find(address);
   if (found != nodes_.end() && found->second.is_broken()) {
     nodes_.erase(found);
@@ -235,19 +212,19 @@ std::expected<RedisConnection*, std::string> RedisCluster::node(const std::strin
   if (found == nodes_.end()) {
     auto opened = RedisConnection::open(server_at(address), timeout_);
     if (!opened) {
-      return std::unexpected(address + ": " + opened.error());
+      return std::unexpected(opened.error().after(address + ": "));
     }
     found = nodes_.emplace(address, std::move(*opened)).first;
   }
   return &found->second;
 }
 
-std::expected<ClusterMap, std::string> RedisCluster::map() {
-  std::string problem;
+RedisResult<ClusterMap> RedisCluster::map() {
+  RedisError problem;
   for (const std::string& first : std::vector(known_)) {
     const auto redis = node(first);
     const auto reply = redis ? (*redis)->call({"CLUSTER", "NODES"})
-                             : std::expected<RedisReply, std::string>(std::unexpect, redis.error());
+                             : RedisResult<RedisReply>(std::unexpect, redis.error());
     if (!reply) {
       problem = reply.error();
       continue;
@@ -277,9 +254,8 @@ std::expected<ClusterMap, std::string> RedisCluster::map() {
         continue;
       }
       const auto other = node(master);
-      const auto view = other
-                            ? (*other)->call({"CLUSTER", "NODES"})
-                            : std::expected<RedisReply, std::string>(std::unexpect, other.error());
+      const auto view = other ? (*other)->call({"CLUSTER", "NODES"})
+                              : RedisResult<RedisReply>(std::unexpect, other.error());
       if (!view) {
         return std::unexpected(view.error());
       }

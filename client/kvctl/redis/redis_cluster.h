@@ -11,16 +11,14 @@
 #include <vector>
 
 #include "client/kvctl/redis/redis_connection.h"
+#include "wire/resp/key_slot.h"
 
 namespace starling::migration {
 
-inline constexpr std::size_t cluster_slots = 16'384;
+inline constexpr std::size_t cluster_slots = resp::slot_count_of_cluster;
 using SlotSet = std::bitset<cluster_slots>;
 // Adds the slots from `first` to `last`, as far as there are such slots.
 void add_slots(SlotSet& slots, std::uint64_t first, std::uint64_t last);
-
-// The slot of a key. Only the part between the first { and the next } counts, if there is one.
-[[nodiscard]] std::uint16_t slot_of(std::string_view key);
 
 struct ClusterMap {
   // The address of the master of each slot, "host:port". Empty: nobody has the slot.
@@ -39,13 +37,13 @@ struct ClusterMap {
 class RedisCluster {
  public:
   // nullopt: the server is alone.
-  [[nodiscard]] static std::expected<std::optional<RedisCluster>, std::string> find(
+  [[nodiscard]] static RedisResult<std::optional<RedisCluster>> find(
       RedisConnection& redis, const RedisServer& server, std::chrono::milliseconds timeout);
 
   // Asks all masters, because only the two that move a slot know of it.
-  [[nodiscard]] std::expected<ClusterMap, std::string> map();
+  [[nodiscard]] RedisResult<ClusterMap> map();
   // The connection to a node, which stays open until `drop`. The error names the node.
-  [[nodiscard]] std::expected<RedisConnection*, std::string> node(const std::string& address);
+  [[nodiscard]] RedisResult<RedisConnection*> node(const std::string& address);
   void drop(const std::string& address) { nodes_.erase(address); }
   [[nodiscard]] RedisServer server_at(const std::string& address) const;
 

@@ -1,9 +1,7 @@
 #include "client/kvctl/redis/redis_connection.h"
 
 #include <algorithm>
-#include <array>
 #include <cerrno>
-#include <charconv>
 #include <cstdlib>
 #include <cstring>
 #include <memory>
@@ -24,9 +22,6 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr std::size_t gathered_bytes = 256u << 10;
-constexpr const char* no_answer = "it does not answer";
-constexpr std::int64_t longest_text = std::int64_t{1} << 30;
-constexpr std::int64_t most_parts = 1 << 24;
 
 struct FreeAddresses {
   void operator()(addrinfo* addresses) const { freeaddrinfo(addresses); }
@@ -44,7 +39,7 @@ void set_patience(int socket, std::chrono::milliseconds patience) {
 }
 
 // Returns a connected socket.
-std::expected<int, std::string> connect_to(const RedisUrl& url, std::chrono::milliseconds timeout) {
+RedisResult<int> connect_to(const RedisUrl& url, std::chrono::milliseconds timeout) {
   addrinfo wanted{};
   wanted.ai_socktype = SOCK_STREAM;
   addrinfo* found = nullptr;
@@ -96,23 +91,14 @@ bool speaks_plain_text(const RedisUrl& url) {
   return first == '+' || first == '-';
 }
 
-// The parts of errors that `is_about_access` knows.
-constexpr std::string_view wants_login = "it wants a login";
-constexpr std::string_view refuses_login = "it refuses the login";
-constexpr std::string_view other_protocol = "this port ";
-constexpr std::string_view wrong_tls = "TLS: ";
-constexpr std::string_view no_right = "NOPERM ";  // from the server
+RedisError access_error(std::string message) {
+  return {std::move(message), RedisError::Reason::access};
+}
 
 }  // namespace
 
-bool is_about_access(std::string_view error) {
-  return std::ranges::any_of(
-      std::array{wants_login, refuses_login, other_protocol, wrong_tls, no_right},
-      [&](const std::string_view beginning) { return error.contains(beginning); });
-}
-
-std::expected<RedisConnection, std::string> RedisConnection::open(
-    const RedisServer& server, std::chrono::milliseconds timeout) {
+RedisResult<RedisConnection> RedisConnection::open(const RedisServer& server,
+                                                   std::chrono::milliseconds timeout) {
   const auto socket = connect_to(server.url, timeout);
   if (!socket) {
     return std::unexpected(socket.error());
@@ -125,41 +111,40 @@ std::expected<RedisConnection, std::string> RedisConnection::open(
   return connection;
 }
 
-std::expected<void, std::string> RedisConnection::greet(const RedisServer& server) {
+RedisResult<void> RedisConnection::greet(const RedisServer& server) {
   const RedisUrl& url = server.url;
   if (url.has_tls) {
     const auto pems = tls::read_pems(server.certificate, server.key, server.authority);
     const auto context = pems ? tls::Context::make(*pems, {}) : std::unexpected(pems.error());
     if (!context) {
-      return std::unexpected(std::string(wrong_tls) + context.error());
+      return std::unexpected(access_error("TLS: " + context.error()));
     }
     channel_ = tls::Channel::connect(*context, server.checks_hostname ? url.host : "");
     set_patience(socket_, short_patience);
     while (channel_->state() == tls::Channel::State::greeting) {
       if (!send_encrypted() || !receive()) {
-        return std::unexpected(!channel_->heard_tls() && speaks_plain_text(url)
-                                   ? std::string(other_protocol) +
-                                         "does not speak TLS; write redis:// for it"
-                                   : error_);
+        return std::unexpected(
+            !channel_->heard_tls() && speaks_plain_text(url)
+                ? access_error("this port does not speak TLS; write redis:// for it")
+                : error_);
       }
     }
   }
   auto logged_in = log_in(url);
-  const bool has_ended = !error_.empty() && error_ != no_answer;
-  if (!logged_in && channel_ && has_ended) {
-    // Since TLS 1.3 a server refuses the client only after the handshake.
-    return std::unexpected(
-        server.certificate.empty()
-            ? std::string(wrong_tls) + error_ +
-                  "; the server may want a certificate of the client: name one with "
-                  "--redis-cert and --redis-key"
-            : logged_in.error() + "; the server may not trust the authority of " +
-                  server.certificate);
+  // Since TLS 1.3 a server refuses the client only after the handshake.
+  if (!logged_in && channel_ && is_broken() && !has_timed_out()) {
+    if (server.certificate.empty()) {
+      return std::unexpected(access_error("TLS: " + error_.message +
+                                          "; the server may want a certificate of the client: name "
+                                          "one with --redis-cert and --redis-key"));
+    }
+    logged_in.error().message +=
+        "; the server may not trust the authority of " + server.certificate;
   }
   return logged_in;
 }
 
-std::expected<void, std::string> RedisConnection::log_in(const RedisUrl& url) {
+RedisResult<void> RedisConnection::log_in(const RedisUrl& url) {
   const char* const given = std::getenv("REDISCLI_AUTH");
   const std::string password = url.password.value_or(given == nullptr ? "" : given);
   if (!password.empty() || !url.user.empty()) {
@@ -176,23 +161,22 @@ std::expected<void, std::string> RedisConnection::log_in(const RedisUrl& url) {
   }
   const auto reply = read();
   if (!reply) {
-    return std::unexpected(!channel_ && speaks_tls(url)
-                               ? std::string(other_protocol) +
-                                     "speaks TLS; write rediss:// instead of redis://, with "
-                                     "--redis-ca if the system does not know its authority"
-                               : reply.error());
+    return std::unexpected(
+        !channel_ && speaks_tls(url)
+            ? access_error("this port speaks TLS; write rediss:// instead of redis://, with "
+                           "--redis-ca if the system does not know its authority")
+            : reply.error());
   }
   if (reply->is_error("NOAUTH")) {
     return std::unexpected(
-        std::string(wants_login) +
-        ": write redis://USER@HOST:PORT and put the password into the environment variable "
-        "REDISCLI_AUTH");
+        access_error("it wants a login: write redis://USER@HOST:PORT and put the password into the "
+                     "environment variable REDISCLI_AUTH"));
   }
   if (reply->is_error("LOADING") || reply->is_error("ERR max number of clients")) {
     return std::unexpected(reply->text);
   }
   if (logs_in && reply->is_error()) {
-    return std::unexpected(std::string(refuses_login) + ": " + reply->text);
+    return std::unexpected(access_error("it refuses the login: " + reply->text));
   }
   return {};
 }
@@ -211,9 +195,11 @@ RedisConnection::~RedisConnection() {
   }
 }
 
-bool RedisConnection::has_timed_out() const { return error_ == no_answer; }
+bool RedisConnection::has_timed_out() const { return error_.reason == RedisError::Reason::timeout; }
 
-std::string RedisConnection::time_out() { return error_ = no_answer; }
+RedisError RedisConnection::time_out() {
+  return error_ = RedisError("it does not answer", RedisError::Reason::timeout);
+}
 
 void RedisConnection::ask(const std::vector<std::string_view>& words) {
   out_ += "*" + std::to_string(words.size()) + "\r\n";
@@ -242,7 +228,7 @@ bool RedisConnection::send_encrypted() {
 }
 
 bool RedisConnection::send_now(std::string_view left) {
-  while (!left.empty() && error_.empty()) {
+  while (!left.empty() && !is_broken()) {
     const ssize_t sent = ::send(socket_, left.data(), left.size(), MSG_NOSIGNAL);
     if (sent > 0) {
       left.remove_prefix(static_cast<std::size_t>(sent));
@@ -250,7 +236,7 @@ bool RedisConnection::send_now(std::string_view left) {
       error_ = errno == EAGAIN ? "it takes nothing any more" : std::strerror(errno);
     }
   }
-  return error_.empty();
+  return !is_broken();
 }
 
 bool RedisConnection::receive() {
@@ -265,7 +251,7 @@ bool RedisConnection::receive() {
   in_.resize(before + static_cast<std::size_t>(std::max<ssize_t>(received, 0)));
   if (received <= 0) {
     error_ = received == 0     ? "it has closed the connection"
-             : errno == EAGAIN ? no_answer
+             : errno == EAGAIN ? time_out()
                                : std::strerror(errno);
   } else if (channel_) {
     const std::string encrypted = in_.substr(before);
@@ -273,90 +259,38 @@ bool RedisConnection::receive() {
     in_.resize(before + channel_->read(encrypted, std::span(in_).subspan(before)));
     if (channel_->state() == tls::Channel::State::failed) {
       (void)send_encrypted();  // the alert
-      error_ = "it " + channel_->error();
+      error_ = RedisError("it " + channel_->error(), channel_->has_unknown_ca()
+                                                         ? RedisError::Reason::unknown_ca
+                                                     : channel_->has_hostname_mismatch()
+                                                         ? RedisError::Reason::hostname_mismatch
+                                                         : RedisError::Reason::other);
     } else if (!channel_->output().empty()) {
       (void)send_encrypted();
     }
   }
-  return error_.empty();
+  return !is_broken();
 }
 
-std::expected<std::string_view, std::string> RedisConnection::line() {
-  std::size_t searched = 0;
-  while (true) {
-    const std::size_t end = in_.find("\r\n", at_ + searched);
-    if (end != std::string::npos) {
-      const std::size_t begin = std::exchange(at_, end + 2);
-      return std::string_view(in_).substr(begin, end - begin);
-    }
-    constexpr std::size_t longest_line = 64u << 10;
-    searched = std::max<std::size_t>(in_.size() - at_, 1) - 1;
-    if (searched > longest_line) {
-      error_ = "this is not Redis's protocol";
-    }
-    if (!error_.empty() || !receive()) {
-      return std::unexpected(error_);
-    }
-  }
-}
-
-std::expected<RedisReply, std::string> RedisConnection::read() {
-  if (!error_.empty() || !send()) {
+RedisResult<RedisReply> RedisConnection::read() {
+  if (is_broken() || !send()) {
     return std::unexpected(error_);
   }
-  return read(0);
-}
-
-std::expected<RedisReply, std::string> RedisConnection::read(std::size_t depth) {
-  using Kind = RedisReply::Kind;
-  const auto head = line();
-  if (!head) {
-    return std::unexpected(head.error());
-  }
-  const char type = head->empty() ? '\0' : head->front();
-  const std::string_view rest = head->substr(head->empty() ? 0 : 1);
-  if (type == '+' || type == '-') {
-    return RedisReply{.kind = type == '+' ? Kind::text : Kind::error, .text = std::string(rest)};
-  }
-  std::int64_t number = 0;
-  const auto parsed = std::from_chars(rest.data(), rest.data() + rest.size(), number);
-  const bool is_number =
-      !rest.empty() && parsed.ptr == rest.data() + rest.size() && parsed.ec == std::errc();
-  constexpr std::size_t deepest = 8;
-  if (is_number && type == ':') {
-    return RedisReply{.kind = Kind::integer, .integer = number};
-  }
-  if (is_number && number < 0 && (type == '$' || type == '*')) {
-    return RedisReply{};
-  }
-  if (is_number && type == '$' && number <= longest_text) {
-    const auto size = static_cast<std::size_t>(number);
-    while (in_.size() - at_ < size + 2) {
-      if (!receive()) {
-        return std::unexpected(error_);
-      }
+  resp::ReplyParser parser;
+  do {
+    std::string_view unread = std::string_view(in_).substr(at_);
+    auto reply = parser.parse(unread);
+    at_ = in_.size() - unread.size();
+    if (reply) {
+      return std::move(*reply);
     }
-    RedisReply reply{.kind = Kind::text, .text = in_.substr(at_, size)};
-    at_ += size + 2;
-    return reply;
-  }
-  if (is_number && type == '*' && number <= most_parts && depth < deepest) {
-    RedisReply reply{.kind = Kind::list};
-    for (; number > 0; --number) {
-      auto part = read(depth + 1);
-      if (!part) {
-        return part;
-      }
-      reply.parts.push_back(std::move(*part));
+    if (reply.error() == resp::ReplyError::malformed) {
+      error_ = "this is not Redis's protocol";
     }
-    return reply;
-  }
-  error_ = "this is not Redis's protocol";
+  } while (!is_broken() && receive());
   return std::unexpected(error_);
 }
 
-std::expected<RedisReply, std::string> RedisConnection::call(
-    const std::vector<std::string_view>& words) {
+RedisResult<RedisReply> RedisConnection::call(const std::vector<std::string_view>& words) {
   ask(words);
   auto reply = read();
   if (reply && reply->is_error()) {
@@ -365,9 +299,8 @@ std::expected<RedisReply, std::string> RedisConnection::call(
   return reply;
 }
 
-std::expected<std::string, std::string> RedisConnection::stream(
-    std::chrono::milliseconds patience) {
-  if (!error_.empty() || !send()) {
+RedisResult<std::string> RedisConnection::stream(std::chrono::milliseconds patience) {
+  if (is_broken() || !send()) {
     return std::unexpected(error_);
   }
   if (at_ == in_.size()) {

@@ -10,7 +10,9 @@
 #include <string_view>
 #include <vector>
 
+#include "client/kvctl/redis/redis_error.h"
 #include "client/kvctl/redis/redis_url.h"
+#include "wire/resp/reply_parser.h"
 #include "wire/tls/channel.h"
 
 namespace starling::migration {
@@ -24,29 +26,14 @@ struct RedisServer {
   bool checks_hostname = true;  // false: any certificate of the CA will do
 };
 
-struct RedisReply {
-  enum class Kind : std::uint8_t { nil, text, integer, list, error };
-  Kind kind = Kind::nil;
-  std::string text{};  // for `text` and `error`
-  std::int64_t integer = 0;
-  std::vector<RedisReply> parts{};  // for `list`
-
-  [[nodiscard]] bool is_error() const { return kind == Kind::error; }
-  [[nodiscard]] bool is_error(std::string_view code) const {  // such as "MOVED"
-    return is_error() && text.starts_with(code);
-  }
-};
-
-// True if the error stays until somebody changes the address, the login, its rights or the
-// certificates. All other errors may go away by themselves.
-[[nodiscard]] bool is_about_access(std::string_view error);
+using RedisReply = resp::Reply;
 
 // Only one thread may use a connection. After a connection error all further calls fail.
 class RedisConnection {
  public:
   // Connects and logs in. The error says what the server wants, such as TLS or a user.
-  static std::expected<RedisConnection, std::string> open(const RedisServer& server,
-                                                          std::chrono::milliseconds timeout);
+  static RedisResult<RedisConnection> open(const RedisServer& server,
+                                           std::chrono::milliseconds timeout);
   RedisConnection(RedisConnection&& other) noexcept;
   RedisConnection& operator=(RedisConnection&&) = delete;
   ~RedisConnection();
@@ -56,40 +43,37 @@ class RedisConnection {
   void ask(const std::vector<std::string_view>& words);
   // Returns the reply to the oldest open command. An error reply of the server is returned as a
   // reply, not as an error.
-  [[nodiscard]] std::expected<RedisReply, std::string> read();
+  [[nodiscard]] RedisResult<RedisReply> read();
   // Sends one command and returns its reply. An error reply of the server is returned as an error.
-  [[nodiscard]] std::expected<RedisReply, std::string> call(
-      const std::vector<std::string_view>& words);
+  [[nodiscard]] RedisResult<RedisReply> call(const std::vector<std::string_view>& words);
   // True once the connection is unusable. An error reply of the server does not make it so.
-  [[nodiscard]] bool is_broken() const { return !error_.empty(); }
+  [[nodiscard]] bool is_broken() const { return !error_.message.empty(); }
   // True if the connection is unusable because a reply did not come in time.
   [[nodiscard]] bool has_timed_out() const;
   // Makes it so, for a stream that has fallen silent. Returns the error.
-  std::string time_out();
+  RedisError time_out();
   // A signal handler may shut the socket down to end a `read`.
   [[nodiscard]] int descriptor() const { return socket_; }
 
   // For a stream of replication, whose bytes are no replies. Sends what was asked, waits up to
   // `patience` and returns the bytes that have arrived, perhaps none.
-  [[nodiscard]] std::expected<std::string, std::string> stream(std::chrono::milliseconds patience);
+  [[nodiscard]] RedisResult<std::string> stream(std::chrono::milliseconds patience);
 
  private:
   explicit RedisConnection(int socket) : socket_(socket) {}
   // The TLS handshake and the login. The error is a sentence about the server.
-  std::expected<void, std::string> greet(const RedisServer& server);
-  std::expected<void, std::string> log_in(const RedisUrl& url);
+  RedisResult<void> greet(const RedisServer& server);
+  RedisResult<void> log_in(const RedisUrl& url);
   bool send();
   bool send_encrypted();
   bool send_now(std::string_view left);
   bool receive();
-  [[nodiscard]] std::expected<std::string_view, std::string> line();
-  [[nodiscard]] std::expected<RedisReply, std::string> read(std::size_t depth);
 
   int socket_;
   std::string out_;
   std::string in_;
   std::size_t at_ = 0;  // read position in `in_`
-  std::string error_;
+  RedisError error_;
   std::optional<tls::Channel> channel_;  // if the server speaks TLS
 };
 

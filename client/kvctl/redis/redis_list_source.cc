@@ -18,8 +18,10 @@ namespace {
 constexpr std::int64_t shortest_paged_list = 20 * page_items;
 constexpr std::uint64_t largest_dumped_list_bytes = 256u << 20;
 
-std::unexpected<std::string> busy_list_error(const std::string& key, const std::string& cause) {
-  return std::unexpected("the list \"" + key + "\" changes while it is read, and " + cause);
+std::unexpected<RedisError> busy_list_error(const std::string& key, const std::string& cause) {
+  return std::unexpected(
+      RedisError("the list \"" + key + "\" changes while it is read, and " + cause,
+                 RedisError::Reason::busy_list));
 }
 
 }  // namespace
@@ -60,8 +62,8 @@ RedisSource::Done RedisSource::long_list(Key& key) {
   return list_by_dump(key);
 }
 
-std::expected<RedisPart, std::string> RedisSource::list_range(const Key& key, std::int64_t first,
-                                                              std::int64_t last) {
+RedisResult<RedisPart> RedisSource::list_range(const Key& key, std::int64_t first,
+                                               std::int64_t last) {
   ask({"LRANGE", key.name, std::to_string(first), std::to_string(last)});
   auto reply = answer_about(key);
   if (!reply) {
@@ -76,9 +78,8 @@ std::expected<RedisPart, std::string> RedisSource::list_range(const Key& key, st
 }
 
 // Reads the first `length` elements, so it ends however fast the list grows.
-std::expected<RedisSource::ListDigest, std::string> RedisSource::list_pages(Key& key,
-                                                                            std::int64_t length,
-                                                                            bool passes_on) {
+RedisResult<RedisSource::ListDigest> RedisSource::list_pages(Key& key, std::int64_t length,
+                                                             bool passes_on) {
   constexpr std::int64_t step = page_items;
   ListDigest digest;
   for (std::int64_t first = 0; first < length; first += step) {
@@ -119,7 +120,7 @@ RedisSource::Done RedisSource::list_by_dump(Key& key) {
   ask({"DUMP", key.name});
   const auto dump = answer_about(key);
   if (!dump) {
-    return busy_list_error(key.name, "DUMP fails: " + dump.error());
+    return busy_list_error(key.name, "DUMP fails: " + dump.error().message);
   }
   const RedisPart head{
       .db = db_, .key = key.name, .type = RedisType::list, .expires_at_ms = key.expires_at_ms};

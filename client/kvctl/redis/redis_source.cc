@@ -74,7 +74,7 @@ std::string take_entries(RedisReply& page, std::vector<std::string>& items) {
 
 }  // namespace
 
-std::expected<ServerFacts, std::string> ask_facts(RedisConnection& redis) {
+RedisResult<ServerFacts> ask_facts(RedisConnection& redis) {
   const auto server = redis.call({"INFO", "server"});
   if (!server) {
     return std::unexpected(server.error());
@@ -105,7 +105,7 @@ void RedisSource::ask(const std::vector<std::string_view>& words) {
   redis_.ask(words);
 }
 
-std::expected<RedisReply, std::string> RedisSource::answer() {
+RedisResult<RedisReply> RedisSource::answer() {
   if (asks_) {
     if (auto allowed = redis_.read(); !allowed) {
       return allowed;
@@ -116,7 +116,7 @@ std::expected<RedisReply, std::string> RedisSource::answer() {
 
 bool RedisSource::has_moved(const RedisReply& reply, const std::string& name) {
   if (reply.is_error("MOVED ") || reply.is_error("ASK ") || reply.is_error("TRYAGAIN")) {
-    moved_slots_.insert(slot_of(name));
+    moved_slots_.insert(resp::key_slot(name));
     return true;
   }
   return false;
@@ -320,7 +320,7 @@ void RedisSource::ask_value(const Key& key) {
   }
 }
 
-std::expected<RedisReply, std::string> RedisSource::answer_about(const Key& key) {
+RedisResult<RedisReply> RedisSource::answer_about(const Key& key) {
   auto reply = answer();
   if (!reply || !reply->is_error()) {
     return reply;
@@ -333,7 +333,7 @@ std::expected<RedisReply, std::string> RedisSource::answer_about(const Key& key)
   return RedisReply{};
 }
 
-std::expected<std::optional<RedisPart>, std::string> RedisSource::value_page(Key& key) {
+RedisResult<std::optional<RedisPart>> RedisSource::value_page(Key& key) {
   auto reply = answer_about(key);
   if (!reply) {
     return std::unexpected(reply.error());

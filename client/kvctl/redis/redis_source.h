@@ -33,7 +33,7 @@ struct ServerFacts {
   std::uint64_t keys = 0;                      // the current number of keys in all databases
   std::map<std::uint32_t, std::uint64_t> dbs;  // and in each
 };
-[[nodiscard]] std::expected<ServerFacts, std::string> ask_facts(RedisConnection& redis);
+[[nodiscard]] RedisResult<ServerFacts> ask_facts(RedisConnection& redis);
 // One field of a section of INFO. Empty if the server does not tell it.
 [[nodiscard]] std::string ask_info(RedisConnection& redis, std::string_view section,
                                    std::string_view name);
@@ -54,15 +54,14 @@ class RedisSource {
   RedisSource(RedisConnection& redis, Options options)
       : redis_(redis), options_(std::move(options)) {}
 
-  [[nodiscard]] std::expected<void, std::string> read(const ScanPosition& from);
+  [[nodiscard]] RedisResult<void> read(const ScanPosition& from);
   // Reads these keys of the selected database. `asks`: they are in a slot that is on its way to
   // this server.
-  [[nodiscard]] std::expected<void, std::string> read(std::uint32_t db,
-                                                      std::span<const std::string> names,
-                                                      bool asks);
+  [[nodiscard]] RedisResult<void> read(std::uint32_t db, std::span<const std::string> names,
+                                       bool asks);
 
   // Reads the last ID and the consumer groups of a stream, without its entries.
-  [[nodiscard]] std::expected<void, std::string> read_state_of_stream(const std::string& name);
+  [[nodiscard]] RedisResult<void> read_state_of_stream(const std::string& name);
 
   [[nodiscard]] const LeftOut& left_out() const { return left_out_; }
   // The slots of keys that were on their way to another master of the cluster.
@@ -71,7 +70,7 @@ class RedisSource {
   [[nodiscard]] bool is_stopped() const { return stopped_; }
 
  private:
-  using Done = std::expected<void, std::string>;
+  using Done = RedisResult<void>;
   struct Key {
     std::string name{};
     std::string type{};
@@ -80,22 +79,21 @@ class RedisSource {
     bool begun = false;        // `take` has got a part of the key
   };
   void ask(const std::vector<std::string_view>& words);
-  [[nodiscard]] std::expected<RedisReply, std::string> answer();
+  [[nodiscard]] RedisResult<RedisReply> answer();
   [[nodiscard]] bool has_moved(const RedisReply& reply, const std::string& name);
   Done database(ScanPosition& at);
   Done page(std::span<const std::string> names);
   Done values(std::span<Key> keys);
   Done pages(std::span<Key*> keys);
   void ask_value(const Key& key);
-  [[nodiscard]] std::expected<std::optional<RedisPart>, std::string> value_page(Key& key);
+  [[nodiscard]] RedisResult<std::optional<RedisPart>> value_page(Key& key);
   // The next reply about the key; nil if the key has moved or has another type now.
-  [[nodiscard]] std::expected<RedisReply, std::string> answer_about(const Key& key);
+  [[nodiscard]] RedisResult<RedisReply> answer_about(const Key& key);
   struct ListDigest;
   Done long_list(Key& key);
-  [[nodiscard]] std::expected<RedisPart, std::string> list_range(const Key& key, std::int64_t first,
-                                                                 std::int64_t last);
-  [[nodiscard]] std::expected<ListDigest, std::string> list_pages(Key& key, std::int64_t length,
-                                                                  bool passes_on);
+  [[nodiscard]] RedisResult<RedisPart> list_range(const Key& key, std::int64_t first,
+                                                  std::int64_t last);
+  [[nodiscard]] RedisResult<ListDigest> list_pages(Key& key, std::int64_t length, bool passes_on);
   Done list_at_once(Key& key);
   Done list_by_dump(Key& key);
   Done try_deadlines(const std::string& name);

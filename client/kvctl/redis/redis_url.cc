@@ -5,6 +5,8 @@
 #include <system_error>
 #include <utility>
 
+#include "wire/text/percent.h"
+
 namespace starling::migration {
 namespace {
 
@@ -17,26 +19,6 @@ struct Scheme {
 constexpr std::array<Scheme, 4> schemes{
     {{"redis://", false}, {"rediss://", true}, {"valkey://", false}, {"valkeys://", true}}};
 
-std::optional<std::string> decoded(std::string_view text) {
-  std::string out;
-  for (std::size_t i = 0; i < text.size(); ++i) {
-    if (text[i] != '%') {
-      out += text[i];
-      continue;
-    }
-    unsigned value = 0;
-    const std::string_view digits = text.substr(i + 1, 2);
-    const auto [end, error] =
-        std::from_chars(digits.data(), digits.data() + digits.size(), value, 16);
-    if (error != std::errc{} || digits.size() != 2 || end != digits.data() + 2) {
-      return std::nullopt;
-    }
-    out += static_cast<char>(value);
-    i += 2;
-  }
-  return out;
-}
-
 bool is_port(std::string_view text) {
   unsigned port = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), port);
@@ -46,17 +28,16 @@ bool is_port(std::string_view text) {
 // "user:password", "user" or ":password"
 std::expected<void, std::string> read_login(std::string_view text, RedisUrl& url) {
   const std::size_t colon = text.find(':');
-  auto user = decoded(text.substr(0, colon));
-  auto password = colon == std::string_view::npos ? std::optional<std::string>("")
-                                                  : decoded(text.substr(colon + 1));
-  if (!user || !password) {
+  auto user = percent_decode(text.substr(0, colon));
+  auto password = percent_decode(colon == std::string_view::npos ? "" : text.substr(colon + 1));
+  if (!user.is_valid || !password.is_valid) {
     return std::unexpected(
         "a % in the user or password must be followed by two digits from 0 to "
         "f; write % itself as %25");
   }
-  url.user = std::move(*user);
+  url.user = std::move(user.bytes);
   if (colon != std::string_view::npos) {
-    url.password = std::move(*password);
+    url.password = std::move(password.bytes);
   }
   return {};
 }

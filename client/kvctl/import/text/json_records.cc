@@ -168,7 +168,7 @@ void JsonRecords::skip_blanks() {
 void JsonRecords::read_value(std::string& text) {
   int depth = 0;
   bool quoted = false;
-  while (peek() >= 0 && text.size() <= migration::longest_line) {
+  while (peek() >= 0 && text.size() <= longest_line) {
     const char next = static_cast<char>(peek());
     const bool ends_scalar = next == ',' || next == ']' || next == '}' || next == ':' ||
                              next == '\n' || next == '\r' || next == ' ';

@@ -8,9 +8,9 @@
 #include <unordered_set>
 #include <vector>
 
-#include "client/kvctl/os/byte_source.h"
 #include "client/kvctl/import/text/record_shape.h"
 #include "client/kvctl/import/text/records.h"
+#include "client/kvctl/os/byte_source.h"
 
 namespace starling::cli {
 
@@ -21,7 +21,7 @@ namespace starling::cli {
 // An object becomes a hash, an array a list, everything else a string. Each replaces the key.
 class JsonRecords {
  public:
-  explicit JsonRecords(migration::ByteSource& source) : source_(source) {}
+  explicit JsonRecords(ByteSource& source) : source_(source) {}
 
   // False at the end. `shape` may be null.
   bool next(Record& record, RecordShape* shape, std::uint8_t db);
@@ -36,7 +36,7 @@ class JsonRecords {
   void skip_blanks();
   void read_value(std::string& text);
 
-  migration::ByteSource& source_;
+  ByteSource& source_;
   std::string line_;
   std::size_t at_ = 0;
   std::uint64_t lines_ = 0;

@@ -63,7 +63,7 @@ std::uint64_t hash(const std::vector<Command>& commands, std::uint64_t before) {
 class Import {
  public:
   Import(Session& session, LineImportOptions options, const NextRecord& next,
-         const migration::ByteSource& source, JournalFile journal)
+         const ByteSource& source, JournalFile journal)
       : session_(session),
         options_(std::move(options)),
         next_(next),
@@ -120,8 +120,7 @@ class Import {
 
   Options client_options() const {
     Options options = patient_client(session_, options_.common.loader.retry_for);
-    options.queue_bytes =
-        (batches_in_flight + 2) * (options_.batch_bytes + migration::longest_line);
+    options.queue_bytes = (batches_in_flight + 2) * (options_.batch_bytes + longest_line);
     return options;
   }
 
@@ -285,7 +284,7 @@ class Import {
       if (reply.error().maybe_applied || (has_begun && !is_about_data(reply.error()) &&
                                           reply.error().code != ErrorCode::refused)) {
         failure.advice = how_to_go_on(batch);
-      } else if (reply.error().message.contains("op id was used")) {  // by `use_up_id`
+      } else if (reply.error().reason == ErrorReason::op_id_reused) {  // by `use_up_id`
         failure.advice = "an earlier run has loaded these lines one by one; run without --strict";
       }
       stop(std::move(failure));
@@ -410,7 +409,7 @@ class Import {
   Session& session_;
   LineImportOptions options_;
   const NextRecord& next_;
-  const migration::ByteSource& source_;
+  const ByteSource& source_;
   JournalFile journal_;
   Progress progress_;
   Client client_;
@@ -477,7 +476,7 @@ std::expected<LineImportOptions, Failure> line_import_options(const Invocation& 
 }
 
 int import_records(Session& session, LineImportOptions options, const NextRecord& next,
-                   const migration::ByteSource& source) {
+                   const ByteSource& source) {
   JournalFile journal(options.journal.empty() ? nullptr
                                               : std::fopen(options.journal.c_str(), "ab"));
   if (!options.journal.empty() && !journal) {

@@ -8,9 +8,9 @@
 #include <string>
 
 #include "client/kvctl/base/command.h"
-#include "client/kvctl/os/byte_source.h"
-#include "client/kvctl/load/import_options.h"
 #include "client/kvctl/import/text/records.h"
+#include "client/kvctl/load/import_options.h"
+#include "client/kvctl/os/byte_source.h"
 
 namespace starling::cli {
 
@@ -31,6 +31,6 @@ struct LineImportOptions {
 
 // Returns the exit code. `source` is where the records come from; it tells the progress.
 int import_records(Session& session, LineImportOptions options, const NextRecord& next,
-                   const migration::ByteSource& source);
+                   const ByteSource& source);
 
 }  // namespace starling::cli

@@ -8,6 +8,7 @@
 
 #include "client/kvctl/base/json.h"
 #include "client/kvctl/import/text/json_records.h"
+#include "wire/text/base64.h"
 
 namespace starling::cli {
 namespace {

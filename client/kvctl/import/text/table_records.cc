@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "client/kvctl/base/terminal.h"
+#include "wire/text/utf8.h"
 
 namespace starling::cli {
 namespace {
@@ -115,7 +116,7 @@ std::expected<std::optional<TableRecords::Row>, TableRecords::Problem> TableReco
       if (!line && row.text.empty()) {
         return std::nullopt;
       }
-      if (!line || row.text.size() > migration::longest_line) {
+      if (!line || row.text.size() > longest_line) {
         return std::unexpected(Problem{row.line, "a quote is opened and never closed"});
       }
       ++lines_;

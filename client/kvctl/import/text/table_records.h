@@ -8,9 +8,9 @@
 #include <string_view>
 #include <vector>
 
-#include "client/kvctl/os/byte_source.h"
 #include "client/kvctl/import/text/record_shape.h"
 #include "client/kvctl/import/text/records.h"
+#include "client/kvctl/os/byte_source.h"
 
 namespace starling::cli {
 
@@ -21,7 +21,7 @@ namespace starling::cli {
 // A title may stand above the first row.
 class TableRecords {
  public:
-  explicit TableRecords(migration::ByteSource& source) : source_(source) {}
+  explicit TableRecords(ByteSource& source) : source_(source) {}
 
   // The names of the columns. `shape` may be null. The error is a sentence with the line.
   [[nodiscard]] std::expected<std::vector<std::string>, std::string> header(
@@ -49,7 +49,7 @@ class TableRecords {
   [[nodiscard]] std::size_t lines_above_header(const RecordShape* shape);
   [[nodiscard]] static std::vector<std::string> names_in(const Row& header);
 
-  migration::ByteSource& source_;
+  ByteSource& source_;
   char separator_ = ',';
   bool is_separator_declared_ = false;
   bool is_padded_ = false;  // a blank follows each separator

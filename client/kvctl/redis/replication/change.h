@@ -33,7 +33,7 @@ struct KeyName {
   std::string key;
   friend auto operator<=>(const KeyName&, const KeyName&) = default;
 };
-// Marks of `import --follow` store these values.
+// Resume points of `import --follow` store these values.
 [[nodiscard]] inline std::uint64_t hash_of(std::uint32_t db, const std::string& key) {
   return std::hash<std::string>()(key) + db * 0x9E3779B97F4A7C15u;
 }

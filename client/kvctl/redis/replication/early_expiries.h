@@ -7,8 +7,8 @@
 #include <unordered_map>
 #include <vector>
 
-#include "client/kvctl/redis/replication/change.h"
 #include "client/kvctl/redis/redis_part.h"
+#include "client/kvctl/redis/replication/change.h"
 #include "client/kvctl/redis/words.h"
 
 namespace starling::migration {

@@ -34,7 +34,7 @@ void KeyHolders::begin(const ClusterMap& now, bool is_resumed) {
 std::map<std::string, std::vector<KeyName>> KeyHolders::settle(const ClusterMap& now) {
   std::map<std::string, std::vector<KeyName>> doubtful;
   for (const auto& [key, holder] : std::exchange(moved_, {})) {
-    const std::string& owner = now.owners[slot_of(key.key)];
+    const std::string& owner = now.owners[resp::key_slot(key.key)];
     if (holder.is_doubtful || !holder.has_arrived || holder.master != owner) {
       doubtful[owner].push_back(key);
     }
@@ -49,7 +49,7 @@ bool KeyHolders::has_doubts() const {
 }
 
 KeyHolders::Holder& KeyHolders::note(const KeyName& key) {
-  return moved_.try_emplace(key, Holder{first_[slot_of(key.key)]}).first->second;
+  return moved_.try_emplace(key, Holder{first_[resp::key_slot(key.key)]}).first->second;
 }
 
 const KeyHolders::Holder* KeyHolders::arrival_of(const KeyName& key) const {
@@ -65,7 +65,7 @@ void KeyHolders::hand_over(const std::string& master, const KeyName& key) {
 }
 
 bool KeyHolders::holds(const std::string& master, const KeyName& key) const {
-  const std::uint16_t slot = slot_of(key.key);
+  const std::uint16_t slot = resp::key_slot(key.key);
   const Holder* const arrival = arrival_of(key);
   return arrival != nullptr ? arrival->master == master
                             : first_[slot] == master || map_.owners[slot] == master;
@@ -82,7 +82,7 @@ bool KeyHolders::has_slot(const std::string& master, std::uint16_t slot) const {
 
 // A key may be in two copies if it moved between them. The new master has the newer value.
 bool KeyHolders::accepts_copy(const std::string& master, const KeyName& key, bool is_late) {
-  const std::uint16_t slot = slot_of(key.key);
+  const std::uint16_t slot = resp::key_slot(key.key);
   if (map_.owners[slot] == master && !is_late) {
     const Holder* const arrival = arrival_of(key);
     if (arrival == nullptr && is_resumed_) {  // the stream of its old master may still name it
@@ -100,7 +100,7 @@ bool KeyHolders::accepts_copy(const std::string& master, const KeyName& key, boo
 
 bool KeyHolders::accepts(const std::string& master, const KeyName& key, bool arrives,
                          std::uint64_t reads, Takeover& takeover) {
-  const std::uint16_t slot = slot_of(key.key);
+  const std::uint16_t slot = resp::key_slot(key.key);
   if (half_read_[slot]) {
     doubt(key);
   }
@@ -150,7 +150,7 @@ SlotSet KeyHolders::finish_import(const std::string& master, SlotSet slots, bool
 }
 
 bool KeyHolders::give_up_if_gone(const KeyName& key) {
-  const std::uint16_t slot = slot_of(key.key);
+  const std::uint16_t slot = resp::key_slot(key.key);
   Holder& holder = note(key);
   const auto importer = importers_.find(slot);
   if (importer == importers_.end() || importer->second != map_.owners[slot] ||
@@ -208,7 +208,7 @@ KeyHolders::Takeover KeyHolders::filter(const std::string& master, std::uint32_t
   };
   const bool deletes = words.front() == "DEL" || words.front() == "UNLINK";
   if (!deletes && !uses.empty()) {  // the keys of all other commands have one slot
-    const std::uint16_t slot = slot_of(words[uses.front().word]);
+    const std::uint16_t slot = resp::key_slot(words[uses.front().word]);
     const bool first_counts = counts(uses.front());
     std::vector<KeyName> own;
     bool all_count = first_counts;

@@ -10,8 +10,8 @@
 #include <unordered_map>
 #include <vector>
 
-#include "client/kvctl/redis/replication/change.h"
 #include "client/kvctl/redis/redis_cluster.h"
+#include "client/kvctl/redis/replication/change.h"
 
 namespace starling::migration {
 

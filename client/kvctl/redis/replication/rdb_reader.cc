@@ -150,7 +150,7 @@ class DumpReader {
     if (part_.expires_at_ms && *part_.expires_at_ms <= options_.now_ms) {
       wanted = false;
       ++summary_.expired;
-    } else if (has_incomplete_slots_ && incomplete_slots_[slot_of(part_.key)]) {
+    } else if (has_incomplete_slots_ && incomplete_slots_[resp::key_slot(part_.key)]) {
       wanted = false;
       leave_out(
           "key of a slot that was on its way to this server; the dump of the old master has it",

@@ -28,10 +28,11 @@ std::string id_in(std::string_view info, std::string_view name) {
   return std::string(id.substr(0, id.find('\r')));
 }
 
-std::expected<StreamPosition, std::string> head_in(std::string_view info) {
+RedisResult<StreamPosition> head_in(std::string_view info) {
   const auto offset = fact_in(info, "\nmaster_repl_offset:");
   if (!offset) {
-    return std::unexpected("it cannot be followed: INFO has no master_repl_offset");
+    return std::unexpected(RedisError("it cannot be followed: INFO has no master_repl_offset",
+                                      RedisError::Reason::no_replication));
   }
   return StreamPosition{id_in(info, "\nmaster_replid:"), leading_number(*offset)};
 }
@@ -51,9 +52,8 @@ std::string_view word(std::string_view text, std::size_t index) {
 
 }  // namespace
 
-std::expected<std::unique_ptr<Replica>, std::string> Replica::start(RedisServer server,
-                                                                    const StreamPosition& from,
-                                                                    Options options) {
+RedisResult<std::unique_ptr<Replica>> Replica::start(RedisServer server, const StreamPosition& from,
+                                                     Options options) {
   std::unique_ptr<Replica> replica(new Replica(std::move(server), options));
   auto answer = replica->greet(from, options.timeout);
   if (!answer) {
@@ -100,18 +100,18 @@ std::vector<std::string> Replica::take_news() {
   return std::exchange(news_, {});
 }
 
-std::string Replica::error() {
+RedisError Replica::error() {
   const std::lock_guard lock(mutex_);
   return error_;
 }
 
-void Replica::set_error(std::string error) {
+void Replica::set_error(RedisError error) {
   const std::lock_guard lock(mutex_);
   error_ = std::move(error);
 }
 
 // A master sends PING every ten seconds, and empty lines while it prepares a copy.
-std::expected<void, std::string> Replica::receive() {
+RedisResult<void> Replica::receive() {
   auto bytes = redis_->stream(between_looks);
   if (!bytes) {
     return std::unexpected(std::move(bytes.error()));
@@ -125,7 +125,7 @@ std::expected<void, std::string> Replica::receive() {
   return {};
 }
 
-std::expected<void, std::string> Replica::fetch() {
+RedisResult<void> Replica::fetch() {
   if (auto received = receive(); !received) {
     return received;
   }
@@ -139,7 +139,7 @@ std::expected<void, std::string> Replica::fetch() {
 }
 
 // The next line without its end. Empty lines keep the connection alive while the server works.
-std::expected<std::string, std::string> Replica::line() {
+RedisResult<std::string> Replica::line() {
   heard_ = Clock::now();
   while (!stop_) {
     bytes_.erase(0, std::min(bytes_.find_first_not_of("\r\n"), bytes_.size()));
@@ -155,8 +155,8 @@ std::expected<std::string, std::string> Replica::line() {
   return std::unexpected("stopped");
 }
 
-std::expected<Replica::Answer, std::string> Replica::greet(const StreamPosition& from,
-                                                           std::chrono::milliseconds patience) {
+RedisResult<Replica::Answer> Replica::greet(const StreamPosition& from,
+                                            std::chrono::milliseconds patience) {
   auto redis = RedisConnection::open(server(), patience);
   if (!redis) {
     return std::unexpected(std::move(redis.error()));
@@ -204,7 +204,7 @@ void Replica::acknowledge() {
 
 // Runs on the thread.
 void Replica::run() {
-  std::expected<void, std::string> result;
+  RedisResult<void> result;
   if (has_copy_) {
     result = receive_copy();
     has_lost_copy_ = !result && redis_->is_broken();
@@ -229,7 +229,7 @@ void Replica::run() {
 }
 
 // "$1234" and that many bytes, or "$EOF:" and 40 characters that stand again behind the last byte.
-std::expected<void, std::string> Replica::receive_copy() {
+RedisResult<void> Replica::receive_copy() {
   const auto head = line();
   if (!head) {
     return std::unexpected(head.error());
@@ -260,8 +260,8 @@ std::expected<void, std::string> Replica::receive_copy() {
     bytes_.erase(0, size);
     if (!ended) {
       if (auto fetched = fetch(); !fetched) {
-        return std::unexpected("the connection was lost during the full copy (" + fetched.error() +
-                               ")");
+        return std::unexpected("the connection was lost during the full copy (" +
+                               fetched.error().message + ")");
       }
     }
   }
@@ -270,7 +270,7 @@ std::expected<void, std::string> Replica::receive_copy() {
   return {};
 }
 
-std::expected<void, std::string> Replica::receive_changes() {
+RedisResult<void> Replica::receive_changes() {
   while (!stop_) {
     if (!bytes_.empty()) {
       if (!changes_.append(bytes_)) {
@@ -286,12 +286,13 @@ std::expected<void, std::string> Replica::receive_changes() {
   return {};
 }
 
-std::expected<void, std::string> Replica::connect_again(const std::string& problem) {
+RedisResult<void> Replica::connect_again(const RedisError& problem) {
   const auto end = Clock::now() + options_.retry_for;
-  std::string reason = problem;
-  std::set<std::string> reasons{reason};
+  RedisError reason = problem;
+  std::set<std::string> reasons{reason.message};
   set_error(reason);
-  tell("the connection to " + server().url.address() + " was lost (" + problem + "); trying again");
+  tell("the connection to " + server().url.address() + " was lost (" + problem.message +
+       "); trying again");
   while (!stop_ && Clock::now() < end) {
     const StreamPosition from{stream(), received_ + 1};
     const auto greeted = greet(from, std::min(attempt_patience, options_.timeout));
@@ -311,8 +312,8 @@ std::expected<void, std::string> Replica::connect_again(const std::string& probl
     }
     reason = greeted.error();
     set_error(reason);
-    if (reasons.insert(reason).second) {
-      tell("still no connection to " + server().url.address() + ": " + reason);
+    if (reasons.insert(reason.message).second) {
+      tell("still no connection to " + server().url.address() + ": " + reason.message);
     }
     std::this_thread::sleep_for(between_looks);
   }
@@ -320,9 +321,8 @@ std::expected<void, std::string> Replica::connect_again(const std::string& probl
 }
 
 // In one transaction, so that the offset belongs to the value.
-std::expected<std::optional<DumpedValue>, std::string> ask_value(RedisConnection& redis,
-                                                                 std::uint32_t db,
-                                                                 const std::string& key) {
+RedisResult<std::optional<DumpedValue>> ask_value(RedisConnection& redis, std::uint32_t db,
+                                                  const std::string& key) {
   const std::string number = std::to_string(db);
   const std::vector<std::vector<std::string_view>> commands{{"SELECT", number},      {"MULTI"},
                                                             {"DUMP", key},           {"PTTL", key},
@@ -365,12 +365,12 @@ std::expected<std::optional<DumpedValue>, std::string> ask_value(RedisConnection
                      .left_ms = last.parts[1].integer};
 }
 
-std::expected<StreamPosition, std::string> ask_head(RedisConnection& redis) {
+RedisResult<StreamPosition> ask_head(RedisConnection& redis) {
   const auto info = redis.call({"INFO", "replication"});
   return info ? head_in(info->text) : std::unexpected(info.error());
 }
 
-std::expected<std::vector<std::string>, std::string> ask_streams(RedisConnection& redis) {
+RedisResult<std::vector<std::string>> ask_streams(RedisConnection& redis) {
   const auto info = redis.call({"INFO", "replication"});
   if (!info) {
     return std::unexpected(info.error());

@@ -37,8 +37,9 @@ class Replica {
     std::chrono::milliseconds timeout{60'000};  // a connection that is silent so long is lost
   };
   // Returns once the server has accepted. `from` may be empty.
-  [[nodiscard]] static std::expected<std::unique_ptr<Replica>, std::string> start(
-      RedisServer server, const StreamPosition& from, Options options);
+  [[nodiscard]] static RedisResult<std::unique_ptr<Replica>> start(RedisServer server,
+                                                                   const StreamPosition& from,
+                                                                   Options options);
   ~Replica();
   Replica(const Replica&) = delete;
   Replica& operator=(const Replica&) = delete;
@@ -64,7 +65,7 @@ class Replica {
   [[nodiscard]] std::vector<std::string> take_news();
   // Why there is no connection, or why the replica has given up. `needs_copy`: a new one with an
   // empty position works.
-  [[nodiscard]] std::string error();
+  [[nodiscard]] RedisError error();
   [[nodiscard]] bool needs_copy() const { return needs_copy_; }
   // True if the connection was lost before the copy was complete.
   [[nodiscard]] bool has_lost_copy() const { return has_lost_copy_; }
@@ -77,18 +78,17 @@ class Replica {
     StreamPosition begin;
   };
   [[nodiscard]] RedisServer server();
-  std::expected<Answer, std::string> greet(const StreamPosition& from,
-                                           std::chrono::milliseconds patience);
-  std::expected<std::string, std::string> line();
-  std::expected<void, std::string> receive();
-  std::expected<void, std::string> fetch();  // and acknowledges
+  RedisResult<Answer> greet(const StreamPosition& from, std::chrono::milliseconds patience);
+  RedisResult<std::string> line();
+  RedisResult<void> receive();
+  RedisResult<void> fetch();  // and acknowledges
   void run();
-  std::expected<void, std::string> receive_copy();
-  std::expected<void, std::string> receive_changes();
-  std::expected<void, std::string> connect_again(const std::string& problem);
+  RedisResult<void> receive_copy();
+  RedisResult<void> receive_changes();
+  RedisResult<void> connect_again(const RedisError& problem);
   void acknowledge();
   void tell(std::string news);
-  void set_error(std::string error);
+  void set_error(RedisError error);
 
   Options options_;
   std::optional<RedisConnection> redis_;
@@ -109,7 +109,7 @@ class Replica {
   std::mutex mutex_;  // of what follows
   RedisServer server_;
   std::string stream_;
-  std::string error_;
+  RedisError error_;
   std::vector<std::string> news_;
   std::thread thread_;
 };
@@ -121,16 +121,16 @@ struct DumpedValue {
   std::int64_t left_ms = -1;          // until the key expires; negative: it stays
 };
 // nullopt: the key is at another master of the cluster.
-[[nodiscard]] std::expected<std::optional<DumpedValue>, std::string> ask_value(
-    RedisConnection& redis, std::uint32_t db, const std::string& key);
+[[nodiscard]] RedisResult<std::optional<DumpedValue>> ask_value(RedisConnection& redis,
+                                                                std::uint32_t db,
+                                                                const std::string& key);
 
 // The id of the server's stream, and the offset up to which it is written. Servers before Redis 4
 // have no id.
-[[nodiscard]] std::expected<StreamPosition, std::string> ask_head(RedisConnection& redis);
+[[nodiscard]] RedisResult<StreamPosition> ask_head(RedisConnection& redis);
 // The ids with which a replica may go on at the server: that of its stream, and the one that the
 // stream had before a promotion or a restart. They are empty if the server has no stream.
-[[nodiscard]] std::expected<std::vector<std::string>, std::string> ask_streams(
-    RedisConnection& redis);
+[[nodiscard]] RedisResult<std::vector<std::string>> ask_streams(RedisConnection& redis);
 // Notes it if the server is a replica whose link to its master is down.
 void note_lost_master(RedisConnection& redis, LeftOut& left_out);
 

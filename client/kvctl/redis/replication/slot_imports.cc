@@ -127,7 +127,7 @@ bool SlotImports::hold(std::uint32_t db, const Words& words) {
   }
   const auto keys = keys_of_change(words);
   for (auto& [name, import] : open_) {
-    if (!keys.empty() && import.slots[slot_of(words[keys.front()])]) {
+    if (!keys.empty() && import.slots[resp::key_slot(words[keys.front()])]) {
       std::string bytes = "*" + std::to_string(words.size() + 1) + "\r\n";
       for (const std::string& word : words) {
         append_bulk(bytes, word);

@@ -1,0 +1,132 @@
+#include "client/kvctl/follow/key_refetcher.h"
+
+#include <cstdint>
+#include <ranges>
+#include <utility>
+
+#include "client/kvctl/redis/replication/key_holders.h"
+
+namespace starling::cli {
+
+using migration::KeyUse;
+
+constexpr std::string_view expired_early =
+    "key that may have expired here before its new deadline arrived";
+
+Applied KeyRefetcher::replace(const migration::Words& args, const std::vector<KeyUse>& uses) {
+  for (const KeyUse& use : uses) {
+    if (const auto done = refetch(use, args[use.word]); !done) {
+      return std::unexpected(done.error().failure);
+    }
+  }
+  return {};
+}
+
+std::expected<bool, Failure> KeyRefetcher::replace_if_reviving(const migration::Words& args,
+                                                               const std::vector<KeyUse>& uses) {
+  if (!ttls_.revives(args, uses, sender_.change_end())) {
+    return false;
+  }
+  // The last key first: RENAME must not lose its source if the destination cannot be read.
+  for (const KeyUse& use : std::views::reverse(uses)) {
+    if (auto read = refetch_if_permitted(use, args[use.word], expired_early); !read || !*read) {
+      return read;
+    }
+  }
+  return true;
+}
+
+Applied KeyRefetcher::refetch_expired() {
+  for (const auto& [db, key] : ttls_.expiries().take_doubtful()) {
+    if (const auto read = refetch_if_permitted({.db = db}, key, expired_early); !read) {
+      return std::unexpected(read.error());
+    }
+  }
+  const auto ended = sender_.end_change();
+  return ended ? sender_.drain() : ended;
+}
+
+Applied KeyRefetcher::refetch_moved(std::vector<migration::KeyName>& keys) {
+  std::vector<migration::KeyName> elsewhere;
+  for (const migration::KeyName& name : keys) {
+    const auto target = context_.target_of(name.db, name.key);
+    if (!target) {
+      continue;
+    }
+    ahead_.erase(*target, name.key);  // another master may have written the key since
+    const auto read =
+        refetch_if_permitted({.db = name.db}, name.key, migration::doubtful_after_move);
+    if (!read) {
+      return std::unexpected(read.error());
+    }
+    if (*read && ahead_.find(*target, name.key, sender_.change_end()) == nullptr) {
+      elsewhere.push_back(name);
+    }
+    if (auto ended = sender_.end_change(); !ended) {
+      return ended;
+    }
+  }
+  keys = std::move(elsewhere);
+  return sender_.drain();
+}
+
+// No option causes these reads, so the import continues without the permissions, and returns false.
+std::expected<bool, Failure> KeyRefetcher::refetch_if_permitted(const KeyUse& use,
+                                                                const std::string& key,
+                                                                std::string_view why) {
+  const auto done = refetch(use, key);
+  if (done) {
+    return true;
+  }
+  if (!done.error().is_denied) {
+    return std::unexpected(done.error().failure);
+  }
+  context_.left_out.note(
+      std::string(why) +
+          "; to read it again, the user needs the rights +select +dump +pttl +multi +exec",
+      key);
+  return false;
+}
+
+std::expected<void, SourceReadError> KeyRefetcher::refetch(const KeyUse& use,
+                                                           const std::string& key) {
+  const auto target = context_.target_of(use.db, key);
+  if (!target || use.kind == KeyUse::Kind::reads) {
+    return {};
+  }
+  const std::uint64_t offset = sender_.change_end();
+  const std::uint64_t hash = migration::hash_of(*target, key);
+  const bool is_gone = use.kind == KeyUse::Kind::removes || use.kind == KeyUse::Kind::moves;
+  if (const auto* ahead = ahead_.find(*target, key, offset)) {
+    if (is_gone && ahead->is_unknown()) {
+      ahead_.by_hash.erase(hash);
+    }
+    return {};
+  }
+  writer_.claim(*target, key);
+  ttls_.expiries().forget({use.db, key});
+  if (is_gone || !context_.options.read) {
+    writer_.erase(*target, key);
+    if (!is_gone) {
+      ahead_.by_hash[hash] = {.db = *target, .since = offset, .key = key};
+    }
+    return {};
+  }
+  auto value = context_.options.read(use.db, key);
+  if (!value) {
+    return std::unexpected(std::move(value.error()));
+  }
+  if (!*value) {
+    return {};
+  }
+  ahead_.by_hash[hash] = {.db = *target, .since = offset, .until = (*value)->offset};
+  if (migration::Words& args = (*value)->restore; args.empty()) {
+    writer_.erase(*target, key);
+  } else {
+    args.insert(args.begin(), {std::string("RESTORE"), key});
+    writer_.restore(use.db, std::move(args));
+  }
+  return {};
+}
+
+}  // namespace starling::cli
