@@ -18,7 +18,7 @@ std::string_view message(CodecError error) {
     case CodecError::bad_value:
       return "a message holds a number that is out of its range";
     case CodecError::bad_bytes:
-      return "a version vector or run in a message is damaged";
+      return "a version vector or run in a message is corrupt";
   }
   return "unknown codec error";
 }

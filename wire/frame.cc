@@ -37,7 +37,7 @@ std::string_view message(FrameError error) {
     case FrameError::too_large:
       return "a frame is larger than this connection allows";
     case FrameError::bad_checksum:
-      return "a frame's checksum does not fit its bytes";
+      return "a frame's checksum does not match its bytes";
   }
   return "unknown frame error";
 }

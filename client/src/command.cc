@@ -11,7 +11,7 @@ Result<T> take(Value& value) {
     return std::move(*found);
   }
   return std::unexpected(
-      Error{ErrorCode::protocol, "the node's answer has another shape than this command promises"});
+      Error{ErrorCode::protocol, "the node's reply has an unexpected type for this command"});
 }
 
 }  // namespace

@@ -248,8 +248,7 @@ void Engine::answered(wire::Response response) {
     return;  // the call has already failed, for example at its deadline
   }
   if (response.results.size() != call->second.request.commands.size()) {
-    fail(call, {ErrorCode::protocol,
-                "the answer has another number of results than the request has commands"});
+    fail(call, {ErrorCode::protocol, "the number of results differs from the number of commands"});
     return;
   }
   finish(call, from_wire(std::move(response)));

@@ -41,7 +41,7 @@ inline constexpr std::chrono::seconds longest_round_pause{2};
 struct EngineSession {
   explicit EngineSession(const Options& options);
 
-  const bool has_valid_token;  // false if Options::token is damaged
+  const bool has_valid_token;  // false if Options::token is corrupt
   Endpoints endpoints;
   RetryBudget retry_budget;
   std::atomic<std::uint64_t> requests = 0;

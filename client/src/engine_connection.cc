@@ -208,11 +208,11 @@ asio::awaitable<std::optional<Error>> Engine::read_greeting(std::string address)
           co_return greeted(*hello);
         }
         if (auto refusal = refusal_in(*message)) {  // wrong version, or too many clients
-          refusal->message = address + " turned us away: " + refusal->message;
+          refusal->message = address + " rejected the connection: " + refusal->message;
           co_return *refusal;
         }
       }
-      co_return Error{ErrorCode::protocol, address + " did not greet as a Starling node"};
+      co_return Error{ErrorCode::protocol, address + " did not send a Starling handshake"};
     }
     if (const auto failed = co_await read_some()) {
       co_return *failed;
@@ -257,7 +257,7 @@ void Engine::greet() {
 // The error of a handshake timeout. The node may be stuck, or the port may speak another protocol:
 // a line-based server waits for the end of a line, which our hello does not have.
 std::string Engine::no_greeting() const {
-  return address() + " took the connection, but did not greet as a Starling node in time";
+  return address() + " accepted the connection, but the Starling handshake timed out";
 }
 
 std::optional<Error> Engine::greeted(const wire::ServerHello& hello) {
@@ -317,7 +317,7 @@ asio::awaitable<Error> Engine::receive() {
     for (;;) {
       const auto body = reader_.next();
       if (!body) {
-        co_return Error{ErrorCode::protocol, "a damaged frame came from " + address() + ": " +
+        co_return Error{ErrorCode::protocol, "a corrupt frame came from " + address() + ": " +
                                                  std::string(message(body.error()))};
       }
       if (!*body) {
@@ -325,7 +325,7 @@ asio::awaitable<Error> Engine::receive() {
       }
       auto message = wire::decode_client(**body);
       if (!message || !std::holds_alternative<wire::Response>(*message)) {
-        co_return Error{ErrorCode::protocol, "not a response came from " + address()};
+        co_return Error{ErrorCode::protocol, "an unexpected message came from " + address()};
       }
       answered(std::get<wire::Response>(std::move(*message)));
     }

@@ -13,7 +13,7 @@ namespace starling {
 namespace {
 
 Error another_shape() {
-  return {ErrorCode::protocol, "the node's answer has another shape than this command promises"};
+  return {ErrorCode::protocol, "the node's reply has an unexpected type for this command"};
 }
 
 // Removes one RESP2 reply from `input`. False if there is none.

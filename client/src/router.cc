@@ -46,7 +46,7 @@ Options bounded(Options options) {
 }
 
 // True if the node has answered as a node that serves this client. It may refuse the request of a
-// probe to a user without rights, but not the login.
+// probe to a user without permissions, but not the login.
 bool is_served(const Result<Reply>& result, EngineSession& session) {
   const std::lock_guard lock(session.mutex);
   return result || (result.error().code == ErrorCode::refused && !session.peer_name.empty());

@@ -99,7 +99,7 @@ Input::Length Input::length_or_encoding() {
   if (head == 0x81) {
     return {big<8>()};
   }
-  fail("there is no such length");
+  fail("invalid length encoding");
   return {};
 }
 
@@ -130,12 +130,12 @@ std::string Input::string(std::uint64_t longest) {
       const std::string from = bytes(packed);
       auto text = allows(size, longest) ? read_lzf(from, size) : std::nullopt;
       if (!text) {
-        fail("a compressed string is damaged");
+        fail("a compressed string is corrupt");
       }
       return std::move(text).value_or("");
     }
     default:
-      fail("there is no such form of a string");
+      fail("unknown string encoding");
       return {};
   }
 }

@@ -34,7 +34,7 @@ void ValueReader::stream(std::uint8_t type) {
     const std::string first_id = in_.string();
     auto entries = read_stream_node(first_id, in_.string());
     if (!entries) {
-      in_.fail("a packed value is damaged (of the key \"" + part_.key + "\")");
+      in_.fail("a packed value is corrupt (of the key \"" + part_.key + "\")");
       return;
     }
     pass_on_if_large();

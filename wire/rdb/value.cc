@@ -188,7 +188,7 @@ void ValueReader::skip_array() {
         (void)in_.little<8>();
         break;
       default:
-        in_.fail("an element of an array is damaged (of the key \"" + part_.key + "\")");
+        in_.fail("an element of an array is corrupt (of the key \"" + part_.key + "\")");
     }
   }
 }
@@ -324,7 +324,7 @@ void ValueReader::packed_fields_with_deadlines(bool has_earliest) {
   }
   auto triples = read_listpack(in_.string());
   if (!triples || triples->size() % 3 != 0) {
-    in_.fail("a packed value is damaged (of the key \"" + part_.key + "\")");
+    in_.fail("a packed value is corrupt (of the key \"" + part_.key + "\")");
     return;
   }
   for (std::size_t i = 0; i < triples->size(); i += 3) {
@@ -332,7 +332,7 @@ void ValueReader::packed_fields_with_deadlines(bool has_earliest) {
     std::int64_t deadline = 0;
     const char* const end = digits.data() + digits.size();
     if (std::from_chars(digits.data(), end, deadline).ptr != end) {
-      in_.fail("the deadline of a field is not a number (of the key \"" + part_.key + "\")");
+      in_.fail("the TTL of a field is not a number (of the key \"" + part_.key + "\")");
       return;
     }
     pass_on_if_large();
@@ -356,7 +356,7 @@ void ValueReader::fields_of_valkey() {
 void ValueReader::add_packed(const std::string& bytes, Unpack unpack) {
   auto unpacked = unpack(bytes);
   if (!unpacked) {
-    in_.fail("a packed value is damaged (of the key \"" + part_.key + "\")");
+    in_.fail("a packed value is corrupt (of the key \"" + part_.key + "\")");
     return;
   }
   if (part_.items.empty() && bytes.size() < part_bytes && unpacked->size() < part_items) {

@@ -150,7 +150,7 @@ std::expected<std::vector<Certificate>, std::string> read_certificates(std::stri
   }
   if (found.size() < blocks) {
     return std::unexpected("certificate number " + std::to_string(found.size() + 1) +
-                           " is cut off or damaged");
+                           " is truncated or corrupt");
   }
   return found;
 }
@@ -206,7 +206,7 @@ std::expected<Issued, std::string> issue(const Issued& authority, const Request&
   if (issuers.empty() || !issuer_key ||
       X509_check_private_key(issuers.front().get(), issuer_key.get()) != 1) {
     (void)take_error();
-    return std::unexpected("the certificate and the key of the authority do not belong together");
+    return std::unexpected("the certificate and the key of the CA do not match");
   }
   std::string names;
   for (const std::string& name : request.names) {

@@ -42,7 +42,7 @@ bool is_record(char first) { return first >= '\x14' && first <= '\x17'; }
 std::string text_of_alert(int reason) {
   switch (reason) {
     case SSL_R_TLSV1_ALERT_UNKNOWN_CA:
-      return "refuses our certificate: it does not know the authority that signed it";
+      return "refuses our certificate: it does not trust the CA that signed it";
     case SSL_R_SSLV3_ALERT_CERTIFICATE_EXPIRED:
       return "refuses our certificate: it has expired";
     case SSL_R_SSLV3_ALERT_CERTIFICATE_REVOKED:
@@ -55,7 +55,7 @@ std::string text_of_alert(int reason) {
              "server authentication)";
     case SSL_R_TLSV13_ALERT_CERTIFICATE_REQUIRED:
     case SSL_R_SSLV3_ALERT_HANDSHAKE_FAILURE:
-      return "refuses the handshake: it wants a certificate of this end, or another cipher";
+      return "refuses the handshake: it requires a client certificate, or another cipher";
     case SSL_R_TLSV1_ALERT_PROTOCOL_VERSION:
       return "refuses TLS 1.2 and 1.3";
     default:
@@ -129,7 +129,7 @@ void Channel::Impl::fail() {
 
 std::string Channel::Impl::refusal_of_certificate() const {
   const long result = SSL_get_verify_result(ssl.get());
-  return is_unknown_issuer(result) ? "has a certificate of an authority that is not known here"
+  return is_unknown_issuer(result) ? "has a certificate from an unknown CA"
                                    : "has a certificate that " + certificate_problem(result, name);
 }
 

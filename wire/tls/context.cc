@@ -74,13 +74,13 @@ std::expected<void, std::string> use_certificate(SSL_CTX* context, const Pems& p
 std::expected<void, std::string> use_authority(SSL_CTX* context, const std::string& pem) {
   if (pem.empty()) {
     if (SSL_CTX_set_default_verify_paths(context) != 1) {
-      return std::unexpected("the authorities of this system cannot be read: " + take_error());
+      return std::unexpected("the system's CA certificates cannot be read: " + take_error());
     }
     return {};
   }
   const std::vector<X509Owner> authorities = read_x509s(pem);
   if (authorities.empty()) {
-    return std::unexpected("the certificate of the authority cannot be read: " + take_error());
+    return std::unexpected("the CA certificate cannot be read: " + take_error());
   }
   for (const X509Owner& authority : authorities) {
     X509_STORE_add_cert(SSL_CTX_get_cert_store(context), authority.get());

@@ -32,7 +32,7 @@ using X509Owner = std::unique_ptr<X509, Freer<&X509_free>>;
   const unsigned long error = ERR_peek_error();
   const char* reason = error == 0 ? nullptr : ERR_reason_error_string(error);
   ERR_clear_error();
-  return reason == nullptr ? "it has another form than expected" : reason;
+  return reason == nullptr ? "it has an unexpected format" : reason;
 }
 
 [[nodiscard]] inline std::chrono::sys_seconds time_of(const ASN1_TIME* time) {

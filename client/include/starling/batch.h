@@ -45,7 +45,7 @@ class BatchReply {
   template <typename T>
   [[nodiscard]] Result<Answer<T>> get(Slot<T> slot) const {
     if (slot.index >= reply_.values.size()) {
-      return std::unexpected(Error{ErrorCode::bad_request, "this slot is of another batch"});
+      return std::unexpected(Error{ErrorCode::bad_request, "this slot belongs to another batch"});
     }
     return Decoder<T>::decode_value(reply_.values[slot.index]);
   }

@@ -14,7 +14,7 @@ namespace starling {
 // Connections with TLS. The files are in PEM form and are read again for each connection, so
 // renewed certificates need no restart.
 struct Tls {
-  std::string authority{};    // the file ca.crt; empty: the authorities that the system trusts
+  std::string authority{};    // the file ca.crt; empty: the CAs that the system trusts
   std::string certificate{};  // the files tls.crt and tls.key of this client, if nodes want them
   std::string key{};          // both or none
   std::string server_name{};  // in the certificate of a node; empty: the host of the endpoint
@@ -57,7 +57,7 @@ struct Options {
   bool retry_elsewhere = false;
 
   std::string name = "starling-client";  // appears in the node's log
-  // The Client::token() of a session to continue. With damaged bytes all calls fail.
+  // The Client::token() of a session to continue. With corrupt bytes all calls fail.
   std::string token{};
 
   // The client sends up to `window` requests (at least one) before it waits for answers. Further

@@ -60,16 +60,16 @@ std::expected<BackupOrder, cli::Failure> read_order(const cli::Invocation& call)
   const auto rate = cli::parse_count(call.option("--rate", "0"));
   const auto keep = cli::parse_count(call.option("--keep", "0"));
   if (!rate || *rate > 1'000'000 || (call.has("--rate") && *rate == 0)) {
-    return std::unexpected(backup_usage("--rate wants MiB per second, from 1 to 1000000"));
+    return std::unexpected(backup_usage("--rate requires MiB per second, from 1 to 1000000"));
   }
   if (!keep || (call.has("--keep") && *keep == 0)) {
-    return std::unexpected(backup_usage("--keep wants a directory and a number above 0"));
+    return std::unexpected(backup_usage("--keep requires a directory and a number above 0"));
   }
   if (call.has("--keep") && !to_directory) {
-    return std::unexpected(backup_usage(fmt::format(
-        "--keep wants a directory, and {0} names a file; a trailing / makes a new name a "
-        "directory: {0}/",
-        target)));
+    return std::unexpected(
+        backup_usage(fmt::format("--keep requires a directory, and {0} names a file; a trailing / "
+                                 "makes a new name a directory: {0}/",
+                                 target)));
   }
   return BackupOrder{.target = target,
                      .to_directory = to_directory,
@@ -89,7 +89,7 @@ std::optional<Error> refusal_of_reads(NodeQuestions& node) {
   return refuses ? std::optional(reply.error()) : std::nullopt;
 }
 
-// Checks the backup with all files that it needs. An increment would inherit their damage.
+// Checks the backup with all files that it needs. An increment would inherit their corruption.
 FileResult<BackupFile> open_if_sound(const std::string& path) {
   const auto whole = Backup::open(path);
   const auto checked = whole ? whole->check_blocks() : std::unexpected(whole.error());
@@ -136,12 +136,12 @@ class BackupRun {
 
   std::optional<cli::Failure> begin_single_file() {
     if (const auto later = backup_that_needs(path_)) {
-      return failure_of(
-          FileProblem{.what = fmt::format("{} stays as it is, because {} needs it", path_, *later),
-                      .where = path_,
-                      .cause = {},
-                      .advice = "choose another name, or name the directory"},
-          "backup");
+      return failure_of(FileProblem{.what = fmt::format("{} was not replaced, because {} needs it",
+                                                        path_, *later),
+                                    .where = path_,
+                                    .cause = {},
+                                    .advice = "choose another name, or name the directory"},
+                        "backup");
     }
     return create_writer();
   }
@@ -204,7 +204,7 @@ class BackupRun {
     }
     auto last = open_if_sound(backups.back().path);
     if (!last) {
-      note("stores everything, because the last backup is of no use: " + last.error().what);
+      note("making a full backup, because the last backup is unusable: " + last.error().what);
       return std::nullopt;
     }
     return last->index().needs.size() < most_needed ? std::optional(std::move(*last))
@@ -254,14 +254,14 @@ class BackupRun {
           facts_.name, facts_.members_away));
     } else if (facts_.stuck_ops > 0) {
       note(
-          fmt::format("warning: {} takes no writes now, so the backup lacks operations that other "
-                      "members have ({} or more); see `kvctl health`",
+          fmt::format("warning: {} accepts no writes now, so the backup lacks operations that "
+                      "other members have ({} or more); see `kvctl health`",
                       facts_.name, facts_.stuck_ops));
     }
     if (const auto earlier = order_.to_directory ? richer_backup() : std::nullopt) {
       note(fmt::format(
-          "warning: {} has writes that this backup lacks: the node is behind, or has begun anew "
-          "with an empty directory; a restore of {} takes the newest backup all the same",
+          "warning: {} has writes that this backup lacks: the node is behind, or has restarted "
+          "with an empty directory; a restore of {} takes the newest backup anyway",
           *earlier, order_.target));
     }
   }
@@ -369,7 +369,7 @@ void print_sound(const cli::Globals& globals, const std::string& path, const Ind
                 {"bytes", index.bytes()}});
   } else {
     cli::print_line(cli::escaped(
-        fmt::format("{}: sound; {} keys as of {}", path, index.keys(), index.time_text())));
+        fmt::format("{}: valid; {} keys as of {}", path, index.keys(), index.time_text())));
   }
 }
 
@@ -381,7 +381,7 @@ void print_problem(const cli::Globals& globals, const std::string& path,
                 {"problem", problem.what}});
   } else {
     cli::print_line(cli::escaped(fmt::format(
-        "{}: {}: {}", path, problem.may_be_sound ? "not checked" : "damaged", problem.what)));
+        "{}: {}: {}", path, problem.may_be_sound ? "not checked" : "corrupt", problem.what)));
   }
 }
 
@@ -415,18 +415,18 @@ int verify_backups(const cli::Globals& globals, const cli::Invocation& call) {
 int run_backup(cli::Session& session, const cli::Invocation& call) {
   const bool verifies = call.args.size() == 2 && call.args.front() == "verify";
   if (call.args.size() != (verifies ? 2 : 1) || call.args.back().empty()) {
-    return fail(session.globals(), backup_usage("wants one directory or file"));
+    return fail(session.globals(), backup_usage("requires one directory or file"));
   }
   if (call.args.back() == "-") {
     return fail(session.globals(),
-                backup_usage("wants a file, not a pipe: a restore reads it in any order"));
+                backup_usage("requires a file, not a pipe: a restore reads it in any order"));
   }
   if (call.has("--db")) {
-    return fail(session.globals(), backup_usage("--db does not go with a backup, which has all "
+    return fail(session.globals(), backup_usage("--db cannot be used with a backup, which has all "
                                                 "databases; `kvctl restore --db N` takes one"));
   }
   if (call.args.front() == "verify" && !verifies) {
-    return fail(session.globals(), backup_usage("verify wants the backup to check"));
+    return fail(session.globals(), backup_usage("verify requires the backup to check"));
   }
   return verifies ? verify_backups(session.globals(), call) : make_backup(session, call);
 }

@@ -62,7 +62,7 @@ FileProblem system_problem(std::string_view doing, const std::string& path, int 
 FileProblem damage(const std::string& path, std::string what, std::string advice = {}) {
   return {.what = std::move(what),
           .where = path,
-          .cause = "the file was changed, or not copied as a whole",
+          .cause = "the file was modified, or copied incompletely",
           .advice = advice.empty() ? "use another copy of the file, or an older backup"
                                    : std::move(advice)};
 }
@@ -81,7 +81,7 @@ bool is_of_later_version(std::string_view bytes) {
 
 FileProblem damaged_block(const std::string& path, const IndexEntry& entry, std::string_view why) {
   return damage(path,
-                fmt::format("the block at byte {} of {} is damaged: {}", entry.offset, path, why));
+                fmt::format("the block at byte {} of {} is corrupt: {}", entry.offset, path, why));
 }
 
 // The error is the end of a sentence.
@@ -92,7 +92,7 @@ std::expected<Block, std::string> block_in(std::string_view section, const Index
   }
   auto block = decode_block(*content);
   if (!block || block->head != entry.head) {
-    return std::unexpected("it is another block than the index says");
+    return std::unexpected("it does not match the index");
   }
   return std::move(*block);
 }
@@ -113,11 +113,11 @@ FileResult<std::string> place_for_backup(const std::string& path) {
   };
   const fs::file_status status = fs::status(place, error);
   if ((fs::exists(status) && !fs::is_regular_file(status)) || fs::is_symlink(place, error)) {
-    return refused(path + " is no regular file",
+    return refused(path + " is not a regular file",
                    "name a file on a disk: a restore reads it in any order");
   }
   if (fs::exists(status) && fs::file_size(place, error) > 0 && !is_backup(place)) {
-    return refused(path + " exists and is no backup",
+    return refused(path + " exists and is not a backup",
                    "choose another name, or delete the file first");
   }
   return place;
@@ -156,7 +156,8 @@ FileResult<std::unique_ptr<BackupWriter>> BackupWriter::create(const std::string
         .what = "another kvctl writes a backup to " + *place,
         .where = partial,
         .cause = {},
-        .advice = "wait for its end, or choose another name; if none runs, delete " + partial});
+        .advice = "wait until it finishes, or choose another name; if none is running, delete " +
+                  partial});
   }
   if (!file) {
     return std::unexpected(system_problem("write", partial, file.error()));
@@ -284,11 +285,11 @@ FileResult<BackupFile> BackupFile::open(std::string name, std::unique_ptr<ByteSo
   if (magic != first_line(content)) {
     const bool is_later = is_of_later_version(magic);
     if (!is_later && begins_like_backup(magic)) {
-      return std::unexpected(damage(name, fmt::format("the first line of {} is damaged", name)));
+      return std::unexpected(damage(name, fmt::format("the first line of {} is corrupt", name)));
     }
     return std::unexpected(
         FileProblem{.what = is_later ? name + " was written by a later version"
-                                     : name + " is no backup of Starling",
+                                     : name + " is not a Starling backup",
                     .where = name,
                     .cause = {},
                     .advice = is_later ? "use a newer kvctl" : "`kvctl backup` makes one"});
@@ -300,14 +301,14 @@ FileResult<BackupFile> BackupFile::open(std::string name, std::unique_ptr<ByteSo
   const auto index_at = trailer.be<std::uint64_t>();
   if (trailer.rest() != file_end || index_at < file_magic.size() || index_at > size) {
     return std::unexpected(
-        damage(name, fmt::format("{} is not whole: its end is missing at byte {}", name, size)));
+        damage(name, fmt::format("{} is truncated: its end is missing at byte {}", name, size)));
   }
   const std::string last = bytes->read(index_at, size - trailer_size - index_at);
   const auto section = decode_section(Section::index, last);
   auto index = section ? decode_index(*section, content) : std::nullopt;
   if (!index) {
     return std::unexpected(
-        damage(name, fmt::format("the index of {} at byte {} is damaged: {}", name, index_at,
+        damage(name, fmt::format("the index of {} at byte {} is corrupt: {}", name, index_at,
                                  section ? "it does not decode" : section.error())));
   }
   return BackupFile(std::move(name), std::move(bytes), std::move(*index));

@@ -25,7 +25,7 @@ struct FileProblem {
 template <typename T>
 using FileResult = std::expected<T, FileProblem>;
 
-// True for a file that begins like a backup of any version, damaged or not.
+// True for a file that begins like a backup of any version, corrupt or not.
 [[nodiscard]] bool is_backup(const std::string& path);
 
 class Backup;

@@ -64,7 +64,7 @@ Result<void> ClusterData::compare_record(const ObjectRecord& record) {
   if (wants_default_user_ && record.key == users_key && !missing->contains("default") &&
       !texts_of_field(record, "default").empty()) {
     changes_.warnings.emplace_back(
-        "--default-user changes nothing: the user default has been set or restored in this "
+        "--default-user changes nothing: the default user has been set or restored in this "
         "cluster");
   }
   std::set<std::string_view> harmful;
@@ -127,10 +127,10 @@ bool ClusterData::admit_library(const std::string& name, std::string_view code) 
   const std::string error = try_library(code);
   if (const auto at = error.find("Function ");
       at != error.npos && error.ends_with(" already exists")) {
-    changes_.warnings.push_back(fmt::format(
-        "the library {} stays away: {} in another library. To get it back, remove that one by "
-        "FUNCTION DELETE and restore again",
-        name, error.substr(at)));
+    changes_.warnings.push_back(
+        fmt::format("the library {} was not restored: {} in another library. Remove that one with "
+                    "FUNCTION DELETE, and restore again",
+                    name, error.substr(at)));
     return false;
   }
   if (!error.empty()) {
@@ -168,8 +168,8 @@ Result<bool> ClusterData::admit_user(const std::string& name,
     }
     if (*is_in_use) {
       changes_.warnings.emplace_back(
-          "the user default stays open to clients without a password, because the cluster has "
-          "keys; --default-user brings back the one of the backup");
+          "the default user stays open to clients without a password, because the cluster has "
+          "keys; --default-user restores the one in the backup");
       return false;
     }
     changes_.needs_login = !std::ranges::all_of(texts, lets_everybody_in);

@@ -106,7 +106,7 @@ class Conversion {
     constexpr int exit_damaged = 3;
     problem.may_be_sound = kvd_.exit_code() != exit_damaged;
     if (!problem.may_be_sound) {
-      problem.cause = "the state of the node was damaged when the backup was made";
+      problem.cause = "the state of the node was corrupt when the backup was made";
       problem.advice = "use an older backup, or one of another node";
     }
     return problem;

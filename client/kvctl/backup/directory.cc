@@ -68,7 +68,7 @@ std::int64_t unix_ms_of(const ListedBackup& backup, const std::vector<ListedBack
   return unix_ms;
 }
 
-// A backup by a user without the right to see the status names no cluster.
+// A backup by a user without the permission to see the status names no cluster.
 FileResult<void> check_one_cluster(const std::string& directory,
                                    const std::vector<ListedBackup>& backups) {
   std::map<std::string, std::string> newest;  // by cluster

@@ -147,7 +147,7 @@ class FileCopy {
     return {};
   }
 
-  // An empty name only tells the node that the backup goes on.
+  // An empty name only tells the node that the backup continues.
   Outcome ask_to_check(const std::string& name) {
     const auto checked = node_.ask({question({folder_, name})});
     asked_ = Clock::now();
@@ -168,13 +168,13 @@ class FileCopy {
         .where = session_.where()};
     if (error == EACCES) {
       problem.cause = "only the user of the node can read its data directory";
-      problem.advice = "run kvctl as that user or as root, or leave out --files";
+      problem.advice = "run kvctl as that user or as root, or omit --files";
     } else if (error == ENOENT && bytes_ == 0) {
       problem.cause = "the node runs on another machine, or in a container";
-      problem.advice = "run kvctl where the node runs, or leave out --files";
+      problem.advice = "run kvctl where the node runs, or omit --files";
     } else if (error == ENOENT) {
       problem.cause = "the node has stopped";
-      problem.advice = "run the backup again; the earlier backups are as they were";
+      problem.advice = "run the backup again; earlier backups are unaffected";
     }
     return failure_of(problem, "backup");
   }

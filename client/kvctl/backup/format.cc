@@ -94,7 +94,7 @@ std::expected<std::string_view, std::string> decode_section(Section type, std::s
   const std::string_view content = in.take(in.be<std::uint32_t>());
   const auto checksum = in.be<std::uint64_t>();
   if (!in.complete() || found != static_cast<char>(type)) {
-    return std::unexpected("it does not begin or end where it should");
+    return std::unexpected("its boundaries are wrong");
   }
   if (checksum != XXH3_64bits(bytes.data(), bytes.size() - sizeof checksum)) {
     return std::unexpected("its checksum is wrong");
@@ -123,7 +123,7 @@ std::optional<Block> decode_block(std::string_view bytes) {
 std::expected<std::string, std::string> records_of(const Block& block) {
   const auto size = static_cast<std::size_t>(block.head.bytes);
   if (ZSTD_getFrameContentSize(block.compressed.data(), block.compressed.size()) != size) {
-    return std::unexpected("its records have another size than it says");
+    return std::unexpected("its records have the wrong size");
   }
   std::string records(size, '\0');
   const std::size_t done =
@@ -132,14 +132,14 @@ std::expected<std::string, std::string> records_of(const Block& block) {
     return std::unexpected("its records cannot be decompressed");
   }
   if (hash_of(records) != block.head.hash) {
-    return std::unexpected("its records have another hash than it says");
+    return std::unexpected("its records have the wrong hash");
   }
   return records;
 }
 
 std::expected<std::string, std::string> piece_of(const Block& block) {
   if (head_of_piece(block.compressed) != block.head) {
-    return std::unexpected("its bytes have another hash than it says");
+    return std::unexpected("its bytes have the wrong hash");
   }
   return std::string(block.compressed);
 }

@@ -51,7 +51,7 @@ class NodeQuestions {
   CallOptions options_;
 };
 
-// All is empty for a user without the right to see the status.
+// All is empty for a user without the permission to see the status.
 struct NodeFacts {
   std::string cluster;
   std::string name;

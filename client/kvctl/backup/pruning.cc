@@ -79,11 +79,11 @@ FileResult<Pruning> delete_old(const std::string& fresh, std::size_t keep) {
     if (old.contains(backup.name) && std::filesystem::remove(backup.path, error)) {
       ++pruning.deleted;
     } else if (error) {
-      return std::unexpected(
-          FileProblem{.what = fmt::format("cannot delete {}: {}", backup.path, error.message()),
-                      .where = backup.path,
-                      .cause = {},
-                      .advice = "give this user the right to delete it, or delete it by hand"});
+      return std::unexpected(FileProblem{
+          .what = fmt::format("cannot delete {}: {}", backup.path, error.message()),
+          .where = backup.path,
+          .cause = {},
+          .advice = "give this user the permission to delete it, or delete it by hand"});
     }
   }
   return pruning;

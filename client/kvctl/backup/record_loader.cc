@@ -55,7 +55,7 @@ RecordLoader::RecordLoader(cli::Session& session, OnKey on_key)
       client_(patient_options(session)),
       node_(session, client_, "restore",
             session.globals().nodes.size() > 1
-                ? "up to a minute for it, and then goes on at another node of -n"
+                ? "up to a minute for it, and then continues at another node of -n"
                 : "up to a minute for it") {}
 
 bool RecordLoader::add(const ObjectRecord& record, std::string_view bytes, std::int64_t flags,
@@ -112,11 +112,11 @@ void RecordLoader::settle() {
     if (!failure_) {
       failure_ = failure_of(reply.error(), "restore", session_, node_.is_greeted());
       if (reply.error().code != ErrorCode::unsupported) {
-        failure_->what = fmt::format("restore: among the keys from \"{}\" to \"{}\": {}",
+        failure_->what = fmt::format("restore: in the batch of keys from \"{}\" to \"{}\": {}",
                                      cli::escaped_key(parts.front().key),
                                      cli::escaped_key(parts.back().key), reply.error().message);
         failure_->advice += failure_->advice.empty() ? "" : "; ";
-        failure_->advice += "run the same command again: it goes on where it stood";
+        failure_->advice += "run the same command again: it resumes where it stopped";
       }
     }
     return;

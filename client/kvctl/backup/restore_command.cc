@@ -57,7 +57,7 @@ class RestoreRun {
   }
 
   int run() {
-    // Everything is read once before anything is written: a damaged backup changes nothing.
+    // Everything is read once before anything is written: a corrupt backup changes nothing.
     if (const auto checked = check(); !checked) {
       return fail(session_.globals(), failure_of(checked.error(), "restore"));
     }
@@ -70,7 +70,7 @@ class RestoreRun {
                                        db_ ? fmt::format(" in database {}", *db_) : ""),
                    .where = backup_.file().path(),
                    .cause = {},
-                   .advice = pattern_ ? "`*` stands for any text: 'user:*'" : ""});
+                   .advice = pattern_ ? "`*` matches any text: 'user:*'" : ""});
     }
     for (const auto step :
          {&RestoreRun::look_at_cluster, &RestoreRun::begin, &RestoreRun::plan_replacements,
@@ -186,7 +186,7 @@ class RestoreRun {
                        to_replace_.contains({record.db, record.key}));
   }
 
-  // Users come last, because they may take away the rights of this client.
+  // Users come last, because they may take away the permissions of this client.
   std::optional<cli::Failure> send_cluster_data() {
     if (only_counts_) {
       return std::nullopt;
@@ -220,7 +220,7 @@ class RestoreRun {
     }
   }
 
-  // Also finds the blocks that go on with the last key of the block before.
+  // Also finds the blocks that continue with the last key of the block before.
   FileResult<void> check() {
     const std::vector<IndexEntry>& blocks = backup_.index().blocks;
     cli::Progress progress(backup_.index().keys(), cli::Progress::Unit::keys);
@@ -312,7 +312,7 @@ int run_restore(cli::Session& session, const cli::Invocation& call) {
     return fail(
         session.globals(),
         cli::usage_failure(
-            "restore: --default-user does not go with --keys and --db, which restore no users",
+            "restore: --default-user cannot be used with --keys and --db, which restore no users",
             "kvctl help restore"));
   }
   auto backup = Backup::open(call.args.front());
@@ -321,7 +321,7 @@ int run_restore(cli::Session& session, const cli::Invocation& call) {
   }
   if (backup->file().path() != call.args.front()) {
     cli::print_note(session.globals(), "restore",
-                    fmt::format("takes the newest backup, {}, as of {}", backup->file().path(),
+                    fmt::format("using the newest backup, {}, as of {}", backup->file().path(),
                                 backup->index().time_text()));
   }
   const auto records = with_records(std::move(*backup), cli::find_kvd(call));

@@ -94,7 +94,7 @@ void RestoreReport::print_cluster_changes(const ClusterChanges& changes) const {
   for (const std::string& warning : changes.warnings) {
     note("warning: " + warning);
   }
-  const std::string_view verb = is_dry_run_ ? "would come back" : "came back";
+  const std::string_view verb = is_dry_run_ ? "would be restored" : "were restored";
   if (!changes.scripts.empty()) {
     note(fmt::format("scripts that {}: {}", verb, changes.scripts.size()));
   }
@@ -106,7 +106,7 @@ void RestoreReport::print_cluster_changes(const ClusterChanges& changes) const {
   }
   if (changes.needs_login) {
     note(fmt::format(
-        "warning: {} a login, because the user default of the backup has a password or is off",
+        "warning: {} a login, because the default user of the backup has a password or is off",
         is_dry_run_ ? "after the restore every client would need"
                     : "from now on every client needs"));
   }

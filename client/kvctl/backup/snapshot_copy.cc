@@ -106,10 +106,9 @@ class SnapshotCopy {
   }
 
   cli::Failure not_readable(const Result<Page>& page) const {
-    return failure_of(
-        page ? Error{ErrorCode::protocol, "the answer of the node is no part of a backup"}
-             : page.error(),
-        "backup", session_);
+    return failure_of(page ? Error{ErrorCode::protocol, "the node's reply is not part of a backup"}
+                           : page.error(),
+                      "backup", session_);
   }
 
   // The first item of a page is about the snapshot.
@@ -194,12 +193,12 @@ class SnapshotCopy {
       std::ranges::move(part.blocks, std::back_inserter(index_.blocks));
     }
     if (keys_stored_ && seen != *keys_stored_) {
-      return std::unexpected(failure_of(
-          Error{ErrorCode::storage,
-                fmt::format("the node has read {} keys where {} were counted: its stored data is "
-                            "damaged; make the backup at another member",
-                            seen, *keys_stored_)},
-          "backup", session_));
+      return std::unexpected(
+          failure_of(Error{ErrorCode::storage,
+                           fmt::format("the node has read {} keys where {} were counted: its "
+                                       "stored data is corrupt; make the backup at another member",
+                                       seen, *keys_stored_)},
+                     "backup", session_));
     }
     if (auto finished = writer_.finish(index_); !finished) {
       return std::unexpected(failure_of(finished.error(), "backup"));
@@ -291,11 +290,11 @@ bool has_lost_snapshot(const Error& error) {
 cli::Failure lost_snapshot(const Error& error, const cli::Session& session) {
   cli::Failure failure = failure_of(error, "backup", session);
   const bool is_away = error.code == ErrorCode::unreachable;
-  failure.what = is_away ? "backup: the node went away during the backup: " + error.message
+  failure.what = is_away ? "backup: the node became unreachable during the backup: " + error.message
                          : "backup: the node no longer has the snapshot of this backup";
   failure.cause = is_away ? "it has stopped, or the network has failed"
                           : "it has restarted, or kvctl has asked for no page for 30 s";
-  failure.advice = "run the backup again; the earlier backups are as they were";
+  failure.advice = "run the backup again; earlier backups are unaffected";
   return failure;
 }
 

@@ -79,7 +79,7 @@ class Session {
   // For messages, for example "127.0.0.1:7001".
   [[nodiscard]] std::string where() const;
 
-  // The door for Redis clients, as the node has named it last. After AUTH the user may lack the
+  // The port for Redis clients, as the node has named it last. After AUTH the user may lack the
   // right to ask for it.
   std::string redis_address;
 

@@ -37,7 +37,7 @@ std::expected<char, std::string> escape(std::string_view line, std::size_t& at) 
     case 'x': {
       const auto value = read_hex<std::uint8_t>(line.substr(at + 1));
       if (!value) {
-        return std::unexpected("\\x wants two hexadecimal digits");
+        return std::unexpected("\\x requires two hexadecimal digits");
       }
       at += 2;
       return static_cast<char>(*value);

@@ -12,9 +12,9 @@ constexpr std::uint8_t last_redis_db = 15;
 
 Failure database_beyond_redis(std::uint8_t db) {
   return usage_failure(
-      fmt::format("redis: --db {}: commands of Redis reach only the databases 0 to {}", db,
+      fmt::format("redis: --db {}: Redis commands reach only the databases 0 to {}", db,
                   last_redis_db),
-      "use a command of kvctl for this database; `kvctl help` lists them");
+      "use a kvctl command for this database; `kvctl help` lists them");
 }
 
 }  // namespace
@@ -43,7 +43,7 @@ std::expected<migration::RedisConnection, Failure> open_redis_door(
                                    .advice = std::move(advice)});
   };
   if (address.empty()) {
-    return failed("this node names no door for Redis clients",
+    return failed("this node has no port for Redis clients",
                   "it is an older version or runs without --resp: use redis-cli or another node");
   }
   auto url = migration::parse_redis_url(address);
@@ -63,13 +63,13 @@ std::expected<migration::RedisConnection, Failure> open_redis_door(
   if (!redis) {
     return failed(fmt::format("{}: {}", address, redis.error().message),
                   redis.error().is_about_access()
-                      ? "--tls-ca, --user and --password-file count for this door, too"
-                      : "the node names this address for Redis clients; look at its --resp, "
+                      ? "--tls-ca, --user and --password-file apply to this port, too"
+                      : "the node names this address for Redis clients; check its --resp, "
                         "--advertise-resp and --max-clients");
   }
   if (globals.db != 0) {
     if (const auto chosen = redis->call({"SELECT", std::to_string(globals.db)}); !chosen) {
-      return failed(chosen.error().message, "--db needs the right to run SELECT");
+      return failed(chosen.error().message, "--db needs the permission to run SELECT");
     }
   }
   return std::move(*redis);

@@ -1,4 +1,4 @@
-// The door for Redis clients of the node that kvctl talks to.
+// The port for Redis clients of the node that kvctl talks to.
 #pragma once
 
 #include <chrono>
@@ -13,7 +13,7 @@
 
 namespace starling::cli {
 
-// Asks the node for the address, and logs in there as kvctl does at the native door. The database
+// Asks the node for the address, and logs in there as kvctl does at the native port. The database
 // is that of --db. `patience` is for one reply: zero waits for ever, nullopt takes --timeout.
 [[nodiscard]] std::expected<migration::RedisConnection, Failure> open_redis_door(
     Session& session, std::optional<std::chrono::milliseconds> patience = std::nullopt);

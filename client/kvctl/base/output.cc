@@ -16,30 +16,30 @@ struct Hint {
 };
 
 constexpr Hint wrong_door{
-    "that port belongs to another door (RESP, peer, HTTP), another program or another version",
-    "use the client address from kvd's `ready` line (7001 unless told otherwise)"};
+    "that port belongs to another listener (RESP, peer, HTTP), another program or another version",
+    "use the client address from kvd's `ready` line (port 7001 by default)"};
 constexpr Hint silent_door{
-    "that port belongs to another door (RESP, HTTP) or program, which waits for more; or the node "
-    "is stuck, or packets are lost on the way",
+    "that port belongs to another listener (RESP, HTTP) or program, which waits for more; or the "
+    "node is stuck, or packets are being lost",
     wrong_door.advice};
 constexpr Hint wrong_certificate{
-    "the certificate files of kvctl are missing or of another cluster, the node has old ones, or "
-    "that port is the one for nodes",
-    "name the three files of a client by --tls-ca, --tls-cert and --tls-key; "
-    "`kvctl cert show FILE` prints names and dates"};
+    "the certificate files of kvctl are missing or belong to another cluster, the node has old "
+    "ones, or that is the peer port",
+    "pass the client's files with --tls-ca, --tls-cert and --tls-key; `kvctl cert show FILE` "
+    "prints names and dates"};
 constexpr Hint no_tls{"kvd runs without certificates there, or the port belongs to another program",
-                      "leave out --tls-ca, --tls-cert and --tls-key, and unset $KVCTL_TLS_CA, "
+                      "omit --tls-ca, --tls-cert and --tls-key, and unset $KVCTL_TLS_CA, "
                       "$KVCTL_TLS_CERT and $KVCTL_TLS_KEY"};
 
 Hint hint(ErrorCode code) {
   switch (code) {
     case ErrorCode::unreachable:
-      return {"no kvd runs there, that port belongs to another door, or a firewall blocks it",
-              "see that kvd runs and what its --client address is, then name it with -n ADDR"};
+      return {"no kvd runs there, that port belongs to another listener, or a firewall blocks it",
+              "check that kvd is running, and pass its --client address with -n ADDR"};
     case ErrorCode::protocol:
       return wrong_door;
     case ErrorCode::timeout:
-      return {"the node is overloaded or stuck, or packets are lost on the way",
+      return {"the node is overloaded or stuck, or packets are being lost",
               "try again with a longer --timeout; ask another node with `kvctl -n ADDR status`"};
     case ErrorCode::behind:
       return {"this node has not yet received what you have seen elsewhere",
@@ -48,7 +48,7 @@ Hint hint(ErrorCode code) {
       return {"it is starting, catching up for the first time, paused or stopping",
               "wait, or name another node with -n ADDR"};
     case ErrorCode::wrong_type:
-      return {"a command for one type was given a key of another",
+      return {"the key has a different type than the command expects",
               "`kvctl type KEY` says what it is"};
     case ErrorCode::not_a_number:
       return {"the value is text",
@@ -64,10 +64,11 @@ Hint hint(ErrorCode code) {
     case ErrorCode::busy:
       return {"the node has more work than it can queue", "try again in a moment"};
     case ErrorCode::refused:
-      return {"the policy of this node or the rights of the user do not allow it",
-              "log in as a user who may (--user NAME), or change the flag that the node names"};
+      return {"the policy of this node or the permissions of the user do not allow it",
+              "log in as a user with this permission (--user NAME), or change the flag that the "
+              "node names"};
     case ErrorCode::storage:
-      return {"bytes on its disk are damaged", "do not delete anything; see the log of kvd"};
+      return {"data on its disk is corrupt", "do not delete anything; see the log of kvd"};
     case ErrorCode::unsupported:
       return {"kvctl and kvd are of different versions",
               "compare `kvctl version` and `kvd --version`"};
@@ -86,7 +87,7 @@ Hint hint_before_greeting(const Error& error) {
     return wrong_certificate;
   }
   if (error.code == ErrorCode::refused) {
-    return {"the name or the password is wrong, or the node wants a login",
+    return {"the name or the password is wrong, or the node requires a login",
             "name the user with --user, and give the password in $KVCTL_PASSWORD or by "
             "--password-file"};
   }
@@ -225,7 +226,7 @@ int show_value(const Globals& globals, const CommandSpec& command, const std::st
   }
   if (std::holds_alternative<std::monostate>(value)) {
     if (stderr_is_terminal()) {
-      fmt::print(stderr, "kvctl: nothing there: {}\n", escaped(key));
+      fmt::print(stderr, "kvctl: not found: {}\n", escaped(key));
     }
   } else if (std::holds_alternative<Done>(value)) {
     print_line(styled(Style::good, "ok"));

@@ -87,7 +87,7 @@ std::expected<std::string, std::string> read_password(const std::string& file,
 void warn_of_open_file(const std::string& file) {
   struct stat facts{};
   if (stderr_is_terminal() && ::stat(file.c_str(), &facts) == 0 && (facts.st_mode & S_IROTH) != 0) {
-    fmt::print(stderr, "kvctl: every user of this machine can read {}: close it (chmod 0600)\n",
+    fmt::print(stderr, "kvctl: every user of this machine can read {}: restrict it (chmod 0600)\n",
                escaped(file));
   }
 }

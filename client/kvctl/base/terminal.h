@@ -11,7 +11,7 @@
 namespace starling::cli {
 
 // Call it first. Afterwards a write to `stderr` never fails: a message that cannot be written is
-// lost, and the work goes on. No file or socket can get the number of a closed standard stream.
+// lost, and the work continues. No file or socket can get the number of a closed standard stream.
 void guard_standard_streams();
 
 [[nodiscard]] bool stdout_is_terminal();

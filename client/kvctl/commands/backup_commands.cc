@@ -8,27 +8,25 @@ std::vector<CommandSpec> backup_commands() {
   return {
       {.name = "backup",
        .group = "In bulk",
-       .summary = "save everything as it is at one moment, or check a backup",
+       .summary = "make a point-in-time backup, or verify one",
        .positionals = {{.name = "DIR|FILE|verify", .kind = ArgKind::file},
                        {.name = "DIR|FILE", .kind = ArgKind::file, .optional = true}},
        .options = {{"--files", "",
                     "copy the node's files, about as fast as cp; only on its machine"},
-                   {"--full", "", "store everything, although DIR has an earlier backup"},
+                   {"--full", "", "make a full backup even if DIR has an earlier one"},
                    {"--keep", "N",
-                    "then delete this cluster's dated backups in DIR but the newest N and what "
-                    "these need"},
-                   {"--rate", "MIB", "read at most so many MiB a second"},
+                    "keep only this cluster's newest N dated backups in DIR, and those that they "
+                    "depend on"},
+                   {"--rate", "MIB", "limit reads to this many MiB per second"},
                    {"--kvd", "PATH",
                     "for verify: the program that reads a backup of --files; default: the kvd "
                     "beside kvctl"}},
        .details =
-           "Reads one snapshot of the node while everybody goes on writing: all databases with "
-           "deadlines, consumer groups, scripts, functions and users. In a directory each backup "
-           "is a file of its own, and stores only what has changed since the last one. The file "
-           "gets its name once it is whole, and replaces nothing but an earlier backup. `backup "
-           "verify DIR|FILE` reads everything that a "
-           "restore would read, and names the place of "
-           "damage. Exit code 0 if there is none.",
+           "Reads a snapshot of the node while writes continue: all databases with TTLs, consumer "
+           "groups, scripts, functions and users. Backups in a directory are incremental, one file "
+           "each. The file gets its name once it is complete, and replaces only an earlier backup. "
+           "`backup verify DIR|FILE` reads everything that a restore would read, and reports where "
+           "it is corrupt. Exit code 0 if it is valid.",
        .examples = "kvctl backup /var/backups/starling --keep 30\n"
                    "kvctl backup /var/backups/starling --files --keep 7\n"
                    "kvctl backup before-upgrade.backup\n"
@@ -36,26 +34,25 @@ std::vector<CommandSpec> backup_commands() {
        .run = backup::run_backup},
       {.name = "restore",
        .group = "In bulk",
-       .summary = "bring back what a backup has and the cluster lacks",
+       .summary = "restore missing data from a backup",
        .positionals = {{.name = "DIR|FILE", .kind = ArgKind::file}},
        .options = {{"--keys", "PATTERN", "only keys that match, as in 'user:*'"},
                    {"--dry-run", "",
-                    "write nothing; name the keys that would be written, and say how keys differ"},
+                    "write nothing; list the keys that would be written, and how keys differ"},
                    {"--replace", "", "give keys that differ the value and TTL of the backup"},
                    {"--ignore-ttl", "",
                     "restore keys and fields without TTLs, also those that have expired since"},
                    {"--default-user", "",
-                    "bring back the user default and its password although the cluster has keys"},
+                    "restore the default user and its password even if the cluster has keys"},
                    {"--kvd", "PATH",
                     "the program that reads a backup of --files; default: the kvd beside kvctl"}},
-       .details =
-           "Elements of sets, fields of hashes, members of sorted sets and entries of streams that "
-           "are missing come back; a string, counter or list comes back if the key does not exist. "
-           "Keys that still differ from the backup are named, and only --replace overwrites them. "
-           "A second run changes nothing, and a run after an interruption goes on. Of a directory "
-           "the newest backup is taken. --db 3 takes only database 3. Reads and checks the whole "
-           "backup before it writes anything. After the restore of another cluster's backup, this "
-           "cluster refuses the nodes of that one.",
+       .details = "Restores missing set elements, hash fields, sorted set members and stream "
+                  "entries; a string, counter or list is restored if the key does not exist. Keys "
+                  "that still differ from the backup are reported, and only --replace overwrites "
+                  "them. A second run changes nothing, and an interrupted run can be resumed. For "
+                  "a directory, the newest backup is used. --db 3 restores only database 3. "
+                  "Verifies the whole backup before it writes anything. After restoring another "
+                  "cluster's backup, this cluster refuses the nodes of that cluster.",
        .examples = "kvctl restore /var/backups/starling --dry-run\n"
                    "kvctl restore /var/backups/starling --keys 'cart:*'\n"
                    "kvctl restore before-upgrade.backup",

@@ -1,4 +1,4 @@
-// kvctl cert: an authority and certificates for people without a PKI.
+// kvctl cert: a CA and certificates for people without a PKI.
 #include <algorithm>
 #include <chrono>
 #include <filesystem>
@@ -59,7 +59,7 @@ void print_certificate(const Globals& globals, const std::string& path,
     return;
   }
   print_line(fmt::format("{}: {}{}", escaped(path), escaped(certificate.subject),
-                         certificate.is_authority ? ", an authority" : ""));
+                         certificate.is_authority ? ", a CA" : ""));
   if (!certificate.names.empty()) {
     print_line(
         fmt::format("  names:  {}", escaped(fmt::format("{}", fmt::join(certificate.names, " ")))));
@@ -92,7 +92,7 @@ int print_paths(const Globals& globals, const std::vector<WrittenPath>& written)
 
 int show_certificates(const Globals& globals, const std::vector<std::string>& files) {
   if (files.empty()) {
-    return cert_failure(globals, exit_usage, "which file?", "kvctl cert show certs/a/tls.crt");
+    return cert_failure(globals, exit_usage, "FILE is missing", "kvctl cert show certs/a/tls.crt");
   }
   for (const std::string& path : files) {
     const auto text = read_whole(path);
@@ -108,7 +108,7 @@ int show_certificates(const Globals& globals, const std::vector<std::string>& fi
   return exit_ok;
 }
 
-// The files of a whole cluster and of its first client. An authority and a password that are there
+// The files of a whole cluster and of its first client. An CA and a password that are there
 // stay, so a container can run this at every start.
 std::expected<void, std::string> write_cluster(const std::filesystem::path& directory,
                                                const std::string& cluster, days life,
@@ -139,7 +139,7 @@ int set_up_cluster(const Globals& globals, const std::string& directory, const s
   };
   if (nodes.empty() || !std::ranges::all_of(nodes, is_node)) {
     return cert_failure(globals, exit_usage,
-                        "setup wants the --name of every node; 'client' is that of the client",
+                        "setup requires the --name of every node; 'client' is that of the client",
                         "kvctl cert setup a b c");
   }
   if (auto written = write_cluster(directory, cluster, life, nodes); !written) {
@@ -175,14 +175,14 @@ int run_cert(Session& session, const Invocation& call) {
   const auto life = parse_count(
       call.option("--days", action == "new" ? std::to_string(authority_life.count()) : "365"));
   if (!life || *life < 1 || *life > 36'500) {
-    return cert_failure(globals, exit_usage, "--days wants a number from 1 to 36500");
+    return cert_failure(globals, exit_usage, "--days requires a number from 1 to 36500");
   }
   if (!is_owner_name(cluster)) {
-    return cert_failure(globals, exit_usage, "--cluster wants the name that kvd has for it");
+    return cert_failure(globals, exit_usage, "--cluster requires a cluster name, as for kvd");
   }
   if (action == "new") {
     if (!rest.empty()) {
-      return cert_failure(globals, exit_usage, "new takes no name; it makes the authority",
+      return cert_failure(globals, exit_usage, "new takes no name; it makes the CA",
                           "kvctl cert new, then kvctl cert sign NAME HOST");
     }
     if (auto made = write_authority(directory, cluster, days(*life)); !made) {
@@ -200,7 +200,7 @@ int run_cert(Session& session, const Invocation& call) {
                         "new, sign, setup or show");
   }
   if (rest.empty() || !is_owner_name(rest.front())) {
-    return cert_failure(globals, exit_usage, "sign wants the --name of a node, or of a client",
+    return cert_failure(globals, exit_usage, "sign requires the --name of a node, or of a client",
                         "kvctl cert sign a 10.0.0.1");
   }
   tls::Request request{

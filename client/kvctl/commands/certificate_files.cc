@@ -14,7 +14,7 @@ namespace fs = std::filesystem;
 
 const std::string end_of_authority = " authority";  // its subject is "shop authority"
 
-// An empty one if the file is missing or damaged.
+// An empty one if the file is missing or corrupt.
 tls::Certificate certificate_in(const fs::path& file) {
   const auto found = tls::read_certificates(read_whole(file).value_or(""));
   return found ? found->front() : tls::Certificate();
@@ -44,9 +44,8 @@ std::expected<void, std::string> write_authority(const fs::path& directory,
                                                  const std::string& cluster,
                                                  std::chrono::days life) {
   if (fs::exists(directory / "ca.key") || fs::exists(directory / "ca.crt")) {
-    return std::unexpected(
-        directory.string() +
-        " has an authority already, and its certificates would be worth nothing with a new one");
+    return std::unexpected(directory.string() +
+                           " already has a CA; a new one would invalidate its certificates");
   }
   const auto authority = tls::make_authority(cluster + end_of_authority, life);
   if (!authority) {
@@ -67,7 +66,7 @@ std::expected<void, std::string> write_certificate(const fs::path& directory,
   const auto key = read_whole(directory / "ca.key");
   if (!certificate || !key) {
     return std::unexpected((!certificate ? certificate.error() : key.error()) +
-                           "; `kvctl cert new` makes the authority");
+                           "; `kvctl cert new` makes the CA");
   }
   const auto issued = tls::issue({*certificate, *key}, request);
   if (!issued) {

@@ -11,11 +11,11 @@
 
 namespace starling::cli {
 
-// DIRECTORY/ca.crt and DIRECTORY/ca.key. Fails if there is an authority already.
+// DIRECTORY/ca.crt and DIRECTORY/ca.key. Fails if there is a CA already.
 [[nodiscard]] std::expected<void, std::string> write_authority(
     const std::filesystem::path& directory, const std::string& cluster, std::chrono::days life);
 
-// DIRECTORY/NAME/tls.crt, tls.key and ca.crt, signed by the authority in DIRECTORY. Replaces older
+// DIRECTORY/NAME/tls.crt, tls.key and ca.crt, signed by the CA in DIRECTORY. Replaces older
 // ones.
 [[nodiscard]] std::expected<void, std::string> write_certificate(
     const std::filesystem::path& directory, const tls::Request& request);

@@ -16,38 +16,37 @@ std::vector<CommandSpec> cluster_commands() {
        .run = run_status},
       {.name = "doctor",
        .group = "Cluster",
-       .summary = "look for trouble around a node, with the mend",
+       .summary = "diagnose a node and suggest fixes",
        .positionals = {},
        .options = {},
-       .details =
-           "Clock, disk, limits, ports, certificates and other members. Run it on the machine "
-           "of the node. Exit code 6 if something needs a look.",
+       .details = "Checks the clock, disk, limits, ports, certificates and other members. Run it "
+                  "on the machine of the node. Exit code 6 if there is a warning.",
        .examples = "kvctl doctor",
        .run = run_doctor},
       {.name = "top",
        .group = "Cluster",
        .summary = "watch members, links, rates and conflicts",
        .positionals = {},
-       .options = {{"--every", "TIME", "time between two looks (1s)"},
-                   {"--frames", "N", "end after N looks (0, for ever; 1 if this is no terminal)"}},
-       .details = "Asks every member, so each shows its own links. Ctrl-C ends it. The same for a "
-                  "browser is at the address of kvd's --http.",
+       .options = {{"--every", "TIME", "refresh interval (1s)"},
+                   {"--frames", "N",
+                    "exit after N refreshes (0: never; 1 if the output is not a terminal)"}},
+       .details = "Queries every member, so each shows its own links. Ctrl-C exits. kvd serves the "
+                  "same view as a web page at its --http address.",
        .examples = "kvctl top\nkvctl top --frames 2 -o json",
        .run = run_top},
       {.name = "wait",
        .group = "Cluster",
-       .summary = "wait until all reachable members are equal",
+       .summary = "wait until all reachable members have converged",
        .positionals = {{.name = "converged", .kind = ArgKind::word, .words = "converged"}},
-       .options = {{"--all", "", "exit with 9 if a member is away or cut off"}},
-       .details =
-           "Equal means: equal version vectors and equal digests. Members that are not reachable "
-           "are named. Exit code 6 if the others are not equal after --timeout (10s), with the "
-           "names of those that lag.",
+       .options = {{"--all", "", "exit with 9 if a member is unreachable"}},
+       .details = "Converged members have equal version vectors and equal digests. Unreachable "
+                  "members are listed. Exit code 6 if the others have not converged after "
+                  "--timeout (10s), with the names of those that lag.",
        .examples = "kvctl wait converged --all --timeout 30s",
        .run = run_wait},
       {.name = "why",
        .group = "Cluster",
-       .summary = "why a key has this value, in sentences",
+       .summary = "explain why a key has its value",
        .positionals = {key},
        .options = {},
        .details = "",
@@ -63,7 +62,7 @@ std::vector<CommandSpec> cluster_commands() {
        .run = run_explain},
       {.name = "conflicts",
        .group = "Cluster",
-       .summary = "what lost to a write that had not seen it, newest first",
+       .summary = "list writes that lost a conflict, newest first",
        .positionals = {{.name = "KEY", .kind = ArgKind::key, .optional = true}},
        .options = {{"--limit", "N", "at most N of them (100)"}},
        .details = "The journal of the addressed node: what was lost, to what, when and between "
@@ -94,7 +93,7 @@ std::vector<CommandSpec> cluster_commands() {
        .run = run_promote},
       {.name = "partition",
        .group = "Cluster",
-       .summary = "cut this node off from others",
+       .summary = "partition this node from other members",
        .positionals = {{.name = "NODE", .optional = true, .repeated = true}},
        .options = {},
        .details =
@@ -107,53 +106,45 @@ std::vector<CommandSpec> cluster_commands() {
        .summary = "restore the links that `partition` cut",
        .positionals = {{.name = "NODE", .optional = true, .repeated = true}},
        .options = {},
-       .details =
-           "Returns when they are up again, or after two seconds, and then names those that are "
-           "not: they may be down, or have cut the link themselves.",
+       .details = "Returns when the links are up, or after two seconds, and then lists the members "
+                  "that are not connected: they may be down, or have cut the link themselves.",
        .examples = "kvctl -n 127.0.0.1:7001 heal",
        .run = run_heal},
       {.name = "forget",
        .group = "Cluster",
-       .summary = "wait no more for members that will not return",
+       .summary = "remove members permanently",
        .positionals = {{.name = "NODE", .repeated = true}},
-       .options = {{"--force", "", "also if another member hears it, or this node misses most"}},
+       .options = {{"--force", "",
+                    "even if another member reaches it, or this node reaches no majority"}},
        .details =
-           "For nodes that are away for good, or came back with an empty disk, which makes "
-           "them new ones. No log is kept for them any more, and `kvctl status` and /health "
-           "leave them out; all members hear of it. It cannot be taken back: one that "
-           "returns all the same is refused. `kvctl salvage` saves the writes that only it "
-           "has. A node "
-           "that misses most of the others may only be cut off, and refuses; say --force to "
-           "the last one that is left. A member that another one still hears needs --force, too.",
+           "For nodes that will never return, or that returned with an empty disk and so are new "
+           "nodes. All members stop keeping the log for them, and `kvctl status` and /health omit "
+           "them. This cannot be undone: a removed node is refused if it returns. `kvctl salvage` "
+           "recovers the writes that only it has. A node that cannot reach most of the others may "
+           "be partitioned, and refuses; use --force on the last remaining node. A member that "
+           "another one still reaches needs --force, too.",
        .examples = "kvctl forget south",
        .run = run_forget},
       {.name = "salvage",
        .group = "Cluster",
-       .summary = "save what only a refused node has",
+       .summary = "recover the writes that only a refused node has",
        .positionals = {{.name = "MEMBER"}},
        .options = {},
-       .details =
-           "For a node that was forgotten, or lived on a copy of another one's directory, while it "
-           "wrote "
-           "something that nobody else has: `kvctl status` there says so. Gives these writes to "
-           "MEMBER, "
-           "the name of one that is not refused, or host:port of its client door, as if they had "
-           "come in time: what "
-           "was written elsewhere meanwhile stays beside them, by the rules of "
-           "docs/reference/merge-rules.md. "
-           "Doing it twice does no harm.",
+       .details = "For a node that was removed, or ran on a copy of another node's directory, and "
+                  "has writes that no other node has; `kvctl status` there reports this. Sends "
+                  "these writes to MEMBER: the name of a member that is not refused, or its client "
+                  "address. They merge with concurrent writes by the rules of "
+                  "docs/reference/merge-rules.md. It is safe to run twice.",
        .examples = "kvctl -n 127.0.0.1:7101 salvage 127.0.0.1:7001",
        .run = run_salvage},
       {.name = "verify",
        .group = "Cluster",
-       .summary = "read everything that is stored, and compare the members",
+       .summary = "check all stored data, and compare the members",
        .positionals = {},
-       .options = {{"--rate", "MIB", "read so many MiB a second (64)"}},
+       .options = {{"--rate", "MIB", "limit reads to this many MiB per second (64)"}},
        .details = "Reads every row at the addressed node and at all members that it is connected "
-                  "to, while "
-                  "they serve. Names keys whose rows are damaged or missing, and keys that stay "
-                  "different. "
-                  "Exit code 0 if there are none, else 6.",
+                  "to, while they serve. Lists keys whose rows are corrupt or missing, and keys "
+                  "that stay different. Exit code 0 if there are none, else 6.",
        .examples = "kvctl verify\nkvctl verify --rate 10",
        .run = run_verify},
       {.name = "repair",
@@ -161,15 +152,14 @@ std::vector<CommandSpec> cluster_commands() {
        .summary = "replace the state of the addressed node by that of another member",
        .positionals = {},
        .options = {},
-       .details = "For a node that `verify` or `status` calls different. One that has met damage "
-                  "by itself "
-                  "does so without being asked. Writes that only it has stay. It is not ready "
-                  "meanwhile.",
+       .details = "For a node that `verify` or `status` reports as different. A node that detects "
+                  "corruption repairs itself. Writes that only this node has are kept. It is not "
+                  "ready during the repair.",
        .examples = "kvctl -n 127.0.0.1:7101 repair",
        .run = run_repair},
       {.name = "health",
        .group = "Cluster",
-       .summary = "exit code 0 if the node serves, 6 if not",
+       .summary = "exit code 0 if the node is ready, 6 if not",
        .positionals = {},
        .options = {},
        .details = "For health checks of containers and scripts.",
@@ -178,22 +168,23 @@ std::vector<CommandSpec> cluster_commands() {
 
       {.name = "cert",
        .group = "Cluster",
-       .summary = "make certificates for TLS, or read them",
+       .summary = "create or inspect TLS certificates",
        .positionals = {{.name = "new|sign|setup|show",
                         .kind = ArgKind::word,
                         .words = "new sign setup show"},
                        {.name = "NAME|FILE", .optional = true, .repeated = true}},
-       .options = {{"--dir", "DIR", "where the authority and its certificates are (certs)"},
+       .options = {{"--dir", "DIR", "directory of the CA and its certificates (certs)"},
                    {"--cluster", "NAME",
                     "the cluster of the nodes, as for kvd (that of `new`, or starling)"},
-                   {"--client", "", "sign for a client: it can read and write, but is no node"},
-                   {"--days", "N", "valid for so long (new 3650, sign and setup 365)"}},
-       .details = "`new` makes an authority. `sign NAME [HOST...]` makes DIR/NAME/tls.crt, tls.key "
-                  "and ca.crt, the files that kvd wants; HOST is an address that others use for "
-                  "the node. Run it again to renew them. `setup NAME...` does both for new nodes "
-                  "and for the client `client`, and writes a random password into "
-                  "DIR/client/password; run again, it renews the certificates and keeps authority "
-                  "and password. `show FILE...` prints names and dates.",
+                   {"--client", "",
+                    "sign for a client, which can read and write but cannot join as a node"},
+                   {"--days", "N", "validity in days (new 3650, sign and setup 365)"}},
+       .details =
+           "`new` makes a CA. `sign NAME [HOST...]` makes DIR/NAME/tls.crt, tls.key and ca.crt, "
+           "the files that kvd requires; HOST is an address that others use for the node. Run it "
+           "again to renew them. `setup NAME...` does both for new nodes and for the client "
+           "`client`, and writes a random password into DIR/client/password; run again, it renews "
+           "the certificates and keeps CA and password. `show FILE...` prints names and dates.",
        .examples =
            "kvctl cert new\nkvctl cert sign a 10.0.0.1 db1.example\n"
            "kvctl cert sign --client app\nkvctl cert setup a b c\nkvctl cert show certs/a/tls.crt",

@@ -14,21 +14,21 @@ const std::array<OptionSpec, 12>& globals() {
       {"-n,--node", "ADDR[,ADDR]",
        "node to talk to, host:port (127.0.0.1:7001, or $KVCTL_NODE); "
        "the next one if it does not answer"},
-      {"-o,--output", "text|json", "json prints machine output, one document a line"},
-      {"-t,--timeout", "TIME", "give up after this long, as 10s or 500ms (5s)"},
+      {"-o,--output", "text|json", "output format; json prints one document per line"},
+      {"-t,--timeout", "TIME", "timeout, such as 10s or 500ms (5s)"},
       {"--db", "N", "database 0 to 255 (0)"},
       {"--tls-ca", "FILE", "ca.crt of the cluster; turns TLS on ($KVCTL_TLS_CA)"},
-      {"--tls-cert", "FILE", "certificate to show to the node ($KVCTL_TLS_CERT)"},
-      {"--tls-key", "FILE", "its key ($KVCTL_TLS_KEY)"},
+      {"--tls-cert", "FILE", "client certificate for mutual TLS ($KVCTL_TLS_CERT)"},
+      {"--tls-key", "FILE", "its private key ($KVCTL_TLS_KEY)"},
       {"--user", "NAME",
-       "log in as this user; $KVCTL_PASSWORD or the terminal has the password ($KVCTL_USER)"},
+       "log in as this user, with the password from $KVCTL_PASSWORD or a prompt ($KVCTL_USER)"},
       {"--password-file", "FILE",
-       "file with the password in its first line; without --user that of default "
+       "file with the password in its first line; without --user, for the default user "
        "($KVCTL_PASSWORD_FILE)"},
       {"--trace", "",
        "record this command as a trace and print its id; it continues that of $TRACEPARENT, with "
        "$BAGGAGE"},
-      {"--raw", "", "print bytes as they are on a terminal too, nothing escaped"},
+      {"--raw", "", "do not escape bytes on a terminal"},
       {"-h,--help", "", "explain this command"},
   }};
   return table;

@@ -65,7 +65,7 @@ std::expected<ParsedBatch, std::string> parse_batch(std::string_view text, std::
     }
     const CommandSpec* command = find_command(words->front());
     if (command == nullptr || command->build == nullptr) {
-      return wrong(fmt::format("'{}' cannot stand in a batch", words->front()));
+      return wrong(fmt::format("'{}' is not allowed in a batch", words->front()));
     }
     words->erase(words->begin());
     if (const auto why = check_arguments(*command, *words)) {
@@ -109,7 +109,7 @@ int get_stream(Session& session, const std::string& key) {
       if (parts.size() != 2) {
         return fail(session.globals(), {.exit = exit_failed,
                                         .code = "protocol",
-                                        .what = "get: the node's answer is not what it should be",
+                                        .what = "get: the node's reply is malformed",
                                         .where = session.where(),
                                         .cause = {},
                                         .advice = {}});
@@ -222,7 +222,7 @@ int run_scan(Session& session, const Invocation& call) {
   if (call.has("--limit")) {
     const auto number = parse_count(call.option("--limit"));
     if (!number) {
-      return fail(globals, usage_failure("scan: --limit wants a number", "kvctl help scan"));
+      return fail(globals, usage_failure("scan: --limit requires a number", "kvctl help scan"));
     }
     limit = *number;
   }

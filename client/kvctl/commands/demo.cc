@@ -138,7 +138,7 @@ class Nursery {
       }
       if (waitpid(node.process, nullptr, WNOHANG) == node.process) {
         return std::unexpected(
-            fmt::format("node {} ended at once: {}", node.name, last_words(node)));
+            fmt::format("node {} exited at startup: {}", node.name, last_words(node)));
       }
       std::this_thread::sleep_for(2ms);
     }
@@ -197,7 +197,7 @@ class Nursery {
   [[nodiscard]] std::string last_words(const DemoNode& node) const {
     std::ifstream in(log_file(node));
     std::string line;
-    std::string last = "it said nothing";
+    std::string last = "its log is empty";
     while (std::getline(in, line)) {
       last = line.empty() ? last : line;
     }
@@ -294,7 +294,7 @@ class Tour {
       if (view && done(*view)) {
         return true;
       }
-      last = view ? "it takes too long" : view.error();
+      last = view ? "timed out" : view.error();
       std::this_thread::sleep_for(5ms);
     }
     return failed(what, last);
@@ -337,7 +337,7 @@ class Tour {
   }
 
   bool replicate() {
-    title("What is written at one node is read at all others");
+    title("A write at one node can be read at all others");
     if (!good("set", clients_[north]->string("greeting").set("hello")) ||
         !good("incr", clients_[north]->counter("visits").add(10)) ||
         !good("set-add", clients_[north]->set("fruit").add({"apple", "pear"}))) {
@@ -365,12 +365,12 @@ class Tour {
   }
 
   bool cut_apart() {
-    title("south is cut off");
+    title("south is partitioned");
     if (!good("partition", clients_[south]->execute({{.code = CommandCode::partition}}))) {
       return false;
     }
     shell(south, "partition");
-    say("   Nobody waits for anybody: each side goes on reading and writing.");
+    say("   No node waits: each side continues to read and write.");
     pause();
     return true;
   }
@@ -416,8 +416,7 @@ class Tour {
     shell(south, "wait converged",
           fmt::format("after {:.0f} ms",
                       std::chrono::duration<double, std::milli>(Clock::now() - begin).count()));
-    if (!show("All three say the same; no write that could be kept was lost:",
-              {north, east, south})) {
+    if (!show("All three agree; no write that could be kept was lost:", {north, east, south})) {
       return false;
     }
     say("   10 + 3 + 4 visits. The add of apple that north had not seen won over its remove.");
@@ -496,7 +495,7 @@ int run_demo(Session& session, const Invocation& call) {
   Nursery nursery;
   clear_on_signals(nursery);
   if (const auto opened = nursery.open(); !opened) {
-    return sorry(opened.error(), "see that TMPDIR can be written");
+    return sorry(opened.error(), "check that TMPDIR is writable");
   }
   if (call.has("--tls")) {
     if (const auto made = nursery.make_certificates(); !made) {
@@ -524,7 +523,7 @@ int run_demo(Session& session, const Invocation& call) {
   const bool interactive = isatty(STDIN_FILENO) == 1 && stdout_is_terminal();
   Tour tour(nodes, call.has("--auto") || !interactive, nursery.tls());
   if (!tour.run()) {
-    return sorry(tour.error(), "the nodes are removed; run it again, or tell us");
+    return sorry(tour.error(), "the nodes are removed; run it again, or report a bug");
   }
   nursery.clear();
   print_line("Nodes and data are removed. Next: `kvctl help`, or docs/guide/quickstart.md.");

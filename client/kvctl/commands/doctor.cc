@@ -1,4 +1,4 @@
-// The command doctor: looks for what often goes wrong around a node, and names the mend.
+// The command doctor: looks for what often goes wrong around a node, and names the fix.
 #include <chrono>
 #include <filesystem>
 #include <sys/timex.h>
@@ -44,7 +44,7 @@ class Examination {
     }
     look_at_clock();
     if (is_paused_) {
-      return std::move(findings_);  // the door for Redis clients would not answer
+      return std::move(findings_);  // the port for Redis clients would not answer
     }
     if (auto redis = open_redis_door(session_)) {
       look_at_load(*redis);
@@ -95,7 +95,7 @@ class Examination {
       }
       if (member.slow) {
         trouble(fmt::format("{} answers {} too late", member.name, view.name),
-                "look at the load of its machine and at the network between them");
+                "check the load of its machine and the network between them");
       }
       Globals globals = session_.globals();
       globals.nodes = {member.client};
@@ -124,9 +124,8 @@ class Examination {
   void look_at_clock() {
     timex clock{};
     if (adjtimex(&clock) == TIME_ERROR || (clock.status & STA_UNSYNC) != 0) {
-      trouble(
-          "nothing keeps the clock of this machine right",
-          "install chrony or systemd-timesyncd; of two concurrent writes the later one is read");
+      trouble("the clock of this machine is not synchronised",
+              "install chrony or systemd-timesyncd; last-writer-wins depends on the clock");
     } else {
       fine("the clock of this machine is synchronised");
     }
@@ -134,7 +133,7 @@ class Examination {
 
   void unchecked(std::string_view subject, const migration::RedisError& error) {
     trouble(fmt::format("{} could not be checked: {}", subject, error.message),
-            error.is_denied() ? "log in as a user who has this right (--user NAME)"
+            error.is_denied() ? "log in as a user who has this permission (--user NAME)"
                               : "run `kvctl doctor` again when the node serves clients");
   }
 
@@ -166,8 +165,7 @@ class Examination {
     if (refused == 0) {
       return;
     }
-    trouble(fmt::format("{} requests were refused because the node got more than it could serve",
-                        refused),
+    trouble(fmt::format("{} requests were refused because the node was overloaded", refused),
             "send a part of them to other members, or use faster processors; CONFIG RESETSTAT "
             "begins a new count");
   }
@@ -197,10 +195,11 @@ class Examination {
     const std::int64_t clients = parse_count(*limit).value_or(usual_clients);
     const std::int64_t wanted = parse_count(*flag).value_or(usual_clients);
     if (clients < wanted) {
-      trouble(fmt::format("the node takes only {} of {} clients (--max-clients)", clients, wanted),
-              "raise the limit of open files: LimitNOFILE=65536 in the unit, or `ulimit -n 65536`");
+      trouble(
+          fmt::format("the node accepts only {} of {} clients (--max-clients)", clients, wanted),
+          "raise the limit of open files: LimitNOFILE=65536 in the unit, or `ulimit -n 65536`");
     } else {
-      fine(fmt::format("the node takes {} clients", clients));
+      fine(fmt::format("the node accepts {} clients", clients));
     }
   }
 
@@ -231,7 +230,7 @@ class Examination {
     const std::string free = fmt::format("{} of {} are free at {}", human_bytes(space.available),
                                          human_bytes(space.capacity), directory);
     if (is_disk_full_ || space.available < space.capacity / 10) {
-      trouble(free, "make room: the node refuses writes before the disk is full");
+      trouble(free, "free disk space: the node refuses writes before the disk is full");
     } else {
       fine(free);
     }
@@ -267,7 +266,7 @@ int run_doctor(Session& session, const Invocation&) {
       continue;
     }
     print_line(fmt::format(
-        "{}  {}", finding.is_fine ? styled(Style::good, "ok  ") : styled(Style::warn, "look"),
+        "{}  {}", finding.is_fine ? styled(Style::good, "ok  ") : styled(Style::warn, "warn"),
         escaped(finding.text)));
     if (!finding.mend.empty()) {
       print_line("      " + escaped(finding.mend));

@@ -136,7 +136,7 @@ int run_conflicts(Session& session, const Invocation& call) {
   if (call.has("--limit")) {
     const auto number = parse_count(call.option("--limit"));
     if (!number || *number == 0) {
-      return fail(globals, usage_failure("conflicts: --limit wants a number above 0",
+      return fail(globals, usage_failure("conflicts: --limit requires a number above 0",
                                          "kvctl help conflicts"));
     }
     limit = *number;
@@ -151,8 +151,8 @@ int run_conflicts(Session& session, const Invocation& call) {
   }
   const Json document = Json::parse(*answer, nullptr, false);
   if (!document.is_object() || !document.contains("conflicts")) {
-    return fail(globals, damaged_answer("conflicts", "the node's answer is not what it should be",
-                                        session.where()));
+    return fail(globals,
+                damaged_answer("conflicts", "the node's reply is malformed", session.where()));
   }
   if (globals.json) {
     print_line(*answer);

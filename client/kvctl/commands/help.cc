@@ -75,7 +75,7 @@ std::string overview() {
   std::string text =
       "kvctl talks to Starling, a replicated key-value store.\n\n"
       "  kvctl [-n ADDR] COMMAND [ARGUMENTS]\n\n"
-      "Try `kvctl demo` first: three nodes on this machine that are cut apart and heal.\n";
+      "Try `kvctl demo` first: three nodes on this machine that are partitioned and heal.\n";
   std::string_view group;
   for (const CommandSpec& command : command_table()) {
     if (command.hidden) {
@@ -92,8 +92,9 @@ std::string overview() {
   text += fmt::format("\n{}\n{}", styled(Style::bold, "Options of every command"),
                       option_lines(global_options()));
   text += fmt::format(
-      "\n{}\n{}"
-      "\nOff a terminal kvctl prints one raw value a line. `kvctl help COMMAND` says more.\n",
+      "\n{}\n"
+      "{}\n"
+      "In a pipe kvctl prints one raw value per line. `kvctl help COMMAND` says more.\n",
       styled(Style::bold, "Exit codes"), exit_code_lines);
   return text;
 }

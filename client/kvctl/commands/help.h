@@ -11,7 +11,7 @@ namespace starling::cli {
 inline constexpr std::string_view exit_code_lines =
     "  0 ok   1 failed   2 usage   3 not found   4 cannot connect   5 timeout\n"
     "  6 not converged or unhealthy   7 refused by policy or limit   8 wrong type\n"
-    "  9 wait converged --all: a member is away or cut off\n";
+    "  9 wait converged --all: a member is unreachable\n";
 
 // "kvctl set KEY [VALUE]"
 [[nodiscard]] std::string usage(const CommandSpec& command);

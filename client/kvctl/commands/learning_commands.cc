@@ -7,14 +7,13 @@ std::vector<CommandSpec> learning_commands() {
   return {
       {.name = "demo",
        .group = "Learning",
-       .summary = "three real nodes on this machine, guided",
+       .summary = "run a guided demo with three local nodes",
        .positionals = {},
-       .options = {{"--auto", "", "run through without a keyboard"},
-                   {"--tls", "", "with certificates made for it"},
+       .options = {{"--auto", "", "run without prompts"},
+                   {"--tls", "", "use TLS, with generated certificates"},
                    {"--kvd", "FILE", "the server program (the kvd beside kvctl)"}},
-       .details =
-           "Writes, cuts a node off, writes on both sides, heals, and asks why. Nodes and data "
-           "are gone afterwards, also after Ctrl-C.",
+       .details = "Writes, partitions a node, writes on both sides, heals the partition, and "
+                  "explains the result. Nodes and data are removed afterwards, also after Ctrl-C.",
        .examples = "kvctl demo\nkvctl demo --auto",
        .run = run_demo},
       {.name = "help",

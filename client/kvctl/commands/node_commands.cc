@@ -77,7 +77,7 @@ void print_status(const StatusView& view, bool wants_digests) {
     };
     const bool equal = member.self || member.version_equal;
     const std::string data = !member.reachable()                            ? "unknown"
-                             : !equal                                       ? "on its way"
+                             : !equal                                       ? "replicating"
                              : member.digest.empty() || view.digest.empty() ? "equal version"
                              : member.digest == view.digest                 ? "equal"
                                                                             : "DIFFERENT";
@@ -287,7 +287,7 @@ int run_wait(Session& session, const Invocation& call) {
 }
 
 int run_forget(Session& session, const Invocation& call) {
-  return change_links(session, call, CommandCode::forget, "nobody waits any more for",
+  return change_links(session, call, CommandCode::forget, "permanently removed",
                       call.has("--force") ? 1 : 0);
 }
 
@@ -351,7 +351,7 @@ int run_salvage(Session& session, const Invocation& call) {
 }
 
 int run_partition(Session& session, const Invocation& call) {
-  return change_links(session, call, CommandCode::partition, "cut off from");
+  return change_links(session, call, CommandCode::partition, "partitioned from");
 }
 
 // Why the links of a node are down although nobody has cut them there.

@@ -84,7 +84,7 @@ std::optional<std::string> fill_tls(const Invocation& call, std::optional<Tls>& 
             .certificate = file("--tls-cert", "KVCTL_TLS_CERT"),
             .key = file("--tls-key", "KVCTL_TLS_KEY")};
   if (files.certificate.empty() != files.key.empty()) {
-    return "--tls-cert and --tls-key belong together";
+    return "--tls-cert and --tls-key must be given together";
   }
   if (!files.authority.empty() || !files.certificate.empty()) {
     warn_of_open_file(files.key);
@@ -136,7 +136,7 @@ std::optional<std::string> fill_output(const Invocation& call, Globals& globals)
   }
   const auto [end, error] = std::from_chars(db.data(), db.data() + db.size(), globals.db);
   if (error != std::errc{} || end != db.data() + db.size()) {
-    return "--db wants a number from 0 to 255, not '" + db + "'";
+    return "--db requires a number from 0 to 255, not '" + db + "'";
   }
   return std::nullopt;
 }
@@ -147,7 +147,8 @@ std::optional<std::string> fill_from_shell(const Invocation& call, const Globals
   for (const char* option : {"--node", "--timeout", "--user", "--password-file", "--tls-ca",
                              "--tls-cert", "--tls-key"}) {
     if (call.has(option)) {
-      return std::string(option) + " belongs behind `kvctl shell`, which keeps its connection";
+      return std::string(option) +
+             " must be given to `kvctl shell` itself, which keeps its connection";
     }
   }
   globals = shell;
@@ -164,7 +165,7 @@ std::optional<std::string> fill_globals(const Invocation& call, Globals& globals
     globals.nodes = {"127.0.0.1:7001"};
   }
   if (globals.nodes.empty()) {  // probably an environment variable that is not set
-    return source + " wants host:port, as 127.0.0.1:7001, not '" + nodes + "'";
+    return source + " requires host:port, as 127.0.0.1:7001, not '" + nodes + "'";
   }
   for (const std::string& node : globals.nodes) {
     const auto colon = node.rfind(':');
@@ -172,11 +173,12 @@ std::optional<std::string> fill_globals(const Invocation& call, Globals& globals
                           ? std::nullopt
                           : parse_count(std::string_view(node).substr(colon + 1));
     if (colon == 0 || !port || *port < 1 || *port > 65'535) {
-      return source + " wants host:port, as 127.0.0.1:7001, not '" + node + "'";
+      return source + " requires host:port, as 127.0.0.1:7001, not '" + node + "'";
     }
     const std::string_view host = std::string_view(node).substr(0, colon);
     if (host.contains(':') && !(host.starts_with('[') && host.ends_with(']'))) {
-      return source + " wants brackets around an IPv6 address, as [::1]:7001, not '" + node + "'";
+      return source + " requires brackets around an IPv6 address, as [::1]:7001, not '" + node +
+             "'";
     }
   }
   if (auto wrong = fill_output(call, globals)) {
@@ -185,7 +187,8 @@ std::optional<std::string> fill_globals(const Invocation& call, Globals& globals
   if (call.has("--timeout")) {
     globals.timeout = parse_duration(call.option("--timeout"));
     if (!globals.timeout) {
-      return "--timeout wants a time such as 10s or 500ms, not '" + call.option("--timeout") + "'";
+      return "--timeout requires a time such as 10s or 500ms, not '" + call.option("--timeout") +
+             "'";
     }
   }
   if (auto wrong = fill_tls(call, globals.tls)) {
@@ -272,7 +275,7 @@ std::optional<std::string> take_command(std::vector<std::string>& args, Invocati
     const std::string near = nearest(name, command_names());
     return "there is no command '" + name + "'; " +
            (near.empty() ? "" : "did you mean " + near + "? ") + "`kvctl redis " + name +
-           " ...` sends a command of Redis";
+           " ...` sends a Redis command";
   }
   args.erase(args.begin() + static_cast<std::ptrdiff_t>(*word));
   if (call.command->takes_all && *word < args.size() && args[*word] != "--help" &&

@@ -1,4 +1,4 @@
-// The command redis: sends any command of Redis to the node's door for Redis clients.
+// The command redis: sends any command of Redis to the node's port for Redis clients.
 #include <algorithm>
 #include <array>
 #include <atomic>
@@ -285,7 +285,7 @@ RedisOutcome ask_redis(const Session& session, migration::RedisConnection& redis
                              ? interruption_failure()
                              : connection_failure(
                                    session, redis, reply.error().message,
-                                   "see whether the node runs; a write may have taken effect"))};
+                                   "check whether the node runs; a write may have taken effect"))};
   }
   if (reply->is_error()) {
     return {.exit = fail(globals, reply_failure(*reply)), .reply = std::move(*reply)};

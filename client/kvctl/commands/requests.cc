@@ -26,7 +26,7 @@ std::optional<std::int64_t> integer(std::string_view text) {
 }
 
 Commands not_an_integer(const std::string& text) {
-  return std::unexpected("'" + text + "' is not an integer of 64 bits");
+  return std::unexpected("'" + text + "' is not a 64-bit integer");
 }
 
 Commands increment(const Args& args, std::uint8_t db, bool negative) {

@@ -172,7 +172,7 @@ class Shell {
 
   int execute(std::vector<std::string> words) {
     if (words.front() == "shell") {
-      return usage("this is the shell", session_.globals().json);
+      return usage("the shell is already running", session_.globals().json);
     }
     if (words.front() == "redis" && words.size() > 1 && !words[1].starts_with("-")) {
       words.erase(words.begin());

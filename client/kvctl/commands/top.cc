@@ -204,12 +204,11 @@ std::string headline(const std::vector<Report>& reports) {
                                                     fmt::join(not_ready, ", ")));
   }
   if (is_split) {
-    return cluster +
-           styled(Style::warn,
-                  "split; all sides go on taking writes, which merge through other members or "
-                  "when the links are back");
+    return cluster + styled(Style::warn,
+                            "partitioned; all sides accept writes, which merge through other "
+                            "members or when the links are back");
   }
-  return cluster + styled(Style::good, moves ? "connected, writes are on their way"
+  return cluster + styled(Style::good, moves ? "connected, writes are replicating"
                                              : "connected, all have the same writes");
 }
 
@@ -320,7 +319,7 @@ int run_top(Session& session, const Invocation& call) {
   const Globals& globals = session.globals();
   const auto usage = [&](std::string_view option, std::string_view wants) {
     return fail(globals,
-                usage_failure(fmt::format("top: {} wants {}", option, wants), "kvctl help top"));
+                usage_failure(fmt::format("top: {} requires {}", option, wants), "kvctl help top"));
   };
   const auto interval = parse_duration(call.option("--every", "1s"));
   if (!interval || *interval < 100ms) {

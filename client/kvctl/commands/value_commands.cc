@@ -13,10 +13,8 @@ std::vector<CommandSpec> value_commands() {
        .summary = "print the value of a key",
        .positionals = {key},
        .options = {},
-       .details =
-           "Elements of a set or list, fields of a hash, members of a sorted set and entries of "
-           "a stream stand on a line each. A HyperLogLog prints its count. Exit code 3 if there is "
-           "nothing.",
+       .details = "Prints the elements of a set, list, hash, sorted set or stream one per line. A "
+                  "HyperLogLog prints its count. Exit code 3 if the key does not exist.",
        .examples = "kvctl get greeting",
        .build = build_get,
        .show = Show::value},
@@ -26,8 +24,8 @@ std::vector<CommandSpec> value_commands() {
        .positionals = {key, {.name = "VALUE", .optional = true}},
        .options = {{"-f,--file", "FILE",
                     "take the value from FILE, or from standard input with -"}},
-       .details = "Replaces what this node has seen, of whatever type. Of two concurrent sets the "
-                  "later one is read; `kvctl why KEY` shows the other.",
+       .details = "Replaces the value that this node has seen, of any type. Concurrent sets "
+                  "resolve by last-writer-wins; `kvctl why KEY` shows the other value.",
        .examples = "kvctl set greeting hello\nkvctl set picture -f cat.png\n"
                    "kvctl set answer -- -42",
        .build = build_set,
@@ -47,8 +45,8 @@ std::vector<CommandSpec> value_commands() {
        .summary = "add 1, or N, to a counter; print the sum",
        .positionals = {key, {.name = "N", .optional = true}},
        .options = {},
-       .details = "Concurrent increments on cut-off nodes all count. The sum printed is what this "
-                  "node has seen; it is not an id generator.",
+       .details = "Concurrent increments on partitioned nodes all count. The sum printed is what "
+                  "this node has seen; it is not an id generator.",
        .examples = "kvctl incr visits\nkvctl incr balance -5",
        .build = build_incr,
        .show = Show::number},
@@ -74,28 +72,26 @@ std::vector<CommandSpec> value_commands() {
        .show = Show::type},
       {.name = "redis",
        .group = "Values",
-       .summary = "send any command of Redis",
+       .summary = "send any Redis command",
        .positionals = {{.name = "COMMAND"},
                        {.name = "ARGUMENT", .optional = true, .repeated = true}},
        .options = {},
-       .details =
-           "For the many commands that have no name of their own here. Global options such as "
-           "-n and --db stand before `redis`; all that follows is sent as it is. SUBSCRIBE and "
-           "MONITOR go on until Ctrl-C.",
+       .details = "For Redis commands that have no kvctl equivalent. Global options such as -n and "
+                  "--db go before `redis`; all that follows is sent unchanged. SUBSCRIBE and "
+                  "MONITOR run until Ctrl-C.",
        .examples = "kvctl redis LPUSH jobs one two\nkvctl --db 3 redis INFO keyspace",
        .run = run_redis,
        .takes_all = true},
       {.name = "shell",
        .group = "Values",
-       .summary = "type commands of kvctl and Redis one after the other",
+       .summary = "start an interactive shell for kvctl and Redis commands",
        .positionals = {},
        .options = {},
-       .details =
-           "One connection for all of them, so SELECT and MULTI work. A name that kvctl does not "
-           "have is sent to the node as a command of Redis, and so is every line between MULTI and "
-           "EXEC. Tab completes names; the lines stay in "
-           "~/.kvctl_history, except for those that may have a password. Reads from a pipe, too, "
-           "and then ends with the exit code of the last command.",
+       .details = "One connection for all of them, so SELECT and MULTI work. A name that kvctl "
+                  "does not have is sent to the node as a Redis command, and so is every line "
+                  "between MULTI and EXEC. Tab completes names; the lines stay in "
+                  "~/.kvctl_history, except for those that may have a password. Reads from a pipe, "
+                  "too, and then ends with the exit code of the last command.",
        .examples = "kvctl shell\nkvctl -n 10.0.0.1:7001 shell",
        .run = run_shell},
       {.name = "scan",
@@ -103,7 +99,7 @@ std::vector<CommandSpec> value_commands() {
        .summary = "list the keys that begin with PREFIX",
        .positionals = {{.name = "PREFIX", .kind = ArgKind::key, .optional = true}},
        .options = {{"--limit", "N", "stop after N keys"}},
-       .details = "Reads from a consistent cut of the node, page by page. In no useful order.",
+       .details = "Reads a snapshot of the node, page by page, in no particular order.",
        .examples = "kvctl scan user: --limit 20",
        .run = run_scan},
 
@@ -113,7 +109,7 @@ std::vector<CommandSpec> value_commands() {
        .summary = "add elements, print how many are new",
        .positionals = {key, {.name = "ELEMENT", .repeated = true}},
        .options = {},
-       .details = "Of a concurrent add and remove of one element the add wins.",
+       .details = "If an add and a remove of one element are concurrent, the add wins.",
        .examples = "kvctl set-add fruit apple pear",
        .build = build_set_add,
        .show = Show::number},
@@ -128,7 +124,7 @@ std::vector<CommandSpec> value_commands() {
        .show = Show::number},
       {.name = "set-has",
        .group = "Sets",
-       .summary = "is this an element? exit code 3 if not",
+       .summary = "test membership; exit code 3 if absent",
        .positionals = {key, {.name = "ELEMENT"}},
        .options = {},
        .details = "Prints 1 or 0. Made for `if kvctl set-has fruit apple; then ...`.",
@@ -163,7 +159,7 @@ std::vector<CommandSpec> value_commands() {
                        {.name = "VALUE"},
                        {.name = "FIELD VALUE", .optional = true, .repeated = true}},
        .options = {},
-       .details = "Writes to different fields never meet.",
+       .details = "Writes to different fields never conflict.",
        .examples = "kvctl hset user:1 name Ada city London",
        .build = build_hset,
        .show = Show::number},
@@ -220,7 +216,7 @@ std::vector<CommandSpec> value_commands() {
        .positionals =
            {key, {.name = "on|off", .kind = ArgKind::word, .optional = true, .words = "on off"}},
        .options = {},
-       .details = "Of a concurrent on and off, on wins.",
+       .details = "If on and off are concurrent, on wins.",
        .examples = "kvctl flag maintenance on\nkvctl flag maintenance",
        .build = build_flag,
        .show = Show::on_off},
@@ -229,7 +225,7 @@ std::vector<CommandSpec> value_commands() {
        .summary = "set a multi-value register, or print all its values",
        .positionals = {key, {.name = "VALUE", .optional = true}},
        .options = {},
-       .details = "Concurrent values are all kept, one a line, until a write that has seen them "
+       .details = "Concurrent values are all kept, one per line, until a write that has seen them "
                   "replaces them.",
        .examples = "kvctl mv draft 'second version'\nkvctl mv draft",
        .build = build_mv,

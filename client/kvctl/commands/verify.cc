@@ -85,7 +85,7 @@ void print_as_text(const std::vector<MemberCheck>& members, const Findings& find
     print_line(escaped(fmt::format("{}: {} cells read", member.name(), member.cells())));
   }
   if (findings.is_sound()) {
-    print_line(members.size() > 1 ? "no damage, and all are equal" : "no damage");
+    print_line(members.size() > 1 ? "no corruption, and all are equal" : "no corruption");
   }
 }
 
@@ -94,7 +94,7 @@ Failure failure_of(const Findings& findings, Session& session) {
   if (findings.is_intact()) {
     return {.exit = exit_unhealthy,
             .code = "behind",
-            .what = "verify: no damage, but " + *findings.lagging.begin() +
+            .what = "verify: no corruption, but " + *findings.lagging.begin() +
                     " lacks writes of another member and cannot be compared",
             .where = session.where(),
             .cause = "it is catching up, its disk is full, or it runs an older version",
@@ -103,12 +103,12 @@ Failure failure_of(const Findings& findings, Session& session) {
   }
   return {.exit = exit_unhealthy,
           .code = "damaged",
-          .what = "verify: stored data is damaged or has diverged",
+          .what = "verify: stored data is corrupt or has diverged",
           .where = session.where(),
-          .cause = "a disk or memory that does not keep what it is given",
+          .cause = "a faulty disk or faulty memory",
           .advice =
-              "a node that has found damage takes the state of another member by "
-              "itself; `kvctl -n NODE repair` makes any other do so"};
+              "a node that detects corruption copies the state of another member automatically; "
+              "for any other node, run `kvctl -n NODE repair`"};
 }
 
 }  // namespace
@@ -119,7 +119,7 @@ int run_verify(Session& session, const Invocation& call) {
   if (call.has("--rate")) {
     const auto rate_option = parse_count(call.option("--rate"));
     if (!rate_option || *rate_option == 0 || *rate_option > 4096) {
-      return fail(globals, usage_failure("verify: --rate wants MiB per second, from 1 to 4096",
+      return fail(globals, usage_failure("verify: --rate requires MiB per second, from 1 to 4096",
                                          "kvctl help verify"));
     }
     rate = *rate_option;
@@ -171,7 +171,7 @@ int run_repair(Session& session, const Invocation& /*call*/) {
       {{.code = CommandCode::repair, .db = 0, .key = {}, .args = {}, .number = 0}});
   if (!done && done.error().reason == ErrorReason::no_repair_source) {
     Failure failure = describe(done.error(), "repair", session.where());
-    failure.cause = "a node repairs its state only by that of another member";
+    failure.cause = "a repair needs the state of another member";
     failure.advice =
         "start another member; a sole member needs `kvctl restore` of a backup into an empty "
         "directory";
@@ -181,8 +181,8 @@ int run_repair(Session& session, const Invocation& /*call*/) {
     return fail(globals, session, "repair", done.error());
   }
   print_line(globals.json ? Json{{"repairing", true}}.dump()
-                          : std::string("the state of another member takes the place of this "
-                                        "node's; `kvctl status` says how far it is"));
+                          : std::string("replacing this node's state with that of another member; "
+                                        "`kvctl status` shows the progress"));
   return exit_ok;
 }
 

@@ -19,15 +19,15 @@ std::string problem_of_export(const Invocation& call) {
   if (!call.has("--to-redis")) {
     const bool names_files =
         call.has("--redis-ca") || call.has("--redis-cert") || call.has("--redis-key");
-    return names_files ? "--redis-ca, --redis-cert and --redis-key belong to --to-redis"
+    return names_files ? "--redis-ca, --redis-cert and --redis-key apply only to --to-redis"
            : call.has("--redis-skip-hostname-check")
-               ? "--redis-skip-hostname-check belongs to --to-redis"
+               ? "--redis-skip-hostname-check applies only to --to-redis"
                : "";
   }
   if (!call.args.empty()) {
-    return "wants either a file or --to-redis URL";
+    return "requires either a file or --to-redis URL";
   }
-  return call.has("--db") ? "--db does not go with --to-redis, which copies all databases" : "";
+  return call.has("--db") ? "--db cannot be used with --to-redis, which copies all databases" : "";
 }
 
 }  // namespace

@@ -24,7 +24,7 @@
 namespace starling::cli {
 namespace {
 
-// Asks the node for the consumer groups of streams, through its door for Redis clients.
+// Asks the node for the consumer groups of streams, through its port for Redis clients.
 class StreamStates {
  public:
   explicit StreamStates(Session& session) : session_(session) {}
@@ -92,9 +92,10 @@ int export_to_redis(Session& session, const Invocation& call) {
     return fail(globals, server.error());
   }
   const auto broken = [&](const migration::RedisError& error) {
-    return fail(globals,
-                redis_failure("export", *server, error,
-                              "run the same command again: what was written is written anew"));
+    return fail(
+        globals,
+        redis_failure("export", *server, error,
+                      "run the same command again: it overwrites the keys that it has written"));
   };
   auto target = RedisTarget::open(*server, redis_patience);
   if (!target) {

@@ -161,8 +161,8 @@ class Follower {
       const std::string problem = "a master of the cluster does not answer: " + map.error().message;
       if (map.error().is_about_access() || stop_asked != 0 || Clock::now() > end) {
         return import_failure("import: " + problem,
-                              "`redis-cli --cluster check` names the masters; run the same command "
-                              "again when all of them let this user in");
+                              "`redis-cli --cluster check` lists the masters; run the same command "
+                              "again when all of them accept this user");
       }
       if (is_first) {
         context_.tell(problem + "; trying again");
@@ -223,7 +223,7 @@ class Follower {
       is_idle = is_idle && server->changes() == before;
       if (server->needs_copy() && !has_given_slots_away(*server)) {
         context_.tell(
-            "the server has forgotten the changes that we missed; copying everything again");
+            "the server's backlog no longer has the missed changes; copying everything again");
         if (auto ended = copy_late(*server)) {
           return ended;
         }
@@ -261,7 +261,7 @@ class Follower {
     if (is_caught_up() && !std::exchange(caught_up_, true)) {
       context_.tell(fmt::format(
           "caught up{}; stop the writers of the old server, and then this command with Ctrl-C",
-          losses.empty() ? "" : ", except for the data named above"));
+          losses.empty() ? "" : ", except for the data listed above"));
     }
     progress_.show(changes(), changes(),
                    !is_connected() ? "changes; no connection"
@@ -312,7 +312,7 @@ class Follower {
       has_goal_ = false;
       if (!std::exchange(waits_for_slots_, true)) {
         context_.tell(
-            "slots of the cluster are moving; the import ends when they rest. If they do not, "
+            "slots of the cluster are moving; the import ends when they stop. If they do not, "
             "`redis-cli --cluster check` names them");
       }
     }
@@ -388,7 +388,7 @@ class Follower {
       }
       names[master] = (*server)->name();
       if ((*server)->address() != master) {
-        context_.tell(master + " has taken the place of " + (*server)->address());
+        context_.tell(master + " has replaced " + (*server)->address());
         (*server)->move_to(cluster_->server_at(master));
       }
     }
@@ -472,7 +472,7 @@ class Follower {
                  is_missing ? "but some keys of the source are not here"
                  : left_out.empty()
                      ? "all that the source had is here"
-                     : "all that the source had is here, but for the data named below");
+                     : "all that the source had is here, except for the data listed below");
     }
     return report(context_.session.globals(), {.keys = keys(), .left_out = std::move(left_out)});
   }

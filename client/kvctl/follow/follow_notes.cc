@@ -163,7 +163,7 @@ void FollowLease::renew() {
   }
 }
 
-// A node that is away gets the next renewal.
+// A node that is unreachable gets the next renewal.
 void FollowLease::renew(const std::string& stream) {
   const std::string key = key_of(stream);
   const auto holder = client_.call<std::optional<std::string>>(note_command(CommandCode::get, key),
@@ -249,7 +249,7 @@ void warn_of_absent_members(Session& session) {
   if (!away.empty()) {
     tell_of_import(
         fmt::format("warning: {} cannot reach {}. If these keys were imported there and not here, "
-                    "list elements and increments count twice when both sides meet",
+                    "list elements and increments count twice when the partition heals",
                     status.name, fmt::join(away, ", ")));
   }
 }

@@ -87,7 +87,8 @@ struct OtherRuns {
                                                               const Streams& streams,
                                                               const Selection& selection);
 
-// A copy replaces only the values that its node has seen. So this warns of members that are away.
+// A copy replaces only the values that its node has seen. So this warns of members that are
+// unreachable.
 void warn_of_absent_members(Session& session);
 
 // Calls both functions above for an import without --follow, unless it is a dry run.

@@ -43,8 +43,8 @@ std::optional<Failure> await_last_node(const FollowContext& context, const std::
     if (member->is_away()) {
       const std::string forget = fmt::format("`kvctl forget {}`", name);
       return import_failure(
-          fmt::format("import: the last run wrote to the node {}, which is away; it may have later "
-                      "changes, which would count twice when it returns",
+          fmt::format("import: the last run wrote to the node {}, which is unreachable; it may "
+                      "have later changes, which would count twice when it returns",
                       name),
           fmt::format("run the same command again when {} is back with its directory{}", name,
                       member->may_forget ? ", or after " + forget : ""));
@@ -55,7 +55,7 @@ std::optional<Failure> await_last_node(const FollowContext& context, const std::
               "import: the last run wrote to the node {}, whose writes have not all arrived here; "
               "changes would count twice",
               name),
-          fmt::format("run the same command again, best at {}", name));
+          fmt::format("run the same command again, preferably at {}", name));
     }
     std::this_thread::sleep_for(std::chrono::milliseconds(50));
   }
@@ -97,7 +97,7 @@ FollowedServer::FollowedServer(FollowContext& context, migration::RedisServer se
 
 Failure FollowedServer::unreachable(const migration::RedisError& error) const {
   return redis_failure("import", server_, error,
-                       "run the same command again: it goes on where it stood");
+                       "run the same command again: it resumes where it stopped");
 }
 
 Failure FollowedServer::incomplete() const {
@@ -107,7 +107,7 @@ Failure FollowedServer::incomplete() const {
       fmt::format("import: there is no connection to the Redis at {} ({}); all that it has sent is "
                   "here, but changes that it may have written later are missing",
                   address(), reason),
-      "when it answers again, run the same command again: it goes on where it stood");
+      "when it answers again, run the same command again: it resumes where it stopped");
 }
 
 Failure FollowedServer::stopped() const {
@@ -183,7 +183,7 @@ FollowedServer::Ended FollowedServer::start(bool is_fresh) {
   const bool resumes = resume && !replica_->has_copy();
   db_ = resumes ? resume->db : 0;
   if (resumes) {
-    context_.tell("going on where the last run stood");
+    context_.tell("resuming where the last run stopped");
     if ((*last)->has_unnamed_losses) {
       left_out_.note(
           "data that an earlier run has left out, and ended before it could name; --fresh names it",
@@ -193,8 +193,8 @@ FollowedServer::Ended FollowedServer::start(bool is_fresh) {
     context_.tell(fmt::format(
         "{}; copying everything again. Keys that were deleted there meanwhile stay here",
         resume->stream == ResumePoint::no_stream
-            ? "the last run has ended at a place from which no run can go on"
-            : "the server has forgotten the changes since the last run"));
+            ? "the last run stopped at an offset from which it cannot resume"
+            : "the server's backlog no longer has the changes since the last run"));
   }
   return std::nullopt;
 }
@@ -556,8 +556,8 @@ bool FollowedServer::look() {
   }
   if (!head && std::exchange(side_error_, head.error().message) != head.error().message &&
       is_connected()) {
-    context_.tell(
-        fmt::format("{} does not say how far it is: {}", address(), head.error().message));
+    context_.tell(fmt::format("{} does not report its replication offset: {}", address(),
+                              head.error().message));
   }
   if (head) {
     unresponsive_since_.reset();
@@ -580,9 +580,8 @@ void FollowedServer::watch_pauses(migration::RedisConnection& redis) {
   const bool fails_over = !state.empty() && state != "no-failover";
   if (!std::exchange(is_failing_over_, fails_over) && fails_over) {
     context_.tell(
-        fmt::format("warning: {} takes no writes during its FAILOVER, and this import cannot "
-                    "become its master. "
-                    "If it has no other replica, run FAILOVER ABORT there",
+        fmt::format("warning: {} accepts no writes during its FAILOVER, and this import cannot "
+                    "become its master. If it has no other replica, run FAILOVER ABORT there",
                     address()));
   }
 }

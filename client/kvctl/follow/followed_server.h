@@ -44,7 +44,7 @@ class FollowedServer {
 
   FollowedServer(FollowContext& context, migration::RedisServer server);
 
-  // Goes on where an earlier run stood, unless `is_fresh`. Then the server may send a copy first.
+  // Continues where an earlier run stood, unless `is_fresh`. Then the server may send a copy first.
   Ended start(bool is_fresh);
   // Waits until the copy is here, without loading it.
   Ended await_copy();
@@ -54,7 +54,7 @@ class FollowedServer {
   Ended apply(std::chrono::milliseconds patience);
   // Applies the changes that the server has written so far, unless its connection is lost.
   Ended catch_up();
-  // A replica of the server was promoted: goes on with the stream there.
+  // A replica of the server was promoted: continues with the stream there.
   void move_to(migration::RedisServer server);
   // Waits until the node has all changes that were read. The next `apply` returns a failure.
   void settle() { (void)applier_.drain(); }
@@ -63,7 +63,7 @@ class FollowedServer {
   // The server has given all its slots away. Applies the changes that have come, and closes the
   // connection. Only the counts may be asked afterwards.
   Ended retire();
-  // Stores the resume point, so that the next run goes on there.
+  // Stores the resume point, so that the next run continues there.
   Ended save();
   // Some keys that the server has, and the node has not.
   [[nodiscard]] const migration::LeftOut& missing() const { return missing_; }

@@ -13,7 +13,7 @@ namespace starling::cli {
 // The replication offset up to which a node has the changes. The node keeps it in the same entry as
 // the changes, so each of them takes effect once, whatever is killed meanwhile.
 struct ResumePoint {
-  static constexpr std::string_view no_stream = "none";  // no server goes on with it
+  static constexpr std::string_view no_stream = "none";  // no server continues with it
   std::string stream;                                    // the replication id of the server
   std::uint64_t offset = 0;                              // of the next change
   std::uint32_t db = 0;                                  // selected there

@@ -111,19 +111,19 @@ std::unexpected<Failure> ResumeStore::failure(const Error& error, const Command*
     return std::unexpected(
         import_failure("import: another run has imported from this server meanwhile, and changes "
                        "would count twice",
-                       "run the same command again: it goes on where that run stood"));
+                       "run the same command again: it resumes where that run stopped"));
   }
   Failure described = describe(error, "import", context_.session.where());
   if (first != nullptr) {
-    described.what = fmt::format("import: among the changes from that of \"{}\" on: {}",
+    described.what = fmt::format("import: in the batch of changes that starts with \"{}\": {}",
                                  escaped_key(first_key_of(*first)), error.message);
   }
   add_advice(described, error,
              context_.options.is_strict && is_about_data(error)
-                 ? "without --strict such a change is left out, and its key is named"
+                 ? "without --strict such a change is left out, and its key is reported"
              : context_.options.replaces
                  ? "run the same command again: it replaces the keys that it has loaded"
-                 : "run the same command again: it goes on where it stood");
+                 : "run the same command again: it resumes where it stopped");
   return std::unexpected(std::move(described));
 }
 

@@ -29,7 +29,7 @@ using migration::RedisPart;
 // The deadlines of an append-only file are among its commands.
 std::expected<ImportOptions, Failure> append_only_options(const Invocation& call) {
   if (call.has("--ignore-ttl")) {
-    return std::unexpected(import_usage("import: --ignore-ttl does not go with this file"));
+    return std::unexpected(import_usage("import: --ignore-ttl cannot be used with this file"));
   }
   return import_options(call);
 }
@@ -52,9 +52,9 @@ class AofImport {
   std::optional<Failure> load(const std::string& path, ByteSource& source, bool is_last = true) {
     Progress progress(source.size());
     const auto wrong = [&](const std::string& what) {
-      return import_failure(fmt::format("import: {}: {}", path, what),
-                            "what came before is loaded; `redis-check-aof --fix` cuts off a "
-                            "damaged end");
+      return import_failure(
+          fmt::format("import: {}: {}", path, what),
+          "earlier data is loaded; `redis-check-aof --fix` truncates a corrupt end");
     };
     migration::CommandParser parser;
     const std::string first(source.peek(9));
@@ -112,7 +112,7 @@ class AofImport {
   }
 
  private:
-  // Returns the damage that ends the file too early. Also ends if the applier has failed.
+  // Returns the corruption that ends the file too early. Also ends if the applier has failed.
   std::optional<std::string> load_commands(ByteSource& source, migration::CommandParser& parser,
                                            Progress& progress, bool may_be_cut) {
     migration::WholeTransactions changes;
@@ -199,7 +199,7 @@ int import_append_only_folder(Session& session, const Invocation& call, const st
     if (!source) {
       return fail(globals, import_failure(fmt::format("import: cannot read {}: {}", file.string(),
                                                       source.error()),
-                                          "copy the whole folder; nothing was loaded"));
+                                          "copy the whole directory; nothing was loaded"));
     }
     sources.push_back(std::move(*source));
   }

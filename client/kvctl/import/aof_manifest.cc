@@ -59,7 +59,7 @@ std::expected<std::vector<fs::path>, std::string> files_of(const fs::path& manif
     const std::int64_t place = type == "b" ? place_of_base : *number;
     if (type != "h" && !files.emplace(place, manifest.parent_path() / facts["file"]).second) {
       return std::unexpected(
-          fmt::format("the line '{}' names a second file for the same place", line));
+          fmt::format("the line '{}' names a second file for the same position", line));
     }
   }
   if (files.empty()) {

@@ -104,10 +104,8 @@ int import_foreign_text(Session& session, const Invocation& call, ByteSource& so
                         LineImportOptions options) {
   const Globals& globals = session.globals();
   if (!options.common.selection.wants(globals.db)) {
-    return fail(
-        globals,
-        import_usage(
-            "import: a table or JSON has no databases, so --db wants one number, such as --db 3"));
+    return fail(globals, import_usage("import: a table or JSON has no databases, so --db requires "
+                                      "one number, such as --db 3"));
   }
   std::optional<RecordShape> shape;
   if (call.has("--key")) {
@@ -119,7 +117,7 @@ int import_foreign_text(Session& session, const Invocation& call, ByteSource& so
   if (form == TextForm::table) {
     auto header = table.header(shape ? &*shape : nullptr);
     if (!header) {
-      return fail(globals, import_failure("import: " + header.error(), "mend the first row"));
+      return fail(globals, import_failure("import: " + header.error(), "fix the first row"));
     }
     if (table.title_lines() > 0) {
       tell_of_import(fmt::format("skipping the title above the column names, up to line {}",
@@ -152,7 +150,7 @@ int import_foreign_text(Session& session, const Invocation& call, ByteSource& so
   const int exit = import_records(session, std::move(options), next, source);
   if (exit == exit_ok && shape && !first.is_whole && shape->has_found_no_value()) {
     return fail(globals, import_failure("import: no record has a value besides its key",
-                                        "see whether --value names a field of the records"));
+                                        "check whether --value names a field of the records"));
   }
   if (shape && shape->repeated() > 0) {
     fmt::print(
@@ -189,14 +187,15 @@ constexpr std::string_view unpack_first = "unpack it first; kvctl unpacks only g
 constexpr std::string_view convert_first = "convert its records to CSV or JSON";
 constexpr auto unsupported_formats = std::to_array<UnsupportedFormat>({
     {257, "ustar", "a tar archive",
-     "unpack it, and name the dump or the folder of the append-only files"},
-    {0, "PK\3\4", "packed with zip", "unpack it first. Save a workbook of a spreadsheet as CSV"},
-    {4, "1AY&SY", "packed with bzip2", unpack_first},
-    {0, "\3757zXZ", "packed with xz", unpack_first},
-    {0, "\4\"M\x18", "packed with lz4", unpack_first},
-    {0, "7z\xBC\xAF", "packed with 7-Zip", unpack_first},
-    {0, "Rar!\x1A", "packed with RAR", unpack_first},
-    {0, "\x1F\x8B", "packed twice", "unpack it once"},
+     "unpack it, and name the dump or the directory of the append-only files"},
+    {0, "PK\3\4", "compressed with zip",
+     "unpack it first. Save a workbook of a spreadsheet as CSV"},
+    {4, "1AY&SY", "compressed with bzip2", unpack_first},
+    {0, "\3757zXZ", "compressed with xz", unpack_first},
+    {0, "\4\"M\x18", "compressed with lz4", unpack_first},
+    {0, "7z\xBC\xAF", "compressed with 7-Zip", unpack_first},
+    {0, "Rar!\x1A", "compressed with RAR", unpack_first},
+    {0, "\x1F\x8B", "compressed twice", "unpack it once"},
     {0, "\xD0\xCF\x11\xE0", "a file of Microsoft Office", convert_first},
     {0, "SQLite format 3", "an SQLite database", convert_first},
     {0, "PAR1\x15", "a Parquet file", convert_first},
@@ -241,7 +240,7 @@ Failure directory_failure(const std::string& path) {
     return file_failure("import", "read", path, error.message());
   }
   std::ranges::sort(files);
-  return import_failure(fmt::format("import: {} is a directory, and no file", path),
+  return import_failure(fmt::format("import: {} is a directory, not a file", path),
                         files.empty() ? "it has no dump and no append-only files of a Redis"
                                       : fmt::format("{}", fmt::join(files, ", or ")));
 }
@@ -251,7 +250,7 @@ Failure directory_failure(const std::string& path) {
 int run_import(Session& session, const Invocation& call) {
   const Globals& globals = session.globals();
   if (call.args.empty() == !call.has("--from-redis")) {
-    return fail(globals, import_usage("import: wants either a file or --from-redis ADDR"));
+    return fail(globals, import_usage("import: requires either a file or --from-redis ADDR"));
   }
   if (call.args.empty()) {
     const auto problem =

@@ -121,7 +121,7 @@ std::optional<Failure> select_database_of_url(const Invocation& call,
 Failure source_failure(const Invocation& call, const migration::RedisServer& server,
                        const migration::RedisError& error) {
   std::string advice = "run the same command again: the keys that are loaded already do no harm";
-  advice += call.has("--follow") ? "" : "; with --journal it goes on where it stood";
+  advice += call.has("--follow") ? "" : "; with --journal it resumes where it stopped";
   return redis_failure("import", server, error, std::move(advice));
 }
 
@@ -279,8 +279,10 @@ int import_from_redis(Session& session, const Invocation& call) {
   }
   if (call.has("--follow")) {
     if (call.has("--ignore-ttl") || call.has("--dry-run") || call.has("--journal")) {
-      return fail(globals, import_usage("import: --ignore-ttl, --dry-run and --journal do not go "
-                                        "with --follow"));
+      return fail(
+          globals,
+          import_usage(
+              "import: --ignore-ttl, --dry-run and --journal cannot be used with --follow"));
     }
     const auto refusal = refusal_to_follow(*redis);
     return refusal ? fail(globals, *refusal)

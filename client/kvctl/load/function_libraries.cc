@@ -22,7 +22,8 @@ migration::RedisResult<std::vector<std::string>> ask_libraries(migration::RedisC
   if (!reply) {
     return std::unexpected(std::move(reply.error()));
   }
-  if (reply->is_error()) {  // the user may lack the right, but perhaps there is nothing to read
+  if (reply
+          ->is_error()) {  // the user may lack the permission, but perhaps there is nothing to read
     const auto memory = redis.call({"INFO", "memory"});
     const bool has_count = memory && memory->text.contains("\nnumber_of_libraries:");
     const bool lacks_functions = reply->is_error("ERR unknown command") ||

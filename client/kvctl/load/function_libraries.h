@@ -18,7 +18,7 @@ namespace starling::cli {
 // "#!lua name=carts …" gives "carts".
 [[nodiscard]] std::string name_of_library(const std::string& code);
 
-// A library replaces the node's library of the same name. Libraries reach the node through its door
+// A library replaces the node's library of the same name. Libraries reach the node through its port
 // for Redis clients. A library that does not arrive is named in `left_out`.
 class FunctionLibraries {
  public:

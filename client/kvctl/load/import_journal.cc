@@ -75,13 +75,13 @@ std::string problem_of_journal(const std::string& path, JournalKind kind) {
     return "it is a directory";
   }
   if (!std::filesystem::is_regular_file(status)) {  // lines may go to a pipe, too
-    return kind == JournalKind::lines ? "" : "it is no regular file";
+    return kind == JournalKind::lines ? "" : "it is not a regular file";
   }
   std::ifstream lines(path);
   if (!lines) {
     return std::strerror(errno);
   }
-  const char* const other = "it has something else than the journal of such an import";
+  const char* const other = "it is not a journal of this kind of import";
   std::array<char, 200> line{};  // longer than each line of a journal
   for (bool is_first = true; lines.getline(line.data(), line.size()); is_first = false) {
     const bool is_cut = lines.eof() && !is_first;  // the disk was full
@@ -129,9 +129,10 @@ void ImportJournal::note(const migration::ScanPosition& at) {
     return;
   }
   if (!(file_ << fmt::format("{} {} {}\n", at.server, at.db, at.cursor) << std::flush)) {
-    tell_of_import(fmt::format(
-        "cannot write the journal {}: {}. After a break the next run repeats all from here on",
-        path_, std::strerror(errno)));
+    tell_of_import(
+        fmt::format("cannot write the journal {}: {}. After an interruption, the next run repeats "
+                    "everything from here",
+                    path_, std::strerror(errno)));
   }
 }
 

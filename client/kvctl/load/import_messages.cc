@@ -17,7 +17,7 @@ namespace {
 std::string_view remedy_of(const migration::RedisError& error) {
   using enum migration::RedisError::Reason;
   if (error.reason == unknown_ca) {
-    return "name the certificate of that authority with --redis-ca";
+    return "pass that CA's certificate with --redis-ca";
   }
   if (error.reason == hostname_mismatch) {
     return "write the host in the address as the certificate names it; if it names none, give "
@@ -30,8 +30,8 @@ std::string_view remedy_of(const migration::RedisError& error) {
     return "stop its writers, and import without --follow";
   }
   if (error.is_about_access()) {
-    return "correct the address, the login, its rights or the certificates, and run the command "
-           "again; see docs/operate/migrate.md";
+    return "correct the address, the login, its permissions or the certificates, and run the "
+           "command again; see docs/operate/migrate.md";
   }
   if (error.message.contains("ERR unknown command")) {
     return "the server lacks this command or has renamed it (rename-command); use a file instead";
@@ -49,7 +49,7 @@ void tell_of_import(const std::string& news) {
 }
 
 void tell_of_journal() {
-  tell_of_import("going on where the journal stands; delete it to load the earlier keys again");
+  tell_of_import("resuming from the journal; delete it to load the earlier keys again");
 }
 
 Failure journal_failure(const Invocation& call) {

@@ -10,7 +10,7 @@
 
 namespace starling::cli {
 
-// Prints a line about an import that goes on.
+// Prints a line about an import that continues.
 void tell_of_import(const std::string& news);
 // Says that the import leaves out the keys that its journal names.
 void tell_of_journal();
@@ -18,7 +18,7 @@ void tell_of_journal();
 [[nodiscard]] Failure journal_failure(const Invocation& call);
 
 // The command, "import" or "export", cannot go on because of the Redis. The advice is given unless
-// the error has a mend of its own, as a wrong login, a renamed command or a full Redis has.
+// the error has a fix of its own, as a wrong login, a renamed command or a full Redis has.
 [[nodiscard]] Failure redis_failure(std::string_view command, const migration::RedisServer& server,
                                     const migration::RedisError& error, std::string advice);
 

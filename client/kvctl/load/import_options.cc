@@ -27,21 +27,20 @@ struct SourceOption {
 const std::vector<SourceOption>& source_options() {
   using enum ImportSource;
   static const std::string_view for_text =
-      "belongs to lines, JSON and tables; other imports replace keys, and running them again "
-      "leaves the same";
+      "applies only to lines, JSON and tables; other imports replace keys, and are idempotent";
   static const std::string_view for_records =
-      "belongs to JSON and tables; here the keys have names, and --keys 'user:*' chooses some";
-  static const std::string_view for_servers = "belongs to --from-redis";
+      "applies only to JSON and tables; here the keys have names, and --keys 'user:*' chooses some";
+  static const std::string_view for_servers = "applies only to --from-redis";
   static const std::vector<SourceOption> options{
-      {"--follow", {followed}, "belongs to --from-redis: a file does not change"},
-      {"--until-caught-up", {followed}, "belongs to --from-redis ADDR --follow"},
-      {"--fresh", {followed}, "belongs to --from-redis ADDR --follow"},
+      {"--follow", {followed}, "applies only to --from-redis: a file does not change"},
+      {"--until-caught-up", {followed}, "applies only to --from-redis ADDR --follow"},
+      {"--fresh", {followed}, "applies only to --from-redis ADDR --follow"},
       {"--key", {text}, for_records},
       {"--value", {text}, for_records},
-      {"--encoding", {text}, "belongs to texts; the bytes of a Redis stay as they are"},
+      {"--encoding", {text}, "applies only to texts; the bytes of a Redis stay as they are"},
       {"--session", {text}, for_text},
-      {"--batch-lines", {text}, "belongs to lines, JSON and tables"},
-      {"--batch-bytes", {text}, "belongs to lines, JSON and tables"},
+      {"--batch-lines", {text}, "applies only to lines, JSON and tables"},
+      {"--batch-bytes", {text}, "applies only to lines, JSON and tables"},
       {"--journal",
        {server, followed, dump, text},
        "does not help with an append-only file, which is always loaded from its beginning"},
@@ -95,7 +94,7 @@ std::optional<Failure> unused_option(const Invocation& call, ImportSource source
     }
   }
   if (call.has("--value") && !call.has("--key")) {
-    return import_usage("import: --value wants --key, which names the column of the keys");
+    return import_usage("import: --value requires --key, which names the column of the keys");
   }
   if (call.has("--dry-run") && call.has("--journal")) {
     return import_usage("import: --dry-run loads nothing that --journal could note");
@@ -103,7 +102,7 @@ std::optional<Failure> unused_option(const Invocation& call, ImportSource source
   const std::string db = call.option("--db");
   if (!db.empty() && !db.contains(':') && source != ImportSource::text) {
     return import_usage(
-        fmt::format("import: a Redis has several databases, so --db wants FROM:TO: {}:{} takes "
+        fmt::format("import: a Redis has several databases, so --db requires FROM:TO: {}:{} takes "
                     "only database {}, and another first number puts that database there",
                     db, db, db));
   }
@@ -127,14 +126,14 @@ std::expected<ImportOptions, Failure> import_options(const Invocation& call) {
   if (call.has("--rate")) {
     const auto rate = parse_count(call.option("--rate"));
     if (!rate || *rate == 0) {
-      return std::unexpected(import_usage("import: --rate wants a number of keys a second"));
+      return std::unexpected(import_usage("import: --rate requires a number of keys per second"));
     }
     options.loader.keys_a_second = static_cast<std::uint64_t>(*rate);
   }
   if (call.has("--retry-for")) {
     const auto time = parse_duration(call.option("--retry-for"));
     if (!time) {
-      return std::unexpected(import_usage("import: --retry-for wants a time such as 60s"));
+      return std::unexpected(import_usage("import: --retry-for requires a time such as 60s"));
     }
     options.loader.retry_for = *time;
   }
@@ -148,7 +147,7 @@ std::expected<migration::RedisServer, Failure> redis_server(const Invocation& ca
     return std::unexpected(import_usage(fmt::format("{}: {}", option, url.error())));
   }
   if (call.has("--redis-cert") != call.has("--redis-key")) {
-    return std::unexpected(import_usage("--redis-cert and --redis-key belong together"));
+    return std::unexpected(import_usage("--redis-cert and --redis-key must be given together"));
   }
   const bool checks_hostname = !call.has("--redis-skip-hostname-check");
   if (!checks_hostname && !call.has("--redis-ca")) {
@@ -212,7 +211,7 @@ std::optional<Failure> strict_failure(const ImportOptions& options,
       const std::string example =
           kind.examples.empty() ? "" : fmt::format(" (\"{}\")", escaped(kind.examples.front()));
       return import_failure(fmt::format("import: data cannot be kept: {}{}", what, example),
-                            "without --strict such data is left out and named");
+                            "without --strict such data is left out and reported");
     }
   }
   return std::nullopt;

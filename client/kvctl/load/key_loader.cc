@@ -291,12 +291,12 @@ void KeyLoader::fail(const std::vector<Command>& commands, const Error& error) {
     return;
   }
   failure_ = describe(error, "import", session_.where());
-  failure_->what = fmt::format("import: among the keys from \"{}\" to \"{}\": {}",
+  failure_->what = fmt::format("import: in the batch of keys from \"{}\" to \"{}\": {}",
                                escaped_key(key_of(commands.front())),
                                escaped_key(key_of(commands.back())), error.message);
   add_advice(*failure_, error,
              options_.is_strict && is_about_data(error)
-                 ? "without --strict such a key is left out and named"
+                 ? "without --strict such a key is left out and reported"
                  : "run the same command again: what is loaded already does no harm");
 }
 

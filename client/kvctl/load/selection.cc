@@ -24,7 +24,7 @@ std::expected<Selection::Databases, std::string> Selection::parse_databases(std:
     const auto to = parse_count(pair.substr(std::min(colon + 1, pair.size())));
     constexpr std::int64_t last_database = 254;
     if (!from || !to || *from > 1'000'000 || *to > last_database) {
-      return std::unexpected("--db wants FROM:TO, such as 3:0, not '" + whole + "'");
+      return std::unexpected("--db requires FROM:TO, such as 3:0, not '" + whole + "'");
     }
     const auto target = static_cast<std::uint8_t>(*to);
     const bool is_taken =

@@ -36,7 +36,7 @@ std::FILE* temporary_stream() {
 class ByteSource::Unpacker {
  public:
   virtual ~Unpacker() = default;
-  // Takes bytes from the front of `packed` and appends to `out`. False if they are damaged.
+  // Takes bytes from the front of `packed` and appends to `out`. False if they are corrupt.
   virtual bool unpack(std::string_view& packed, std::string& out) = 0;
   // True if the file may end here.
   [[nodiscard]] virtual bool is_complete() const = 0;
@@ -241,14 +241,14 @@ bool ByteSource::fill_bytes(std::string& to) {
       packed_.resize(read_packed(packed_.data(), packed_.size()));
       if (packed_.empty()) {
         if (error_.empty() && !unpacker_->is_complete()) {
-          error_ = "the packed file ends in the middle";
+          error_ = "the compressed file is truncated";
         }
         return false;
       }
     }
     std::string_view rest = packed_;
     if (!unpacker_->unpack(rest, to)) {
-      error_ = "the packed file is damaged";
+      error_ = "the compressed file is corrupt";
       return false;
     }
     packed_.erase(0, packed_.size() - rest.size());

@@ -128,8 +128,9 @@ std::string ChildProcess::last_words() {
     return std::string(said.substr(0, said.find('\n')));
   }
   return WIFSIGNALED(status)
-             ? fmt::format("{} was ended by a signal ({})", program_, ::strsignal(WTERMSIG(status)))
-             : fmt::format("{} has ended too early, with code {}", program_, WEXITSTATUS(status));
+             ? fmt::format("{} was killed by a signal ({})", program_,
+                           ::strsignal(WTERMSIG(status)))
+             : fmt::format("{} exited early with code {}", program_, WEXITSTATUS(status));
 }
 
 }  // namespace starling

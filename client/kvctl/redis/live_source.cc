@@ -78,9 +78,7 @@ RedisResult<void> LiveSource::read() {
   }
   const Done read = read_server(server_);
   return read && !moved_.empty()
-             ? std::unexpected(
-                   "it says that some of its keys are at other masters of a cluster, "
-                   "but does not tell of a cluster itself")
+             ? std::unexpected("it redirects keys to other masters, but does not report a cluster")
              : read;
 }
 
@@ -209,7 +207,7 @@ LiveSource::Done LiveSource::read_cluster() {
       return read;
     }
   }
-  return std::unexpected("its slots have moved all the time; wait until they rest");
+  return std::unexpected("its slots keep moving; wait until resharding has finished");
 }
 
 // Keys move only from the owner of a slot to the new one. So all of them are found if the owner is

@@ -173,8 +173,8 @@ RedisResult<std::optional<RedisCluster>> RedisCluster::find(RedisConnection& red
     return info && info->text.contains("cluster_enabled:1")
                ? RedisResult<std::optional<RedisCluster>>(
                      std::unexpect,
-                     "it belongs to a cluster, and the user needs the right +cluster "
-                     "to find the other masters (" +
+                     "it belongs to a cluster, and the user needs the permission +cluster to find "
+                     "the other masters (" +
                          reply->text + ")")
                : std::nullopt;
   }

@@ -135,11 +135,10 @@ RedisResult<void> RedisConnection::greet(const RedisServer& server) {
   if (!logged_in && channel_ && is_broken() && !has_timed_out()) {
     if (server.certificate.empty()) {
       return std::unexpected(access_error("TLS: " + error_.message +
-                                          "; the server may want a certificate of the client: name "
-                                          "one with --redis-cert and --redis-key"));
+                                          "; the server may require a client certificate: name one "
+                                          "with --redis-cert and --redis-key"));
     }
-    logged_in.error().message +=
-        "; the server may not trust the authority of " + server.certificate;
+    logged_in.error().message += "; the server may not trust the CA of " + server.certificate;
   }
   return logged_in;
 }
@@ -164,13 +163,13 @@ RedisResult<void> RedisConnection::log_in(const RedisUrl& url) {
     return std::unexpected(
         !channel_ && speaks_tls(url)
             ? access_error("this port speaks TLS; write rediss:// instead of redis://, with "
-                           "--redis-ca if the system does not know its authority")
+                           "--redis-ca if the system does not know its CA")
             : reply.error());
   }
   if (reply->is_error("NOAUTH")) {
     return std::unexpected(
-        access_error("it wants a login: write redis://USER@HOST:PORT and put the password into the "
-                     "environment variable REDISCLI_AUTH"));
+        access_error("it requires a login: write redis://USER@HOST:PORT and put the password into "
+                     "the environment variable REDISCLI_AUTH"));
   }
   if (reply->is_error("LOADING") || reply->is_error("ERR max number of clients")) {
     return std::unexpected(reply->text);
@@ -233,7 +232,7 @@ bool RedisConnection::send_now(std::string_view left) {
     if (sent > 0) {
       left.remove_prefix(static_cast<std::size_t>(sent));
     } else if (errno != EINTR) {
-      error_ = errno == EAGAIN ? "it takes nothing any more" : std::strerror(errno);
+      error_ = errno == EAGAIN ? "sending to it timed out" : std::strerror(errno);
     }
   }
   return !is_broken();

@@ -19,7 +19,7 @@ namespace starling::migration {
 
 struct RedisServer {
   RedisUrl url;
-  // For TLS: files in PEM form. Without an authority, those that the system trusts count.
+  // For TLS: files in PEM form. Without a CA, those that the system trusts count.
   std::string authority{};
   std::string certificate{};
   std::string key{};

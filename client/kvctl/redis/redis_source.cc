@@ -171,7 +171,7 @@ RedisSource::Done RedisSource::database(ScanPosition& at) {
       return std::unexpected(found.error());
     }
     if (found->parts.size() != 2) {
-      return std::unexpected("SCAN: this is no page of keys");
+      return std::unexpected("SCAN: this is not a page of keys");
     }
     std::vector<std::string> names;
     for (RedisReply& name : found->parts[1].parts) {
@@ -350,7 +350,7 @@ RedisResult<std::optional<RedisPart>> RedisSource::value_page(Key& key) {
   } else if (reply->kind == RedisReply::Kind::list) {
     const bool pages = key.type != "list";
     if (pages && reply->parts.size() != 2) {
-      return std::unexpected("\"" + key.name + "\": this is no page of a collection");
+      return std::unexpected("\"" + key.name + "\": this is not a page of a collection");
     }
     for (RedisReply& item : pages ? reply->parts[1].parts : reply->parts) {
       part.items.push_back(std::move(item.text));

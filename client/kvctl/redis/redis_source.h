@@ -1,4 +1,4 @@
-// Reads all keys of a running Redis while its clients go on using it.
+// Reads all keys of a running Redis while its clients continue using it.
 #pragma once
 
 #include <cstdint>

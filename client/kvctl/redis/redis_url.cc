@@ -32,8 +32,8 @@ std::expected<void, std::string> read_login(std::string_view text, RedisUrl& url
   auto password = percent_decode(colon == std::string_view::npos ? "" : text.substr(colon + 1));
   if (!user.is_valid || !password.is_valid) {
     return std::unexpected(
-        "a % in the user or password must be followed by two digits from 0 to "
-        "f; write % itself as %25");
+        "a % in the user or password must be followed by two hexadecimal digits; write % itself as "
+        "%25");
   }
   url.user = std::move(user.bytes);
   if (colon != std::string_view::npos) {
@@ -91,8 +91,7 @@ std::expected<RedisUrl, std::string> parse_redis_url(std::string_view text) {
     const auto [end, error] = std::from_chars(db.data(), db.data() + db.size(), number);
     if (!db.empty() && (error != std::errc{} || end != db.data() + db.size())) {
       return std::unexpected("'" + std::string(db) +
-                             "' behind the address is not the number of a "
-                             "database");
+                             "' after the address is not the number of a database");
     }
     url.db = db.empty() ? std::nullopt : std::optional(number);
     text = text.substr(0, slash);

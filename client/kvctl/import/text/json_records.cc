@@ -279,7 +279,7 @@ bool JsonRecords::next(Record& record, RecordShape* shape, std::uint8_t db) {
     const PlainJson name = PlainJson::parse(name_, nullptr, false);
     record.text = name_ + ":" + record.text;
     if (!name.is_string()) {
-      record.content = std::unexpected(std::string("the name of a member must be a text"));
+      record.content = std::unexpected(std::string("the name of a member must be a string"));
     } else if (const auto key = name.get<std::string>();
                !names_.insert(std::hash<std::string>()(key)).second) {
       record.content = std::unexpected(twice_in_object(key));

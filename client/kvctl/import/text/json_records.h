@@ -55,7 +55,7 @@ struct FirstRecord {
   std::vector<std::string> nulls{};  // the names of the others
   bool is_whole = false;             // false: the text ends in it, or has a mistake there
 };
-// The text may go on behind the record.
+// The text may continue behind the record.
 [[nodiscard]] FirstRecord first_record(std::string_view text);
 
 }  // namespace starling::cli

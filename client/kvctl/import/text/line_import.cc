@@ -177,7 +177,7 @@ class Import {
             .what = fmt::format("import: line {}: {}", record.line, parsed.error()),
             .where = fmt::format("{}:{}", options_.path, record.line),
             .cause = options_.likely,
-            .advice = fmt::format("mend the line; {}", before)});
+            .advice = fmt::format("fix the line; {}", before)});
       return;
     }
     siblings_ += parsed->drops_siblings ? 1 : 0;
@@ -457,7 +457,7 @@ std::expected<LineImportOptions, Failure> line_import_options(const Invocation& 
   if (!count("--batch-lines", options.batch_lines) ||
       !count("--batch-bytes", options.batch_bytes)) {
     return std::unexpected(
-        import_usage("import: --batch-lines and --batch-bytes want a number above 0"));
+        import_usage("import: --batch-lines and --batch-bytes require a number above 0"));
   }
   options.options_shape_keys = call.option("--db", "0") != "0";
   options.journal = call.option("--journal");

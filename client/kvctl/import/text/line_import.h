@@ -23,7 +23,7 @@ struct LineImportOptions {
   std::uint64_t batch_bytes = 256u << 10;
   std::string journal{};
   ImportOptions common{};
-  // The probable cause of a wrong record, and its mend.
+  // The probable cause of a wrong record, and its fix.
   std::string likely = "the line is not in the form that `kvctl export` writes";
 };
 

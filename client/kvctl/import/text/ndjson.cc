@@ -27,7 +27,7 @@ ParsedAs<std::string> bytes(const Document& value, std::string_view what) {
     }
     return std::unexpected(fmt::format("{}: \"b64\" is not base64", what));
   }
-  return std::unexpected(fmt::format("{} must be a text or {{\"b64\":\"...\"}}", what));
+  return std::unexpected(fmt::format("{} must be a string or {{\"b64\":\"...\"}}", what));
 }
 
 // Returns a JSON string as it is, and a JSON integer as text.
@@ -54,7 +54,7 @@ ParsedAs<std::int64_t> integer(const Document& value) {
       return number;
     }
   }
-  return std::unexpected("the value of a counter must be an integer of 64 bits");
+  return std::unexpected("the value of a counter must be a 64-bit integer");
 }
 
 ParsedAs<std::vector<std::string>> list(const Document& value, std::string_view what) {
@@ -323,7 +323,7 @@ std::expected<ImportLine, std::string> parse_ndjson(std::string_view line, std::
   }
   base.key = std::move(*key);
   if (!document["type"].is_string()) {
-    return std::unexpected("\"type\" must be a text");
+    return std::unexpected("\"type\" must be a string");
   }
   const Command head = base;
   auto parsed = commands_for(document["type"].get_ref<const std::string&>(), document["value"],
@@ -344,7 +344,7 @@ std::expected<ImportLine, std::string> parse_ndjson(std::string_view line, std::
   }
   if (const auto last = document.find("last_id"); parsed && last != document.end()) {
     if (document["type"] != "stream" || !last->is_string() || !parsed->commands.empty()) {
-      return std::unexpected("\"last_id\" must be a text, in a line of a stream without entries");
+      return std::unexpected("\"last_id\" must be a string, in a line of a stream without entries");
     }
     parsed->commands = commands_for_last_id(head, last->get<std::string>());
     parsed->stream_end = Command{.code = CommandCode::stream_put, .db = head.db, .key = head.key};

@@ -138,7 +138,7 @@ std::expected<std::optional<TableRecords::Row>, TableRecords::Problem> TableReco
     }
     if (!is_utf8(text)) {
       return std::unexpected(
-          Problem{row.line, "this is not UTF-8; a file of Windows wants --encoding windows-1252"});
+          Problem{row.line, "this is not UTF-8; a Windows file requires --encoding windows-1252"});
     }
     row.text.resize(text.size());
     if (auto done = split(row); !done) {

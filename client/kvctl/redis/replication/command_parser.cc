@@ -80,7 +80,7 @@ std::expected<std::optional<std::vector<std::string>>, std::string> CommandParse
     return std::nullopt;
   }
   if (line == Line::wrong || count == 0 || count > most_words) {
-    return std::unexpected("this is no command in Redis's protocol");
+    return std::unexpected("this is not a command in Redis's protocol");
   }
   wanted_ = 0;
   position_ += at - at_;

@@ -256,7 +256,7 @@ class DumpReader {
       summary_.checksum = in_.checksum();
       const std::uint64_t stored = in_.little<8>();  // 0: the server is configured to write none
       if (stored != 0 && stored != summary_.checksum) {
-        in_.fail("the checksum is wrong: the file is damaged");
+        in_.fail("the checksum is wrong: the file is corrupt");
       }
     }
     if (in_.good() && !in_.at_end() && !options_.may_continue) {

@@ -38,9 +38,9 @@ RedisResult<StreamPosition> head_in(std::string_view info) {
 }
 
 std::string refusal(const std::string& reply) {
-  return "it does not let us follow it (" + reply +
-         "); the user needs the rights +psync and +replconf. A service that keeps them for itself "
-         "can be copied without --follow";
+  return "it refuses replication (" + reply +
+         "); the user needs the permissions +psync and +replconf. A managed service that blocks "
+         "them can be copied without --follow";
 }
 
 std::string_view word(std::string_view text, std::size_t index) {
@@ -190,7 +190,7 @@ RedisResult<Replica::Answer> Replica::greet(const StreamPosition& from,
   }
   return std::unexpected(answer->starts_with("-NOPERM")
                              ? refusal(answer->substr(1))
-                             : "it does not let us follow it: " + answer->substr(1));
+                             : "it refuses replication: " + answer->substr(1));
 }
 
 // FAILOVER promotes the first replica whose offset equals that of the master. An offset within a

@@ -21,7 +21,8 @@
 
 namespace starling::migration {
 
-// A place in the stream of changes of a server. Servers that were promoted go on with the stream.
+// A place in the stream of changes of a server. Servers that were promoted continue with the
+// stream.
 struct StreamPosition {
   std::string stream;        // the replication id; empty: a full copy is needed
   std::uint64_t offset = 0;  // of the first change that is not applied yet
@@ -51,7 +52,7 @@ class Replica {
   [[nodiscard]] StreamPosition begin() const { return begin_; }  // of `changes`
   [[nodiscard]] std::string stream();  // its id now, which changes when the server is promoted
 
-  // From now on lost connections are made anew to this server, which goes on with the stream.
+  // From now on lost connections are made anew to this server, which continues with the stream.
   void move_to(RedisServer server);
 
   // Tells the server how much is applied, so that WAIT there knows what is safe here.
@@ -59,7 +60,7 @@ class Replica {
   // While the server shuts down, it waits for the acknowledgement of its last byte.
   void set_shutting_down(bool is_so) { is_shutting_down_ = is_so; }
   [[nodiscard]] std::uint64_t received() const { return received_; }
-  // False from the moment that the connection is lost until the server goes on with the stream.
+  // False from the moment that the connection is lost until the server continues with the stream.
   [[nodiscard]] bool is_connected() const { return is_connected_; }
   // Sentences about lost connections since the last call.
   [[nodiscard]] std::vector<std::string> take_news();
@@ -128,7 +129,7 @@ struct DumpedValue {
 // The id of the server's stream, and the offset up to which it is written. Servers before Redis 4
 // have no id.
 [[nodiscard]] RedisResult<StreamPosition> ask_head(RedisConnection& redis);
-// The ids with which a replica may go on at the server: that of its stream, and the one that the
+// The ids with which a replica may continue at the server: that of its stream, and the one that the
 // stream had before a promotion or a restart. They are empty if the server has no stream.
 [[nodiscard]] RedisResult<std::vector<std::string>> ask_streams(RedisConnection& redis);
 // Notes it if the server is a replica whose link to its master is down.

@@ -161,7 +161,7 @@ std::expected<void, std::string> SlotImports::replay(
       }
     }
     if (!words) {
-      return std::unexpected("a temporary file is damaged: " + words.error());
+      return std::unexpected("a temporary file is corrupt: " + words.error());
     }
   }
   return changes.error().empty() ? std::expected<void, std::string>()

@@ -28,7 +28,7 @@ bool Spool::append(std::string_view bytes) {
       written_ += static_cast<std::uint64_t>(wrote);
     } else if (errno != EINTR) {
       error_ = std::string("cannot write a temporary file: ") + std::strerror(errno) +
-               "; set TMPDIR to a folder with more room";
+               "; set TMPDIR to a directory with more space";
     }
   }
   changed_.notify_all();
