@@ -81,7 +81,7 @@ std::expected<BackupOrder, cli::Failure> read_order(const cli::Invocation& call)
 
 // A node that the others have forgotten gives its frozen state to a backup, and refuses other
 // reads. DUMP needs no right that a backup does not need.
-std::optional<Error> refusal_of_reads(NodeQuestions& node) {
+std::optional<Error> refusal_of_reads(NodeQueries& node) {
   const auto reply =
       node.ask({{.code = CommandCode::redis_read, .args = {"DUMP", "kvctl backup"}}});
   const bool refuses =
@@ -90,7 +90,7 @@ std::optional<Error> refusal_of_reads(NodeQuestions& node) {
 }
 
 // Checks the backup with all files that it needs. An increment would inherit their corruption.
-FileResult<BackupFile> open_if_sound(const std::string& path) {
+FileResult<BackupFile> open_if_valid(const std::string& path) {
   const auto whole = Backup::open(path);
   const auto checked = whole ? whole->check_blocks() : std::unexpected(whole.error());
   return checked ? BackupFile::open(path) : std::unexpected(checked.error());
@@ -161,7 +161,7 @@ class BackupRun {
     for (const std::string& address : session_.globals().nodes) {
       cli::Globals globals = session_.globals();
       globals.nodes = {address};
-      failure = look_at_node(node_.emplace(std::move(globals)));
+      failure = check_node(node_.emplace(std::move(globals)));
       if (!failure) {
         break;
       }
@@ -170,8 +170,8 @@ class BackupRun {
   }
 
   // In a directory a frozen state would count as the newest backup, and push out the good ones.
-  std::optional<cli::Failure> look_at_node(cli::Session& session) {
-    NodeQuestions node = backup_questions(session);
+  std::optional<cli::Failure> check_node(cli::Session& session) {
+    NodeQueries node = backup_queries(session);
     refusal_ = refusal_of_reads(node);
     if (refusal_ && (order_.to_directory || node.is_unanswered(*refusal_))) {
       cli::Failure failure = failure_of(*refusal_, "backup", session);
@@ -193,7 +193,7 @@ class BackupRun {
   // The newest backup of this cluster and content, if the next one can build upon it. People move
   // and replace files with names of their own, so no backup builds upon these.
   std::optional<BackupFile> last_backup() const {
-    constexpr std::size_t most_needed = 60;  // a longer chain has more files that may get lost
+    constexpr std::size_t max_needed = 60;  // a longer chain has more files that may get lost
     std::vector<ListedBackup> backups = backups_in(order_.target);
     std::erase_if(backups, [&](const ListedBackup& backup) {
       return !backup.is_dated || (backup.index && (!backup.is_of(facts_.cluster) ||
@@ -202,13 +202,12 @@ class BackupRun {
     if (backups.empty()) {
       return std::nullopt;
     }
-    auto last = open_if_sound(backups.back().path);
+    auto last = open_if_valid(backups.back().path);
     if (!last) {
       note("making a full backup, because the last backup is unusable: " + last.error().what);
       return std::nullopt;
     }
-    return last->index().needs.size() < most_needed ? std::optional(std::move(*last))
-                                                    : std::nullopt;
+    return last->index().needs.size() < max_needed ? std::optional(std::move(*last)) : std::nullopt;
   }
 
   std::optional<cli::Failure> copy() {
@@ -248,10 +247,10 @@ class BackupRun {
     if (refusal_) {
       note("warning: this is an old state, without the later writes of the cluster: " +
            refusal_->message);
-    } else if (!facts_.members_away.empty()) {
+    } else if (!facts_.unreachable_members.empty()) {
       note(fmt::format(
           "warning: {} cannot reach {}, so the backup lacks writes that only the other side has",
-          facts_.name, facts_.members_away));
+          facts_.name, facts_.unreachable_members));
     } else if (facts_.stuck_ops > 0) {
       note(
           fmt::format("warning: {} accepts no writes now, so the backup lacks operations that "
@@ -358,7 +357,7 @@ class Verification {
   std::set<std::pair<std::string, std::uint64_t>> sound_;  // id of the file, offset
 };
 
-void print_sound(const cli::Globals& globals, const std::string& path, const Index& index) {
+void print_valid(const cli::Globals& globals, const std::string& path, const Index& index) {
   if (globals.json) {
     print_json({{"file", path},
                 {"sound", true},
@@ -377,11 +376,11 @@ void print_problem(const cli::Globals& globals, const std::string& path,
                    const FileProblem& problem) {
   if (globals.json) {
     print_json({{"file", path},
-                {"sound", problem.may_be_sound ? Json() : Json(false)},
+                {"sound", problem.may_be_valid ? Json() : Json(false)},
                 {"problem", problem.what}});
   } else {
     cli::print_line(cli::escaped(fmt::format(
-        "{}: {}: {}", path, problem.may_be_sound ? "not checked" : "corrupt", problem.what)));
+        "{}: {}: {}", path, problem.may_be_valid ? "not checked" : "corrupt", problem.what)));
   }
 }
 
@@ -399,7 +398,7 @@ int verify_backups(const cli::Globals& globals, const cli::Invocation& call) {
   for (const std::string& path : paths) {
     const auto index = verification.check(path);
     if (index) {
-      print_sound(globals, path, *index);
+      print_valid(globals, path, *index);
       continue;
     }
     if (paths.size() > 1) {

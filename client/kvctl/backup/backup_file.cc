@@ -79,7 +79,7 @@ bool is_of_later_version(std::string_view bytes) {
          (bytes.back() == '\n' || std::isdigit(static_cast<unsigned char>(bytes.back())) != 0);
 }
 
-FileProblem damaged_block(const std::string& path, const IndexEntry& entry, std::string_view why) {
+FileProblem corrupt_block(const std::string& path, const IndexEntry& entry, std::string_view why) {
   return damage(path,
                 fmt::format("the block at byte {} of {} is corrupt: {}", entry.offset, path, why));
 }
@@ -102,8 +102,8 @@ FileResult<std::string> place_for_backup(const std::string& path) {
   namespace fs = std::filesystem;
   std::error_code error;
   fs::path place = path;
-  constexpr int most_links = 40;  // as in Linux
-  for (int links = 0; fs::is_symlink(place, error) && links < most_links; ++links) {
+  constexpr int max_links = 40;  // as in Linux
+  for (int links = 0; fs::is_symlink(place, error) && links < max_links; ++links) {
     const fs::path target = fs::read_symlink(place, error);
     place = target.is_absolute() ? target : place.parent_path() / target;
   }
@@ -174,7 +174,7 @@ FileResult<std::unique_ptr<BackupWriter>> BackupWriter::create_temporary() {
   auto writer = create(path);
   if (!writer) {
     writer.error().advice = temporary_advice;
-    writer.error().may_be_sound = true;
+    writer.error().may_be_valid = true;
     return writer;
   }
   (*writer)->is_temporary_ = true;
@@ -186,7 +186,7 @@ FileProblem BackupWriter::problem_of_write() const {
   FileProblem problem = system_problem("write", file_.path());
   if (is_temporary_) {
     problem.advice = temporary_advice;
-    problem.may_be_sound = true;
+    problem.may_be_valid = true;
   }
   return problem;
 }
@@ -320,14 +320,14 @@ FileResult<std::string> BackupFile::read(const IndexEntry& entry) const {
   const auto unpack = index_.content() == Content::records ? records_of : piece_of;
   auto records = block ? unpack(*block) : std::unexpected(block.error());
   if (!records) {
-    return std::unexpected(damaged_block(path_, entry, records.error()));
+    return std::unexpected(corrupt_block(path_, entry, records.error()));
   }
   return std::move(*records);
 }
 
 FileResult<void> BackupFile::check(const IndexEntry& entry) const {
   if (const auto block = block_in(bytes_->read(entry.offset, entry.size), entry); !block) {
-    return std::unexpected(damaged_block(path_, entry, block.error()));
+    return std::unexpected(corrupt_block(path_, entry, block.error()));
   }
   return {};
 }

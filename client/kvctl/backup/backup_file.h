@@ -20,7 +20,7 @@ struct FileProblem {
   std::string where;
   std::string cause{};
   std::string advice{};
-  bool may_be_sound = false;  // the conversion has failed, so the backup was not checked
+  bool may_be_valid = false;  // the conversion has failed, so the backup was not checked
 };
 template <typename T>
 using FileResult = std::expected<T, FileProblem>;

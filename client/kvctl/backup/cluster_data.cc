@@ -146,14 +146,15 @@ bool ClusterData::admit_library(const std::string& name, std::string_view code) 
 // compiles all libraries before it keeps one, and the second one here is none. Returns the error of
 // the first one, or nothing.
 std::string ClusterData::try_library(std::string_view code) {
-  if (!door_) {
-    auto opened = cli::open_redis_door(session_);
+  if (!node_redis_) {
+    auto opened = cli::open_node_redis(session_);
     if (!opened) {
       return opened.error().what;
     }
-    door_.emplace(std::move(*opened));
+    node_redis_.emplace(std::move(*opened));
   }
-  const auto reply = door_->call({"FUNCTION", "RESTORE", rdb::write_libraries({code, "none"})});
+  const auto reply =
+      node_redis_->call({"FUNCTION", "RESTORE", rdb::write_libraries({code, "none"})});
   return reply || reply.error().message.contains("Missing library metadata")
              ? ""
              : reply.error().message;

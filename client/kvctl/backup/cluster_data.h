@@ -30,7 +30,7 @@ struct ClusterChanges {
 class ClusterData {
  public:
   // `wants_default_user`: it comes back even if the cluster has keys.
-  ClusterData(cli::Session& session, NodeQuestions& node, bool wants_default_user)
+  ClusterData(cli::Session& session, NodeQueries& node, bool wants_default_user)
       : session_(session), node_(node), wants_default_user_(wants_default_user) {}
 
   // Call it once, before any key is restored.
@@ -48,9 +48,9 @@ class ClusterData {
   [[nodiscard]] Result<bool> has_keys();
 
   cli::Session& session_;
-  NodeQuestions& node_;
+  NodeQueries& node_;
   bool wants_default_user_;
-  std::optional<migration::RedisConnection> door_;
+  std::optional<migration::RedisConnection> node_redis_;
   ClusterChanges changes_;
 };
 

@@ -73,8 +73,8 @@ class Conversion {
   std::optional<std::string> receive_block() {
     const auto head = kvd_.receive(sizeof(std::uint64_t));
     const std::uint64_t size = head ? ByteReader(*head).be<std::uint64_t>() : UINT64_MAX;
-    return size <= 2 * most_block_bytes ? kvd_.receive(static_cast<std::size_t>(size))
-                                        : std::nullopt;
+    return size <= 2 * max_block_bytes ? kvd_.receive(static_cast<std::size_t>(size))
+                                       : std::nullopt;
   }
 
   FileResult<void> receive_blocks(NewBackup& records) {
@@ -101,11 +101,11 @@ class Conversion {
   FileProblem failure_of_kvd() {
     const std::string& path = backup_.file().path();
     FileProblem problem{
-        .what = fmt::format("cannot read the files in {}: {}", path, kvd_.last_words()),
+        .what = fmt::format("cannot read the files in {}: {}", path, kvd_.exit_message()),
         .where = path};
     constexpr int exit_damaged = 3;
-    problem.may_be_sound = kvd_.exit_code() != exit_damaged;
-    if (!problem.may_be_sound) {
+    problem.may_be_valid = kvd_.exit_code() != exit_damaged;
+    if (!problem.may_be_valid) {
       problem.cause = "the state of the node was corrupt when the backup was made";
       problem.advice = "use an older backup, or one of another node";
     }
@@ -129,7 +129,7 @@ FileResult<Backup> with_records(Backup backup, const std::string& kvd) {
                     .where = backup.file().path(),
                     .cause = "the backup was made with --files, and only kvd can read these",
                     .advice = "install kvd beside kvctl, or name it with --kvd PATH",
-                    .may_be_sound = true});
+                    .may_be_valid = true});
   }
   return Conversion(backup, **process).run();
 }

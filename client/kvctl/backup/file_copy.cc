@@ -25,7 +25,7 @@ class FileCopy {
   FileCopy(cli::Session& session, BackupWriter& writer, const BackupFile* earlier,
            const CopyOptions& options)
       : session_(session),
-        node_(backup_questions(session)),
+        node_(backup_queries(session)),
         writer_(writer),
         backup_(writer, earlier),
         known_(earlier),
@@ -42,7 +42,7 @@ class FileCopy {
     }
     auto failure = copy_all(*names);
     if (!has_lost_folder_) {
-      (void)node_.ask({question({folder_})});  // otherwise the node waits 30 s
+      (void)node_.ask({query({folder_})});  // otherwise the node waits 30 s
     }
     if (failure) {
       return std::unexpected(std::move(*failure));
@@ -57,13 +57,13 @@ class FileCopy {
   using Clock = std::chrono::steady_clock;
   using Outcome = std::optional<cli::Failure>;
 
-  static Command question(std::vector<std::string> args) {
+  static Command query(std::vector<std::string> args) {
     return {.code = CommandCode::backup, .key = "files", .args = std::move(args)};
   }
 
   // Returns the names of the files.
   std::expected<std::vector<std::string>, cli::Failure> begin() {
-    auto page = node_.ask_for<Page>(question({}));
+    auto page = node_.ask_for<Page>(query({}));
     if (!page) {
       return std::unexpected(failure_of(page.error(), "backup", session_));
     }
@@ -149,7 +149,7 @@ class FileCopy {
 
   // An empty name only tells the node that the backup continues.
   Outcome ask_to_check(const std::string& name) {
-    const auto checked = node_.ask({question({folder_, name})});
+    const auto checked = node_.ask({query({folder_, name})});
     asked_ = Clock::now();
     if (checked) {
       return std::nullopt;
@@ -180,7 +180,7 @@ class FileCopy {
   }
 
   cli::Session& session_;
-  NodeQuestions node_;
+  NodeQueries node_;
   BackupWriter& writer_;
   NewBackup backup_;
   KnownBlocks known_;

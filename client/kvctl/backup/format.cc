@@ -37,7 +37,7 @@ BlockHead read_head(ByteReader& in) {
   head.place = in.be<std::uint64_t>();
   head.bytes = in.varint();
   head.keys = in.varint();
-  if (head.bytes == 0 || head.bytes > most_block_bytes || head.keys > head.bytes) {
+  if (head.bytes == 0 || head.bytes > max_block_bytes || head.keys > head.bytes) {
     in.fail();
   }
   return head;
@@ -229,13 +229,13 @@ std::optional<Index> decode_index(std::string_view section, Content content) {
     entry.file = in.varint();
     entry.offset = in.varint();
     entry.size = in.varint();
-    if (entry.file > index.needs.size() || entry.size > most_block_bytes * 2) {
+    if (entry.file > index.needs.size() || entry.size > max_block_bytes * 2) {
       in.fail();
     }
   }
-  const bool is_sound =
+  const bool is_valid =
       facts.ok() && in.ok() && index.content() == content && blocks_fill_files(index);
-  return is_sound ? std::optional(std::move(index)) : std::nullopt;
+  return is_valid ? std::optional(std::move(index)) : std::nullopt;
 }
 
 }  // namespace starling::backup

@@ -23,7 +23,7 @@ inline constexpr std::size_t trailer_size = 16;
 enum class Section : char { block = 'B', index = 'I' };
 inline constexpr std::size_t section_head = 5;
 inline constexpr std::size_t section_extra = section_head + 8;
-inline constexpr std::uint64_t most_block_bytes = 128u << 20;
+inline constexpr std::uint64_t max_block_bytes = 128u << 20;
 
 [[nodiscard]] std::string encode_section(Section type, std::string_view content);
 // The content of a section that takes all of `bytes`. The error is the end of a sentence: "its

@@ -12,39 +12,40 @@
 
 namespace starling::backup {
 
-Result<Reply> NodeQuestions::await(std::future<Result<Reply>>& answer) const {
+Result<Reply> NodeQueries::await(std::future<Result<Reply>>& answer) const {
   constexpr std::chrono::seconds late{4};
   if (answer.wait_for(late) == std::future_status::timeout) {
     const std::string name = client_.connected_to();
     cli::print_note(session_.globals(), command_,
                     fmt::format("no answer from {} yet; kvctl waits {}",
-                                name.empty() ? session_.where() : "the node " + name, patience_));
+                                name.empty() ? session_.where() : "the node " + name, timeout_));
   }
   return answer.get();
 }
 
-Result<Reply> NodeQuestions::ask(std::vector<Command> commands) {
+Result<Reply> NodeQueries::ask(std::vector<Command> commands) {
   auto answer = start(std::move(commands));
   return await(answer);
 }
 
-bool NodeQuestions::is_unanswered(const Error& error) const {
+bool NodeQueries::is_unanswered(const Error& error) const {
   return !is_greeted() || error.code == ErrorCode::unreachable || error.code == ErrorCode::timeout;
 }
 
-Result<NodeFacts> ask_facts(NodeQuestions& node) {
+Result<NodeFacts> ask_facts(NodeQueries& node) {
   const auto status = node.ask_for<std::string>({.code = CommandCode::status});
   if (!status && node.is_unanswered(status.error())) {
     return std::unexpected(status.error());
   }
   const cli::StatusView view = cli::parse_status(status.value_or("")).value_or(cli::StatusView());
-  NodeFacts facts{.cluster = view.cluster, .name = view.name, .members_away = {}, .stuck_ops = 0};
+  NodeFacts facts{
+      .cluster = view.cluster, .name = view.name, .unreachable_members = {}, .stuck_ops = 0};
   for (const cli::MemberView& member : view.members) {
     if (!view.ready_for_writes) {
       facts.stuck_ops = std::max(facts.stuck_ops, member.ahead_ops);
     }
-    if (member.is_away()) {
-      facts.members_away += (facts.members_away.empty() ? "" : ", ") + member.name;
+    if (member.is_unreachable()) {
+      facts.unreachable_members += (facts.unreachable_members.empty() ? "" : ", ") + member.name;
     }
   }
   for (const std::string& id : view.predecessors) {

@@ -14,15 +14,15 @@
 namespace starling::backup {
 
 // Waits for the answers of a client, and tells the user when one is late. Stores views.
-class NodeQuestions {
+class NodeQueries {
  public:
-  // `patience` ends the sentence "no answer from the node a yet; kvctl waits …".
-  NodeQuestions(const cli::Session& session, Client& client, std::string_view command,
-                std::string_view patience, CallOptions options = {})
+  // `timeout` ends the sentence "no answer from the node a yet; kvctl waits …".
+  NodeQueries(const cli::Session& session, Client& client, std::string_view command,
+              std::string_view timeout, CallOptions options = {})
       : session_(session),
         client_(client),
         command_(command),
-        patience_(patience),
+        timeout_(timeout),
         options_(std::move(options)) {}
 
   [[nodiscard]] std::future<Result<Reply>> start(std::vector<Command> commands) {
@@ -47,7 +47,7 @@ class NodeQuestions {
   const cli::Session& session_;
   Client& client_;
   std::string_view command_;
-  std::string_view patience_;
+  std::string_view timeout_;
   CallOptions options_;
 };
 
@@ -55,12 +55,12 @@ class NodeQuestions {
 struct NodeFacts {
   std::string cluster;
   std::string name;
-  std::string members_away;  // "b, c": the node cannot reach these
+  std::string unreachable_members;  // "b, c": the node cannot reach these
   // The least number of operations that the node lacks while it takes no writes; else 0.
   std::int64_t stuck_ops = 0;
   std::string predecessors{};  // as in Index
 };
 // Fails only if no node answers.
-[[nodiscard]] Result<NodeFacts> ask_facts(NodeQuestions& node);
+[[nodiscard]] Result<NodeFacts> ask_facts(NodeQueries& node);
 
 }  // namespace starling::backup

@@ -20,7 +20,7 @@ constexpr std::size_t requests_under_way = 16;
 constexpr std::size_t request_records = 500;
 constexpr std::size_t request_bytes = 256u << 10;
 
-Options patient_options(const cli::Session& session) {
+Options retrying_options(const cli::Session& session) {
   Options options = session.client_options();
   options.retry_for = 60s;
   options.home_patience = 60s;
@@ -52,7 +52,7 @@ wire::RecordComparison comparison_in(const Value& answer) {
 RecordLoader::RecordLoader(cli::Session& session, OnKey on_key)
     : session_(session),
       on_key_(std::move(on_key)),
-      client_(patient_options(session)),
+      client_(retrying_options(session)),
       node_(session, client_, "restore",
             session.globals().nodes.size() > 1
                 ? "up to a minute for it, and then continues at another node of -n"

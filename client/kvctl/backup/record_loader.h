@@ -58,8 +58,8 @@ class RecordLoader {
            bool replaces = false);
   [[nodiscard]] std::optional<cli::Failure> finish();
 
-  // For other questions to the node that gets the records.
-  [[nodiscard]] NodeQuestions& node() { return node_; }
+  // For other queries to the node that gets the records.
+  [[nodiscard]] NodeQueries& node() { return node_; }
 
  private:
   struct Part {
@@ -88,7 +88,7 @@ class RecordLoader {
   cli::Session& session_;
   OnKey on_key_;
   Client client_;
-  NodeQuestions node_;
+  NodeQueries node_;
   Request request_;
   std::deque<UnderWay> under_way_;
   std::optional<cli::Failure> failure_;

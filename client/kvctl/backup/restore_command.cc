@@ -73,7 +73,7 @@ class RestoreRun {
                    .advice = pattern_ ? "`*` matches any text: 'user:*'" : ""});
     }
     for (const auto step :
-         {&RestoreRun::look_at_cluster, &RestoreRun::begin, &RestoreRun::plan_replacements,
+         {&RestoreRun::check_cluster, &RestoreRun::begin, &RestoreRun::plan_replacements,
           &RestoreRun::send_keys, &RestoreRun::send_cluster_data}) {
       if (const auto failure = (this->*step)()) {
         return fail(session_.globals(), *failure);
@@ -96,16 +96,16 @@ class RestoreRun {
     cli::print_note(session_.globals(), "restore", sentence);
   }
 
-  std::optional<cli::Failure> look_at_cluster() {
+  std::optional<cli::Failure> check_cluster() {
     const auto facts = ask_facts(loader_.node());
     if (!facts) {
       return failure_of(facts.error(), "restore", session_, loader_.node().is_greeted());
     }
-    if (!facts->members_away.empty()) {
+    if (!facts->unreachable_members.empty()) {
       note(
           fmt::format("warning: {} cannot reach {}. A restored value is a new write, and can win "
                       "over a newer value that only the other side has",
-                      facts->name, facts->members_away));
+                      facts->name, facts->unreachable_members));
     }
     auto changes =
         ClusterData(session_, loader_.node(), wants_default_user_).compare(cluster_records_);
@@ -266,13 +266,13 @@ class RestoreRun {
       const std::size_t unit = i % count * step % count;
       const std::size_t end = unit + 1 == count ? blocks.size() : begins_[unit + 1];
       for (std::size_t block = begins_[unit]; block < end; ++block) {
-        const auto goes_on = read_block(
+        const auto resumes = read_block(
             backup_, blocks[block], [&](const ObjectRecord& record, std::string_view bytes) {
               return hash_key(record.db, record.key) % passes != pass ||
                      is_internal(record.db, record.key) || !is_wanted(record) || add(record, bytes);
             });
-        if (!goes_on || !*goes_on) {
-          return goes_on ? FileResult<void>() : std::unexpected(goes_on.error());
+        if (!resumes || !*resumes) {
+          return resumes ? FileResult<void>() : std::unexpected(resumes.error());
         }
         keys += blocks[block].head.keys;
         progress.show(keys / passes, keys / passes,

@@ -26,7 +26,7 @@ class SnapshotCopy {
   SnapshotCopy(cli::Session& session, BackupWriter& writer, const BackupFile* earlier,
                const CopyOptions& options)
       : session_(session),
-        node_(backup_questions(session)),
+        node_(backup_queries(session)),
         writer_(writer),
         earlier_(earlier),
         options_(options),
@@ -207,7 +207,7 @@ class SnapshotCopy {
   }
 
   cli::Session& session_;
-  NodeQuestions node_;
+  NodeQueries node_;
   BackupWriter& writer_;
   const BackupFile* earlier_;
   CopyOptions options_;
@@ -289,16 +289,17 @@ bool has_lost_snapshot(const Error& error) {
 
 cli::Failure lost_snapshot(const Error& error, const cli::Session& session) {
   cli::Failure failure = failure_of(error, "backup", session);
-  const bool is_away = error.code == ErrorCode::unreachable;
-  failure.what = is_away ? "backup: the node became unreachable during the backup: " + error.message
-                         : "backup: the node no longer has the snapshot of this backup";
-  failure.cause = is_away ? "it has stopped, or the network has failed"
-                          : "it has restarted, or kvctl has asked for no page for 30 s";
+  const bool is_unreachable = error.code == ErrorCode::unreachable;
+  failure.what = is_unreachable
+                     ? "backup: the node became unreachable during the backup: " + error.message
+                     : "backup: the node no longer has the snapshot of this backup";
+  failure.cause = is_unreachable ? "it has stopped, or the network has failed"
+                                 : "it has restarted, or kvctl has asked for no page for 30 s";
   failure.advice = "run the backup again; earlier backups are unaffected";
   return failure;
 }
 
-NodeQuestions backup_questions(cli::Session& session) {
+NodeQueries backup_queries(cli::Session& session) {
   return {session,
           session.client(),
           "backup",

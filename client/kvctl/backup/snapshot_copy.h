@@ -34,8 +34,8 @@ class KnownBlocks {
   std::size_t next_ = 0;
 };
 
-// The questions of a backup wait long, because the first page waits for a checkpoint.
-[[nodiscard]] NodeQuestions backup_questions(cli::Session& session);
+// The queries of a backup wait long, because the first page waits for a checkpoint.
+[[nodiscard]] NodeQueries backup_queries(cli::Session& session);
 
 struct CopyOptions {
   NodeFacts node;

@@ -27,7 +27,7 @@ enum ExitCode : int {
   exit_unhealthy = 6,  // or the members did not converge in time
   exit_refused = 7,    // by a policy or a limit
   exit_wrong_type = 8,
-  exit_member_away = 9,  // all reachable members agree, but some are not reachable
+  exit_member_unreachable = 9,  // all reachable members agree, but some are not reachable
 };
 
 struct Globals {

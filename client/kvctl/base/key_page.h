@@ -11,7 +11,7 @@
 namespace starling::cli {
 
 // The first page waits until the node has written a checkpoint of everything in memory.
-inline constexpr std::chrono::milliseconds page_patience = std::chrono::minutes(5);
+inline constexpr std::chrono::milliseconds page_timeout = std::chrono::minutes(5);
 
 // Returns the next names of keys that begin with `prefix`. Pass an empty cursor for the first page;
 // the last page returns an empty cursor.
@@ -22,7 +22,7 @@ inline Result<Page> key_page(Session& session, std::uint8_t db, std::string pref
                                       .key = std::move(prefix),
                                       .args = {cursor},
                                       .number = limit},
-                                     {.deadline = session.globals().timeout_or(page_patience)});
+                                     {.deadline = session.globals().timeout_or(page_timeout)});
 }
 
 }  // namespace starling::cli

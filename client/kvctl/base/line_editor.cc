@@ -21,7 +21,7 @@
 namespace starling::cli {
 namespace {
 
-constexpr int most_lines = 1000;  // in the history
+constexpr int max_lines = 1000;  // in the history
 constexpr int ctrl_c = 3;
 
 // The words for completion. libedit calls plain functions, which find them here.
@@ -100,7 +100,7 @@ LineEditor::LineEditor(const std::function<std::vector<std::string>()>& words, s
   (void)::rl_add_defun("drop-line", drop_line, ctrl_c);
   ::rl_attempted_completion_function = complete;
   ::using_history();
-  ::stifle_history(most_lines);
+  ::stifle_history(max_lines);
   if (!history_.empty()) {
     (void)::read_history(history_.c_str());
   }

@@ -17,7 +17,8 @@ inline Result<std::string> ask(Session& session, Command command, const CallOpti
   return session.client().call<std::string>(std::move(command), options);
 }
 
-inline Failure damaged_answer(std::string_view command, std::string why, const std::string& where) {
+inline Failure malformed_reply(std::string_view command, std::string why,
+                               const std::string& where) {
   return {.exit = exit_failed,
           .code = "protocol",
           .what = fmt::format("{}: {}", command, why),

@@ -19,8 +19,8 @@ Failure database_beyond_redis(std::uint8_t db) {
 
 }  // namespace
 
-std::expected<migration::RedisConnection, Failure> open_redis_door(
-    Session& session, std::optional<std::chrono::milliseconds> patience) {
+std::expected<migration::RedisConnection, Failure> open_node_redis(
+    Session& session, std::optional<std::chrono::milliseconds> timeout) {
   using namespace std::chrono_literals;
   const Globals& globals = session.globals();
   if (globals.db > last_redis_db) {
@@ -59,7 +59,7 @@ std::expected<migration::RedisConnection, Failure> open_redis_door(
     server.certificate = globals.tls->certificate;
     server.key = globals.tls->key;
   }
-  auto redis = migration::RedisConnection::open(server, patience.value_or(globals.timeout_or(5s)));
+  auto redis = migration::RedisConnection::open(server, timeout.value_or(globals.timeout_or(5s)));
   if (!redis) {
     return failed(fmt::format("{}: {}", address, redis.error().message),
                   redis.error().is_about_access()

@@ -14,9 +14,9 @@
 namespace starling::cli {
 
 // Asks the node for the address, and logs in there as kvctl does at the native port. The database
-// is that of --db. `patience` is for one reply: zero waits for ever, nullopt takes --timeout.
-[[nodiscard]] std::expected<migration::RedisConnection, Failure> open_redis_door(
-    Session& session, std::optional<std::chrono::milliseconds> patience = std::nullopt);
+// is that of --db. `timeout` is for one reply: zero waits for ever, nullopt takes --timeout.
+[[nodiscard]] std::expected<migration::RedisConnection, Failure> open_node_redis(
+    Session& session, std::optional<std::chrono::milliseconds> timeout = std::nullopt);
 
 // The first word in capitals, whatever the locale is.
 [[nodiscard]] std::string redis_name(const std::vector<std::string>& words);

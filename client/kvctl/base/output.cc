@@ -15,13 +15,13 @@ struct Hint {
   std::string_view advice;
 };
 
-constexpr Hint wrong_door{
+constexpr Hint wrong_port{
     "that port belongs to another listener (RESP, peer, HTTP), another program or another version",
     "use the client address from kvd's `ready` line (port 7001 by default)"};
-constexpr Hint silent_door{
+constexpr Hint silent_port{
     "that port belongs to another listener (RESP, HTTP) or program, which waits for more; or the "
     "node is stuck, or packets are being lost",
-    wrong_door.advice};
+    wrong_port.advice};
 constexpr Hint wrong_certificate{
     "the certificate files of kvctl are missing or belong to another cluster, the node has old "
     "ones, or that is the peer port",
@@ -37,7 +37,7 @@ Hint hint(ErrorCode code) {
       return {"no kvd runs there, that port belongs to another listener, or a firewall blocks it",
               "check that kvd is running, and pass its --client address with -n ADDR"};
     case ErrorCode::protocol:
-      return wrong_door;
+      return wrong_port;
     case ErrorCode::timeout:
       return {"the node is overloaded or stuck, or packets are being lost",
               "try again with a longer --timeout; ask another node with `kvctl -n ADDR status`"};
@@ -91,7 +91,7 @@ Hint hint_before_greeting(const Error& error) {
             "name the user with --user, and give the password in $KVCTL_PASSWORD or by "
             "--password-file"};
   }
-  return error.code == ErrorCode::timeout ? silent_door : hint(error.code);
+  return error.code == ErrorCode::timeout ? silent_port : hint(error.code);
 }
 
 std::string printable(const Globals& globals, std::string_view bytes) {

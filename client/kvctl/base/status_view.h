@@ -26,7 +26,7 @@ struct MemberView {
   bool slow = false;        // the asked node gets its answers too late and prefers other members
 
   [[nodiscard]] bool reachable() const { return self || state == "up"; }
-  [[nodiscard]] bool is_away() const { return !reachable() && state != "left"; }
+  [[nodiscard]] bool is_unreachable() const { return !reachable() && state != "left"; }
 };
 
 struct StatusView {

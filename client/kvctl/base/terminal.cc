@@ -170,8 +170,8 @@ std::string escaped(std::string_view bytes) {
 }
 
 std::string escaped_key(std::string_view key) {
-  constexpr std::size_t most_shown = 200;
-  return escaped(key.substr(0, most_shown)) + (key.size() > most_shown ? "…" : "");
+  constexpr std::size_t max_shown = 200;
+  return escaped(key.substr(0, max_shown)) + (key.size() > max_shown ? "…" : "");
 }
 
 std::string human_bytes(std::uint64_t bytes) {

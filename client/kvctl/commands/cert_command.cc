@@ -20,7 +20,7 @@ namespace {
 using std::chrono::days;
 using std::chrono::sys_seconds;
 
-constexpr days authority_life{3650};
+constexpr days ca_lifetime{3650};
 constexpr const char* first_client = "client";  // of `kvctl cert setup`
 
 int cert_failure(const Globals& globals, int exit, std::string what, std::string advice = {}) {
@@ -114,7 +114,7 @@ std::expected<void, std::string> write_cluster(const std::filesystem::path& dire
                                                const std::string& cluster, days life,
                                                const std::vector<std::string>& nodes) {
   if (!std::filesystem::exists(directory / "ca.crt")) {
-    if (auto made = write_authority(directory, cluster, authority_life); !made) {
+    if (auto made = write_ca(directory, cluster, ca_lifetime); !made) {
       return made;
     }
   }
@@ -171,9 +171,9 @@ int run_cert(Session& session, const Invocation& call) {
     return show_certificates(globals, rest);
   }
   const std::string directory = call.option("--dir", "certs");
-  const std::string cluster = call.option("--cluster", cluster_of_authority(directory));
+  const std::string cluster = call.option("--cluster", cluster_of_ca(directory));
   const auto life = parse_count(
-      call.option("--days", action == "new" ? std::to_string(authority_life.count()) : "365"));
+      call.option("--days", action == "new" ? std::to_string(ca_lifetime.count()) : "365"));
   if (!life || *life < 1 || *life > 36'500) {
     return cert_failure(globals, exit_usage, "--days requires a number from 1 to 36500");
   }
@@ -185,7 +185,7 @@ int run_cert(Session& session, const Invocation& call) {
       return cert_failure(globals, exit_usage, "new takes no name; it makes the CA",
                           "kvctl cert new, then kvctl cert sign NAME HOST");
     }
-    if (auto made = write_authority(directory, cluster, days(*life)); !made) {
+    if (auto made = write_ca(directory, cluster, days(*life)); !made) {
       return cert_failure(globals, exit_failed, made.error(), "choose another --dir");
     }
     return print_paths(globals,

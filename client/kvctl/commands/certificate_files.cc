@@ -12,7 +12,7 @@ namespace {
 
 namespace fs = std::filesystem;
 
-const std::string end_of_authority = " authority";  // its subject is "shop authority"
+const std::string ca_suffix = " authority";  // its subject is "shop authority"
 
 // An empty one if the file is missing or corrupt.
 tls::Certificate certificate_in(const fs::path& file) {
@@ -40,14 +40,13 @@ std::expected<void, std::string> make_directory(const fs::path& path) {
 
 }  // namespace
 
-std::expected<void, std::string> write_authority(const fs::path& directory,
-                                                 const std::string& cluster,
-                                                 std::chrono::days life) {
+std::expected<void, std::string> write_ca(const fs::path& directory, const std::string& cluster,
+                                          std::chrono::days life) {
   if (fs::exists(directory / "ca.key") || fs::exists(directory / "ca.crt")) {
     return std::unexpected(directory.string() +
                            " already has a CA; a new one would invalidate its certificates");
   }
-  const auto authority = tls::make_authority(cluster + end_of_authority, life);
+  const auto authority = tls::make_authority(cluster + ca_suffix, life);
   if (!authority) {
     return std::unexpected(authority.error());
   }
@@ -93,10 +92,10 @@ std::expected<void, std::string> write_password(const fs::path& file) {
   return replace_file(file, tls::random_digits(digits) + "\n", 0600);
 }
 
-std::string cluster_of_authority(const fs::path& directory) {
+std::string cluster_of_ca(const fs::path& directory) {
   const std::string subject = certificate_in(directory / "ca.crt").subject;
   const std::string cluster = subject.substr(0, subject.find(' '));
-  return subject == cluster + end_of_authority ? cluster : "starling";
+  return subject == cluster + ca_suffix ? cluster : "starling";
 }
 
 bool has_node(const fs::path& directory, const std::string& name) {

@@ -12,8 +12,9 @@
 namespace starling::cli {
 
 // DIRECTORY/ca.crt and DIRECTORY/ca.key. Fails if there is a CA already.
-[[nodiscard]] std::expected<void, std::string> write_authority(
-    const std::filesystem::path& directory, const std::string& cluster, std::chrono::days life);
+[[nodiscard]] std::expected<void, std::string> write_ca(const std::filesystem::path& directory,
+                                                        const std::string& cluster,
+                                                        std::chrono::days life);
 
 // DIRECTORY/NAME/tls.crt, tls.key and ca.crt, signed by the CA in DIRECTORY. Replaces older
 // ones.
@@ -24,7 +25,7 @@ namespace starling::cli {
 [[nodiscard]] std::expected<void, std::string> write_password(const std::filesystem::path& file);
 
 // The cluster for which the authority in the directory was made; "starling" if it does not say.
-[[nodiscard]] std::string cluster_of_authority(const std::filesystem::path& directory);
+[[nodiscard]] std::string cluster_of_ca(const std::filesystem::path& directory);
 
 // The names for the certificate of a node: the cluster, this machine and the given hosts. Without
 // hosts, those of its present certificate stay.

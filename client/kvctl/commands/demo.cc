@@ -55,12 +55,12 @@ std::string field(std::string_view line, std::string_view name) {
 
 // Owns the child processes and their directory. The destructor removes both, and so does a signal
 // that ends the program.
-class Nursery {
+class DemoCluster {
  public:
-  Nursery() = default;
-  ~Nursery() { clear(); }
-  Nursery(const Nursery&) = delete;
-  Nursery& operator=(const Nursery&) = delete;
+  DemoCluster() = default;
+  ~DemoCluster() { clear(); }
+  DemoCluster(const DemoCluster&) = delete;
+  DemoCluster& operator=(const DemoCluster&) = delete;
 
   std::expected<void, std::string> open() {
     std::string path = (std::filesystem::temp_directory_path() / "kvctl-demo-XXXXXX").string();
@@ -74,7 +74,7 @@ class Nursery {
   // Nodes that are started from now on speak TLS.
   std::expected<void, std::string> make_certificates() {
     const std::filesystem::path certificates = directory_ / "certs";
-    if (auto made = write_authority(certificates, "demo", std::chrono::days(1)); !made) {
+    if (auto made = write_ca(certificates, "demo", std::chrono::days(1)); !made) {
       return made;
     }
     if (auto made = write_certificate(certificates,
@@ -123,8 +123,8 @@ class Nursery {
   }
 
   // Waits for the `ready` line of a node.
-  std::expected<void, std::string> await(DemoNode& node, std::chrono::milliseconds patience) {
-    const auto end = Clock::now() + patience;
+  std::expected<void, std::string> await(DemoNode& node, std::chrono::milliseconds timeout) {
+    const auto end = Clock::now() + timeout;
     while (Clock::now() < end) {
       std::ifstream in(output_file(node));
       std::string line;
@@ -138,12 +138,12 @@ class Nursery {
       }
       if (waitpid(node.process, nullptr, WNOHANG) == node.process) {
         return std::unexpected(
-            fmt::format("node {} exited at startup: {}", node.name, last_words(node)));
+            fmt::format("node {} exited at startup: {}", node.name, exit_message(node)));
       }
       std::this_thread::sleep_for(2ms);
     }
     return std::unexpected(
-        fmt::format("node {} did not become ready: {}", node.name, last_words(node)));
+        fmt::format("node {} did not become ready: {}", node.name, exit_message(node)));
   }
 
   void clear() {
@@ -153,10 +153,10 @@ class Nursery {
 
   // Called by the signal thread. The program ends here even if the main thread is in the destructor
   // at the same time: the destructor waits for the lock.
-  [[noreturn]] void clear_and_exit(std::string_view last_words, int code) {
+  [[noreturn]] void clear_and_exit(std::string_view exit_message, int code) {
     const std::lock_guard lock(mutex_);
     clear_locked();
-    (void)!write(STDERR_FILENO, last_words.data(), last_words.size());
+    (void)!write(STDERR_FILENO, exit_message.data(), exit_message.size());
     _exit(code);
   }
 
@@ -194,7 +194,7 @@ class Nursery {
   [[nodiscard]] std::string log_file(const DemoNode& node) const {
     return directory_ / (node.name + ".log");
   }
-  [[nodiscard]] std::string last_words(const DemoNode& node) const {
+  [[nodiscard]] std::string exit_message(const DemoNode& node) const {
     std::ifstream in(log_file(node));
     std::string line;
     std::string last = "its log is empty";
@@ -213,7 +213,7 @@ class Nursery {
 };
 
 // After this call SIGINT, SIGTERM and SIGHUP first clear the nursery and then end the program.
-void clear_on_signals(Nursery& nursery) {
+void clear_on_signals(DemoCluster& nursery) {
   sigset_t signals;
   sigemptyset(&signals);
   for (const int signal : {SIGINT, SIGTERM, SIGHUP}) {
@@ -492,7 +492,7 @@ int run_demo(Session& session, const Invocation& call) {
   if (access(kvd.c_str(), X_OK) != 0) {
     return sorry("there is no server program at " + kvd, "kvctl demo --kvd PATH/OF/kvd");
   }
-  Nursery nursery;
+  DemoCluster nursery;
   clear_on_signals(nursery);
   if (const auto opened = nursery.open(); !opened) {
     return sorry(opened.error(), "check that TMPDIR is writable");

@@ -24,7 +24,7 @@ using migration::RedisConnection;
 struct Finding {
   bool is_fine = true;
   std::string text;
-  std::string mend{};  // empty if it is fine, or if the text names it
+  std::string fix{};  // empty if it is fine, or if the text names it
 };
 
 class Examination {
@@ -38,19 +38,19 @@ class Examination {
       return std::unexpected(status.error());
     }
     if (const auto view = parse_status(*status)) {
-      look_at_node(*view);
-      look_at_members(*view);
-      look_at_certificate(*view);
+      check_node(*view);
+      check_members(*view);
+      check_certificate(*view);
     }
-    look_at_clock();
+    check_clock();
     if (is_paused_) {
       return std::move(findings_);  // the port for Redis clients would not answer
     }
-    if (auto redis = open_redis_door(session_)) {
-      look_at_load(*redis);
-      look_at_security_files(*redis);
-      look_at_client_limit(*redis);
-      look_at_directory(*redis);
+    if (auto redis = open_node_redis(session_)) {
+      check_load(*redis);
+      check_security_files(*redis);
+      check_client_limit(*redis);
+      check_directory(*redis);
     } else {
       trouble(redis.error().what, redis.error().advice);
     }
@@ -59,13 +59,13 @@ class Examination {
 
  private:
   void fine(std::string text) { findings_.push_back({.text = std::move(text)}); }
-  void trouble(std::string text, std::string mend = {}) {
-    findings_.push_back({.is_fine = false, .text = std::move(text), .mend = std::move(mend)});
+  void trouble(std::string text, std::string fix = {}) {
+    findings_.push_back({.is_fine = false, .text = std::move(text), .fix = std::move(fix)});
   }
 
-  void look_at_node(const StatusView& view) {
+  void check_node(const StatusView& view) {
     if (view.reasons.empty()) {
-      look_at_reads(view);
+      check_reads(view);
     }
     for (const std::string& reason : view.reasons) {
       trouble(reason);
@@ -74,7 +74,7 @@ class Examination {
   }
 
   // The status of a node does not show CLIENT PAUSE.
-  void look_at_reads(const StatusView& view) {
+  void check_reads(const StatusView& view) {
     const auto read = session_.client().execute(
         {{.code = CommandCode::exists, .key = std::string(wire::probe_key)}});
     is_paused_ = !read && (read.error().code == ErrorCode::not_ready ||
@@ -88,7 +88,7 @@ class Examination {
 
   // Clients go to another member when theirs dies, so each must answer at the address that it
   // tells.
-  void look_at_members(const StatusView& view) {
+  void check_members(const StatusView& view) {
     for (const MemberView& member : view.members) {
       if (member.self || !member.reachable()) {
         continue;
@@ -113,7 +113,7 @@ class Examination {
     }
   }
 
-  void look_at_certificate(const StatusView& view) {
+  void check_certificate(const StatusView& view) {
     if (view.certificate_expires.empty()) {
       return;
     }
@@ -121,7 +121,7 @@ class Examination {
     fine("the certificate expires at " + view.certificate_expires);
   }
 
-  void look_at_clock() {
+  void check_clock() {
     timex clock{};
     if (adjtimex(&clock) == TIME_ERROR || (clock.status & STA_UNSYNC) != 0) {
       trouble("the clock of this machine is not synchronised",
@@ -154,7 +154,7 @@ class Examination {
     return parse_count(rest.substr(0, rest.find_first_not_of("0123456789"))).value_or(0);
   }
 
-  void look_at_load(RedisConnection& redis) {
+  void check_load(RedisConnection& redis) {
     const auto info = redis.call({"INFO", "errorstats", "stats"});
     if (!info) {
       unchecked("the load", info.error());
@@ -170,7 +170,7 @@ class Examination {
             "begins a new count");
   }
 
-  void look_at_security_files(RedisConnection& redis) {
+  void check_security_files(RedisConnection& redis) {
     const auto info = redis.call({"INFO", "server"});
     if (!info) {
       unchecked("the security files", info.error());
@@ -184,7 +184,7 @@ class Examination {
     }
   }
 
-  void look_at_client_limit(RedisConnection& redis) {
+  void check_client_limit(RedisConnection& redis) {
     constexpr std::int64_t usual_clients = 10'000;
     const auto limit = setting(redis, "maxclients");
     const auto flag = setting(redis, "max-clients");
@@ -203,7 +203,7 @@ class Examination {
     }
   }
 
-  void look_at_directory(RedisConnection& redis) {
+  void check_directory(RedisConnection& redis) {
     const auto named = setting(redis, "dir");
     if (!named) {
       unchecked("the data directory", named.error());
@@ -262,14 +262,14 @@ int run_doctor(Session& session, const Invocation&) {
   for (const Finding& finding : *findings) {
     is_fine = is_fine && finding.is_fine;
     if (globals.json) {
-      all.push_back({{"fine", finding.is_fine}, {"text", finding.text}, {"mend", finding.mend}});
+      all.push_back({{"fine", finding.is_fine}, {"text", finding.text}, {"mend", finding.fix}});
       continue;
     }
     print_line(fmt::format(
         "{}  {}", finding.is_fine ? styled(Style::good, "ok  ") : styled(Style::warn, "warn"),
         escaped(finding.text)));
-    if (!finding.mend.empty()) {
-      print_line("      " + escaped(finding.mend));
+    if (!finding.fix.empty()) {
+      print_line("      " + escaped(finding.fix));
     }
   }
   if (globals.json) {

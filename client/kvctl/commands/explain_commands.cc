@@ -98,8 +98,8 @@ int explain_key(Session& session, const Invocation& call, CommandCode code, bool
   }
   const Json document = Json::parse(*answer, nullptr, false);
   if (document.is_discarded()) {
-    return fail(globals, damaged_answer(call.command->name, "the node's answer is not JSON",
-                                        session.where()));
+    return fail(globals, malformed_reply(call.command->name, "the node's answer is not JSON",
+                                         session.where()));
   }
   const bool nothing =
       document.is_object() && ((document.contains("type") && document["type"] == "none") ||
@@ -152,7 +152,7 @@ int run_conflicts(Session& session, const Invocation& call) {
   const Json document = Json::parse(*answer, nullptr, false);
   if (!document.is_object() || !document.contains("conflicts")) {
     return fail(globals,
-                damaged_answer("conflicts", "the node's reply is malformed", session.where()));
+                malformed_reply("conflicts", "the node's reply is malformed", session.where()));
   }
   if (globals.json) {
     print_line(*answer);

@@ -18,10 +18,10 @@ using Json = nlohmann::ordered_json;
 }  // namespace
 
 Result<Page> MemberCheck::read_page(std::vector<std::string> args, std::int64_t bytes) {
-  constexpr auto patience = 5min;  // the first page waits for a checkpoint
+  constexpr auto timeout = 5min;  // the first page waits for a checkpoint
   return session_->client().call<Page>(
       {.code = CommandCode::verify, .db = 0, .key = {}, .args = std::move(args), .number = bytes},
-      {.deadline = session_->globals().timeout_or(patience)});
+      {.deadline = session_->globals().timeout_or(timeout)});
 }
 
 // Reads the data of a quarter of a second at a time, so that clients can use the disk in between.

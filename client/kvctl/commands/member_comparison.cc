@@ -57,9 +57,9 @@ std::expected<KeyDifferences, CheckError> unchanged_keys(MemberCheck& one, Membe
                                                          unsigned bucket,
                                                          const KeyDifferences& suspects) {
   // Each hash costs a seek. For more of them a scan of the bucket is faster.
-  constexpr std::size_t most_hashes = 1000;
+  constexpr std::size_t max_hashes = 1000;
   std::set<std::uint64_t> hashes;
-  if (suspects.size() <= most_hashes) {
+  if (suspects.size() <= max_hashes) {
     for (const KeyDifference& key : std::views::values(suspects)) {
       hashes.insert(key.hash);
     }

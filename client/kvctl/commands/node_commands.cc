@@ -187,8 +187,8 @@ Failure not_converged(Session& session, StatusView last) {
 int report_convergence(const Globals& globals, const Invocation& call, const StatusView& last,
                        std::chrono::milliseconds took) {
   const auto equal = names(last, [](const MemberView& m) { return m.reachable(); });
-  const auto away = names(last, [](const MemberView& m) { return m.is_away(); });
-  const int exit = !away.empty() && call.has("--all") ? exit_member_away : exit_ok;
+  const auto away = names(last, [](const MemberView& m) { return m.is_unreachable(); });
+  const int exit = !away.empty() && call.has("--all") ? exit_member_unreachable : exit_ok;
   if (globals.json) {
     print_line(Json{
         {"converged", true},
@@ -230,7 +230,7 @@ int run_status(Session& session, const Invocation& call) {
   }
   const auto view = parse_status(*answer);
   if (!view) {
-    return fail(globals, damaged_answer("status", view.error(), session.where()));
+    return fail(globals, malformed_reply("status", view.error(), session.where()));
   }
   print_status(*view, digests);
   return exit_ok;
@@ -264,7 +264,7 @@ int run_wait(Session& session, const Invocation& call) {
     if (answer) {
       auto view = parse_status(*answer);
       if (!view) {
-        return fail(globals, damaged_answer("wait", view.error(), session.where()));
+        return fail(globals, malformed_reply("wait", view.error(), session.where()));
       }
       last = std::move(*view);
       if (with_digest && last.ready && last.converged) {
@@ -367,10 +367,10 @@ std::string reason_of_silence(Session& session) {
 // again; otherwise `wait` would call the other members unreachable. It waits at most two seconds,
 // and only for links that were cut at this node.
 int run_heal(Session& session, const Invocation& call) {
-  constexpr auto patience = 2s;
+  constexpr auto timeout = 2s;
   const std::vector<std::string> cut_members = members_in_state(session, "cut");
   const int exit = change_links(session, call, CommandCode::heal, "links restored to");
-  const auto end = Clock::now() + patience;
+  const auto end = Clock::now() + timeout;
   const auto still_down = [&] {
     std::vector<std::string> down = members_in_state(session, "down");
     std::erase_if(down, [&](const std::string& name) {

@@ -213,7 +213,7 @@ int run_redis(Session& session, const Invocation& call) {
   if (has_endless_reply(call.args)) {
     return print_messages(session, call.args);
   }
-  auto redis = open_redis_door(session);
+  auto redis = open_node_redis(session);
   return redis ? ask_redis(session, *redis, call.args).exit
                : fail(session.globals(), redis.error());
 }
@@ -229,7 +229,7 @@ bool has_endless_reply(const std::vector<std::string>& words) {
 }
 
 int print_messages(Session& session, const std::vector<std::string>& words, ShellState shell) {
-  auto redis = open_redis_door(session, std::chrono::milliseconds(0));
+  auto redis = open_node_redis(session, std::chrono::milliseconds(0));
   if (!redis) {
     return fail(session.globals(), redis.error());
   }

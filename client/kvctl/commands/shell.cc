@@ -314,7 +314,7 @@ class Shell {
       redis_.reset();
     }
     if (!redis_) {
-      auto opened = open_redis_door(session_);
+      auto opened = open_node_redis(session_);
       if (!opened) {
         return std::unexpected(std::move(opened.error()));
       }

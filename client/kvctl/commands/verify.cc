@@ -54,7 +54,7 @@ struct Findings {
   std::set<std::string> lagging;  // members that could not be compared
 
   [[nodiscard]] bool is_intact() const { return damaged.empty() && diverged.empty(); }
-  [[nodiscard]] bool is_sound() const { return is_intact() && lagging.empty(); }
+  [[nodiscard]] bool is_valid() const { return is_intact() && lagging.empty(); }
 };
 
 void print_as_json(const std::vector<MemberCheck>& members, const Findings& findings) {
@@ -62,7 +62,7 @@ void print_as_json(const std::vector<MemberCheck>& members, const Findings& find
   for (const MemberCheck& member : members) {
     read.push_back({{"name", member.name()}, {"cells", member.cells()}});
   }
-  const Json all{{"sound", findings.is_sound()},
+  const Json all{{"sound", findings.is_valid()},
                  {"read", read},
                  {"damaged", findings.damaged},
                  {"diverged", findings.diverged},
@@ -84,7 +84,7 @@ void print_as_text(const std::vector<MemberCheck>& members, const Findings& find
   for (const MemberCheck& member : members) {
     print_line(escaped(fmt::format("{}: {} cells read", member.name(), member.cells())));
   }
-  if (findings.is_sound()) {
+  if (findings.is_valid()) {
     print_line(members.size() > 1 ? "no corruption, and all are equal" : "no corruption");
   }
 }
@@ -130,7 +130,7 @@ int run_verify(Session& session, const Invocation& call) {
   }
   const auto view = parse_status(*answer);
   if (!view) {
-    return fail(globals, damaged_answer("verify", view.error(), session.where()));
+    return fail(globals, malformed_reply("verify", view.error(), session.where()));
   }
   std::vector<MemberCheck> members = members_of(session, *view, rate);
   if (const auto read = read_members(members); !read) {
@@ -159,10 +159,10 @@ int run_verify(Session& session, const Invocation& call) {
   }
   if (globals.json) {
     print_as_json(members, findings);
-    return findings.is_sound() ? exit_ok : exit_unhealthy;
+    return findings.is_valid() ? exit_ok : exit_unhealthy;
   }
   print_as_text(members, findings);
-  return findings.is_sound() ? exit_ok : fail(globals, failure_of(findings, session));
+  return findings.is_valid() ? exit_ok : fail(globals, failure_of(findings, session));
 }
 
 int run_repair(Session& session, const Invocation& /*call*/) {

@@ -16,7 +16,7 @@ bool may_be_replaced(const struct statx& file) {
          file.stx_uid == ::geteuid() && (file.stx_attributes & STATX_ATTR_MOUNT_ROOT) == 0;
 }
 
-bool take_rights(int file, const struct statx& earlier) {
+bool copy_permissions(int file, const struct statx& earlier) {
   return ::fchown(file, earlier.stx_uid, earlier.stx_gid) == 0 &&
          ::fchmod(file, earlier.stx_mode & ACCESSPERMS) == 0;
 }
@@ -43,7 +43,7 @@ bool ExportFile::open(const std::string& path) {
       errno = partial.error() == EEXIST ? EBUSY : partial.error();
       return false;
     }
-    if (partial && (!exists || take_rights(partial->descriptor(), earlier))) {
+    if (partial && (!exists || copy_permissions(partial->descriptor(), earlier))) {
       file_.reset(::fdopen(::dup(partial_.emplace(std::move(*partial)).descriptor()), "wb"));
       return file_ != nullptr;
     }

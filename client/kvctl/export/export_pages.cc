@@ -21,7 +21,7 @@ Command page_command(const std::string& cursor, std::int64_t since_ms, std::int6
 
 ExportPages::ExportPages(Session& session)
     : client_(session.client()),
-      options_{.deadline = session.globals().timeout_or(page_patience)},
+      options_{.deadline = session.globals().timeout_or(page_timeout)},
       keeper_([this](const std::stop_token& stop) { keep_snapshot(stop); }) {}
 
 Result<std::vector<std::string>> ExportPages::next(std::int64_t since_ms) {

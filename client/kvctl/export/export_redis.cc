@@ -31,27 +31,27 @@ class StreamStates {
 
   migration::RedisResult<std::vector<std::vector<std::string>>> of(std::uint8_t db,
                                                                    const std::string& key) {
-    if (!door_) {
-      auto opened = open_redis_door(session_);
+    if (!node_redis_) {
+      auto opened = open_node_redis(session_);
       if (!opened) {
         return std::unexpected(opened.error().what);
       }
-      door_.emplace(std::move(*opened));
+      node_redis_.emplace(std::move(*opened));
     }
-    if (const auto selected = door_->call({"SELECT", std::to_string(db)}); !selected) {
+    if (const auto selected = node_redis_->call({"SELECT", std::to_string(db)}); !selected) {
       return std::unexpected(selected.error());
     }
     std::vector<std::vector<std::string>> commands;
-    migration::RedisSource source(*door_, {.wants_db = {},
-                                           .pattern = {},
-                                           .now_ms = unix_ms,
-                                           .take =
-                                               [&](migration::RedisPart part) {
-                                                 commands = std::move(part.commands);
-                                                 return true;
-                                               },
-                                           .page_done = {},
-                                           .key_done = {}});
+    migration::RedisSource source(*node_redis_, {.wants_db = {},
+                                                 .pattern = {},
+                                                 .now_ms = unix_ms,
+                                                 .take =
+                                                     [&](migration::RedisPart part) {
+                                                       commands = std::move(part.commands);
+                                                       return true;
+                                                     },
+                                                 .page_done = {},
+                                                 .key_done = {}});
     if (const auto read = source.read_state_of_stream(key); !read) {
       return std::unexpected(read.error());
     }
@@ -64,13 +64,14 @@ class StreamStates {
 
  private:
   Session& session_;
-  std::optional<migration::RedisConnection> door_;
+  std::optional<migration::RedisConnection> node_redis_;
   migration::LeftOut refusals_;
 };
 
 migration::RedisResult<void> export_libraries(Session& session, RedisTarget& target) {
-  auto door = open_redis_door(session);
-  const auto libraries = door ? ask_libraries(*door) : std::unexpected(door.error().what);
+  auto node_redis = open_node_redis(session);
+  const auto libraries =
+      node_redis ? ask_libraries(*node_redis) : std::unexpected(node_redis.error().what);
   if (!libraries) {
     target.leave_out("function libraries that the node may have: " + libraries.error().message);
     return {};
@@ -97,7 +98,7 @@ int export_to_redis(Session& session, const Invocation& call) {
         redis_failure("export", *server, error,
                       "run the same command again: it overwrites the keys that it has written"));
   };
-  auto target = RedisTarget::open(*server, redis_patience);
+  auto target = RedisTarget::open(*server, redis_timeout);
   if (!target) {
     return broken(target.error());
   }

@@ -328,8 +328,8 @@ RedisTarget::Done RedisTarget::settle() {
 RedisTarget::Done RedisTarget::send_again(const Open& command, RedisReply reply) {
   const std::uint16_t slot = resp::key_slot(command.key);
   std::string from = command.node;
-  constexpr int most_attempts = 100;
-  for (int attempt = 0; attempt < most_attempts; ++attempt) {
+  constexpr int max_attempts = 100;
+  for (int attempt = 0; attempt < max_attempts; ++attempt) {
     const auto redirect = redirect_of(reply, from);
     if (!redirect && !reply.is_error("TRYAGAIN") && !reply.is_error("CLUSTERDOWN")) {
       break;

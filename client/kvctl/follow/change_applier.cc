@@ -8,7 +8,7 @@ namespace starling::cli {
 
 ChangeApplier::ChangeApplier(Session& session, const Selection& selection,
                              const ApplyOptions& options)
-    : context_{session, selection, options, Client(patient_client(session, options.retry_for))} {}
+    : context_{session, selection, options, Client(retrying_client(session, options.retry_for))} {}
 
 Applied ChangeApplier::latch(Applied result) {
   if (status_) {

@@ -65,10 +65,10 @@ class Follower {
         lease_(session, options.selection.name()),
         context_{.session = session,
                  .options = options,
-                 .tell =
+                 .notify =
                      [this](const std::string& what) {
                        progress_.clear();
-                       tell_of_import(what);
+                       print_import_note(what);
                      },
                  .is_stopped = [] { return stop_asked != 0; },
                  .copied = [this](std::uint64_t keys) { progress_.show(keys, keys, "full copy"); },
@@ -109,7 +109,7 @@ class Follower {
       if (auto ended = await_masters()) {
         return ended;
       }
-      context_.tell(
+      context_.notify(
           "warning: a cluster does not replicate PUBLISH; move subscribers together with the "
           "writers");
       servers.clear();
@@ -117,7 +117,7 @@ class Follower {
         servers.push_back(cluster_->server_at(master));
       }
       context_.holders = std::make_unique<migration::KeyHolders>([this] {
-        look_at_slots();
+        check_slots();
         return map_;
       });
     }
@@ -133,7 +133,7 @@ class Follower {
       return ended;  // a server that could not be reached has no stream
     }
     if (context_.holders) {
-      look_at_slots();
+      check_slots();
       context_.holders->begin(map_, std::ranges::any_of(servers_, [](const auto& server) {
                                 return server->is_resumed();
                               }));
@@ -143,8 +143,8 @@ class Follower {
       ended = ended ? ended : server->load(false);
     }
     if (!ended) {
-      context_.tell(keys() == 0 ? "following the changes"
-                                : fmt::format("copied {} keys; following the changes", keys()));
+      context_.notify(keys() == 0 ? "following the changes"
+                                  : fmt::format("copied {} keys; following the changes", keys()));
     }
     return ended;
   }
@@ -165,7 +165,7 @@ class Follower {
                               "again when all of them accept this user");
       }
       if (is_first) {
-        context_.tell(problem + "; trying again");
+        context_.notify(problem + "; trying again");
       }
       std::this_thread::sleep_for(200ms);
     }
@@ -182,7 +182,7 @@ class Follower {
   }
   [[nodiscard]] bool has_given_slots_away(const FollowedServer& server) {
     if (cluster_) {
-      look_at_slots();
+      check_slots();
     }
     return has_no_slots(server);
   }
@@ -196,7 +196,7 @@ class Follower {
     if (found == servers_.end()) {
       return std::nullopt;
     }
-    context_.tell((*found)->address() + " has no slots any more");
+    context_.notify((*found)->address() + " has no slots any more");
     Ended ended = (*found)->retire();
     retired_.keys += (*found)->keys();
     retired_.left_out.add((*found)->left_out());
@@ -216,18 +216,18 @@ class Follower {
     bool is_idle = true;
     for (const auto& server : servers_) {
       const std::uint64_t before = server->changes();
-      const auto patience = servers_.size() == 1 || is_idle_ ? 5ms : 0ms;
-      if (auto ended = server->apply(patience)) {
+      const auto timeout = servers_.size() == 1 || is_idle_ ? 5ms : 0ms;
+      if (auto ended = server->apply(timeout)) {
         return ended;
       }
       is_idle = is_idle && server->changes() == before;
       if (server->needs_copy() && !has_given_slots_away(*server)) {
-        context_.tell(
+        context_.notify(
             "the server's backlog no longer has the missed changes; copying everything again");
         if (auto ended = copy_late(*server)) {
           return ended;
         }
-        context_.tell(fmt::format("copied {} keys; following the changes", server->keys()));
+        context_.notify(fmt::format("copied {} keys; following the changes", server->keys()));
         has_goal_ = false;
       }
     }
@@ -259,7 +259,7 @@ class Follower {
     }
     report_new_kinds(losses);
     if (is_caught_up() && !std::exchange(caught_up_, true)) {
-      context_.tell(fmt::format(
+      context_.notify(fmt::format(
           "caught up{}; stop the writers of the old server, and then this command with Ctrl-C",
           losses.empty() ? "" : ", except for the data listed above"));
     }
@@ -274,8 +274,8 @@ class Follower {
   void report_new_kinds(const migration::LeftOut& losses) {
     for (const auto& [what, kind] : losses.kinds()) {
       if (reported_kinds_.insert(what).second) {
-        context_.tell("warning: leaving out: " + what +
-                      (kind.examples.empty() ? "" : ": \"" + kind.examples.front() + '"'));
+        context_.notify("warning: leaving out: " + what +
+                        (kind.examples.empty() ? "" : ": \"" + kind.examples.front() + '"'));
       }
     }
   }
@@ -303,7 +303,7 @@ class Follower {
   // Follows masters that have joined. While slots move, the end has to wait: the old master of a
   // key may have deleted it, and the new one not yet sent it.
   Ended watch_cluster() {
-    look_at_slots();
+    check_slots();
     const ClusterMap before = std::exchange(watched_map_, map_);
     const bool rests = map_.fingerprint == before.fingerprint && map_.owners == before.owners &&
                        before.moves.empty() && map_.moves.empty();
@@ -311,7 +311,7 @@ class Follower {
     if (has_goal_ && !rests) {
       has_goal_ = false;
       if (!std::exchange(waits_for_slots_, true)) {
-        context_.tell(
+        context_.notify(
             "slots of the cluster are moving; the import ends when they stop. If they do not, "
             "`redis-cli --cluster check` names them");
       }
@@ -331,7 +331,7 @@ class Follower {
         if (auto ended = copy_late(*servers_.back())) {
           return ended;
         }
-        context_.tell("following " + master + ", too");
+        context_.notify("following " + master + ", too");
       }
     }
     // `is_caught_up` is about the look before this one, so the slots must have rested since the
@@ -349,8 +349,8 @@ class Follower {
     for (const auto& server : servers_) {
       if (const auto keys = doubtful.find(server->name()); keys != doubtful.end() && !ended) {
         if (constexpr std::size_t many = 1000; keys->second.size() >= many) {
-          context_.tell(fmt::format("reading {} keys again whose slots have moved to {}",
-                                    keys->second.size(), server->address()));
+          context_.notify(fmt::format("reading {} keys again whose slots have moved to {}",
+                                      keys->second.size(), server->address()));
         }
         context_.apply_earlier_changes(server->name());
         ended = server->read_moved_keys(keys->second);
@@ -367,7 +367,7 @@ class Follower {
     return ended;
   }
 
-  void look_at_slots() {
+  void check_slots() {
     if (auto map = cluster_->map(); map && follow_promotions(*map)) {
       map_ = std::move(*map);
     }
@@ -388,7 +388,7 @@ class Follower {
       }
       names[master] = (*server)->name();
       if ((*server)->address() != master) {
-        context_.tell(master + " has replaced " + (*server)->address());
+        context_.notify(master + " has replaced " + (*server)->address());
         (*server)->move_to(cluster_->server_at(master));
       }
     }

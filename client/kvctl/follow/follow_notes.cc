@@ -26,7 +26,7 @@ using namespace std::chrono_literals;
 
 constexpr std::chrono::seconds lease_time = 20s;
 constexpr std::chrono::seconds between_renewals = 5s;
-constexpr std::chrono::seconds renewal_patience = 1s;
+constexpr std::chrono::seconds renewal_timeout = 1s;
 constexpr std::string_view lease_mark = "follow now ";
 
 // "host pid:[4026531836] ": process ids are unique within it.
@@ -99,7 +99,7 @@ FollowLease::~FollowLease() {
     deletes.push_back(note_command(CommandCode::del, key_of(stream)));
   }
   if (!deletes.empty()) {  // else the notes vanish by themselves
-    (void)client_.execute(std::move(deletes), {.deadline = renewal_patience});
+    (void)client_.execute(std::move(deletes), {.deadline = renewal_timeout});
   }
 }
 
@@ -167,18 +167,18 @@ void FollowLease::renew() {
 void FollowLease::renew(const std::string& stream) {
   const std::string key = key_of(stream);
   const auto holder = client_.call<std::optional<std::string>>(note_command(CommandCode::get, key),
-                                                               {.deadline = renewal_patience});
+                                                               {.deadline = renewal_timeout});
   if (holder && *holder && **holder != name_of_process()) {
     const std::lock_guard lock(mutex_);
     lost_ = is_followed(**holder);
   } else if (holder) {
     (void)client_.execute({note_command(CommandCode::redis, {}, lease_words(key))},
-                          {.deadline = renewal_patience});
+                          {.deadline = renewal_timeout});
   }
 }
 
-std::expected<OtherRuns, Failure> forget_places(Session& session, const Streams& streams,
-                                                const Selection& selection) {
+std::expected<OtherRuns, Failure> erase_resume_points(Session& session, const Streams& streams,
+                                                      const Selection& selection) {
   const auto failed = [&](const Error& error) {
     return std::unexpected(describe(error, "import", session.where()));
   };
@@ -242,12 +242,12 @@ void warn_of_absent_members(Session& session) {
   const StatusView status = status_of_node(session);
   std::vector<std::string> away;
   for (const MemberView& member : status.members) {
-    if (member.is_away()) {
+    if (member.is_unreachable()) {
       away.push_back(member.name);
     }
   }
   if (!away.empty()) {
-    tell_of_import(
+    print_import_note(
         fmt::format("warning: {} cannot reach {}. If these keys were imported there and not here, "
                     "list elements and increments count twice when the partition heals",
                     status.name, fmt::join(away, ", ")));
@@ -259,18 +259,18 @@ std::optional<Failure> prepare_to_replace(Session& session, const ImportOptions&
   if (options.loader.is_dry) {
     return std::nullopt;
   }
-  const auto others =
-      forget_places(session, {.ids = std::move(streams), .may_be_any = true}, options.selection);
+  const auto others = erase_resume_points(session, {.ids = std::move(streams), .may_be_any = true},
+                                          options.selection);
   if (!others) {
     return others.error();
   }
   warn_of_absent_members(session);
   if (others->is_one_running) {
-    tell_of_import(
+    print_import_note(
         "warning: another import follows a server now. If that server has these keys, too, end "
         "that import and run it again with --fresh");
   } else if (others->places > 0) {
-    tell_of_import("the next import of these keys with --follow begins with a full copy");
+    print_import_note("the next import of these keys with --follow begins with a full copy");
   }
   return std::nullopt;
 }

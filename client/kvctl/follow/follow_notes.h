@@ -83,9 +83,9 @@ struct OtherRuns {
 // Call it before an import replaces keys that came from these streams: the next import that follows
 // some of these keys begins with a full copy. It would otherwise repeat changes that the new values
 // contain already. The error names another import that follows such keys of a stream right now.
-[[nodiscard]] std::expected<OtherRuns, Failure> forget_places(Session& session,
-                                                              const Streams& streams,
-                                                              const Selection& selection);
+[[nodiscard]] std::expected<OtherRuns, Failure> erase_resume_points(Session& session,
+                                                                    const Streams& streams,
+                                                                    const Selection& selection);
 
 // A copy replaces only the values that its node has seen. So this warns of members that are
 // unreachable.

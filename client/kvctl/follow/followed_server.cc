@@ -19,7 +19,7 @@ namespace starling::cli {
 using migration::RedisPart;
 using migration::Replica;
 
-constexpr std::chrono::seconds question_patience(2);  // for questions between the changes
+constexpr std::chrono::seconds query_timeout(2);  // for queries between the changes
 
 namespace {
 
@@ -35,12 +35,12 @@ std::optional<Failure> await_last_node(const FollowContext& context, const std::
     const StatusView status = status_of_node(context.session);
     const auto member = std::ranges::find_if(status.members, [&](const MemberView& one) {
       return one.name == name && !one.self &&
-             (one.is_away() || (one.reachable() && one.ahead_ops > 0));
+             (one.is_unreachable() || (one.reachable() && one.ahead_ops > 0));
     });
     if (member == status.members.end()) {
       return std::nullopt;
     }
-    if (member->is_away()) {
+    if (member->is_unreachable()) {
       const std::string forget = fmt::format("`kvctl forget {}`", name);
       return import_failure(
           fmt::format("import: the last run wrote to the node {}, which is unreachable; it may "
@@ -135,7 +135,7 @@ std::expected<std::optional<ResumeState>, Failure> FollowedServer::last_resume_s
         describe(found ? is_emptied.error() : found.error(), "import", context_.session.where()));
   }
   if (*is_emptied) {
-    context_.tell(
+    context_.notify(
         "the keys of the last run were flushed here, or have expired; copying everything again");
   }
   return is_fresh || *is_emptied ? std::nullopt : *found;
@@ -143,7 +143,7 @@ std::expected<std::optional<ResumeState>, Failure> FollowedServer::last_resume_s
 
 FollowedServer::Ended FollowedServer::start(bool is_fresh) {
   reader_.reset();  // the server may have closed it since the last start
-  const auto redis = ask(reader_, redis_patience);
+  const auto redis = ask(reader_, redis_timeout);
   const auto head = redis ? migration::ask_head(**redis) : std::unexpected(redis.error());
   auto streams = head ? migration::ask_streams(**redis) : std::unexpected(head.error());
   if (!streams) {
@@ -172,7 +172,7 @@ FollowedServer::Ended FollowedServer::start(bool is_fresh) {
       Replica::start(server_,
                      resume ? migration::StreamPosition{resume->stream, resume->offset}
                             : migration::StreamPosition{},
-                     {.retry_for = context_.options.loader.retry_for, .timeout = redis_patience});
+                     {.retry_for = context_.options.loader.retry_for, .timeout = redis_timeout});
   if (!replica) {
     return unreachable(replica.error());
   }
@@ -183,14 +183,14 @@ FollowedServer::Ended FollowedServer::start(bool is_fresh) {
   const bool resumes = resume && !replica_->has_copy();
   db_ = resumes ? resume->db : 0;
   if (resumes) {
-    context_.tell("resuming where the last run stopped");
+    context_.notify("resuming where the last run stopped");
     if ((*last)->has_unnamed_losses) {
       left_out_.note(
           "data that an earlier run has left out, and ended before it could name; --fresh names it",
           "");
     }
   } else if (resume) {
-    context_.tell(fmt::format(
+    context_.notify(fmt::format(
         "{}; copying everything again. Keys that were deleted there meanwhile stay here",
         resume->stream == ResumePoint::no_stream
             ? "the last run stopped at an offset from which it cannot resume"
@@ -216,12 +216,12 @@ FollowedServer::Ended FollowedServer::await_copy() {
 }
 
 FollowedServer::Ended FollowedServer::begin_again() {
-  constexpr int most_lost_copies = 3;  // in a row; the server may end each of them
+  constexpr int max_lost_copies = 3;  // in a row; the server may end each of them
   const migration::RedisError problem = replica_->error();
-  if (++lost_copies_ == most_lost_copies) {
+  if (++lost_copies_ == max_lost_copies) {
     return unreachable(problem);
   }
-  context_.tell(fmt::format("{}: {}; beginning the copy again", address(), problem.message));
+  context_.notify(fmt::format("{}: {}; beginning the copy again", address(), problem.message));
   const auto end = std::chrono::steady_clock::now() + context_.options.loader.retry_for;
   auto ended = start(true);
   while (ended && !context_.is_stopped() && std::chrono::steady_clock::now() < end) {
@@ -260,7 +260,7 @@ FollowedServer::Ended FollowedServer::load_once(bool is_late) {
 Applied FollowedServer::load_copy(bool is_late) {
   Streams own{.ids = streams_at_start_};
   own.ids.push_back(replica_->stream());
-  if (const auto erased = forget_places(context_.session, own, context_.options.selection);
+  if (const auto erased = erase_resume_points(context_.session, own, context_.options.selection);
       !erased) {
     return std::unexpected(erased.error());
   }
@@ -328,9 +328,9 @@ migration::RedisResult<migration::RdbSummary> FollowedServer::read_copy(
   return std::unexpected(lost.message.empty() ? summary.error() : lost);
 }
 
-FollowedServer::Ended FollowedServer::apply(std::chrono::milliseconds patience) {
+FollowedServer::Ended FollowedServer::apply(std::chrono::milliseconds timeout) {
   std::vector<char> buffer(256u << 10);
-  const std::size_t got = replica_->changes().read(buffer.data(), buffer.size(), patience);
+  const std::size_t got = replica_->changes().read(buffer.data(), buffer.size(), timeout);
   context_.reads += got > 0 ? 1 : 0;
   parser_.feed({buffer.data(), got});
   std::uint64_t end = first_ + parser_.position() - 1;
@@ -354,7 +354,7 @@ FollowedServer::Ended FollowedServer::apply(std::chrono::milliseconds patience) 
     return sent.error();
   }
   replica_->applied(applier_.applied());
-  std::ranges::for_each(replica_->take_news(), context_.tell);
+  std::ranges::for_each(replica_->take_news(), context_.notify);
   if (replica_->changes().is_finished() && !replica_->needs_copy()) {
     return unreachable(replica_->error());
   }
@@ -388,7 +388,7 @@ void FollowedServer::take_message(const migration::Words& message) {
   if (context_.options.selection.wants(applier_.db(), message[1])) {
     messages_.add(message);
   } else if (!std::exchange(has_skipped_messages_, true)) {
-    context_.tell(
+    context_.notify(
         fmt::format("warning: PUBLISH is not passed on for channels that --keys or --db exclude, "
                     "such as \"{}\"",
                     message[1]));
@@ -490,7 +490,7 @@ FollowedServer::Ended FollowedServer::save() {
   if (const auto done = applier_.refetch_expired(); !done) {
     return done.error();
   }
-  if (const auto redis = ask(side_, question_patience)) {
+  if (const auto redis = ask(side_, query_timeout)) {
     auto missing = sample_.missing(**redis, context_.options.selection, context_.session.client());
     if (missing.count() > left_out().count()) {  // not only keys that the node has refused
       missing_ = std::move(missing);
@@ -503,9 +503,9 @@ FollowedServer::Ended FollowedServer::save() {
 }
 
 FollowedServer::Asked FollowedServer::ask(std::unique_ptr<migration::RedisConnection>& redis,
-                                          std::chrono::milliseconds patience) const {
+                                          std::chrono::milliseconds timeout) const {
   if (!redis || redis->is_broken()) {
-    auto opened = migration::RedisConnection::open(server_, patience);
+    auto opened = migration::RedisConnection::open(server_, timeout);
     if (!opened) {
       redis.reset();
       return std::unexpected(std::move(opened.error()));
@@ -518,7 +518,7 @@ FollowedServer::Asked FollowedServer::ask(std::unique_ptr<migration::RedisConnec
 SourceRead FollowedServer::read_key(std::uint32_t db, const std::string& key) {
   const auto end = std::chrono::steady_clock::now() + context_.options.loader.retry_for;
   while (true) {
-    const auto redis = ask(reader_, redis_patience);
+    const auto redis = ask(reader_, redis_timeout);
     auto value = redis ? migration::ask_value(**redis, db, key) : std::unexpected(redis.error());
     if (value && !*value) {
       return std::nullopt;
@@ -545,7 +545,7 @@ SourceRead FollowedServer::read_key(std::uint32_t db, const std::string& key) {
 }
 
 bool FollowedServer::look() {
-  const auto redis = ask(side_, question_patience);
+  const auto redis = ask(side_, query_timeout);
   auto head = redis ? migration::ask_head(**redis) : std::unexpected(redis.error());
   if (head && !head->stream.empty() && head->stream != replica_->stream()) {
     head = std::unexpected("it has restarted, or has another master");  // its offsets are others
@@ -556,8 +556,8 @@ bool FollowedServer::look() {
   }
   if (!head && std::exchange(side_error_, head.error().message) != head.error().message &&
       is_connected()) {
-    context_.tell(fmt::format("{} does not report its replication offset: {}", address(),
-                              head.error().message));
+    context_.notify(fmt::format("{} does not report its replication offset: {}", address(),
+                                head.error().message));
   }
   if (head) {
     unresponsive_since_.reset();
@@ -570,7 +570,7 @@ bool FollowedServer::look() {
 
 bool FollowedServer::is_unresponsive() const {
   return unresponsive_since_ && std::chrono::steady_clock::now() - *unresponsive_since_ >
-                                    context_.options.loader.retry_for + question_patience;
+                                    context_.options.loader.retry_for + query_timeout;
 }
 
 void FollowedServer::watch_pauses(migration::RedisConnection& redis) {
@@ -579,7 +579,7 @@ void FollowedServer::watch_pauses(migration::RedisConnection& redis) {
   const std::string state = ask_info(redis, "replication", "master_failover_state");
   const bool fails_over = !state.empty() && state != "no-failover";
   if (!std::exchange(is_failing_over_, fails_over) && fails_over) {
-    context_.tell(
+    context_.notify(
         fmt::format("warning: {} accepts no writes during its FAILOVER, and this import cannot "
                     "become its master. If it has no other replica, run FAILOVER ABORT there",
                     address()));
@@ -587,7 +587,7 @@ void FollowedServer::watch_pauses(migration::RedisConnection& redis) {
 }
 
 bool FollowedServer::set_goal() {
-  if (const auto redis = ask(side_, question_patience)) {  // before the goal, so they are here then
+  if (const auto redis = ask(side_, query_timeout)) {  // before the goal, so they are here then
     sample_.take(**redis, context_.options.selection);
   }
   goal_ = look() ? head_ : std::nullopt;

@@ -28,7 +28,7 @@ namespace starling::cli {
 struct FollowContext {
   Session& session;
   const ImportOptions& options;
-  std::function<void(const std::string&)> tell;
+  std::function<void(const std::string&)> notify;
   std::function<bool()> is_stopped;                  // by a signal
   std::function<void(std::uint64_t keys)> copied;    // for the progress
   std::unique_ptr<migration::KeyHolders> holders{};  // of a cluster
@@ -50,8 +50,8 @@ class FollowedServer {
   Ended await_copy();
   // Loads the copy, if there is one. `is_late`: others were copied before.
   Ended load(bool is_late);
-  // Applies the changes that have come, and waits up to `patience` for the first one.
-  Ended apply(std::chrono::milliseconds patience);
+  // Applies the changes that have come, and waits up to `timeout` for the first one.
+  Ended apply(std::chrono::milliseconds timeout);
   // Applies the changes that the server has written so far, unless its connection is lost.
   Ended catch_up();
   // A replica of the server was promoted: continues with the stream there.
@@ -125,7 +125,7 @@ class FollowedServer {
   using Asked = migration::RedisResult<migration::RedisConnection*>;
   // Opens the connection again if it is broken. The error is a sentence about the server.
   Asked ask(std::unique_ptr<migration::RedisConnection>& redis,
-            std::chrono::milliseconds patience) const;
+            std::chrono::milliseconds timeout) const;
 
   FollowContext& context_;
   migration::RedisServer server_;
@@ -140,7 +140,7 @@ class FollowedServer {
   migration::SlotImports imports_;
   std::uint64_t first_ = 0;  // the offset of the first byte that the parser has got
   std::uint32_t db_ = 0;     // selected there
-  std::unique_ptr<migration::RedisConnection> side_;    // for questions
+  std::unique_ptr<migration::RedisConnection> side_;    // for queries
   std::unique_ptr<migration::RedisConnection> reader_;  // for values, which may take long
   std::string side_error_;                              // the last one that was told
   std::optional<std::uint64_t> head_;                   // of the stream, when we asked last

@@ -22,8 +22,8 @@ void KeySample::take(migration::RedisConnection& redis, const Selection& selecti
     if (!page || page->parts.size() != 2) {
       continue;
     }
-    constexpr std::size_t most_keys = 100;  // of each database
-    for (std::size_t i = 0; i < page->parts[1].parts.size() && i < most_keys; ++i) {
+    constexpr std::size_t max_keys = 100;  // of each database
+    for (std::size_t i = 0; i < page->parts[1].parts.size() && i < max_keys; ++i) {
       keys_.push_back({db, page->parts[1].parts[i].text});
     }
   }

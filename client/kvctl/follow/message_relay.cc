@@ -13,7 +13,7 @@ bool is_application_message(const migration::Words& words) {
 void MessageRelay::publish() {
   const std::vector<migration::Words> messages = std::exchange(messages_, {});
   if (!node_ || !node_->stream({})) {  // the node may have restarted
-    auto opened = open_redis_door(session_, redis_patience);
+    auto opened = open_node_redis(session_, redis_timeout);
     if (!opened) {
       for (const migration::Words& message : messages) {
         leave_out(message, opened.error().what);

@@ -31,13 +31,13 @@ std::optional<std::int64_t> real_deadline(const starling::RedisReply& reply) {
 using PostponedKeys = std::map<std::pair<std::uint8_t, std::string>, std::set<std::string>>;
 
 Result<std::uint64_t> restore_deadlines(Client& client, const PostponedKeys& keys) {
-  std::vector<Command> questions;
+  std::vector<Command> queries;
   for (const auto& [name, fields] : keys) {
     for (const char* command : {"PEXPIRETIME", "TYPE"}) {
-      questions.push_back(redis_words(CommandCode::redis_read, name.first, {command, name.second}));
+      queries.push_back(redis_words(CommandCode::redis_read, name.first, {command, name.second}));
     }
   }
-  const auto of_keys = run_in_batches(client, std::exchange(questions, {}));
+  const auto of_keys = run_in_batches(client, std::exchange(queries, {}));
   if (!of_keys) {
     return std::unexpected(of_keys.error());
   }
@@ -55,20 +55,20 @@ Result<std::uint64_t> restore_deadlines(Client& client, const PostponedKeys& key
       continue;
     }
     for (const std::string& field : fields) {
-      questions.push_back(
+      queries.push_back(
           redis_words(CommandCode::redis_read, db, {"HPEXPIRETIME", key, "FIELDS", "1", field}));
     }
   }
-  const auto of_fields = run_in_batches(client, questions);
+  const auto of_fields = run_in_batches(client, queries);
   if (!of_fields) {
     return std::unexpected(of_fields.error());
   }
-  for (std::size_t i = 0; i < questions.size(); ++i) {
+  for (std::size_t i = 0; i < queries.size(); ++i) {
     const auto times = (*of_fields)[i].list();
     if (const auto at = times.empty() ? std::nullopt : real_deadline(times.front())) {
-      const migration::Words& asked = questions[i].args;
+      const migration::Words& asked = queries[i].args;
       writes.push_back(
-          redis_words(CommandCode::redis, questions[i].db,
+          redis_words(CommandCode::redis, queries[i].db,
                       {"HPEXPIREAT", asked[1], std::to_string(*at), "FIELDS", "1", asked[4]}));
     }
   }
@@ -122,9 +122,9 @@ void PostponedTtls::copy(std::uint8_t db, const std::string& key, std::uint8_t t
 Result<std::uint64_t> PostponedTtls::restore(Client& client) {
   std::uint64_t expired = 0;
   while (!keys_.empty()) {
-    constexpr std::size_t most_keys = 1000;
+    constexpr std::size_t max_keys = 1000;
     PostponedKeys keys;
-    while (!keys_.empty() && keys.size() < most_keys) {
+    while (!keys_.empty() && keys.size() < max_keys) {
       keys.insert(keys_.extract(keys_.begin()));
     }
     const auto restored = restore_deadlines(client, keys);

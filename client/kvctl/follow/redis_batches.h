@@ -31,10 +31,10 @@ namespace starling::cli {
 // Runs the commands in batches of a size that every node takes.
 [[nodiscard]] inline Result<std::vector<starling::RedisReply>> run_in_batches(
     Client& client, const std::vector<Command>& all) {
-  constexpr std::size_t most_commands = 500;
+  constexpr std::size_t max_commands = 500;
   std::vector<starling::RedisReply> replies;
-  for (std::size_t i = 0; i < all.size(); i += most_commands) {
-    const auto batch = std::span(all).subspan(i, std::min(most_commands, all.size() - i));
+  for (std::size_t i = 0; i < all.size(); i += max_commands) {
+    const auto batch = std::span(all).subspan(i, std::min(max_commands, all.size() - i));
     const auto reply = client.execute({batch.begin(), batch.end()});
     if (!reply) {
       return std::unexpected(reply.error());

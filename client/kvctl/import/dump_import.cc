@@ -80,7 +80,7 @@ std::expected<Summary, Failure> load_dump(Session& session, const Invocation& ca
   }
   const std::uint64_t done = std::stoull("0" + journal.begin(name).cursor);
   if (done > 0) {
-    tell_of_journal();
+    print_journal_note();
   }
   KeyLoader loader(session, options.loader);
   Intake intake(options.selection, loader);

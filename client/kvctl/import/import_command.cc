@@ -120,8 +120,8 @@ int import_foreign_text(Session& session, const Invocation& call, ByteSource& so
       return fail(globals, import_failure("import: " + header.error(), "fix the first row"));
     }
     if (table.title_lines() > 0) {
-      tell_of_import(fmt::format("skipping the title above the column names, up to line {}",
-                                 table.title_lines()));
+      print_import_note(fmt::format("skipping the title above the column names, up to line {}",
+                                    table.title_lines()));
     }
     first = {.names = std::move(*header), .is_whole = true};
   } else {
@@ -221,7 +221,7 @@ std::optional<Failure> problem_of_text(const std::string& path, ByteSource& sour
       return import_failure(fmt::format("import: {} is empty, and a dump never is", path),
                             "copy it again");
     }
-    tell_of_import("the input is empty");  // as the export of an empty cluster is
+    print_import_note("the input is empty");  // as the export of an empty cluster is
   }
   return std::nullopt;
 }

@@ -35,18 +35,18 @@ using migration::ScanPosition;
 using namespace std::chrono_literals;
 
 // Tries again for some time, unless the server refuses the login or speaks another protocol.
-migration::RedisResult<RedisConnection> open_patiently(const migration::RedisServer& server,
-                                                       std::chrono::milliseconds retry_for) {
+migration::RedisResult<RedisConnection> open_with_retries(const migration::RedisServer& server,
+                                                          std::chrono::milliseconds retry_for) {
   const auto end = std::chrono::steady_clock::now() + retry_for;
   for (bool is_first = true;; is_first = false) {
-    auto redis = RedisConnection::open(server, redis_patience);
+    auto redis = RedisConnection::open(server, redis_timeout);
     if (redis || redis.error().is_about_access() ||
         std::chrono::steady_clock::now() + 200ms > end) {
       return redis;
     }
     if (is_first) {
-      tell_of_import(fmt::format("no connection to {} yet ({}); trying again", server.url.address(),
-                                 redis.error().message));
+      print_import_note(fmt::format("no connection to {} yet ({}); trying again",
+                                    server.url.address(), redis.error().message));
     }
     std::this_thread::sleep_for(200ms);
   }
@@ -160,7 +160,7 @@ class ServerImport {
     auto summary = copy(journal, *expected_keys);
     const std::string writes = summary && !options_.loader.is_dry ? writes_there() : "";
     if (!writes.empty() && writes != writes_before) {
-      tell_of_import(
+      print_import_note(
           "warning: the source is in use. Writes during the copy may be missing, and so may "
           "elements that have moved between keys; --follow misses none");
     }
@@ -175,7 +175,7 @@ class ServerImport {
     return migration::ask_info(redis_, "persistence", "rdb_changes_since_last_save");
   }
   migration::RedisResult<std::uint64_t> keys_there() {
-    return migration::count_keys(server_, cluster_, wants_db(), redis_patience);
+    return migration::count_keys(server_, cluster_, wants_db(), redis_timeout);
   }
 
   std::expected<Summary, Failure> copy(ImportJournal& journal, std::uint64_t expected_keys) {
@@ -197,12 +197,12 @@ class ServerImport {
     left_out.add(libraries.left_out());
     left_out.add(intake.left_out());
     left_out.add(loader.left_out());
-    if (goes_on_ && journal.refused_earlier() > 0) {
+    if (resumes_ && journal.refused_earlier() > 0) {
       left_out.note(refused_earlier, "", journal.refused_earlier());
     }
     migration::note_lost_master(redis_, left_out);
     const auto there = keys_there();
-    const bool compares = there && takes_all && !goes_on_;
+    const bool compares = there && takes_all && !resumes_;
     const std::uint64_t lost = loader.refused_keys() + intake.left_out().count();
     return Summary{.done = options_.loader.is_dry ? "would import" : "imported",
                    .keys = source.keys() - std::min(source.keys(), lost),
@@ -224,14 +224,14 @@ class ServerImport {
     };
     const auto begin = [&](const std::string& run_id) {
       ScanPosition from = journal.begin(run_id);
-      if ((from.db > 0 || from.cursor != "0") && !std::exchange(goes_on_, true)) {
-        tell_of_journal();
+      if ((from.db > 0 || from.cursor != "0") && !std::exchange(resumes_, true)) {
+        print_journal_note();
       }
       return from;
     };
-    const auto tell = [&](const std::string& news) {
+    const auto notify = [&](const std::string& news) {
       progress.clear();
-      tell_of_import(news);
+      print_import_note(news);
     };
     return {.source = {.wants_db = wants_db(),
                        .pattern = options_.selection.pattern(),
@@ -240,9 +240,9 @@ class ServerImport {
                        .page_done = page_done,
                        .key_done = {}},
             .retry_for = options_.loader.retry_for,
-            .timeout = redis_patience,
+            .timeout = redis_timeout,
             .begin = begin,
-            .tell = tell};
+            .notify = notify};
   }
 
   Session& session_;
@@ -251,7 +251,7 @@ class ServerImport {
   const migration::RedisServer& server_;
   RedisConnection& redis_;
   std::optional<migration::RedisCluster>& cluster_;
-  bool goes_on_ = false;  // where an earlier run has stopped
+  bool resumes_ = false;  // where an earlier run has stopped
 };
 
 }  // namespace
@@ -266,14 +266,15 @@ int import_from_redis(Session& session, const Invocation& call) {
   if (const auto failure = select_database_of_url(call, *server, *options)) {
     return fail(globals, *failure);
   }
-  auto redis = open_patiently(*server, call.has("--retry-for") ? options->loader.retry_for : 0ms);
+  auto redis =
+      open_with_retries(*server, call.has("--retry-for") ? options->loader.retry_for : 0ms);
   if (!redis) {
     return fail(globals, source_failure(call, *server, redis.error()));
   }
   if (const auto failure = unfit_source(session, *redis, server->url.address())) {
     return fail(globals, *failure);
   }
-  auto cluster = migration::RedisCluster::find(*redis, *server, redis_patience);
+  auto cluster = migration::RedisCluster::find(*redis, *server, redis_timeout);
   if (!cluster) {
     return fail(globals, source_failure(call, *server, cluster.error()));
   }

@@ -52,8 +52,8 @@ void report_setting(std::string_view name, const SourceSetting& value, std::stri
   const std::string shown = !value           ? "unknown (" + value.error() + ")"
                             : value->empty() ? "off"
                                              : *value;
-  tell_of_import(fmt::format("{} of the source: {}{}", name, shown,
-                             shown == initial ? "" : fmt::format("; {}", advice)));
+  print_import_note(fmt::format("{} of the source: {}{}", name, shown,
+                                shown == initial ? "" : fmt::format("; {}", advice)));
 }
 
 bool is_dragonfly(RedisConnection& redis) {
@@ -74,7 +74,7 @@ void report_source_settings(RedisConnection& redis) {
 
 void warn_of_member_ttls(RedisConnection& redis) {
   if (is_dragonfly(redis) || !ask_info(redis, "keydb", "mvcc_depth").empty()) {
-    tell_of_import(
+    print_import_note(
         "warning: set members and hash fields of Dragonfly and KeyDB may lose their own TTLs; keys "
         "keep theirs");
   }

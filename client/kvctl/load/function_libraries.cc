@@ -86,18 +86,18 @@ void FunctionLibraries::send(const std::vector<std::string_view>& words,
   }
   std::string problem;
   for (int attempts = 2; attempts > 0 && !is_dry_; --attempts) {  // the node may have restarted
-    if (!door_ || door_->is_broken()) {
-      auto opened = open_redis_door(session_, redis_patience);
+    if (!node_redis_ || node_redis_->is_broken()) {
+      auto opened = open_node_redis(session_, redis_timeout);
       if (!opened) {
         problem = opened.error().what;
         break;
       }
-      door_.emplace(std::move(*opened));
+      node_redis_.emplace(std::move(*opened));
     }
-    const auto reply = door_->call(words);
+    const auto reply = node_redis_->call(words);
     problem =
         reply || reply.error().message.contains("Library not found") ? "" : reply.error().message;
-    if (!door_->is_broken()) {
+    if (!node_redis_->is_broken()) {
       break;
     }
   }

@@ -40,7 +40,7 @@ class FunctionLibraries {
   Session& session_;
   bool is_wanted_;
   bool is_dry_;
-  std::optional<migration::RedisConnection> door_;
+  std::optional<migration::RedisConnection> node_redis_;
   migration::LeftOut left_out_;
 };
 

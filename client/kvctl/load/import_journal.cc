@@ -129,7 +129,7 @@ void ImportJournal::note(const migration::ScanPosition& at) {
     return;
   }
   if (!(file_ << fmt::format("{} {} {}\n", at.server, at.db, at.cursor) << std::flush)) {
-    tell_of_import(
+    print_import_note(
         fmt::format("cannot write the journal {}: {}. After an interruption, the next run repeats "
                     "everything from here",
                     path_, std::strerror(errno)));

@@ -44,12 +44,12 @@ std::string_view remedy_of(const migration::RedisError& error) {
 
 }  // namespace
 
-void tell_of_import(const std::string& news) {
+void print_import_note(const std::string& news) {
   fmt::print(stderr, "kvctl: import: {}\n", escaped(news));
 }
 
-void tell_of_journal() {
-  tell_of_import("resuming from the journal; delete it to load the earlier keys again");
+void print_journal_note() {
+  print_import_note("resuming from the journal; delete it to load the earlier keys again");
 }
 
 Failure journal_failure(const Invocation& call) {

@@ -11,9 +11,9 @@
 namespace starling::cli {
 
 // Prints a line about an import that continues.
-void tell_of_import(const std::string& news);
+void print_import_note(const std::string& news);
 // Says that the import leaves out the keys that its journal names.
-void tell_of_journal();
+void print_journal_note();
 // The file of --journal cannot be written; `errno` has the reason.
 [[nodiscard]] Failure journal_failure(const Invocation& call);
 

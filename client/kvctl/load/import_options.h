@@ -38,7 +38,7 @@ enum class ImportSource : std::uint8_t { server, followed, dump, commands, text 
 [[nodiscard]] std::expected<migration::RedisServer, Failure> redis_server(const Invocation& call,
                                                                           std::string_view option);
 
-inline constexpr std::chrono::milliseconds redis_patience{60'000};  // for one reply of a Redis
+inline constexpr std::chrono::milliseconds redis_timeout{60'000};  // for one reply of a Redis
 [[nodiscard]] std::int64_t unix_ms();
 
 [[nodiscard]] Failure import_usage(std::string what);

@@ -88,7 +88,7 @@ std::size_t arguments_of_item(CommandCode code) {
 
 }  // namespace
 
-Options patient_client(const Session& session, std::chrono::milliseconds retry_for) {
+Options retrying_client(const Session& session, std::chrono::milliseconds retry_for) {
   Options options = session.client_options();
   options.retry_for = retry_for;
   options.home_patience = retry_for;
@@ -101,11 +101,11 @@ Options patient_client(const Session& session, std::chrono::milliseconds retry_f
 Result<Reply> await_reply(std::future<Result<Reply>> reply,
                           const std::function<bool()>& is_stopped) {
   using namespace std::chrono_literals;
-  constexpr int most_waits = 50;
+  constexpr int max_waits = 50;
   int waits = 0;
   while (is_stopped && reply.wait_for(100ms) != std::future_status::ready) {
     waits += is_stopped() ? 1 : 0;
-    if (waits == most_waits) {
+    if (waits == max_waits) {
       return std::unexpected(
           Error{ErrorCode::timeout, "stopped while the node did not answer", true});
     }
@@ -158,7 +158,7 @@ void note_usual_limits(const std::string& key, const Command& command,
 KeyLoader::KeyLoader(Session& session, const Options& options)
     : session_(session),
       options_(options),
-      client_(patient_client(session, options.retry_for)),
+      client_(retrying_client(session, options.retry_for)),
       pace_(options.keys_a_second) {}
 
 bool KeyLoader::add(RedisPart part) {

@@ -25,7 +25,7 @@
 namespace starling::cli {
 
 // The options of a client that waits while the node restarts.
-[[nodiscard]] Options patient_client(const Session& session, std::chrono::milliseconds retry_for);
+[[nodiscard]] Options retrying_client(const Session& session, std::chrono::milliseconds retry_for);
 
 // Waits for the answer of the node; after `is_stopped`, which may be empty, for 5 s at most.
 [[nodiscard]] Result<Reply> await_reply(std::future<Result<Reply>> reply,

@@ -33,16 +33,16 @@ std::FILE* temporary_stream() {
 
 }  // namespace
 
-class ByteSource::Unpacker {
+class ByteSource::Decompressor {
  public:
-  virtual ~Unpacker() = default;
+  virtual ~Decompressor() = default;
   // Takes bytes from the front of `packed` and appends to `out`. False if they are corrupt.
   virtual bool unpack(std::string_view& packed, std::string& out) = 0;
   // True if the file may end here.
   [[nodiscard]] virtual bool is_complete() const = 0;
 };
 
-class ByteSource::Gzip : public Unpacker {
+class ByteSource::Gzip : public Decompressor {
  public:
   Gzip() {
     constexpr int with_gzip_header = 15 + 16;
@@ -77,7 +77,7 @@ class ByteSource::Gzip : public Unpacker {
   bool ended_ = false;
 };
 
-class ByteSource::Zstd : public Unpacker {
+class ByteSource::Zstd : public Decompressor {
  public:
   Zstd() : stream_(ZSTD_createDStream()) {
     constexpr int largest_window = 31;  // as `zstd --long=31` writes it
@@ -174,7 +174,7 @@ std::expected<ByteSource, std::string> ByteSource::open(const std::string& path)
   return source;
 }
 
-std::size_t ByteSource::read_packed(char* to, std::size_t size) {
+std::size_t ByteSource::read_compressed(char* to, std::size_t size) {
   std::FILE* const from = reads_copy_ ? copy_.get() : file_.get();
   const std::size_t got = std::fread(to, 1, size, from);
   if (got < size && std::ferror(from) != 0) {
@@ -188,14 +188,14 @@ std::size_t ByteSource::read_packed(char* to, std::size_t size) {
   return got;
 }
 
-void ByteSource::choose_unpacker() {
+void ByteSource::choose_decompressor() {
   begun_ = true;
   packed_.resize(step);
-  packed_.resize(read_packed(packed_.data(), packed_.size()));
+  packed_.resize(read_compressed(packed_.data(), packed_.size()));
   if (packed_.starts_with("\x1F\x8B")) {
-    unpacker_ = std::make_unique<Gzip>();
+    decompressor_ = std::make_unique<Gzip>();
   } else if (is_zstd(packed_)) {
-    unpacker_ = std::make_unique<Zstd>();
+    decompressor_ = std::make_unique<Zstd>();
   }
 }
 
@@ -224,30 +224,30 @@ bool ByteSource::fill() {
 bool ByteSource::fill_bytes(std::string& to) {
   const std::size_t before = to.size();
   if (!begun_) {
-    choose_unpacker();
-    if (!unpacker_) {
+    choose_decompressor();
+    if (!decompressor_) {
       to += std::exchange(packed_, {});
       return to.size() > before;
     }
   }
-  if (!unpacker_) {
+  if (!decompressor_) {
     to.resize(before + step);
-    to.resize(before + read_packed(to.data() + before, step));
+    to.resize(before + read_compressed(to.data() + before, step));
     return to.size() > before;
   }
   while (to.size() == before) {
     if (packed_.empty()) {
       packed_.resize(step);
-      packed_.resize(read_packed(packed_.data(), packed_.size()));
+      packed_.resize(read_compressed(packed_.data(), packed_.size()));
       if (packed_.empty()) {
-        if (error_.empty() && !unpacker_->is_complete()) {
+        if (error_.empty() && !decompressor_->is_complete()) {
           error_ = "the compressed file is truncated";
         }
         return false;
       }
     }
     std::string_view rest = packed_;
-    if (!unpacker_->unpack(rest, to)) {
+    if (!decompressor_->unpack(rest, to)) {
       error_ = "the compressed file is corrupt";
       return false;
     }
@@ -330,7 +330,7 @@ std::expected<void, std::string> ByteSource::rewind() {
   if (std::fseek(reads_copy_ ? copy_.get() : file_.get(), 0, SEEK_SET) != 0) {
     return std::unexpected(std::strerror(errno));
   }
-  unpacker_.reset();
+  decompressor_.reset();
   decoder_.reset();
   buffer_.clear();
   packed_.clear();

@@ -54,7 +54,7 @@ class ByteSource {
     }
   };
   using File = std::unique_ptr<std::FILE, CloseFile>;
-  class Unpacker;
+  class Decompressor;
   class Gzip;
   class Zstd;
   class Decoder;
@@ -62,13 +62,13 @@ class ByteSource {
   explicit ByteSource(File file);
   bool fill();
   bool fill_bytes(std::string& to);
-  std::size_t read_packed(char* to, std::size_t size);
-  void choose_unpacker();
+  std::size_t read_compressed(char* to, std::size_t size);
+  void choose_decompressor();
 
   File file_;
   File copy_;  // of a pipe
   bool reads_copy_ = false;
-  std::unique_ptr<Unpacker> unpacker_;
+  std::unique_ptr<Decompressor> decompressor_;
   std::unique_ptr<Decoder> decoder_;
   std::string buffer_;
   std::size_t at_ = 0;

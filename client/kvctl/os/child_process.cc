@@ -111,7 +111,7 @@ std::optional<std::string> ChildProcess::receive(std::size_t size) const {
   return bytes;
 }
 
-std::string ChildProcess::last_words() {
+std::string ChildProcess::exit_message() {
   ::close(std::exchange(socket_, -1));
   std::array<char, 4096> text{};
   const ssize_t size = ::read(errors_, text.data(), text.size());

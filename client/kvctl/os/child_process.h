@@ -33,14 +33,14 @@ class ChildProcess {
                                                                                std::string flag);
   ChildProcess(const ChildProcess&) = delete;
   ChildProcess& operator=(const ChildProcess&) = delete;
-  ~ChildProcess() { (void)last_words(); }
+  ~ChildProcess() { (void)exit_message(); }
 
   // These fail if the program has ended.
   [[nodiscard]] bool send(std::string_view bytes) const;
   [[nodiscard]] std::optional<std::string> receive(std::size_t size) const;
   // Ends the program. Returns the first line of its standard error, or else how it has ended.
-  [[nodiscard]] std::string last_words();
-  // After `last_words`; -1 if a signal has ended the program.
+  [[nodiscard]] std::string exit_message();
+  // After `exit_message`; -1 if a signal has ended the program.
   [[nodiscard]] int exit_code() const { return exit_code_; }
 
  private:

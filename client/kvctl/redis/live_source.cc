@@ -42,12 +42,12 @@ RedisResult<std::uint64_t> count_keys(const RedisServer& server,
   return keys;
 }
 
-// Waits a little longer each time, and gives up when the patience is over.
+// Waits a little longer each time, and gives up when the timeout is over.
 struct LiveSource::Pause {
   Clock::time_point end;
   std::chrono::milliseconds next = 50ms;
 
-  explicit Pause(std::chrono::milliseconds patience) : end(Clock::now() + patience) {}
+  explicit Pause(std::chrono::milliseconds timeout) : end(Clock::now() + timeout) {}
   [[nodiscard]] bool wait() {
     if (Clock::now() + next > end) {
       return false;
@@ -112,11 +112,11 @@ LiveSource::Done LiveSource::read_server(const RedisServer& server) {
         options_.source.page_done(at);
         watch_slots();
       };
-      const bool goes_on = reached && reached->server == facts->run_id;
-      keys_ = goes_on ? counted : before;
+      const bool resumes = reached && reached->server == facts->run_id;
+      keys_ = resumes ? counted : before;
       RedisSource source(*redis, std::move(options));
       const auto result =
-          end_of(source, source.read(goes_on ? *reached : options_.begin(facts->run_id)));
+          end_of(source, source.read(resumes ? *reached : options_.begin(facts->run_id)));
       if (result || stopped_ || !redis->is_broken()) {
         return result;
       }
@@ -130,8 +130,8 @@ LiveSource::Done LiveSource::read_server(const RedisServer& server) {
     if (!pause.wait()) {
       return std::unexpected(cluster_ ? problem.after(address + ": ") : problem);
     }
-    options_.tell("the connection to " + address + " was lost (" + problem.message +
-                  "); trying again");
+    options_.notify("the connection to " + address + " was lost (" + problem.message +
+                    "); trying again");
   }
 }
 
@@ -191,8 +191,8 @@ LiveSource::Done LiveSource::read_cluster() {
       return read;
     }
   }
-  constexpr int most_rounds = 1000;
-  for (int round = 0; round < most_rounds; ++round) {
+  constexpr int max_rounds = 1000;
+  for (int round = 0; round < max_rounds; ++round) {
     const auto now = map_of_cluster();
     if (!now) {
       return std::unexpected(now.error());

@@ -31,7 +31,7 @@ class LiveSource {
     // The position from which to read the server process with this run id.
     std::function<ScanPosition(const std::string& run_id)> begin;
     // Gets a sentence, such as "the connection to 10.0.0.1:6379 was lost; trying again".
-    std::function<void(const std::string&)> tell;
+    std::function<void(const std::string&)> notify;
   };
   LiveSource(RedisServer server, std::optional<RedisCluster>& cluster, Options options);
 

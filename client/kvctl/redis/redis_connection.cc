@@ -32,8 +32,8 @@ timeval time_of(std::chrono::milliseconds time) {
           .tv_usec = static_cast<suseconds_t>(time.count() % 1000 * 1000)};
 }
 
-void set_patience(int socket, std::chrono::milliseconds patience) {
-  const timeval time = time_of(patience);
+void set_timeout(int socket, std::chrono::milliseconds timeout) {
+  const timeval time = time_of(timeout);
   (void)setsockopt(socket, SOL_SOCKET, SO_RCVTIMEO, &time, sizeof time);
   (void)setsockopt(socket, SOL_SOCKET, SO_SNDTIMEO, &time, sizeof time);
 }
@@ -51,7 +51,7 @@ RedisResult<int> connect_to(const RedisUrl& url, std::chrono::milliseconds timeo
   for (const addrinfo* one = found; one != nullptr; one = one->ai_next) {
     const int socket = ::socket(one->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
     const int yes = 1;
-    set_patience(socket, timeout);
+    set_timeout(socket, timeout);
     (void)setsockopt(socket, IPPROTO_TCP, TCP_NODELAY, &yes, sizeof yes);
     if (::connect(socket, one->ai_addr, one->ai_addrlen) == 0) {
       return socket;
@@ -62,11 +62,11 @@ RedisResult<int> connect_to(const RedisUrl& url, std::chrono::milliseconds timeo
   return std::unexpected(problem);
 }
 
-constexpr std::chrono::milliseconds short_patience = 5s;
+constexpr std::chrono::milliseconds short_timeout = 5s;
 
 // Sends the bytes over a connection of its own and returns the first byte of the answer.
 std::optional<char> first_byte_after(const RedisUrl& url, std::string_view bytes) {
-  const auto socket = connect_to(url, short_patience);
+  const auto socket = connect_to(url, short_timeout);
   if (!socket) {
     return std::nullopt;
   }
@@ -107,7 +107,7 @@ RedisResult<RedisConnection> RedisConnection::open(const RedisServer& server,
   if (auto greeted = connection.greet(server); !greeted) {
     return std::unexpected(greeted.error());
   }
-  set_patience(connection.socket_, timeout);
+  set_timeout(connection.socket_, timeout);
   return connection;
 }
 
@@ -120,7 +120,7 @@ RedisResult<void> RedisConnection::greet(const RedisServer& server) {
       return std::unexpected(access_error("TLS: " + context.error()));
     }
     channel_ = tls::Channel::connect(*context, server.checks_hostname ? url.host : "");
-    set_patience(socket_, short_patience);
+    set_timeout(socket_, short_timeout);
     while (channel_->state() == tls::Channel::State::greeting) {
       if (!send_encrypted() || !receive()) {
         return std::unexpected(
@@ -298,13 +298,13 @@ RedisResult<RedisReply> RedisConnection::call(const std::vector<std::string_view
   return reply;
 }
 
-RedisResult<std::string> RedisConnection::stream(std::chrono::milliseconds patience) {
+RedisResult<std::string> RedisConnection::stream(std::chrono::milliseconds timeout) {
   if (is_broken() || !send()) {
     return std::unexpected(error_);
   }
   if (at_ == in_.size()) {
     pollfd watched{.fd = socket_, .events = POLLIN, .revents = 0};
-    if (::poll(&watched, 1, static_cast<int>(patience.count())) > 0 && !receive()) {
+    if (::poll(&watched, 1, static_cast<int>(timeout.count())) > 0 && !receive()) {
       return std::unexpected(error_);
     }
   }

@@ -56,8 +56,8 @@ class RedisConnection {
   [[nodiscard]] int descriptor() const { return socket_; }
 
   // For a stream of replication, whose bytes are no replies. Sends what was asked, waits up to
-  // `patience` and returns the bytes that have arrived, perhaps none.
-  [[nodiscard]] RedisResult<std::string> stream(std::chrono::milliseconds patience);
+  // `timeout` and returns the bytes that have arrived, perhaps none.
+  [[nodiscard]] RedisResult<std::string> stream(std::chrono::milliseconds timeout);
 
  private:
   explicit RedisConnection(int socket) : socket_(socket) {}

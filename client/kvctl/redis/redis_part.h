@@ -29,10 +29,10 @@ class LeftOut {
     std::vector<std::string> examples;
   };
   void note(const std::string& what, const std::string& key, std::uint64_t count = 1) {
-    constexpr std::size_t most_examples = 3;
+    constexpr std::size_t max_examples = 3;
     Kind& kind = kinds_[what];
     kind.count += count;
-    if (kind.examples.size() < most_examples && !key.empty() &&
+    if (kind.examples.size() < max_examples && !key.empty() &&
         std::ranges::find(kind.examples, key) == kind.examples.end()) {
       kind.examples.push_back(key);
     }

@@ -119,7 +119,7 @@ class Import {
   };
 
   Options client_options() const {
-    Options options = patient_client(session_, options_.common.loader.retry_for);
+    Options options = retrying_client(session_, options_.common.loader.retry_for);
     options.queue_bytes = (batches_in_flight + 2) * (options_.batch_bytes + longest_line);
     return options;
   }
@@ -283,7 +283,7 @@ class Import {
       const bool has_begun = options_.may_run_again || lines_ > 0;
       if (reply.error().maybe_applied || (has_begun && !is_about_data(reply.error()) &&
                                           reply.error().code != ErrorCode::refused)) {
-        failure.advice = how_to_go_on(batch);
+        failure.advice = resume_advice(batch);
       } else if (reply.error().reason == ErrorReason::op_id_reused) {  // by `use_up_id`
         failure.advice = "an earlier run has loaded these lines one by one; run without --strict";
       }
@@ -344,7 +344,7 @@ class Import {
                                          .args = {"SET", "import split a batch", "", "PX", "1"}}},
                                        {.operation = batch.operation});
     if (!reply && !std::exchange(has_warned_, true)) {
-      tell_of_import(fmt::format(
+      print_import_note(fmt::format(
           "warning: a second run with this --session may count the lines beside a refused one "
           "twice, because the node has not taken the note about them: {}",
           reply.error().message));
@@ -363,14 +363,14 @@ class Import {
               .where = options_.journal,
               .cause = "the disk is full, or the file is not a regular one",
               .advice = fmt::format("lines {} to {} are loaded and not in the journal; {}",
-                                    batch.first, batch.last, how_to_go_on(batch))});
+                                    batch.first, batch.last, resume_advice(batch))});
       }
     }
     progress_.show(source_.position(), lines_);
   }
 
   // For a run that ends while the batch may be loaded or not.
-  [[nodiscard]] std::string how_to_go_on(const Batch& batch) const {
+  [[nodiscard]] std::string resume_advice(const Batch& batch) const {
     return options_.may_run_again
                ? "run again with the same --session at the same node, and no line counts twice; "
                  "another node may not know yet which lines have counted"
@@ -462,10 +462,10 @@ std::expected<LineImportOptions, Failure> line_import_options(const Invocation& 
   options.options_shape_keys = call.option("--db", "0") != "0";
   options.journal = call.option("--journal");
   std::error_code ignored;
-  const bool goes_on = !options.journal.empty() &&
+  const bool resumes = !options.journal.empty() &&
                        std::filesystem::is_regular_file(options.journal, ignored) &&
                        std::filesystem::file_size(options.journal, ignored) > 0;
-  if (goes_on && !options.may_run_again) {
+  if (resumes && !options.may_run_again) {
     return std::unexpected(import_failure(
         fmt::format("import: {} has lines of an earlier import, which would be loaded again",
                     options.journal),

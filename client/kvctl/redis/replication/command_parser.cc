@@ -8,7 +8,7 @@ namespace starling::migration {
 namespace {
 
 constexpr std::int64_t longest_word = std::int64_t{1} << 30;
-constexpr std::int64_t most_words = 1 << 24;
+constexpr std::int64_t max_words = 1 << 24;
 
 }  // namespace
 
@@ -60,7 +60,7 @@ std::expected<std::optional<std::vector<std::string>>, std::string> CommandParse
   std::int64_t count = 0;
   Line line = number_after('*', at, count);
   std::vector<std::string> words;
-  for (std::int64_t i = 0; line == Line::number && count <= most_words && i < count; ++i) {
+  for (std::int64_t i = 0; line == Line::number && count <= max_words && i < count; ++i) {
     std::int64_t size = 0;
     line = number_after('$', at, size);
     if (line != Line::number) {
@@ -79,7 +79,7 @@ std::expected<std::optional<std::vector<std::string>>, std::string> CommandParse
   if (line == Line::incomplete) {
     return std::nullopt;
   }
-  if (line == Line::wrong || count == 0 || count > most_words) {
+  if (line == Line::wrong || count == 0 || count > max_words) {
     return std::unexpected("this is not a command in Redis's protocol");
   }
   wanted_ = 0;

@@ -12,8 +12,8 @@ namespace {
 using namespace std::chrono_literals;
 using Clock = std::chrono::steady_clock;
 
-constexpr std::chrono::milliseconds between_looks = 100ms;  // at the flag that ends the thread
-constexpr std::chrono::milliseconds attempt_patience = 2s;  // of one attempt to connect again
+constexpr std::chrono::milliseconds poll_interval = 100ms;  // at the flag that ends the thread
+constexpr std::chrono::milliseconds attempt_timeout = 2s;   // of one attempt to connect again
 
 // The value of a fact in the reply to INFO, and all that follows it.
 std::optional<std::string_view> fact_in(std::string_view info, std::string_view name) {
@@ -90,7 +90,7 @@ std::string Replica::stream() {
   return stream_;
 }
 
-void Replica::tell(std::string news) {
+void Replica::notify(std::string news) {
   const std::lock_guard lock(mutex_);
   news_.push_back(std::move(news));
 }
@@ -112,7 +112,7 @@ void Replica::set_error(RedisError error) {
 
 // A master sends PING every ten seconds, and empty lines while it prepares a copy.
 RedisResult<void> Replica::receive() {
-  auto bytes = redis_->stream(between_looks);
+  auto bytes = redis_->stream(poll_interval);
   if (!bytes) {
     return std::unexpected(std::move(bytes.error()));
   }
@@ -132,7 +132,7 @@ RedisResult<void> Replica::fetch() {
   // The server begins its stream at the first acknowledgement after it has noticed the end of the
   // copy.
   const bool waits_for_stream = has_copy_ && received_ + 1 == begin_.offset;
-  if (Clock::now() - acknowledged_ > (waits_for_stream ? between_looks : 1s)) {
+  if (Clock::now() - acknowledged_ > (waits_for_stream ? poll_interval : 1s)) {
     acknowledge();
   }
   return {};
@@ -156,8 +156,8 @@ RedisResult<std::string> Replica::line() {
 }
 
 RedisResult<Replica::Answer> Replica::greet(const StreamPosition& from,
-                                            std::chrono::milliseconds patience) {
-  auto redis = RedisConnection::open(server(), patience);
+                                            std::chrono::milliseconds timeout) {
+  auto redis = RedisConnection::open(server(), timeout);
   if (!redis) {
     return std::unexpected(std::move(redis.error()));
   }
@@ -175,8 +175,8 @@ RedisResult<Replica::Answer> Replica::greet(const StreamPosition& from,
   if (const auto told = redis_->read(); !told) {
     return std::unexpected(told.error());
   }
-  const bool goes_on = !from.stream.empty();
-  redis_->ask({"PSYNC", goes_on ? from.stream : "?", goes_on ? std::to_string(from.offset) : "-1"});
+  const bool resumes = !from.stream.empty();
+  redis_->ask({"PSYNC", resumes ? from.stream : "?", resumes ? std::to_string(from.offset) : "-1"});
   const auto answer = line();
   if (!answer) {
     return std::unexpected(answer.error());
@@ -291,13 +291,13 @@ RedisResult<void> Replica::connect_again(const RedisError& problem) {
   RedisError reason = problem;
   std::set<std::string> reasons{reason.message};
   set_error(reason);
-  tell("the connection to " + server().url.address() + " was lost (" + problem.message +
-       "); trying again");
+  notify("the connection to " + server().url.address() + " was lost (" + problem.message +
+         "); trying again");
   while (!stop_ && Clock::now() < end) {
     const StreamPosition from{stream(), received_ + 1};
-    const auto greeted = greet(from, std::min(attempt_patience, options_.timeout));
+    const auto greeted = greet(from, std::min(attempt_timeout, options_.timeout));
     if (greeted && !greeted->sends_copy) {
-      tell("connected again; nothing is missing");
+      notify("connected again; nothing is missing");
       const std::lock_guard lock(mutex_);
       stream_ = greeted->begin.stream;
       return {};
@@ -313,9 +313,9 @@ RedisResult<void> Replica::connect_again(const RedisError& problem) {
     reason = greeted.error();
     set_error(reason);
     if (reasons.insert(reason.message).second) {
-      tell("still no connection to " + server().url.address() + ": " + reason.message);
+      notify("still no connection to " + server().url.address() + ": " + reason.message);
     }
-    std::this_thread::sleep_for(between_looks);
+    std::this_thread::sleep_for(poll_interval);
   }
   return std::unexpected(reason);
 }

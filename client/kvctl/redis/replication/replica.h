@@ -79,7 +79,7 @@ class Replica {
     StreamPosition begin;
   };
   [[nodiscard]] RedisServer server();
-  RedisResult<Answer> greet(const StreamPosition& from, std::chrono::milliseconds patience);
+  RedisResult<Answer> greet(const StreamPosition& from, std::chrono::milliseconds timeout);
   RedisResult<std::string> line();
   RedisResult<void> receive();
   RedisResult<void> fetch();  // and acknowledges
@@ -88,7 +88,7 @@ class Replica {
   RedisResult<void> receive_changes();
   RedisResult<void> connect_again(const RedisError& problem);
   void acknowledge();
-  void tell(std::string news);
+  void notify(std::string news);
   void set_error(RedisError error);
 
   Options options_;

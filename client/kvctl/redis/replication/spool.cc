@@ -41,9 +41,9 @@ void Spool::finish() {
   changed_.notify_all();
 }
 
-std::size_t Spool::read(char* to, std::size_t size, std::chrono::milliseconds patience) {
+std::size_t Spool::read(char* to, std::size_t size, std::chrono::milliseconds timeout) {
   std::unique_lock lock(mutex_);
-  changed_.wait_for(lock, patience,
+  changed_.wait_for(lock, timeout,
                     [&] { return read_ < written_ || finished_ || !error_.empty(); });
   if (read_ == written_) {
     return 0;

@@ -23,8 +23,8 @@ class Spool {
   bool append(std::string_view bytes);
   void finish();  // no more bytes will come
 
-  // Waits until there are bytes, the end, or `patience` is over. Returns 0 in the last two cases.
-  std::size_t read(char* to, std::size_t size, std::chrono::milliseconds patience);
+  // Waits until there are bytes, the end, or `timeout` is over. Returns 0 in the last two cases.
+  std::size_t read(char* to, std::size_t size, std::chrono::milliseconds timeout);
   [[nodiscard]] bool is_complete();  // no more bytes will come
   [[nodiscard]] bool is_finished();  // and everything is read
   [[nodiscard]] std::string error();
