@@ -246,8 +246,8 @@ TEST_CASE("only a whole first line names a later version") {
     return BackupFile::open(folder.file("x.backup")).error().what;
   };
   CHECK(problem_of("starling backup 3\n").contains("later version"));
-  CHECK(problem_of("starling backup 1").contains("damaged"));
-  CHECK(problem_of("starling backup 1x").contains("damaged"));
+  CHECK(problem_of("starling backup 1").contains("corrupt"));
+  CHECK(problem_of("starling backup 1x").contains("corrupt"));
 }
 
 TEST_CASE("a damaged backup is the newest one if it was made last") {

@@ -148,7 +148,7 @@ TEST_CASE("mistakes are named, and what was meant is suggested") {
   CHECK(why({"get", "k", "--timeout", "5"}).contains("10s or 500ms"));
   CHECK(why({"get", "k", "--db", "256"}).contains("0 to 255"));
   CHECK(why({"get", "k", "--timeout"}).contains("--timeout"));
-  CHECK(why({"-n", "", "get", "k"}).contains("--node wants host:port"));  // $NODE is empty
+  CHECK(why({"-n", "", "get", "k"}).contains("--node requires host:port"));  // $NODE is empty
   CHECK(why({"-n", "::1", "get", "k"}).contains("as [::1]:7001"));
 }
 
@@ -275,12 +275,15 @@ TEST_CASE("lines that are wrong are refused with a reason") {
 TEST_CASE("answers as JSON") {
   CHECK(json_result(Show::value, "k", std::string("v")) == R"({"key":"k","result":"v"})");
   CHECK(json_result(Show::value, "k", std::monostate{}) == R"({"key":"k","result":null})");
-  CHECK(json_value(Show::value, std::string("\xff")) == R"({"b64":"/w=="})");
-  CHECK(json_value(Show::yes_no, std::int64_t{1}) == "true");
-  CHECK(json_value(Show::number, std::int64_t{-3}) == "-3");
-  CHECK(json_value(Show::list, Words{"a", "\xfe"}) == R"(["a",{"b64":"/g=="}])");
-  CHECK(json_value(Show::fields, Words{"f", "v"}) == R"({"f":"v"})");
-  CHECK(json_value(Show::fields, Words{"f", "\xff"}) == R"([["f",{"b64":"/w=="}]])");
+  CHECK(json_result(Show::value, "k", std::string("\xff")) ==
+        R"({"key":"k","result":{"b64":"/w=="}})");
+  CHECK(json_result(Show::yes_no, "k", std::int64_t{1}) == R"({"key":"k","result":true})");
+  CHECK(json_result(Show::number, "k", std::int64_t{-3}) == R"({"key":"k","result":-3})");
+  CHECK(json_result(Show::list, "k", Words{"a", "\xfe"}) ==
+        R"({"key":"k","result":["a",{"b64":"/g=="}]})");
+  CHECK(json_result(Show::fields, "k", Words{"f", "v"}) == R"({"key":"k","result":{"f":"v"}})");
+  CHECK(json_result(Show::fields, "k", Words{"f", "\xff"}) ==
+        R"({"key":"k","result":[["f",{"b64":"/w=="}]]})");
 }
 
 TEST_CASE("what goes to a terminal cannot drive it") {

@@ -114,7 +114,7 @@ def check_everything_returns(lab, *options):
     file = lab.path / "all.backup"
     check_contains(a.ok("backup", file, *options), str(file), "the answer of backup")
     check_equal(os.stat(file).st_mode & 0o777, 0o600, "rights of the file")
-    check_contains(run_kvctl("backup", "verify", file).stdout, "sound", "verify")
+    check_contains(run_kvctl("backup", "verify", file).stdout, "valid", "verify")
 
     c = lab.node("c", "--cluster", "another")
     counts = restored(c, file)
@@ -269,9 +269,9 @@ def scenario_damage(lab):
         done = run_kvctl("backup", "verify", file)
         check_equal(done.returncode, 1, f"verify of {len(bytes_)} bytes: {done.stdout}{done.stderr}")
         a.fails(1, "restore", file)
-    check_contains(run_kvctl("backup", "verify", file).stderr, "no backup of Starling", "an empty file")
+    check_contains(run_kvctl("backup", "verify", file).stderr, "not a Starling backup", "an empty file")
     file.write_bytes(damaged[3])
-    check_contains(run_kvctl("backup", "verify", file).stderr, "is damaged: its checksum is wrong", "a changed byte")
+    check_contains(run_kvctl("backup", "verify", file).stderr, "is corrupt: its checksum is wrong", "a changed byte")
     check_equal(ask_all(r, ["DBSIZE"])[0], 0, "keys of damaged backups")
     check_contains(a.fails(1, "backup", lab.path / "none" / "x.backup"), "No such file", "a backup to nowhere")
 
@@ -308,7 +308,7 @@ def scenario_shared_directory(lab):
     a.ok("set", "k", "v")
     backup_into(a, directory)
     own = backup_into(a, directory / "before-upgrade.backup")
-    check_contains(a.kvctl("restore", directory).stderr, f"takes the newest backup, {own}", "a restore")
+    check_contains(a.kvctl("restore", directory).stderr, f"using the newest backup, {own}", "a restore")
     foreign = backup_into(other, directory)
     fresh = backup_into(a, directory, "--full", "--keep", "1")
     check_equal(set(directory.iterdir()), {own, foreign, fresh}, "the files that stay")
@@ -344,7 +344,7 @@ def scenario_damaged_block_in_chain(lab):
     whole = first.read_bytes()
     first.write_bytes(whole[:30] + bytes([whole[30] ^ 1]) + whole[31:])
     done = a.kvctl("backup", directory)
-    check_contains(done.stderr, "stores everything", "the next backup")
+    check_contains(done.stderr, "making a full backup", "the next backup")
     lines = run_kvctl("-o", "json", "backup", "verify", directory).stdout.splitlines()
     check_equal([json.loads(line)["sound"] for line in lines], [False, False, True], "verify")
 
@@ -371,10 +371,10 @@ def scenario_taken_function(lab):
     ask_all(r, library("app_v1", "f", 1), library("tools", "g", 3))
     file = backup_into(a, lab.path / "x.backup")
     ask_all(r, ["FUNCTION", "FLUSH"], library("app_v2", "f", 2))
-    for more, verb, libraries in ((["--dry-run"], "would come", 1), ([], "came", 2)):
+    for more, verb, libraries in ((["--dry-run"], "would be", 1), ([], "were", 2)):
         said = a.kvctl("restore", file, *more).stderr
-        check_contains(said, "the library app_v1 stays away: Function f already exists", "the warning")
-        check_contains(said, f"libraries that {verb} back: tools\n", "the other library")
+        check_contains(said, "the library app_v1 was not restored: Function f already exists", "the warning")
+        check_contains(said, f"libraries that {verb} restored: tools\n", "the other library")
         check_equal(len(r.ask(b"FUNCTION", b"LIST")), libraries, "libraries")
     check_equal(ask_all(r, ["FCALL", "f", 0], ["FCALL", "g", 0], library("app_v2", "f", 2)), [2, 3, b"app_v2"], "the functions")
 
@@ -401,11 +401,11 @@ def scenario_default_user(lab):
     a.ok("backup", file, env={"KVCTL_USER": "default", "KVCTL_PASSWORD": "top"})
     living.ok("--db", "200", "set", "mine", "v")
     said = living.kvctl("restore", file).stderr
-    check_contains(said, "users that came back: ann\n", "a restore into a cluster with keys")
-    check_contains(said, "the user default stays open", "a restore into a cluster with keys")
+    check_contains(said, "users that were restored: ann\n", "a restore into a cluster with keys")
+    check_contains(said, "the default user stays open", "a restore into a cluster with keys")
     check_equal(living.ok("get", "k"), "v", "a read without a login")
     said = empty.kvctl("restore", file, "--dry-run").stderr
-    check_contains(said, "users that would come back: ann, default\n", "a dry run")
+    check_contains(said, "users that would be restored: ann, default\n", "a dry run")
     check_contains(said, "every client would need a login", "a dry run")
     for node, more in ((empty, []), (living, ["--default-user"])):
         check_contains(node.kvctl("restore", file, *more).stderr, "from now on every client needs a login", node.name)
@@ -496,7 +496,7 @@ def scenario_node_goes_away(lab):
         a.process.send_signal(signal.SIGSTOP)
         check_contains(next_message(kvctl), "no answer from the node a yet", "a backup of a stopped node")
         a.kill()
-        check_contains(next_message(kvctl), "the node went away during the backup", "a backup of a killed node")
+        check_contains(next_message(kvctl), "the node became unreachable during the backup", "a backup of a killed node")
     empty = lab.node("empty")
     with (
         relay(empty.doors["client"], first_mib) as address,  # so that the restore cannot end first
@@ -506,7 +506,7 @@ def scenario_node_goes_away(lab):
         connection = redis(empty)
         eventually(lambda: ask_all(connection, ["DBSIZE"])[0] > 0, "the restore has begun")
         empty.kill()
-        check_contains(next_message(kvctl), "then goes on at another node of -n", "a restore to a killed node")
+        check_contains(next_message(kvctl), "then continues at another node of -n", "a restore to a killed node")
 
 
 def scenario_signals(lab):

@@ -160,7 +160,7 @@ def scenario_terminal_output(lab):
     check_contains(shown("status")[1], "\x1b[", "colours")
     check("\x1b[" not in shown("status", NO_COLOR="1")[1], "colours in spite of NO_COLOR")
     check("\x1b[" not in shown("status", TERM="dumb")[1], "colours on a dumb terminal")
-    check_contains(shown("get", "absent")[1], "nothing there", "a word about a missing key")
+    check_contains(shown("get", "absent")[1], "not found", "a word about a missing key")
 
 
 def scenario_completion(lab):

@@ -200,7 +200,7 @@ def scenario_silent_and_greedy_clients(lab):
                 stack.enter_context(node.connect()).sendall(native.frame(native.client_hello()))
         said = ends(stack.enter_context(node.connect()))
         check(said, "one connection too many is closed without a word")
-        check_contains(node.kvctl("get", "canary").stderr, "turned us away", "what kvctl says then")
+        check_contains(node.kvctl("get", "canary").stderr, "rejected the connection", "what kvctl says then")
         check_equal(node.http("/livez")[0], 200, "the admin door meanwhile")
     eventually(lambda: node.kvctl("get", "canary").returncode == 0, "others are served again")
 

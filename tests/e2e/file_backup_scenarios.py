@@ -64,7 +64,7 @@ def scenario_increments_of_files(lab):
     """a backup of files stores only the new files, also beside backups of records, and --keep spares what it needs"""
     a, directory = lab.node("a"), lab.path / "backups"
     empty = backup(a, directory)
-    check_contains(run_kvctl("backup", "verify", empty["file"]).stdout, "sound; 0 keys", "a backup of an empty node")
+    check_contains(run_kvctl("backup", "verify", empty["file"]).stdout, "valid; 0 keys", "a backup of an empty node")
     fill(a, 20_000)
     first = backup(a, directory, "--full")
     a.ok("backup", directory)
@@ -73,7 +73,7 @@ def scenario_increments_of_files(lab):
     check_equal((second["needs"], second["deleted"]), ([os.path.basename(first["file"])], 2), "needed and deleted files")
     check(second["file_bytes"] * 20 < first["file_bytes"], f"the second backup is not small: {second}")
     done = run_kvctl("backup", "verify", directory, "--kvd", lab.path / "none")
-    check_equal((done.returncode, done.stdout.count("not checked"), "damaged" in done.stdout), (1, 2, False), "verify without kvd")
+    check_equal((done.returncode, done.stdout.count("not checked"), "corrupt" in done.stdout), (1, 2, False), "verify without kvd")
     b = lab.node("b", "--cluster", "another")
     restored(b, directory)
     check_equal(b.export(), a.export(), "the data after a restore")
@@ -103,7 +103,7 @@ def scenario_user_who_cannot_read_the_files(lab):
     done = subprocess.run([kvctl, "-n", a.doors["client"], "backup", lab.path / "x.backup", "--files"], user=65534, capture_output=True,
                           text=True, timeout=PATIENCE)
     check_equal(done.returncode, 1, f"the exit code: {done.stderr}")
-    check_contains(done.stderr, "run kvctl as that user or as root, or leave out --files", "the message")
+    check_contains(done.stderr, "run kvctl as that user or as root, or omit --files", "the message")
     check_equal(list(lab.path.glob("*x.backup*")), [], "files that are left")
 
 
@@ -186,7 +186,7 @@ def scenario_conversion_fails(lab):
     ask_all(redis(a), ["FLUSHALL"])
     environment = {"TMPDIR": str(temporary)}
     check_contains(a.fails(1, "restore", file, "--kvd", lab.path / "none", env=environment), "--kvd PATH", "without kvd")
-    check_contains(a.fails(1, "restore", file, "--kvd", "/bin/false", env=environment), "has ended too early", "another program")
+    check_contains(a.fails(1, "restore", file, "--kvd", "/bin/false", env=environment), "exited early", "another program")
     check_contains(a.fails(1, "restore", file, env={"TMPDIR": str(lab.path / "none")}), "set TMPDIR", "without a directory")
     done = subprocess.run([BIN / "kvctl", "-n", a.doors["client"], "restore", file], capture_output=True, text=True, timeout=PATIENCE,
                           env={**os.environ, **environment},
@@ -196,7 +196,7 @@ def scenario_conversion_fails(lab):
     whole = file.read_bytes()
     for place in (16, len(whole) // 2, len(whole) - 100):
         file.write_bytes(whole[:place] + bytes([whole[place] ^ 3]) + whole[place + 1:])
-        check_contains(a.fails(1, "restore", file, env=environment), "damaged", f"a restore with a changed byte {place}")
+        check_contains(a.fails(1, "restore", file, env=environment), "corrupt", f"a restore with a changed byte {place}")
         check_equal(run_kvctl("backup", "verify", file, env=environment).returncode, 1, f"verify with a changed byte {place}")
     check_equal((ask_all(redis(a), ["DBSIZE"])[0], os.listdir(temporary)), (0, []), "keys and temporary files")
 

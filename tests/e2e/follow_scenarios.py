@@ -166,7 +166,7 @@ def scenario_a_redis_under_load_moves_over(lab):
             follower.process.kill()  # and a lost kvctl
             follower.process.wait()
             follower = Follower(lab, a, redis.address)
-            follower.await_line("going on where the last run stood")
+            follower.await_line("resuming where the last run stopped")
             time.sleep(1)
         finally:
             begin = time.monotonic()
@@ -298,8 +298,8 @@ def scenario_a_source_that_lets_nobody_in_any_more(lab):
         there = client(redis.address)
         there.set("early", 1)
         for change, back, reason in [
-            (["CONFIG", "SET", "requirepass", "pw"], ["CONFIG", "SET", "requirepass", ""], "it wants a login"),
-            (["ACL", "SETUSER", "default", "-psync"], ["ACL", "SETUSER", "default", "+psync"], "the rights +psync"),
+            (["CONFIG", "SET", "requirepass", "pw"], ["CONFIG", "SET", "requirepass", ""], "it requires a login"),
+            (["ACL", "SETUSER", "default", "-psync"], ["ACL", "SETUSER", "default", "+psync"], "the permissions +psync"),
         ]:
             follower = Follower(lab, a, redis.address)
             follower.await_line("following the changes")
@@ -413,7 +413,7 @@ def scenario_changes_over_keys_that_were_not_chosen(lab):
             follower.process.wait()
             r.incr("user:count", 100)
             follower = Follower(lab, a, redis.address, *choice)
-            follower.await_line("going on where the last run stood")
+            follower.await_line("resuming where the last run stopped")
             r.incr("user:count", 1000)
             follower.finish()
             check("left out" not in follower.said(), f"nothing is left out: {follower.said()}")
@@ -672,7 +672,7 @@ def scenario_random_changes_over_chosen_keys(lab):
             ended.set()
             writer.join()
         follower = Follower(lab, a, redis.address, *choice)
-        follower.await_line("going on where the last run stood")
+        follower.await_line("resuming where the last run stopped")
         follower.finish()
         for one, wanted in zip(here, there):
             check_equal(differences(contents_of(one), contents_of(wanted, "u:*")), {}, f"what differs with seed {seed}")

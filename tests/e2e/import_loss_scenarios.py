@@ -64,7 +64,7 @@ def scenario_records_without_values(lab):
     check_equal(json.loads(a.ok(*table, "-o", "json"))["left_out"], {"record without a value besides its key": 1}, "the JSON form")
     a.fails(1, *table, "--strict")
     a.ok(*table, "--strict", "--keys", "y")
-    check_contains(a.fails(2, *table, "--db", "3:0"), "--db wants one number", "a table with two databases")
+    check_contains(a.fails(2, *table, "--db", "3:0"), "--db requires one number", "a table with two databases")
     for records in ([{"id": 1, "v": None}, {"id": 2, "v": "x"}], [{"v": "x" * 70_000, "id": 3}], []):
         a.ok("import", text(json.dumps(records)), "--key", "id", "--value", "v")
     a.fails(1, "import", text(json.dumps([{"v": "x" * 70_000, "id": 4}])), "--key", "id", "--value", "typo")
@@ -97,7 +97,7 @@ def scenario_other_ways_to_pack(lab):
     """a file of pzstd or with a long window is read, one of xz is named; files for TLS without rediss:// are refused"""
     a = lab.node("a")
     commands = append_only_file(lab.path / "a.aof", "SET k 1").read_bytes()
-    for packer, said in (("pzstd -p1 -c", "imported 1 keys"), ("zstd --long=30", "imported 1 keys"), ("xz", "packed with xz")):
+    for packer, said in (("pzstd -p1 -c", "imported 1 keys"), ("zstd --long=30", "imported 1 keys"), ("xz", "compressed with xz")):
         packed = subprocess.run(packer.split(), input=commands, capture_output=True, check=True).stdout
         done = subprocess.run([BIN / "kvctl", "-n", a.doors["client"], "import", "-"], input=packed, capture_output=True, check=False)
         check_contains(done.stderr.decode(), said, packer)

@@ -134,9 +134,9 @@ def scenario_packed_files_and_append_only_files(lab):
         check_contains(a.kvctl("import", single).stderr, "1 × last command of a file, which is not complete", "a cut file")
         damaged = single.read_bytes().replace(b"$6\r\nnumber", b"$6\r\nnumbe", 1)
         single.write_bytes(damaged)
-        check_contains(a.fails(1, "import", single), "this is no command", "a damaged file")
+        check_contains(a.fails(1, "import", single), "this is not a command", "a damaged file")
         packed.write_bytes(gzip.compress(dump.read_bytes())[:-100])
-        check_contains(a.fails(1, "import", packed), "the packed file ends in the middle", "a cut packed file")
+        check_contains(a.fails(1, "import", packed), "the compressed file is truncated", "a cut packed file")
 
 
 def scenario_tables_and_json_of_any_shape(lab):
@@ -186,7 +186,7 @@ def scenario_doors_of_a_redis(lab):
         there.execute_command("ACL", "SETUSER", "default", "off")
         port = redis.address.rsplit(":", 1)[1]
         said = a.fails(1, "import", "--from-redis", redis.address)
-        check_contains(said, "it wants a login", "a server without the default user")
+        check_contains(said, "it requires a login", "a server without the default user")
         check_contains(a.fails(1, "import", "--from-redis", f"redis://app:no@127.0.0.1:{port}"), "WRONGPASS", "a wrong password")
         a.ok("import", "--from-redis", f"redis://app:pa%3Ass@127.0.0.1:{port}/3")
         check_equal(client(a.doors["resp"], db=3).keys(), [b"three"], "the database of the address")
@@ -304,23 +304,23 @@ def scenario_journals_and_backups_replace_nothing_else(lab):
             for file in (dump, notes, lines):
                 before = file.read_bytes()
                 said = a.fails(1, "import", *source, "--journal", file)
-                check_contains(said, f"{file.name} cannot be the journal: it has something else", "the reason")
+                check_contains(said, f"{file.name} cannot be the journal: it is not a journal", "the reason")
                 check_equal(file.read_bytes(), before, f"{file.name} after import {source[0]}")
         check_equal(client(a.doors["resp"]).dbsize(), 0, "nothing was loaded")
         a.ok("import", dump, "--journal", lab.path / "new")
         check(not (lab.path / "new").exists(), "the journal goes at the end")
-    check_contains(a.fails(1, "backup", notes), "notes.txt exists and is no backup", "a backup over a text")
+    check_contains(a.fails(1, "backup", notes), "notes.txt exists and is not a backup", "a backup over a text")
     check_equal(notes.read_text(), "milk\nbread\n", "the text")
     pipe = lab.path / "pipe.backup"
     os.mkfifo(pipe)
-    check_contains(a.fails(1, "backup", pipe), "is no regular file", "a backup into a pipe")
+    check_contains(a.fails(1, "backup", pipe), "is not a regular file", "a backup into a pipe")
     check(pipe.is_fifo(), "the pipe stays")
     link, target = lab.path / "link.backup", lab.path / "target.backup"
     link.symlink_to(target.name)
     for _ in range(2):  # the second one replaces the first one
         a.ok("backup", link)
         check(link.is_symlink() and target.is_file(), "a link is followed")
-    check_contains(a.ok("backup", "verify", target), "sound", "the file behind the link")
+    check_contains(a.ok("backup", "verify", target), "valid", "the file behind the link")
 
 
 def scenario_a_journal_of_lines_wants_a_session(lab):
@@ -425,17 +425,17 @@ def scenario_options_are_used_or_refused(lab):
         dump = folder / "dump.rdb"
         server = ["--from-redis", redis.address]
         for words, reason in (
-            ([*server, "--db", "3"], "--db wants FROM:TO: 3:3"),
-            ([dump, "--db", "3"], "--db wants FROM:TO: 3:3"),
+            ([*server, "--db", "3"], "--db requires FROM:TO: 3:3"),
+            ([dump, "--db", "3"], "--db requires FROM:TO: 3:3"),
             ([*server, "--db", "3:9,4:9"], "two databases would become database 9"),
             ([*server, "--db", "3:8,3:9"], "database 3 can only go to one place"),
             ([*server, "--until-caught-up"], "--from-redis ADDR --follow"),
             ([*server, "--fresh"], "--from-redis ADDR --follow"),
             ([dump, "--follow"], "a file does not change"),
-            ([dump, "--key", "id"], "--key belongs to JSON and tables"),
-            ([dump, "--session", "one"], "--session belongs to lines, JSON and tables"),
+            ([dump, "--key", "id"], "--key applies only to JSON and tables"),
+            ([dump, "--session", "one"], "--session applies only to lines, JSON and tables"),
             ([dump, "--dry-run", "--journal", lab.path / "j"], "--dry-run loads nothing"),
-            ([*server, "--redis-cert", "x.crt"], "--redis-cert and --redis-key belong together"),
+            ([*server, "--redis-cert", "x.crt"], "--redis-cert and --redis-key must be given together"),
         ):
             check_contains(a.fails(2, "import", *words), reason, f"import {words}")
         check_contains(a.fails(1, "import", folder), f"kvctl import {dump}", "a directory")

@@ -53,14 +53,14 @@ def scenario_exit_codes(lab):
     for door, codes, timeout in (("peer", {4}, "30s"), ("resp", {5}, "1s"), ("http", {4, 5}, "1s")):  # libmicrohttpd 1.0 closes
         done = run_kvctl("-n", a.doors[door], "-t", timeout, "get", "k")
         check(done.returncode in codes, f"kvctl at the {door} door: {done.returncode}, {done.stderr}")
-        check_contains(done.stderr, "another door", f"the likely cause at the {door} door")
+        check_contains(done.stderr, "another listener", f"the likely cause at the {door} door")
     with silent_server(says=b"SSH-2.0-nobody\r\n") as address:
         done = run_kvctl("-n", address, "-t", "30s", "get", "k")
         check_equal(done.returncode, 4, f"a server that says something else: {done.stderr}")
     a.process.send_signal(signal.SIGSTOP)
     said = a.fails(5, "get", "text", "-t", "500ms")
     a.process.send_signal(signal.SIGCONT)
-    check_contains(said, "did not greet", "of a node that is stuck")
+    check_contains(said, "handshake timed out", "of a node that is stuck")
     with silent_server() as address:
         done = run_kvctl("-n", address, "-t", "500ms", "get", "k")
         check_equal(done.returncode, 5, f"a server that says nothing: {done.stderr}")
@@ -185,7 +185,7 @@ def scenario_shell(lab):
              "get greeting"]
     said = a.kvctl("shell", stdin="\n".join(lines) + "\n")
     check_equal((said.returncode, said.stdout.splitlines()[:6]), (3, ["ok", "hello  you", "OK", "QUEUED", "1", "OK"]), said.stderr)
-    check_contains(a.fails(2, "shell", stdin="get -n 127.0.0.1:1 k\n"), "belongs behind `kvctl shell`", "an option of the connection")
+    check_contains(a.fails(2, "shell", stdin="get -n 127.0.0.1:1 k\n"), "must be given to `kvctl shell`", "an option of the connection")
     home = lab.path / "home"
     home.mkdir()
     with Terminal(a, "shell", environment={"HOME": str(home)}) as terminal:
@@ -594,7 +594,7 @@ def scenario_doctor_without_rights(lab):
     a.ok("redis", "ACL", "SETUSER", "watcher", "on", ">secret", "+crdt.status")
     said = a.kvctl("--user", "watcher", "doctor", env={"KVCTL_PASSWORD": "secret"}).stdout
     for subject in ("the load", "the limit of clients", "the data directory"):
-        check(re.search(f"look  {subject} could not be checked: .*NOPERM", said), f"{subject} in {said}")
+        check(re.search(f"warn  {subject} could not be checked: .*NOPERM", said), f"{subject} in {said}")
 
 
 def scenario_text_of_windows(lab):

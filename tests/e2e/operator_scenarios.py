@@ -202,7 +202,7 @@ def scenario_mends(lab):
     check_contains(a.ok("status"), "if it will not return, run `kvctl forget c`", "the reason")
     first_look = [command.replace("127.0.0.1:7080", a.doors["http"]) for command, _ in commands_and_outputs(TROUBLES)]
     with Shell({"KVCTL_NODE": a.doors["client"], "PATH": f"{BIN}:/usr/bin:/bin"}) as shell:
-        for command, part in zip(first_look, ("look  c is away", "c is away", '"c'), strict=True):
+        for command, part in zip(first_look, ("warn  c is away", "c is away", '"c'), strict=True):
             check_contains(shell.type(command), part, command)
     expected = {  # command -> (exit codes, a part of the output)
         "doctor": ((6,), "c is away"),
@@ -212,7 +212,7 @@ def scenario_mends(lab):
         "why KEY": ((0,), "written by a"),
         "conflicts KEY": ((0,), ""),
         "heal": ((0,), "links"),
-        "partition": ((0,), "cut off"),
+        "partition": ((0,), "partitioned"),
         "verify": ((0, 6), "cells read"),
         "export": ((0,), '"new"'),
         "forget NAME": ((0,), ""),

@@ -189,7 +189,7 @@ def scenario_unsupported_files(lab):
     for content, cause in (
         ((lab.path / "x.backup").read_bytes(), "kvctl restore"),
         (b"SQLite format 3\0", "an SQLite database"),
-        (b"\x04\x22\x4d\x18\x64", "packed with lz4"),
+        (b"\x04\x22\x4d\x18\x64", "compressed with lz4"),
         (b"\x89PNG\r\n\x1a\n\0\0\0\r", "a binary file"),
         (dump(12, b"\x6c\x30"), "no type 108"),
         (dump(9, b"\xfa" + strings(b"df-ver", b"1") + b"\x1e" + strings(b"k", b"{}")), "an extension of Dragonfly"),

@@ -92,7 +92,7 @@ def scenario_overload(lab):
         check(node.is_ready(), "the node is ready")
         refused = 'starling_overload_refused_total{door="resp"}'
         eventually(lambda: node.metrics()[refused] > 0, "the metric counts the refused requests")
-        check_contains(node.kvctl("doctor").stdout, "got more than it could serve", "kvctl doctor")
+        check_contains(node.kvctl("doctor").stdout, "was overloaded", "kvctl doctor")
     finally:
         crowd.stop()
     eventually(lambda: crowd.read(0.1) or all(d.endswith(b"\r\n%d\r\n" % (crowd.sent - 1)) for d in crowd.received.values()),
@@ -171,7 +171,7 @@ def scenario_pause_holds_native_clients(lab):
     operator.ask(b"CLIENT", b"PAUSE", b"600000", b"ALL")
     check_contains(node.kvctl("-t", "1s", "get", "k").stderr, "CLIENT PAUSE", "a read in a pause of all")
     check_equal(node.status()["reasons"], [], "the status in a pause")
-    check_contains(node.kvctl("doctor").stdout, "look  the clients of this node are paused", "the doctor in a pause")
+    check_contains(node.kvctl("doctor").stdout, "warn  the clients of this node are paused", "the doctor in a pause")
 
 
 def scenario_kvctl_leaves_nodes_that_do_not_serve(lab):

@@ -170,7 +170,7 @@ def scenario_top(lab):
     nodes = json.loads(a.ok("top", "-o", "json"))["nodes"]
     check_equal([node["name"] for node in nodes], ["a", "b"], "members of kvctl top")
     b.kill()
-    eventually(lambda: "split" in a.ok("top"), "the dead member is noticed")
+    eventually(lambda: "partitioned" in a.ok("top"), "the dead member is noticed")
     check_contains(a.ok("top"), "no answer", "kvctl top with a dead member")
 
 

@@ -43,7 +43,7 @@ def scenario_a_cluster_arrives_whole_while_slots_move(lab):
         check_equal(here.llen("{tag}list"), 3000, "elements of a list")
         cluster.clients[0].execute_command("ACL", "SETUSER", "blind", "on", ">x", "~*", "+@all", "-cluster")
         said = a.fails(1, "import", "--from-redis", f"redis://blind:x@{cluster.address}")
-        check_contains(said, "needs the right +cluster", "a user who cannot see the other masters")
+        check_contains(said, "needs the permission +cluster", "a user who cannot see the other masters")
         cluster.move_keys(tag, owner, other)
         cluster.close_slot(tag, other)
 
@@ -185,7 +185,7 @@ def scenario_following_a_failover(lab):
         eventually(lambda: heirs[0].info("replication")["role"] == "master", "a replica has taken over from a dead master")
         count([*heirs, cluster.clients[2]])
         follower.await_line("nothing is missing")
-        eventually(lambda: follower.said().count("has taken the place of") == 2, "the import knows both")
+        eventually(lambda: follower.said().count("has replaced") == 2, "the import knows both")
         count([*heirs, cluster.clients[2]])
         follower.finish()
         here = client(a.doors["resp"])

@@ -49,7 +49,7 @@ def scenario_each_selection_has_its_own_place(lab):
         follower = Follower(lab, a, f"redis://{redis.address}/2")
         follower.await_line("caught up")
         said = a.kvctl("import", "--from-redis", f"redis://{redis.address}/1", *TO_THE_END).stderr
-        check_contains(said, "going on where the last run stood", "the second run of database 1")
+        check_contains(said, "resuming where the last run stopped", "the second run of database 1")
         check_contains(a.fails(1, "import", "--from-redis", redis.address, "--follow", "--keys", "c*"), "another import", "the same keys")
         follower.finish()
         check_same(contents(a.doors["resp"]), contents(redis.address), "keys")

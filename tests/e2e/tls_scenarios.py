@@ -133,11 +133,11 @@ def scenario_wrong_certificates(lab):
     mixed = lab.path / "mixed"
     shutil.copytree(stranger.client, mixed)
     shutil.copy(authority.client / "ca.crt", mixed)
-    check_contains(a.kvctl("get", "k", env=tls_environment(mixed)).stderr, "does not know the authority", "a client of another authority")
-    eventually(lambda: "of an authority that is not known here" in a.log(), "the node names the reason, too")
-    check_contains(a.kvctl("get", "k", env=tls_environment(stranger.client)).stderr, "authority that is not known here", "another ca.crt")
+    check_contains(a.kvctl("get", "k", env=tls_environment(mixed)).stderr, "does not trust the CA", "a client of another authority")
+    eventually(lambda: "from an unknown CA" in a.log(), "the node names the reason, too")
+    check_contains(a.kvctl("get", "k", env=tls_environment(stranger.client)).stderr, "unknown CA", "another ca.crt")
     none = {**tls_environment(authority.client), "KVCTL_TLS_CERT": "", "KVCTL_TLS_KEY": ""}
-    check_contains(a.kvctl("get", "k", env=none).stderr, "wants a certificate", "a client without a certificate")
+    check_contains(a.kvctl("get", "k", env=none).stderr, "requires a client certificate", "a client without a certificate")
     check_equal(ssl_status(a, authority.directory / "ca.crt", "/livez"), 200, "/livez without a certificate")
     check_equal(ssl_status(a, authority.directory / "ca.crt", "/metrics"), 403, "/metrics without a certificate")
     # Nodes. Of this authority, one has the name of another cluster and one has expired.
@@ -153,8 +153,8 @@ def scenario_wrong_certificates(lab):
     shutil.copytree(stranger.sign("d"), lab.path / "foreign")
     shutil.copy(mixed / "ca.crt", lab.path / "foreign")
     d.launch()
-    eventually(lambda: "does not know the authority" in d.log(), "d logs why it is refused")
-    eventually(lambda: re.search("door=peer reason=tls.*authority that is not known here", a.log()), "a logs why it refuses d")
+    eventually(lambda: "does not trust the CA" in d.log(), "d logs why it is refused")
+    eventually(lambda: re.search("door=peer reason=tls.*unknown CA", a.log()), "a logs why it refuses d")
     d.kill()
     check_equal(count_up(a), 0, "members")
 
@@ -182,7 +182,7 @@ def scenario_clients_may_show_a_certificate(lab):
     for certificate, answer in ((authority.client, "PONG"), (mixed, "closed the connection")):
         check_contains(redis_cli(a, "PING", certificate=certificate), answer, f"redis-cli with {certificate}")
     a.ok("set", "k", "v", env={"KVCTL_TLS_CERT": "", "KVCTL_TLS_KEY": ""})
-    check_contains(a.kvctl("get", "k", env=tls_environment(mixed)).stderr, "does not know the authority", "kvctl of another authority")
+    check_contains(a.kvctl("get", "k", env=tls_environment(mixed)).stderr, "does not trust the CA", "kvctl of another authority")
 
 
 def scenario_versions_and_ciphers(lab):
@@ -303,7 +303,7 @@ def scenario_renewed_certificates(lab):
     check_contains(a.kvctl("doctor").stdout, "a security file is not in force", "kvctl doctor")
     check_equal(redis_py(a, authority.client).ping(), True, "with a damaged file the old certificate stays")
     certificate.write_text(whole + whole[:200])
-    eventually(lambda: "certificate number 2 is cut off" in a.log(), "a damaged second certificate is named")
+    eventually(lambda: "certificate number 2 is truncated" in a.log(), "a damaged second certificate is named")
     for words in (["new"], ["sign", "a", "127.0.0.1"]):
         check_equal(run_kvctl("cert", *words, "--dir", lab.path / "other").returncode, 0, "another authority")
     key = certificate.with_name("tls.key")
@@ -326,16 +326,16 @@ def scenario_make_and_show_certificates(lab):
     shown = json.loads(authority.cert("show", directory / "tls.crt", "-o", "json"))
     check_equal((shown["subject"], shown["issuer"], shown["days_left"]), ("a", "starling authority", 29), "the certificate of a node")
     check_equal(shown["names"], ["a.starling", "a", "localhost", "127.0.0.1", "::1", "10.0.0.1", "db1.example"], "its names")
-    check_contains(authority.cert("show", directory / "ca.crt"), "an authority", "kvctl cert show ca.crt")
+    check_contains(authority.cert("show", directory / "ca.crt"), "a CA", "kvctl cert show ca.crt")
     for secret in (directory / "tls.key", authority.directory / "ca.key"):
         check_equal(secret.stat().st_mode & 0o777, 0o600, f"the rights of {secret.name}")
     for code, reason, args in (
-        (1, "has an authority already", ["new"]),
+        (1, "already has a CA", ["new"]),
         (2, "name of the cluster", ["sign", "--client", "x.starling"]),
         (2, "name of the cluster", ["sign", "--client", "app", "starling"]),
         (2, "name of the cluster", ["sign", "--client", "app", "X.STARLING"]),
         (2, "has the certificate of a node", ["sign", "--client", "a"]),
-        (2, "sign wants the --name", ["sign", "../a"]),
+        (2, "sign requires the --name", ["sign", "../a"]),
         (1, "neither a DNS name nor an IP address", ["sign", "b", "a b"]),
         (2, "there is no 'renew'", ["renew"]),
         (2, "the --name of every node", ["setup"]),

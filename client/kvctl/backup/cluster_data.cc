@@ -99,7 +99,7 @@ Result<std::set<std::string_view>> ClusterData::missing_fields(const ObjectRecor
   }
   const auto reply = node_.ask(std::move(commands));
   if (!reply) {
-    return std::unexpected(reply.error().message);
+    return std::unexpected(reply.error());
   }
   std::set<std::string_view> names;
   for (std::size_t i = 0; i < reply->values.size(); ++i) {

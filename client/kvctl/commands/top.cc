@@ -200,8 +200,9 @@ std::string headline(const std::vector<Report>& reports) {
     return cluster + styled(Style::bad, "no member answers");
   }
   if (!not_ready.empty()) {
-    return cluster + styled(Style::bad, fmt::format("{}not ready: {}", is_split ? "split; " : "",
-                                                    fmt::join(not_ready, ", ")));
+    return cluster +
+           styled(Style::bad, fmt::format("{}not ready: {}", is_split ? "partitioned; " : "",
+                                          fmt::join(not_ready, ", ")));
   }
   if (is_split) {
     return cluster + styled(Style::warn,

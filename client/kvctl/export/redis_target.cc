@@ -309,7 +309,7 @@ RedisTarget::Done RedisTarget::settle() {
       return std::unexpected(
           reply.error().after(fmt::format("at the key \"{}\": ", escaped_key(command.key))));
     }
-    if (cluster_ && (redirect_of(*reply, command.node) || reply->is_error("TRYAGAIN") ||
+    if (cluster_ && (migration::redirect_of(*reply, command.node) || reply->is_error("TRYAGAIN") ||
                      reply->is_error("CLUSTERDOWN"))) {
       moved.emplace_back(std::move(command), std::move(*reply));
     } else if (auto checked = check(command, *reply); !checked) {
@@ -330,7 +330,7 @@ RedisTarget::Done RedisTarget::send_again(const Open& command, RedisReply reply)
   std::string from = command.node;
   constexpr int max_attempts = 100;
   for (int attempt = 0; attempt < max_attempts; ++attempt) {
-    const auto redirect = redirect_of(reply, from);
+    const auto redirect = migration::redirect_of(reply, from);
     if (!redirect && !reply.is_error("TRYAGAIN") && !reply.is_error("CLUSTERDOWN")) {
       break;
     }

@@ -126,8 +126,8 @@ TEST_CASE("each refusal of a certificate is a sentence at both ends") {
     Pems stranger = pems_of(theirs, {"a.c1"});
     stranger.authority = ours.certificate;
     const auto [server, client] = quarrel(good, context(stranger));
-    CHECK(server == "has a certificate of an authority that is not known here");
-    CHECK(client.contains("does not know the authority"));
+    CHECK(server == "has a certificate from an unknown CA");
+    CHECK(client.contains("does not trust the CA"));
   }
   {
     const auto [server, client] =
@@ -138,12 +138,12 @@ TEST_CASE("each refusal of a certificate is a sentence at both ends") {
   {
     const auto [server, client] = quarrel(good, context({.authority = ours.certificate}));
     CHECK(server == "has shown no certificate, which this end requires");
-    CHECK(client.contains("wants a certificate"));
+    CHECK(client.contains("requires a client certificate"));
   }
   {
     const auto [server, client] = quarrel(good, context(pems_of(theirs, {"a.c1"})));
-    CHECK(client == "has a certificate of an authority that is not known here");
-    CHECK(server.contains("does not know the authority"));
+    CHECK(client == "has a certificate from an unknown CA");
+    CHECK(server.contains("does not trust the CA"));
   }
   {
     const auto [server, client] = quarrel(good, context(pems_of(ours, {"a.c1"})), "db.example");
