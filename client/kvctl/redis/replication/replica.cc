@@ -260,8 +260,8 @@ RedisResult<void> Replica::receive_copy() {
     bytes_.erase(0, size);
     if (!ended) {
       if (auto fetched = fetch(); !fetched) {
-        return std::unexpected("the connection was lost during the full copy (" +
-                               fetched.error().message + ")");
+        return std::unexpected(
+            fetched.error().after("the connection was lost during the full copy: "));
       }
     }
   }
