@@ -1,5 +1,5 @@
-// The rows of docs/internals/bad-inputs.md at the RESP door: the reply to each bad input, and that
-// it changes no data and disturbs no other client.
+// The rows of docs/internals/bad-inputs.md at the RESP listener: the reply to each bad input, and
+// that it changes no data and disturbs no other client.
 #include "tests/server/resp/test_server.h"
 
 namespace starling::test {

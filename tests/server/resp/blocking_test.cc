@@ -6,7 +6,7 @@
 namespace starling::test {
 namespace {
 
-TEST_CASE("what is there is taken at once") {
+TEST_CASE("an existing element is taken at once") {
   TestServer redis;
   redis.ask("RPUSH l a b c d");
   redis.ask("ZADD z 1 x 2 y 3 z 4 w");
@@ -22,7 +22,7 @@ TEST_CASE("what is there is taken at once") {
   CHECK(redis.ask("BLPOP none s 0") == wrong_type);
 }
 
-TEST_CASE("who came first is served first, before the next command runs") {
+TEST_CASE("blocked clients are served in order, before the next command runs") {
   TestServer redis;
   Guest one(redis);
   Guest two(redis);
@@ -60,7 +60,7 @@ TEST_CASE("one that waits is served by every command that brings an element") {
   CHECK(two.hears() == "['m', 'job']");
 }
 
-// On a busy machine a wait may end before the door has registered the client. The door once
+// On a busy machine a wait may end before the listener has registered the client. The listener once
 // registered it afterwards, and ran its pipeline from the start again.
 TEST_CASE("a wait whose time is over at once does not run the commands before it again") {
   for (std::uint64_t us = 1000; us <= 10'000;
@@ -103,7 +103,7 @@ TEST_CASE("waiting ends with its time, and when somebody ends it") {
   CHECK(redis.ask("BLPOP l x") == "-ERR timeout is not a float or out of range");
 }
 
-TEST_CASE("who has gone is given nothing") {
+TEST_CASE("a disconnected client gets no element") {
   TestServer redis;
   Guest one(redis);
   Guest two(redis);

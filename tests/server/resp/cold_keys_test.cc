@@ -53,7 +53,7 @@ std::string said(resp::Session& session) {
   return text;
 }
 
-TEST_CASE("who asks for what only the disk has waits for it, and nobody else does") {
+TEST_CASE("a cold read blocks only its own client") {
   ColdNode node{"SET cold 1", "SET warm 2"};
   const auto patient = node.client();
   const auto other = node.client();
@@ -147,7 +147,7 @@ TEST_CASE("a script whose keys only the disk has is unwound, and nothing of that
   CHECK(said(*client) == "'6'");
 }
 
-TEST_CASE("who takes an element or waits for one lines up once") {
+TEST_CASE("a blocking pop enters the queue once") {
   ColdNode node{"RPUSH l x"};
   const auto client = node.client();
   client->received(request(words("BLPOP l 0")));

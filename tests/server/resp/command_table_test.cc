@@ -45,7 +45,7 @@ TEST_CASE("every command is found by its name, in any case") {
   CHECK(find_subcommand(command("config"), "GeT") == find_subcommand(command("config"), "get"));
 }
 
-TEST_CASE("what is not a command is not found") {
+TEST_CASE("an unknown command is not found") {
   using std::string_view_literals::operator""sv;
   for (const std::string_view name : {""sv, "gett"sv, "ge"sv, "get "sv, "get\0"sv, "config|get"sv,
                                       "xad"sv, "crdt"sv, "\xc7\xc5\xd4"sv, "[get"sv, "{et"sv}) {

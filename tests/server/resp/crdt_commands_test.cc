@@ -205,7 +205,7 @@ TEST_CASE("a node that is behind a token waits for it, but not for ever") {
   CHECK(output.ends_with("+PONG\r\n"));
 }
 
-TEST_CASE("what is no token is refused") {
+TEST_CASE("an invalid token is refused") {
   TestServer redis;
   const std::string token = redis.ask("SESSION");
   const std::string good = token.substr(1, token.size() - 2);

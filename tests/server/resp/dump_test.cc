@@ -47,7 +47,7 @@ std::string from_hex(std::string_view digits) {
 }
 
 // Answers of DUMP of real servers.
-TEST_CASE("what Redis 7, Redis 8 and Valkey 9 dump is restored here") {
+TEST_CASE("dumps of Redis 7, Redis 8 and Valkey 9 are restored here") {
   TestServer redis;
   const auto restored = [&](std::string_view hex, const std::string& look) {
     const std::string answer = redis.ask(Words{"RESTORE", "k", "0", from_hex(hex), "REPLACE"});

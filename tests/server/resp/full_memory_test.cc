@@ -42,7 +42,8 @@ TEST_SUITE("resp: full memory") {
   }
 
   // The cells that the first checkpoint has written become clean in small steps.
-  TEST_CASE("a checkpoint for which writes wait begins at once, also right after another one") {
+  TEST_CASE(
+      "a checkpoint for which writes wait begins at once, also permission after another one") {
     TestServer redis(small_memory(), resp::Options{});
     fill(redis, "first");
     finish_tick(redis);

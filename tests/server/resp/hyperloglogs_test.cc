@@ -26,7 +26,7 @@ TEST_CASE("a HyperLogLog counts each element once, and is a string to those who 
   CHECK(redis.ask("PFCOUNT h none empty") == "4");
 }
 
-TEST_CASE("what GET shows can be SET, and counted on") {
+TEST_CASE("a value from GET can be SET, and counted on") {
   TestServer redis;
   redis.ask(Words{"PFADD", "h", "a", "b", "c", ""});
   const std::string reply = redis.ask("GET h");

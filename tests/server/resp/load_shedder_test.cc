@@ -1,4 +1,4 @@
-// The rule by which a door refuses requests under overload, with an artificial clock.
+// The rule by which a listener refuses requests under overload, with an artificial clock.
 #include "server/resp/load_shedder.h"
 
 #include <algorithm>

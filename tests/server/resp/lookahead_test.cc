@@ -65,7 +65,7 @@ TEST_CASE("not more requests are looked at than fit") {
   CHECK(look_ahead(many).requests == lookahead);
 }
 
-TEST_CASE("what has not come as a whole, or is no array of bulk strings, ends it") {
+TEST_CASE("the lookahead ends at a request that is incomplete or no array of bulk strings") {
   const std::string get = "*2\r\n$3\r\nGET\r\n$1\r\na\r\n";
   for (std::size_t cut = 0; cut < get.size(); ++cut) {
     CHECK(look_ahead(get + get.substr(0, cut)).requests == 1);

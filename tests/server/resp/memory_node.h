@@ -1,4 +1,4 @@
-// A node for the RESP door: a real replica with a store in memory. It has no sockets, and time
+// A node for the RESP listener: a real replica with a store in memory. It has no sockets, and time
 // passes only on request. It does not depend on a test framework, because fuzz targets use it, too.
 #pragma once
 

@@ -136,7 +136,7 @@ TEST_CASE("shard channels are names of their own") {
   CHECK(room.redis.ask("EXEC") == "[-ERR SSUBSCRIBE isn't allowed for a DENY BLOCKING client]");
 }
 
-TEST_CASE("what other nodes publish reaches those who listen here") {
+TEST_CASE("messages from other nodes reach local subscribers") {
   Room room;
   say(room.listener, "SUBSCRIBE news");
   say(room.listener, "SSUBSCRIBE news");
@@ -179,20 +179,20 @@ TEST_CASE("keyspace notifications tell what was kept, to whom asked for it") {
         Texts{"__keyevent@0__:srem', 's']", "__keyevent@0__:del', 's']"});
 }
 
-TEST_CASE("what one connection may listen to is bounded, and counted as its memory") {
+TEST_CASE("the subscriptions of a connection are bounded, and counted as its memory") {
   Room room;
-  const std::size_t before = room.listener.held();
+  const std::size_t before = room.listener.memory_bytes();
   say(room.listener, "SUBSCRIBE a");
-  CHECK(room.listener.held() > before + resp::PubSub::bytes_besides_name);
+  CHECK(room.listener.memory_bytes() > before + resp::Subscriptions::bytes_for(""));
   CHECK(room.redis.ask({"PUBLISH", std::string(resp::max_channel_bytes + 1, 'a'), ""}) ==
         "-ERR a channel's name has 4097 bytes; the limit is 4096");
   Words many{"SUBSCRIBE"};
-  many.resize(1 + resp::PubSub::max_bytes_of_session / resp::PubSub::bytes_besides_name, "x");
+  many.resize(1 + resp::Subscriptions::max_bytes / resp::Subscriptions::bytes_for(""), "x");
   room.listener.received(request(many));
   CHECK(heard(room.listener) ==
         Texts{"-ERR too many subscriptions: one connection may hold 16777216 bytes of them"});
   say(room.listener, "UNSUBSCRIBE");
-  CHECK(room.listener.subscribed_bytes == 0);
+  CHECK(room.listener.subscriptions().bytes() == 0);
 }
 
 TEST_CASE("those who would hold too much unsent are cut off, not left with a gap") {

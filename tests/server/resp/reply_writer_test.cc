@@ -24,7 +24,7 @@ std::string in(Protocol protocol, const Write& write) {
   CHECK(in(Protocol::resp2, [](ReplyWriter& reply) { reply.call; }) == std::string(in_resp2)); \
   CHECK(in(Protocol::resp3, [](ReplyWriter& reply) { reply.call; }) == std::string(in_resp3))
 
-TEST_CASE("what both protocols say in the same way") {
+TEST_CASE("basic replies are equal in both protocols") {
   CHECK_REPLY(ok(), "+OK\r\n", "+OK\r\n");
   CHECK_REPLY(integer(-42), ":-42\r\n", ":-42\r\n");
   CHECK_REPLY(integer(std::numeric_limits<std::int64_t>::min()), ":-9223372036854775808\r\n",
@@ -55,7 +55,7 @@ TEST_CASE("numbers and sizes have all their digits, however much room the buffer
   }
 }
 
-TEST_CASE("what RESP2 can only say with less") {
+TEST_CASE("types that RESP2 lacks fall back to simpler ones") {
   CHECK_REPLY(nil(), "$-1\r\n", "_\r\n");
   CHECK_REPLY(nil_array(), "*-1\r\n", "_\r\n");
   CHECK_REPLY(map(2), "*4\r\n", "%2\r\n");

@@ -87,7 +87,7 @@ TEST_CASE("inline words may be quoted") {
   CHECK(parse("ECHO a\"b c\"\n") == std::vector<Words>{{"ECHO", "ab c"}});
 }
 
-TEST_CASE("what is not the protocol breaks the stream, in Redis's words") {
+TEST_CASE("malformed input breaks the stream, with Redis's error") {
   CHECK(broken_by("*abc\r\n") == "Protocol error: invalid multibulk length");
   CHECK(broken_by("* 1\r\n") == "Protocol error: invalid multibulk length");
   CHECK(broken_by("*+1\r\n") == "Protocol error: invalid multibulk length");

@@ -135,7 +135,7 @@ TEST_CASE("INFO never says that no key expires where one does") {
   }
 }
 
-TEST_CASE("what is always refused is documented as that, and nothing else is") {
+TEST_CASE("exactly the commands that are always refused are documented as such") {
   TestServer redis;
   redis.ask("SET 1 x");
   std::vector<std::string> names{"object|freq"};
@@ -376,7 +376,7 @@ TEST_CASE("MEMORY USAGE grows with what a key holds") {
   CHECK(redis.ask("MEMORY STATS").starts_with("['total.allocated', "));
 }
 
-TEST_CASE("what this server is not is refused with a reason") {
+TEST_CASE("unsupported features are refused with a reason") {
   TestServer redis;
   const std::string no_cluster = "-ERR This instance has cluster support disabled";
   CHECK(redis.ask("CLUSTER INFO") == no_cluster);

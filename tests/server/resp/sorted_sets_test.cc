@@ -80,7 +80,7 @@ TEST_CASE("ZADD keeps how it came to a score") {
   CHECK(outcome.ran == replica::Replica::ExecStatus::done);
 }
 
-TEST_CASE("what is wrong with a sorted set command is said in Redis's words and order") {
+TEST_CASE("errors of sorted set commands have Redis's texts and order") {
   TestServer redis;
   redis.ask("SET s v");
   redis.ask("ZADD z 1 a");

@@ -6,7 +6,7 @@
 namespace starling::test {
 namespace {
 
-// Ends the tick as the door does.
+// Ends the tick as the listener does.
 std::string hears(TestServer& redis, Guest& guest) {
   std::string text = guest.hears();
   (void)redis.server.take_sessions_to_flush();

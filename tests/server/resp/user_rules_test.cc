@@ -68,7 +68,7 @@ TEST_CASE("the description of a user makes the same user") {
   check_property("descriptions are read back", 2'000, [] { assert_is_read_back(random_user()); });
 }
 
-TEST_CASE("the description of a user keeps the right to each command of the catalog") {
+TEST_CASE("the description of a user keeps the permission to each command of the catalog") {
   const auto& catalog = resp::CommandCatalog::get();
   std::vector<std::string> categories;
   for (const auto& category : catalog.categories()) {
@@ -96,7 +96,7 @@ TEST_CASE("the description of a user keeps the right to each command of the cata
   });
 }
 
-TEST_CASE("the common part of two users has no right that one of them lacks") {
+TEST_CASE("the common part of two users has no permission that one of them lacks") {
   check_property("common rights", 2'000, [] {
     const User one = random_user();
     const User other = random_user();
@@ -121,7 +121,7 @@ TEST_CASE("a pattern does not contain a class because it matches the text of the
   CHECK(common_rules("~[a-c]*", "~[ab]:?") == "off ~[ab]:? resetchannels -@all");
 }
 
-TEST_CASE("the rights to read and to write all keys are described as all keys") {
+TEST_CASE("the permissions to read and to write all keys are described as all keys") {
   CHECK(User::parse("u", "~a %R~* %W~* ~b").describe() == "off ~* resetchannels -@all");
 }
 

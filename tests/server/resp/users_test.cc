@@ -91,7 +91,7 @@ TEST_CASE("a wrong rule changes nothing, and the error names it") {
   CHECK(server.rules_of("u") == "on resetchannels -@all +get");
 }
 
-TEST_CASE("commands, keys and channels without a right are refused and logged") {
+TEST_CASE("commands, keys and channels without a permission are refused and logged") {
   ServerWithUsers server;
   server.redis.ask("ACL SETUSER u on >pw ~k* %R~r* &c* +@all -del -config|set");
   Guest guest(server.redis);
@@ -178,7 +178,7 @@ TEST_CASE("a transaction checks each command when it is queued and when it runs"
         "execute the command or subcommand, OK]");
 }
 
-TEST_CASE("a script has the rights of its caller") {
+TEST_CASE("a script has the permissions of its caller") {
   ServerWithUsers server;
   server.redis.ask("ACL SETUSER u on nopass ~k* +@all -del");
   Guest guest(server.redis);
@@ -400,7 +400,7 @@ TEST_CASE("a file of Redis's users is taken over, and written back") {
   CHECK(server.rules_of("app") == before);
 }
 
-TEST_CASE("native requests need the right of the command of Redis that does the same") {
+TEST_CASE("native requests need the permission of the command of Redis that does the same") {
   const resp::User user = resp::User::parse("u", "on ~a* -@all +get +set +sadd");
   const auto refusal = [&](wire::CommandCode code, const std::string& key = "",
                            const Words& args = {}) {
@@ -463,7 +463,8 @@ void with_each_tail(const std::string& beginning, const Words& tail_words, int m
   }
 }
 
-TEST_CASE("no order of options, and no key that is spelled like an option, gets past the rights") {
+TEST_CASE(
+    "no order of options, and no key that is spelled like an option, gets past the permissions") {
   // The user may use every key that does not begin with _.
   const std::pair<std::string, std::string> commands[] = {
       {"SORT list", "STORE BY GET LIMIT ALPHA 1 _new"},
@@ -498,7 +499,7 @@ TEST_CASE("no order of options, and no key that is spelled like an option, gets 
 }
 
 // redis.acl_check_cmd asks for them without a check of the arity.
-TEST_CASE("the rights for a command that lacks arguments depend only on those that it has") {
+TEST_CASE("the permissions for a command that lacks arguments depend only on those that it has") {
   const resp::User user = resp::User::parse("u", "on ~a &a +@all");
   const std::string_view words[] = {"", "a", "a", "a"};
   for (const resp::CommandInfo& facts : resp::command_table()) {
@@ -511,7 +512,7 @@ TEST_CASE("the rights for a command that lacks arguments depend only on those th
   }
 }
 
-TEST_CASE("ACL LOG has the refusals of the other doors") {
+TEST_CASE("ACL LOG has the refusals of the other ports") {
   ServerWithUsers server;
   const resp::User user = resp::User::parse("u", "on ~a* -@all +get +publish");
   wire::Request request;
@@ -531,7 +532,8 @@ TEST_CASE("ACL LOG has the refusals of the other doors") {
 }
 
 TEST_CASE(
-    "a backup has the users, so it needs the right to see them, and their restore to change them") {
+    "a backup has the users, so it needs the permission to see them, and their restore to change "
+    "them") {
   const auto refusal = [](const std::string& rules, wire::CommandCode code, std::uint8_t db) {
     wire::Request request;
     request.commands.push_back({code, db, "k", {}, 0});

@@ -12,7 +12,7 @@
 namespace starling::test {
 namespace {
 
-// Writes without the RESP door, like a peer or a native client.
+// Writes without the RESP listener, like a peer or a native client.
 void write_elsewhere(TestServer& redis, std::string_view line) {
   resp::Server elsewhere(redis.backend, {});
   resp::Session session(elsewhere, "elsewhere", "server");
