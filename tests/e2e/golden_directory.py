@@ -49,7 +49,7 @@ def write(lab):
     fill(b, "theirs")
     for node in (a, b):
         node.ok("batch", "-", stdin="flag flag on\nmv register one\n")
-    a.wait_converged()
+    eventually(lambda: a.export() == b.export(), "both nodes have the same data")  # 0.1.0 lacks `wait converged --all`
     eventually(lambda: a.metrics().get("starling_checkpoints_total", 0) >= 1, "a checkpoint")
     a.stop()
     a.flags = ()
