@@ -1,4 +1,4 @@
-"""docs/guide/failover.md: clients go on at another node when theirs dies or hangs, with the programs and the configuration that stand there."""
+"""docs/guide/failover.md: clients fail over when their node dies or hangs, with the programs and the configuration that stand there."""
 
 import contextlib
 import itertools
