@@ -198,15 +198,15 @@ def scenario_mends(lab):
     c.ok("partition")
     c.ok("set", "only c has it", "yes")
     c.kill()
-    eventually(lambda: "c is away" in a.http("/faults")[1], "c is away")
+    eventually(lambda: "c is unreachable" in a.http("/faults")[1], "c is unreachable")
     check_contains(a.ok("status"), "if it will not return, run `kvctl forget c`", "the reason")
     first_look = [command.replace("127.0.0.1:7080", a.doors["http"]) for command, _ in commands_and_outputs(TROUBLES)]
     with Shell({"KVCTL_NODE": a.doors["client"], "PATH": f"{BIN}:/usr/bin:/bin"}) as shell:
-        for command, part in zip(first_look, ("warn  c is away", "c is away", '"c'), strict=True):
+        for command, part in zip(first_look, ("warn  c is unreachable", "c is unreachable", '"c'), strict=True):
             check_contains(shell.type(command), part, command)
     expected = {  # command -> (exit codes, a part of the output)
-        "doctor": ((6,), "c is away"),
-        "status": ((0,), "is away"),
+        "doctor": ((6,), "c is unreachable"),
+        "status": ((0,), "is unreachable"),
         "health": ((0,), "ready"),
         "wait converged": ((0,), "not reachable: c"),
         "why KEY": ((0,), "written by a"),

@@ -83,7 +83,7 @@ std::expected<bool, Failure> KeyRefetcher::refetch_if_permitted(const KeyUse& us
   }
   context_.left_out.note(
       std::string(why) +
-          "; to read it again, the user needs the rights +select +dump +pttl +multi +exec",
+          "; to read it again, the user needs the permissions +select +dump +pttl +multi +exec",
       key);
   return false;
 }

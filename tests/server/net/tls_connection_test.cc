@@ -194,8 +194,8 @@ TEST_CASE("a client that does not trust the certificate is named in the log") {
   End client{tls::Channel::connect(test::context({.authority = test::authority().certificate}), ""),
              {}};
   bench.talk(client, *visit);
-  CHECK(bench.log.text().contains("does not know the authority"));
-  CHECK(visit->connection->failure().contains("does not know the authority"));
+  CHECK(bench.log.text().contains("does not trust the CA"));
+  CHECK(visit->connection->failure().contains("does not trust the CA"));
 }
 
 // Two ends, each with its own fake socket.
