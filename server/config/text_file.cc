@@ -5,6 +5,7 @@
 #include <cstdio>
 #include <filesystem>
 #include <memory>
+#include <random>
 #include <sys/stat.h>
 #include <system_error>
 #include <tuple>
@@ -48,8 +49,9 @@ std::expected<void, std::string> replace_text_file(const std::string& path, std:
   std::error_code is_missing;
   const std::filesystem::path target = std::filesystem::canonical(path, is_missing);
   const std::string real = is_missing ? path : target.string();
-  // Several nodes may share the file.
-  auto file = AtomicFile::create(real, real + "." + std::to_string(::getpid()) + ".tmp", 0600);
+  // Several nodes may share the file, and in containers also their process id.
+  auto file =
+      AtomicFile::create(real, real + "." + std::to_string(std::random_device()()) + ".tmp", 0600);
   if (!file) {
     return std::unexpected("cannot be written; kvd needs permission to write in its directory: " +
                            file.error().message());

@@ -63,7 +63,12 @@ FileResult AtomicFile::commit() {
     return failure();
   }
   ::close(std::exchange(file_, -1));
-  return fsync_directory(path_.contains('/') ? path_.substr(0, path_.rfind('/') + 1) : ".");
+  const FileResult synced =
+      fsync_directory(path_.contains('/') ? path_.substr(0, path_.rfind('/') + 1) : ".");
+  // A directory without read permission cannot be synced, nor can those of some file systems.
+  const bool is_unsupported =
+      !synced && (synced.error().value() == EACCES || synced.error().value() == EINVAL);
+  return is_unsupported ? FileResult() : synced;
 }
 
 FileResult write_file_atomically(const std::string& path, std::string_view bytes, mode_t mode) {

@@ -15,6 +15,7 @@
 #include "client/kvctl/base/status_view.h"
 #include "client/kvctl/base/terminal.h"
 #include "client/kvctl/commands/command_table.h"
+#include "wire/text/utf8.h"
 
 namespace starling::cli {
 namespace {
@@ -24,9 +25,7 @@ using Clock = std::chrono::steady_clock;
 using Json = nlohmann::ordered_json;
 
 std::string padded(std::string_view text, std::size_t width) {
-  // Names may be UTF-8: count characters, not bytes.
-  const auto characters = static_cast<std::size_t>(std::ranges::count_if(
-      text, [](char byte) { return (static_cast<unsigned char>(byte) & 0xC0u) != 0x80u; }));
+  const std::size_t characters = utf8_length(text);
   return std::string(text) + std::string(width > characters ? width - characters : 0, ' ');
 }
 

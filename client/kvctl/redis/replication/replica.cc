@@ -332,6 +332,7 @@ RedisResult<std::optional<DumpedValue>> ask_value(RedisConnection& redis, std::u
   }
   RedisReply last;
   std::string problem;
+  bool has_moved = false;
   for (const auto& words : commands) {
     auto reply = redis.read();
     if (!reply) {
@@ -339,10 +340,11 @@ RedisResult<std::optional<DumpedValue>> ask_value(RedisConnection& redis, std::u
     }
     if (reply->is_error() && problem.empty()) {
       problem = std::string(words.front()) + ": " + reply->text;
+      has_moved = reply->is_error("MOVED") || reply->is_error("ASK");
     }
     last = std::move(*reply);
   }
-  if (problem.contains(": MOVED ") || problem.contains(": ASK ")) {
+  if (has_moved) {
     return std::nullopt;
   }
   if (!problem.empty() || last.parts.size() != 3) {
