@@ -55,7 +55,7 @@ class StoredDecoder {
     }
     CellValue value = is_totals(kind) ? CellValue(totals()) : CellValue(dotted(has_payload(kind)));
     if (!in_.complete()) {
-      return std::unexpected("cell bytes are damaged");
+      return std::unexpected("cell bytes are corrupt");
     }
     return value;
   }

@@ -31,7 +31,7 @@ TotalPart part_of(const Increment& increment, const Dot& dot) {
 std::string_view message(EntryError error) {
   switch (error) {
     case EntryError::damaged:
-      return "the entry's bytes are damaged";
+      return "the entry's bytes are corrupt";
     case EntryError::unsupported_version:
       return "the entry was written in a newer format; upgrade this node";
     case EntryError::unknown_critical:

@@ -200,6 +200,7 @@ def scenario_changes_that_name_no_key(lab):
         follower.await_line("caught up")
         check_equal(here.dbsize(), 2500, "keys of the copy")
         there.flushall()
+        follower.await_line("the source was flushed")
         there.set("short", 1, px=300)
         there.set("kept", 1)
         there.move("kept", 3)

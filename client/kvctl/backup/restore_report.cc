@@ -18,7 +18,7 @@ std::string key_label(const KeyOutcome& key) {
   return cli::escaped(key.key) + (key.db == 0 ? "" : fmt::format("  (database {})", key.db));
 }
 
-// "1999 missing, 1 changed, another TTL"
+// "1999 missing, 1 changed, different TTL"
 std::string difference_text(const KeyOutcome& key, std::int64_t missing) {
   std::vector<std::string> parts;
   for (const auto& [count, word] :
@@ -28,7 +28,7 @@ std::string difference_text(const KeyOutcome& key, std::int64_t missing) {
     }
   }
   for (const auto& [holds, words] : {std::pair(key.has_other_type, "another type"),
-                                     {key.has_other_ttl, "another TTL"},
+                                     {key.has_other_ttl, "different TTL"},
                                      {key.is_cut_short, "only a first part of the saved list"}}) {
     if (holds) {
       parts.emplace_back(words);

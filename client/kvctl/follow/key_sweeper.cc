@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "client/kvctl/load/import_messages.h"
 #include "client/kvctl/redis/replication/slot_imports.h"
 
 namespace starling::cli {
@@ -39,6 +40,11 @@ Applied KeySweeper::flush(migration::ChangeKind kind, const migration::Words& ar
   using migration::ChangeKind;
   if (auto done = sender_.drain_earlier_changes(); !done) {
     return done;
+  }
+  if (!context_.options.replaces && kind != ChangeKind::trim_slots) {
+    print_import_note(
+        "the source was flushed: deleting the selected keys here, also those that only Starling "
+        "has");
   }
   const auto done = kind == ChangeKind::flush ? flush_databases(sender_.position().db)
                     : kind == ChangeKind::flush_all
