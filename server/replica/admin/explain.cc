@@ -170,7 +170,7 @@ void Explainer::register_sentences(const std::string& what, const DottedCell& ce
   for (const Sibling& sibling : cell.siblings()) {
     if (&sibling != winner) {
       out.push_back("At the same time, " + shown(sibling.bytes) + " was " + written(sibling) +
-                    "; neither had seen the other, and the last writer wins.");
+                    "; neither had seen the other, and the later clock is read.");
     }
   }
 }

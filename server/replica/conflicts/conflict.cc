@@ -68,7 +68,7 @@ std::string_view name(ConflictKind kind) {
 std::string_view sentence(ConflictKind kind) {
   switch (kind) {
     case ConflictKind::overwritten:
-      return "neither write had seen the other, and the last writer wins";
+      return "neither write had seen the other, and the later clock is read";
     case ConflictKind::hidden:
       return "the increments had not seen the text, which is read; they stay hidden until the "
              "next SET or DEL";

@@ -91,7 +91,7 @@ TEST_CASE("CRDT.CONFLICTS lists what lost, newest first") {
   CHECK(all.find("'three of a'") < all.find("'two of a'"));
   CHECK(all.find("'two of a'") < all.find("'one of a'"));
   CHECK(all.find("'won', ['value', 'one of b', ") != std::string::npos);
-  CHECK(all.find("neither write had seen the other, and the last writer wins.'") !=
+  CHECK(all.find("neither write had seen the other, and the later clock is read.'") !=
         std::string::npos);
   redis.speak_resp3();
   CHECK(redis.ask("CRDT.CONFLICTS COUNT 1")
