@@ -14,10 +14,10 @@ class ListenSocket {
   ListenSocket(int fd, Address address) : fd_(fd), address_(std::move(address)) {}
   ListenSocket(ListenSocket&& other) noexcept;
   ListenSocket& operator=(ListenSocket&& other) noexcept {
- std::swap(fd_, other.fd_);
- std::swap(address_, other.address_);
- return *this;
-}
+    std::swap(fd_, other.fd_);
+    std::swap(address_, other.address_);
+    return *this;
+  }
   ~ListenSocket();
 
   [[nodiscard]] int fd() const { return fd_; }

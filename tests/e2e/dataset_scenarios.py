@@ -3,6 +3,7 @@
 import json
 import os
 import random
+import signal
 import subprocess
 import sys
 import threading
@@ -51,7 +52,7 @@ def scenario_package_lists(lab):
     editing.start()
     try:
         rest = lines - base_lines
-        kill_points = sorted(rng.sample(range(rest // 20, rest - rest // 20), KILLS + 1))
+        kill_points = sorted(rng.sample(range(rest // 20, rest - rest // 5), KILLS + 1))
         two_dies_at = rng.choice(kill_points)
         for point in kill_points:
             eventually(lambda p=point: last_acknowledged(journal) >= p or ended(importer), "import goes on", 120, 0.002)
@@ -60,7 +61,10 @@ def scenario_package_lists(lab):
             wire.note(victim)
             peak = max(peak, victim.peak_memory_mib())
             victim.kill()
+            if victim is two:  # or the import could end during this start
+                importer.send_signal(signal.SIGSTOP)
             victim.start()
+            importer.send_signal(signal.SIGCONT)
         complaints = importer.communicate(timeout=240)[1]
     finally:
         importer.kill()

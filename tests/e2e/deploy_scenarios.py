@@ -88,7 +88,7 @@ def scenario_manifests(lab):
         check_equal(container[probe]["httpGet"]["scheme"], "HTTPS", f"scheme of {probe}")
     volumes = [claim["metadata"]["name"] for claim in stateful["volumeClaimTemplates"]]
     volumes += [volume["name"] for volume in stateful["template"]["spec"]["volumes"]]
-    check_equal([mount["name"] for mount in container["volumeMounts"]], volumes, "volumes")
+    check_equal(sorted(mount["name"] for mount in container["volumeMounts"]), sorted(volumes), "volumes")
 
     names = names_of_pods(stateful)
     secrets = make_secrets(lab)

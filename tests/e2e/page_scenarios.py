@@ -92,7 +92,7 @@ def scenario_page_tells_trouble(lab):
     with Browser() as browser:
         browser.open(f"http://{a.doors['http']}/")
         shows(browser, "#state", "All members are connected")
-        answer_with(browser, "/health", "json.reasons.push('the clock of b is 3600 s ahead')")
+        answer_with(browser, "/health", "json.problems.push({code: 'clock_skew', text: 'the clock of b is 3600 s ahead'})")
         shows(browser, "#state", "the clock of b is 3600 s ahead")
         a.process.send_signal(signal.SIGSTOP)
         try:

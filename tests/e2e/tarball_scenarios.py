@@ -35,6 +35,8 @@ def make_root(root):
     for library in set(re.findall(r"\s/(\S+) \(0x", output_of("ldd", *(root / "bin").iterdir()))):
         (root / library).parent.mkdir(parents=True, exist_ok=True)
         shutil.copy(f"/{library}", root / library)
+        if library.endswith("/libc.so.6"):  # the tools need only a part of glibc
+            shutil.copy(f"/{library}".replace("libc.so.6", "libresolv.so.2"), (root / library).parent)
 
 
 def owners_and_modes(paths):

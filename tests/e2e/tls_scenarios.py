@@ -111,7 +111,7 @@ def scenario_plain_to_tls_and_back(lab):
     b.launch()
     eventually(lambda: "takes only connections with TLS" in b.log(), "a node without TLS hears why it is refused")
     for door in ("resp", "client", "peer", "http"):
-        eventually(lambda d=door: re.search(rf'door={d} reason=tls .*speaks without TLS', a.log()), f"the log names the {door} door")
+        eventually(lambda d=door: re.search(rf'door={d} reason=tls .*connects without TLS', a.log()), f"the log names the {door} door")
     b.kill()
     plain = lab.node("c")
     for door in ("resp", "client", "peer", "http"):
