@@ -14,7 +14,7 @@ namespace {
 using namespace starling;
 using fuzz::require;
 
-class FileInMemory final : public ByteSource {
+class FileInMemory final : public starling::backup::ByteSource {
  public:
   explicit FileInMemory(std::string_view bytes) : bytes_(bytes) {}
   [[nodiscard]] std::uint64_t size() const override { return bytes_.size(); }
