@@ -334,6 +334,8 @@ set_tests_properties(e2e_cluster e2e_doors e2e_operation e2e_faults e2e_disk e2e
   ENVIRONMENT STARLING_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 set_tests_properties(e2e_faults_tls PROPERTIES LABELS e2e TIMEOUT 1500 SKIP_RETURN_CODE 77
   ENVIRONMENT "STARLING_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY};STARLING_TLS=1")
+# Clients of the failover scenarios have a mount namespace. Its copy of a loop disk would outlive the power cut of that disk.
+set_tests_properties(e2e_failover e2e_disk e2e_faults e2e_faults_tls PROPERTIES RESOURCE_LOCK mounts)
 set_tests_properties(e2e_dataset PROPERTIES PROCESSORS 2 TIMEOUT 1800)
 starling_test_target(e2e_cluster e2e_doors e2e_operation e2e_disk e2e_dataset e2e_redis_clients e2e_failover e2e_tls NEEDS kvd kvctl)
 starling_test_target(e2e_faults e2e_faults_tls NEEDS kvd kvctl fault_shim)
