@@ -44,8 +44,9 @@ template <std::unsigned_integral Number>
 [[nodiscard]] std::optional<Number> read_hex(std::string_view text) {
   constexpr std::size_t size = 2 * sizeof(Number);
   Number number = 0;
-  if (text.size() < size ||
-      std::from_chars(text.data(), text.data() + size, number, 16).ptr != text.data() + size) {
+  text = text.substr(0, size);
+  const auto read = std::from_chars(text.data(), text.data() + text.size(), number, 16);
+  if (text.size() < size || read.ptr != text.data() + size) {
     return std::nullopt;
   }
   return number;
