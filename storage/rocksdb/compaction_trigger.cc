@@ -43,6 +43,17 @@ void CompactionTrigger::before_checkpoint(rocksdb::DB& database) {
   }
 }
 
+void CompactionTrigger::postpone(rocksdb::DB& database, std::size_t new_files) {
+  rocksdb::ColumnFamilyMetaData state;
+  database.GetColumnFamilyMetaData(&state);
+  const auto waiting = std::ranges::count(state.levels.front().files, false,
+                                          &rocksdb::SstFileMetaData::being_compacted);
+  const std::lock_guard lock(mutex_);
+  if (waiting < files_ && !room_.is_short()) {
+    set(database, std::max(files_, static_cast<int>(waiting) + static_cast<int>(new_files) + 1));
+  }
+}
+
 void CompactionTrigger::after_checkpoint(rocksdb::DB& database, std::uint64_t deletes,
                                          bool has_successor) {
   const std::lock_guard lock(mutex_);

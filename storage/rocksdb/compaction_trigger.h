@@ -22,6 +22,9 @@ class CompactionTrigger {
 
   void after_open(rocksdb::DB& database);
   void before_checkpoint(rocksdb::DB& database);
+  // Keeps so many new files from beginning a compaction before `after_checkpoint`. Under the
+  // snapshot of their ingestion it would keep the old rows, and a second one would have to follow.
+  void postpone(rocksdb::DB& database, std::size_t new_files);
   // `deletes`: among its rows. `has_successor`: the log has records for another checkpoint.
   void after_checkpoint(rocksdb::DB& database, std::uint64_t deletes, bool has_successor);
   // Begins the compaction that has waited for more checkpoints of the load, if there is one.

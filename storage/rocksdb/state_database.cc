@@ -186,6 +186,7 @@ StoreResult<void> StateDatabase::read_position() {
   if (!position) {
     return std::unexpected(position.error());
   }
+  has_checkpoint_ = position->has_value();
   position_ = position->value_or(0);
   return {};
 }
@@ -275,6 +276,9 @@ StoreResult<void> StateDatabase::ingest(const std::vector<std::string>& files,
                             position, log_.synced())));
   }
   trigger_.before_checkpoint(*database_);
+  if (compacts_during_ingestion) {
+    trigger_.postpone(*database_, files.size());
+  }
   errors_->ingestion_begins(files);
   const auto status = add_files(files, position);
   if (!status.ok()) {
@@ -302,8 +306,12 @@ rocksdb::Status StateDatabase::add_files(const std::vector<std::string>& files,
   how.write_global_seqno = false;
   how.ingest_behind = false;
   // This snapshot protects those that are taken during the ingestion. It forces a sequence number
-  // on the files, and keeps compactions from dropping the rows that the files replace.
-  const rocksdb::ManagedSnapshot before(database_.get());
+  // on the files, and keeps compactions from dropping the rows that the files replace. A single
+  // file that overlaps the state, as with the row of W, gets its number without a snapshot.
+  std::optional<rocksdb::ManagedSnapshot> before;
+  if (compacts_during_ingestion || !has_checkpoint_ || files.size() > 1) {
+    before.emplace(database_.get());
+  }
   std::unique_lock lock(snapshot_mutex_);
   sequence_before_ingestion_ = database_->GetLatestSequenceNumber();
   lock.unlock();
@@ -312,6 +320,7 @@ rocksdb::Status StateDatabase::add_files(const std::vector<std::string>& files,
   lock.lock();
   if (status.ok()) {
     position_ = position;
+    has_checkpoint_ = true;
   }
   sequence_before_ingestion_.reset();
   ingestion_ended_.notify_all();

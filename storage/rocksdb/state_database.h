@@ -116,6 +116,7 @@ class StateDatabase : public StateReader {
   mutable std::mutex snapshot_mutex_;
   mutable std::condition_variable ingestion_ended_;
   std::optional<rocksdb::SequenceNumber> sequence_before_ingestion_;  // while one runs
+  bool has_checkpoint_ = false;
   std::atomic<std::uint64_t> position_ = 0;
   std::atomic<bool> writing_ = false;              // only one checkpoint is written at a time
   std::atomic<std::uint64_t> incoming_bytes_ = 0;  // of that checkpoint that are written already

@@ -21,6 +21,9 @@ using OpenedDatabase = std::unique_ptr<rocksdb::DB>;
 using OpenedDatabase = rocksdb::DB*;
 #endif
 
+// 7.8 begins no compaction while files are being ingested.
+inline constexpr bool compacts_during_ingestion = ROCKSDB_MAJOR * 100 + ROCKSDB_MINOR > 708;
+
 // After a failed write the MANIFEST may name files that RocksDB counts as obsolete. Before 8.9 it
 // disables deletions by itself, once for each failure. Later versions protect only the files of
 // the first of several failures.
