@@ -214,6 +214,7 @@ def scenario_a_member_that_died(lab):
     check(a.metric_of("b", "push_sent_bytes_total") > 0, "what was sent to b is forgotten with its connection")
     (of_b,) = json.loads(a.http("/health")[1])["peers"]
     check(not of_b["connected"] and of_b["last_heard_ms"] > 2000, f"/health: {of_b}")
+    check_equal([problem["code"] for problem in json.loads(a.http("/health")[1])["problems"]], ["member_unreachable"], "codes of /health")
     check_contains(a.ok("status"), " ms ago", "status")
     check_contains(a.ok("status"), f"b is unreachable ({b.doors['peer']}: Connection refused)", "status")
     a.restart()

@@ -465,3 +465,9 @@ def scenario_audit_lines(lab):
     for action in ("FLUSHALL", '"FUNCTION FLUSH"', '"request to restore"', '"request to forget --force b"', '"ACL SETUSER default"'):
         check_equal(a.log().count(f"action={action} user=ada remote="), 1, f"lines about {action}")
     check("-secret" not in a.log(), "the log has a password")
+
+
+def scenario_key_pattern_without_permission(lab):
+    """a key pattern with neither R nor W is refused, as by patched builds of Redis 7.0"""
+    done = lab.node("a").kvctl("redis", "ACL", "SETUSER", "bob", "%~a")
+    check_contains(done.stdout + done.stderr, "modifier '%~a': Syntax error", "the reply")
