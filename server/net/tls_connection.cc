@@ -47,6 +47,7 @@ class TlsStream final : public ConnectionHandler,
     loop_.watch(*this);
     connection_->start(*this);
     if (dials_) {
+      const auto self = shared_from_this();  // a failed write calls the handler
       channel_.emplace(Channel::connect(rules_->context, ""));
       state_ = State::greeting;
       send_output();
@@ -196,7 +197,7 @@ class TlsStream final : public ConnectionHandler,
     }
   }
 
-  // -- TlsLoop::Guest --
+  // -- TlsLoop::PendingConnection --
 
   void loop_ends() override {
     handler_ = nullptr;

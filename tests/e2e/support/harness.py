@@ -249,7 +249,8 @@ class Node:
         return self.log_path.read_text(errors="replace") if self.log_path.exists() else ""
 
     def log_tail(self):
-        return f"--- end of the log of {self.name}:\n" + "\n".join(self.log().splitlines()[-15:])
+        ended = "" if self.process is None or self.alive() else f", which has ended with status {self.process.returncode}"
+        return f"--- end of the log of {self.name}{ended}:\n" + "\n".join(self.log().splitlines()[-15:])
 
     def table_bytes(self):
         """The size of the tables on the disk, with those that a compaction still writes."""

@@ -224,5 +224,21 @@ TEST_CASE("a node that dials hands the connection on after the handshake") {
   CHECK(session.heard == "welcome");
 }
 
+// The listener of a process that is being killed accepts a connection and then resets it.
+TEST_CASE("a node that dials may release the connection when its first write fails") {
+  TlsBench bench;
+  struct Dialer final : ConnectionHandler {
+    void received(std::string_view) override {}
+    void ended() override {}
+    void broken() override { connection.reset(); }
+    std::unique_ptr<Connection> connection;
+  } dialer;
+  const auto remote = std::make_shared<Remote>();
+  remote->reset = true;
+  dialer.connection = tls_dialed(std::make_unique<FakeConnection>(remote), bench.loop, bench.rules);
+  dialer.connection->start(dialer);
+  CHECK(remote->destroyed);
+}
+
 }  // namespace
 }  // namespace starling::net

@@ -123,15 +123,17 @@ class NotingStore final : public Store {
   std::vector<std::string>& notes_;
 };
 
-// The other end of a connection. The test and the door share it.
+// The other end of a connection. The test and the listener share it.
 struct Remote {
   net::ConnectionHandler* handler = nullptr;
   std::string written;  // not flushed yet
   std::string sent;     // flushed, and taken by the socket
   bool stuck = false;   // the socket takes no bytes
+  bool reset = false;   // the next flush fails
   bool paused = false;
   bool finished = false;
   bool closed = false;
+  bool destroyed = false;
 
   void takes() {  // takes all bytes that wait
     sent += std::exchange(written, {});
@@ -151,13 +153,16 @@ struct Remote {
 class FakeConnection final : public net::Connection {
  public:
   explicit FakeConnection(std::shared_ptr<Remote> remote) : remote_(std::move(remote)) {}
-  ~FakeConnection() override { remote_->closed = true; }
+  ~FakeConnection() override { remote_->closed = remote_->destroyed = true; }
 
   void start(net::ConnectionHandler& handler) override { remote_->handler = &handler; }
   void write(std::string_view bytes) override { remote_->written += bytes; }
   void hand_over(std::string& bytes) override { write(std::exchange(bytes, {})); }
   void flush() override {
-    if (!remote_->stuck) {
+    if (const auto remote = remote_; remote->reset) {
+      std::exchange(remote->handler, nullptr)->broken();
+      REQUIRE_FALSE(remote->destroyed);  // a real connection goes on using its members
+    } else if (!remote_->stuck) {
       remote_->sent += std::exchange(remote_->written, {});
     }
   }
