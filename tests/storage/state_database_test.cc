@@ -405,8 +405,14 @@ TEST_CASE("the files of a large checkpoint become visible together or not at all
     CHECK(count_rows(*store->snapshot()) == state_rows);
   }
   SUBCASE("after a failed sync of the MANIFEST and a crash") {
-    disk.files->fail(FaultyFiles::Call::sync, "MANIFEST", 1, 1);
+    // The syncs before the one that names the files differ between the versions of RocksDB.
+    disk.files->before_syncs([&] {
+      if (tables_of(dir / "data") > 10 && !disk.files->has_failed()) {
+        disk.files->fail(FaultyFiles::Call::sync, "MANIFEST");
+      }
+    });
     CHECK_FALSE(file->ingest());
+    disk.files->before_syncs({});
     CHECK(count_rows(*store->snapshot()) == 0);
     fs::copy(dir / "data", dir / "killed", fs::copy_options::recursive);
     CHECK(count_rows(*open(dir / "killed")->snapshot()) == state_rows);
