@@ -83,6 +83,7 @@ bool change_user(Call& call, std::string_view name, std::span<const std::string>
   PasswordKeys& keys = call.server.users().keys();
   WantedKeys wanted(call);
   std::string problem;
+  bool must_wait = false;
   const bool done = with_users(call, Access::write, [&](UserStore& store) {
     const auto versions = store.read();
     const auto known = user_of(versions, std::string(name));
@@ -102,7 +103,7 @@ bool change_user(Call& call, std::string_view name, std::span<const std::string>
       }
     }
     if (wanted.must_wait()) {
-      problem = "waits";
+      must_wait = true;
       return;
     }
     const auto texts = versions.find(name);
@@ -113,7 +114,10 @@ bool change_user(Call& call, std::string_view name, std::span<const std::string>
       call.session.audit("ACL SETUSER " + user.name);
     }
   });
-  if (!problem.empty() && problem != "waits") {
+  if (must_wait) {
+    return false;
+  }
+  if (!problem.empty()) {
     call.reply.error(problem);
   }
   return done && problem.empty();
