@@ -56,11 +56,11 @@ void Rejections::note(Port port, Rejection reason, std::string_view remote,
     kind.last_line_ms = now;
     unsaid = std::exchange(kind.unsaid, 0);
   }
-  log_.warning("turned away", {{"door", std::string(name(port))},
-                               {"reason", std::string(name(reason))},
-                               {"remote", std::string(remote)},
-                               {"detail", std::string(detail)},
-                               {"more", std::to_string(unsaid)}});
+  log_.warning("connection rejected", {{"door", std::string(name(port))},
+                                       {"reason", std::string(name(reason))},
+                                       {"remote", std::string(remote)},
+                                       {"detail", std::string(detail)},
+                                       {"more", std::to_string(unsaid)}});
 }
 
 std::uint64_t Rejections::count(Port port, Rejection reason) const {

@@ -203,7 +203,7 @@ def scenario_rows_a_thousand_times(lab):
             bad = seconds(data)
             ratios.append(f"row {row} {bad / good:.1f}")
             check_in_time(bad < 5 * good + 3, f"row {row}: {bad:.2f} s for 1000, where good ones take {good:.2f} s")
-    warnings = sum("turned away" in entry for entry in node.log().splitlines())
+    warnings = sum("connection rejected" in entry for entry in node.log().splitlines())
     check(warnings < 100, f"{warnings} log lines about 4000 connections")
     return f"times of good ones: {', '.join(ratios)}; {said_of(bystanders)}"
 

@@ -148,7 +148,7 @@ def scenario_resp_other_protocols(lab):
             said = ends(stranger)
             check(b"+OK" not in said, f"{data[:20]} was answered with {said}")
         eventually(lambda r=reason, b=before: turned_away(node, r) == b + 1, f"counts {data[:20]}")
-    lines = [line for line in node.log().splitlines() if "turned away" in line]
+    lines = [line for line in node.log().splitlines() if "connection rejected" in line]
     check(lines and all("127.0.0.1" in line for line in lines), "no line in the log, or one without an address")
     check("secret" not in node.log(), "the log shows what a stranger sent")
     rng = random.Random(14)

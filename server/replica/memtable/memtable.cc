@@ -24,9 +24,7 @@ constexpr std::uint64_t kind_bit(CellKind kind) {
 
 }  // namespace
 
-StoreError stopped() {
-  return {StoreError::Code::stopped, "nobody waits for the rest of the answer"};
-}
+StoreError stopped() { return {StoreError::Code::stopped, "the read was cancelled"}; }
 
 StoreError out_of_command_memory(std::size_t limit) {
   return {StoreError::Code::too_large,

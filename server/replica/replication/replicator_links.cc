@@ -82,7 +82,7 @@ void Replicator::dial_failed(const DialFailed& input, Now now) {
       ++state.failures;
       state.next_us = now.monotonic_us + backoff_us(state.failures);
       state.why = input.why;
-      note_join_problem(address, input.why.empty() ? "nobody answers there" : input.why);
+      note_join_problem(address, input.why.empty() ? "it is unreachable" : input.why);
     }
   }
 }

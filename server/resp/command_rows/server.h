@@ -121,7 +121,7 @@ inline constexpr CommandInfo server_rows[] = {
      "Settings", ReplyShape::mixed, config_subcommands,
      "subcommand ..."},
     {"command", -1, loading | stale, 0, 0, 0, Group::server, "2.8.13",
-     "The commands and their facts", ReplyShape::mixed, command_subcommands,
+     "The commands and their metadata", ReplyShape::mixed, command_subcommands,
      "[subcommand ...]"},
     {"info", -1, loading | stale, 0, 0, 0, Group::server, "1.0.0",
      "Information and statistics of the server", ReplyShape::text, {},

@@ -63,7 +63,7 @@ TEST_CASE("a new node that reaches nobody says so, and waits") {
   cluster.run_ms(10'000);
   CHECK_FALSE(cluster.view("b").ready);
   CHECK(any_contains(cluster.view("b").not_ready_reasons(), "no member"));
-  CHECK(any_contains(cluster.view("b").not_ready_reasons(), "nobody answers there"));
+  CHECK(any_contains(cluster.view("b").not_ready_reasons(), "it is unreachable"));
   CHECK(cluster.times_said("b", "--join a has led to no member yet") == 1);
   cluster.add("a");
   REQUIRE(cluster.within_ms(10'000, [&] { return cluster.view("b").ready; }));
