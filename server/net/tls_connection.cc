@@ -360,13 +360,13 @@ class TlsStream final : public ConnectionHandler,
 
   // Sends the reason and waits until the other end has closed. Closing at once could discard the
   // reason on its way.
-  void refuse(std::string_view why, std::string_view farewell) {
+  void refuse(std::string_view why, std::string_view error_response) {
     note(why);
     state_ = State::leaving;
     free_buffer(out_);
     taken_ = 0;
     loop_.watch(*this);
-    connection_->write(farewell);
+    connection_->write(error_response);
     connection_->finish();
   }
 

@@ -9,12 +9,12 @@ namespace starling {
 namespace {
 
 constexpr std::uint32_t timeout_ms = 30'000;  // for the digests of all members
-constexpr std::int64_t most_conflicts = 20;
+constexpr std::int64_t max_conflicts = 20;
 
 wire::Command command_for(const http::AdminQuery& query) {
   switch (query.kind) {
     case http::AdminQuery::Kind::conflicts:
-      return {wire::CommandCode::conflicts, 0, {}, {}, most_conflicts};
+      return {wire::CommandCode::conflicts, 0, {}, {}, max_conflicts};
     case http::AdminQuery::Kind::why:
       return {wire::CommandCode::why, query.db, query.key, {}, 0};
     case http::AdminQuery::Kind::digests:

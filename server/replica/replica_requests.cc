@@ -9,7 +9,8 @@
 namespace starling::replica {
 namespace {
 
-constexpr std::uint64_t patience_us = 10'000'000;  // of a request that waits for memory or a key
+constexpr std::uint64_t wait_timeout_us =
+    10'000'000;  // of a request that waits for memory or a key
 
 bool may_reach_internal_key(const wire::Command& command) {
   using enum wire::CommandCode;
@@ -57,7 +58,7 @@ void Replica::Impl::serve(ClientRequest request, Now now) {
     return;
   }
   if (!serve_special(request, now) && !runner_.execute(request, now)) {
-    wait(std::move(request), now.monotonic_us + patience_us);
+    wait(std::move(request), now.monotonic_us + wait_timeout_us);
   }
 }
 

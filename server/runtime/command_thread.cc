@@ -30,7 +30,7 @@ bool CommandThread::take_turn() {
     resting_ = false;
     turn_began_us_ = looked_us_ = clock_().monotonic_us;
     to_command_.release();
-    to_strand_.acquire();
+    to_main_thread_.acquire();
     busy_us_ += clock_().monotonic_us - turn_began_us_;
   }
   return ended_;
@@ -42,7 +42,7 @@ void CommandThread::run() {
     work_(*this);
   }
   ended_ = true;
-  to_strand_.release();
+  to_main_thread_.release();
 }
 
 // Reads the clock only at some calls, because a clock read costs almost as much as a cell. The work
@@ -63,7 +63,7 @@ bool CommandThread::should_yield() {
 
 std::optional<replica::Now> CommandThread::yield() {
   if (!unwanted_) {
-    to_strand_.release();
+    to_main_thread_.release();
     to_command_.acquire();
   }
   return unwanted_ ? std::nullopt : std::optional(clock_());
@@ -77,7 +77,7 @@ std::optional<replica::Now> CommandThread::yield_until_writable() {
 std::optional<replica::Now> CommandThread::run_off_thread(const std::function<void()>& work) {
   if (!unwanted_) {
     aside_.store(true, std::memory_order_relaxed);  // the semaphore orders this store
-    to_strand_.release();
+    to_main_thread_.release();
     work();
     aside_.store(false, std::memory_order_release);
     to_command_.acquire();

@@ -55,7 +55,7 @@ class CommandThread final : public resp::LongCommand, private replica::Yielder {
   std::atomic<bool> aside_ = false;
   // Each semaphore wakes one side and so hands the turn to it.
   Semaphore to_command_;
-  Semaphore to_strand_;
+  Semaphore to_main_thread_;
   std::thread thread_;  // the last member, because the thread uses all others
 };
 

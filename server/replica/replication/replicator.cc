@@ -252,8 +252,9 @@ bool Replicator::is_credible(std::int64_t ahead_ms, Now now) const {
 // True once every member was heard, because any of them may be the only one that knows a clock.
 // After ten seconds the node stops waiting for them.
 bool Replicator::knows_clocks(Now now) const {
-  constexpr std::uint64_t patience_us = 10 * second_us;
-  const bool just_begun = begun_us_ == UINT64_MAX || now.monotonic_us < begun_us_ + patience_us;
+  constexpr std::uint64_t startup_timeout_us = 10 * second_us;
+  const bool just_begun =
+      begun_us_ == UINT64_MAX || now.monotonic_us < begun_us_ + startup_timeout_us;
   const auto is_heard = [&](const wire::Member& member) {
     return member.node == node_ || member.state == wire::MemberState::left ||
            heard_clocks_.contains(member.node);

@@ -10,7 +10,7 @@ namespace {
 constexpr std::uint64_t dial_delay_us = 50'000;
 constexpr std::uint64_t dial_delay_max_us = 3'000'000;
 
-constexpr const char* is_no_peer_door =
+constexpr const char* is_no_peer_port =
     "name the address that a member has for other nodes (--peer)";
 
 }  // namespace
@@ -139,7 +139,7 @@ void Replicator::closed(const PeerClosed& input, Now now) {
   } else {
     note_join_problem(it->second.dialed, "it did not answer as a node does" +
                                              (input.why.empty() ? "" : " (" + input.why + ")") +
-                                             "; " + is_no_peer_door);
+                                             "; " + is_no_peer_port);
   }
   note_dial_problem(it->second, input.why.empty() ? "it has closed the connection" : input.why);
   dial_later(it->second, now);
@@ -187,7 +187,7 @@ void Replicator::drop_silent(Now now) {
     if (link.greeted) {
       event(Severity::warning, link.name + " has " + silence + ": reconnecting");
     } else {
-      note_join_problem(link.dialed, "it has " + silence + "; " + is_no_peer_door);
+      note_join_problem(link.dialed, "it has " + silence + "; " + is_no_peer_port);
     }
     note_dial_problem(link, "it has " + silence);
     closes_.push_back({link.connection});
@@ -209,10 +209,10 @@ std::string Replicator::silence(const Link& link, Now now) {
   if (over(link.last_heard_us, timeout_us)) {
     return "been silent for " + std::to_string(timeout_us / 1000) + " ms";
   }
-  const std::uint64_t patience_us = timeout_us + link.under_way();
-  if (link.blocked_since_us > 0 && over(link.blocked_since_us, patience_us)) {
+  const std::uint64_t send_timeout_us = timeout_us + link.under_way();
+  if (link.blocked_since_us > 0 && over(link.blocked_since_us, send_timeout_us)) {
     return "not acknowledged " + std::to_string(link.under_way()) + " bytes for " +
-           std::to_string(patience_us / 1000) + " ms";
+           std::to_string(send_timeout_us / 1000) + " ms";
   }
   return {};
 }

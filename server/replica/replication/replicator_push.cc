@@ -97,7 +97,7 @@ void Replicator::push(Link& link, std::uint64_t end, Now now) {
   // Entries that the peer has received must appear in its V. If they do not, the peer had no room
   // and has dropped them: push again from its V. Do not do this while bytes are in flight, because
   // the link may be slow.
-  const std::uint64_t patience_us = std::max(second_us, 10 * heartbeat_us());
+  const std::uint64_t ack_timeout_us = std::max(second_us, 10 * heartbeat_us());
   const std::uint64_t has = link.applied.at(group_.self());
   if (has > link.confirmed || has >= link.cursor) {
     link.confirmed = has;
@@ -106,7 +106,7 @@ void Replicator::push(Link& link, std::uint64_t end, Now now) {
       link.next_bytes = 0;
     }
     link.cursor_moved_us = now.monotonic_us;
-  } else if (link.under_way() == 0 && now.monotonic_us > link.cursor_moved_us + patience_us) {
+  } else if (link.under_way() == 0 && now.monotonic_us > link.cursor_moved_us + ack_timeout_us) {
     link.cursor = has;
     link.next_bytes = 0;
     link.cursor_moved_us = now.monotonic_us;

@@ -8,9 +8,9 @@
 namespace starling::replica {
 namespace {
 
-constexpr std::uint64_t digest_patience_us = 5'000'000;  // if a client sends no deadline
+constexpr std::uint64_t digest_timeout_us = 5'000'000;  // if a client sends no deadline
 // The longest time for which a peer waits. Older versions send no time; for them this one is used.
-constexpr std::uint64_t peer_patience_ms = 600'000;
+constexpr std::uint64_t peer_timeout_ms = 600'000;
 constexpr std::uint64_t idle_walk_us = 30'000'000;  // how long a walk without waiters is kept
 constexpr std::size_t most_digest_waiters = 1024;
 
@@ -27,9 +27,9 @@ void DigestRounds::begin(const ClientRequest& request, Now now) {
   round.client_request = request.request.id;
   // Nine tenths of the client's deadline, so that the answer arrives in time.
   const std::uint64_t deadline_ms = request.request.deadline_ms;
-  const std::uint64_t patience_us =
-      deadline_ms == 0 ? digest_patience_us : deadline_ms * 1000 / 10 * 9;
-  round.until_us = now.monotonic_us + patience_us;
+  const std::uint64_t timeout_us =
+      deadline_ms == 0 ? digest_timeout_us : deadline_ms * 1000 / 10 * 9;
+  round.until_us = now.monotonic_us + timeout_us;
   for (const Link* link : replicator_.links()) {
     ask(*link, last_round_, round, now);
   }
@@ -67,8 +67,8 @@ void DigestRounds::run(Now now) {
 void DigestRounds::take_messages(Now now) {
   for (const auto& question : replicator_.take_digest_questions()) {
     if (waiters_.size() < 2 * most_digest_waiters) {  // a peer without an answer asks again
-      const std::uint64_t wait_ms = question.wait_ms == 0 ? peer_patience_ms : question.wait_ms;
-      wait(question, now.monotonic_us + std::min(wait_ms, peer_patience_ms) * 1000);
+      const std::uint64_t wait_ms = question.wait_ms == 0 ? peer_timeout_ms : question.wait_ms;
+      wait(question, now.monotonic_us + std::min(wait_ms, peer_timeout_ms) * 1000);
     }
   }
   for (auto& answer : replicator_.take_digest_answers()) {

@@ -13,7 +13,7 @@
 namespace starling::resp {
 namespace {
 
-constexpr std::size_t most_rows = 1024;
+constexpr std::size_t max_rows = 1024;
 constexpr std::size_t max_requests = 512;
 
 class Rows {
@@ -29,7 +29,7 @@ class Rows {
     add(std::move(missing));
   }
 
-  [[nodiscard]] bool full() const { return rows_.size() >= most_rows; }
+  [[nodiscard]] bool full() const { return rows_.size() >= max_rows; }
   [[nodiscard]] std::vector<std::string> take() { return std::move(rows_); }
 
   // False if the command itself waits for this object, which may turn out to be a large one.
