@@ -18,7 +18,7 @@ namespace starling::wire {
 inline constexpr std::size_t frame_header_size = 8;
 inline constexpr std::size_t min_frame_body = 16;  // a segment table and a root pointer
 
-// Limits on the size of a body, one per door and stage. They bound the memory that an unknown
+// Limits on the size of a body, one per listener and stage. They bound the memory that an unknown
 // sender can make us use. An entry of `max_entry_size` and its headers fit into `max_frame_body`.
 inline constexpr std::size_t max_frame_body = 80u << 20;
 inline constexpr std::size_t max_client_hello_body = 64u << 10;  // before the client's hello
@@ -28,7 +28,7 @@ inline constexpr std::size_t max_peer_hello_body = 1u << 20;
 
 enum class FrameError : std::uint8_t {
   bad_length,   // zero, too short or not a multiple of 8: not our protocol
-  too_large,    // over the limit of this door
+  too_large,    // over the limit of this listener
   bad_checksum  // the bytes changed in transit
 };
 [[nodiscard]] std::string_view message(FrameError error);

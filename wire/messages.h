@@ -40,7 +40,7 @@ struct Member {
   std::uint64_t node = 0;
   std::string name;
   std::string peer_address;    // host:port where it listens for peers
-  std::string client_address;  // host:port of its client door, or empty
+  std::string client_address;  // host:port for native clients, or empty
   MemberState state = MemberState::active;
   std::uint64_t revision = 0;
   friend bool operator==(const Member&, const Member&) = default;
@@ -82,7 +82,7 @@ struct Hello {
   bool ready = false;  // false: still loading its first copy of the data, serves no clients
   std::uint64_t deadline_clock_ms = 0;        // the clock for deadlines; 0: clock_ms
   std::vector<ProcessClock> clocks;           // those of other processes, unless all clocks agree
-  std::string resp_address;                   // host:port of its door for Redis clients, or empty
+  std::string resp_address;                   // host:port for Redis clients, or empty
   std::vector<std::uint64_t> predecessors{};  // node ids (R8.3)
   friend bool operator==(const Hello&, const Hello&) = default;
 };

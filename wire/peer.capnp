@@ -56,7 +56,7 @@ struct Member {
   node @0 :UInt64;
   name @1 :Text;
   peerAddress @2 :Text;    # host:port
-  clientAddress @3 :Text;  # host:port, or empty if the node has no client door
+  clientAddress @3 :Text;  # host:port, or empty if the node has no client port
   state @4 :MemberState;
   revision @5 :UInt64;     # a hybrid logical clock
 }
@@ -98,7 +98,7 @@ struct Hello {
   ready @14 :Bool;          # false: still loading its first copy of the data, serves no clients
   deadlineClockMs @15 :UInt64;  # the clock by which this process writes deadlines; 0: clockMs
   clocks @16 :List(ProcessClock);  # those of other processes, unless all clocks agree
-  respAddress @17 :Text;  # host:port of its door for Redis clients, or empty
+  respAddress @17 :Text;  # host:port for Redis clients, or empty
   predecessors @18 :List(UInt64);  # nodes of the clusters whose backups were restored into this one
 }
 

@@ -1,5 +1,5 @@
-// Lets a long command share the main thread: the command works in turns, and between two turns the
-// strand runs other commands (decision 0008).
+// Lets a long command share the main thread: the command works in time slices, and other
+// commands run between them (decision 0008).
 #pragma once
 
 #include <cstddef>

@@ -14,8 +14,8 @@ namespace starling::replica {
 
 // Jobs read one snapshot of the state, some rows each. After a start, until the last one has ended,
 // the memtable looks on the disk for each key that it does not have, and so a write to a new key
-// takes four times as long. A job that fails ends the walk, and nothing else changes. Runs on: core
-// strand.
+// takes four times as long. A job that fails ends the walk, and nothing else changes. Runs on: main
+// thread.
 class FilterWalk {
  public:
   FilterWalk(const Store& store, const Config& config, Group& group, SnapshotQueue& jobs,
