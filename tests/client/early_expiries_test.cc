@@ -12,8 +12,8 @@ struct LateImport {
   static constexpr std::int64_t now_ms = 5000;
   EarlyExpiries expiries;
 
-  void apply(const Words& words) { expiries.note(words, uses_of_change(words, 0), now_ms); }
-  [[nodiscard]] bool revives(const Words& words) const {
+  void apply(const Args& words) { expiries.note(words, uses_of_change(words, 0), now_ms); }
+  [[nodiscard]] bool revives(const Args& words) const {
     return expiries.revives(words, uses_of_change(words, 0), now_ms);
   }
 };
@@ -64,7 +64,7 @@ TEST_CASE("a key of an earlier run may have expired if the node lacks it, and so
   import.expiries.inherit({0, "missing"}, -2);
   import.expiries.inherit({0, "lasting"}, -1);
   import.expiries.inherit({0, "due"}, 5100);
-  const auto may_revive = [&](const Words& words) {
+  const auto may_revive = [&](const Args& words) {
     return import.expiries.may_revive_inherited(words, uses_of_change(words, 0),
                                                 LateImport::now_ms);
   };
@@ -78,7 +78,7 @@ TEST_CASE("a key of an earlier run may have expired if the node lacks it, and so
   CHECK_FALSE(may_revive({"PEXPIREAT", "lasting", "9000"}));
   CHECK(import.expiries.take_doubtful().empty());
   CHECK(keys_with_needed_values(
-            std::vector<Words>{
+            std::vector<Args>{
                 {"SET", "a", "1"}, {"incr", "b"}, {"SELECT", "3"}, {"INCR", "b"}, {"INCR", "b"}},
             0) == std::vector<KeyName>{{0, "b"}, {3, "b"}});
   import.apply({"SET", "missing", "1"});

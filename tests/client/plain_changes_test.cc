@@ -14,7 +14,7 @@ namespace {
 std::string plain_text(const std::string& change) {
   std::istringstream in(change);
   std::string text;
-  for (const Words& words : plain_changes({std::istream_iterator<std::string>(in), {}}).changes) {
+  for (const Args& words : plain_changes({std::istream_iterator<std::string>(in), {}}).changes) {
     text += text.empty() ? "" : ";";
     for (const std::string& word : words) {
       text += (text.empty() ? "" : " ") + word;
@@ -36,11 +36,11 @@ TEST_CASE("a change loses the conditions that the source has checked") {
 
 TEST_CASE("a change of several items has halves, which keep its key and its options") {
   CHECK(halves_of_change({"MSET", "a", "1", "b", "2"}) ==
-        std::pair(Words{"MSET", "a", "1"}, Words{"MSET", "b", "2"}));
+        std::pair(Args{"MSET", "a", "1"}, Args{"MSET", "b", "2"}));
   CHECK(halves_of_change({"LPUSH", "l", "a", "b", "c"}) ==
-        std::pair(Words{"LPUSH", "l", "a"}, Words{"LPUSH", "l", "b", "c"}));
+        std::pair(Args{"LPUSH", "l", "a"}, Args{"LPUSH", "l", "b", "c"}));
   CHECK(halves_of_change({"ZADD", "z", "gt", "1", "a", "2", "b"}) ==
-        std::pair(Words{"ZADD", "z", "gt", "1", "a"}, Words{"ZADD", "z", "gt", "2", "b"}));
+        std::pair(Args{"ZADD", "z", "gt", "1", "a"}, Args{"ZADD", "z", "gt", "2", "b"}));
   CHECK_FALSE(halves_of_change({"HSET", "h", "f", "1"}));
   CHECK_FALSE(halves_of_change({"XADD", "s", "1-0", "f", "1", "g", "2"}));
 }
@@ -75,10 +75,10 @@ TEST_CASE("RESTORE becomes the commands that write its value, also without a che
   const std::string array = "\x1c\x01\0\0\x01\x01\0\0\0\0\0\0\0"s + footer;
   LeftOut left_out;
   CHECK(commands_of_restore({"RESTORE", "k", "5", list}, 100, left_out) ==
-        std::vector<Words>{{"DEL", "k"}, {"RPUSH", "k", "1", "2"}, {"PEXPIREAT", "k", "105"}});
+        std::vector<Args>{{"DEL", "k"}, {"RPUSH", "k", "1", "2"}, {"PEXPIREAT", "k", "105"}});
   CHECK(left_out.empty());
   CHECK(commands_of_restore({"RESTORE", "k", "5", array, "ABSTTL"}, 100, left_out) ==
-        std::vector<Words>{{"DEL", "k"}});
+        std::vector<Args>{{"DEL", "k"}});
   CHECK(left_out.kinds().contains("value of the type array"));
   CHECK_FALSE(
       commands_of_restore({"RESTORE", "k", "0", list.substr(0, 6) + footer}, 100, left_out));

@@ -43,13 +43,13 @@ TEST_CASE("the changes of an import wait with their databases, and other changes
   CHECK(imports.hold(2, {"INCR", "{b}n"}));
   CHECK_FALSE(imports.hold(0, {"INCR", "other"}));
   CHECK_FALSE(imports.hold(0, {"PUBLISH", "b", "message"}));
-  std::vector<Words> replayed;
-  CHECK(imports.replay("n", [&](std::uint32_t db, Words words) {
+  std::vector<Args> replayed;
+  CHECK(imports.replay("n", [&](std::uint32_t db, Args words) {
     words.push_back(std::to_string(db));
     replayed.push_back(std::move(words));
     return true;
   }));
-  CHECK(replayed == std::vector<Words>{{"INCR", "{b}n", "2"}});
+  CHECK(replayed == std::vector<Args>{{"INCR", "{b}n", "2"}});
   imports.end("n");
   CHECK_FALSE(imports.hold(2, {"INCR", "{b}n"}));
 }

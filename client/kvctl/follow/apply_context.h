@@ -20,8 +20,8 @@ using Applied = std::expected<void, Failure>;
 
 // The current value of a key at the source. It may be newer than the changes received so far.
 struct SourceValue {
-  std::uint64_t offset = 0;    // the value includes all changes up to here
-  migration::Words restore{};  // the arguments of RESTORE after the key; empty: no such key
+  std::uint64_t offset = 0;   // the value includes all changes up to here
+  migration::Args restore{};  // the arguments of RESTORE after the key; empty: no such key
 };
 struct SourceReadError {
   Failure failure;
@@ -38,7 +38,7 @@ struct ApplyOptions {
   std::function<bool()> is_stopped{};  // by a signal
   std::string resume_key{};            // in `follow_notes_db`; empty: store no resume point
   // Removes the keys of a change that do not count, or all of it. Returns keys to delete first.
-  std::function<std::vector<migration::KeyName>(std::uint32_t db, migration::Words& args)> filter{};
+  std::function<std::vector<migration::KeyName>(std::uint32_t db, migration::Args& args)> filter{};
   // False for a key of another master, which a flush of this one spares.
   std::function<bool(const migration::KeyName& key)> holds{};
   // Of the slots that have left the server, returns those whose keys to delete.

@@ -25,7 +25,7 @@ void halve_command(std::vector<Command>& commands, const Error& refusal) {
   if (auto halves = migration::halves_of_change(commands.front().args)) {
     commands.front().args = std::move(halves->first);
     commands.push_back(
-        redis_words(CommandCode::redis, commands.front().db, std::move(halves->second)));
+        redis_args(CommandCode::redis, commands.front().db, std::move(halves->second)));
   }
 }
 

@@ -48,7 +48,7 @@ Applied ChangeApplier::apply(migration::WholeTransactions& changes, const Interc
   return status_;
 }
 
-Applied ChangeApplier::dispatch(migration::Words args) {
+Applied ChangeApplier::dispatch(migration::Args args) {
   using migration::ChangeKind;
   switch (const ChangeKind kind = migration::kind_of_change(args)) {
     case ChangeKind::data:
@@ -88,7 +88,7 @@ Applied ChangeApplier::dispatch(migration::Words args) {
   return {};
 }
 
-Applied ChangeApplier::replay(std::uint32_t db, migration::Words args) {
+Applied ChangeApplier::replay(std::uint32_t db, migration::Args args) {
   sender_.begin_change(sender_.change_end());  // it has no bytes in the stream
   return status_ && latch(translator_.translate(db, std::move(args), ChangeTranslator::Filter::off))
              ? latch(sender_.end_change())

@@ -23,7 +23,7 @@ namespace starling::cli {
 class ChangeApplier {
  public:
   // Sees each change first, and may rewrite it. `end`: the offset of its last byte.
-  using Intercept = std::function<Applied(migration::Words& args, std::uint64_t end)>;
+  using Intercept = std::function<Applied(migration::Args& args, std::uint64_t end)>;
   struct Start {
     ResumePoint at;
     std::uint64_t backlog_end = 0;  // a resumed run: the offset of the source when it began
@@ -47,7 +47,7 @@ class ChangeApplier {
   [[nodiscard]] Applied apply(migration::WholeTransactions& changes,
                               const Intercept& intercept = {});
   // Applies a change that the server has sent earlier. The filter does not see it.
-  [[nodiscard]] Applied replay(std::uint32_t db, migration::Words args);
+  [[nodiscard]] Applied replay(std::uint32_t db, migration::Args args);
   void set_stream(std::string id) { sender_.set_stream(std::move(id)); }
   // False while changes wait outside of the applier. A later run then begins with a full copy.
   void set_resumable(bool is_resumable) { resume_.set_resumable(is_resumable); }
@@ -79,7 +79,7 @@ class ChangeApplier {
 
  private:
   Applied latch(Applied result);
-  Applied dispatch(migration::Words args);
+  Applied dispatch(migration::Args args);
 
   // Each part uses only those above it.
   ApplyContext context_;

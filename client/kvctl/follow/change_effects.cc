@@ -17,21 +17,21 @@
 namespace starling::cli {
 namespace {
 
+using migration::Args;
 using migration::id_order;
 using migration::integer_in;
 using migration::is_word;
 using migration::References;
-using migration::Words;
-using Effects = std::vector<Words>;
+using Effects = std::vector<Args>;
 
 // After the first error every read gives nil.
 class NodeValues {
  public:
   explicit NodeValues(const ReadValue& read) : read_(read) {}
 
-  starling::RedisReply read(Words words) {
+  starling::RedisReply read(Args args) {
     auto reply =
-        error_ ? Result<starling::RedisReply>(starling::RedisReply{}) : read_(std::move(words));
+        error_ ? Result<starling::RedisReply>(starling::RedisReply{}) : read_(std::move(args));
     if (!reply) {
       error_ = std::move(reply.error());
       return {};
@@ -83,13 +83,13 @@ class StreamGroups {
              return (except == nullptr || group.first != *except) && deliveries(group.first, id);
            });
   }
-  void acknowledge_in_all(const Words& ids, Effects& effects) const {
+  void acknowledge_in_all(const Args& ids, Effects& effects) const {
     for (const auto& [group, last] : delivered_) {
       add({"XACK", key_, group}, ids, effects);
     }
   }
   // Adds the command with the IDs, if there are any.
-  static void add(Words command, const Words& ids, Effects& effects) {
+  static void add(Args command, const Args& ids, Effects& effects) {
     if (!ids.empty()) {
       command.insert(command.end(), ids.begin(), ids.end());
       effects.push_back(std::move(command));
@@ -102,33 +102,33 @@ class StreamGroups {
   std::map<std::string, std::string> delivered_;  // the last ID of each group
 };
 
-// The words of XDELEX, XACKDEL and XNACK behind the key and the group.
+// The arguments of XDELEX, XACKDEL and XNACK behind the key and the group.
 struct EntryOptions {
-  Words ids;
+  Args ids;
   References references = References::keep;
   std::string mode;  // SILENT, FAIL or FATAL
   std::optional<std::int64_t> deliveries;
   bool is_forced = false;
 };
 
-EntryOptions entry_options(const Words& words, std::size_t first, NodeValues& node) {
+EntryOptions entry_options(const Args& args, std::size_t first, NodeValues& node) {
   EntryOptions options;
-  for (std::size_t i = first; i < words.size(); ++i) {
-    const std::size_t left = words.size() - i - 1;
-    const std::int64_t number = left > 0 ? integer_in(words[i + 1]) : 0;
-    if (const auto references = migration::references_named(words[i])) {
+  for (std::size_t i = first; i < args.size(); ++i) {
+    const std::size_t left = args.size() - i - 1;
+    const std::int64_t number = left > 0 ? integer_in(args[i + 1]) : 0;
+    if (const auto references = migration::references_named(args[i])) {
       options.references = *references;
-    } else if (is_word(words[i], "IDS") && number > 0 && std::cmp_less(number, left)) {
-      const auto ids = std::span(words).subspan(i + 2, static_cast<std::size_t>(number));
+    } else if (is_word(args[i], "IDS") && number > 0 && std::cmp_less(number, left)) {
+      const auto ids = std::span(args).subspan(i + 2, static_cast<std::size_t>(number));
       options.ids.assign(ids.begin(), ids.end());
       i += 1 + ids.size();
-    } else if (is_word(words[i], "RETRYCOUNT") && left > 0) {
+    } else if (is_word(args[i], "RETRYCOUNT") && left > 0) {
       options.deliveries = number;
       ++i;
-    } else if (is_word(words[i], "FORCE")) {
+    } else if (is_word(args[i], "FORCE")) {
       options.is_forced = true;
-    } else if (is_word(words[i], "SILENT", "FAIL", "FATAL")) {
-      options.mode = migration::upper_case(words[i]);
+    } else if (is_word(args[i], "SILENT", "FAIL", "FATAL")) {
+      options.mode = migration::upper_case(args[i]);
     } else {
       node.refuse();
     }
@@ -138,15 +138,15 @@ EntryOptions entry_options(const Words& words, std::size_t first, NodeValues& no
 
 // XDELEX key [references] IDS count id …, and XACKDEL with a group behind the key. XACKDEL touches
 // only entries that are pending in its group.
-Effects delete_entries(const Words& words, NodeValues& node) {
-  const std::string* const group = words.front() == "XACKDEL" ? &words[2] : nullptr;
-  EntryOptions options = entry_options(words, group == nullptr ? 2 : 3, node);
-  StreamGroups groups(node, words[1]);
+Effects delete_entries(const Args& args, NodeValues& node) {
+  const std::string* const group = args.front() == "XACKDEL" ? &args[2] : nullptr;
+  EntryOptions options = entry_options(args, group == nullptr ? 2 : 3, node);
+  StreamGroups groups(node, args[1]);
   Effects effects;
   if (group != nullptr) {
     std::erase_if(options.ids,
                   [&](const std::string& id) { return !groups.deliveries(*group, id); });
-    StreamGroups::add({"XACK", words[1], *group}, options.ids, effects);
+    StreamGroups::add({"XACK", args[1], *group}, options.ids, effects);
   }
   if (options.references == References::remove) {
     groups.acknowledge_in_all(options.ids, effects);
@@ -154,27 +154,27 @@ Effects delete_entries(const Words& words, NodeValues& node) {
     std::erase_if(options.ids,
                   [&](const std::string& id) { return !groups.is_acknowledged(id, group); });
   }
-  StreamGroups::add({"XDEL", words[1]}, options.ids, effects);
+  StreamGroups::add({"XDEL", args[1]}, options.ids, effects);
   return effects;
 }
 
 // XNACK key group mode IDS count id …: the entries are idle since ever, so any consumer may claim
 // them. An entry that was deleted keeps its consumer, because XCLAIM would acknowledge it.
-Effects release_entries(const Words& words, NodeValues& node) {
-  const EntryOptions options = entry_options(words, 3, node);
-  StreamGroups groups(node, words[1]);
+Effects release_entries(const Args& args, NodeValues& node) {
+  const EntryOptions options = entry_options(args, 3, node);
+  StreamGroups groups(node, args[1]);
   std::map<std::string, std::optional<std::int64_t>> counts;  // an ID may come twice
   Effects effects;
   for (const std::string& id : options.ids) {
-    auto& count = counts.try_emplace(id, groups.deliveries(words[2], id)).first->second;
-    if ((!count && !options.is_forced) || node.read({"XRANGE", words[1], id, id}).list().empty()) {
+    auto& count = counts.try_emplace(id, groups.deliveries(args[2], id)).first->second;
+    if ((!count && !options.is_forced) || node.read({"XRANGE", args[1], id, id}).list().empty()) {
       continue;
     }
     const std::int64_t kept =
         std::max<std::int64_t>(count.value_or(0) - (options.mode == "SILENT" ? 1 : 0), 0);
     count = options.deliveries.value_or(
         options.mode == "FATAL" ? std::numeric_limits<std::int64_t>::max() : kept);
-    effects.push_back({"XCLAIM", words[1], words[2], std::string(rdb::no_consumer), "0", id, "TIME",
+    effects.push_back({"XCLAIM", args[1], args[2], std::string(rdb::no_consumer), "0", id, "TIME",
                        "0", "RETRYCOUNT", std::to_string(*count), "FORCE", "JUSTID"});
   }
   return effects;
@@ -182,23 +182,23 @@ Effects release_entries(const Words& words, NodeValues& node) {
 
 // The entries that a trim removes, before and behind the first one that it has to spare.
 struct TrimmedEntries {
-  Words oldest;
-  Words later;
+  Args oldest;
+  Args later;
 };
 
-TrimmedEntries trimmed_entries(const Words& words, const migration::StreamTrim& trim,
+TrimmedEntries trimmed_entries(const Args& args, const migration::StreamTrim& trim,
                                StreamGroups& groups, NodeValues& node) {
   const bool by_length = trim.rule.front() == "MAXLEN";
   const bool spares = trim.references == References::respect;
   const std::int64_t length =
-      node.read({"XLEN", words[1]}).number().value_or(0) + (words.front() == "XADD" ? 1 : 0);
+      node.read({"XLEN", args[1]}).number().value_or(0) + (args.front() == "XADD" ? 1 : 0);
   std::int64_t left =
       by_length ? length - std::max<std::int64_t>(integer_in(trim.rule[2]), 0) : length;
   TrimmedEntries trimmed;
-  Words* found = &trimmed.oldest;
+  Args* found = &trimmed.oldest;
   for (std::string from = "-"; left > 0;) {
     const std::string count = std::to_string(std::clamp<std::int64_t>(left, 4, 100));
-    const auto page = node.read({"XRANGE", words[1], from, "+", "COUNT", count}).list();
+    const auto page = node.read({"XRANGE", args[1], from, "+", "COUNT", count}).list();
     if (page.empty()) {
       break;
     }
@@ -221,10 +221,10 @@ TrimmedEntries trimmed_entries(const Words& words, const migration::StreamTrim& 
   return trimmed;
 }
 
-Effects trim_entries(const Words& words, migration::StreamTrim trim, NodeValues& node) {
-  StreamGroups groups(node, words[1]);
+Effects trim_entries(const Args& args, migration::StreamTrim trim, NodeValues& node) {
+  StreamGroups groups(node, args[1]);
   const TrimmedEntries trimmed =
-      groups.empty() ? TrimmedEntries() : trimmed_entries(words, trim, groups, node);
+      groups.empty() ? TrimmedEntries() : trimmed_entries(args, trim, groups, node);
   const bool spares =
       std::exchange(trim.references, References::keep) == References::respect && !groups.empty();
   Effects effects;
@@ -234,19 +234,19 @@ Effects trim_entries(const Words& words, migration::StreamTrim trim, NodeValues&
   } else {
     groups.acknowledge_in_all(trimmed.oldest, effects);
   }
-  effects.push_back(migration::with_options(words, trim));
-  StreamGroups::add({"XDEL", words[1]}, trimmed.later, effects);
+  effects.push_back(migration::with_options(args, trim));
+  StreamGroups::add({"XDEL", args[1]}, trimmed.later, effects);
   return effects;
 }
 
 // ---------------------------------------------------------------- bitmaps and sorted sets
 
 // BITOP operation destination first other …
-Effects combine_bits(const Words& words, NodeValues& node) {
-  std::string first = node.read({"GET", words[3]}).text().value_or("");
+Effects combine_bits(const Args& args, NodeValues& node) {
+  std::string first = node.read({"GET", args[3]}).text().value_or("");
   std::string others;   // the bits that any other key has
   std::string several;  // the bits that more than one other key has
-  for (const std::string& key : std::span(words).subspan(4)) {
+  for (const std::string& key : std::span(args).subspan(4)) {
     const std::string bits = node.read({"GET", key}).text().value_or("");
     others.resize(std::max(others.size(), bits.size()));
     several.resize(others.size());
@@ -258,47 +258,47 @@ Effects combine_bits(const Words& words, NodeValues& node) {
   for (std::string* bits : {&first, &others, &several}) {
     bits->resize(std::max(first.size(), others.size()));
   }
-  const std::string operation = migration::upper_case(words[1]);
+  const std::string operation = migration::upper_case(args[1]);
   for (std::size_t i = 0; i < first.size(); ++i) {
     first[i] = static_cast<char>(operation == "DIFF"    ? first[i] & ~others[i]
                                  : operation == "DIFF1" ? ~first[i] & others[i]
                                  : operation == "ANDOR" ? first[i] & others[i]
                                                         : (first[i] ^ others[i]) & ~several[i]);
   }
-  return {first.empty() ? Words{"DEL", words[2]} : Words{"SET", words[2], std::move(first)}};
+  return {first.empty() ? Args{"DEL", args[2]} : Args{"SET", args[2], std::move(first)}};
 }
 
 // The place of the first option of ZUNIONSTORE destination count key …
-std::size_t behind_sources(const Words& words) {
-  const auto count = static_cast<std::size_t>(std::max<std::int64_t>(integer_in(words[2]), 0));
-  return 3 + std::min(count, words.size() - 3);
+std::size_t behind_sources(const Args& args) {
+  const auto count = static_cast<std::size_t>(std::max<std::int64_t>(integer_in(args[2]), 0));
+  return 3 + std::min(count, args.size() - 3);
 }
 
 // AGGREGATE COUNT: the score of a member is the sum of the weights of the keys that have it.
-Effects count_members(const Words& words, NodeValues& node) {
-  const std::size_t options = behind_sources(words);
+Effects count_members(const Args& args, NodeValues& node) {
+  const std::size_t options = behind_sources(args);
   const std::size_t sources = options - 3;
   std::size_t weights = options;
-  while (weights < words.size() && !is_word(words[weights], "WEIGHTS")) {
+  while (weights < args.size() && !is_word(args[weights], "WEIGHTS")) {
     ++weights;
   }
   std::map<std::string, std::pair<std::size_t, double>> members;  // keys and score of each
   for (std::size_t i = 0; i < sources; ++i) {
     const double weight =
-        weights + sources < words.size() ? std::strtod(words[weights + 1 + i].c_str(), nullptr) : 1;
-    for (const starling::RedisReply& member : node.read({"ZUNION", "1", words[3 + i]}).list()) {
+        weights + sources < args.size() ? std::strtod(args[weights + 1 + i].c_str(), nullptr) : 1;
+    for (const starling::RedisReply& member : node.read({"ZUNION", "1", args[3 + i]}).list()) {
       auto& [keys, score] = members[member.text().value_or("")];
       ++keys;
       score = std::isnan(score + weight) ? 0 : score + weight;
     }
   }
-  Effects effects{{"DEL", words[1]}};
+  Effects effects{{"DEL", args[1]}};
   for (const auto& [member, counted] : members) {
-    if (words.front() == "ZINTERSTORE" && counted.first < sources) {
+    if (args.front() == "ZINTERSTORE" && counted.first < sources) {
       continue;
     }
     if (effects.size() == 1 || effects.back().size() >= rdb::part_items) {
-      effects.push_back({"ZADD", words[1]});
+      effects.push_back({"ZADD", args[1]});
     }
     effects.back().insert(effects.back().end(), {score_text(counted.second), member});
   }
@@ -307,39 +307,39 @@ Effects count_members(const Words& words, NodeValues& node) {
 
 }  // namespace
 
-bool needs_values(const Words& words) {
-  const std::string_view command = words.front();
-  if (words.size() < 4) {
+bool needs_values(const Args& args) {
+  const std::string_view command = args.front();
+  if (args.size() < 4) {
     return false;
   }
   if (command == "XADD" || command == "XTRIM") {
-    return words[2] == "DELREF" || words[2] == "ACKED" ||
-           (words[2] == "NOMKSTREAM" && (words[3] == "DELREF" || words[3] == "ACKED"));
+    return args[2] == "DELREF" || args[2] == "ACKED" ||
+           (args[2] == "NOMKSTREAM" && (args[3] == "DELREF" || args[3] == "ACKED"));
   }
   if (command == "BITOP") {
-    return is_word(words[1], "DIFF", "DIFF1", "ANDOR", "ONE");
+    return is_word(args[1], "DIFF", "DIFF1", "ANDOR", "ONE");
   }
   if (command == "ZUNIONSTORE" || command == "ZINTERSTORE") {
-    return std::ranges::any_of(std::span(words).subspan(behind_sources(words)),
+    return std::ranges::any_of(std::span(args).subspan(behind_sources(args)),
                                [](const std::string& word) { return is_word(word, "COUNT"); });
   }
   return command == "XDELEX" || command == "XACKDEL" || command == "XNACK";
 }
 
-Result<std::vector<Words>> effects_of_change(const Words& words, const ReadValue& read) {
+Result<std::vector<Args>> effects_of_change(const Args& args, const ReadValue& read) {
   NodeValues node(read);
-  const std::string_view command = words.front();
+  const std::string_view command = args.front();
   Effects effects;
   if (command == "BITOP") {
-    effects = combine_bits(words, node);
+    effects = combine_bits(args, node);
   } else if (command.starts_with('Z')) {
-    effects = count_members(words, node);
+    effects = count_members(args, node);
   } else if (command == "XNACK") {
-    effects = release_entries(words, node);
+    effects = release_entries(args, node);
   } else if (command == "XDELEX" || command == "XACKDEL") {
-    effects = delete_entries(words, node);
-  } else if (auto trim = migration::parse_stream_trim(words); trim && !trim->rule.empty()) {
-    effects = trim_entries(words, std::move(*trim), node);
+    effects = delete_entries(args, node);
+  } else if (auto trim = migration::parse_stream_trim(args); trim && !trim->rule.empty()) {
+    effects = trim_entries(args, std::move(*trim), node);
   } else {
     node.refuse();
   }

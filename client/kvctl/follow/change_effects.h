@@ -11,13 +11,13 @@
 namespace starling::cli {
 
 // True for XDELEX, XACKDEL, XNACK, a trim with DELREF or ACKED, BITOP DIFF, DIFF1, ANDOR and ONE,
-// and AGGREGATE COUNT. The words come from `plain_changes`.
-[[nodiscard]] bool needs_values(const migration::Words& words);
+// and AGGREGATE COUNT. The arguments come from `plain_changes`.
+[[nodiscard]] bool needs_values(const migration::Args& args);
 
 // Runs a command that only reads. The node must have all earlier changes.
-using ReadValue = std::function<Result<starling::RedisReply>(migration::Words words)>;
+using ReadValue = std::function<Result<starling::RedisReply>(migration::Args args)>;
 // The commands of Redis 7.0 that have the same effect.
-[[nodiscard]] Result<std::vector<migration::Words>> effects_of_change(const migration::Words& words,
-                                                                      const ReadValue& read);
+[[nodiscard]] Result<std::vector<migration::Args>> effects_of_change(const migration::Args& args,
+                                                                     const ReadValue& read);
 
 }  // namespace starling::cli

@@ -34,7 +34,7 @@ std::string name_if_opaque(const std::vector<std::string>& args) {
 
 }  // namespace
 
-Applied ChangeTranslator::translate(std::uint32_t db, migration::Words args, Filter filter) {
+Applied ChangeTranslator::translate(std::uint32_t db, migration::Args args, Filter filter) {
   args.front() = migration::upper_case(args.front());
   if (args.size() == 1) {  // such as a FLUSHALL that the source has renamed
     context_.left_out.note("command without a key that Starling does not know", args.front());
@@ -46,7 +46,7 @@ Applied ChangeTranslator::translate(std::uint32_t db, migration::Words args, Fil
     context_.left_out.note(std::string(plain.left_out), key);
   }
   bool counts = false;
-  for (migration::Words& change : plain.changes) {
+  for (migration::Args& change : plain.changes) {
     if (Uses uses = select(db, change, filter); !uses.empty()) {
       counts = true;
       if (auto done = translate_plain(db, std::move(change), std::move(uses)); !done) {
@@ -59,7 +59,7 @@ Applied ChangeTranslator::translate(std::uint32_t db, migration::Words args, Fil
 }
 
 // Returns the keys of the change, or none if it writes no key that is imported.
-ChangeTranslator::Uses ChangeTranslator::select(std::uint32_t db, migration::Words& args,
+ChangeTranslator::Uses ChangeTranslator::select(std::uint32_t db, migration::Args& args,
                                                 Filter filter) {
   if (filter == Filter::on && context_.options.filter) {
     for (const migration::KeyName& stale : context_.options.filter(db, args)) {
@@ -82,7 +82,7 @@ ChangeTranslator::Uses ChangeTranslator::select(std::uint32_t db, migration::Wor
 }
 
 // Reports a skipped change if its keys are unknown, or in a database that Redis clients lack here.
-void ChangeTranslator::report_unreachable(const migration::Words& args, const Uses& uses) {
+void ChangeTranslator::report_unreachable(const migration::Args& args, const Uses& uses) {
   const std::string& command = args.front();
   if (!migration::has_known_keys(command) && migration::foreign_kind_of_change(command).empty()) {
     context_.left_out.note(command + ", an unknown command that may change selected keys", "");
@@ -100,7 +100,7 @@ void ChangeTranslator::report_unreachable(const migration::Words& args, const Us
   }
 }
 
-Applied ChangeTranslator::translate_plain(std::uint32_t db, migration::Words args, Uses uses) {
+Applied ChangeTranslator::translate_plain(std::uint32_t db, migration::Args args, Uses uses) {
   if (const std::string opaque = name_if_opaque(args); !opaque.empty()) {
     if (!context_.options.read) {
       context_.left_out.note(opaque + ", whose result only a running source can tell", args[1]);
@@ -141,12 +141,12 @@ bool ChangeTranslator::is_in_sync(std::uint32_t db, const KeyUse& use,
 }
 
 // Reduces a command whose keys do not depend on each other. False for all other commands.
-bool ChangeTranslator::keep_keys_in_sync(std::uint32_t db, migration::Words& args,
+bool ChangeTranslator::keep_keys_in_sync(std::uint32_t db, migration::Args& args,
                                          const Uses& uses) const {
   if (!migration::is_word(args.front(), "MSET", "DEL", "UNLINK", "PFCOUNT")) {
     return false;
   }
-  migration::Words kept{args.front()};
+  migration::Args kept{args.front()};
   for (const KeyUse& use : uses) {
     if (is_in_sync(db, use, args[use.word])) {
       kept.push_back(std::move(args[use.word]));
@@ -161,7 +161,7 @@ bool ChangeTranslator::keep_keys_in_sync(std::uint32_t db, migration::Words& arg
 
 // A file has all changes from the beginning. So the source lacked a key that the file has not
 // written yet. A key of that name is the node's own, and only a pattern of SORT may read it.
-void ChangeTranslator::claim_keys(migration::Words& args, const Uses& uses) {
+void ChangeTranslator::claim_keys(migration::Args& args, const Uses& uses) {
   for (const KeyUse& use : uses) {
     if (use.is_pattern) {
       continue;
@@ -178,7 +178,7 @@ void ChangeTranslator::claim_keys(migration::Words& args, const Uses& uses) {
   }
 }
 
-Applied ChangeTranslator::write(std::uint32_t db, migration::Words args, const Uses& uses) {
+Applied ChangeTranslator::write(std::uint32_t db, migration::Args args, const Uses& uses) {
   claim_keys(args, uses);
   if (uses.size() == 2 && (uses.front().kind == KeyUse::Kind::moves || args.front() == "COPY")) {
     const std::string& last_key = args[uses.back().word];
@@ -199,22 +199,22 @@ Applied ChangeTranslator::write(std::uint32_t db, migration::Words args, const U
   return {};
 }
 
-Applied ChangeTranslator::write_effects(std::uint32_t db, const migration::Words& args) {
+Applied ChangeTranslator::write_effects(std::uint32_t db, const migration::Args& args) {
   if (auto done = sender_.drain_earlier_changes(); !done || context_.options.is_dry) {
     return done;
   }
   const std::uint8_t target = *context_.selection.target(db);
-  auto effects = effects_of_change(args, [&](migration::Words query) {
+  auto effects = effects_of_change(args, [&](migration::Args query) {
     return context_.client.call<FromRedis<starling::RedisReply>>(
-        redis_words(CommandCode::redis_read, target, std::move(query)));
+        redis_args(CommandCode::redis_read, target, std::move(query)));
   });
   if (effects) {
-    for (migration::Words& effect : *effects) {
+    for (migration::Args& effect : *effects) {
       writer_.write(db, std::move(effect));
     }
     return {};
   }
-  const Command command = redis_words(CommandCode::redis, target, args);
+  const Command command = redis_args(CommandCode::redis, target, args);
   if (context_.options.is_strict || !is_about_data(effects.error())) {
     return resume_.failure(effects.error(), &command);
   }

@@ -23,21 +23,21 @@ class ChangeTranslator {
         refetcher_(refetcher) {}
 
   // `db`: the database that is selected at the source.
-  [[nodiscard]] Applied translate(std::uint32_t db, migration::Words args, Filter filter);
+  [[nodiscard]] Applied translate(std::uint32_t db, migration::Args args, Filter filter);
   [[nodiscard]] std::uint64_t changes() const { return changes_; }  // of selected keys
 
  private:
   using Uses = std::vector<migration::KeyUse>;
 
-  Uses select(std::uint32_t db, migration::Words& args, Filter filter);
-  void report_unreachable(const migration::Words& args, const Uses& uses);
-  Applied translate_plain(std::uint32_t db, migration::Words args, Uses uses);
+  Uses select(std::uint32_t db, migration::Args& args, Filter filter);
+  void report_unreachable(const migration::Args& args, const Uses& uses);
+  Applied translate_plain(std::uint32_t db, migration::Args args, Uses uses);
   [[nodiscard]] bool is_in_sync(std::uint32_t db, const migration::KeyUse& use,
                                 const std::string& key) const;
-  bool keep_keys_in_sync(std::uint32_t db, migration::Words& args, const Uses& uses) const;
-  void claim_keys(migration::Words& args, const Uses& uses);
-  Applied write(std::uint32_t db, migration::Words args, const Uses& uses);
-  Applied write_effects(std::uint32_t db, const migration::Words& args);
+  bool keep_keys_in_sync(std::uint32_t db, migration::Args& args, const Uses& uses) const;
+  void claim_keys(migration::Args& args, const Uses& uses);
+  Applied write(std::uint32_t db, migration::Args args, const Uses& uses);
+  Applied write_effects(std::uint32_t db, const migration::Args& args);
 
   ApplyContext& context_;
   KeyLedger& keys_;

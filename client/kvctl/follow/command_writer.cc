@@ -25,7 +25,7 @@ void CommandWriter::claim(std::uint8_t target, const std::string& key) {
   }
 }
 
-void CommandWriter::write(std::uint32_t db, migration::Words args) {
+void CommandWriter::write(std::uint32_t db, migration::Args args) {
   const std::uint8_t target = *context_.selection.target(db);
   const auto uses = migration::uses_of_change(args, db);
   context_.options.replaces ? postponed_.postpone(target, args)
@@ -39,13 +39,13 @@ void CommandWriter::write(std::uint32_t db, migration::Words args) {
       args.insert(args.end(), {"DB", destination, "REPLACE"});
     }
   }
-  sender_.add(redis_words(CommandCode::redis, target, std::move(args)));
+  sender_.add(redis_args(CommandCode::redis, target, std::move(args)));
 }
 
 // The payload may be larger than a node accepts, and may hold data that has to be reported.
-void CommandWriter::restore(std::uint32_t db, migration::Words args) {
+void CommandWriter::restore(std::uint32_t db, migration::Args args) {
   if (auto commands = migration::commands_of_restore(args, unix_ms(), context_.left_out)) {
-    for (migration::Words& command : *commands) {
+    for (migration::Args& command : *commands) {
       write(db, std::move(command));
     }
     return;

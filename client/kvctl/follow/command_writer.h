@@ -20,8 +20,8 @@ class CommandWriter {
   void record(migration::RedisPart& part);
   // Records that the key is imported. A key from a file replaces the node's value.
   void claim(std::uint8_t target, const std::string& key);
-  void write(std::uint32_t db, migration::Words args);
-  void restore(std::uint32_t db, migration::Words args);
+  void write(std::uint32_t db, migration::Args args);
+  void restore(std::uint32_t db, migration::Args args);
   void erase(std::uint8_t target, const std::string& key);
 
   PostponedTtls& postponed() { return postponed_; }

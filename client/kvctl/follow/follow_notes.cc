@@ -119,10 +119,10 @@ std::expected<void, Failure> FollowLease::take(const std::string& stream) {
     return std::unexpected(describe(error, "import", session_.where()));
   };
   while (true) {
-    auto words = lease_words(key);
-    words.emplace_back("NX");
+    auto args = lease_words(key);
+    args.emplace_back("NX");
     const auto set =
-        client_.call<std::string>(note_command(CommandCode::redis, {}, std::move(words)));
+        client_.call<std::string>(note_command(CommandCode::redis, {}, std::move(args)));
     if (!set) {
       return failed(set.error());
     }

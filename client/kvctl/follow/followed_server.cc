@@ -73,11 +73,11 @@ FollowedServer::FollowedServer(FollowContext& context, migration::RedisServer se
                 .is_stopped = context.is_stopped,
                 .resume_key = fmt::format("follow {} {}", name_, context.options.selection.name()),
                 .filter = [this](std::uint32_t db,
-                                 migration::Words& words) -> std::vector<migration::KeyName> {
+                                 migration::Args& args) -> std::vector<migration::KeyName> {
                   if (!context_.holders) {
                     return {};
                   }
-                  auto takeover = context_.holders->filter(name_, db, words, context_.reads);
+                  auto takeover = context_.holders->filter(name_, db, args, context_.reads);
                   if (takeover.happened) {
                     context_.apply_earlier_changes(name_);
                   }
@@ -309,8 +309,8 @@ migration::RedisResult<migration::RdbSummary> FollowedServer::read_copy(
   auto summary = migration::read_rdb(read, reading, [&](RedisPart part) {
     if (imports_.is_open() && imports_.has(resp::key_slot(part.key))) {
       const std::uint32_t db = part.db;
-      for (const migration::Words& words : migration::commands_of_part(std::move(part))) {
-        (void)imports_.hold(db, words);
+      for (const migration::Args& args : migration::commands_of_part(std::move(part))) {
+        (void)imports_.hold(db, args);
       }
       return true;
     }
@@ -334,18 +334,18 @@ FollowedServer::Ended FollowedServer::apply(std::chrono::milliseconds timeout) {
   context_.reads += got > 0 ? 1 : 0;
   parser_.feed({buffer.data(), got});
   std::uint64_t end = first_ + parser_.position() - 1;
-  auto words = parser_.next();
-  for (; words && *words; words = parser_.next()) {
+  auto args = parser_.next();
+  for (; args && *args; args = parser_.next()) {
     const std::uint64_t before = std::exchange(end, first_ + parser_.position() - 1);
-    changes_.add(std::move(**words), before, end);
+    changes_.add(std::move(**args), before, end);
   }
   applier_.set_stream(replica_->stream());  // it has a new id if the server was promoted
   if (const auto done = applier_.apply(changes_, std::bind_front(&FollowedServer::intercept, this));
       !done) {
     return done.error();
   }
-  if (!words) {
-    return unreachable(words.error());
+  if (!args) {
+    return unreachable(args.error());
   }
   const auto sent = messages_.has_messages() ? publish_messages()
                     : got == 0               ? applier_.drain()
@@ -370,21 +370,21 @@ FollowedServer::Ended FollowedServer::catch_up() {
   return ended;
 }
 
-Applied FollowedServer::intercept(migration::Words& words, std::uint64_t end) {
-  if (const auto event = migration::slot_import_event(words)) {
+Applied FollowedServer::intercept(migration::Args& args, std::uint64_t end) {
+  if (const auto event = migration::slot_import_event(args)) {
     if (auto ended = follow_slot_import(*event, end)) {
       return std::unexpected(std::move(*ended));
     }
-  } else if (is_application_message(words)) {
-    take_message(words);
-  } else if (imports_.hold(applier_.db(), words)) {
-    words = {"PING"};  // only the offset moves on
+  } else if (is_application_message(args)) {
+    take_message(args);
+  } else if (imports_.hold(applier_.db(), args)) {
+    args = {"PING"};  // only the offset moves on
   }
   return {};
 }
 
 // A channel is selected like a key, so imports that run side by side publish no message twice.
-void FollowedServer::take_message(const migration::Words& message) {
+void FollowedServer::take_message(const migration::Args& message) {
   if (context_.options.selection.wants(applier_.db(), message[1])) {
     messages_.add(message);
   } else if (!std::exchange(has_skipped_messages_, true)) {
@@ -431,10 +431,10 @@ FollowedServer::Ended FollowedServer::take_over_slots(const std::string& import,
   const migration::SlotSet slots =
       context_.holders->finish_import(name_, imports_.slots(import), end <= head_at_start_);
   std::set<migration::KeyName> rebuilt;
-  const auto replayed = imports_.replay(import, [&](std::uint32_t db, migration::Words words) {
+  const auto replayed = imports_.replay(import, [&](std::uint32_t db, migration::Args args) {
     bool counts = true;
-    for (const migration::KeyUse& use : migration::uses_of_change(words, db)) {
-      const migration::KeyName key{use.db, words[use.word]};
+    for (const migration::KeyUse& use : migration::uses_of_change(args, db)) {
+      const migration::KeyName key{use.db, args[use.word]};
       if (use.is_pattern) {
         continue;
       }
@@ -448,7 +448,7 @@ FollowedServer::Ended FollowedServer::take_over_slots(const std::string& import,
         (void)applier_.replay(key.db, {"DEL", key.key});
       }
     }
-    return !counts || applier_.replay(db, std::move(words));
+    return !counts || applier_.replay(db, std::move(args));
   });
   if (!replayed) {
     return unreachable(replayed.error());

@@ -111,8 +111,8 @@ class FollowedServer {
   // Passes the parts of the keys that this server holds to `take`.
   migration::RedisResult<migration::RdbSummary> read_copy(bool is_late,
                                                           const migration::TakePart& take);
-  Applied intercept(migration::Words& words, std::uint64_t end);
-  void take_message(const migration::Words& message);
+  Applied intercept(migration::Args& args, std::uint64_t end);
+  void take_message(const migration::Args& message);
   Applied publish_messages();
   // A server pauses its writers while FAILOVER or SHUTDOWN waits for its replicas.
   void watch_pauses(migration::RedisConnection& redis);

@@ -13,7 +13,7 @@ using migration::KeyUse;
 constexpr std::string_view expired_early =
     "key that may have expired here before its new deadline arrived";
 
-Applied KeyRefetcher::replace(const migration::Words& args, const std::vector<KeyUse>& uses) {
+Applied KeyRefetcher::replace(const migration::Args& args, const std::vector<KeyUse>& uses) {
   for (const KeyUse& use : uses) {
     if (const auto done = refetch(use, args[use.word]); !done) {
       return std::unexpected(done.error().failure);
@@ -22,7 +22,7 @@ Applied KeyRefetcher::replace(const migration::Words& args, const std::vector<Ke
   return {};
 }
 
-std::expected<bool, Failure> KeyRefetcher::replace_if_reviving(const migration::Words& args,
+std::expected<bool, Failure> KeyRefetcher::replace_if_reviving(const migration::Args& args,
                                                                const std::vector<KeyUse>& uses) {
   if (!ttls_.revives(args, uses, sender_.change_end())) {
     return false;
@@ -120,7 +120,7 @@ std::expected<void, SourceReadError> KeyRefetcher::refetch(const KeyUse& use,
     return {};
   }
   ahead_.by_hash[hash] = {.db = *target, .since = offset, .until = (*value)->offset};
-  if (migration::Words& args = (*value)->restore; args.empty()) {
+  if (migration::Args& args = (*value)->restore; args.empty()) {
     writer_.erase(*target, key);
   } else {
     args.insert(args.begin(), {std::string("RESTORE"), key});

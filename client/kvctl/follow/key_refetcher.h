@@ -17,11 +17,11 @@ class KeyRefetcher {
       : context_(context), ahead_(ahead), ttls_(ttls), sender_(sender), writer_(writer) {}
 
   // Replaces a change by the values of the keys that it writes.
-  [[nodiscard]] Applied replace(const migration::Words& args,
+  [[nodiscard]] Applied replace(const migration::Args& args,
                                 const std::vector<migration::KeyUse>& uses);
   // The same if the change keeps a key alive that may have expired here. True if it was replaced.
   [[nodiscard]] std::expected<bool, Failure> replace_if_reviving(
-      const migration::Words& args, const std::vector<migration::KeyUse>& uses);
+      const migration::Args& args, const std::vector<migration::KeyUse>& uses);
   [[nodiscard]] Applied refetch_expired();
   [[nodiscard]] Applied refetch_moved(std::vector<migration::KeyName>& keys);
 

@@ -36,7 +36,7 @@ Result<bool> scan_pages(Client& client, std::uint8_t db, std::int64_t limit,
 }  // namespace
 
 // A flush takes many entries. The resume point stays before it until the last one.
-Applied KeySweeper::flush(migration::ChangeKind kind, const migration::Words& args) {
+Applied KeySweeper::flush(migration::ChangeKind kind, const migration::Args& args) {
   using migration::ChangeKind;
   if (auto done = sender_.drain_earlier_changes(); !done) {
     return done;
@@ -59,7 +59,7 @@ Applied KeySweeper::flush_databases(std::optional<std::uint32_t> db) {
 }
 
 // Keys that have moved to another master are deleted only if they came from this one.
-Applied KeySweeper::flush_slots(const migration::Words& args, bool have_moved) {
+Applied KeySweeper::flush_slots(const migration::Args& args, bool have_moved) {
   migration::SlotSet slots = migration::flushed_slots(args);
   if (have_moved && context_.options.trimmed_slots) {
     slots = context_.options.trimmed_slots(slots);

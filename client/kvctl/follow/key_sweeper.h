@@ -20,7 +20,7 @@ class KeySweeper {
       : context_(context), keys_(keys), ttls_(ttls), resume_(resume), sender_(sender) {}
 
   // Applies FLUSHDB, FLUSHALL, CLUSTER FLUSHSLOT or TRIMSLOTS.
-  [[nodiscard]] Applied flush(migration::ChangeKind kind, const migration::Words& args);
+  [[nodiscard]] Applied flush(migration::ChangeKind kind, const migration::Args& args);
   // `db`: of the source; nullopt: all.
   [[nodiscard]] Applied delete_imported(std::optional<std::uint32_t> db);
   // See `ChangeApplier::full_copy`.
@@ -36,7 +36,7 @@ class KeySweeper {
   using Choice = std::function<bool(std::uint8_t target, const std::string& key)>;
 
   Applied flush_databases(std::optional<std::uint32_t> db);
-  Applied flush_slots(const migration::Words& args, bool have_moved);
+  Applied flush_slots(const migration::Args& args, bool have_moved);
   Applied flush_keys(std::optional<std::uint32_t> db, const Choice& is_chosen);
   Applied check_loss();
   Applied delete_stale_if(const std::function<bool()>& is_chosen);

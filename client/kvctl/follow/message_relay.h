@@ -14,24 +14,24 @@
 namespace starling::cli {
 
 // True for PUBLISH and SPUBLISH, except for the heartbeats of Sentinel.
-[[nodiscard]] bool is_application_message(const migration::Words& words);
+[[nodiscard]] bool is_application_message(const migration::Args& args);
 
 // Sends each message at most once, through the RESP port. `left_out` names those that fail.
 class MessageRelay {
  public:
   explicit MessageRelay(Session& session) : session_(session) {}
 
-  void add(migration::Words message) { messages_.push_back(std::move(message)); }
+  void add(migration::Args message) { messages_.push_back(std::move(message)); }
   [[nodiscard]] bool has_messages() const { return !messages_.empty(); }
   void publish();
   [[nodiscard]] const migration::LeftOut& left_out() const { return left_out_; }
 
  private:
-  void leave_out(const migration::Words& message, const std::string& cause);
+  void leave_out(const migration::Args& message, const std::string& cause);
 
   Session& session_;
   std::optional<migration::RedisConnection> node_;
-  std::vector<migration::Words> messages_;
+  std::vector<migration::Args> messages_;
   migration::LeftOut left_out_;
 };
 

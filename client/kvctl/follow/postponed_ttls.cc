@@ -34,7 +34,7 @@ Result<std::uint64_t> restore_deadlines(Client& client, const PostponedKeys& key
   std::vector<Command> queries;
   for (const auto& [name, fields] : keys) {
     for (const char* command : {"PEXPIRETIME", "TYPE"}) {
-      queries.push_back(redis_words(CommandCode::redis_read, name.first, {command, name.second}));
+      queries.push_back(redis_args(CommandCode::redis_read, name.first, {command, name.second}));
     }
   }
   const auto of_keys = run_in_batches(client, std::exchange(queries, {}));
@@ -48,15 +48,14 @@ Result<std::uint64_t> restore_deadlines(Client& client, const PostponedKeys& key
     const auto& [db, key] = name;
     if (const auto at = real_deadline(*reply++)) {
       expired += *at <= unix_ms() ? 1 : 0;
-      writes.push_back(
-          redis_words(CommandCode::redis, db, {"PEXPIREAT", key, std::to_string(*at)}));
+      writes.push_back(redis_args(CommandCode::redis, db, {"PEXPIREAT", key, std::to_string(*at)}));
     }
     if ((reply++)->text() != "hash") {
       continue;
     }
     for (const std::string& field : fields) {
       queries.push_back(
-          redis_words(CommandCode::redis_read, db, {"HPEXPIRETIME", key, "FIELDS", "1", field}));
+          redis_args(CommandCode::redis_read, db, {"HPEXPIRETIME", key, "FIELDS", "1", field}));
     }
   }
   const auto of_fields = run_in_batches(client, queries);
@@ -66,10 +65,10 @@ Result<std::uint64_t> restore_deadlines(Client& client, const PostponedKeys& key
   for (std::size_t i = 0; i < queries.size(); ++i) {
     const auto times = (*of_fields)[i].list();
     if (const auto at = times.empty() ? std::nullopt : real_deadline(times.front())) {
-      const migration::Words& asked = queries[i].args;
+      const migration::Args& asked = queries[i].args;
       writes.push_back(
-          redis_words(CommandCode::redis, queries[i].db,
-                      {"HPEXPIREAT", asked[1], std::to_string(*at), "FIELDS", "1", asked[4]}));
+          redis_args(CommandCode::redis, queries[i].db,
+                     {"HPEXPIREAT", asked[1], std::to_string(*at), "FIELDS", "1", asked[4]}));
     }
   }
   const auto written = run_in_batches(client, writes);
@@ -91,23 +90,23 @@ void PostponedTtls::postpone(std::uint8_t db, migration::RedisPart& part) {
   }
 }
 
-void PostponedTtls::postpone(std::uint8_t db, migration::Words& words) {
-  if (words.size() == 2 && (words.front() == "DEL" || words.front() == "UNLINK")) {
-    keys_.erase({db, words[1]});  // most keys of the file have expired at the source
+void PostponedTtls::postpone(std::uint8_t db, migration::Args& args) {
+  if (args.size() == 2 && (args.front() == "DEL" || args.front() == "UNLINK")) {
+    keys_.erase({db, args[1]});  // most keys of the file have expired at the source
   }
-  const migration::DeadlineWords found = migration::deadline_words(words);
+  const migration::DeadlineWords found = migration::deadline_words(args);
   if (!found.deadline) {
     return;
   }
-  if (words.front() == "PEXPIREAT") {
-    words.resize(3);  // GT or LT was met at the source, but may not be with a postponed deadline
+  if (args.front() == "PEXPIREAT") {
+    args.resize(3);  // GT or LT was met at the source, but may not be with a postponed deadline
   }
-  const std::int64_t at = migration::integer_in(words[*found.deadline]);
+  const std::int64_t at = migration::integer_in(args[*found.deadline]);
   if (needs_postponement(at, !found.fields.empty())) {
-    words[*found.deadline] = std::to_string(at + postponement_ms);
-    std::set<std::string>& fields = keys_[{db, words[1]}];
+    args[*found.deadline] = std::to_string(at + postponement_ms);
+    std::set<std::string>& fields = keys_[{db, args[1]}];
     for (const std::size_t i : found.fields) {
-      fields.insert(words[i]);
+      fields.insert(args[i]);
     }
   }
 }

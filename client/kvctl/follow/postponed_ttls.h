@@ -21,7 +21,7 @@ namespace starling::cli {
 class PostponedTtls {
  public:
   void postpone(std::uint8_t db, migration::RedisPart& part);
-  void postpone(std::uint8_t db, migration::Words& words);
+  void postpone(std::uint8_t db, migration::Args& args);
   // The value of a key is copied or moved to another one.
   void copy(std::uint8_t db, const std::string& key, std::uint8_t to_db, const std::string& to_key);
 

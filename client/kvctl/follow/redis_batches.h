@@ -17,9 +17,8 @@
 namespace starling::cli {
 
 // `code`: `redis` or `redis_read`.
-[[nodiscard]] inline Command redis_words(CommandCode code, std::uint8_t db,
-                                         migration::Words words) {
-  return {.code = code, .db = db, .key = {}, .args = std::move(words)};
+[[nodiscard]] inline Command redis_args(CommandCode code, std::uint8_t db, migration::Args args) {
+  return {.code = code, .db = db, .key = {}, .args = std::move(args)};
 }
 
 [[nodiscard]] inline const std::string& first_key_of(const Command& command) {

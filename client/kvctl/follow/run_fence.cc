@@ -24,7 +24,7 @@ bool is_fence_key(std::string_view key) { return key.starts_with(fence_prefix); 
 
 Command set_fence(const std::string& run) {
   const std::string ms = std::to_string(std::chrono::milliseconds(follow_notes_time).count());
-  return redis_words(CommandCode::redis, follow_notes_db, {"SET", fence_key(run), "", "PX", ms});
+  return redis_args(CommandCode::redis, follow_notes_db, {"SET", fence_key(run), "", "PX", ms});
 }
 
 // The size of a missing set is 0, and a string has none.

@@ -29,8 +29,7 @@ bool TtlTracker::may_old_keys_have_expired() const {
   return migration::is_due(first_old_expiry_ms_, unix_ms());
 }
 
-Result<void> TtlTracker::prefetch(std::span<const migration::Words> changes,
-                                  const ResumePoint& at) {
+Result<void> TtlTracker::prefetch(std::span<const migration::Args> changes, const ResumePoint& at) {
   if (at.offset - 1 > backlog_end_ || first_old_expiry_ms_ == INT64_MAX) {
     return {};
   }
@@ -39,7 +38,7 @@ Result<void> TtlTracker::prefetch(std::span<const migration::Words> changes,
   for (migration::KeyName& key : migration::keys_with_needed_values(changes, at.db)) {
     const auto target = context_.target_of(key.db, key.key);
     if (target && !imported_.contains(*target, key.key)) {
-      queries.push_back(redis_words(CommandCode::redis_read, *target, {"PEXPIRETIME", key.key}));
+      queries.push_back(redis_args(CommandCode::redis_read, *target, {"PEXPIRETIME", key.key}));
       keys.push_back(std::move(key));
     }
   }
@@ -71,7 +70,7 @@ void TtlTracker::inherit(const migration::KeyName& key, std::int64_t pexpiretime
   }
 }
 
-bool TtlTracker::revives(const migration::Words& args, const std::vector<migration::KeyUse>& uses,
+bool TtlTracker::revives(const migration::Args& args, const std::vector<migration::KeyUse>& uses,
                          std::uint64_t offset) const {
   return expiries_.revives(args, uses, unix_ms()) ||
          (offset <= backlog_end_ && may_old_keys_have_expired() &&

@@ -26,10 +26,10 @@ class TtlTracker {
   void set_backlog_end(std::uint64_t offset) { backlog_end_ = offset; }
 
   // Queries the node for the TTLs on which these changes depend. They begin at `at`.
-  [[nodiscard]] Result<void> prefetch(std::span<const migration::Words> changes,
+  [[nodiscard]] Result<void> prefetch(std::span<const migration::Args> changes,
                                       const ResumePoint& at);
   // True if the change that ends at `offset` keeps a value alive that may have expired at the node.
-  [[nodiscard]] bool revives(const migration::Words& args,
+  [[nodiscard]] bool revives(const migration::Args& args,
                              const std::vector<migration::KeyUse>& uses,
                              std::uint64_t offset) const;
 

@@ -146,7 +146,7 @@ class AofImport {
     return std::nullopt;
   }
 
-  Applied take(migration::Words words, migration::WholeTransactions& changes) {
+  Applied take(migration::Args words, migration::WholeTransactions& changes) {
     pace_.wait(loader_.keys() + applier_.changes());
     changes.add(std::move(words), changes_, changes_ + 1);
     ++changes_;

@@ -57,7 +57,7 @@ void FunctionLibraries::copy(migration::RedisConnection& redis) {
   }
 }
 
-void FunctionLibraries::apply(const migration::Words& words) {
+void FunctionLibraries::apply(const migration::Args& words) {
   using migration::is_word;
   const std::string_view verb = words.size() > 1 ? std::string_view(words[1]) : "";
   const bool has_argument = words.size() > 2;

@@ -30,7 +30,7 @@ class FunctionLibraries {
   // Copies all libraries of a running server.
   void copy(migration::RedisConnection& redis);
   // Repeats a FUNCTION LOAD, DELETE, FLUSH or RESTORE. Repeating it twice does no harm.
-  void apply(const migration::Words& words);
+  void apply(const migration::Args& words);
 
   [[nodiscard]] const migration::LeftOut& left_out() const { return left_out_; }
 

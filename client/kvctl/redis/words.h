@@ -1,4 +1,4 @@
-// The words of a command of Redis.
+// The arguments of a Redis command.
 #pragma once
 
 #include <algorithm>
@@ -11,7 +11,7 @@
 
 namespace starling::migration {
 
-using Words = std::vector<std::string>;
+using Args = std::vector<std::string>;
 
 [[nodiscard]] inline std::string upper_case(std::string_view text) {
   std::string out(text);

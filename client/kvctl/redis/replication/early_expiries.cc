@@ -13,7 +13,7 @@ namespace {
 std::uint64_t hash_of_name(const std::string& key) { return std::hash<std::string>()(key); }
 
 // The places of the fields whose old value or deadline a change needs.
-std::vector<std::size_t> fields_in_use(const Words& words) {
+std::vector<std::size_t> fields_in_use(const Args& words) {
   if (words.front() == "HINCRBY" && words.size() > 2) {
     return {2};
   }
@@ -23,7 +23,7 @@ std::vector<std::size_t> fields_in_use(const Words& words) {
 }
 
 // True if the change takes a deadline away, or sets one that has not come.
-bool extends_life(const Words& words, std::int64_t now_ms) {
+bool extends_life(const Args& words, std::int64_t now_ms) {
   const auto deadline = deadline_words(words).deadline;
   return words.front() == "PERSIST" || words.front() == "HPERSIST" ||
          (deadline && !is_due(integer_in(words[*deadline]), now_ms));
@@ -64,7 +64,7 @@ void EarlyExpiries::note(const RedisPart& part) {
   }
 }
 
-bool EarlyExpiries::is_doubtful(const Words& words, const KeyUse& use, std::int64_t now_ms) const {
+bool EarlyExpiries::is_doubtful(const Args& words, const KeyUse& use, std::int64_t now_ms) const {
   if (!use.needs_value()) {
     return false;
   }
@@ -89,7 +89,7 @@ bool EarlyExpiries::is_doubtful(const Words& words, const KeyUse& use, std::int6
          });
 }
 
-bool EarlyExpiries::revives(const Words& words, const std::vector<KeyUse>& uses,
+bool EarlyExpiries::revives(const Args& words, const std::vector<KeyUse>& uses,
                             std::int64_t now_ms) const {
   return std::ranges::any_of(uses,
                              [&](const KeyUse& use) { return is_doubtful(words, use, now_ms); }) &&
@@ -103,7 +103,7 @@ void EarlyExpiries::inherit(const KeyName& key, std::int64_t pexpiretime) {
 }
 
 // A missing key that is only the destination of a command, as of LMOVE, has nothing to pass on.
-bool EarlyExpiries::may_revive_inherited(const Words& words, const std::vector<KeyUse>& uses,
+bool EarlyExpiries::may_revive_inherited(const Args& words, const std::vector<KeyUse>& uses,
                                          std::int64_t now_ms) const {
   return std::ranges::any_of(uses, [&](const KeyUse& use) {
     const Deadlines* const deadlines = use.needs_value() ? find(use.db, words[use.word]) : nullptr;
@@ -118,7 +118,7 @@ bool EarlyExpiries::may_revive_inherited(const Words& words, const std::vector<K
   });
 }
 
-void EarlyExpiries::note(const Words& words, const std::vector<KeyUse>& uses, std::int64_t now_ms) {
+void EarlyExpiries::note(const Args& words, const std::vector<KeyUse>& uses, std::int64_t now_ms) {
   if (uses.empty()) {
     return;
   }
@@ -139,7 +139,7 @@ void EarlyExpiries::note(const Words& words, const std::vector<KeyUse>& uses, st
   note_deadlines(words, uses.front().db);
 }
 
-void EarlyExpiries::note_deadlines(const Words& words, std::uint32_t db) {
+void EarlyExpiries::note_deadlines(const Args& words, std::uint32_t db) {
   const DeadlineWords found = deadline_words(words);
   if (found.keeps_deadline || (!found.deadline && find(db, words[1]) == nullptr)) {
     return;

@@ -24,9 +24,9 @@ class EarlyExpiries {
  public:
   void note(const RedisPart& part);
   // Call it for each command that the node gets.
-  void note(const Words& words, const std::vector<KeyUse>& uses, std::int64_t now_ms);
+  void note(const Args& words, const std::vector<KeyUse>& uses, std::int64_t now_ms);
   // True if the change lets a value live on that may be gone at the node.
-  [[nodiscard]] bool revives(const Words& words, const std::vector<KeyUse>& uses,
+  [[nodiscard]] bool revives(const Args& words, const std::vector<KeyUse>& uses,
                              std::int64_t now_ms) const;
   // The earliest deadline that the node has got, in Unix ms.
   [[nodiscard]] std::int64_t first_deadline() const { return first_deadline_; }
@@ -37,7 +37,7 @@ class EarlyExpiries {
   void inherit(const KeyName& key, std::int64_t pexpiretime);
   // True if the change lets an inherited value live on that may have expired: a key that the node
   // lacks, or any field of a hash. Such a key or field may also be new.
-  [[nodiscard]] bool may_revive_inherited(const Words& words, const std::vector<KeyUse>& uses,
+  [[nodiscard]] bool may_revive_inherited(const Args& words, const std::vector<KeyUse>& uses,
                                           std::int64_t now_ms) const;
 
   void forget(const KeyName& key);
@@ -55,8 +55,8 @@ class EarlyExpiries {
     Past past = Past::known;
   };
   [[nodiscard]] const Deadlines* find(std::uint32_t db, const std::string& key) const;
-  [[nodiscard]] bool is_doubtful(const Words& words, const KeyUse& use, std::int64_t now_ms) const;
-  void note_deadlines(const Words& words, std::uint32_t db);
+  [[nodiscard]] bool is_doubtful(const Args& words, const KeyUse& use, std::int64_t now_ms) const;
+  void note_deadlines(const Args& words, std::uint32_t db);
   void note_first(std::int64_t deadline);
 
   // By database and the hash of the key. Only keys that have deadlines, or are inherited, are here.

@@ -10,7 +10,7 @@ namespace starling::migration {
 namespace {
 
 // KEYDB.MVCCRESTORE key timestamp deadline payload
-Words restore_of_merged_key(Words words) {
+Args restore_of_merged_key(Args words) {
   const std::int64_t deadline = integer_in(words[3]);
   const bool expires = deadline >= 0 && deadline != INT64_MAX;
   return {"RESTORE",
@@ -23,21 +23,21 @@ Words restore_of_merged_key(Words words) {
 
 }  // namespace
 
-std::optional<std::vector<Words>> KeyDbEnvelopes::unwrap(const Words& envelope) {
-  std::vector<Words> commands;
+std::optional<std::vector<Args>> KeyDbEnvelopes::unwrap(const Args& envelope) {
+  std::vector<Args> commands;
   if (!unwrap(envelope, 0, commands) || commands.empty()) {
     return std::nullopt;
   }
   return commands;
 }
 
-bool KeyDbEnvelopes::advance(const Words& envelope) {
+bool KeyDbEnvelopes::advance(const Args& envelope) {
   const std::uint64_t timestamp = envelope.size() > 4 ? leading_number(envelope[4]) : 0;
   std::uint64_t& newest = timestamps_[envelope[1]];
   return timestamp == 0 || std::exchange(newest, std::max(newest, timestamp)) < timestamp;
 }
 
-bool KeyDbEnvelopes::unwrap(const Words& envelope, int depth, std::vector<Words>& commands) {
+bool KeyDbEnvelopes::unwrap(const Args& envelope, int depth, std::vector<Args>& commands) {
   constexpr int deepest = 64;  // the limit of KeyDB
   if (envelope.size() < 3 || depth > deepest) {
     return false;
@@ -51,7 +51,7 @@ bool KeyDbEnvelopes::unwrap(const Words& envelope, int depth, std::vector<Words>
   CommandParser parser;
   parser.feed(envelope[2]);
   for (auto next = parser.next(); next && *next; next = parser.next()) {
-    Words& words = **next;
+    Args& words = **next;
     if (!is_word(words.front(), "RREPLAY")) {
       // A key that another master has merged may have lost against a newer value at this one.
       const bool has_won =

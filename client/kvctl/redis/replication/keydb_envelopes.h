@@ -18,12 +18,12 @@ class KeyDbEnvelopes {
  public:
   // Returns the commands, behind a SELECT of their database; never none. nullopt if the envelope is
   // malformed.
-  [[nodiscard]] std::optional<std::vector<Words>> unwrap(const Words& envelope);
+  [[nodiscard]] std::optional<std::vector<Args>> unwrap(const Args& envelope);
 
  private:
-  bool unwrap(const Words& envelope, int depth, std::vector<Words>& commands);
+  bool unwrap(const Args& envelope, int depth, std::vector<Args>& commands);
   // False if the author has sent this timestamp before, or a later one.
-  bool advance(const Words& envelope);
+  bool advance(const Args& envelope);
 
   std::map<std::string, std::uint64_t> timestamps_;  // by author
 };

@@ -13,18 +13,18 @@
 namespace starling::migration {
 namespace {
 
-void move_words(std::span<std::string> from, Words& to) {
+void move_words(std::span<std::string> from, Args& to) {
   std::ranges::move(from, std::back_inserter(to));
 }
 
-PlainChanges one_change(Words words) {
+PlainChanges one_change(Args words) {
   PlainChanges plain;
   plain.changes.push_back(std::move(words));
   return plain;
 }
 
 // SET key value [NX|XX|IFEQ old] …
-Words set_without_condition(Words words) {
+Args set_without_condition(Args words) {
   for (std::size_t i = 3; i < words.size();) {
     const auto option = words.begin() + static_cast<std::ptrdiff_t>(i);
     if (is_word(*option, "NX", "XX")) {
@@ -39,7 +39,7 @@ Words set_without_condition(Words words) {
 }
 
 // MSETEX count key value … [NX|XX] [PXAT ms|KEEPTTL]
-PlainChanges sets_of_msetex(Words words) {
+PlainChanges sets_of_msetex(Args words) {
   const std::int64_t count = integer_in(words[1]);
   if (count < 1 || std::cmp_greater(count, (words.size() - 2) / 2)) {
     return one_change(std::move(words));
@@ -47,7 +47,7 @@ PlainChanges sets_of_msetex(Words words) {
   const std::size_t end = 2 + 2 * static_cast<std::size_t>(count);
   PlainChanges plain;
   for (std::size_t i = 2; i < end; i += 2) {
-    Words set{"SET"};
+    Args set{"SET"};
     move_words(std::span(words).subspan(i, 2), set);
     std::ranges::copy_if(std::span(words).subspan(end), std::back_inserter(set),
                          [](const std::string& word) { return !is_word(word, "NX", "XX"); });
@@ -57,7 +57,7 @@ PlainChanges sets_of_msetex(Words words) {
 }
 
 // Redis 8.4 and later take options behind the fields, too. `each`: the words of one field.
-Words with_fields_last(Words words, std::size_t each) {
+Args with_fields_last(Args words, std::size_t each) {
   const auto fields = std::find_if(words.begin() + 2, words.end(),
                                    [](const std::string& word) { return is_word(word, "FIELDS"); });
   const std::ptrdiff_t left = words.end() - fields - 2;
@@ -68,7 +68,7 @@ Words with_fields_last(Words words, std::size_t each) {
   return words;
 }
 
-Words hsetex_without_conditions(Words words) {
+Args hsetex_without_conditions(Args words) {
   words = with_fields_last(std::move(words), 2);
   for (auto word = words.begin() + 2; word != words.end() && !is_word(*word, "FIELDS");) {
     word = is_word(*word, "NX", "XX", "FNX", "FXX") ? words.erase(word) : word + 1;
@@ -78,7 +78,7 @@ Words hsetex_without_conditions(Words words) {
 
 // An XADD that repeats a message of its producer adds nothing. It is passed on all the same, with
 // `*` in place of an ID.
-PlainChanges plain_addition_or_trim(Words words) {
+PlainChanges plain_addition_or_trim(Args words) {
   const auto trim = parse_stream_trim(words);
   if (!trim) {
     return one_change(std::move(words));
@@ -91,19 +91,19 @@ PlainChanges plain_addition_or_trim(Words words) {
   return plain;
 }
 
-void add_entries(RedisPart& part, std::vector<Words>& commands) {
+void add_entries(RedisPart& part, std::vector<Args>& commands) {
   for (std::span<std::string> items = part.items; items.size() >= 2;) {  // ID, number, words
     const std::size_t count =
         std::min(static_cast<std::size_t>(integer_in(items[1])), items.size() - 2);
-    Words add{"XADD", part.key, std::move(items[0])};
+    Args add{"XADD", part.key, std::move(items[0])};
     move_words(items.subspan(2, count), add);
     commands.push_back(std::move(add));
     items = items.subspan(2 + count);
   }
 }
 
-std::vector<Words> field_deadline_commands(const RedisPart& part) {
-  std::vector<Words> commands;
+std::vector<Args> field_deadline_commands(const RedisPart& part) {
+  std::vector<Args> commands;
   for (std::size_t i = 0; i < part.field_deadlines.size(); ++i) {
     if (part.field_deadlines[i] > 0) {
       commands.push_back({"HPEXPIREAT", part.key, std::to_string(part.field_deadlines[i]), "FIELDS",
@@ -133,7 +133,7 @@ std::string_view command_that_fills(RedisType type) {
 
 }  // namespace
 
-PlainChanges plain_changes(Words words) {
+PlainChanges plain_changes(Args words) {
   const std::string_view command = words.front();
   if (words.size() < 2) {
     return one_change(std::move(words));
@@ -169,7 +169,7 @@ PlainChanges plain_changes(Words words) {
   return one_change(std::move(words));
 }
 
-std::optional<std::pair<Words, Words>> halves_of_change(const Words& words) {
+std::optional<std::pair<Args, Args>> halves_of_change(const Args& words) {
   const std::string_view command = words.front();
   const bool has_pairs = is_word(command, "MSET", "HSET", "HMSET", "ZADD");
   if (!has_pairs && !is_word(command, "SADD", "LPUSH", "RPUSH", "LPUSHX", "RPUSHX")) {
@@ -186,7 +186,7 @@ std::optional<std::pair<Words, Words>> halves_of_change(const Words& words) {
   }
   const auto items = words.begin() + static_cast<std::ptrdiff_t>(first);
   const auto middle = items + static_cast<std::ptrdiff_t>((words.size() - first) / each / 2 * each);
-  std::pair halves{Words(words.begin(), middle), Words(words.begin(), items)};
+  std::pair halves{Args(words.begin(), middle), Args(words.begin(), items)};
   halves.second.insert(halves.second.end(), middle, words.end());
   return halves;
 }
@@ -203,12 +203,12 @@ std::string_view foreign_kind_of_change(std::string_view command) {
   return command.contains('.') ? "change of a value of a module" : std::string_view();
 }
 
-std::vector<Words> commands_of_part(RedisPart part) {
-  std::vector<Words> commands;
+std::vector<Args> commands_of_part(RedisPart part) {
+  std::vector<Args> commands;
   if (part.first) {
     commands.push_back({"DEL", part.key});
   }
-  std::vector<Words> deadlines = field_deadline_commands(part);
+  std::vector<Args> deadlines = field_deadline_commands(part);
   if (part.type == RedisType::stream) {
     add_entries(part, commands);
   } else if (!part.items.empty()) {
@@ -227,12 +227,12 @@ std::vector<Words> commands_of_part(RedisPart part) {
   return commands;
 }
 
-std::optional<std::vector<Words>> commands_of_restore(const Words& words, std::int64_t now_ms,
-                                                      LeftOut& left_out) {
+std::optional<std::vector<Args>> commands_of_restore(const Args& words, std::int64_t now_ms,
+                                                     LeftOut& left_out) {
   if (words.size() < 4) {
     return std::nullopt;
   }
-  std::vector<Words> commands{{"DEL", words[1]}};
+  std::vector<Args> commands{{"DEL", words[1]}};
   const auto take = [&commands](RedisPart part) {
     part.first = false;
     std::ranges::move(commands_of_part(std::move(part)), std::back_inserter(commands));

@@ -36,7 +36,7 @@ SlotSet slots_of_ranges(std::span<const std::string> words) {
 }
 
 // The words behind an option of CLUSTER SYNCSLOTS; none if it is missing.
-std::span<const std::string> behind_option(const Words& words, std::string_view option) {
+std::span<const std::string> behind_option(const Args& words, std::string_view option) {
   const auto found = std::find_if(words.begin() + 3, words.end(),
                                   [&](const std::string& word) { return is_word(word, option); });
   return {found == words.end() ? found : found + 1, words.end()};
@@ -69,7 +69,7 @@ std::optional<SlotImportEvent> slot_import_of_task(std::string_view task) {
 // Redis:  CLUSTER SYNCSLOTS CONF ASM-TASK task
 // Valkey: CLUSTER SYNCSLOTS ESTABLISH SOURCE id NAME name SLOTSRANGE 3300 3301
 //         CLUSTER SYNCSLOTS FINISH STATE SUCCESS NAME name MESSAGE text
-std::optional<SlotImportEvent> slot_import_event(const Words& words) {
+std::optional<SlotImportEvent> slot_import_event(const Args& words) {
   if (words.size() < 5 || !is_word(words[0], "CLUSTER") || !is_word(words[1], "SYNCSLOTS")) {
     return std::nullopt;
   }
@@ -91,7 +91,7 @@ std::optional<SlotImportEvent> slot_import_event(const Words& words) {
 }
 
 // TRIMSLOTS RANGES count first last …, or CLUSTER FLUSHSLOT slot
-SlotSet flushed_slots(const Words& words) {
+SlotSet flushed_slots(const Args& words) {
   SlotSet slots;
   if (words.size() >= 3 && is_word(words[0], "TRIMSLOTS")) {
     slots = slots_of_ranges(std::span(words).subspan(3));
@@ -121,7 +121,7 @@ SlotSet SlotImports::slots(const std::string& name) const {
 }
 
 // In the file a change has the number of its database behind its last word.
-bool SlotImports::hold(std::uint32_t db, const Words& words) {
+bool SlotImports::hold(std::uint32_t db, const Args& words) {
   if (open_.empty() || kind_of_change(words) != ChangeKind::data) {
     return false;
   }
@@ -141,7 +141,7 @@ bool SlotImports::hold(std::uint32_t db, const Words& words) {
 }
 
 std::expected<void, std::string> SlotImports::replay(
-    const std::string& name, const std::function<bool(std::uint32_t db, Words words)>& visit) {
+    const std::string& name, const std::function<bool(std::uint32_t db, Args words)>& visit) {
   const auto found = open_.find(name);
   if (found == open_.end()) {
     return {};

@@ -25,12 +25,12 @@ struct SlotImportEvent {
   SlotSet slots{};  // with `begin`
 };
 // Reads CLUSTER SYNCSLOTS …; nullopt for any other command.
-[[nodiscard]] std::optional<SlotImportEvent> slot_import_event(const Words& words);
+[[nodiscard]] std::optional<SlotImportEvent> slot_import_event(const Args& words);
 // Reads a task of Redis: "ID:SOURCE:TARGET:import:connecting:5-5 3300-3301".
 [[nodiscard]] std::optional<SlotImportEvent> slot_import_of_task(std::string_view task);
 
 // The slots whose keys TRIMSLOTS or CLUSTER FLUSHSLOT deletes.
-[[nodiscard]] SlotSet flushed_slots(const Words& words);
+[[nodiscard]] SlotSet flushed_slots(const Args& words);
 
 // During an import the new master passes on a snapshot of the slots, and then every change that the
 // old master passes on, too. The old master has the truth until the import succeeds. So the changes
@@ -47,11 +47,11 @@ class SlotImports {
   [[nodiscard]] SlotSet slots(const std::string& name) const;
 
   // Keeps the change if it belongs to an open import. Returns false for all other commands.
-  bool hold(std::uint32_t db, const Words& words);
+  bool hold(std::uint32_t db, const Args& words);
   // Visits the changes of an import in their order, until `visit` returns false. The error is a
   // sentence about the temporary file.
   [[nodiscard]] std::expected<void, std::string> replay(
-      const std::string& name, const std::function<bool(std::uint32_t db, Words words)>& visit);
+      const std::string& name, const std::function<bool(std::uint32_t db, Args words)>& visit);
 
  private:
   struct Import {

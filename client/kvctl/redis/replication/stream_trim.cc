@@ -18,7 +18,7 @@ std::optional<References> references_named(std::string_view word) {
 
 // A master passes `~` on as `=` with the exact result, and leaves the LIMIT standing. Only its
 // replicas accept that.
-std::optional<StreamTrim> parse_stream_trim(const Words& words) {
+std::optional<StreamTrim> parse_stream_trim(const Args& words) {
   StreamTrim trim;
   std::string limit;
   std::size_t i = 2;
@@ -52,8 +52,8 @@ std::optional<StreamTrim> parse_stream_trim(const Words& words) {
   return is_valid ? std::optional(std::move(trim)) : std::nullopt;
 }
 
-Words with_options(Words words, const StreamTrim& trim) {
-  Words out{std::move(words[0]), std::move(words[1])};
+Args with_options(Args words, const StreamTrim& trim) {
+  Args out{std::move(words[0]), std::move(words[1])};
   if (trim.needs_stream) {
     out.emplace_back("NOMKSTREAM");
   }

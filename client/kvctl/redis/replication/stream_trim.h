@@ -18,15 +18,15 @@ enum class References : std::uint8_t {
 [[nodiscard]] std::optional<References> references_named(std::string_view word);
 
 struct StreamTrim {
-  Words rule{};  // as Redis 7.0 takes it, such as MAXLEN = 100; empty: no entry is removed
+  Args rule{};  // as Redis 7.0 takes it, such as MAXLEN = 100; empty: no entry is removed
   References references = References::keep;
   bool needs_stream = false;  // NOMKSTREAM
   bool has_producer = false;  // IDMP or IDMPAUTO
   std::size_t id = 0;         // the place of the new ID of XADD
 };
 // nullopt if the words are no valid XADD or XTRIM.
-[[nodiscard]] std::optional<StreamTrim> parse_stream_trim(const Words& words);
+[[nodiscard]] std::optional<StreamTrim> parse_stream_trim(const Args& words);
 // The same command with these options.
-[[nodiscard]] Words with_options(Words words, const StreamTrim& trim);
+[[nodiscard]] Args with_options(Args words, const StreamTrim& trim);
 
 }  // namespace starling::migration

@@ -19,7 +19,7 @@ struct DeadlineWords {
 
 // Reads SET, PEXPIREAT, HSETEX, HPEXPIREAT and HPERSIST as `plain_changes` gives them. Servers pass
 // all their deadlines on in these commands.
-[[nodiscard]] inline DeadlineWords deadline_words(const Words& words) {
+[[nodiscard]] inline DeadlineWords deadline_words(const Args& words) {
   const std::string_view command = words.front();
   DeadlineWords found;
   const bool begins_with_deadline = command == "PEXPIREAT" || command == "HPEXPIREAT";

@@ -17,18 +17,18 @@ namespace starling::migration {
 class WholeTransactions {
  public:
   struct Changes {
-    std::vector<Words> words;
+    std::vector<Args> words;
     std::vector<std::uint64_t> ends;  // the offset of the last byte of each change
   };
 
   // `before` and `end`: the offsets of the last bytes of the previous change and of this one.
-  void add(Words words, std::uint64_t before, std::uint64_t end) {
+  void add(Args words, std::uint64_t before, std::uint64_t end) {
     auto wrapped = is_word(words.front(), "RREPLAY") ? envelopes_.unwrap(words) : std::nullopt;
     if (!wrapped) {
       hold(std::move(words), end);
       return;
     }
-    for (Words& command : *wrapped) {  // no run can resume within an envelope
+    for (Args& command : *wrapped) {  // no run can resume within an envelope
       const bool is_last = &command == &wrapped->back();
       hold(std::move(command), is_last ? end : before);
     }
@@ -38,7 +38,7 @@ class WholeTransactions {
   [[nodiscard]] bool is_open() const { return !open_.words.empty(); }
 
  private:
-  void hold(Words words, std::uint64_t end) {
+  void hold(Args words, std::uint64_t end) {
     const ChangeKind kind = kind_of_change(words);
     const bool stays_open = kind == ChangeKind::begin || (is_open() && kind != ChangeKind::end);
     open_.words.push_back(std::move(words));
