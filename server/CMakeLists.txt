@@ -160,6 +160,19 @@ starling_library(starling_replica
     replica/waiting_requests.cc
   DEPS starling_crdt starling_storage starling_messages starling_text lib::boost_unordered lib::lz4 lib::zstd)
 
+# The voters of strong keys. Only the simulator and tests link them.
+if(STARLING_TESTS)
+  include(StarlingRaft)
+endif()
+if(TARGET starling_raft)
+  starling_library(starling_strong
+    SOURCES
+      strong/raft_engine.cc
+      strong/raft_state.cc
+      strong/voter.cc
+    DEPS starling_crdt starling_raft)
+endif()
+
 # The parts of Redis's protocol that scripts use, too.
 starling_library(starling_replies
   SOURCES

@@ -272,7 +272,14 @@ starling_test(test_backup LABEL unit
     backup/backup_file_test.cc
   DEPS starling_cli)
 
-add_subdirectory(sim)
+if(TARGET starling_strong)
+  starling_test(test_strong LABEL unit SOURCES server/strong/voter_test.cc DEPS starling_strong)
+  add_subdirectory(sim)
+else()  # CMake has warned that the source of libraft is missing
+  add_test(NAME simulator_needs_libraft COMMAND false)
+  set_tests_properties(simulator_needs_libraft PROPERTIES LABELS "sim;core")
+  add_custom_target(sim)
+endif()
 add_subdirectory(fuzz)
 
 # The tools test themselves.

@@ -47,7 +47,7 @@ SHELL = {
     "config": ["resp"],
 }
 BELOW_THE_SHELL = ["crdt/", "storage/", "wire/", "server/replica/"]
-BELOW_THE_SIMULATOR = [*BELOW_THE_SHELL, "server/resp/", "server/scripts/", "tests/support/"]
+BELOW_THE_SIMULATOR = [*BELOW_THE_SHELL, "server/resp/", "server/scripts/", "server/strong/", "tests/support/"]
 SIMULATOR = {
     "scenarios": ["world", "checkers", "oracle", "base"],
     "world": ["checkers", "oracle", "base"],
@@ -90,6 +90,7 @@ BORDERS = [
     ("wire/", ["crdt/", "wire/"]),
     *layers("server/replica/", CORE_ROOMS, OUTSIDE_THE_CORE),
     *layers("server/replica/", {"snapshots": [], "admin": []}, OUTSIDE_THE_CORE + [f"server/replica/{part}" for part in REPLICA_PARTS]),
+    ("server/strong/", ["crdt/", "server/strong/"]),
     ("server/scripts/libraries/", ["wire/text/", "server/scripts/libraries/", "server/scripts/lua/"]),
     ("server/scripts/lua/", ["server/scripts/lua/"]),
     ("server/replica/", [*OUTSIDE_THE_CORE, "server/replica/"]),
@@ -130,6 +131,7 @@ HOMES = [
     ("LZ4", r"lz4\.h$", ["server/replica/base/lz4_block"]),
     ("libmicrohttpd", r"microhttpd\.h$", ["server/http/", "server/net/"]),
     ("OpenSSL", r"openssl/", ["wire/tls/", "wire/text/base64.cc", "server/scripts/sha1.cc", "tests/wire/tls/"]),
+    ("libraft", r"raft\.h$", ["server/strong/raft_engine.cc"]),
     ("libcurl", r"curl/", ["server/traces/"]),
     ("GnuTLS", r"gnutls/", ["server/http/"]),
     ("Lua", r"lua5\.1/|lua.*\.h(pp)?$|lauxlib\.h$", ["server/scripts/", "tests/server/scripts/"]),
@@ -138,7 +140,7 @@ HOMES = [
     ("Google Benchmark", r"benchmark/", ["bench/"]),
 ]
 # The pure part owns no thread, socket, file or terminal. wire/file/ writes files, and wire/tls/ reads certificates.
-PURE = ["crdt/", "wire/", "server/replica/", "server/resp/", "server/scripts/"]
+PURE = ["crdt/", "wire/", "server/replica/", "server/resp/", "server/scripts/", "server/strong/"]
 IMPURE = (r"thread$|mutex$|shared_mutex$|atomic$|condition_variable$|future$|semaphore$|fstream$|filesystem$|iostream$|random$"
           r"|sys/|netinet/|arpa/|pthread\.h$|unistd\.h$|fcntl\.h$|poll\.h$|time\.h$")
 # Third-party headers that crdt/ may see; headers without a slash or suffix are the standard library's.

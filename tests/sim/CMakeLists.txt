@@ -50,6 +50,8 @@ starling_library(starling_simulator
     scenarios/semantics.cc
     scenarios/slow_links.cc
     scenarios/states.cc
+    scenarios/voters.cc
+    world/voters.cc
     scenarios/waiting.cc
     seed.cc
     seeds.cc
@@ -59,7 +61,7 @@ starling_library(starling_simulator
     world/talk.cc
     base/trace.cc
     workers.cc
-  DEPS starling_replica starling_resp starling_wire starling_storage)
+  DEPS starling_replica starling_resp starling_strong starling_wire starling_storage)
 set_source_files_properties(scenarios/semantics_table.cc PROPERTIES
   COMPILE_DEFINITIONS STARLING_SEMANTICS="${PROJECT_SOURCE_DIR}/tests/semantics.txt")
 starling_executable(sim SOURCES sim_main.cc DEPS starling_simulator)
@@ -88,6 +90,7 @@ if(STARLING_MUTANTS)
   set_target_properties(sim_mutants PROPERTIES EXCLUDE_FROM_ALL ON)
   add_mutants(starling_crdt)
   add_mutants(starling_replica)
+  add_mutants(starling_strong)
   add_mutants(starling_resp resp/session/take_or_wait.cc resp/session/waiters.cc)
 endif()
 

@@ -521,6 +521,7 @@ std::span<const Scenario> scenarios() {
     std::ranges::copy(scenarios_of_expiry(), std::back_inserter(list));
     std::ranges::copy(scenarios_of_clocks(), std::back_inserter(list));
     std::ranges::copy(scenarios_of_busy_nodes(), std::back_inserter(list));
+    std::ranges::copy(scenarios_of_voters(), std::back_inserter(list));
     std::ranges::copy(scenarios_of_semantics(), std::back_inserter(list));
     return list;
   }();

@@ -45,6 +45,7 @@ void play_row(Stage& stage, const SemanticsRow& row);
 [[nodiscard]] std::span<const Scenario> scenarios_of_catching_up();
 [[nodiscard]] std::span<const Scenario> scenarios_of_waiting();
 [[nodiscard]] std::span<const Scenario> scenarios_of_preloads();
+[[nodiscard]] std::span<const Scenario> scenarios_of_voters();
 [[nodiscard]] ScenarioResult run_scenario(const Scenario& scenario, bool keep_trace);
 
 }  // namespace starling::sim
