@@ -428,11 +428,13 @@ int next_match(lua_State* lua) {
   const char* const bytes = lua_tolstring(lua, lua_upvalueindex(1), &size);
   const char* const pattern = lua_tostring(lua, lua_upvalueindex(2));
   Matcher matcher(lua, {bytes, size});
-  for (const char* at = bytes + lua_tointeger(lua, lua_upvalueindex(3)); at <= matcher.end();
-       ++at) {
+  lua_rawgeti(lua, lua_upvalueindex(3), 1);
+  const lua_Integer position = lua_tointeger(lua, -1);
+  lua_pop(lua, 1);
+  for (const char* at = bytes + position; at <= matcher.end(); ++at) {
     if (const char* const end = matcher.match_at(at, pattern)) {
       lua_pushinteger(lua, end - bytes + (end == at ? 1 : 0));
-      lua_replace(lua, lua_upvalueindex(3));
+      lua_rawseti(lua, lua_upvalueindex(3), 1);
       return matcher.push_captures(at, end);
     }
   }
@@ -443,7 +445,7 @@ int string_gmatch(lua_State* lua) {
   luaL_checkstring(lua, 1);
   luaL_checkstring(lua, 2);
   lua_settop(lua, 2);
-  lua_pushinteger(lua, 0);
+  lua_createtable(lua, 1, 0);  // holds the position: the undo log saves no upvalue of a C function
   lua_pushcclosure(lua, next_match, 3);
   return 1;
 }
@@ -566,6 +568,8 @@ void open_patterns(lua_State* lua) {
     lua_pushcfunction(lua, function);
     lua_setfield(lua, -2, name);
   }
+  lua_getfield(lua, -1, "gmatch");
+  lua_setfield(lua, -2, "gfind");  // its name in Lua 5.0
 }
 
 }  // namespace starling::scripts

@@ -215,6 +215,9 @@ int resume_wrapped(lua_State* lua) {
     return results - 1;
   }
   if (lua_isstring(lua, -1) != 0) {
+    if (std::string_view(lua_tostring(lua, -1)) == "not enough memory") {  // Lua's own text
+      hooks::raise_memory_error(lua);
+    }
     luaL_where(lua, 1);
     lua_insert(lua, -2);
     lua_concat(lua, 2);

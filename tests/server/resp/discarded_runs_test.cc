@@ -7,12 +7,18 @@ namespace starling::test {
 namespace {
 
 constexpr const char* counting_library = R"(#!lua name=counting
-    local calls, numbers = 0
+    local calls, numbers, letters = 0
     redis.register_function('count', function(_, args)
       calls = calls + 1
       redis.log(redis.LOG_NOTICE, 'call', calls)
       for i = 1, args[1] or 0 do end
       return calls
+    end)
+    redis.register_function('spell', function()
+      letters = letters or string.gmatch('abcdef', '.')
+      local letter = letters()
+      for i = 1, 1e5 do end
+      return letter
     end)
     redis.register_function('generate', function()
       numbers = numbers or coroutine.wrap(function() for i = 1, 9 do coroutine.yield(i) end end)
@@ -52,6 +58,9 @@ TEST_CASE_FIXTURE(DiscardingServer,
   CHECK(backend.logged == Words{"call 1", "call 2", "call 3", "call 4"});
   for (const char* const number : {"1", "2", "3"}) {
     CHECK(ask("FCALL generate 0") == number);
+  }
+  for (const char* const letter : {"'a'", "'b'", "'c'"}) {
+    CHECK(ask("FCALL spell 0") == letter);
   }
 }
 

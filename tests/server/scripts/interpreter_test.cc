@@ -84,6 +84,16 @@ TEST_CASE("a coroutine whose stack cannot grow causes an error, not the end of t
             .contains("not enough memory"));
 }
 
+TEST_CASE("the memory error of a wrapped coroutine names the limit") {
+  CHECK(reply_with(1U << 20U, "coroutine.wrap(function() return ('x'):rep(1e9) end)()")
+            .contains("the limit of Lua is 1 MiB"));
+}
+
+// Lua's own matcher obeys no time limit.
+TEST_CASE("gfind is our gmatch") {
+  CHECK(reply_with(1U << 20U, "return string.gfind == string.gmatch") == ":1\r\n");
+}
+
 TEST_CASE("pcall needs an argument") {
   CHECK(reply_with(1U << 20U, "pcall()").contains("bad argument #1 to 'pcall' (value expected)"));
 }
