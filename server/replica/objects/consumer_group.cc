@@ -299,9 +299,10 @@ ConsumerGroup::Delivery ConsumerGroup::read(const Read& read, const Stream::Visi
   }
   const Progress progress(object_);
   StreamId last = group_.last();
+  const PendingEntry delivered{std::string(read.consumer), hlc_unix_ms(tx_.hlc()), 1};
   for (const StreamId& id : ids) {
     if (read.keeps) {
-      keep(id, {std::string(read.consumer), hlc_unix_ms(tx_.hlc()), 1});
+      keep(id, delivered);
     }
     if (id > last) {
       last = id;
@@ -389,7 +390,9 @@ std::optional<PendingEntry> ConsumerGroup::pending(const StreamId& id) const {
 }
 
 void ConsumerGroup::keep(const StreamId& id, const PendingEntry& entry) {
-  tx_.assign(cell(pending_subkey(name_, id)), encode_pending_entry(entry));
+  if (!tx_.error()) {  // each entry repeats the name of its consumer, which may be long
+    tx_.assign(cell(pending_subkey(name_, id)), encode_pending_entry(entry));
+  }
 }
 
 void ConsumerGroup::acknowledge(const StreamId& id) {

@@ -53,6 +53,17 @@ void copy_list(Object from, Object& to) {
   from.transaction().discard(std::move(elements), values.size());
 }
 
+// The copy of a group holds its pending entries in memory. By then a long command has written a
+// part, and can no longer be refused.
+void charge_pending_entries(Object& stream) {
+  for (const std::string& name : replica::ConsumerGroup::names(stream)) {
+    replica::ConsumerGroup(stream, name)
+        .for_each_pending({}, last_stream_id, [&](const StreamId&, const PendingEntry& entry) {
+          return stream.transaction().charge(entry.consumer.size());
+        });
+  }
+}
+
 // It also reads all entries first.
 void copy_stream(Object from, Object& to) {
   const replica::Stream source(from);
@@ -63,6 +74,7 @@ void copy_stream(Object from, Object& to) {
                             entries.emplace_back(id, encode_stream_entry(entry));
                             from.transaction().charge(entries.back().second.size());
                           });
+  charge_pending_entries(from);
   to.clear_for(ObjectType::stream);
   replica::Stream target(to);
   target.set_state(state);

@@ -46,6 +46,18 @@ TEST_CASE("a command that needs too much memory names the limit and writes nothi
   CHECK(redis.ask("DEL l s z h x") == "5");
 }
 
+TEST_CASE("the pending entries of a stream count for its copy") {
+  TestServer redis(with_command_memory(1 << 20), in_small_turns());
+  redis.ask("XGROUP CREATE x g 0 MKSTREAM");
+  for (int i = 0; i < 40; ++i) {
+    redis.ask("XADD x * f v");
+    redis.ask({"XREADGROUP", "GROUP", "g", std::string(50'000, 'c'), "STREAMS", "x", ">"});
+  }
+  for (const char* line : {"COPY x y", "RENAME x y"}) {
+    check_refused_whole(redis, line, "--command-memory");
+  }
+}
+
 TEST_CASE("the copies of one command do not count against the next one of a script") {
   TestServer redis(with_command_memory(3 << 20));
   fill_large_elements(redis);
