@@ -1,6 +1,8 @@
 """The procedures of docs/operate: differences from a backup, --replace, and a cluster that is rebuilt."""
 
 import json
+import os
+import re
 import shutil
 
 import manual
@@ -78,6 +80,34 @@ def scenario_rebuild(lab):
 def scenario_rebuild_from_files(lab):
     """the same holds for a backup of files"""
     check_rebuild(lab, *lab.cluster("a", "b"), "--files")
+
+
+def scenario_backups_after_a_rebuild(lab):
+    """the backups that --keep names may be deleted, and a restore warns of a newest backup that is of an emptied node"""
+    a, backups = lab.node("a"), lab.path / "backups"
+
+    def fill():
+        ask(a, "MSET " + " ".join(f"k{i} v" for i in range(100)))
+
+    def back_up_and_follow_advice():
+        said = a.kvctl("backup", backups, "--keep", "1").stderr
+        named = re.findall(r"/\S+\.backup", "".join(line for line in said.splitlines() if "--keep spares" in line))
+        for file in named:
+            os.remove(file)
+        a.ok("backup", "verify", backups)
+        return named
+
+    fill()
+    a.ok("backup", backups)
+    empty_and_join(a)
+    fill()  # the next backup shares the blocks of the first one
+    check_equal(back_up_and_follow_advice(), [], "files to delete")
+    last = max(backups.glob("*.backup"))
+    empty_and_join(a).ok("backup", backups)
+    check_contains(a.kvctl("restore", backups, "--dry-run").stderr, f"warning: {last} has writes that this backup lacks", "the restore")
+    a.ok("restore", last)
+    check_contains(back_up_and_follow_advice(), str(last), "the backups of the old cluster")
+    check_equal(restored(lab.node("b"), backups)["keys"], 100, "restored keys")
 
 
 def scenario_all_members_refuse(lab):

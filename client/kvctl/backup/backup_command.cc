@@ -191,13 +191,16 @@ class BackupRun {
   }
 
   // The newest backup of this cluster and content, if the next one can build upon it. People move
-  // and replace files with names of their own, so no backup builds upon these.
+  // and replace files with names of their own, so no backup builds upon these. A rebuilt cluster
+  // has the name of the old one, whose backups the operator deletes, but more predecessors.
   std::optional<BackupFile> last_backup() const {
     constexpr std::size_t max_needed = 60;  // a longer chain has more files that may get lost
     std::vector<ListedBackup> backups = backups_in(order_.target);
     std::erase_if(backups, [&](const ListedBackup& backup) {
-      return !backup.is_dated || (backup.index && (!backup.is_of(facts_.cluster) ||
-                                                   backup.index->content() != order_.content));
+      return !backup.is_dated ||
+             (backup.index &&
+              (!backup.is_of(facts_.cluster) || backup.index->predecessors != facts_.predecessors ||
+               backup.index->content() != order_.content));
     });
     if (backups.empty()) {
       return std::nullopt;

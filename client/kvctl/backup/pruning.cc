@@ -60,11 +60,14 @@ FileResult<Pruning> delete_old(const std::string& fresh, std::size_t keep) {
   }
   const std::vector<ListedBackup> all = backups_in(std::filesystem::path(fresh).parent_path());
   std::set<std::string> old = names_beyond(all, file->index(), keep);
+  const std::set<std::string> unneeded = without_needed(old, all);
   Pruning pruning;
   for (const ListedBackup& backup : all) {
     if (old.contains(backup.name) && !file->index().covers(*backup.index)) {
       old.erase(backup.name);
-      pruning.richer.push_back(backup.path);
+      if (unneeded.contains(backup.name)) {  // the operator is advised to delete these
+        pruning.richer.push_back(backup.path);
+      }
     }
   }
   old = without_needed(old, all);

@@ -2,6 +2,7 @@
 #include <cstddef>
 #include <numeric>
 #include <optional>
+#include <ranges>
 #include <set>
 #include <string>
 #include <string_view>
@@ -14,6 +15,7 @@
 #include "client/kvctl/backup/commands.h"
 #include "client/kvctl/backup/concurrent_values.h"
 #include "client/kvctl/backup/conversion.h"
+#include "client/kvctl/backup/directory.h"
 #include "client/kvctl/backup/reading.h"
 #include "client/kvctl/backup/record_loader.h"
 #include "client/kvctl/backup/restore_report.h"
@@ -303,6 +305,22 @@ class RestoreRun {
   RecordLoader loader_;
 };
 
+// A timer may have made the newest backup of a node that had lost its data.
+void warn_of_richer_backup(const cli::Globals& globals, const std::string& directory,
+                           const Index& newest) {
+  const std::vector<ListedBackup> backups = backups_in(directory);
+  for (const ListedBackup& backup : backups | std::views::reverse) {
+    if (backup.is_of(newest.cluster) && backup.index->predecessors == newest.predecessors &&
+        !newest.covers(*backup.index)) {
+      cli::print_note(
+          globals, "restore",
+          fmt::format("warning: {} has writes that this backup lacks; name that file to restore it",
+                      backup.path));
+      return;
+    }
+  }
+}
+
 }  // namespace
 
 int run_restore(cli::Session& session, const cli::Invocation& call) {
@@ -323,6 +341,7 @@ int run_restore(cli::Session& session, const cli::Invocation& call) {
     cli::print_note(session.globals(), "restore",
                     fmt::format("using the newest backup, {}, as of {}", backup->file().path(),
                                 backup->index().time_text()));
+    warn_of_richer_backup(session.globals(), call.args.front(), backup->index());
   }
   const auto records = with_records(std::move(*backup), cli::find_kvd(call));
   return records ? RestoreRun(session, call, *records).run()
