@@ -81,9 +81,9 @@ std::optional<FeatureRules> Replicator::new_feature_rules() {
           "and " +
           member.name +
           (level == features_.end()
-               ? " has not met this node: start it, write at a node that has met it,"
-               : " has not said so: upgrade it,") +
-          " or `kvctl forget " + member.name + "` if it will not return";
+               ? " has not met this node: start it, or write at a node that has met it"
+               : " has not said so: upgrade it") +
+          "; see `kvctl status`";
       break;
     }
   }
