@@ -94,6 +94,7 @@ def scenario_manifests(lab):
     secrets = make_secrets(lab)
     check_contains(run_kvctl("cert", "show", secrets / "tls.crt").stdout, "starling-single", "the hosts of the certificate")
     after_signal = stateful["template"]["spec"]["terminationGracePeriodSeconds"] - container["lifecycle"]["preStop"]["sleep"]["seconds"]
+    check(stateful["minReadySeconds"] > 0, "a restarted pod has time to catch up before the next one stops")
     check(after_signal > 60, "a stop has time for a write that takes a minute")
     for name in names:
         check_flags(name, [flag.replace("/etc/starling", str(secrets)) for flag in flags_of_pod(stateful, name)])
