@@ -36,7 +36,7 @@ Node elect(Stage& stage, Voters& voters) {
 Node next_to(Node node) { return node % 3 + 1; }
 
 // A new batch commits, and every member that runs applies it.
-void expect_progress(Stage& stage, Voters& voters, const std::string& when = {}) {
+void expect_commit(Stage& stage, Voters& voters, const std::string& when = {}) {
   const std::uint64_t before = voters.last_committed();
   const auto all_have_more = [&] {
     (void)voters.propose(voters.leader());
@@ -115,7 +115,7 @@ std::unique_ptr<Voters> play_voters(Stage& stage, std::uint64_t seed) {
   voters->heal();
   voters->start_all();
   voters->cut_power(lost);
-  expect_progress(stage, *voters, "seed " + std::to_string(seed) + ": ");
+  expect_commit(stage, *voters, "seed " + std::to_string(seed) + ": ");
   return voters;
 }
 
@@ -144,7 +144,7 @@ void batch_of_old_state(Stage& stage) {
   const Node leader = elect(stage, voters);
   expect_raft(stage, voters.propose(leader), "the leader refuses its first batch");
   expect_raft(stage, !voters.propose(leader), "two batches with one base are in the log");
-  expect_progress(stage, voters);
+  expect_commit(stage, voters);
 }
 
 void followers_without_sync(Stage& stage) {
@@ -164,7 +164,7 @@ void followers_without_sync(Stage& stage) {
   expect_raft(stage, voters.last_committed() == 0,
               "a restarted follower confirms a batch that it has not synced");
   voters.hold_syncs(followers[0], false);
-  expect_progress(stage, voters);
+  expect_commit(stage, voters);
 }
 
 void lost_dependency(Stage& stage) {
@@ -178,7 +178,7 @@ void lost_dependency(Stage& stage) {
   expect_raft(stage, voters.leader() == leader, "a batch that waits causes an election");
   voters.cut_power(leader);
   voters.conditions.replicates = true;
-  expect_progress(stage, voters);
+  expect_commit(stage, voters);
 }
 
 // The follower that took the snapshot would lead without the data, and could propose nothing.
@@ -212,12 +212,12 @@ void leader_hands_over(Stage& stage) {
   const Node leader = elect(stage, voters);
   const Node successor = next_to(next_to(leader));
   voters.kill(next_to(leader));
-  expect_progress(stage, voters);
+  expect_commit(stage, voters);
   expect_raft(stage, voters.hand_over(leader) && !voters.propose(leader),
               "a leader that hands over takes batches");
   expect_raft(stage, voters.run_until([&] { return voters.leader() == successor; }, 20 * ms),
               "the running follower does not lead at once");
-  expect_progress(stage, voters);
+  expect_commit(stage, voters);
 }
 
 void dead_follower(Stage& stage) {
@@ -233,7 +233,7 @@ void dead_follower(Stage& stage) {
   const std::uint64_t sent = voters.entries_sent_to(next_to(leader));
   expect_raft(stage, sent < 500, "a dead follower is sent " + std::to_string(sent) + " entries");
   voters.start_all();
-  expect_progress(stage, voters);
+  expect_commit(stage, voters);
 }
 
 // ---------------------------------------------------------------- faults of libraft 0.22.1
@@ -247,7 +247,7 @@ RaftState log_of(std::uint64_t term, std::uint64_t entries) {
   return state;
 }
 
-void late_heartbeat(Stage& stage) {
+void late_append(Stage& stage) {
   strong::RaftEngine follower({2, {1, 2, 3}}, log_of(2, 4), 0);
   (void)follower.receive(1, {first_instance, 2, Append{{4, 1}, 4}}, 0);
   (void)follower.receive(1, {first_instance, 2, Append{{2, 1}, 5}}, 0);
@@ -268,7 +268,7 @@ void longer_log_older_term(Stage& stage) {
   Voters voters(1, {1, 2, 3});
   voters.start_with(1, log_of(2, 3));
   voters.start_with(2, log_of(9, 1));
-  expect_progress(stage, voters);
+  expect_commit(stage, voters);
 }
 
 void late_vote(Stage& stage) {
@@ -308,7 +308,7 @@ constexpr std::array of_voters{
     Scenario{"leader_hands_over", "a leader hands over to a running follower without a timeout",
              leader_hands_over},
     Scenario{"dead_follower", "new batches do not make the leader repeat old ones", dead_follower},
-    Scenario{"late_heartbeat", "the commit index never goes backwards", late_heartbeat},
+    Scenario{"late_append", "the commit index never goes backwards", late_append},
     Scenario{"append_before_snapshot", "a follower accepts an entry from before its snapshot",
              append_before_snapshot},
     Scenario{"longer_log_older_term", "a voter with the longer log and the older term can win",
