@@ -107,7 +107,9 @@ def scenario_backups_after_a_rebuild(lab):
     check_contains(a.kvctl("restore", backups, "--dry-run").stderr, f"warning: {last} has writes that this backup lacks", "the restore")
     a.ok("restore", last)
     check_contains(back_up_and_follow_advice(), str(last), "the backups of the old cluster")
-    check_equal(restored(lab.node("b"), backups)["keys"], 100, "restored keys")
+    b = lab.node("b")
+    b.ok("restore", backups)
+    check_equal(ask(b, "DBSIZE"), [100], "keys of the last backup")
 
 
 def scenario_all_members_refuse(lab):
