@@ -13,6 +13,7 @@ STEPS = 40  # of an episode
 LISTS, SCORED = ["q:1", "q:2", "q:3"], ["z:1", "z:2"]
 GOES = "goes"
 _SHRINKING_SECONDS = 20
+_LATE_SECONDS = 0.3  # on a busy machine a reply may come after those of the other connection
 
 
 class Side:
@@ -41,6 +42,9 @@ class Side:
                 self.clients[client] = Connection(self.address, self.protocol)
                 self.ids[client] = self.clients[client].ask(b"CLIENT", b"ID")
             self.clients[client].send([self._with_ids(one) for one in what])
+        return self.hear()
+
+    def hear(self):
         self._settle()
         return {number: self._heard(connection) for number, connection in self.clients.items()}
 
@@ -75,8 +79,8 @@ class SeveralClients:
         while self.commands < commands and not self.reports:
             steps = [self._step() for _ in range(STEPS)]
             self.commands += sum(len(what) for _, what in steps if what != GOES)
-            if self._difference(steps):
-                self.reports.append(self._report(self._shrunk(steps)))
+            if first := self._difference(steps):
+                self.reports.append(self._report(self._shrunk(steps), first))
         for side in self.sides:
             side.close_clients()
             side.control.close()
@@ -87,10 +91,19 @@ class SeveralClients:
             side.begin()
         for number, (client, what) in enumerate(steps):
             one, other = (side.play(client, what) for side in self.sides)
+            end = time.monotonic() + _LATE_SECONDS
+            while self._lacks_replies(one, other) and time.monotonic() < end:
+                for side, heard in zip(self.sides, (one, other)):
+                    for listener, more in side.hear().items():
+                        heard[listener] += more
             for listener in one:
                 if one[listener] != other[listener]:
                     return number, listener, one[listener], other[listener]
         return None
+
+    @staticmethod
+    def _lacks_replies(one, other):
+        return any(len(one[listener]) != len(other[listener]) for listener in one)
 
     def _shrunk(self, steps):
         end = time.monotonic() + _SHRINKING_SECONDS
@@ -108,14 +121,14 @@ class SeveralClients:
         found = self._difference(steps)
         return found[0] if found else len(steps) - 1
 
-    def _report(self, steps):
+    def _report(self, steps, first):
         found = self._difference(steps)
         lines = ["several clients hear something else:"]
         for client, what in steps:
             lines.append(f"  client {client} {'goes' if what == GOES else 'says ' + '; '.join(map(as_cli, what))}")
         if found is None:
-            return "\n".join([*lines, "(it did not differ again when it was played once more)"])
-        _, listener, one, other = found
+            lines.append(f"(it did not differ again when it was played once more; at first it did in step {first[0] + 1})")
+        _, listener, one, other = found or first
         return "\n".join([*lines, f"client {listener} hears", *(f"redis: {shown(one)}\nother: {shown(other)}".split("\n"))])
 
     # ---------------------------------------------------------------- the steps
