@@ -20,7 +20,7 @@ import time
 from dataclasses import dataclass
 
 from certificates import Authority, tls_flags
-from harness import Node, Skip, check, need_program, need_root
+from harness import Node, Skip, check, free_address, need_program, need_root
 
 CLONE_NEWNET = 0x40000000
 TUNSETIFF, IFF_TUN, IFF_NO_PI = 0x400454CA, 0x0001, 0x1000
@@ -46,8 +46,9 @@ class PacketNetwork:
         if not os.path.exists("/dev/net/tun"):
             raise Skip("there is no /dev/net/tun")
         self.dice = random.Random(seed)
-        self.tag = f"kv{os.getpid():x}-{self.dice.randrange(1 << 16):04x}"
-        self.subnet = f"10.{self.dice.randrange(64, 128)}.{self.dice.randrange(256)}"
+        unique = int(free_address().split(":")[1])  # no other scenario of this machine has this port now
+        self.tag = f"kv{os.getpid():x}-{unique:04x}"
+        self.subnet = f"10.{64 + (unique >> 8)}.{unique & 255}"
         self.tuns = []  # one for each node, by its number
         self.links = {}  # (from, to) -> Link
         self.late = []  # (time, number of the packet, to, packet)
@@ -141,8 +142,8 @@ class PacketNetwork:
         for file in (*self.tuns, self.wake, self.waker):
             os.close(file)
         for number in range(len(self.tuns)):
-            # Sockets that could not say goodbye keep a namespace and its devices for minutes. The next network of this seed
-            # needs the same names and addresses.
+            # Sockets that could not say goodbye keep a namespace and its devices for minutes. A later network may
+            # need the same addresses.
             subprocess.run(["ip", "link", "delete", f"{self.tag}{number}"], check=False, capture_output=True)
             subprocess.run(["ip", "netns", "delete", f"{self.tag}{number}"], check=False)
 
