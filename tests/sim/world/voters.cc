@@ -68,7 +68,7 @@ void Voters::pause(Node node, std::uint64_t us) {
 
 void Voters::hold_syncs(Node node, bool holds) { members_.at(node).holds_syncs = holds; }
 
-void Voters::later(Node node, std::uint64_t delay_us, std::function<void()> input) {
+void Voters::later(Node node, std::uint64_t delay_us, const std::function<void()>& input) {
   timeline_.after(delay_us, [=, this, starts = members_.at(node).starts] {
     const Member& member = members_.at(node);
     if (!member.is_up || member.starts != starts) {

@@ -102,7 +102,7 @@ class Voters {
 
   static void replay(const Record& record, Disk& disk);
   // Runs `input` and a tick after the delay, unless the process has ended by then.
-  void later(Node node, std::uint64_t delay_us, std::function<void()> input);
+  void later(Node node, std::uint64_t delay_us, const std::function<void()>& input);
   void send(Node from, Node to, const std::function<void()>& arrival);
   void replicate(Node node);
   void heartbeat(Node node);
