@@ -20,7 +20,8 @@ def scenario_earlier_directories(lab):
     for archive in archives:
         folder = lab.path / archive.name
         with tarfile.open(archive) as files:
-            files.extractall(folder, filter="data")
+            files.extraction_filter = getattr(tarfile, "data_filter", None)  # Python 3.11.2 of Debian 12 has no filters
+            files.extractall(folder)
         expected = lines_of((folder / "export.ndjson").read_text())
         check(len(expected) > 10, f"{archive.name} holds too little to show anything")
         node = lab.prepare("a", data=folder / "data")
