@@ -1,4 +1,4 @@
-// The keys for the data of the cluster itself: scripts, functions and users.
+// The keys for the data of the cluster itself: scripts, functions, users and strong keys.
 #pragma once
 
 #include <cstdint>
@@ -12,9 +12,17 @@ inline constexpr std::uint8_t internal_db = 255;
 inline constexpr std::string_view scripts_key = "scripts";
 inline constexpr std::string_view functions_key = "functions";
 inline constexpr std::string_view users_key = "users";
+inline constexpr std::string_view strong_settings_key = "starling.strong.settings";
+inline constexpr std::string_view strong_mark_key = "starling.strong.mark";
+
+// These belong to one cluster: a backup leaves them out.
+[[nodiscard]] constexpr bool is_internal_of_strong(std::uint8_t db, std::string_view key) {
+  return db == internal_db && (key == strong_settings_key || key == strong_mark_key);
+}
 
 [[nodiscard]] constexpr bool is_internal(std::uint8_t db, std::string_view key) {
-  return db == internal_db && (key == scripts_key || key == functions_key || key == users_key);
+  return db == internal_db && (key == scripts_key || key == functions_key || key == users_key ||
+                               is_internal_of_strong(db, key));
 }
 
 // A program that knows only disk format 1 would take these for ordinary hashes.

@@ -28,6 +28,10 @@ struct Origin {
   }
 };
 
+// The node id of S, the origin of all writes of strong keys (R10). The ids of nodes are odd.
+inline constexpr std::uint64_t strong_node = 0x5354'524F'4E47'0000;
+[[nodiscard]] constexpr bool is_strong(const Origin& origin) { return origin.node == strong_node; }
+
 // The permanent name of one op (R1.3): the n-th of its origin, counted from 1. n = 0 names no op.
 struct Dot {
   Origin origin;

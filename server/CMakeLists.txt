@@ -1,3 +1,19 @@
+# Raft, the settings and the messages of strong keys.
+include(StarlingRaft)
+starling_library(starling_strong
+  SOURCES
+    strong/codec.cc
+    strong/raft_state.cc
+    strong/settings.cc
+    strong/voter.cc
+  DEPS starling_messages)
+if(TARGET starling_raft)
+  target_sources(starling_strong PRIVATE strong/raft_engine.cc)
+  target_link_libraries(starling_strong PUBLIC starling_raft)
+else()
+  target_sources(starling_strong PRIVATE strong/without_raft.cc)
+endif()
+
 # The sans-IO core.
 starling_library(starling_replica
   SOURCES
@@ -84,6 +100,7 @@ starling_library(starling_replica
     replica/objects/empty_ranges.cc
     replica/objects/flush.cc
     replica/objects/hyperloglog.cc
+    replica/objects/key_guard.cc
     replica/objects/keyspace.cc
     replica/objects/list.cc
     replica/objects/list_changes.cc
@@ -98,6 +115,7 @@ starling_library(starling_replica
     replica/objects/set_elements.cc
     replica/objects/stream.cc
     replica/objects/transaction.cc
+    replica/objects/transaction_batch.cc
     replica/objects/transaction_hidden.cc
     replica/objects/transaction_memory.cc
     replica/objects/transaction_order.cc
@@ -131,6 +149,7 @@ starling_library(starling_replica
     replica/state_machine/log_index.cc
     replica/state_machine/record.cc
     replica/state_machine/retry_answers.cc
+    replica/state_machine/strong_state.cc
     replica/state_machine/tracked_keys.cc
     replica/state_machine/watched_keys.cc
     replica/checkpoint_scheduler.cc
@@ -156,22 +175,19 @@ starling_library(starling_replica
     replica/state_damage.cc
     replica/snapshots/snapshot_sender.cc
     replica/snapshots/state_transfer.cc
+    replica/strong/administration.cc
+    replica/strong/batches.cc
+    replica/strong/call_queue.cc
+    replica/strong/consensus.cc
+    replica/strong/forwarder.cc
+    replica/strong/links.cc
+    replica/strong/strong_clock.cc
+    replica/strong/strong_keys.cc
+    replica/strong/strong_view.cc
+    replica/strong/voter_log.cc
     replica/traced_writes.cc
     replica/waiting_requests.cc
-  DEPS starling_crdt starling_storage starling_messages starling_text lib::boost_unordered lib::lz4 lib::zstd)
-
-# The voters of strong keys. Only the simulator and tests link them.
-if(STARLING_TESTS)
-  include(StarlingRaft)
-endif()
-if(TARGET starling_raft)
-  starling_library(starling_strong
-    SOURCES
-      strong/raft_engine.cc
-      strong/raft_state.cc
-      strong/voter.cc
-    DEPS starling_crdt starling_raft)
-endif()
+  DEPS starling_crdt starling_storage starling_strong starling_messages starling_text lib::boost_unordered lib::lz4 lib::zstd)
 
 # The parts of Redis's protocol that scripts use, too.
 starling_library(starling_replies
@@ -286,6 +302,9 @@ starling_library(starling_resp
     resp/session/session_token.cc
     resp/session/take_or_wait.cc
     resp/session/waiters.cc
+    resp/strong/forwarding.cc
+    resp/strong/proxies.cc
+    resp/strong/proxy.cc
     resp/table/command_categories.cc
     resp/table/command_keys.cc
     resp/table/command_notes.cc
@@ -322,8 +341,8 @@ starling_library(starling_resp
     resp/statistics.cc
     resp/users_file.cc
   DEPS starling_crdt starling_text starling_replica starling_replies starling_scripts starling_rdb starling_trace_context lib::json)
-# sim_mutants replaces this object of the library (tests/sim/CMakeLists.txt).
-set_source_files_properties(resp/session/take_or_wait.cc resp/session/waiters.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+# sim_mutants replaces these objects of the library (tests/sim/CMakeLists.txt).
+set_source_files_properties(resp/session/multi_state.cc resp/session/take_or_wait.cc resp/session/waiters.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 # The threads of long commands.
 starling_library(starling_turns

@@ -124,6 +124,8 @@ inline constexpr std::string_view store_prefix{"\xFF\xFF\x00", 3};
 // The format of a data directory with streams, deadlines of hash fields, users or functions.
 // Programs that know only format 1 refuse it.
 inline constexpr unsigned format_2 = 2;
+// The format of a data directory whose cluster has voters for strong keys.
+inline constexpr unsigned strong_format = 3;
 
 // Threads: `append`, `read_record`, `get`, `put_fact`, `get_fact` on the main thread; `sync` on the
 // log-sync thread; `begin_checkpoint` and writers on the checkpoint thread; `snapshot`, `truncate`

@@ -28,9 +28,9 @@ RESP_ROOMS = {
     "values": ["call.h", "server.h", "session/session.h"],
 }
 OUTSIDE_RESP = ["crdt/", "wire/rdb/", "wire/resp/", "wire/text/", "wire/trace_context.h", "server/replica/",
-                "server/scripts/"]
+                "server/scripts/", "server/strong/"]
 OUTSIDE_THE_CORE = ["crdt/", "storage/store.h", "storage/state_files.h", "wire/messages.h", "wire/restore.h", "wire/text/",
-                    "wire/text/json_writer.h"]
+                    "server/strong/"]
 # The parts of a replica that its snapshot jobs and admin commands may use.
 REPLICA_PARTS = [*(f"{room}/" for room in CORE_ROOMS), "checkpoint_scheduler.h", "effects.h", "pending_effects.h", "readiness.h",
                  "replica.h", "seal_check.h", "state_damage.h"]
@@ -90,7 +90,7 @@ BORDERS = [
     ("wire/", ["crdt/", "wire/"]),
     *layers("server/replica/", CORE_ROOMS, OUTSIDE_THE_CORE),
     *layers("server/replica/", {"snapshots": [], "admin": []}, OUTSIDE_THE_CORE + [f"server/replica/{part}" for part in REPLICA_PARTS]),
-    ("server/strong/", ["crdt/", "server/strong/"]),
+    ("server/strong/", ["crdt/", "wire/messages.h", "server/strong/"]),
     ("server/scripts/libraries/", ["wire/text/", "server/scripts/libraries/", "server/scripts/lua/"]),
     ("server/scripts/lua/", ["server/scripts/lua/"]),
     ("server/replica/", [*OUTSIDE_THE_CORE, "server/replica/"]),

@@ -130,6 +130,8 @@ struct CommandCode {
   # The state on disk.
   const verify :UInt16 = 100;    # args[0] = cursor, args[1] = one bucket, number = max bytes -> list: next cursor, lines of JSON
   const repair :UInt16 = 101;    # -> ok: this node will replace its state by that of another member
+  const strong :UInt16 = 110;    # args = "voters", names…; number 1: accept the loss of the majority -> ok
+                                 # args = "add" | "remove", database ("" for all), prefix -> integer: 1 if changed
 }
 
 struct Response {
@@ -166,6 +168,10 @@ struct ErrorReason {
   const noRepairSource :UInt16 = 6;       # no other member can supply a state
   const salvageUnavailable :UInt16 = 7;   # the message says how to save the data instead
   const tlsRequired :UInt16 = 8;          # a plaintext connection to a TLS port
+  const mixedKeys :UInt16 = 9;            # the request uses both strong and ordinary keys
+  const rulePending :UInt16 = 10;         # the rule of a strong key is not in force yet
+  const noQuorum :UInt16 = 11;            # no leader of strong keys has run the request
+  const outcomeUnknown :UInt16 = 12;      # the leader of strong keys may have applied the request
 }
 
 struct ErrorCode {

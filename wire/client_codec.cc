@@ -38,6 +38,10 @@ STARLING_REASON(node_expelled, NODE_EXPELLED);
 STARLING_REASON(no_repair_source, NO_REPAIR_SOURCE);
 STARLING_REASON(salvage_unavailable, SALVAGE_UNAVAILABLE);
 STARLING_REASON(tls_required, TLS_REQUIRED);
+STARLING_REASON(mixed_keys, MIXED_KEYS);
+STARLING_REASON(rule_pending, RULE_PENDING);
+STARLING_REASON(no_quorum, NO_QUORUM);
+STARLING_REASON(outcome_unknown, OUTCOME_UNKNOWN);
 #undef STARLING_REASON
 
 // ---------------------------------------------------------------- writing
@@ -369,6 +373,7 @@ bool is_known(CommandCode code) {
     STARLING_COMMAND(begin_restore, BEGIN_RESTORE);
     STARLING_COMMAND(verify, VERIFY);
     STARLING_COMMAND(repair, REPAIR);
+    STARLING_COMMAND(strong, STRONG);
 #undef STARLING_COMMAND
   }
   return false;

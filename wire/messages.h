@@ -22,11 +22,12 @@ namespace starling::wire {
 // could not understand the new one. All other additions use the feature level
 // (docs/internals/peer-protocol.md, "Versions").
 inline constexpr std::uint32_t protocol_version = 1;
-// The features that this program knows: 1 adds the data of format 2 (storage/store.h), and 2
-// marks the entries of blocking pops.
+// The features that this program knows: 1 adds the data of format 2 (storage/store.h), 2 marks the
+// entries of blocking pops, and 3 adds strong keys.
 inline constexpr std::uint32_t format_2_feature = 1;
 inline constexpr std::uint32_t marked_pops_feature = 2;
-inline constexpr std::uint32_t feature_level = marked_pops_feature;
+inline constexpr std::uint32_t strong_feature = 3;
+inline constexpr std::uint32_t feature_level = strong_feature;
 
 // ---------------------------------------------------------------- peers (R6)
 
@@ -240,6 +241,12 @@ struct Closed {
   friend bool operator==(const Closed&, const Closed&) = default;
 };
 
+// A strong::Message, encoded (server/strong/codec.h).
+struct Strong {
+  std::string bytes;
+  friend bool operator==(const Strong&, const Strong&) = default;
+};
+
 // The last message before the sender closes the connection for good.
 struct Goodbye {
   enum class Reason : std::uint8_t {
@@ -262,7 +269,7 @@ inline constexpr std::size_t goodbye_reasons = 9;
 
 using PeerMessage =
     std::variant<Hello, Push, Pull, PullNack, Ack, Heartbeat, MemberFacts, DigestRequest,
-                 DigestReply, Goodbye, StatePull, StateRows, Interest, Messages, Closed>;
+                 DigestReply, Goodbye, StatePull, StateRows, Interest, Messages, Closed, Strong>;
 
 // ---------------------------------------------------------------- clients
 
@@ -326,13 +333,18 @@ enum class CommandCode : std::uint16_t {
   heal = 91,
   forget = 92,  // args = names of members that are away; number 1: even if most members are away
   // salvage: a node that all others refuse, and a member (docs/internals/client-protocol.md)
-  taken = 93,    // -> bytes: the entries that this node has, and those that it will never accept
-  salvage = 94,  // args[0] = answer to `taken`; none: next page -> list: runs; last: empty
-  adopt = 95,    // args = runs from `salvage` -> ok
+  taken = 93,  // -> bytes: the entries that this node has, and those that it will never accept
+  // args[0] = answer to `taken`; none: next page -> list: runs; last: empty. Then number 1 -> list:
+  // strong keys that were left out
+  salvage = 94,
+  adopt = 95,  // args = runs from `salvage` -> ok
   // the state on disk (docs/internals/client-protocol.md)
   verify = 100,  // args[0] = cursor, args[1] = one bucket; number = max bytes -> list: next cursor,
                  // lines of JSON
   repair = 101,  // -> ok: the state of another member will replace that of this node
+  // args = "voters", names…; number 1: accept the loss of the majority -> ok
+  // args = "add" | "remove", database ("" for all), prefix -> integer: 1 if the rules have changed
+  strong = 110,
 };
 
 [[nodiscard]] constexpr bool is_write(CommandCode code) {
@@ -418,6 +430,10 @@ enum class ErrorReason : std::uint16_t {
   no_repair_source = 6,       // no other member can supply a state
   salvage_unavailable = 7,    // the message says how to save the data instead
   tls_required = 8,           // a plaintext connection to a TLS port
+  mixed_keys = 9,             // the request uses both strong and ordinary keys
+  rule_pending = 10,          // the rule of a strong key is not in force yet
+  no_quorum = 11,             // no leader of strong keys has run the request
+  outcome_unknown = 12,       // the leader of strong keys may have applied the request
 };
 
 struct Error {

@@ -36,6 +36,10 @@ struct PeerMessage {
     interest @13 :Interest;
     messages @14 :Messages;
     closed @15 :Closed;
+
+    strong @18 :Data;
+    # About strong keys; only between nodes of feature level 3. Its parts are also logged, and have
+    # the same encoding everywhere (server/strong/codec.cc).
   }
 }
 

@@ -329,6 +329,11 @@ struct PeerEncoder {
     });
   }
 
+  std::string operator()(const Strong& strong) const {
+    return build_frame<Root>(words_of(strong.bytes),
+                             [&](auto root) { root.setStrong(as_data(strong.bytes)); });
+  }
+
   std::string operator()(const Goodbye& goodbye) const {
     const std::string detail = make_plain_text(goodbye.detail, max_sentence_size);
     const std::size_t words = capnp::sizeInWords<schema::Goodbye>() + words_of(detail);
@@ -382,6 +387,8 @@ class PeerDecoder {
         return messages(in.getMessages());
       case schema::PeerMessage::CLOSED:
         return closed(in.getClosed());
+      case schema::PeerMessage::STRONG:
+        return Strong{checker_.bytes(in.getStrong())};
     }
     checker_.fail(CodecError::unknown_message);
     return {};

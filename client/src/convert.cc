@@ -78,6 +78,10 @@ SAME(node_expelled);
 SAME(no_repair_source);
 SAME(salvage_unavailable);
 SAME(tls_required);
+SAME(mixed_keys);
+SAME(rule_pending);
+SAME(no_quorum);
+SAME(outcome_unknown);
 #undef SAME
 
 struct ToValue {
@@ -143,7 +147,8 @@ Error from_wire(wire::Error error) {
   if (converted.reason == ErrorReason::none) {
     converted.reason = reason_of_old_node(converted);
   }
-  converted.maybe_applied = converted.reason == ErrorReason::already_applied;
+  converted.maybe_applied = converted.reason == ErrorReason::already_applied ||
+                            converted.reason == ErrorReason::outcome_unknown;
   if (converted.reason == ErrorReason::write_in_query) {  // the node's advice is about the protocol
     converted.message = converted.message.substr(0, converted.message.find(';')) +
                         "; call command() instead of query()";

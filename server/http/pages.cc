@@ -157,6 +157,30 @@ void write_peer_metrics(MetricsText& text, const replica::View& view) {
   per_peer(text, view, [](const PeerView& p) { return std::uint64_t{p.below_log ? 1u : 0u}; });
 }
 
+void write_strong_metrics(MetricsText& text, const replica::StrongView& strong) {
+  const auto flag = [](bool is_on) { return std::uint64_t{is_on ? 1U : 0U}; };
+  text.gauge("starling_strong_quorum", "1 if this node hears a leader of strong keys.")
+      .sample(flag(!strong.leader.empty()));
+  text.gauge("starling_strong_leader", "1 if this node is that leader.").sample(flag(strong.leads));
+  text.gauge("starling_strong_term", "Term of the leader; it grows with each election.")
+      .sample(strong.term);
+  text.gauge("starling_strong_voters", "Voters of strong keys.").sample(strong.voters.size());
+  text.gauge("starling_strong_voters_connected", "Voters that this node reaches, with itself.")
+      .sample(strong.connected_voters());
+  text.gauge("starling_strong_commit_seconds",
+             "Time from the proposal of a batch to its commit; a moving average of the leader.")
+      .sample(seconds_of(strong.recent_commit_us));
+  text.counter("starling_strong_commits_total", "Batches that this node has committed as leader.")
+      .sample(strong.commits);
+  text.counter("starling_strong_commit_seconds_total", "Time that these commits took.")
+      .sample(seconds_of(strong.commit_us));
+  text.counter("starling_strong_calls_total",
+               "Requests or pipelines of this node's clients for strong keys, by outcome.")
+      .sample(strong.calls_answered, {{"outcome", "answered"}})
+      .sample(strong.calls_refused, {{"outcome", "no_quorum"}})
+      .sample(strong.calls_unknown, {{"outcome", "unknown"}});
+}
+
 void write_core_metrics(MetricsText& text, const NodeStatus& snapshot) {
   const replica::View& view = snapshot.view;
   text.counter("starling_commands_total", "Commands of clients that were run or refused.")
@@ -404,6 +428,9 @@ Page metrics(const Facts& facts, const Rejections& rejections) {
       .sample(facts.disk.total_bytes);
   if (snapshot != nullptr) {
     write_core_metrics(text, *snapshot);
+    if (snapshot->view.strong) {
+      write_strong_metrics(text, *snapshot->view.strong);
+    }
     write_peer_metrics(text, snapshot->view);
     write_shell_metrics(text, snapshot->counters);
   }

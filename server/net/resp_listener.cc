@@ -105,7 +105,7 @@ class RespConnection final : public ConnectionHandler, public ReadBatch::Client 
   void abandoned() override { cut_off(Rejection::abandoned, abandoned_text); }
   [[nodiscard]] bool serves_client() const override { return true; }
 
-  [[nodiscard]] bool waits() const { return session_.is_blocked(); }
+  [[nodiscard]] bool waits() const { return session_.blocked().shows_as_blocked(); }
   // True while a writing command still runs for a client that has disconnected.
   [[nodiscard]] bool works() const { return session_.runs_long_command(); }
   [[nodiscard]] bool writes() const { return session_.runs_long_write(); }
@@ -224,12 +224,14 @@ class RespConnection final : public ConnectionHandler, public ReadBatch::Client 
   // The number of bytes to read ahead while a command waits. Some clients send their whole pipeline
   // before they read a reply; they would deadlock if we stopped reading. Behind a blocking command
   // such as BLPOP the next one is then already here. So clients that wait for an element are served
-  // in the order of their requests, not in the order in which we read the sockets.
+  // in the order of their requests, not in the order in which we read the sockets. And strong
+  // commands that have gathered go to the leader together.
   [[nodiscard]] std::size_t most_ahead() const {
     constexpr std::size_t of_waiting = 64 << 10;
     return session_.blocked().has_backpressure() ? listener_.limits_.unsent
-           : session_.blocked().is_open_ended()  ? of_waiting
-                                                 : 0;
+           : session_.blocked().is_open_ended() || !session_.blocked().shows_as_blocked()
+               ? of_waiting
+               : 0;
   }
 
   // Back-pressure: delays the next commands until the client has read enough of its replies. A

@@ -5,6 +5,8 @@
 #include <string>
 #include <utility>
 
+#include "crdt/mutants.h"
+
 namespace starling::replica {
 namespace {
 
@@ -32,6 +34,22 @@ bool frees_room(const wire::Command& command, const RedisCommands* redis) {
     default:
       return false;
   }
+}
+
+bool runs_in_batch(Replica::Keys keys) {
+  return keys == Replica::Keys::strong || keys == Replica::Keys::reserved;
+}
+
+// The records of a backup do not depend on each other.
+bool is_restore(const wire::Request& request) {
+  return std::ranges::all_of(request.commands, [](const wire::Command& command) {
+    return command.code == wire::CommandCode::restore;
+  });
+}
+
+Replica::Outcome objection_of(const KeyGuard& guard) {
+  return {guard.error() ? Replica::ExecStatus::refused : Replica::ExecStatus::elsewhere,
+          guard.error()};
 }
 
 // After each pause, lets a long command continue only if the node still serves clients. A command
@@ -118,44 +136,117 @@ void CommandRunner::end_stall(Now now) {
   }
 }
 
-bool CommandRunner::execute(const ClientRequest& request, Now now) {
+bool CommandRunner::awaits_batch(const Replica::ExecOptions& demand) const {
+  return runs_in_batch(demand.keys) && !batches_.can_run(demand.keys == Replica::Keys::reserved);
+}
+
+void CommandRunner::set_guard(std::optional<KeyGuard>& guard, Replica::Keys keys) const {
+  if (runs_in_batch(keys) ||
+      (keys == Replica::Keys::ordinary && group_.strong().rules() != nullptr &&
+       !mutant("strong_keys_unguarded"))) [[unlikely]] {
+    guard.emplace(*group_.strong().settings(), runs_in_batch(keys));
+  }
+}
+
+// ---------------------------------------------------------------- native requests
+
+Replica::ExecOptions CommandRunner::demand_of(const wire::Request& request) const {
+  Replica::ExecOptions demand{.payload = payload_bytes(request), .frees = true};
+  for (const wire::Command& command : request.commands) {
+    if (wire::is_write(command.code)) {
+      demand.writes = true;
+      demand.frees = demand.frees && frees_room(command, group_.redis());
+    }
+  }
+  return demand;
+}
+
+// A refusal promises that nothing was applied, so a retry gets its first answer instead.
+bool CommandRunner::is_retry(const wire::Request& request, Now now) {
+  return request.op_id &&
+         group_.outcome_of(*request.op_id, group_.stamp_ms(now)).value_or(std::nullopt).has_value();
+}
+
+Replica::ExecStatus CommandRunner::execute(const ClientRequest& request, Now now) {
   const wire::Request& asked = request.request;
+  const auto refuse = [&](wire::Error error) {
+    pending_.refuse(request, std::move(error));
+    return Replica::ExecStatus::done;
+  };
   if (auto problem = readiness_.cannot_serve()) {
-    pending_.refuse(request, std::move(*problem));
-    return true;
+    return refuse(std::move(*problem));
   }
   if (!is_unlocked(asked)) {
-    return false;
+    return Replica::ExecStatus::wait;
   }
-  const bool writes = std::ranges::any_of(
-      asked.commands, [](const wire::Command& c) { return wire::is_write(c.code); });
-  const auto frees = [&] {
-    return std::ranges::all_of(asked.commands, [&](const wire::Command& command) {
-      return !wire::is_write(command.code) || frees_room(command, group_.redis());
-    });
-  };
-  // A refusal promises that nothing was applied, so a retry gets its first answer instead.
-  const auto is_retry = [&] {
-    return asked.op_id &&
-           group_.outcome_of(*asked.op_id, group_.stamp_ms(now)).value_or(std::nullopt).has_value();
-  };
-  if (auto problem = writes ? readiness_.cannot_write(payload_bytes(asked), frees()) : std::nullopt;
-      problem && !is_retry()) {
-    pending_.refuse(request, std::move(*problem));
-    return true;
+  const Replica::ExecOptions demand = demand_of(asked);
+  if (auto problem =
+          demand.writes ? readiness_.cannot_write(demand.payload, demand.frees) : std::nullopt;
+      problem && !is_retry(asked, now)) {
+    return refuse(std::move(*problem));
   }
-  if (writes && group_.full()) {
+  if (demand.writes && group_.full()) {
     stall(now);
-    return false;
+    return Replica::ExecStatus::wait;
+  }
+  std::optional<KeyGuard> guard;
+  set_guard(guard, Replica::Keys::ordinary);
+  if (guard && is_restore(asked)) {
+    guard->allow_both_kinds();
   }
   auto executed = group_.execute(asked, group_.stamp_ms(now), group_.deadline_clocks().now_ms(now),
-                                 request.trace);
+                                 request.trace, guard ? &*guard : nullptr);
+  if (guard && guard->has_objected()) {
+    return guard->error() ? refuse(*guard->error()) : Replica::ExecStatus::elsewhere;
+  }
   if (!executed) {
-    pending_.refuse(request, std::move(executed.error()));
-    return true;
+    return refuse(std::move(executed.error()));
   }
   pending_.reply(request.id, asked.id, std::move(executed->results), executed->repeated);
-  return true;
+  return Replica::ExecStatus::done;
+}
+
+std::optional<strong::Answer> CommandRunner::execute_in_batch(const wire::Request& request,
+                                                              Now now) {
+  if (!is_unlocked(request) || (request.op_id && batches_.has_retry_answer(*request.op_id))) {
+    return std::nullopt;
+  }
+  strong::Answer answer;
+  const auto work = [&](Transaction& transaction) {
+    if (is_restore(request)) {
+      transaction.guard()->allow_both_kinds();
+    }
+    const std::size_t ops = transaction.op_count();
+    auto executed = group_.run_request(transaction, request, group_.stamp_ms(now));
+    if (!executed && !transaction.error()) {
+      answer.results = {std::move(executed.error())};
+      transaction.fail(stopped());
+    } else if (executed) {
+      answer.results = std::move(executed->results);
+      answer.repeated = executed->repeated;
+      if (request.op_id && transaction.op_count() > ops && !mutant("batch_drops_op_id")) {
+        batches_.keep_for_retries(
+            {*request.op_id, encode_results(request.commands, answer.results)});
+      }
+    }
+  };
+  Replica::ExecOptions demand = demand_of(request);
+  demand.keys = Replica::Keys::strong;
+  demand.writes =
+      demand.writes && (group_.has_room_to_grow(demand.payload) || !is_retry(request, now));
+  Replica::Outcome outcome = run(work, demand, now);
+  if (outcome.ran == Replica::ExecStatus::wait) {
+    return std::nullopt;
+  }
+  const bool has_own_error = !answer.results.empty() &&
+                             std::holds_alternative<wire::Error>(answer.results.front()) &&
+                             !answer.repeated;
+  if (outcome.ran == Replica::ExecStatus::elsewhere) {
+    answer = {};
+  } else if (outcome.refusal && !has_own_error) {
+    answer = {.results = {std::move(*outcome.refusal)}};
+  }
+  return answer;
 }
 
 bool CommandRunner::is_unlocked(const wire::Request& request) {
@@ -172,12 +263,17 @@ bool CommandRunner::is_unlocked(const wire::Request& request) {
          });
 }
 
+// ---------------------------------------------------------------- functions
+
 Replica::Outcome CommandRunner::run(const Replica::CommandFn& work,
                                     const Replica::ExecOptions& demand, Now now) {
   const auto refused = [this](wire::Error error) {
     pending_.want_tick();
     return Replica::Outcome{Replica::ExecStatus::refused, std::move(error)};
   };
+  if (awaits_batch(demand)) {
+    return {Replica::ExecStatus::wait, std::nullopt};
+  }
   if (auto problem = demand.is_internal ? std::nullopt : readiness_.cannot_serve()) {
     return refused(std::move(*problem));
   }
@@ -196,7 +292,10 @@ Replica::Outcome CommandRunner::run(const Replica::CommandFn& work,
 Replica::Outcome CommandRunner::run_admitted(const Replica::CommandFn& work,
                                              const Replica::ExecOptions& demand, Now now) {
   Replica::Outcome outcome;
+  std::optional<KeyGuard> guard;
+  set_guard(guard, demand.keys);
   const auto run_once = [&](Transaction& transaction) {
+    transaction.set_guard(guard ? &*guard : nullptr);
     if (demand.most_cells) {
       transaction.limit_steps(*demand.most_cells);
     }
@@ -205,7 +304,10 @@ Replica::Outcome CommandRunner::run_admitted(const Replica::CommandFn& work,
     work(transaction);
     group_.memtable().backfills().defer_for(nullptr);
     group_.memtable().wait_for_disk(true);
-    if (transaction.too_long()) {
+    if (guard && guard->has_objected()) {
+      outcome = objection_of(*guard);
+      transaction.fail(stopped());
+    } else if (transaction.too_long()) {
       outcome.ran = Replica::ExecStatus::takes_long;
     } else if (transaction.must_retry()) {
       outcome.ran = Replica::ExecStatus::would_block;
@@ -213,8 +315,9 @@ Replica::Outcome CommandRunner::run_admitted(const Replica::CommandFn& work,
     }
   };
   // With std::ref, `run_once` is not copied to the heap.
-  auto ran =
-      group_.run(std::ref(run_once), group_.stamp_ms(now), group_.deadline_clocks().now_ms(now));
+  auto ran = runs_in_batch(demand.keys) ? batches_.run(std::ref(run_once), now)
+                                        : group_.run(std::ref(run_once), group_.stamp_ms(now),
+                                                     group_.deadline_clocks().now_ms(now));
   if (!ran && outcome.ran == Replica::ExecStatus::done) {
     outcome = {Replica::ExecStatus::refused, std::move(ran.error())};
   }
@@ -225,13 +328,26 @@ Replica::Outcome CommandRunner::run_cooperatively(const Replica::CommandFn& work
                                                   const Replica::ExecOptions& demand, Now now,
                                                   Yielder& turns) {
   pending_.want_tick();
+  if (awaits_batch(demand)) {
+    return {Replica::ExecStatus::wait, std::nullopt};
+  }
   if (auto problem = readiness_.cannot_serve()) {
     return {Replica::ExecStatus::refused, std::move(problem)};
   }
   CheckedTurns checked(demand.writes, demand.frees, turns, readiness_, checkpoints_, pending_);
+  std::optional<KeyGuard> guard;
+  set_guard(guard, demand.keys);
+  const auto guarded = [&](Transaction& transaction) {
+    transaction.set_guard(guard ? &*guard : nullptr);
+    work(transaction);
+  };
   ++in_turns_;
-  auto ran = group_.run_cooperatively(work, now, checked);
+  auto ran = runs_in_batch(demand.keys) ? batches_.run(guarded, now, &checked)
+                                        : group_.run_cooperatively(guarded, now, checked);
   --in_turns_;
+  if (guard && guard->has_objected()) {
+    return objection_of(*guard);
+  }
   if (ran) {
     return {};
   }

@@ -13,6 +13,7 @@
 #include "server/replica/readiness.h"
 #include "server/replica/replica.h"
 #include "server/replica/state_machine/group.h"
+#include "server/replica/strong/batches.h"
 
 namespace starling::replica {
 
@@ -22,9 +23,13 @@ namespace starling::replica {
 // Runs on: main thread.
 class CommandRunner {
  public:
-  CommandRunner(Group& group, const Readiness& readiness, CheckpointScheduler& checkpoints,
-                PendingEffects& pending)
-      : group_(group), readiness_(readiness), checkpoints_(checkpoints), pending_(pending) {}
+  CommandRunner(Group& group, Batches& batches, const Readiness& readiness,
+                CheckpointScheduler& checkpoints, PendingEffects& pending)
+      : group_(group),
+        batches_(batches),
+        readiness_(readiness),
+        checkpoints_(checkpoints),
+        pending_(pending) {}
 
   // See the functions of the same names in Replica.
   [[nodiscard]] Replica::Outcome run(const Replica::CommandFn& work,
@@ -32,9 +37,12 @@ class CommandRunner {
   [[nodiscard]] Replica::Outcome run_cooperatively(const Replica::CommandFn& work,
                                                    const Replica::ExecOptions& demand, Now now,
                                                    Yielder& turns);
-  // Runs a request of the native protocol and answers it. Returns false if a long command has
-  // locked one of its keys or if memory is full: run the request again later.
-  [[nodiscard]] bool execute(const ClientRequest& request, Now now);
+  // Runs a request of the native protocol. `done`: it is answered. `wait`: a long command has
+  // locked one of its keys, or memory is full. `elsewhere`: it has strong keys.
+  [[nodiscard]] Replica::ExecStatus execute(const ClientRequest& request, Now now);
+  // The same at the leader. nullopt: it has to wait.
+  [[nodiscard]] std::optional<strong::Answer> execute_in_batch(const wire::Request& request,
+                                                               Now now);
   [[nodiscard]] bool is_unlocked(const wire::Request& request);
   // Call this in each tick, before requests run again.
   void end_stall(Now now);
@@ -51,8 +59,13 @@ class CommandRunner {
   [[nodiscard]] Replica::Outcome run_admitted(const Replica::CommandFn& work,
                                               const Replica::ExecOptions& demand, Now now);
   void stall(Now now);
+  [[nodiscard]] bool awaits_batch(const Replica::ExecOptions& demand) const;
+  void set_guard(std::optional<KeyGuard>& guard, Replica::Keys keys) const;
+  [[nodiscard]] Replica::ExecOptions demand_of(const wire::Request& request) const;
+  [[nodiscard]] bool is_retry(const wire::Request& request, Now now);
 
   Group& group_;
+  Batches& batches_;
   const Readiness& readiness_;
   CheckpointScheduler& checkpoints_;
   PendingEffects& pending_;

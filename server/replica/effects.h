@@ -78,6 +78,7 @@ struct Effects : PeerEffects {
   std::vector<FactWrite> facts;
   std::optional<LogWrite> record;
   bool sync_first = false;  // sync the log before anything leaves the node
+  bool sync_soon = false;   // begin a sync in the background, whatever --sync says
   std::vector<Reply> replies;
   std::unique_ptr<CheckpointJob> checkpoint;  // run it on a checkpoint thread, then CheckpointDone
   bool checkpoint_is_urgent = false;  // writes would have to wait for a slow one (decision 0010)

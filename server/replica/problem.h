@@ -24,6 +24,8 @@ struct Problem {
     clock_skew,
     certificate,
     replication_stalled,
+    no_quorum,
+    rule_pending,
   };
 
   Code code = Code::expelled;
@@ -45,8 +47,10 @@ struct Problem {
                              "member_unreachable",
                              "clock_skew",
                              "certificate",
-                             "replication_stalled"};
-  static_assert(names.size() == static_cast<std::size_t>(Problem::Code::replication_stalled) + 1);
+                             "replication_stalled",
+                             "no_quorum",
+                             "rule_pending"};
+  static_assert(names.size() == static_cast<std::size_t>(Problem::Code::rule_pending) + 1);
   return names[static_cast<std::size_t>(code)];
 }
 

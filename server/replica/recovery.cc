@@ -12,6 +12,7 @@
 #include "server/replica/base/splitmix.h"
 #include "server/replica/facts.h"
 #include "server/replica/replication/salvage.h"
+#include "server/strong/raft_engine.h"
 
 namespace starling::replica {
 namespace {
@@ -182,6 +183,9 @@ StoreResult<RecoveredNode> recover_node(Store& store, const Config& config, Now 
   }
   if (facts->cluster && *facts->cluster != config.cluster) {
     return std::unexpected(of_other_cluster(*facts->cluster, config));
+  }
+  if (store.format() >= strong_format && !strong::has_raft) {
+    return std::unexpected(StoreError{StoreError::Code::refused, strong::lacks_raft});
   }
   const bool damaged = facts->damage && !facts->damage->empty();
   if (damaged) {

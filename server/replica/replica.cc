@@ -40,8 +40,13 @@ Replica::Impl::Impl(Store& store, Config config, RecoveredNode recovered)
       transfer_(store_, config_, *group_, replicator_, ends_, seal_check_, readiness_, damage_,
                 checkpoints_, pending_),
       salvage_(node_, store_, *group_, ends_),
-      runner_(*group_, readiness_, checkpoints_, pending_),
-      waiting_(config_.most_waiting()) {
+      strong_links_(replicator_, group_->self()),
+      consensus_(store_, *group_, replicator_, strong_links_, pending_, config_.random_seed),
+      batches_(*group_, consensus_, strong_links_, pending_),
+      runner_(*group_, batches_, readiness_, checkpoints_, pending_),
+      waiting_(config_.most_waiting()),
+      strong_({config_, *group_, replicator_, pending_, strong_links_, consensus_, batches_,
+               runner_, expiry_}) {
   group_->be_alone(is_alone());
   group_->set_feature_rules(*replicator_.new_feature_rules());
 }
@@ -52,7 +57,7 @@ Replica::Impl::Impl(Store& store, Config config, RecoveredNode recovered)
 // so they leave the node only after that record (R2.2).
 Effects Replica::Impl::end_tick(Now now) {
   pending_.reset_wake(now);
-  group_->deadline_clocks().follow(now);
+  group_->deadline_clocks().follow(now, /*must_be_steady=*/strong_.leads());
   Effects effects;
   const std::uint64_t releases = group_->locks().releases();
   const bool released = std::exchange(lock_releases_, releases) != releases;
@@ -69,13 +74,20 @@ Effects Replica::Impl::end_tick(Now now) {
   if (!transfer_.is_under_way()) {
     replicator_.seal_ended(now);
   }
+  strong_.end_tick(effects, now);
   if (group_->has_record() && !(mutant("reply_before_commit") && pending_.has_replies())) {
     auto written = group_->take_record();
     for (Run& own : written.own) {
       replicator_.wrote(std::move(own));
     }
+    for (const Run& run : strong_.has_led() ? std::span(written.strong) : std::span<Run>()) {
+      replicator_.push_strong(run);
+    }
     effects.record = LogWrite{written.position, std::move(written.bytes)};
     effects.sync_first = config_.sync == SyncMode::always && !mutant("always_unsynced");
+  }
+  if (readiness_.stopping() && !replicator_.is_stopping() && strong_.may_disconnect(now)) {
+    replicator_.stop(now);
   }
   if (transfer_.installs_replacement() && !mutant("reads_hold_state")) {
     release_state(now);
@@ -96,8 +108,8 @@ Effects Replica::Impl::end_tick(Now now) {
   }
   transfer_state(effects, now);
   if (truncation_.is_due(now)) {
-    truncation_.run(std::min(transfer_.needed_position(),
-                             snapshot_sender_.needed_position(truncation_.most_bytes())),
+    truncation_.run(std::min({transfer_.needed_position(), consensus_.needed_position(),
+                              snapshot_sender_.needed_position(truncation_.most_bytes())}),
                     effects);
   }
   readiness_.update(effects, now);
@@ -194,7 +206,7 @@ void Replica::Impl::transfer_state(Effects& effects, Now now) {
 // Writes the facts that have changed in this tick.
 void Replica::Impl::collect_facts(Effects& effects) {
   if (group_->has_format_2()) {
-    effects.format = format_2;
+    effects.format = group_->strong().settings() != nullptr ? strong_format : format_2;
   }
   if (replicator_.features_changed()) {
     effects.facts.push_back({std::string(fact_features), encode_features(replicator_.features())});
@@ -229,7 +241,10 @@ void Replica::Impl::on(StopRequested, Now now) {
     pending_.refuse(waiting_.take().request,
                     {wire::ErrorCode::not_ready, "this node is shutting down"});
   }
-  replicator_.stop(now);
+  strong_.stop(now);
+  if (strong_.may_disconnect(now)) {
+    replicator_.stop(now);
+  }
 }
 
 void Replica::Impl::on(const CheckpointDone& done, Now now) {
@@ -258,7 +273,7 @@ void Replica::Impl::expire(Now now) {
   const std::int64_t lag_ms =
       mutant("expires_at_once") ? 0 : replicator_.catch_up().expiry_lag_ms();
   const auto stepped = expiry_.step(*group_, [&](const ObjectKey& key) { return rank(key); },
-                                    {now, now_ms, now_ms - lag_ms});
+                                    {now, now_ms, now_ms - lag_ms, strong_.leads()});
   expiry_wait_.set_blocked(group_->locks(),
                            stepped && expiry_.is_blocked() && !mutant("expiry_starves"));
   if (!stepped) {
@@ -270,6 +285,10 @@ void Replica::Impl::expire(Now now) {
 // Rendezvous hashing (Thaler, Ravishankar 1998): every node computes the same order of the live
 // members. A member that comes or goes does not change the order of the others.
 std::uint64_t Replica::Impl::rank(const ObjectKey& key) const {
+  if (const auto* rules = group_->strong().rules();
+      rules != nullptr && rules->rule_of(key) != nullptr) {
+    return strong_.leads() ? 0 : 1;
+  }
   const std::uint64_t key_hash = hash_key(key);
   const auto weight = [&](std::uint64_t node) { return splitmix64(splitmix64(key_hash) ^ node); };
   return static_cast<std::uint64_t>(std::ranges::count_if(
@@ -338,6 +357,10 @@ BlockedKeys& Replica::blocked_keys() { return impl_->group().blocked_keys(); }
 StreamArrivals& Replica::stream_arrivals() { return impl_->group().stream_arrivals(); }
 KeyspaceEvents& Replica::keyspace_events() { return impl_->group().keyspace_events(); }
 Channels& Replica::channels() { return impl_->channels(); }
+const StrongState& Replica::strong_state() const { return impl_->group().strong(); }
+Forwarder& Replica::forwarder() { return impl_->strong().forwarder(); }
+CallQueue& Replica::strong_calls() { return impl_->strong().calls(); }
+Batches& Replica::batches() { return impl_->batches(); }
 std::uint64_t Replica::rank(const ObjectKey& key) const { return impl_->rank(key); }
 std::uint64_t Replica::live_members() const { return impl_->live_members(); }
 std::uint32_t Replica::feature_level(std::uint64_t node) const {

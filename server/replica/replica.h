@@ -31,6 +31,7 @@
 #include "server/replica/state_machine/stream_arrivals.h"
 #include "server/replica/state_machine/tracked_keys.h"
 #include "server/replica/state_machine/watched_keys.h"
+#include "server/replica/strong/strong_view.h"
 #include "storage/store.h"
 
 namespace starling::replica {
@@ -82,8 +83,9 @@ struct View {
     std::uint64_t different = 0;  // rows
   };
   std::optional<StateSync> state_sync;
-  Channels::Counts messages;      // published between nodes
-  std::uint64_t state_syncs = 0;  // completed by this process
+  std::optional<StrongView> strong;  // empty if the cluster has no voters
+  Channels::Counts messages;         // published between nodes
+  std::uint64_t state_syncs = 0;     // completed by this process
   std::uint64_t state_bytes_sent = 0;
 
   // Both lists of problems, and the texts of each.
@@ -93,6 +95,10 @@ struct View {
 };
 
 class RedisCommands;
+class Batches;
+class CallQueue;
+class Forwarder;
+class StrongState;
 
 // One replicated state machine (R1.1). It uses no socket, clock, thread, file or global. The caller
 // passes inputs to `step` and then takes the effects of the whole tick from `end_tick`. All writes
@@ -123,6 +129,13 @@ class Replica {
   // as a part of this tick. Its reply must not leave the node before the tick's record is written,
   // even if it only reads (R2.2).
   using CommandFn = std::function<void(Transaction&)>;
+  // The keys that a command may use (R10.2).
+  enum class Keys : std::uint8_t {
+    any,  // for reads of the node itself
+    ordinary,
+    strong,    // it runs in the open batch
+    reserved,  // the same, with the Reservation of Batches
+  };
   struct ExecOptions {
     bool writes = false;
     std::size_t payload = 0;  // about how many bytes it may write
@@ -136,10 +149,12 @@ class Replica {
     bool frees = false;
     // Set if the command can run again: it is stopped where it would build much of an index.
     BackfillWaits* backfills = nullptr;
+    Keys keys = Keys::any;
   };
   enum class ExecStatus : std::uint8_t {
     done,
-    wait,         // memory is full of data that is not on disk yet: try a later tick (R5.2)
+    wait,         // for memory (R5.2), or for a batch: try a later tick
+    elsewhere,    // its writes were discarded: its keys are of the other kind
     takes_long,   // its writes were discarded: call `run_cooperatively`
     would_block,  // its writes were discarded: read `row` from the disk, then run it again
     refused,      // its writes were discarded: `refusal` says why
@@ -172,6 +187,10 @@ class Replica {
   [[nodiscard]] StreamArrivals& stream_arrivals();
   [[nodiscard]] KeyspaceEvents& keyspace_events();
   [[nodiscard]] Channels& channels();
+  [[nodiscard]] const StrongState& strong_state() const;
+  [[nodiscard]] Forwarder& forwarder();
+  [[nodiscard]] CallQueue& strong_calls();
+  [[nodiscard]] Batches& batches();
   // See MemTable::missing_rows.
   [[nodiscard]] std::optional<std::string> missing_rows(const ObjectKey& key) const;
   // The place of this node in an order of the live members that depends on the key. The first

@@ -33,6 +33,7 @@
 #include "server/replica/state_damage.h"
 #include "server/replica/state_machine/expiry.h"
 #include "server/replica/state_machine/group.h"
+#include "server/replica/strong/strong_keys.h"
 #include "server/replica/traced_writes.h"
 #include "server/replica/waiting_requests.h"
 
@@ -71,6 +72,8 @@ class Replica::Impl {
   [[nodiscard]] bool wants_no_turns() const { return transfer_.installs(); }
   [[nodiscard]] Group& group() { return *group_; }
   [[nodiscard]] Channels& channels() { return replicator_.channels(); }
+  [[nodiscard]] StrongKeys& strong() { return strong_; }
+  [[nodiscard]] Batches& batches() { return batches_; }
   [[nodiscard]] std::uint64_t node() const { return node_; }
   [[nodiscard]] std::uint64_t rank(const ObjectKey& key) const;
   [[nodiscard]] std::uint64_t live_members() const;
@@ -129,6 +132,7 @@ class Replica::Impl {
   void on(PeerHeard input, Now now) { replicator_.heard(input, now); }
   void on(LogSynced input, Now now) {
     group_->synced(input.position);
+    consensus_.synced(input.position);
     traced_writes_.synced(input.position, now);
   }
   void on(const CheckpointDone& done, Now now);
@@ -186,11 +190,15 @@ class Replica::Impl {
   SealCheck seal_check_;
   StateTransfer transfer_;
   SalvageSession salvage_;
+  StrongLinks strong_links_;
+  Consensus consensus_;
+  Batches batches_;
   CommandRunner runner_;
   WaitingRequests waiting_;
   LockWait requests_wait_;
   Expiry expiry_;
   LockWait expiry_wait_;
+  StrongKeys strong_;
   std::uint64_t lock_releases_ = 0;  // at the last tick
   std::uint64_t commands_ = 0;
   std::size_t dirty_bytes_ = 0;  // at the end of the last tick

@@ -85,7 +85,15 @@ wire::Result prepare_restore(Replicator& replicator, const VersionVector& applie
   return std::int64_t{nodes.empty() ? 0 : 1};
 }
 
+MemberCoverage coverage_of(const Group& group, const SealedOrigins& ends) {
+  const strong::Settings* const settings = group.strong().settings();
+  return {group.applied(), ends, settings != nullptr ? std::optional(*settings) : std::nullopt};
+}
+
 wire::Result salvage_page(SalvageSession& salvage, const wire::Command& command) {
+  if (command.number == 1) {
+    return salvage.skipped();
+  }
   auto page = salvage.read(command.args);
   if (!page) {
     return std::move(page.error());
@@ -112,6 +120,8 @@ bool Replica::Impl::serve_special(const ClientRequest& request, Now now) {
   } else if (auto problem = works_while_not_ready(code, is_refused) ? std::nullopt
                                                                     : readiness_.cannot_serve()) {
     pending_.refuse(request, std::move(*problem));
+  } else if (code == CommandCode::strong) {
+    strong_.administer(request, now);
   } else if (code == CommandCode::backup && command.key == FileBackups::key) {
     file_backups_.serve(request, command, now);
   } else if (code == CommandCode::backup || code == CommandCode::scan ||
@@ -144,7 +154,7 @@ wire::Result Replica::Impl::answer_at_once(const wire::Command& command, Now now
       return salvage_page(salvage_, command);
     case CommandCode::taken:
       pending_.sync_first();  // the client may then delete another copy
-      return MemberCoverage{group_->applied(), ends_}.encode();
+      return coverage_of(*group_, ends_).encode();
     case CommandCode::adopt:
       if (auto problem = adopt_salvaged(command.args, *group_, replicator_, readiness_, now)) {
         return std::move(*problem);

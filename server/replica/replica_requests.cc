@@ -17,7 +17,8 @@ bool may_reach_internal_key(const wire::Command& command) {
   if (command.code == redis || command.code == redis_read) {
     return command.db == internal_db;
   }
-  return command.code != restore && is_internal(command.db, command.key);
+  return command.code == restore ? is_internal_of_strong(command.db, command.key)
+                                 : is_internal(command.db, command.key);
 }
 
 }  // namespace
@@ -57,8 +58,16 @@ void Replica::Impl::serve(ClientRequest request, Now now) {
                      "cluster, and Redis commands cannot run there; use another database"});
     return;
   }
-  if (!serve_special(request, now) && !runner_.execute(request, now)) {
+  const ExecStatus status =
+      serve_special(request, now) ? ExecStatus::done : runner_.execute(request, now);
+  if (status == ExecStatus::wait) {
     wait(std::move(request), now.monotonic_us + wait_timeout_us);
+  } else if (status == ExecStatus::elsewhere) {
+    const auto run_here = [this](ClientRequest again, Now then) {
+      wait(std::move(again), then.monotonic_us + wait_timeout_us);
+      pending_.want_tick();
+    };
+    strong_.forward(std::move(request), run_here, now);
   }
 }
 

@@ -1,6 +1,7 @@
 // The figures of this node and its peers, and the JSON of `status`.
 #include <algorithm>
 #include <cstdlib>
+#include <iterator>
 #include <string>
 #include <utility>
 #include <vector>
@@ -38,12 +39,16 @@ std::string cost_of(const PeerView& away, const std::string& advice) {
 bool may_forget(const PeerView& peer, const std::vector<PeerView>& peers) {
   const auto missed = std::ranges::count(peers, false, &PeerView::connected);
   const bool misses_most = missed > 1 && 2 * missed > std::ssize(peers);
-  return !peer.connected && !peer.cut && peer.sign_of_life.empty() && !misses_most;
+  return !peer.connected && !peer.cut && peer.sign_of_life.empty() && !misses_most &&
+         !peer.is_voter;
 }
 
 std::string advice_about(const PeerView& away, const std::vector<PeerView>& peers) {
   if (!away.sign_of_life.empty()) {
     return away.sign_of_life + ", so check the network";
+  }
+  if (away.is_voter) {
+    return "it is a voter, so if it will not return, replace it with `kvctl strong voters`";
   }
   return may_forget(away, peers) ? "if it will not return, run `kvctl forget " + away.name + "`"
                                  : "this node may be partitioned, so check the network";
@@ -226,6 +231,10 @@ View Replica::Impl::view(Now now) const {
     view.degraded.push_back({Problem::Code::certificate, warning, warning});
   }
   note_stalls(view);
+  view.strong = strong_.view(now);
+  if (view.strong) {
+    std::ranges::move(view.strong->problems(), std::back_inserter(view.degraded));
+  }
   return view;
 }
 
@@ -429,6 +438,9 @@ std::string Replica::Impl::status(Now now, const DigestRound* round) const {
   if (own != nullptr) {
     json.key("digest").value(digest_text(own->digest));
     json.key("cells").value(own->cells);
+  }
+  if (view.strong) {
+    view.strong->write(json.key("strong"));
   }
   json.key("predecessors").begin_array();
   for (const std::uint64_t node : replicator_.predecessors()) {

@@ -14,7 +14,7 @@ RequestParser::Limits Server::parser_limits() const {
 }
 
 void Server::enter(Session& session) {
-  ++statistics_.connections_received;
+  statistics_.connections_received += session.proxy() == nullptr ? 1 : 0;
   sessions_.emplace(session.id(), &session);
 }
 
@@ -92,6 +92,7 @@ void Server::wake_long_blocked() {
 void Server::resume() {
   users_.refresh();
   users_.logins().go_on();
+  proxies_.drop_stale();
   waiters_.serve_all();
   wake_long_blocked();
   for (std::size_t left = waiting_.size(), i = 0; i < left && !backend_.tick_is_full(); ++i) {
@@ -100,6 +101,7 @@ void Server::resume() {
     }
   }
   std::erase(waiting_, static_cast<Session*>(nullptr));
+  proxies_.run_calls();
 }
 
 }  // namespace starling::resp

@@ -29,6 +29,7 @@
 #include "server/resp/session/waiters.h"
 #include "server/resp/slow_log.h"
 #include "server/resp/statistics.h"
+#include "server/resp/strong/proxies.h"
 #include "server/resp/table/registry.h"
 
 namespace starling::resp {
@@ -134,6 +135,7 @@ class Server {
   [[nodiscard]] ClientTracking& client_tracking() { return client_tracking_; }
   [[nodiscard]] RawStrings& raw_strings() { return raw_strings_; }
   [[nodiscard]] Waiters& waiters() { return waiters_; }
+  [[nodiscard]] Proxies& proxies() { return proxies_; }
   [[nodiscard]] Scripts& scripts() { return scripts_; }
   [[nodiscard]] Functions& functions() { return functions_; }
   [[nodiscard]] ScriptLog& script_log() { return script_log_; }
@@ -179,6 +181,7 @@ class Server {
   std::uint64_t member_changes_ = 0;
   std::uint64_t last_id_ = 0;
   std::size_t long_commands_ = 0;
+  Proxies proxies_{*this};  // last, because its sessions use the other members
 };
 
 }  // namespace starling::resp

@@ -77,6 +77,9 @@ void Driver::tick() {
 // The order is the contract of Effects: no reply or message leaves before the record is committed.
 void Driver::perform(replica::Effects effects) {
   commit(effects);
+  if (effects.sync_soon) {
+    sync_if_due();  // beside the sends
+  }
   log_events(effects.events);
   for (replica::Reply& reply : effects.replies) {
     parts_.outputs.reply(std::move(reply));
@@ -144,6 +147,7 @@ void Driver::commit(replica::Effects& effects) {
       parts_.background.log_sync.run([this] { parts_.store.prepare_log_file(); });
     }
   }
+  wanted_ = effects.sync_soon ? appended_ : wanted_;
   if (effects.sync_first) {
     const std::uint64_t begin_us = steady_us();
     const std::uint64_t position = sync_log();
@@ -195,8 +199,9 @@ std::uint64_t Driver::next_sync_us() const {
 }
 
 void Driver::sync_if_due() {
-  if (parts_.sync != replica::SyncMode::everysec || syncing_ || synced_ >= appended_ ||
-      parts_.loop.now().monotonic_us < next_sync_us()) {
+  if (syncing_ || synced_ >= appended_ ||
+      (synced_ >= wanted_ && (parts_.sync != replica::SyncMode::everysec ||
+                              parts_.loop.now().monotonic_us < next_sync_us()))) {
     return;
   }
   syncing_ = true;

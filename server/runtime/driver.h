@@ -122,7 +122,8 @@ class Driver {
   std::uint64_t last_sync_us_ = 0;
   std::uint64_t sync_took_us_ = 0;      // maximum of recent sync durations, decaying
   std::uint64_t durable_until_us_ = 0;  // start time of the last finished sync
-  bool syncing_ = false;                // everysec: a sync is running
+  std::uint64_t wanted_ = 0;            // the core waits for the sync of this position
+  bool syncing_ = false;                // in the background
   std::uint64_t event_second_ = 0;
   std::uint64_t events_in_second_ = 0;
   // Results on their way to the core. They refer to the store, and what is posted to the loop may

@@ -80,6 +80,8 @@ struct ToLibrary {
 
 }  // namespace
 
+const bool has_raft = true;
+
 RaftEngine::RaftEngine(RaftOptions options, RaftState state, std::uint64_t now_ms)
     : options_(std::move(options)),
       state_(std::move(state)),
@@ -118,6 +120,8 @@ std::uint64_t RaftEngine::leader() const {
   raft_leader(raft_.get(), &id, &address);
   return raft_state(raft_.get()) == RAFT_LEADER ? options_.self : id;
 }
+
+bool RaftEngine::is_handing_over() const { return leads() && raft_transferee(raft_.get()) != 0; }
 
 std::uint64_t RaftEngine::due_ms() const {
   return leads() ? next_heartbeat_ms_ : raft_timeout(raft_.get());
@@ -223,7 +227,7 @@ void RaftEngine::advance(std::uint64_t now_ms) {
 
 bool RaftEngine::submit(std::shared_ptr<const Batch> batch, std::uint64_t now_ms) {
   now_ms_ = std::max(now_ms_, now_ms);
-  if (!leads() || raft_transferee(raft_.get()) != 0) {
+  if (!leads() || is_handing_over()) {
     return false;
   }
   const RaftEntry entry{state_.term(), std::move(batch)};

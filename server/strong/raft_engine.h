@@ -18,6 +18,12 @@ struct raft_update;
 
 namespace starling::strong {
 
+// False in a build without the source of libraft.
+extern const bool has_raft;
+inline constexpr const char* lacks_raft =
+    "this kvd was built without the source of libraft, which strong keys need; build it again with "
+    "raft_0.22.1.orig.tar.gz in the folder that STARLING_ARCHIVES names, or install a package";
+
 struct RaftOptions {
   std::uint64_t self = 0;
   std::vector<std::uint64_t> voters;  // distinct node ids; one of them is `self`
@@ -54,6 +60,7 @@ class RaftEngine {
   [[nodiscard]] std::uint64_t commit_index() const;
   [[nodiscard]] std::uint64_t leader() const;  // 0: unknown
   [[nodiscard]] bool leads() const { return leader() == options_.self; }
+  [[nodiscard]] bool is_handing_over() const;
   [[nodiscard]] std::uint64_t due_ms() const;  // for `advance`
 
  private:

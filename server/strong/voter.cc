@@ -61,16 +61,22 @@ bool Voter::propose(Batch batch, std::uint64_t now_ms) {
 std::optional<RaftWrite> Voter::end_tick(std::uint64_t position) {
   std::optional<RaftWrite> write = engine_.take_write();
   if (write && !mutant("raft_skips_sync")) {
-    unsynced_.push_back({position});
+    unsynced_.push_back({position, state().term()});
   }
   if (unsynced_.empty()) {
-    release({position, engine_.take_messages(), engine_.commit_index()});
+    release({position, state().term(), engine_.take_messages(), engine_.commit_index()});
     return write;
   }
   Unsynced& output = unsynced_.back();
-  std::vector<RaftSend> messages = engine_.take_messages();
-  if (output.messages.size() < max_unsynced_messages) {
-    std::ranges::move(messages, std::back_inserter(output.messages));
+  for (RaftSend& send : engine_.take_messages()) {
+    auto* append = std::get_if<Append>(&send.message.body);
+    if (append != nullptr && send.message.term == synced_term_) {
+      // The library's commit index may count our own unsynced copy.
+      append->commit_index = std::min(append->commit_index, commit_index_);
+      released_.push_back(std::move(send));
+    } else if (output.messages.size() < max_unsynced_messages) {
+      output.messages.push_back(std::move(send));
+    }
   }
   output.commit_index = engine_.commit_index();
   return write;
@@ -85,6 +91,7 @@ void Voter::synced(std::uint64_t position) {
 void Voter::release(Unsynced output) {
   std::ranges::move(output.messages, std::back_inserter(released_));
   commit_index_ = output.commit_index;
+  synced_term_ = output.term;
 }
 
 std::vector<std::shared_ptr<const Batch>> Voter::committed(const VersionVector& applied) const {

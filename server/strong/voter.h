@@ -17,7 +17,8 @@ namespace starling::strong {
 // - A batch is appended only if its base ends the log. So S never forks.
 // - Raft gets an entry or a snapshot only when V covers what it depends on. So every majority has a
 //   node that can apply a committed batch.
-// - Messages and commits wait until the writes before them are synced.
+// - Messages and commits wait until the writes before them are synced. Only the entries of a leader
+//   leave earlier, so that all voters sync at the same time (Ongaro 2014, section 10.2.1).
 // In each tick the caller passes the inputs, calls `advance` and `end_tick`, and takes the outputs.
 // `applied` is always V of this node. Runs on: main thread.
 class Voter {
@@ -48,6 +49,7 @@ class Voter {
   // -- queries --
   [[nodiscard]] const RaftState& state() const { return engine_.state(); }
   [[nodiscard]] std::uint64_t leader() const { return engine_.leader(); }  // 0: unknown
+  [[nodiscard]] bool is_handing_over() const { return engine_.is_handing_over(); }
   [[nodiscard]] std::uint64_t due_ms() const { return engine_.due_ms(); }  // for `advance`
   // Messages that no correct voter can have sent.
   [[nodiscard]] std::uint64_t invalid_messages() const { return invalid_messages_; }
@@ -60,6 +62,7 @@ class Voter {
   // The output that waits for the sync of one record.
   struct Unsynced {
     std::uint64_t position = 0;
+    std::uint64_t term = 0;
     std::vector<RaftSend> messages = {};
     std::uint64_t commit_index = 0;
   };
@@ -73,6 +76,7 @@ class Voter {
   std::deque<Unsynced> unsynced_;
   std::vector<RaftSend> released_;
   std::uint64_t commit_index_ = 0;  // released
+  std::uint64_t synced_term_ = 0;
   std::uint64_t invalid_messages_ = 0;
 };
 

@@ -11,7 +11,7 @@ namespace starling {
 // The versions of the directory that this program reads. A new directory has the first one, so that
 // older programs read it as long as it has nothing that they do not know.
 inline constexpr unsigned first_directory_format = 1;
-inline constexpr unsigned directory_format_version = format_2;
+inline constexpr unsigned directory_format_version = strong_format;
 
 // An open data directory. It is locked against other processes until this object is destroyed.
 // Invariant: FORMAT names this product and a known version, and incoming/ is empty at open.

@@ -112,6 +112,7 @@ std::vector<std::pair<std::string, PeerMessage>> peer_messages() {
                         .durable = true,
                         .promised = true,
                         .asks = true}},
+      {"strong", Strong{"bytes of strong::Message"}},
   };
 }
 

@@ -174,6 +174,7 @@ class RandomMessages {
   wire::Messages fill(const wire::Messages&) {
     return {list(5, [&] { return wire::Message{bytes(), bytes(), maybe()}; }), number()};
   }
+  wire::Strong fill(const wire::Strong&) { return {bytes()}; }
   wire::Closed fill(const wire::Closed&) {
     return {number(),
             static_cast<std::uint32_t>(number()),

@@ -61,6 +61,7 @@ enum class CommandCode : std::uint16_t {
   adopt = 95,
   verify = 100,
   repair = 101,
+  strong = 110,
 };
 
 struct Command {

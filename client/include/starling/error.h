@@ -42,6 +42,10 @@ enum class ErrorReason : std::uint16_t {
   no_repair_source = 6,       // no other member can supply a state
   salvage_unavailable = 7,    // the message says how to save the data instead
   tls_required = 8,           // a plaintext connection to a TLS port
+  mixed_keys = 9,             // the request uses both strong and ordinary keys
+  rule_pending = 10,          // the rule of a strong key is not in force yet
+  no_quorum = 11,             // no leader of strong keys has run the request
+  outcome_unknown = 12,       // the leader of strong keys may have applied the request
   // From this library.
   tls_unsupported = 100,  // a TLS connection to a plaintext port
   tls_failed = 101,       // a certificate is unreadable or was rejected, or the handshake failed

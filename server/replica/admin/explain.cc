@@ -40,7 +40,9 @@ bool is_live(const CellValue& value, const Dot& dot) {
 
 std::string Explainer::node_name(std::uint64_t node) const {
   const wire::Member* member = replicator_.members().find(node);
-  return member != nullptr ? member->name : "node " + std::to_string(node);
+  return member != nullptr     ? member->name
+         : node == strong_node ? "the leader of strong keys"
+                               : "node " + std::to_string(node);
 }
 
 std::vector<std::string> Explainer::seen_by(const Dot& dot) const {

@@ -107,6 +107,11 @@ std::expected<std::vector<std::string>, wire::Error> SalvageSession::read(
   return page;  // empty at the end
 }
 
+std::vector<std::string> SalvageSession::skipped() const {
+  return salvage_ ? std::vector(salvage_->skipped().begin(), salvage_->skipped().end())
+                  : std::vector<std::string>();
+}
+
 std::optional<wire::Error> adopt_salvaged(const std::vector<std::string>& runs, Group& group,
                                           const Replicator& replicator, const Readiness& readiness,
                                           Now now) {

@@ -32,6 +32,9 @@ class SalvageSession {
   [[nodiscard]] std::expected<std::vector<std::string>, wire::Error> read(
       const std::vector<std::string>& args);
 
+  // See Salvage::skipped.
+  [[nodiscard]] std::vector<std::string> skipped() const;
+
  private:
   // Fails with the reason if some entries cannot be salvaged.
   [[nodiscard]] std::expected<void, wire::Error> begin(MemberCoverage there);

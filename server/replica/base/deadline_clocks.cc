@@ -118,7 +118,7 @@ void DeadlineClocks::begin(const Origin& self) {
   publish();
 }
 
-void DeadlineClocks::follow(Now now) {
+void DeadlineClocks::follow(Now now, bool must_be_steady) {
   constexpr std::int64_t slowest = 2000;  // 1 ms in two seconds
   const std::uint64_t passed_us = now.monotonic_us - anchor_monotonic_us_;
   if (passed_us < second_us) {
@@ -126,7 +126,7 @@ void DeadlineClocks::follow(Now now) {
   }
   const std::uint64_t steady_us = anchor_unix_us_ + passed_us;
   const auto behind_us = static_cast<std::int64_t>(wall_us(now) - steady_us);
-  const std::int64_t most_us = static_cast<std::int64_t>(passed_us) / slowest;
+  const std::int64_t most_us = must_be_steady ? 0 : static_cast<std::int64_t>(passed_us) / slowest;
   const std::int64_t step_us =
       mutant("deadlines_follow_wall_clock") ? behind_us : std::clamp(behind_us, -most_us, most_us);
   anchor_unix_us_ = steady_us + static_cast<std::uint64_t>(step_us);
@@ -208,6 +208,11 @@ void DeadlineClocks::agree(std::int64_t ahead_ms, std::int64_t spread_ms) {
   publish();
 }
 
+void DeadlineClocks::set_strong_clock(std::int64_t ahead_ms) {
+  strong_ahead_ms_ = ahead_ms;
+  publish();
+}
+
 // Replaces the offsets that readers use, but only if one of them has changed by more than noise.
 void DeadlineClocks::publish() {
   constexpr std::int64_t noise_ms = 10;
@@ -231,6 +236,10 @@ void DeadlineClocks::publish() {
     has_no_offset = has_no_offset && ahead_ms == 0;
     as_before = as_before && std::abs(offsets_->ahead_ms(process) - ahead_ms) <= noise_ms;
   }
+  if (strong_ahead_ms_) {
+    has_no_offset = has_no_offset && *strong_ahead_ms_ == 0;
+    as_before = as_before && offsets_->ahead_ms(strong_clock) == *strong_ahead_ms_;
+  }
   if (has_no_offset) {
     revision_ += offsets_ == nullptr ? 0 : 1;
     offsets_ = nullptr;
@@ -238,6 +247,9 @@ void DeadlineClocks::publish() {
     std::map<Origin, std::int64_t> by_process{{self_, 0}};
     for (const auto& [process, known] : known_) {
       by_process[process] = ahead_of(known);
+    }
+    if (strong_ahead_ms_) {
+      by_process[strong_clock] = *strong_ahead_ms_;
     }
     ++revision_;
     offsets_ = std::make_shared<const DeadlineOffsets>(other_ms, std::move(by_process));

@@ -18,6 +18,9 @@
 
 namespace starling::replica {
 
+// Stands for every origin S. Each continues the clock of the one before (R10.5).
+inline constexpr Origin strong_clock{strong_node};
+
 // The differences between the clocks of other processes and the clock of this process. Immutable.
 // Example: the clock of b is a minute behind that of a. `SET s v EX 30` at a, at 12:00:00, stores
 // the deadline 12:00:30. b knows that a is 60,000 ms ahead, and converts the deadline to 11:59:30
@@ -28,7 +31,7 @@ class DeadlineOffsets {
       : other_ms_(other_ms), by_process_(std::move(by_process)) {}
 
   [[nodiscard]] std::int64_t ahead_ms(const Origin& process) const {
-    const auto found = by_process_.find(process);
+    const auto found = by_process_.find(is_strong(process) ? strong_clock : process);
     return found == by_process_.end() ? other_ms_ : found->second;
   }
   // Converts a deadline that `process` wrote to the clock of this process.
@@ -77,8 +80,8 @@ class DeadlineClocks {
   // next, with the origin under which this process writes.
   void recover(std::string_view bytes, Now now);
   void begin(const Origin& self);
-  // Approaches the wall clock. Call it once a tick.
-  void follow(Now now);
+  // Approaches the wall clock, unless the clock `must_be_steady`. Call it once a tick.
+  void follow(Now now, bool must_be_steady = false);
   [[nodiscard]] std::int64_t now_ms(Now now) const {
     return static_cast<std::int64_t>((anchor_unix_us_ + (now.monotonic_us - anchor_monotonic_us_)) /
                                      1000);
@@ -100,6 +103,9 @@ class DeadlineClocks {
   // Sets the wall clock of the cluster, as its difference to `now_ms`. `spread_ms`: the greatest
   // difference between two wall clocks that this node sees.
   void agree(std::int64_t ahead_ms, std::int64_t spread_ms = 0);
+  // How far the clock of S is ahead of `now_ms`. Unlike the other differences, it is not rounded.
+  void set_strong_clock(std::int64_t ahead_ms);
+  [[nodiscard]] std::optional<std::int64_t> strong_ahead_ms() const { return strong_ahead_ms_; }
   // How far a wall clock that shows `unix_ms` is ahead of `now_ms`.
   [[nodiscard]] std::int64_t ahead_ms(std::uint64_t unix_ms, Now now) const {
     return static_cast<std::int64_t>(unix_ms) - now_ms(now);
@@ -140,6 +146,7 @@ class DeadlineClocks {
   std::uint64_t anchor_monotonic_us_ = 0;
   std::int64_t wall_ahead_ms_ = 0;
   bool wall_clocks_differ_ = false;
+  std::optional<std::int64_t> strong_ahead_ms_;
   std::map<Origin, Known> known_;
   SharedOffsets offsets_;
   std::uint64_t revision_ = 0;

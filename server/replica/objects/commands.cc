@@ -106,6 +106,29 @@ Object::Fields fields_of(CommandCode code) {
   }
 }
 
+// For writes of clients, never for entries of peers.
+std::optional<Error> check_limits(const Command& command, const CommandLimits& limits) {
+  if (command.key.size() > max_key_size) {
+    return Error{ErrorCode::too_large, "the key has " + std::to_string(command.key.size()) +
+                                           " bytes; the limit is " + std::to_string(max_key_size)};
+  }
+  const bool values = command.code == CommandCode::set || command.code == CommandCode::mv_set ||
+                      command.code == CommandCode::list_push ||
+                      command.code == CommandCode::stream_put ||
+                      command.code == CommandCode::redis || command.code == CommandCode::redis_read;
+  for (std::size_t i = 0; i < command.args.size(); ++i) {
+    const bool is_value = values || (command.code == CommandCode::hash_set && i % 2 == 1);
+    const std::uint64_t limit = is_value ? limits.max_value_bytes : limits.max_subkey_bytes;
+    if (command.args[i].size() > limit) {
+      return is_value ? value_too_large(command.args[i].size(), limits)
+                      : Error{ErrorCode::too_large,
+                              "a field or element has " + std::to_string(command.args[i].size()) +
+                                  " bytes; the limit is " + std::to_string(limit)};
+    }
+  }
+  return std::nullopt;
+}
+
 // Runs one command on its key.
 class Execution {
  public:
@@ -119,9 +142,6 @@ class Execution {
                     : Object(transaction, {command.db, command.key}, fields_of(command.code))) {}
 
   Result run() {
-    if (auto error = command_.code == CommandCode::restore ? std::nullopt : check_limits()) {
-      return *error;
-    }
     const auto unfit = check(needs_of(command_.code));
     Result result = unfit ? Result(*unfit) : dispatch();
     if (const auto& error = tx_.error()) {
@@ -179,11 +199,6 @@ class Execution {
         return mv_get();
       case CommandCode::expire:
         return expire();
-      case CommandCode::redis:
-      case CommandCode::redis_read:
-        return limits_.redis == nullptr
-                   ? Error{ErrorCode::unsupported, "this node does not serve Redis commands"}
-                   : limits_.redis->run(tx_, command_);
       case CommandCode::restore:
         return restore_record(object_, command_, limits_);
       case CommandCode::zset_add:
@@ -195,32 +210,6 @@ class Execution {
       default:
         return bad_request("this command does not run on a key");
     }
-  }
-
-  // -- limits: for writes of clients, never for entries of peers --
-
-  std::optional<Error> check_limits() const {
-    if (command_.key.size() > max_key_size) {
-      return Error{ErrorCode::too_large, "the key has " + std::to_string(command_.key.size()) +
-                                             " bytes; the limit is " +
-                                             std::to_string(max_key_size)};
-    }
-    const bool values =
-        command_.code == CommandCode::set || command_.code == CommandCode::mv_set ||
-        command_.code == CommandCode::list_push || command_.code == CommandCode::stream_put ||
-        command_.code == CommandCode::redis || command_.code == CommandCode::redis_read;
-    for (std::size_t i = 0; i < command_.args.size(); ++i) {
-      const bool is_value = values || (command_.code == CommandCode::hash_set && i % 2 == 1);
-      const std::uint64_t limit = is_value ? limits_.max_value_bytes : limits_.max_subkey_bytes;
-      if (command_.args[i].size() > limit) {
-        return is_value
-                   ? value_too_large(command_.args[i].size(), limits_)
-                   : Error{ErrorCode::too_large,
-                           "a field or element has " + std::to_string(command_.args[i].size()) +
-                               " bytes; the limit is " + std::to_string(limit)};
-      }
-    }
-    return std::nullopt;
   }
 
   std::optional<Error> check(const Needs& needs) const {
@@ -480,7 +469,16 @@ Error client_error(const StoreError& error) {
 
 Result run_command(Transaction& transaction, const wire::Command& command,
                    const CommandLimits& limits) {
-  return Execution(transaction, command, limits).run();
+  if (auto error =
+          command.code == CommandCode::restore ? std::nullopt : check_limits(command, limits)) {
+    return *error;
+  }
+  if (command.code != CommandCode::redis && command.code != CommandCode::redis_read) {
+    return Execution(transaction, command, limits).run();
+  }
+  return limits.redis == nullptr
+             ? Error{ErrorCode::unsupported, "this node does not serve Redis commands"}
+             : limits.redis->run(transaction, command);
 }
 
 std::size_t result_bytes(const wire::Result& result) {

@@ -4,6 +4,7 @@
 #include <functional>
 #include <optional>
 #include <set>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -28,9 +29,11 @@ std::vector<CellName> counters_at(Transaction& transaction, ObjectWalk& walk) {
 // Turns a flush that outgrows its entry into a long command, or refuses it.
 void check_size(Transaction& transaction) {
   if (!transaction.fits_entry() && transaction.step(SIZE_MAX)) {  // it cannot become a long command
-    transaction.fail({StoreError::Code::refused,
-                      "there are too many counters to flush them in one step; send the flush "
-                      "outside of MULTI and scripts"});
+    transaction.fail(
+        {StoreError::Code::refused,
+         std::string("there are too many counters to flush them in one step; ") +
+             (transaction.is_batch() ? "a flush of strong keys has only one, so delete keys first"
+                                     : "send the flush outside of MULTI and scripts")});
   }
 }
 
@@ -135,6 +138,7 @@ void kill_scope(Transaction& transaction, ScopeLevel level, std::uint8_t db) {
 }  // namespace
 
 void kill_database(Transaction& transaction, std::uint8_t db) {
+  transaction.touch_database(db);
   kill_scope(transaction, ScopeLevel::database, db);
 }
 

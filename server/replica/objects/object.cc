@@ -20,11 +20,13 @@ bool is_collection(ObjectType type) {
 
 Object::Object(Transaction& transaction, ObjectKey key, Fields fields)
     : tx_(transaction), key_(std::move(key)) {
+  tx_.touch(key_);
   look(fields);
 }
 
 Object::Object(Transaction& transaction, ObjectKey key, NewText text)
     : tx_(transaction), key_(std::move(key)) {
+  tx_.touch(key_);
   if (!tx_.memtable().prefers_blind_write(key_, text.size) || tx_.has_changed(key_)) {
     look(Fields::named);
   }
@@ -208,7 +210,7 @@ void Object::clear_for(ObjectType type, bool keep_deadline) {
 }
 
 void Object::expire_at(std::int64_t unix_ms) {
-  tx_.assign(cell(CellKind::deadline), encode_deadline(unix_ms));
+  tx_.assign(cell(CellKind::deadline), encode_deadline(tx_.stored_deadline(unix_ms)));
   has_deadline_cell_ = true;
   outlived_ = false;
   deadline_ = unix_ms == never_expires ? std::nullopt : std::optional(unix_ms);

@@ -50,7 +50,8 @@ void Object::clear_field_deadlines() {
 
 void Object::expire_field_at(std::string_view field, std::int64_t unix_ms) {
   if (tx_.may_write_format_2()) {
-    tx_.assign(cell(CellKind::field_deadline, field), encode_deadline(unix_ms));
+    tx_.assign(cell(CellKind::field_deadline, field),
+               encode_deadline(tx_.stored_deadline(unix_ms)));
     first_field_ends_ = std::min(first_field_ends_.value_or(never_expires), unix_ms);
   }
 }

@@ -77,10 +77,12 @@ const CellValue& Transaction::below(const ObjectKey& object, const CellName& nam
 }
 
 std::optional<std::string_view> Transaction::plain_text(const ObjectKey& object) {
+  touch(object);
   return is_below(object) ? memtable_.plain_text(object) : std::nullopt;
 }
 
 std::optional<MemTable::Count> Transaction::count(const ObjectKey& object) {
+  touch(object);
   return is_below(object) ? memtable_.count(object, origin_) : std::nullopt;
 }
 

@@ -16,6 +16,7 @@
 #include "server/replica/base/yielder.h"
 #include "server/replica/memtable/memtable.h"
 #include "server/replica/objects/group_starts.h"
+#include "server/replica/objects/key_guard.h"
 #include "server/replica/objects/overlay.h"
 #include "server/replica/objects/pending_ops.h"
 #include "server/replica/objects/score_order.h"
@@ -123,8 +124,9 @@ class Transaction {
     memtable_.garbage().add(std::forward<T>(garbage), nodes);
   }
   // True if the cluster has no other member. Then no concurrent remove can exist, and SADD need not
-  // write an existing element again. A node that joins later first takes over everything.
-  [[nodiscard]] bool alone() const { return alone_; }
+  // write an existing element again. A node that joins later first takes over everything. Also true
+  // in a batch, because strong keys have one writer.
+  [[nodiscard]] bool alone() const { return alone_ || is_batch(); }
   void be_alone(bool alone) { alone_ = alone; }
   // V before this entry. It must outlive the transaction.
   void has_seen(const VersionVector& applied) { applied_ = &applied; }
@@ -136,7 +138,7 @@ class Transaction {
   [[nodiscard]] bool is_blocking_pop() const { return is_blocking_pop_; }
   // `rules` must outlive the transaction. Without rules it may write everything.
   void set_feature_rules(const FeatureRules& rules) { feature_rules_ = &rules; }
-  [[nodiscard]] StreamTag stream_tag() const { return alone_ ? 0 : feature_rules_->tag; }
+  [[nodiscard]] StreamTag stream_tag() const { return alone() ? 0 : feature_rules_->tag; }
   // False if a member does not know the data of format 2 yet. The transaction then has an error.
   [[nodiscard]] bool may_write_format_2();
   // Where reads of consumer groups start; null: at the first entry. It must outlive the
@@ -146,6 +148,26 @@ class Transaction {
   [[nodiscard]] std::int64_t now_ms() const { return now_ms_; }
   [[nodiscard]] Hlc hlc() const { return hlc_; }
   [[nodiscard]] const Origin& origin() const { return origin_; }  // the writer
+
+  // -- strong keys (transaction_batch.cc) --
+  // Null: any key may be read. The guard must outlive its request.
+  void set_guard(KeyGuard* guard) { guard_ = guard; }
+  [[nodiscard]] KeyGuard* guard() const { return guard_; }
+  // Call these before a command uses a key, or flushes a database (nullopt: all). The transaction
+  // fails if its guard objects.
+  void touch(const ObjectKey& key) {
+    if (guard_ != nullptr && !error_ && !guard_->allows(key)) [[unlikely]] {
+      stop_for_guard();
+    }
+  }
+  void touch_database(std::optional<std::uint8_t> db);
+  // A batch is a transaction of S. It holds several requests, which succeed or fail one by one.
+  [[nodiscard]] bool is_batch() const { return is_strong(origin_); }
+  // Keeps the ops of the current request of a batch. If it has failed, discards them and returns
+  // the error. `error` then tells whether the batch as a whole is lost.
+  [[nodiscard]] std::optional<StoreError> end_request();
+  // A deadline as this origin stores it.
+  [[nodiscard]] std::int64_t stored_deadline(std::int64_t unix_ms) const;
 
   // V before this entry, and the ops of the entry so far (R1.3).
   [[nodiscard]] VersionVector context() const;
@@ -297,6 +319,8 @@ class Transaction {
   void reuse(std::vector<Op>& empty) { ops_.swap(empty); }
 
  private:
+  void stop_for_guard() { fail({StoreError::Code::would_block, ""}); }
+  void rebuild_overlay();
   // Counts cells against `limit_steps`. Returns false if the limit is reached.
   bool spend(std::size_t steps);
   [[nodiscard]] bool writes_parts() const { return long_run_ != nullptr && has_parts_; }
@@ -391,6 +415,9 @@ class Transaction {
   static const FeatureRules no_feature_rules;
   const FeatureRules* feature_rules_ = &no_feature_rules;
   GroupStarts* group_starts_ = nullptr;
+  KeyGuard* guard_ = nullptr;
+  std::size_t kept_ops_ = 0;  // of earlier requests in a batch
+  std::size_t kept_bytes_ = 0;
   std::string_view trace_;
   std::vector<Op> ops_;
   // Changes that the overlay has and `ops_` has not. No inner map is empty.

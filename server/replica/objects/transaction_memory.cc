@@ -77,7 +77,8 @@ void Transaction::drop_overwritten_value(const CellKey& key) {
   const auto cell = object->cells.find(key.cell);
   const Sibling* const old =
       cell == object->cells.end() ? nullptr : std::get<DottedCell>(cell->second).winner();
-  if (old != nullptr && old->bytes.size() >= min_bytes && !error_) {
+  if (old != nullptr && old->bytes.size() >= min_bytes && !error_ &&
+      old->dot.n - first_ >= kept_ops_) {
     Payload& bytes = std::get<Assign>(ops_[old->dot.n - first_].change).bytes;
     bytes_ -= std::exchange(bytes, {}).size();
   }

@@ -27,6 +27,7 @@ struct PeerView {
   std::string resp_address;  // for Redis clients; empty: there is none, or the member is away
   bool ready = false;        // serves clients
   bool connected = false;
+  bool is_voter = false;              // of strong keys
   bool cut = false;                   // disconnected by `kvctl partition`
   Breaker breaker = Breaker::closed;  // open: it answers too late, and other members are asked
   std::string dial_problem;           // if not connected: why the last attempt failed

@@ -80,7 +80,8 @@ void Replicator::received(PeerReceived&& input, Now now) {
   link.last_heard_us = now.monotonic_us;
   const bool flows = std::holds_alternative<wire::Push>(input.message) ||
                      std::holds_alternative<wire::Ack>(input.message) ||
-                     std::holds_alternative<wire::Heartbeat>(input.message);
+                     std::holds_alternative<wire::Heartbeat>(input.message) ||
+                     std::holds_alternative<wire::Strong>(input.message);
   look_around_us_ = flows ? look_around_us_ : 0;
   if (const auto* hello = std::get_if<wire::Hello>(&input.message)) {
     on(link, *hello, now);
@@ -130,6 +131,9 @@ void Replicator::received(PeerReceived&& input, Now now) {
     wants_tick_ = wants_tick_ || channels_.any_waits();
   } else if (auto* messages = std::get_if<wire::Messages>(&input.message)) {
     on(link, *messages);
+  } else if (auto* strong = std::get_if<wire::Strong>(&input.message)) {
+    strong_.push_back({link.connection, link.origin, std::move(strong->bytes)});
+    wants_tick_ = true;
   }
 }
 
@@ -482,6 +486,12 @@ std::vector<Replicator::DigestAnswer> Replicator::take_digest_answers() {
 void Replicator::answer_digest(ConnectionId to, wire::DigestReply reply) {
   if (links_.contains(to)) {
     say(to, std::move(reply));
+  }
+}
+
+void Replicator::send_strong(ConnectionId to, std::string bytes) {
+  if (links_.contains(to)) {
+    say(to, wire::Strong{std::move(bytes)});
   }
 }
 

@@ -150,6 +150,7 @@ class Replicator {
   // A client waits until peers have its writes: the next tick sends all of them.
   void hurry() { hurries_ = true; }
   void stop(Now now);
+  [[nodiscard]] bool is_stopping() const { return stopping_; }
 
   // -- effects of this tick --
   // Call `collect` after the record of the tick was taken.
@@ -245,6 +246,19 @@ class Replicator {
   // -- published messages --
   [[nodiscard]] Channels& channels() { return channels_; }
   [[nodiscard]] const Channels& channels() const { return channels_; }
+
+  // -- strong keys --
+  struct StrongBytes {
+    ConnectionId from = 0;
+    Origin sender;
+    std::string bytes;
+  };
+  [[nodiscard]] bool has_strong() const { return !strong_.empty(); }
+  [[nodiscard]] std::vector<StrongBytes> take_strong() { return std::exchange(strong_, {}); }
+  void send_strong(ConnectionId to, std::string bytes);
+  // Sends entries of S to all members that have credit. The others pull them.
+  void push_strong(const Run& run);
+  [[nodiscard]] bool is_open(ConnectionId connection) const { return links_.contains(connection); }
 
   // -- features --
   // The rules for the present members. nullopt if they are as in the last call.
@@ -448,6 +462,7 @@ class Replicator {
   // none.
   [[nodiscard]] std::string sign_of_life(std::uint64_t node) const;
   void forget_long_away(Now now);
+  [[nodiscard]] bool is_voter(std::uint64_t node) const;
   [[nodiscard]] bool is_long_away(std::uint64_t node, Now now) const;
   [[nodiscard]] bool others_miss(std::uint64_t node, Now now);
   void seal(std::uint64_t node, std::uint32_t epoch, Now now);
@@ -520,6 +535,7 @@ class Replicator {
   std::vector<std::uint64_t> state_sources_;
   std::optional<StateRowsOf> state_rows_;  // the latest slice; only one is requested at a time
   std::vector<StateQuestion> state_questions_;
+  std::vector<StrongBytes> strong_;
   std::uint64_t random_state_;
   std::uint64_t next_due_us_ = 0;
   bool wants_tick_ = true;

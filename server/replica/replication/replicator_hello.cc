@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "server/replica/replication/replicator.h"
+#include "server/strong/raft_engine.h"
 
 namespace starling::replica {
 namespace {
@@ -10,19 +11,22 @@ namespace {
 constexpr std::uint64_t conflict_memory_us = 10'000'000;
 constexpr std::size_t max_conflicts = 16;
 
-constexpr const char* is_outdated =
-    "its program is too old for this cluster, which has streams, users, functions or TTLs of hash "
-    "fields; upgrade it";
+std::string is_outdated(const Group& group) {
+  return group.strong().settings() != nullptr
+             ? "its program has no strong keys, which this cluster uses; upgrade it"
+             : "its program is too old for this cluster, which has streams, users, functions or "
+               "TTLs of hash fields; upgrade it";
+}
 
-std::string refusal_as_outdated(const std::string& name) {
-  return "node " + name + " is refused: " + is_outdated;
+std::string refusal_as_outdated(const std::string& name, const Group& group) {
+  return "node " + name + " is refused: " + is_outdated(group);
 }
 
 }  // namespace
 
 wire::Hello Replicator::hello(Now now) const {
   wire::Hello hello;
-  hello.feature_level = wire::feature_level;
+  hello.feature_level = strong::has_raft ? wire::feature_level : wire::marked_pops_feature;
   hello.cluster = config_.cluster;
   hello.node = node_;
   hello.name = config_.name;
@@ -119,13 +123,14 @@ bool Replicator::acceptable(Link& link, const wire::Hello& hello, Now now) {
 // everywhere.
 bool Replicator::refuses_as_outdated(Link& link, const std::string& name, std::uint32_t level,
                                      Now now) {
-  if (level >= wire::format_2_feature || !group_.has_format_2()) {
+  if ((level >= wire::format_2_feature || !group_.has_format_2()) &&
+      (level >= wire::strong_feature || group_.strong().settings() == nullptr)) {
     return false;
   }
-  const std::string text = refusal_as_outdated(name);
+  const std::string text = refusal_as_outdated(name, group_);
   note_conflict(text, now);
   event(Severity::error, text);
-  end(link, wire::Goodbye::Reason::wrong_protocol, is_outdated, now);
+  end(link, wire::Goodbye::Reason::wrong_protocol, is_outdated(group_), now);
   return true;
 }
 
@@ -143,7 +148,7 @@ void Replicator::on(Link& link, const wire::Hello& message, Now now) {
     event(Severity::error, name_conflict(message.node));
   }
   link.greeted = true;
-  conflicts_.erase(refusal_as_outdated(message.name));
+  conflicts_.erase(refusal_as_outdated(message.name, group_));
   join_problems_.erase(link.dialed);
   led_to_members_.insert(link.dialed);
   link.node = message.node;

@@ -170,6 +170,11 @@ std::string Replicator::sign_of_life(std::uint64_t node) const {
   return {};
 }
 
+// Two unreachable voters of three may go on committing, whatever most members think (R10.8).
+bool Replicator::is_voter(std::uint64_t node) const {
+  return group_.strong().is_voter(node) && !mutant("voter_forgotten");
+}
+
 std::string Replicator::forget(const std::vector<std::string>& names, bool force) {
   std::vector<wire::Member> away;
   for (const std::string& name : names) {
@@ -178,6 +183,12 @@ std::string Replicator::forget(const std::vector<std::string>& names, bool force
       return meant.error();
     }
     away.insert(away.end(), meant->begin(), meant->end());
+  }
+  for (const wire::Member& member : away) {
+    if (is_voter(member.node)) {
+      return member.name +
+             " is a voter of strong keys; name other voters first with `kvctl strong voters`";
+    }
   }
   if (std::string problem = misses_most(); !problem.empty() && !force) {
     return problem;
@@ -248,7 +259,7 @@ void Replicator::forget_long_away(Now now) {
     return;
   }
   for (const std::uint64_t node : away) {
-    if (is_long_away(node, now) && others_miss(node, now)) {
+    if (!is_voter(node) && is_long_away(node, now) && others_miss(node, now)) {
       forget(*members_.find(node), "unreachable for longer than --away-limit, and forgotten");
     }
   }
@@ -265,6 +276,7 @@ std::vector<PeerView> Replicator::views(Now now) const {
     view.name = member.name;
     view.address = member.peer_address;
     view.cut = is_cut(member.node);
+    view.is_voter = is_voter(member.node);
     if (const auto past = past_links_.find(member.node); past != past_links_.end()) {
       view.heard = {(now.monotonic_us - past->second.last_heard_us) / 1000,
                     past->second.clock_skew_ms};
@@ -338,10 +350,10 @@ VersionVector Replicator::stable() const {
   }
   for (const auto& c : group_.applied().components()) {
     const auto process = living.find(c.origin.node);
-    if (process == living.end()) {
+    if (process == living.end() && (!is_strong(c.origin) || mutant("strong_never_stable"))) {
       continue;  // of a forgotten node without a seal, or salvaged: more may come
     }
-    if (process->second != c.origin && !mutant("stab_ended_epoch")) {
+    if (process != living.end() && process->second != c.origin && !mutant("stab_ended_epoch")) {
       return {};
     }
     if (const std::uint64_t n = least.at(c.origin); n > 0) {

@@ -147,6 +147,16 @@ void Replicator::push(Link& link, std::uint64_t end, Now now) {
   }
 }
 
+void Replicator::push_strong(const Run& run) {
+  for (auto& [connection, link] : links_) {
+    if (link.greeted && link.under_way() < std::min(link.credit, window_)) {
+      link.sent_bytes += run.entries.size();
+      say(connection,
+          wire::Push{.run = run, .ack_may_wait = has_spare_credit(link), .has_format_2 = true});
+    }
+  }
+}
+
 // True if the credit of the peer allows `bytes` more in flight (R6.1). A run that is larger than
 // the credit is sent alone.
 bool Replicator::has_room(Link& link, std::uint64_t bytes, Now now) const {

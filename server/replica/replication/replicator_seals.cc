@@ -5,6 +5,7 @@
 
 #include "crdt/mutants.h"
 #include "server/replica/replication/replicator.h"
+#include "server/replica/replication/salvage.h"
 
 namespace starling::replica {
 
@@ -73,6 +74,14 @@ void Replicator::seal_ended(Now now) {
     if (first->node == node_ && member.state == wire::MemberState::left &&
         group_.applied().sealed_epoch(member.node) < all_epochs) {
       seal(member.node, all_epochs, now);
+    }
+  }
+  // An origin S ends when an operator accepts the loss of its voters (R10.8).
+  if (const strong::Settings* settings = group_.strong().settings();
+      settings != nullptr && first->node == node_) {
+    const std::uint32_t epoch = settings->instance.origin.epoch;
+    if (epoch > std::max(salvaged_epoch, group_.applied().sealed_epoch(strong_node)) + 1) {
+      seal(strong_node, epoch - 1, now);
     }
   }
 }

@@ -3,11 +3,18 @@
 #include <algorithm>
 #include <utility>
 
+#include "crdt/internal_db.h"
+#include "crdt/mutants.h"
 #include "crdt/varint.h"
 #include "server/replica/base/splitmix.h"
+#include "server/replica/objects/key_guard.h"
+#include "server/replica/state_machine/strong_state.h"
+#include "server/strong/codec.h"
 
 namespace starling::replica {
 namespace {
+
+constexpr std::uint8_t strong_settings_tag = 0xFF;  // the encoded ends never begin with it
 
 // The name depends on the end, because members that agreed on different ends lack different entries
 // of the origin.
@@ -21,6 +28,10 @@ Origin salvaged_name(const Origin& old, std::uint64_t end) {
 std::string MemberCoverage::encode() const {
   std::string out;
   put_version_vector(out, applied);
+  if (strong) {
+    put_u8(out, strong_settings_tag);
+    put_bytes(out, strong::encode(*strong));
+  }
   return out + ends.encode();
 }
 
@@ -28,6 +39,13 @@ std::optional<MemberCoverage> MemberCoverage::decode(std::string_view bytes) {
   ByteReader in(bytes);
   MemberCoverage taken;
   taken.applied = read_version_vector(in);
+  if (ByteReader(in).u8() == strong_settings_tag) {
+    (void)in.u8();
+    taken.strong = strong::decode<strong::Settings>(in.bytes());
+    if (!taken.strong) {
+      return std::nullopt;
+    }
+  }
   auto ends = in.ok() ? SealedOrigins::decode(in.rest()) : std::nullopt;
   if (!ends) {
     return std::nullopt;
@@ -124,6 +142,22 @@ std::expected<void, EntryError> Salvage::take(const Run& run,
   return {};
 }
 
+bool Salvage::skips(const Op& op) {
+  const ObjectKey& key = op.key.object;
+  if (is_internal_of_strong(key.db, key.key.view())) {
+    return true;
+  }
+  if (!there_.strong || there_.strong->rule_of(op) == nullptr || mutant("salvage_takes_strong")) {
+    return false;
+  }
+  if (constexpr std::size_t max_listed = 1000; skipped_.size() < max_listed) {
+    const auto* kill = std::get_if<Kill>(&op.change);
+    skipped_.insert(kill != nullptr && kill->level != ScopeLevel::key ? "a flush"
+                                                                      : key_for_people(key));
+  }
+  return true;
+}
+
 void Salvage::take(const Entry& entry) {
   const std::uint64_t end = *there_.ends.of(entry.origin);
   if (entry.last() <= end || std::holds_alternative<Seal>(entry.ops.front().change)) {
@@ -143,7 +177,9 @@ void Salvage::take(const Entry& entry) {
   by.places[entry.first] = {now.first, entry.ops.size()};
   for (std::size_t i = 0; i < entry.ops.size(); ++i) {
     Op op = entry.ops[i];
-    if (const auto* increment = std::get_if<Increment>(&op.change)) {
+    if (skips(op)) {
+      op = {strong_mark_cell(), Remove{VersionVector()}};  // does nothing, and keeps the dot
+    } else if (const auto* increment = std::get_if<Increment>(&op.change)) {
       op.change = renamed(by, op.key, *increment, now.first + i);
     } else if (const auto* reset = std::get_if<Reset>(&op.change)) {
       op.change = renamed(op.key, *reset);

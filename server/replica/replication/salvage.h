@@ -6,6 +6,7 @@
 #include <expected>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -16,6 +17,7 @@
 #include "crdt/run.h"
 #include "server/replica/replication/sealed_origins.h"
 #include "server/replica/state_machine/record.h"
+#include "server/strong/settings.h"
 
 namespace starling::replica {
 
@@ -24,6 +26,7 @@ namespace starling::replica {
 struct MemberCoverage {
   VersionVector applied;
   SealedOrigins ends;
+  std::optional<strong::Settings> strong = {};
 
   // True if the origin is sealed: all members have agreed on its last op.
   [[nodiscard]] bool sealed(const Origin& origin) const { return applied.sealed(origin); }
@@ -42,7 +45,7 @@ inline constexpr std::uint32_t salvaged_epoch = 1;
 // The new name follows from the old name and its sealed end, and the new entries follow from the
 // old entries alone. So a second salvage, or a salvage from another node with the same entries,
 // gives the same result. Entries that were salvaged before keep their name, since members may have
-// them.
+// them. Writes of strong keys are left out: they would change values that the leader has decided.
 // Requires that runs come in the order of a log that has them, and that the member knows the end of
 // each ended origin.
 class Salvage {
@@ -57,9 +60,12 @@ class Salvage {
   // The rewritten runs since the last call.
   [[nodiscard]] std::vector<Run> take_runs() { return std::exchange(record_, {}).take_runs(); }
   [[nodiscard]] std::size_t bytes() const { return record_.bytes(); }
+  // The first strong keys whose writes were left out, for people.
+  [[nodiscard]] const std::set<std::string>& skipped() const { return skipped_; }
 
  private:
   void take(const Entry& entry);
+  [[nodiscard]] bool skips(const Op& op);
   struct Place {  // of an entry
     std::uint64_t first = 0;
     std::size_t ops = 0;
@@ -85,6 +91,7 @@ class Salvage {
 
   MemberCoverage there_;
   std::map<Origin, Renamed> by_old_;
+  std::set<std::string> skipped_;
   Record record_;
 };
 

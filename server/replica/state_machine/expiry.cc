@@ -96,11 +96,15 @@ StoreResult<void> Expiry::find_due(Group& group, const Rank& rank, const Time& t
   return {};
 }
 
-std::vector<Expiry::Turn> Expiry::take_turns(Group& group, Now now) {
+std::vector<Expiry::Turn> Expiry::take_turns(Group& group, const Time& time) {
+  const Now now = time.now;
+  const strong::Settings* const rules = group.strong().rules();
+  std::vector<Turn> strong;
   const std::size_t most = one_by_one_ > 0 ? 1 : keys_per_step;
   one_by_one_ -= one_by_one_ > 0 ? 1 : 0;
   std::vector<Turn> mine;
-  while (mine.size() < most && !turns_.empty() && turns_.begin()->first <= now.monotonic_us) {
+  while (mine.size() < most && strong.size() < keys_per_step && !turns_.empty() &&
+         turns_.begin()->first <= now.monotonic_us) {
     Turn turn = std::move(turns_.begin()->second);
     turns_.erase(turns_.begin());
     if (!group.locks().allows(turn.key.db, turn.key.key, KeyLocks::Use::write)) {
@@ -108,8 +112,12 @@ std::vector<Expiry::Turn> Expiry::take_turns(Group& group, Now now) {
     } else if (group.memtable().backfills().any_of(turn.key)) {
       turns_.emplace(now.monotonic_us + backfill_us, std::move(turn));
     } else {
-      mine.push_back(std::move(turn));
+      (rules != nullptr && rules->rule_of(turn.key) != nullptr ? strong : mine)
+          .push_back(std::move(turn));
     }
+  }
+  for (Turn& turn : strong) {
+    check_strong(group, std::move(turn), time);
   }
   return mine;
 }
@@ -131,7 +139,7 @@ struct Expiry::Findings {
 // Deletes all keys of a step with one entry. If that entry would be too large, the keys are tried
 // one by one. A key that is too large by itself is deleted in parts.
 StoreResult<void> Expiry::expire_keys(Group& group, const Time& time) {
-  std::vector<Turn> mine = take_turns(group, time.now);
+  std::vector<Turn> mine = take_turns(group, time);
   if (mine.empty()) {
     return {};
   }
@@ -212,6 +220,38 @@ void Expiry::expire_key(Transaction& transaction, const MemTable& memtable, cons
   }
 }
 
+// Tries the delete, and discards it.
+void Expiry::check_strong(Group& group, Turn turn, const Time& time) {
+  Findings findings;
+  const auto ran = group.run(
+      [&](Transaction& transaction) {
+        transaction.limit_steps(cells_per_step);
+        transaction.expire_through(time.due_ms);
+        expire_key(transaction, group.memtable(), turn, time.due_ms, findings);
+        if (!transaction.writes_nothing()) {
+          transaction.fail(stopped());
+        }
+      },
+      group.stamp_ms(time.now), time.now_ms);
+  if (ran) {
+    follow_up(group, std::move(findings), time);
+    return;
+  }
+  if (time.leads) {
+    strong_due_.insert(turn.key);
+  }
+  // Soon at the leader, because a hash may have more fields than one batch deletes.
+  turns_.emplace(time.now.monotonic_us + (time.leads ? backfill_us : idle_us), std::move(turn));
+}
+
+void Expiry::expire_strong(Transaction& batch) {
+  const Turn turn{std::move(strong_due_.extract(strong_due_.begin()).value())};
+  Findings findings;
+  batch.expire_through(batch.now_ms());
+  expire_key(batch, batch.memtable(), turn, batch.now_ms(), findings);
+  expired_ += findings.gone.size();
+}
+
 // Reports the deletes of a step, and arranges the next look at the keys that are left.
 void Expiry::follow_up(Group& group, Findings findings, const Time& time) {
   MemTable& memtable = group.memtable();
@@ -245,6 +285,12 @@ void Expiry::follow_up(Group& group, Findings findings, const Time& time) {
 // until the last entry, which also deletes the deadline.
 StoreResult<void> Expiry::expire_part(Group& group, const Time& time) {
   auto& [key, from, is_locked] = *large_;
+  if (const auto* rules = group.strong().rules();
+      rules != nullptr && rules->rule_of(key) != nullptr) {
+    turns_.emplace(time.now.monotonic_us, Turn{std::move(key)});
+    large_.reset();
+    return {};
+  }
   is_locked = !group.locks().allows(key.db, key.key, KeyLocks::Use::write);
   if (is_locked) {
     return {};

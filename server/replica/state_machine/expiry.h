@@ -5,6 +5,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <vector>
 
 #include "crdt/cell_key.h"
@@ -27,6 +28,7 @@ class Expiry {
     Now now;
     std::int64_t now_ms = 0;  // on the clock for deadlines
     std::int64_t due_ms = 0;  // keys and fields with deadlines up to here are deleted
+    bool leads = false;       // this node is the leader of strong keys
   };
 
   // Writes at most two entries, unless commands have met many fields that have ended.
@@ -36,6 +38,11 @@ class Expiry {
   // True from the moment that a lock stops the delete of a key until that delete is written.
   [[nodiscard]] bool is_blocked() const;
   [[nodiscard]] std::uint64_t expired() const { return expired_; }
+
+  // Only the leader deletes a strong key, in a batch. Every node looks at it again until it is
+  // gone.
+  [[nodiscard]] bool has_strong_due() const { return !strong_due_.empty(); }
+  void expire_strong(Transaction& batch);  // one key
 
  private:
   using Turn = ExpiryQueue::DueKey;
@@ -50,7 +57,8 @@ class Expiry {
   void retry_locked();
   [[nodiscard]] StoreResult<void> expire_due(Group& group, const Rank& rank, const Time& time);
   [[nodiscard]] StoreResult<void> find_due(Group& group, const Rank& rank, const Time& time);
-  [[nodiscard]] std::vector<Turn> take_turns(Group& group, Now now);
+  [[nodiscard]] std::vector<Turn> take_turns(Group& group, const Time& time);
+  void check_strong(Group& group, Turn turn, const Time& time);
   [[nodiscard]] StoreResult<void> expire_keys(Group& group, const Time& time);
   static void expire_key(Transaction& transaction, const MemTable& memtable, const Turn& turn,
                          std::int64_t due_ms, Findings& findings);
@@ -63,6 +71,7 @@ class Expiry {
   std::vector<Turn> locked_;    // they return to `turns_`, with the time 0, when a lock is released
   std::uint64_t releases_ = 0;  // KeyLocks::releases at the last step
   std::optional<Large> large_;
+  std::set<ObjectKey> strong_due_;
   BackfillWaits backfills_;     // of the keys in `turns_`
   std::size_t one_by_one_ = 0;  // the number of keys that are still to be tried one by one
   std::int64_t next_ms_ = never_expires;  // the earliest deadline that `due_us_` takes into account

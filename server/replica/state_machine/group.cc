@@ -10,10 +10,8 @@
 #include "crdt/varint.h"
 
 namespace starling::replica {
-namespace {
 
-// Encodes the results of the writes of a request, so that a retry gets the same answer. Results of
-// reads are not stored, because a retry reads again.
+// Results of reads are not stored, because a retry reads again.
 // Example: an increment with the result 7 and a set give the bytes 2, varint(7), 1. The reply of a
 // Redis command gives 3 and the bytes; a long one is not kept and gives 4.
 std::string encode_results(const std::vector<wire::Command>& commands,
@@ -38,6 +36,8 @@ std::string encode_results(const std::vector<wire::Command>& commands,
   }
   return out;
 }
+
+namespace {
 
 std::deque<wire::Result> decode_results(std::string_view bytes) {
   ByteReader in(bytes);
@@ -76,23 +76,19 @@ Group::Group(const Store& store, const Limits& limits)
       log_(store),
       conflicts_(limits.conflicts) {}
 
-std::expected<Group::Executed, wire::Error> Group::execute(const wire::Request& request,
-                                                           std::uint64_t unix_ms,
-                                                           std::int64_t expiry_ms,
-                                                           std::string_view trace) {
-  Executed executed;
-  memtable_.evict();  // only here: references must stay valid within a request
+std::expected<Group::Executed, wire::Error> Group::run_request(Transaction& transaction,
+                                                               const wire::Request& request,
+                                                               std::uint64_t unix_ms) {
   if (request.op_id) {
     const auto known = outcome_of(*request.op_id, unix_ms);
     if (!known) {
       return std::unexpected(wire::Error{wire::ErrorCode::storage, known.error().message});
     }
     if (*known) {
-      return repeat(request, **known, expiry_ms);
+      return repeat(request, **known, transaction);
     }
   }
-  Transaction transaction = begin_transaction(unix_ms, expiry_ms);
-  transaction.belongs_to(trace);
+  Executed executed;
   std::size_t answer_bytes = 0;
   const std::span<const wire::Command> commands = request.commands;
   for (std::size_t i = 0; i < commands.size(); ++i) {
@@ -117,14 +113,27 @@ std::expected<Group::Executed, wire::Error> Group::execute(const wire::Request& 
     }
     executed.results.push_back(std::move(result));
   }
-  if (transaction.writes_nothing()) {
+  return executed;
+}
+
+std::expected<Group::Executed, wire::Error> Group::execute(const wire::Request& request,
+                                                           std::uint64_t unix_ms,
+                                                           std::int64_t expiry_ms,
+                                                           std::string_view trace,
+                                                           KeyGuard* guard) {
+  memtable_.evict();  // only here: references must stay valid within a request
+  Transaction transaction = begin_transaction(self_, unix_ms, expiry_ms);
+  transaction.belongs_to(trace);
+  transaction.set_guard(guard);
+  auto executed = run_request(transaction, request, unix_ms);
+  if (!executed || transaction.writes_nothing()) {
     return executed;
   }
   std::optional<OpId> op_id;
   std::string outcome;
   if (request.op_id && !mutant("op_id_lost")) {
     op_id = request.op_id;
-    outcome = encode_results(request.commands, executed.results);
+    outcome = encode_results(request.commands, executed->results);
   }
   auto written = write(transaction, op_id, outcome, true);
   if (!written) {
@@ -136,7 +145,7 @@ std::expected<Group::Executed, wire::Error> Group::execute(const wire::Request& 
 std::expected<void, wire::Error> Group::run(const CommandFn& work, std::uint64_t unix_ms,
                                             std::int64_t expiry_ms) {
   memtable_.evict();
-  Transaction transaction = begin_transaction(unix_ms, expiry_ms);
+  Transaction transaction = begin_transaction(self_, unix_ms, expiry_ms);
   work(transaction);
   if (const auto& error = transaction.error()) {
     return std::unexpected(client_error(*error));
@@ -149,8 +158,16 @@ std::expected<void, wire::Error> Group::run(const CommandFn& work, std::uint64_t
   return write(transaction);
 }
 
-Transaction Group::begin_transaction(std::uint64_t unix_ms, std::int64_t expiry_ms) {
-  Transaction transaction(memtable_, self_, streams_[self_].n + 1, clock_.next(unix_ms), expiry_ms);
+const OriginStream& Group::stream_of(const Origin& origin) const {
+  static const OriginStream unwritten;
+  const auto found = streams_.find(origin);
+  return found == streams_.end() ? unwritten : found->second;
+}
+
+Transaction Group::begin_transaction(const Origin& origin, std::uint64_t unix_ms,
+                                     std::int64_t expiry_ms) {
+  Transaction transaction(memtable_, origin, stream_of(origin).n + 1, clock_.next(unix_ms),
+                          expiry_ms);
   transaction.be_alone(alone_);
   transaction.has_seen(applied_);
   transaction.set_feature_rules(feature_rules_);
@@ -164,6 +181,13 @@ std::expected<void, wire::Error> Group::write(Transaction& transaction,
                                               std::string_view outcome, bool tells) {
   if (!transaction.fits_entry() || transaction.bytes() + outcome.size() > max_entry_payload) {
     return std::unexpected(client_error(transaction.too_large()));
+  }
+  // The guard of a request stops it earlier. This is for a rule that comes during a long command.
+  if (const Op* op = strong_.rules() != nullptr ? first_strong_op(transaction.ops(), true)
+                                                : nullptr) [[unlikely]] {
+    return std::unexpected(wire::Error{
+        wire::ErrorCode::busy, "the key " + key_for_people(op->key.object) + " has become strong",
+        wire::ErrorReason::rule_pending});
   }
   if (!mutant("clock_stands")) {
     clock_.reach(transaction.hlc());
@@ -226,12 +250,13 @@ void Group::seal(Seal ended, std::uint64_t unix_ms) {
 // Answers a retry: writes get their stored results, and reads run again.
 std::expected<Group::Executed, wire::Error> Group::repeat(const wire::Request& request,
                                                           const OpOutcome& outcome,
-                                                          std::int64_t expiry_ms) {
+                                                          const Transaction& transaction) {
   Executed executed;
   executed.repeated = true;
   auto written = decode_results(outcome.outcome);
-  const std::int64_t time_ms = mutant("retry_shows_expired") ? 0 : expiry_ms;
+  const std::int64_t time_ms = mutant("retry_shows_expired") ? 0 : transaction.now_ms();
   Transaction reading(memtable_, self_, 1, 0, time_ms);
+  reading.set_guard(transaction.guard());
   for (const wire::Command& command : request.commands) {
     if (!wire::is_write(command.code)) {
       executed.results.push_back(run_command(reading, command, limits_.commands));

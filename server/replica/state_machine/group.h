@@ -30,11 +30,16 @@
 #include "server/replica/state_machine/record.h"
 #include "server/replica/state_machine/retry_answers.h"
 #include "server/replica/state_machine/stream_arrivals.h"
+#include "server/replica/state_machine/strong_state.h"
 #include "server/replica/state_machine/tracked_keys.h"
 #include "server/replica/state_machine/watched_keys.h"
 #include "wire/messages.h"
 
 namespace starling::replica {
+
+// Encodes the results of the writes of a request, so that a retry gets the same answer.
+[[nodiscard]] std::string encode_results(const std::vector<wire::Command>& commands,
+                                         const std::vector<wire::Result>& results);
 
 // The version vector, the streams, the memtable and the record of the current tick. Own writes,
 // entries of peers and replayed entries are applied by the same function (R2.3).
@@ -76,7 +81,15 @@ class Group {
   [[nodiscard]] std::expected<Executed, wire::Error> execute(const wire::Request& request,
                                                              std::uint64_t unix_ms,
                                                              std::int64_t expiry_ms,
-                                                             std::string_view trace = {});
+                                                             std::string_view trace = {},
+                                                             KeyGuard* guard = nullptr);
+  // The part of `execute` before the entry. After an error the writes must be discarded.
+  [[nodiscard]] std::expected<Executed, wire::Error> run_request(Transaction& transaction,
+                                                                 const wire::Request& request,
+                                                                 std::uint64_t unix_ms);
+  // A transaction on the current state. Its ops get the next dots of `origin`.
+  [[nodiscard]] Transaction begin_transaction(const Origin& origin, std::uint64_t unix_ms,
+                                              std::int64_t expiry_ms);
   // Runs one function on a transaction. Its writes become one entry.
   using CommandFn = std::function<void(Transaction&)>;
   [[nodiscard]] std::expected<void, wire::Error> run(const CommandFn& work, std::uint64_t unix_ms,
@@ -162,12 +175,14 @@ class Group {
   [[nodiscard]] bool has_room_to_delete(std::size_t bytes) const {
     return store_.has_room_to_delete(record_.bytes() + bytes);
   }
+  void record_raft(std::string bytes) { record_.set_raft(std::move(bytes)); }
   // The record of this tick and its log position. The group counts the record as written from now
   // on.
   struct Written {
     std::uint64_t position = 0;
     std::string bytes;
-    std::vector<Run> own;  // the runs of this origin
+    std::vector<Run> own;     // the runs of this origin
+    std::vector<Run> strong;  // those of S
   };
   [[nodiscard]] Written take_record();
   // The log is synced up to `position`. Advances D (R1.5).
@@ -199,6 +214,9 @@ class Group {
   [[nodiscard]] const VersionVector& applied() const { return applied_; }
   [[nodiscard]] const VersionVector& durable() const { return durable_; }
   [[nodiscard]] const Streams& streams() const { return streams_; }
+  [[nodiscard]] const OriginStream& stream_of(const Origin& origin) const;  // may be empty
+  [[nodiscard]] StrongState& strong() { return strong_; }
+  [[nodiscard]] const StrongState& strong() const { return strong_; }
   [[nodiscard]] const HoldBuffer& held() const { return held_; }
   [[nodiscard]] const LogIndex& log() const { return log_; }
   [[nodiscard]] MemTable& memtable() { return memtable_; }
@@ -247,8 +265,9 @@ class Group {
   // `saw_all`: the writer had seen every op that was applied here.
   void apply_ops(Entry& entry, bool saw_all);
   void apply_op(Entry& entry, std::size_t i, const VersionVector& context, bool saw_all);
-  // A transaction on the current state. Its ops get the next dots of this origin.
-  [[nodiscard]] Transaction begin_transaction(std::uint64_t unix_ms, std::int64_t expiry_ms);
+  // The first op that writes a strong key; null if there is none.
+  [[nodiscard]] const Op* first_strong_op(std::span<const Op> ops, bool counts_pending) const;
+  void read_strong_state(Hlc hlc);
   void apply_seal(const Entry& entry);
   void drop_sealed();
   // Reports the changes of an entry to KeyspaceEvents, before it is applied. Returns the keys that
@@ -279,7 +298,7 @@ class Group {
   void compare_what_is_read(const CellKey& key, bool several_types);
   [[nodiscard]] std::expected<Executed, wire::Error> repeat(const wire::Request& request,
                                                             const OpOutcome& outcome,
-                                                            std::int64_t expiry_ms);
+                                                            const Transaction& transaction);
 
   const Store& store_;
   Limits limits_;
@@ -318,6 +337,7 @@ class Group {
   KeyspaceEvents changes_;
   KeyLocks locks_;
   OpenWrites open_writes_;
+  StrongState strong_;
   ConflictJournal conflicts_;
   RetryAnswers answers_{store_};
   bool has_tombstones_ = false;     // the disk has counter tombstones

@@ -128,6 +128,15 @@ Group::Admitted Group::admit_one(Run run, std::uint64_t unix_ms) {
       contradicted_ = {seal.node, seal.epoch};
       return stall("this node has more of a process that has ended than the others agreed on");
     }
+    // A restored directory may serve clients before it has the rules again (R10.6).
+    if (const Op* op = strong_.rules() != nullptr && !is_strong(origin) && !recovering_ &&
+                               !mutant("gate_admits_strong_keys")
+                           ? first_strong_op(parsed.entry.ops, false)
+                           : nullptr) {
+      return stall("it has written the strong key " + key_for_people(op->key.object) +
+                   " without knowing its rule; stop that node, and run `kvctl forget` and `kvctl "
+                   "salvage` for it");
+    }
     if (!locks_.allow(parsed.entry)) {
       admitted.is_locked = true;
       locks_.set_entries_wait(true);

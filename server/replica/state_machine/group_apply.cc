@@ -71,7 +71,7 @@ Sibling take_value(Entry& entry, std::size_t i) {
   blocked_keys_.wrote(entry, op);
   if (kill != nullptr) {
     stream_arrivals_.killed(op.key.object, kill->level);
-  } else if (entry.origin != self_) {
+  } else if (entry.origin != self_ && !is_strong(entry.origin)) {
     stream_arrivals_.wrote(op, entry.origin.node);
   }
   group_starts_.wrote(op);
@@ -162,6 +162,28 @@ void Group::apply(Entry& entry) {
     traced_.push_back({{entry.origin, entry.last()}, std::move(entry.trace)});
   }
   applied_.advance({entry.origin, entry.last()});
+  if (const ObjectKey& last = entry.ops.back().key.object;
+      is_internal_of_strong(last.db, last.key.view())) [[unlikely]] {
+    read_strong_state(entry.hlc);
+  }
+}
+
+void Group::read_strong_state(Hlc hlc) {
+  for (const strong::RetryAnswer& answer :
+       strong_.read(memtable_, self_, store_.format() >= strong_format)) {
+    answers_.add(answer.id, {hlc, answer.outcome});
+  }
+  if (strong_.settings() != nullptr) {
+    note_format_2();
+  }
+}
+
+const Op* Group::first_strong_op(std::span<const Op> ops, bool counts_pending) const {
+  const auto found = std::ranges::find_if(ops, [&](const Op& op) {
+    const strong::Rule* const rule = strong_.rules()->rule_of(op);
+    return rule != nullptr && (counts_pending || !rule->is_pending);
+  });
+  return found == ops.end() ? nullptr : &*found;
 }
 
 void Group::set_feature_rules(FeatureRules rules) {
@@ -218,8 +240,8 @@ bool Group::changes_nothing(const Entry& entry, const Op& op) {
     return false;
   }
   const auto& cell = std::get<DottedCell>(**now);
-  return kind == CellKind::set_element ||
-         (entry.origin == self_ && cell.winner()->bytes == assign->bytes);
+  return kind == CellKind::set_element || ((entry.origin == self_ || is_strong(entry.origin)) &&
+                                           cell.winner()->bytes == assign->bytes);
 }
 
 void Group::remember(const Entry& entry) {

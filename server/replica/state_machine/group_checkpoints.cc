@@ -15,6 +15,8 @@ Group::Written Group::take_record() {
   for (Run& run : std::exchange(record_, {}).take_runs()) {
     if (run.origin == self_) {
       written.own.push_back(std::move(run));
+    } else if (is_strong(run.origin)) {
+      written.strong.push_back(std::move(run));
     }
   }
   // Limits the positions that wait for a sync. At the limit, D moves in larger steps.

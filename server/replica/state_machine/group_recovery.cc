@@ -18,6 +18,10 @@ StoreResult<void> Group::recover(std::uint64_t unix_ms) {
   if (auto restored = restore_conflicts(); !restored) {
     return restored;
   }
+  if (!applied_.empty()) {
+    strong_.note_gap();
+    read_strong_state(newest_);
+  }
   recovering_ = true;  // a replay may exceed the memory limit: the same data was in memory before
   log_end_ = store_.state_position();
   log_.saved(log_end_);

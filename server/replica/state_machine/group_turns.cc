@@ -89,7 +89,7 @@ class Group::RunInTurns final : public LongRun {
 std::expected<void, wire::Error> Group::run_cooperatively(const CommandFn& work, Now now,
                                                           Yielder& turns) {
   RunInTurns run(*this, turns);
-  Transaction transaction = begin_transaction(stamp_ms(now), deadline_clocks_.now_ms(now));
+  Transaction transaction = begin_transaction(self_, stamp_ms(now), deadline_clocks_.now_ms(now));
   run.belongs_to(transaction);
   work(transaction);
   return run.end();

@@ -4,6 +4,7 @@ namespace starling::replica {
 namespace {
 
 constexpr std::uint8_t record_version = 0;
+constexpr std::uint8_t raft_record_version = 1;
 
 }  // namespace
 
@@ -32,8 +33,11 @@ void Record::add(std::uint64_t last, std::string_view entry) {
 
 std::string Record::encode() const {
   std::string out;
-  out.reserve(bytes_ + 16);
-  put_u8(out, record_version);
+  out.reserve(bytes_ + raft_.size() + 32);
+  put_u8(out, raft_.empty() ? record_version : raft_record_version);
+  if (!raft_.empty()) {
+    put_bytes(out, raft_);
+  }
   put_varint(out, runs_.size());
   for (const Run& run : runs_) {
     put_run(out, run);
@@ -43,10 +47,12 @@ std::string Record::encode() const {
 
 std::optional<Record> Record::decode(std::string_view bytes) {
   ByteReader in(bytes);
-  if (in.u8() != record_version) {
+  Record record;
+  if (const std::uint8_t version = in.u8(); version == raft_record_version) {
+    record.raft_ = in.bytes();
+  } else if (version != record_version) {
     return std::nullopt;
   }
-  Record record;
   for (std::uint64_t i = in.count(); i > 0 && in.ok(); --i) {
     record.runs_.push_back(read_run(in));
   }

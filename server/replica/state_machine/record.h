@@ -4,6 +4,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "crdt/run.h"
@@ -24,7 +25,11 @@ class Record {
   void begin_run(const Origin& origin, std::uint64_t first, const OriginStream& before);
   void add(std::uint64_t last, std::string_view entry);
 
-  [[nodiscard]] bool empty() const { return runs_.empty(); }
+  // The bytes of a strong::RaftRecord; empty if there is none.
+  void set_raft(std::string bytes) { raft_ = std::move(bytes); }
+  [[nodiscard]] const std::string& raft() const { return raft_; }
+
+  [[nodiscard]] bool empty() const { return runs_.empty() && raft_.empty(); }
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
   [[nodiscard]] const std::vector<Run>& runs() const { return runs_; }
   [[nodiscard]] std::vector<Run> take_runs() && { return std::move(runs_); }
@@ -34,6 +39,7 @@ class Record {
 
  private:
   std::vector<Run> runs_;
+  std::string raft_;
   std::size_t bytes_ = 0;
 };
 

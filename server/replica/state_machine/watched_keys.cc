@@ -24,7 +24,8 @@ bool WatchedKeys::changed(const ObjectKey& key, Stamp since, bool existed) const
 }
 
 void WatchedKeys::wrote(const Op& op) {
-  internal_writes_ += op.key.object.db == internal_db ? 1 : 0;
+  const auto& [db, key] = op.key.object;
+  internal_writes_ += db == internal_db && key.view() != strong_mark_key ? 1 : 0;
   if (keys_.empty()) {
     return;
   }

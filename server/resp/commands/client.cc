@@ -47,7 +47,7 @@ std::string flags_of(const Session& session) {
   std::string flags;
   flags += session.subscriptions().any() ? "P" : "";
   flags += session.multi().is_open() ? "x" : "";
-  flags += session.is_blocked() ? "b" : "";
+  flags += session.blocked().shows_as_blocked() ? "b" : "";
   flags += session.tracking ? "t" : "";
   flags += session.tracking && session.tracking->redirect_broken ? "R" : "";
   flags += session.tracking && session.tracking->bcast ? "B" : "";
@@ -106,7 +106,7 @@ void client_info(Call& call) {
 
 // A killed client keeps its session until the socket has sent the last replies.
 bool is_listed(const Session& session, const Call& call) {
-  return !session.closing() || &session == &call.session;
+  return (!session.closing() && session.proxy() == nullptr) || &session == &call.session;
 }
 
 void client_list(Call& call) {
@@ -236,7 +236,8 @@ void kill(Call& call) {
   }
   std::int64_t killed = 0;
   for (const auto& [id, session] : call.server.sessions()) {
-    if (!session->closing() && who->include(*session, call.session)) {
+    if (!session->closing() && session->proxy() == nullptr &&
+        who->include(*session, call.session)) {
       session->close();
       session->schedule_flush();  // the listener looks at sessions with pending output
       ++killed;
@@ -398,8 +399,10 @@ void unblock(Call& call) {
   const auto& sessions = call.server.sessions();
   const auto found = sessions.find(static_cast<std::uint64_t>(*id));
   const auto how = error ? Waiters::End::error : Waiters::End::timeout;
-  const bool ended = found != sessions.end() && (call.server.waiters().end(*found->second, how) ||
-                                                 found->second->blocked().interrupt(how));
+  const bool ended =
+      found != sessions.end() && found->second->proxy() == nullptr &&
+      (call.server.waiters().end(*found->second, how) ||
+       found->second->forwarding().interrupt(how) || found->second->blocked().interrupt(how));
   call.reply.integer(ended ? 1 : 0);
 }
 

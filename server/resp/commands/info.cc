@@ -108,8 +108,11 @@ void clients_section(Report& out) {
   std::uint64_t largest_input = 0;
   std::uint64_t largest_output = 0;
   for (const auto& [id, session] : out.server.sessions()) {
+    if (session->proxy() != nullptr) {
+      continue;
+    }
     connected += session->closing() ? 0 : 1;
-    waiting += session->is_blocked() ? 1 : 0;
+    waiting += session->blocked().shows_as_blocked() ? 1 : 0;
     largest_output = std::max<std::uint64_t>(largest_output, session->output().size());
     largest_input = std::max<std::uint64_t>(largest_input, session->input().size());
   }

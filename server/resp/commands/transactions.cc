@@ -44,27 +44,18 @@ void exec(Call& call) {
   state.reset();
 }
 
-// WATCH notices writes that have arrived at this node. A concurrent write at a peer counts when it
-// arrives.
+// WATCH notices writes of ordinary keys that have arrived at this node. A concurrent write at a
+// peer counts when it arrives.
 void watch(Call& call) {
   Session& session = call.session;
   if (session.multi().is_open()) {
     call.reply.error("ERR WATCH inside MULTI is not allowed");
     return;
   }
-  Backend& backend = call.server.backend();
-  const auto outcome = backend.replica().run(
-      [&](replica::Transaction& transaction) {
-        for (std::size_t i = 1; i < call.size(); ++i) {
-          session.multi().watch(transaction, {session.db, call[i]});
-        }
-      },
-      {}, backend.now());
-  if (outcome.refusal) {
-    call.reply.error("ERR " + outcome.refusal->message);
-  } else {
+  session.executor().run_reading([&](replica::Transaction& transaction) {
+    session.multi().watch(transaction, session.db, call.args.subspan(1));
     call.reply.ok();
-  }
+  });
 }
 
 void unwatch(Call& call) {

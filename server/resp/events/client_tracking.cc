@@ -110,11 +110,13 @@ void ClientTracking::stop(Session& session) {
   }
 }
 
-void ClientTracking::remember(const Session& session, const Call& call) {
+void ClientTracking::remember(const Session& session, const Call& call, bool is_forwarded) {
   const Tracking& how = *session.tracking;
   const bool wants = how.optin ? how.caching : !(how.optout && how.caching);
-  if (how.bcast || !wants || !call.info.has(flag::readonly) || runs_scripts(call.info)) {
-    return;  // a script's commands are remembered one by one
+  // A script's commands are remembered one by one. If it runs at the leader, its KEYS are.
+  const bool reads = runs_scripts(call.info) ? is_forwarded : call.info.has(flag::readonly);
+  if (how.bcast || !wants || !reads) {
+    return;
   }
   session.tracking->has_read = true;
   replica::TrackedKeys& keys = server_.backend().replica().tracked_keys();

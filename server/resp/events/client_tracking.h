@@ -51,7 +51,7 @@ class ClientTracking {
   // True if any client is tracked.
   [[nodiscard]] bool any() const { return clients_ > 0; }
   // Called before a command of a tracked session reads.
-  void remember(const Session& session, const Call& call);
+  void remember(const Session& session, const Call& call, bool is_forwarded = false);
   // Sends the changes since the last call. `writer` is the session that made them; 0: another one.
   void notify_changes(std::uint64_t writer) {
     if (any()) {

@@ -248,8 +248,14 @@ void ReplyWriter::push(std::size_t parts) {
 void ReplyWriter::parts(const ReplyWriter& other) {
   if (other.overflowed_) {
     overflow();
-  } else if (fits(other.out_.size())) {
-    out_.append(other.out_);
+  } else {
+    raw(other.out_);
+  }
+}
+
+void ReplyWriter::raw(std::string_view parts) {
+  if (fits(parts.size())) {
+    out_.append(parts);
   }
 }
 

@@ -93,6 +93,7 @@ class ReplyWriter {
   void push(std::size_t parts);  // an array in RESP2
   // Adds everything that another writer has written with the same protocol.
   void parts(const ReplyWriter& other);
+  void raw(std::string_view parts);
 
  private:
   void header(char type, std::size_t count);

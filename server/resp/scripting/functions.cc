@@ -129,7 +129,8 @@ bool Functions::refresh(Call& call) {
   }
   name_functions();
   // The writes of this transaction may be discarded.
-  fresh_at_ = call.tx->empty() ? std::optional(writes) : std::nullopt;
+  fresh_at_ =
+      call.tx->has_changed({internal_db, functions_key}) ? std::nullopt : std::optional(writes);
   return true;
 }
 

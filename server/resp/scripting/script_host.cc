@@ -32,7 +32,7 @@ std::uint64_t ScriptHost::now_us() const { return call_.server.backend().now().m
 const std::string* ScriptHost::call(scripts::Words args) {
   reply_.clear();
   writer_.limit(call_.server.options().max_reply_bytes);
-  const Command* const command = find(args);
+  const Command* const command = call_.server.registry().find(args);
   if (const std::string_view problem = refusal(command, args); !problem.empty()) {
     writer_.error(problem);
     call_.session.effects().script_output().count_rejection(
@@ -104,14 +104,6 @@ scripts::Host::Next ScriptHost::yield() {
   return Next::go_on;
 }
 
-const Command* ScriptHost::find(scripts::Words args) const {
-  const Registry& registry = call_.server.registry();
-  const Command* const command = registry.find(args[0]);
-  return command == nullptr || command->info->subcommands.empty() || args.size() < 2
-             ? command
-             : registry.find_subcommand(*command, args[1]);
-}
-
 std::string_view ScriptHost::refusal(const Command* command, scripts::Words args) const {
   if (command == nullptr) {
     return "ERR Unknown Redis command called from script";
@@ -128,8 +120,12 @@ std::string_view ScriptHost::refusal(const Command* command, scripts::Words args
   return script_denial(call_.session, *command->info, args);
 }
 
+bool ScriptHost::has_command(scripts::Words args) const {
+  return call_.server.registry().find(args) != nullptr;
+}
+
 bool ScriptHost::may_call(scripts::Words args) const {
-  const Command* const command = find(args);
+  const Command* const command = call_.server.registry().find(args);
   return command != nullptr &&
          call_.session.auth().user()->check(*command->info, args).denial == Denial::none;
 }

@@ -42,9 +42,7 @@ class ScriptHost final : public scripts::Host {
   void set_protocol(int version) override {
     writer_.set_protocol(version == 3 ? Protocol::resp3 : Protocol::resp2);
   }
-  [[nodiscard]] bool has_command(scripts::Words words) const override {
-    return find(words) != nullptr;
-  }
+  [[nodiscard]] bool has_command(scripts::Words words) const override;
   [[nodiscard]] bool may_call(scripts::Words words) const override;
   void log(int level, std::string_view text) override;
   [[nodiscard]] Next look() override;
@@ -58,7 +56,6 @@ class ScriptHost final : public scripts::Host {
   // Makes the script run again cooperatively. False if it cannot.
   [[nodiscard]] bool restart_cooperatively();
   [[nodiscard]] Next yield();
-  [[nodiscard]] const Command* find(scripts::Words words) const;
   // Returns Redis's error text if the script may not run the command; else empty.
   [[nodiscard]] std::string_view refusal(const Command* command, scripts::Words words) const;
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "server/replica/strong/batches.h"
 #include "server/resp/server.h"
 
 namespace starling::resp {
@@ -131,12 +132,17 @@ void ScriptOutput::take_lua_changes(bool kept) {
 
 void ScriptOutput::take_messages(bool kept) {
   message_bytes_ = 0;
-  for (const Message& message : std::exchange(messages_, {})) {
-    if (kept) {
+  auto publish = [&server = server_, messages = std::exchange(messages_, {})] {
+    for (const Message& message : messages) {
       const std::size_t told =
-          server_.pubsub().publish(message.space, message.channel, message.text);
-      server_.backend().want_tick(told * message.text.size());
+          server.pubsub().publish(message.space, message.channel, message.text);
+      server.backend().want_tick(told * message.text.size());
     }
+  };
+  if (kept && is_in_batch_) {
+    server_.backend().replica().batches().on_commit(std::move(publish));
+  } else if (kept) {
+    publish();
   }
 }
 

@@ -39,7 +39,8 @@ class ScriptLog {
 // Runs on: main thread.
 class ScriptOutput {
  public:
-  explicit ScriptOutput(Server& server) : server_(server) {}
+  // `is_in_batch`: messages also wait for the commit of the open batch.
+  ScriptOutput(Server& server, bool is_in_batch) : server_(server), is_in_batch_(is_in_batch) {}
 
   struct Message {
     Space space;
@@ -101,6 +102,7 @@ class ScriptOutput {
   void take_messages(bool kept);
 
   Server& server_;
+  bool is_in_batch_;
   bool has_lua_changes_ = false;
   std::vector<DenialLog::Entry> denials_;
   std::vector<Message> messages_;

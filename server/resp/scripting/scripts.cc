@@ -93,7 +93,8 @@ bool Scripts::is_known(Call& call, BySha::value_type& script) {
   if (!texts.contains(script.first)) {
     return false;
   }
-  if (call.tx->empty()) {  // or it may be this transaction that adds the text, and it may fail
+  // Otherwise it may be this transaction that adds the text, and it may fail.
+  if (!call.tx->has_changed({internal_db, scripts_key})) {
     script.second.known_at = writes;
   }
   return true;

@@ -26,11 +26,14 @@ enum class BlockReason : std::uint8_t {
   replication,    // WAIT, WAITAOF: peers lack writes of this node
   session_token,  // SESSION: this node lacks writes of peers
   log_sync,       // SAVE
+  batch,          // a Proxy: the last batch of strong keys is not committed yet
   // Woken by an event.
   element,         // BLPOP and the like: Waiters offers an element
   disk_read,       // Server::wake, when the rows are in the cache
   password_hash,   // Server::wake, when the hash is computed
   unread_replies,  // the listener ends its backpressure
+  leader,          // Forwarding, when the leader of strong keys has answered
+  leader_element,  // the same, while its Proxy waits for an element
 };
 
 // A command blocks by calling `block` and returning. The session discards its reply, saves its
@@ -45,7 +48,12 @@ class BlockedState {
   // True if the wait may never end. A client that has hung up does not wait then.
   [[nodiscard]] bool is_open_ended() const {
     return reason_ == BlockReason::element || reason_ == BlockReason::replication ||
-           reason_ == BlockReason::log_sync || reason_ == BlockReason::write_pause;
+           reason_ == BlockReason::log_sync || reason_ == BlockReason::write_pause ||
+           reason_ == BlockReason::leader_element;
+  }
+  // For INFO and CLIENT LIST. A request that is on its way to the leader counts as running.
+  [[nodiscard]] bool shows_as_blocked() const {
+    return is_blocked() && reason_ != BlockReason::leader;
   }
 
   // -- the request that must run again --

@@ -211,6 +211,11 @@ void dispatch(Session& session, Args args) {
     return;
   }
   session.request().set_command(*command->info);
+  Forwarding& forwarding = session.forwarding();
+  // The leader may have run it already, so nothing here may refuse it.
+  if (forwarding.is_active() && forwarding.advance(*command, args)) [[unlikely]] {
+    return;
+  }
   if (!admit_command(session, *command, args)) {
     return;
   }
@@ -218,6 +223,9 @@ void dispatch(Session& session, Args args) {
     multi.enqueue(*command, args, session.reply());
   } else {
     session.executor().run(*command, args);
+    if (forwarding.is_active()) [[unlikely]] {
+      (void)forwarding.advance(*command, args);
+    }
   }
 }
 

@@ -5,9 +5,11 @@
 #include <utility>
 
 #include "crdt/entry.h"
+#include "server/replica/strong/forwarder.h"
 #include "server/resp/session/permissions.h"
 #include "server/resp/session/rows_ahead.h"
 #include "server/resp/session/session.h"
+#include "server/resp/strong/proxy.h"
 #include "server/resp/table/command_keys.h"
 #include "server/resp/table/request_problems.h"
 
@@ -49,13 +51,6 @@ bool replies_while_writing(const CommandInfo& info) {
          info.name == "hgetdel" || info.name == "hgetex";
 }
 
-// True if a rollback of EXEC leaves nothing of this command behind.
-bool is_repeatable(const QueuedCommand& queued) {
-  const std::string_view name = queued.command->info->name;
-  return queued.command->on_data || name == "select" || name == "publish" || name == "spublish" ||
-         name == "ping" || name == "echo" || name == "time";
-}
-
 replica::Replica::ExecOptions demand_of(const CommandInfo& info, Args args) {
   return {.writes = info.has(flag::write) || runs_scripts(info) || changes_scripts(info),
           .payload = bytes_of(args),
@@ -75,7 +70,7 @@ Executor::Executor(Server& server, Session& session) : server_(server), session_
 }
 
 void Executor::run(const Command& command, Args args) {
-  if (server_.options().traces != nullptr) {
+  if (server_.options().traces != nullptr && session_.proxy() == nullptr) {
     session_.request().begin_trace(command);
   }
   if (command.on_data) {
@@ -103,7 +98,8 @@ void Executor::invoke(Call& call, Handler handler) {
   RequestState& request = session_.request();
   const RequestState::CallStart start = request.start_call(call);
   handler(call);
-  if (session_.is_blocked() || is_repeat() || (call.tx != nullptr && call.tx->must_retry())) {
+  if (session_.is_blocked() || is_repeat() || session_.forwarding().is_active() ||
+      (call.tx != nullptr && call.tx->must_retry())) {
     request.discard_call(call, start);
   } else if (long_ && long_->is_started()) {
     request.record_call(call, start, long_->busy_us());
@@ -133,7 +129,7 @@ void Executor::observe(ReplyWriter& reply) {
       return;
     }
     session_.request().count_error();
-    if (!session_.effects().script_output().has_counted(text)) {
+    if (!session_.effects().script_output().has_counted(text) && session_.proxy() == nullptr) {
       server_.statistics().errors.note(text);
     }
   });
@@ -186,11 +182,18 @@ void Executor::run_on_data(const Command& command, Args args) {
   }
 }
 
+void Executor::run_reading(const replica::Replica::CommandFn& work) {
+  const ExecOptions options{.keys = keys()};
+  begin_run();
+  end_run(core().run(work, options, session_.request().now()), options);
+}
+
 // A command that may wait is not stopped early: its client would enter the queue of Waiters twice.
 Executor::ExecOptions Executor::options_for(const CommandInfo& info, Args args) {
   const Options& limits = server_.options();
   const bool may_stop = !may_wait(info, args);
   ExecOptions options = demand_of(info, args);
+  options.keys = keys();
   if (limits.start_long && may_stop && !is_one_entry(info)) {
     options.most_cells = limits.long_cells;
   } else if (limits.start_long && is_flush(info)) {
@@ -269,6 +272,11 @@ void Executor::end_run(const Outcome& outcome, const ExecOptions& options) {
   roll_back();
   if (outcome.refusal) {
     refuse(*outcome.refusal);
+  } else if (outcome.ran == ExecStatus::elsewhere) {
+    pass_on();
+  } else if (session_.proxy() != nullptr && !awaits_backfill() &&
+             session_.blocked().reason() != BlockReason::key_lock) {
+    block_on_batch();
   } else if (outcome.ran == ExecStatus::wait) {
     session_.block(BlockReason::node_busy);  // memory is short
   } else if (session_.blocked().reason() != BlockReason::key_lock) {
@@ -287,17 +295,51 @@ void Executor::roll_back() {
   roll_back_effects();
 }
 
-// Answers an error of the replica in a form that Redis clients understand.
 void Executor::refuse(const wire::Error& error) {
-  const char* code = error.code == wire::ErrorCode::not_ready ? "LOADING " : "ERR ";
+  const char* code = error.reason == wire::ErrorReason::no_quorum      ? "CLUSTERDOWN "
+                     : error.reason == wire::ErrorReason::rule_pending ? "TRYAGAIN "
+                     : error.code == wire::ErrorCode::not_ready        ? "LOADING "
+                                                                       : "ERR ";
   session_.blocked().unblock();
   session_.replies().replace_with_error(code + error.message, server_.options().max_reply_bytes);
+}
+
+// ---------------------------------------------------------------- strong keys
+
+replica::Replica::Keys Executor::keys() const {
+  using enum replica::Replica::Keys;
+  return session_.proxy() == nullptr ? ordinary : reservation_ ? reserved : strong;
+}
+
+void Executor::block_on_batch() {
+  const RequestState& request = session_.request();
+  if (request.now_us() < request.arrived_us() + replica::strong_timeout_us ||
+      server_.waiters().hold(session_)) {
+    session_.block(BlockReason::batch);
+  } else {
+    refuse(replica::no_quorum_error());
+  }
+}
+
+// True if the long command of a Proxy may begin.
+bool Executor::reserve_batch() {
+  replica::Batches& batches = core().batches();
+  if (!reservation_) {
+    reservation_ = batches.reserve();
+  }
+  return reservation_ && batches.is_idle() && batches.can_run(/*is_long=*/true);
+}
+
+// The keys of the request are not those of this kind of session.
+void Executor::pass_on() {
+  session_.blocked().unblock();
+  session_.proxy() != nullptr ? session_.proxy()->hand_back() : session_.forwarding().demand();
 }
 
 // ---------------------------------------------------------------- EXEC
 
 bool Executor::run_exec(QueuedCommands commands) {
-  ExecOptions options;
+  ExecOptions options{.keys = keys()};
   bool has_scripts = false;
   for (const QueuedCommand& queued : commands) {
     const CommandInfo& info = *queued.command->info;
@@ -318,13 +360,13 @@ bool Executor::run_exec(QueuedCommands commands) {
         run_queue(commands, options, session_.request().now(), session_.reply());
     if (outcome.ran != ExecStatus::takes_long) {
       end_run(outcome, options);
-      return !session_.is_blocked();
+      return !session_.is_blocked() && !session_.forwarding().is_active();
     }
     roll_back();
   }
   constexpr std::string_view name = "exec";
   start_long(*server_.registry().find(name), {&name, 1}, commands);
-  return false;
+  return !long_ && !session_.is_blocked();
 }
 
 Executor::Outcome Executor::run_queue(QueuedCommands commands, const ExecOptions& options,
@@ -443,6 +485,10 @@ bool Executor::run_in_script(const Call& script, const Command& command, Args ar
 
 void Executor::start_long(const Command& command, Args args, QueuedCommands queued) {
   progress_.is_long = true;
+  if (session_.proxy() != nullptr && !reserve_batch()) {
+    block_on_batch();
+    return;
+  }
   if (!session_.blocked().lock_wait().enqueue(core().locks()) ||
       !LongRequest::can_start(server_, *command.info)) {
     constexpr std::uint64_t retry_us = 100'000;  // a client before this one may disconnect
@@ -465,10 +511,15 @@ Executor::Outcome Executor::run_long(LongRequest& request, replica::Yielder& yie
     if (replies_while_writing(call.info)) {
       transaction.keep_in_one_entry();
     }
+    // A later key must not stop the command when it has written a part.
+    for (const std::size_t place : key_positions(call.info, call.args)) {
+      transaction.touch({call.db, call[place]});
+    }
     invoke_in(transaction, call, request.command().run);
   };
-  return core().run_cooperatively(work, demand_of(call.info, call.args), server_.backend().now(),
-                                  yielder);
+  ExecOptions options = demand_of(call.info, call.args);
+  options.keys = keys();
+  return core().run_cooperatively(work, options, server_.backend().now(), yielder);
 }
 
 // Its transaction stays open between two time slices, and everything that it has read is unchanged.
@@ -477,6 +528,7 @@ Executor::Outcome Executor::run_long_script(LongRequest& request, replica::Yield
   const replica::Now start = server_.backend().now();
   ExecOptions options = demand_of(call.info, call.args);
   options.writes = true;
+  options.keys = keys();
   const auto work = [&](replica::Transaction& transaction) {
     invoke_in(transaction, call, request.command().run);
   };
@@ -506,7 +558,11 @@ void Executor::end_long(LongRequest& request) {
   const Outcome& outcome = request.outcome();
   ReplyBuffer& replies = session_.replies();
   replies.begin(server_.options().max_reply_bytes);  // again: the listener has taken older output
-  if (outcome.ran == ExecStatus::wait || outcome.ran == ExecStatus::would_block) {
+  const bool is_forwarded = outcome.ran == ExecStatus::elsewhere && session_.proxy() == nullptr;
+  if (outcome.ran == ExecStatus::wait || outcome.ran == ExecStatus::would_block || is_forwarded) {
+    if (is_forwarded) {
+      pass_on();
+    }
     roll_back_effects();
     replies.cancel();
     session_.blocked().save_request(request.args());
@@ -516,6 +572,9 @@ void Executor::end_long(LongRequest& request) {
   if (outcome.refusal) {
     roll_back_effects();
     refuse(*outcome.refusal);
+  } else if (outcome.ran == ExecStatus::elsewhere) {
+    roll_back_effects();
+    pass_on();
   } else {
     session_.effects().commit();
     replies.adopt(request.take_reply());

@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 
+#include "server/replica/strong/batches.h"
 #include "server/resp/server.h"
 #include "server/resp/session/long_request.h"
 #include "server/resp/session/multi_state.h"
@@ -28,12 +29,17 @@ class Executor {
   // EXEC. If the replica refuses the transaction, one error is the whole reply. False if the
   // request has not ended yet.
   [[nodiscard]] bool run_exec(QueuedCommands commands);
+  // For a command without a transaction that has to look at keys: WATCH.
+  void run_reading(const replica::Replica::CommandFn& work);
+  // Replaces the reply by an error of the replica, in a form that Redis clients understand.
+  void refuse(const wire::Error& error);
   // redis.call. False if the script must stop.
   [[nodiscard]] bool run_in_script(const Call& script, const Command& command, Args args,
                                    ReplyWriter& reply);
   void end_request() {
     progress_ = {};
     backfills_.backfills.clear();
+    reservation_.reset();
   }
 
   // -- the long command --
@@ -47,6 +53,7 @@ class Executor {
   [[nodiscard]] bool is_dry_run() const { return progress_.is_dry_run; }
   // True if statistics and logs get this command of EXEC from another run.
   [[nodiscard]] bool is_repeat() const { return progress_.is_repeat; }
+  void note_position(std::size_t in_exec) { progress_.is_repeat = in_exec < progress_.recorded; }
   // True if PUBLISH must wait for the end of the request, because its run may be rolled back.
   [[nodiscard]] bool defers_messages() const {
     return in_script_ || progress_.defers_messages || progress_.is_dry_run;
@@ -92,7 +99,11 @@ class Executor {
   void end_run(const Outcome& outcome, const ExecOptions& options);
   void roll_back_effects();
   void roll_back();
-  void refuse(const wire::Error& error);
+  // -- strong keys --
+  [[nodiscard]] replica::Replica::Keys keys() const;
+  void block_on_batch();
+  [[nodiscard]] bool reserve_batch();
+  void pass_on();
   // -- EXEC --
   [[nodiscard]] Outcome run_queue(QueuedCommands commands, const ExecOptions& options,
                                   replica::Now now, ReplyWriter& reply);
@@ -113,6 +124,7 @@ class Executor {
   bool in_script_ = false;
   Progress progress_;
   replica::BackfillWaits backfills_;
+  std::unique_ptr<replica::Batches::Reservation> reservation_;  // for the long command of a Proxy
   std::unique_ptr<LongRequest> long_;
 };
 

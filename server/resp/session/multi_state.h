@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <optional>
 #include <span>
 #include <string>
 #include <vector>
@@ -16,6 +17,9 @@ struct QueuedCommand {
   std::vector<std::string> args;
 };
 using QueuedCommands = std::span<const QueuedCommand>;
+
+// True if a rollback of EXEC leaves nothing of this command behind.
+[[nodiscard]] bool is_repeatable(const QueuedCommand& queued);
 
 class MultiState {
  public:
@@ -38,10 +42,16 @@ class MultiState {
   // Forgets the commands and the watched keys.
   void reset();
 
-  void watch(replica::Transaction& transaction, const ObjectKey& key);
+  void watch(replica::Transaction& transaction, std::uint8_t db, Args keys);
   void unwatch();
-  [[nodiscard]] bool is_watching() const { return !watched_.empty(); }
+  [[nodiscard]] bool is_watching() const { return !watched_.empty() || has_lost_watches_; }
+  // Strong keys are watched by the client's Proxy. One of them is enough to send EXEC there.
+  void watch_at_leader(ObjectKey key) { at_leader_ = std::move(key); }
+  [[nodiscard]] bool is_watching_at_leader() const { return at_leader_.has_value(); }
+  // An earlier Proxy has watched keys for this client, so EXEC must fail.
+  void lose_watches() { has_lost_watches_ = true; }
   [[nodiscard]] bool watched_key_changed() const;
+  // Also true if an earlier request of the same batch has changed it.
   [[nodiscard]] bool watched_key_expired(replica::Transaction& transaction) const;
 
  private:
@@ -49,7 +59,10 @@ class MultiState {
     ObjectKey key;
     replica::WatchedKeys::Stamp stamp;
     bool existed = false;
+    bool was_strong = false;
   };
+  void touch_watched(replica::Transaction& transaction) const;
+  [[nodiscard]] bool is_strong(const ObjectKey& key) const;
   [[nodiscard]] replica::WatchedKeys& all_watched_keys() const {
     return server_.backend().replica().watched_keys();
   }
@@ -60,6 +73,8 @@ class MultiState {
   std::vector<QueuedCommand> commands_;
   std::size_t bytes_ = 0;
   std::vector<WatchedKey> watched_;
+  std::optional<ObjectKey> at_leader_;
+  bool has_lost_watches_ = false;
 };
 
 }  // namespace starling::resp

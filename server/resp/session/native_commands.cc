@@ -28,13 +28,6 @@ wire::Error error_of(std::string_view reply) {
   return {code, std::string(reply)};
 }
 
-const Command* find(const Registry& registry, std::span<const std::string_view> args) {
-  const Command* command = args.empty() ? nullptr : registry.find(args[0]);
-  return command == nullptr || command->info->subcommands.empty() || args.size() < 2
-             ? command
-             : registry.find_subcommand(*command, args[1]);
-}
-
 bool is_read(const CommandInfo& info) {
   return !info.has(flag::write) && info.name != "pfcount";  // it may store what it has counted
 }
@@ -87,13 +80,13 @@ std::optional<wire::Error> problem_of(const Command* command,
 
 bool NativeCommands::frees_room(const wire::Command& command) const {
   const std::vector<std::string_view> args(command.args.begin(), command.args.end());
-  const Command* const found = find(server_.registry(), args);
+  const Command* const found = server_.registry().find(Args(args));
   return found != nullptr && resp::frees_room(*found->info);
 }
 
 bool NativeCommands::keys_are_unlocked(const wire::Command& command) const {
   const std::vector<std::string_view> args(command.args.begin(), command.args.end());
-  const Command* const found = find(server_.registry(), args);
+  const Command* const found = server_.registry().find(Args(args));
   const bool is_refused = problem_of(found, args, /*only_reads=*/false).has_value();
   return is_refused || resp::keys_are_unlocked(server_.backend().replica().locks(), command.db,
                                                *found->info, args);
@@ -101,7 +94,7 @@ bool NativeCommands::keys_are_unlocked(const wire::Command& command) const {
 
 wire::Result NativeCommands::run(replica::Transaction& transaction, const wire::Command& command) {
   const std::vector<std::string_view> args(command.args.begin(), command.args.end());
-  const Command* const found = find(server_.registry(), args);
+  const Command* const found = server_.registry().find(Args(args));
   if (auto problem = problem_of(found, args, command.code == wire::CommandCode::redis_read)) {
     return std::move(*problem);
   }

@@ -15,14 +15,16 @@ namespace starling::resp {
 // here until the outcome of its transaction is known.
 class PendingEffects {
  public:
-  explicit PendingEffects(Server& server) : server_(server), script_output_(server) {}
+  // `is_in_batch`: of a Proxy. Each node then makes the keyspace events when it applies the batch.
+  PendingEffects(Server& server, bool is_in_batch)
+      : server_(server), is_in_batch_(is_in_batch), script_output_(server, is_in_batch) {}
 
   [[nodiscard]] ScriptOutput& script_output() { return script_output_; }
   void add_event(KeyEvent event) { events_.push_back(std::move(event)); }
   // Calls `run`, and adds the events for the keys that it has written.
   void collect_events(const Call& call, const auto& run) {
     const KeyEvents& key_events = server_.key_events();
-    if (!key_events.wanted() || !call.info.has(flag::write)) {
+    if (!key_events.wanted() || !call.info.has(flag::write) || is_in_batch_) {
       run();
       return;
     }
@@ -66,6 +68,7 @@ class PendingEffects {
   };
 
   Server& server_;
+  bool is_in_batch_;
   std::vector<KeyEvent> events_;
   std::vector<AuditRecord> audit_;
   ScriptOutput script_output_;

@@ -39,7 +39,11 @@ class ReplyBuffer {
     return mode_ == ReplyMode::off || mode_ == ReplyMode::skip;
   }
 
-  void push(std::string_view message) { (is_open_ ? deferred_ : bytes_).append(message); }
+  void push(std::string_view message) {
+    (is_open_ || holds_pushes_ ? deferred_ : bytes_).append(message);
+  }
+  // They also wait while this is on, until the end of the next reply.
+  void hold_pushes(bool is_on) { holds_pushes_ = is_on; }
 
   void begin(std::size_t max_bytes) {
     is_open_ = true;
@@ -83,7 +87,7 @@ class ReplyBuffer {
  private:
   void close() {
     is_open_ = false;
-    if (!deferred_.empty()) {
+    if (!deferred_.empty() && !holds_pushes_) {
       bytes_.append(std::exchange(deferred_, {}));
     }
   }
@@ -93,6 +97,7 @@ class ReplyBuffer {
   std::string deferred_;   // push messages
   std::size_t start_ = 0;  // of the open reply in `bytes_`
   bool is_open_ = false;
+  bool holds_pushes_ = false;
   ReplyMode mode_ = ReplyMode::on;
 };
 

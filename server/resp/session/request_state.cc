@@ -1,17 +1,20 @@
 #include "server/resp/session/request_state.h"
 
 #include "server/resp/session/session.h"
+#include "server/resp/strong/proxy.h"
 
 namespace starling::resp {
 
-void RequestState::end(bool in_multi) {
+void RequestState::end(bool in_multi, bool is_proxy) {
   if (server_.options().traces != nullptr) {
     end_trace(in_multi);
   }
   errors_ = 0;
   monitors_have_it_ = false;
-  ++server_.commands_processed;
-  ++server_.statistics().commands_processed;
+  if (!is_proxy) {
+    ++server_.commands_processed;
+    ++server_.statistics().commands_processed;
+  }
 }
 
 void RequestState::record_call(const Call& call, const CallStart& start,
@@ -23,6 +26,10 @@ void RequestState::record_call(const Call& call, const CallStart& start,
   call.session.effects().script_output().end_script(false);
   const std::uint64_t took_us =
       busy_us.value_or(now_us() - (call.counts_wait ? arrived_us_ : start.us));
+  if (Proxy* proxy = call.session.proxy()) [[unlikely]] {
+    proxy->note_duration(took_us);
+    return;
+  }
   CommandCounts& counts = server_.statistics().commands[&call.info];
   ++counts.calls;
   counts.us += took_us;
@@ -50,7 +57,7 @@ void RequestState::discard_call(const Call& call, const CallStart& start) {
 }
 
 void RequestState::notify_monitors(const Call& call) {
-  if (!monitors_have_it_) {
+  if (!monitors_have_it_ && call.session.proxy() == nullptr) {
     server_.monitors().notify(Monitors::line(call, now_.unix_ms, call.session.remote()));
   }
 }

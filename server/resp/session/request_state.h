@@ -32,7 +32,8 @@ class RequestState {
   }
 
   void begin() { arrived_us_ = now_us(); }
-  void end(bool in_multi);
+  // The request of a Proxy is counted at the node of its client.
+  void end(bool in_multi, bool is_proxy);
   // Both stay valid until the next request, for CLIENT LIST.
   [[nodiscard]] std::uint64_t arrived_us() const { return arrived_us_; }
   [[nodiscard]] std::string_view command_name() const { return command_name_; }

@@ -2,6 +2,7 @@
 
 #include "server/resp/session/dispatch.h"
 #include "server/resp/session/trim_buffer.h"
+#include "server/resp/strong/proxy.h"
 
 namespace starling::resp {
 namespace {
@@ -19,13 +20,18 @@ bool is_http(Args args) { return is_word(args[0], "POST") || is_word(args[0], "H
 
 }  // namespace
 
-Session::Session(Server& server, std::string remote, std::string local)
-    : server_(server), id_(server.next_id()), remote_(std::move(remote)), local_(std::move(local)) {
+Session::Session(Server& server, std::string remote, std::string local, Proxy* proxy)
+    : server_(server),
+      id_(server.next_id()),
+      remote_(std::move(remote)),
+      local_(std::move(local)),
+      proxy_(proxy) {
   server_.enter(*this);
   auth_.log_out();
 }
 
 Session::~Session() {
+  forwarding_.close();
   executor_.abort_long();
   server_.leave(*this);
 }
@@ -67,7 +73,9 @@ void Session::serve(std::uint64_t ready_since_us) {
   if (blocked_.has_request() && !is_closing_) {
     retry_request();
   }
-  serve_pipeline();
+  if (proxy_ == nullptr) {
+    serve_pipeline();
+  }
   if (is_closing_ && !runs_long_command()) {
     input_.drop_all();
     blocked_.unblock();
@@ -144,6 +152,15 @@ void Session::run_request(Args args) {
   }
 }
 
+void Session::run_forwarded(Args args) {
+  request_.read_clock();
+  request_.begin();
+  run_request(args);
+  if (blocked_.is_polled()) {
+    server_.poll(*this);
+  }
+}
+
 void Session::retry_request() {
   blocked_.unblock();
   run_request(views(blocked_.take_request()));
@@ -157,6 +174,9 @@ void Session::suspend_request(Args args) {
   } else {
     blocked_.save_request(args);
   }
+  if (proxy_ != nullptr && blocked_.reason() == BlockReason::element) {
+    proxy_->request_awaits_element();
+  }
 }
 
 void Session::finish_request() {
@@ -168,7 +188,7 @@ void Session::finish_request() {
   effects_.write_audit(remote_);
   executor_.end_request();
   blocked_.end_request();
-  request_.end(multi_.is_open());
+  request_.end(multi_.is_open(), proxy_ != nullptr);
   if (tracking) {
     tracking->has_read = false;
     tracking->caching =
@@ -176,7 +196,7 @@ void Session::finish_request() {
   }
   // Replies count towards the size of a tick, so a pipeline waits until large ones have been sent.
   server_.backend().want_tick(replies_.commit());
-  schedule_flush();
+  proxy_ == nullptr ? schedule_flush() : proxy_->request_ended();
 }
 
 // ---------------------------------------------------------------- blocked requests
@@ -203,7 +223,7 @@ BlockReason Session::take_offered() {
   const BlockReason reason = blocked_.reason();
   if (reason == BlockReason::none) {
     resume_pipeline_later();
-  } else {
+  } else if (reason != BlockReason::leader) {
     block(BlockReason::element);
   }
   return reason;
@@ -281,6 +301,7 @@ bool Session::hang_up() {
 
 void Session::close() {
   is_closing_ = true;
+  forwarding_.close();
   blocked_.lock_wait().leave();
   server_.waiters().leave(*this);
 }

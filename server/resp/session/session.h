@@ -19,6 +19,7 @@
 #include "server/resp/session/request_reader.h"
 #include "server/resp/session/request_state.h"
 #include "server/resp/session/subscriptions.h"
+#include "server/resp/strong/forwarding.h"
 #include "server/resp/values/stream_reader.h"
 
 namespace starling::resp {
@@ -47,7 +48,8 @@ enum class ProtocolError : std::uint8_t { none, malformed, http, tls };
 // Runs on: main thread, with all its parts.
 class Session {
  public:
-  Session(Server& server, std::string remote, std::string local);
+  // With `proxy` the session has no connection, and its commands run in batches.
+  Session(Server& server, std::string remote, std::string local, Proxy* proxy = nullptr);
   ~Session();
   Session(const Session&) = delete;
   Session& operator=(const Session&) = delete;
@@ -76,6 +78,8 @@ class Session {
   [[nodiscard]] PendingEffects& effects() { return effects_; }
   [[nodiscard]] Executor& executor() { return executor_; }
   [[nodiscard]] LoadShedder::Client& load() { return load_; }
+  [[nodiscard]] Forwarding& forwarding() { return forwarding_; }
+  [[nodiscard]] Proxy* proxy() const { return proxy_; }  // null: a client of this node
 
   // -- for the listener --
   // `ready_since_us`: the bytes have waited since then at the longest (monotonic; 0: unknown).
@@ -110,8 +114,9 @@ class Session {
   [[nodiscard]] bool closing() const { return is_closing_; }
   [[nodiscard]] ProtocolError protocol_error() const { return protocol_error_; }
 
-  // -- for Server and Waiters --
-  void resume();  // runs the blocked request again, and those behind it
+  // -- for Server, Waiters and Proxy --
+  void run_forwarded(Args args);  // of a Proxy. Requires that the session is not blocked
+  void resume();                  // runs the blocked request again, and those behind it
   // True if the request may be polled less often.
   [[nodiscard]] bool is_long_blocked() const;
   // Runs the request that waits for an element. Returns why it has not ended, or `none`.
@@ -149,6 +154,7 @@ class Session {
   std::uint64_t id_;
   std::string remote_;
   std::string local_;
+  Proxy* proxy_;
   bool is_flush_scheduled_ = false;
   bool has_hung_up_ = false;
   bool are_replies_lost_ = false;
@@ -163,7 +169,8 @@ class Session {
   AuthState auth_{server_, *this};
   MultiState multi_{server_};
   Subscriptions subscriptions_;
-  PendingEffects effects_{server_};
+  PendingEffects effects_{server_, proxy_ != nullptr};
+  Forwarding forwarding_{*this};
   LoadShedder::Client load_{server_.load_shedder()};
   Executor executor_{server_, *this};  // last, because it uses the other parts
 };

@@ -112,7 +112,8 @@ void Waiters::note_writes(std::uint64_t now_us) {
     if (key == keys_.end()) {
       continue;
     }
-    if (write.effect != Effect::changed && write.node != replica.node()) {
+    if (write.effect != Effect::changed && write.node != replica.node() &&
+        write.node != strong_node) {
       // Any removal of an older version may be a blocking pop.
       const bool is_older = replica.feature_level(write.node) < wire::marked_pops_feature;
       if (write.effect == Effect::took || is_older || mutant("removal_takes_turn")) {
@@ -179,6 +180,9 @@ bool Waiters::offer_to_line(const ObjectKey& name, ObjectType type) {
       case write_pause:
         hold_up(name);
         return false;
+      case batch:
+        hold_up(name);
+        return true;
       case key_lock:
         is_blocked_ = true;
         [[fallthrough]];
@@ -272,7 +276,7 @@ QueueTurn& Waiters::turn_of(Key& key, const std::string& group, std::uint64_t no
 std::optional<Deferral> Waiters::ask_for_turn(const Session& session, const QueueName& queue,
                                               const First& first) {
   const replica::Replica& replica = backend_.replica();
-  if (replica.live_members() == 1) {
+  if (replica.live_members() == 1 || session.proxy() != nullptr) {
     return std::nullopt;
   }
   const replica::Now now = backend_.now();

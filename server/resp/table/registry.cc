@@ -93,6 +93,13 @@ const Command* Registry::find(std::string_view name) const {
   return command.info == nullptr ? nullptr : &command;
 }
 
+const Command* Registry::find(Args args) const {
+  const Command* const command = args.empty() ? nullptr : find(args[0]);
+  return command == nullptr || command->info->subcommands.empty() || args.size() < 2
+             ? command
+             : find_subcommand(*command, args[1]);
+}
+
 const Command* Registry::find_subcommand(const Command& container, std::string_view name) const {
   const CommandInfo* info = resp::find_subcommand(*container.info, name);
   const auto found = info == nullptr ? subcommands_.end() : subcommands_.find(info);

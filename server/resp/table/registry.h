@@ -31,6 +31,8 @@ class Registry {
   Registry();
 
   [[nodiscard]] const Command* find(std::string_view name) const;
+  // The command or subcommand that these words call.
+  [[nodiscard]] const Command* find(Args args) const;
   [[nodiscard]] const Command* find_subcommand(const Command& container,
                                                std::string_view name) const;
   // Commands of the table without a function. A test checks that there are none.

@@ -1,0 +1,252 @@
+#include "server/replica/strong/strong_keys.h"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+#include <variant>
+
+#include "crdt/mutants.h"
+
+namespace starling::replica {
+namespace {
+
+constexpr std::uint64_t strong_heartbeat_us = 100'000;
+constexpr std::uint64_t max_stall_us = second_us;
+// A node that starts continues the clock of S from the last mark, so this bounds its error.
+constexpr std::uint64_t idle_mark_us = 10 * second_us;
+constexpr std::size_t native_calls_per_batch = 512;
+
+}  // namespace
+
+StrongKeys::StrongKeys(const Parts& parts)
+    : config_(parts.config),
+      group_(parts.group),
+      replicator_(parts.replicator),
+      pending_(parts.pending),
+      links_(parts.links),
+      consensus_(parts.consensus),
+      batches_(parts.batches),
+      runner_(parts.runner),
+      expiry_(parts.expiry),
+      forwarder_(group_, links_, pending_, config_.window()),
+      calls_(group_, batches_, links_),
+      administration_(group_, replicator_, batches_, config_.random_seed) {}
+
+// ---------------------------------------------------------------- native clients
+
+void StrongKeys::forward(ClientRequest request, RunHere run_here, Now now) {
+  if (forwarder_.bytes() > config_.most_waiting()) {
+    pending_.refuse(request, {wire::ErrorCode::busy, "too many requests are waiting; retry later"});
+    return;
+  }
+  strong::Call call;
+  call.may_write = std::ranges::any_of(request.request.commands, [](const wire::Command& command) {
+    return wire::is_write(command.code) || command.code == wire::CommandCode::strong;
+  });
+  call.body = request.request;
+  auto done = [this, request = std::move(request),
+               run_here = std::move(run_here)](Forwarder::Result result) mutable {
+    if (!result) {
+      pending_.refuse(request, std::move(result.error()));
+    } else if (result->results.empty()) {
+      run_here(std::move(request), now_);
+    } else {
+      pending_.reply(request.id, request.request.id, std::move(result->results), result->repeated);
+    }
+  };
+  (void)forwarder_.forward(std::move(call), std::move(done), now);
+}
+
+void StrongKeys::administer(const ClientRequest& request, Now now) {
+  if (auto result = administration_.run_here(request.request.commands.front(), now)) {
+    pending_.sync_first();
+    pending_.reply(request, std::move(*result));
+  } else {
+    forward(request, [](const ClientRequest&, Now) {}, now);
+  }
+}
+
+// nullopt: it has to wait.
+std::optional<strong::Answer> StrongKeys::run_native(const wire::Request& request, Now now) {
+  if (request.commands.size() != 1 || request.commands.front().code != wire::CommandCode::strong) {
+    return runner_.execute_in_batch(request, now);
+  }
+  strong::Answer answer;
+  const auto run = [&](Transaction&) {
+    answer.results = {administration_.run_as_leader(request.commands.front())};
+  };
+  return batches_.run(run, now) ? std::optional(std::move(answer)) : std::nullopt;
+}
+
+// ---------------------------------------------------------------- the tick
+
+void StrongKeys::run(Effects& effects, Now now) {
+  if (group_.strong().settings() == nullptr) {
+    (void)links_.take();  // their senders repeat them
+    return;
+  }
+  now_ = now;
+  consensus_.follow_settings(now);
+  has_led_ = leads();
+  receive(now);
+  has_led_ = has_led_ || leads();
+  consensus_.advance(now);
+  // The other voters and the leader wait for our own entries.
+  if (batches_.end_tick(now)) {
+    replicator_.hurry();
+  }
+  hand_over_if_stalled(now);
+  send_heartbeats(effects, now);
+  receive(now);
+  if (forwarder_.send(now)) {
+    replicator_.hurry();
+  }
+  receive(now);
+  calls_.update(batches_.is_stopping() ? std::nullopt : consensus_.leadership(), now);
+  run_own_requests(now);
+  receive(now);
+  forwarder_.deliver(now);
+  effects.sync_soon = consensus_.end_tick(now) || effects.sync_soon;
+  pending_.wake_at(next_heartbeat_us_);
+}
+
+void StrongKeys::receive(Now now) {
+  for (auto& [connection, sender, message] : links_.take()) {
+    if (auto* raft = std::get_if<strong::RaftMessage>(&message)) {
+      consensus_.receive(sender.node, std::move(*raft), now);
+    } else if (const auto* announcement = std::get_if<strong::Announcement>(&message)) {
+      if (announcement->leadership.instance >= group_.strong().settings()->instance) {
+        forwarder_.receive(connection, sender.node, *announcement, now);
+      }
+    } else if (auto* confirmation = std::get_if<strong::Confirmation>(&message)) {
+      administration_.receive(sender.node, std::move(*confirmation));
+    } else if (auto* call = std::get_if<strong::Call>(&message)) {
+      calls_.receive(connection, sender, std::move(*call), now);
+    } else {
+      forwarder_.receive(connection, std::get<strong::CallAnswer>(std::move(message)), now);
+    }
+  }
+}
+
+void StrongKeys::send_heartbeats(Effects& effects, Now now) {
+  const auto leadership = batches_.is_stopping() ? std::nullopt : consensus_.leadership();
+  if (leadership == announced_ && now.monotonic_us < next_heartbeat_us_) {
+    return;
+  }
+  next_heartbeat_us_ = (now.monotonic_us / strong_heartbeat_us + 1) * strong_heartbeat_us;
+  if (std::exchange(announced_, leadership) != leadership) {
+    pending_.report(Severity::info, leadership ? "this node leads the strong keys, in term " +
+                                                     std::to_string(leadership->term)
+                                               : "this node no longer leads the strong keys");
+  }
+  if (leadership) {
+    const bool is_stalled =
+        stalled_since_us_ && now.monotonic_us >= *stalled_since_us_ + max_stall_us;
+    links_.send_to_all(
+        strong::Announcement{*leadership, batches_.figures().recent_commit_us, is_stalled});
+  }
+  const bool abstains = !consensus_.abstention().empty();
+  if (auto confirmation = administration_.confirmation(abstains);
+      confirmation && forwarder_.leader()) {
+    links_.send(forwarder_.leader()->connection, std::move(*confirmation));
+  }
+  effects.sync_soon = !group_.durable().covers(group_.strong().settings_dot());
+}
+
+// Its heartbeats would keep the others from electing a leader that works.
+void StrongKeys::hand_over_if_stalled(Now now) {
+  const bool is_stalled = leads() && (batches_.is_stalled() || consensus_.has_unapplied_commit() ||
+                                      !group_.has_room_to_grow(0));
+  stalled_since_us_ =
+      is_stalled ? std::optional(stalled_since_us_.value_or(now.monotonic_us)) : std::nullopt;
+  const bool is_due = batches_.is_stopping()
+                          ? batches_.is_idle() && !mutant("leader_just_stops")
+                          : is_stalled && now.monotonic_us >= *stalled_since_us_ + max_stall_us &&
+                                !mutant("stalled_leader_stays");
+  if (is_due) {
+    consensus_.hand_over(now);
+  }
+}
+
+// The batch that these open stays open until the next tick, so that Redis clients get a share.
+void StrongKeys::run_own_requests(Now now) {
+  if (!batches_.can_run()) {
+    return;
+  }
+  administration_.act_on_confirmations(now);
+  // Callers of the last leader wait for the first mark of this one.
+  if (group_.strong().mark().leadership != consensus_.leadership() ||
+      now.monotonic_us >= batches_.opened_us() + idle_mark_us) {
+    (void)batches_.run([](Transaction&) {}, now);
+  }
+  while (expiry_.has_strong_due() && batches_.can_run()) {
+    (void)batches_.run([&](Transaction& transaction) { expiry_.expire_strong(transaction); }, now);
+  }
+  auto& calls = calls_.of_native();
+  for (std::size_t left = std::min(calls.size(), native_calls_per_batch);
+       left > 0 && batches_.can_run(); --left) {
+    auto answer = run_native(std::get<wire::Request>(calls.front().call.body), now);
+    if (!answer) {
+      return;
+    }
+    batches_.answer(calls.front().caller, std::move(*answer));
+    calls.pop_front();
+  }
+}
+
+// ---------------------------------------------------------------- the end
+
+void StrongKeys::stop(Now now) {
+  batches_.stop();
+  stopped_us_ = now.monotonic_us;
+}
+
+bool StrongKeys::may_disconnect(Now now) {
+  const strong::Settings* const settings = group_.strong().settings();
+  // Clients that are blocked at this leader are sent back between two ticks.
+  constexpr std::uint64_t min_us = 10'000;
+  const std::uint64_t passed_us = now.monotonic_us - stopped_us_;
+  const bool is_busy = settings != nullptr &&
+                       (passed_us < min_us || !batches_.is_idle() || forwarder_.awaits_answers() ||
+                        (leads() && settings->voters.size() > 1 && !mutant("leader_just_stops")));
+  pending_.wake_at(now.monotonic_us + min_us);
+  return !is_busy || passed_us >= second_us;
+}
+
+// ---------------------------------------------------------------- status
+
+std::optional<StrongView> StrongKeys::view(Now now) const {
+  const strong::Settings* const settings = group_.strong().settings();
+  if (settings == nullptr) {
+    return std::nullopt;
+  }
+  const auto name_of = [&](std::uint64_t node) {
+    const wire::Member* member = replicator_.members().find(node);
+    return member != nullptr ? member->name : std::to_string(node);
+  };
+  StrongView view;
+  for (const std::uint64_t node : settings->voters) {
+    view.voters.push_back(
+        {node, name_of(node), node == group_.self().node || replicator_.link_to(node) != nullptr});
+  }
+  std::ranges::sort(view.voters, {}, &StrongView::Voter::name);
+  view.rules = settings->rules;
+  view.obstacle = settings->has_pending_rule() ? administration_.obstacle() : "";
+  if (const auto& leader = forwarder_.leader()) {
+    view.leader = name_of(leader->node);
+    view.is_stalled = leader->announcement.is_stalled;
+    view.term = leader->announcement.leadership.term;
+    view.recent_commit_us = leader->announcement.commit_us;
+  }
+  view.leads = leads();
+  view.without_leader_us = forwarder_.without_leader_us(now);
+  view.abstention = consensus_.abstention();
+  view.commits = batches_.figures().commits;
+  view.commit_us = batches_.figures().commit_us;
+  view.calls_answered = forwarder_.figures().answered;
+  view.calls_refused = forwarder_.figures().refused;
+  view.calls_unknown = forwarder_.figures().unknown;
+  return view;
+}
+
+}  // namespace starling::replica

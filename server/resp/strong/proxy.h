@@ -1,0 +1,58 @@
+// Runs the calls of one Redis client at the leader of strong keys, in a session of its own (R10.3).
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "server/replica/state_machine/strong_state.h"
+#include "server/replica/strong/batches.h"
+#include "server/resp/session/session.h"
+
+namespace starling::resp {
+
+// Invariant: all replies of an answer come from one batch, and the answer is given while that batch
+// is open. So a call that has no answer yet has changed nothing.
+// Runs on: main thread.
+class Proxy {
+ public:
+  // `node`: the name of the client's node.
+  Proxy(Server& server, Proxies::Client client, std::string node)
+      : server_(server), client_(std::move(client)), session_(server, std::move(node), "", this) {}
+
+  // -- for Proxies --
+  // Runs the first command, and further ones until `end_us` unless one of them has to wait.
+  void run(const replica::Caller& caller, const strong::RedisRequest& request,
+           std::uint64_t end_us);
+  void unblock(strong::Interrupt how);
+  // Answers the current call, if there is one. Destroy the proxy next.
+  void cancel(strong::Answer::Outcome outcome);
+  [[nodiscard]] bool takes_calls() const { return !caller_ && !session_.closing(); }
+  [[nodiscard]] bool is_needed() const {
+    return caller_ || (session_.multi().is_watching() && !session_.is_blocked());
+  }
+
+  // -- for its session --
+  void note_duration(std::uint64_t took_us) { took_us_ = took_us; }
+  void hand_back() { is_handed_back_ = true; }  // the keys of the command are ordinary
+  void request_ended();
+  void request_awaits_element();
+
+ private:
+  [[nodiscard]] bool prepare(const strong::RedisRequest& request);
+  void send_answer();
+
+  Server& server_;
+  Proxies::Client client_;
+  std::optional<replica::Caller> caller_;
+  strong::Answer answer_;
+  std::size_t reply_bytes_ = 0;
+  std::uint64_t took_us_ = 0;
+  bool is_in_run_ = false;
+  bool is_handed_back_ = false;
+  bool has_said_blocked_ = false;
+  Session session_;  // last, because it calls the functions above until its end
+};
+
+}  // namespace starling::resp

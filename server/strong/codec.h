@@ -1,0 +1,29 @@
+// The bytes of messages, settings, marks and Raft's state: see "Strong keys" in
+// docs/internals/peer-protocol.md.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "server/strong/messages.h"
+#include "server/strong/raft_state.h"
+#include "server/strong/settings.h"
+
+namespace starling::strong {
+
+// The part of a log record that belongs to a voter.
+struct RaftRecord {
+  Dot instance;
+  bool is_whole = false;  // the state needs no earlier record
+  RaftWrite write;
+};
+
+// `Value` is Message, Settings, Mark or RaftRecord.
+template <typename Value>
+[[nodiscard]] std::string encode(const Value& value);
+// nullopt if the bytes are malformed.
+template <typename Value>
+[[nodiscard]] std::optional<Value> decode(std::string_view bytes);
+
+}  // namespace starling::strong

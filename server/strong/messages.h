@@ -1,0 +1,113 @@
+// The messages that nodes exchange about strong keys, and the mark of a batch (R10).
+// docs/internals/peer-protocol.md has their bytes.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "server/strong/raft_messages.h"
+#include "wire/messages.h"
+
+namespace starling::strong {
+
+// At most one process leads in each. Later ones compare greater.
+struct Leadership {
+  Dot instance;
+  std::uint64_t term = 0;
+  friend auto operator<=>(const Leadership&, const Leadership&) = default;
+};
+
+// The leader sends this to all members with each heartbeat.
+struct Announcement {
+  Leadership leadership;
+  std::uint64_t commit_us = 0;  // the mean of its recent batches
+  bool is_stalled = false;      // it cannot run batches
+};
+
+// The sender has the settings on its disk, so it writes no key of their rules any more (R10.6).
+struct Confirmation {
+  Dot settings;
+  VersionVector applied;
+  std::uint64_t members_hash = 0;
+  bool abstains = false;  // it is a voter that has lost its RaftState
+};
+
+// ---------------------------------------------------------------- requests for the leader
+
+using Words = std::vector<std::string>;
+
+// Consecutive commands of one Redis client. The leader may answer only the first ones.
+struct RedisRequest {
+  std::string user;
+  std::uint8_t db = 0;
+  bool speaks_resp3 = false;
+  bool is_watching = false;     // an earlier WATCH at a leader still holds
+  bool is_transaction = false;  // the commands of one EXEC
+  std::vector<Words> commands;
+};
+
+// Ends the wait of a Redis client at the leader.
+enum class Interrupt : std::uint8_t { disconnect, timeout, error };
+
+struct Call {
+  std::uint64_t number = 0;  // grows with each call of a process; a repetition has a new one
+  Leadership leadership;     // no other may run it
+  VersionVector seen;        // V of the caller
+  std::uint64_t client = 0;  // the id of a Redis client at the caller
+  bool may_write = false;
+  std::variant<RedisRequest, wire::Request, Interrupt> body;
+};
+
+struct RedisReply {
+  std::string bytes;
+  std::uint64_t took_us = 0;
+};
+
+struct Answer {
+  enum class Outcome : std::uint8_t {
+    done,     // without replies or results: the keys are not strong, and nothing ran
+    blocked,  // the client waits for an element; another answer follows
+    not_run,  // try again
+    unknown,  // it may have taken effect
+  };
+  Outcome outcome = Outcome::done;
+  std::vector<RedisReply> replies = {};
+  std::vector<wire::Result> results = {};
+  bool repeated = false;  // as in wire::Response
+};
+
+struct CallAnswer {
+  std::uint64_t number = 0;
+  Dot after;  // the caller passes the answer on when its V covers this dot
+  Answer answer;
+};
+
+using Message = std::variant<RaftMessage, Announcement, Confirmation, Call, CallAnswer>;
+
+// ---------------------------------------------------------------- the mark
+
+// Tells the caller of a write that its call is part of a batch, even if the leader dies (R10.4).
+struct Receipt {
+  std::uint64_t process = 0;  // OriginHash of the caller
+  std::uint64_t number = 0;
+  std::optional<Answer> answer;  // a large one comes only as a CallAnswer
+};
+
+// As Entry::op_id and Entry::outcome, for each native request of the batch.
+struct RetryAnswer {
+  OpId id;
+  std::string outcome;
+};
+
+// The value of `strong_mark_key`, which every batch writes.
+struct Mark {
+  Leadership leadership;
+  std::int64_t time_ms = 0;  // on the clock of S (R10.5)
+  std::vector<Receipt> receipts = {};
+  std::vector<RetryAnswer> retry_answers = {};
+};
+
+}  // namespace starling::strong
