@@ -94,6 +94,8 @@ starling_library(starling_cli
     commands/redis_command.cc
     commands/requests.cc
     commands/shell.cc
+    commands/strong_advice.cc
+    commands/strong_command.cc
     commands/top.cc
     commands/value_commands.cc
     commands/verify.cc

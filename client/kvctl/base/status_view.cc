@@ -2,7 +2,11 @@
 
 #include <algorithm>
 
+#include <fmt/format.h>
 #include <nlohmann/json.hpp>
+
+#include "client/kvctl/base/terminal.h"
+#include "wire/text/base64.h"
 
 namespace starling::cli {
 namespace {
@@ -51,7 +55,59 @@ void infer_fields_of_old_node(StatusView& view) {
   }
 }
 
+StrongView parse_strong(const Json& object) {
+  StrongView strong{text(object, "leader"),
+                    number(object, "term", 0),
+                    number(object, "commit_us", 0),
+                    {},
+                    {},
+                    {}};
+  for (const Json& voter : object.value("voters", Json::array())) {
+    strong.voters.emplace_back(text(voter, "name"), truth(voter, "connected"));
+  }
+  for (const Json& item : object.value("rules", Json::array())) {
+    StrongRule& rule = strong.rules.emplace_back();
+    if (const std::int64_t db = number(item, "db", -1); db >= 0) {
+      rule.db = static_cast<std::uint8_t>(db);
+    }
+    const auto prefix = item.find("prefix");
+    rule.prefix = prefix != item.end() && prefix->is_object()
+                      ? from_base64(text(*prefix, "b64")).value_or("")
+                      : text(item, "prefix");
+    rule.is_in_force = truth(item, "in_force");
+  }
+  add_texts(object, "problems", strong.problems);
+  return strong;
+}
+
+std::string quoted_for_shell(std::string_view word) {
+  constexpr std::string_view plain =
+      "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.:/@-";
+  if (!word.empty() && word.front() != '-' && word.find_first_not_of(plain) == word.npos) {
+    return std::string(word);
+  }
+  std::string quoted = "'";
+  for (const char byte : word) {
+    quoted += byte == '\'' ? std::string("'\\''") : std::string(1, byte);
+  }
+  return quoted + "'";
+}
+
 }  // namespace
+
+std::string StrongRule::options() const {
+  const std::string database = db ? "--db " + std::to_string(*db) : "";
+  return db && prefix.empty() ? database
+                              : database + (db ? " " : "") + "--prefix " + quoted_for_shell(prefix);
+}
+
+std::string leader_line(const StrongView& strong) {
+  return strong.leader.empty()
+             ? styled(Style::bad, "none, so strong keys are unavailable at this node")
+             : fmt::format("{}, term {}, commits take {:.1f} ms",
+                           styled(Style::bold, escaped(strong.leader)), strong.term,
+                           static_cast<double>(strong.commit_us) / 1000);
+}
 
 std::expected<StatusView, std::string> parse_status(std::string_view json) {
   const Json document = Json::parse(json, nullptr, false);
@@ -72,6 +128,10 @@ std::expected<StatusView, std::string> parse_status(std::string_view json) {
   add_texts(document, "reasons", view.reasons);
   add_texts(document, "predecessors", view.predecessors);
   view.stalled = text(document, "stalled");
+  if (const auto strong = document.find("strong");
+      strong != document.end() && strong->is_object()) {
+    view.strong = parse_strong(*strong);
+  }
   bool equal = true;
   if (const auto members = document.find("members");
       members != document.end() && members->is_array()) {

@@ -4,8 +4,10 @@
 
 #include <cstdint>
 #include <expected>
+#include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace starling::cli {
@@ -29,6 +31,25 @@ struct MemberView {
   [[nodiscard]] bool is_unreachable() const { return !reachable() && state != "left"; }
 };
 
+struct StrongRule {
+  std::optional<std::uint8_t> db;
+  std::string prefix;
+  bool is_in_force = false;
+
+  [[nodiscard]] std::string options() const;  // of `kvctl strong add`, quoted for a shell
+};
+
+struct StrongView {
+  std::string leader;  // empty: the node hears none
+  std::int64_t term = 0;
+  std::int64_t commit_us = 0;
+  std::vector<std::pair<std::string, bool>> voters;  // the name, and whether it is connected
+  std::vector<StrongRule> rules;
+  std::vector<std::string> problems;
+};
+// For a terminal: "b, term 3, commits take 1.2 ms".
+[[nodiscard]] std::string leader_line(const StrongView& strong);
+
 struct StatusView {
   std::string cluster;
   std::string name;
@@ -46,6 +67,7 @@ struct StatusView {
   std::vector<std::string> reasons;  // why the node is not ready, or problems of a ready node
   std::vector<MemberView> members;
   std::vector<std::string> predecessors;  // node ids
+  std::optional<StrongView> strong;       // empty if the cluster has no voters
 };
 
 [[nodiscard]] std::expected<StatusView, std::string> parse_status(std::string_view json);

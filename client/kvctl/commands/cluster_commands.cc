@@ -19,7 +19,8 @@ std::vector<CommandSpec> cluster_commands() {
        .summary = "diagnose a node and suggest fixes",
        .positionals = {},
        .options = {},
-       .details = "Checks the clock, disk, limits, ports, certificates and other members. Run it "
+       .details = "Checks the clock, disk, limits, ports, certificates and other members, and "
+                  "finds keys that should be strong. Run it "
                   "on the machine of the node. Exit code 6 if there is a warning.",
        .examples = "kvctl doctor",
        .run = run_doctor},
@@ -44,6 +45,27 @@ std::vector<CommandSpec> cluster_commands() {
                   "--timeout (10s), with the names of those that lag.",
        .examples = "kvctl wait converged --all --timeout 30s",
        .run = run_wait},
+      {.name = "strong",
+       .group = "Cluster",
+       .summary = "make keys linearizable, for locks, IDs and job queues",
+       .positionals = {{.name = "status|voters|add|remove",
+                        .kind = ArgKind::word,
+                        .words = "status voters add remove"},
+                       {.name = "NODE", .optional = true, .repeated = true}},
+       .options = {{"--prefix", "TEXT", "the keys that begin so; in all databases without --db"},
+                   {"--voters", "A,B,C", "for add: name these voters if there are none yet"},
+                   {"--wait", "", "wait for nodes that are not up yet, for --timeout (300s)"},
+                   {"--accept-loss", "", "for voters: most of the old ones are lost for good"}},
+       .details =
+           "`voters` names the 1, 3 or 5 members of which a majority must have each strong "
+           "write; it also replaces them. `add` returns when its rule is in force, and needs "
+           "every member. Existing keys keep their values, also after `remove`. `status` "
+           "exits with 6 if the node hears no leader. --accept-loss forgets the unreachable "
+           "voters, with all writes that only they have. See docs/guide/strong-keys.md.",
+       .examples = "kvctl strong voters a b c\nkvctl strong add --prefix bull:\n"
+                   "kvctl strong add --db 1\nkvctl strong status",
+       .run = run_strong,
+       .takes_options_once = true},
       {.name = "why",
        .group = "Cluster",
        .summary = "explain why a key has its value",

@@ -9,6 +9,7 @@
 #include <fcntl.h>
 #include <filesystem>
 #include <fstream>
+#include <functional>
 #include <mutex>
 #include <string_view>
 #include <sys/wait.h>
@@ -233,14 +234,18 @@ class Tour {
   Tour(std::vector<DemoNode>& nodes, bool auto_run, const std::optional<Tls>& tls)
       : nodes_(nodes), auto_(auto_run), tls_(tls) {
     for (const DemoNode& node : nodes_) {
-      clients_.push_back(std::make_unique<Client>(Options{
-          .endpoints = {node.client}, .learn_endpoints = false, .name = "kvctl demo", .tls = tls}));
+      clients_.push_back(std::make_unique<Client>(Options{.endpoints = {node.client},
+                                                          .learn_endpoints = false,
+                                                          .retry_for = 0s,
+                                                          .name = "kvctl demo",
+                                                          .tls = tls}));
     }
   }
 
   // False if a step failed; `error()` describes the failure.
   bool run() {
-    return connect() && replicate() && cut_apart() && write_on_both_sides() && heal() && explain();
+    return connect() && replicate() && add_rule() && cut_apart() && write_on_both_sides() &&
+           lock_on_both_sides() && heal() && explain();
   }
   [[nodiscard]] const std::string& error() const { return error_; }
 
@@ -364,13 +369,64 @@ class Tour {
     return true;
   }
 
+  bool add_rule() {
+    title("Keys that begin with lock: become strong");
+    const auto strong = [&](std::vector<std::string> args) {
+      return good("strong", clients_[north]->execute(
+                                {{.code = CommandCode::strong, .args = std::move(args)}}));
+    };
+    const auto is_in_force = [](const StatusView& view) {
+      return view.strong && !view.strong->rules.empty() && view.strong->rules.front().is_in_force;
+    };
+    if (!strong({"voters", "north", "east", "south"}) || !strong({"add", "", "lock:"}) ||
+        !wait_until(north, "waiting for the rule", is_in_force)) {
+      return false;
+    }
+    shell(north, "strong add --prefix lock: --voters north,east,south");
+    say("   A majority decides about these keys. All others remain CRDTs.");
+    pause();
+    return true;
+  }
+
+  bool lock_on_both_sides() {
+    title("Both sides want a lock");
+    const auto has_leader = [](const StatusView& view) {
+      return view.strong && !view.strong->leader.empty();
+    };
+    const auto has_own_leader = [&](const StatusView& view) {
+      return has_leader(view) && view.strong->leader != "south";
+    };
+    if (!wait_until(north, "waiting for an election", has_own_leader) ||
+        !wait_until(south, "waiting for an election", std::not_fn(has_leader))) {
+      return false;
+    }
+    for (const std::size_t at : {north, east, south}) {
+      const std::string& name = nodes_[at].name;
+      const auto answer = clients_[at]->call<std::string>(
+          {.code = CommandCode::redis, .args = {"SET", "lock:report", name, "NX"}},
+          {.deadline = 10s});
+      const bool lacks_quorum = !answer && answer.error().reason == ErrorReason::no_quorum;
+      if (!lacks_quorum && !good("set", answer)) {
+        return false;
+      }
+      shell(at, fmt::format("redis SET lock:report {} NX", name),
+            lacks_quorum               ? "CLUSTERDOWN"
+            : answer->starts_with('+') ? "OK"
+                                       : "(nil)");
+      flush_output();
+    }
+    say("   The counter took the writes of both sides. The lock has one holder.");
+    pause();
+    return true;
+  }
+
   bool cut_apart() {
     title("south is partitioned");
     if (!good("partition", clients_[south]->execute({{.code = CommandCode::partition}}))) {
       return false;
     }
     shell(south, "partition");
-    say("   No node waits: each side continues to read and write.");
+    say("   Each side continues to read and write its CRDTs.");
     pause();
     return true;
   }

@@ -1,4 +1,5 @@
 // The command doctor: looks for what often goes wrong around a node, and names the fix.
+#include <algorithm>
 #include <chrono>
 #include <filesystem>
 #include <sys/timex.h>
@@ -13,6 +14,7 @@
 #include "client/kvctl/base/status_view.h"
 #include "client/kvctl/base/terminal.h"
 #include "client/kvctl/commands/command_table.h"
+#include "client/kvctl/commands/strong_advice.h"
 #include "wire/messages.h"
 
 namespace starling::cli {
@@ -37,7 +39,8 @@ class Examination {
     if (!status) {
       return std::unexpected(status.error());
     }
-    if (const auto view = parse_status(*status)) {
+    const auto view = parse_status(*status);
+    if (view) {
       check_node(*view);
       check_members(*view);
       check_certificate(*view);
@@ -51,6 +54,9 @@ class Examination {
       check_security_files(*redis);
       check_client_limit(*redis);
       check_directory(*redis);
+      if (view && view->members.size() > 1) {
+        check_strong_keys(*redis, *view);
+      }
     } else {
       trouble(redis.error().what, redis.error().advice);
     }
@@ -240,6 +246,35 @@ class Examination {
     if (!error && open_to_others != perms::none) {
       trouble("other users of this machine may enter the data directory",
               "chmod 0700 " + directory);
+    }
+  }
+
+  void check_strong_keys(RedisConnection& redis, const StatusView& view) {
+    auto advice = advice_from_keys(redis, view);
+    if (!advice) {
+      unchecked("the keys of queues and locks", advice.error());
+      return;
+    }
+    const auto conflicts =
+        session_.client().call<std::string>({.code = CommandCode::conflicts, .number = 1000});
+    for (StrongAdvice& more : advice_from_conflicts(conflicts.value_or(""), view)) {
+      const auto covers = [&](const StrongAdvice& given) {
+        return (!given.rule.db || given.rule.db == more.rule.db) &&
+               more.rule.prefix.starts_with(given.rule.prefix);
+      };
+      if (std::ranges::none_of(*advice, covers)) {
+        advice->push_back(std::move(more));
+      }
+    }
+    std::string voters = " --voters " + view.members[0].name;
+    if (view.members.size() >= 3) {
+      voters += "," + view.members[1].name + "," + view.members[2].name;
+    }
+    for (const auto& [finding, rule] : *advice) {
+      trouble(finding, "kvctl strong add " + rule.options() + (view.strong ? "" : voters));
+    }
+    if (view.strong && !view.strong->leader.empty()) {
+      fine("strong keys have a quorum; their leader is " + view.strong->leader);
     }
   }
 

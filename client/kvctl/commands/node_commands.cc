@@ -56,6 +56,9 @@ void print_status(const StatusView& view, bool wants_digests) {
   if (!view.certificate_expires.empty()) {
     print_line(fmt::format("certificate valid until {}", escaped(view.certificate_expires)));
   }
+  if (view.strong) {
+    print_line("leader of strong keys: " + leader_line(*view.strong));
+  }
   std::size_t name_width = 6;
   std::size_t client_width = 6;
   for (const MemberView& member : view.members) {
@@ -341,6 +344,13 @@ int run_salvage(Session& session, const Invocation& call) {
     if (!adopted) {
       return fail(globals, member, "salvage", adopted.error());
     }
+  }
+  // An older node takes this for a request of the next page, which is empty.
+  for (const std::string& key :
+       session.client()
+           .call<std::vector<std::string>>({.code = CommandCode::salvage, .number = 1})
+           .value_or(std::vector<std::string>())) {
+    print_note(globals, "salvage", "left out, because only the leader writes strong keys: " + key);
   }
   print_line(globals.json ? Json{{"bytes", bytes}}.dump()
              : bytes == 0 ? std::string("there is nothing that only this node has")
