@@ -272,7 +272,7 @@ starling_test(test_backup LABEL unit
     backup/backup_file_test.cc
   DEPS starling_cli)
 
-if(TARGET starling_strong)
+if(TARGET starling_raft)
   starling_test(test_strong LABEL unit SOURCES server/strong/voter_test.cc DEPS starling_strong)
   add_subdirectory(sim)
 else()  # CMake has warned that the source of libraft is missing

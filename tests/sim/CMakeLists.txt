@@ -23,6 +23,7 @@ starling_library(starling_simulator
     checkers/judge.cc
     checkers/judge_answers.cc
     checkers/judge_disks.cc
+    checkers/linearizability.cc
     mutants.cc
     world/network.cc
     world/operator.cc
@@ -50,7 +51,12 @@ starling_library(starling_simulator
     scenarios/semantics.cc
     scenarios/slow_links.cc
     scenarios/states.cc
+    scenarios/strong_members.cc
+    scenarios/strong_requests.cc
     scenarios/voters.cc
+    strong_seed.cc
+    world/strong_clients.cc
+    world/strong_operator.cc
     world/voters.cc
     scenarios/waiting.cc
     seed.cc
@@ -91,7 +97,7 @@ if(STARLING_MUTANTS)
   add_mutants(starling_crdt)
   add_mutants(starling_replica)
   add_mutants(starling_strong)
-  add_mutants(starling_resp resp/session/take_or_wait.cc resp/session/waiters.cc)
+  add_mutants(starling_resp resp/session/multi_state.cc resp/session/take_or_wait.cc resp/session/waiters.cc)
 endif()
 
 if(NOT STARLING_SANITIZE)  # as kvd
@@ -104,9 +110,10 @@ if(NOT STARLING_SANITIZE)  # as kvd
 endif()
 add_test(NAME sim_seeds COMMAND sim --seeds 50 --jobs 1)
 add_test(NAME sim_determinism COMMAND sim --seeds 5 --seed 7000 --jobs 1 --determinism)
+add_test(NAME sim_strong COMMAND sim --strong --seeds 20 --seed 5 --jobs 1 --determinism)
 add_test(NAME sim_scenarios COMMAND sim --scenarios)
-set_tests_properties(sim_seeds sim_determinism sim_scenarios PROPERTIES LABELS "sim;core" TIMEOUT 300)
-starling_test_target(sim_seeds sim_determinism sim_scenarios NEEDS sim)
+set_tests_properties(sim_seeds sim_determinism sim_strong sim_scenarios PROPERTIES LABELS "sim;core" TIMEOUT 300)
+starling_test_target(sim_seeds sim_determinism sim_strong sim_scenarios NEEDS sim)
 if(TARGET kvd AND CMAKE_BUILD_TYPE STREQUAL "Release")
   add_test(NAME sim_no_mutants COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/no_mutants.py ${PROJECT_SOURCE_DIR} $<TARGET_FILE:kvd>)
   set_tests_properties(sim_no_mutants PROPERTIES LABELS "sim;core")

@@ -276,6 +276,8 @@ class Seed {
 
 }  // namespace
 
-SeedResult run_seed(const Cluster::Options& options) { return Seed(options).run(); }
+SeedResult run_seed(const Cluster::Options& options) {
+  return options.has_strong_keys ? run_strong_seed(options) : Seed(options).run();
+}
 
 }  // namespace starling::sim

@@ -25,5 +25,6 @@ struct SeedResult {
 };
 
 [[nodiscard]] SeedResult run_seed(const Cluster::Options& options);
+[[nodiscard]] SeedResult run_strong_seed(const Cluster::Options& options);
 
 }  // namespace starling::sim

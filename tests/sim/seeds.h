@@ -14,6 +14,7 @@ struct SeedsPlan {
   std::uint64_t count = 200;
   std::uint64_t jobs = 1;
   bool twice = false;  // runs each seed twice; the traces must be equal
+  bool has_strong_keys = false;
 };
 
 struct SeedsReport {

@@ -5,12 +5,14 @@
 #include <cstdio>
 #include <cstdlib>
 #include <exception>
+#include <iostream>
 #include <ranges>
 #include <string>
 #include <string_view>
 #include <thread>
 
 #include "crdt/mutants.h"
+#include "tests/sim/checkers/linearizability.h"
 #include "tests/sim/mutants.h"
 #include "tests/sim/scenarios/scenarios.h"
 #include "tests/sim/seed.h"
@@ -26,6 +28,7 @@ struct Arguments {
   bool coverage = false;
   bool scenarios = false;
   bool mutants = false;
+  bool checks_history = false;
   std::string mutant;
   std::string scenario;
 };
@@ -39,6 +42,8 @@ int usage() {
       "  --trace           print everything that happens in the first seed, or in the scenarios\n"
       "  --determinism     run every seed twice and compare the traces byte by byte\n"
       "  --coverage        print how often each thing happened; fail if something was rare\n"
+      "  --strong          seeds with strong keys, whose history must be linearizable\n"
+      "  --history         check such a history of real nodes, from the standard input\n"
       "  --scenarios       run the directed schedules instead of seeds\n"
       "  --scenario NAME   run one of them\n"
       "  --mutants         sim_mutants only: every planted mistake must be found\n"
@@ -71,6 +76,10 @@ bool parse(int argc, char** argv, Arguments& arguments) {
       arguments.trace = true;
     } else if (flag == "--determinism") {
       arguments.plan.twice = true;
+    } else if (flag == "--strong") {
+      arguments.plan.has_strong_keys = true;
+    } else if (flag == "--history") {
+      arguments.checks_history = true;
     } else if (flag == "--coverage") {
       arguments.coverage = true;
     } else if (flag == "--scenarios") {
@@ -103,13 +112,13 @@ void print_lines(const std::vector<std::string>& lines, std::size_t from = 0) {
   }
 }
 
-void print_failure(std::uint64_t seed, const std::string& complaint) {
+void print_failure(std::uint64_t seed, const SeedsPlan& plan, const std::string& complaint) {
   constexpr std::size_t last_lines = 80;
   if (complaint.starts_with("[crash]")) {
     std::printf("seed %llu fails: %s\n", static_cast<unsigned long long>(seed), complaint.c_str());
     return;
   }
-  const SeedResult result = run_seed({.seed = seed, .keep_lines = true});
+  const SeedResult result = run_seed({seed, true, plan.has_strong_keys});
   const std::size_t skipped = result.trace.size() - std::min(result.trace.size(), last_lines);
   print_lines(result.trace, skipped);
   std::printf("(%zu lines before these: --seeds 1 --seed %llu --trace)\n", skipped,
@@ -139,7 +148,7 @@ bool print_coverage(const Coverage& coverage, std::uint64_t seeds) {
 int simulate(const Arguments& arguments) {
   const auto begin = std::chrono::steady_clock::now();
   if (arguments.trace) {
-    print_lines(run_seed({.seed = arguments.plan.first, .keep_lines = true}).trace);
+    print_lines(run_seed({arguments.plan.first, true, arguments.plan.has_strong_keys}).trace);
   }
   const SeedsReport report = run_seeds(arguments.plan);
   if (!report.complaints.empty()) {
@@ -147,7 +156,7 @@ int simulate(const Arguments& arguments) {
     for (const auto& [other, its_complaint] : report.complaints | std::views::drop(1)) {
       std::printf("seed %s fails, too: %s\n", std::to_string(other).c_str(), its_complaint.c_str());
     }
-    print_failure(seed, complaint);
+    print_failure(seed, arguments.plan, complaint);
     return 1;
   }
   if (arguments.coverage && !print_coverage(report.coverage, arguments.plan.count)) {
@@ -163,6 +172,13 @@ int simulate(const Arguments& arguments) {
   std::printf("%zu seeds ok, digest %016llx in %.1f s\n", report.digests.size(),
               static_cast<unsigned long long>(report.digest()), seconds);
   return 0;
+}
+
+int check_history() {
+  const auto history = read_history(std::cin);
+  const std::string problem = history ? find_nonlinearizable(*history) : "a line is malformed";
+  std::puts(problem.empty() ? "the history is linearizable" : problem.c_str());
+  return problem.empty() ? 0 : 1;
 }
 
 int play_scenarios(const Arguments& arguments) {
@@ -197,6 +213,9 @@ int main(int argc, char** argv) try {
   Arguments arguments;
   if (!parse(argc, argv, arguments)) {
     return usage();
+  }
+  if (arguments.checks_history) {
+    return check_history();
   }
 #ifndef STARLING_MUTANTS
   if (arguments.mutants || !arguments.mutant.empty()) {

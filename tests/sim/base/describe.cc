@@ -11,7 +11,7 @@ namespace {
 constexpr std::array message_names = {"Hello",       "Push",      "Pull",        "PullNack",
                                       "Ack",         "Heartbeat", "MemberFacts", "DigestRequest",
                                       "DigestReply", "Goodbye",   "StatePull",   "StateRows",
-                                      "Interest",    "Messages",  "Closed"};
+                                      "Interest",    "Messages",  "Closed",      "Strong"};
 
 std::string short_text(const std::string& text) {
   constexpr std::size_t longest = 40;
@@ -104,6 +104,8 @@ const char* name_of(wire::CommandCode code) {
       return "taken";
     case salvage:
       return "salvage";
+    case strong:
+      return "strong";
     case adopt:
       return "adopt";
     case verify:

@@ -69,6 +69,9 @@ void Judge::added(std::size_t index, const replica::Config& config) {
 }
 
 void Judge::clock(std::size_t index, std::uint64_t wall_ms) {
+  if (!judges_data_) {
+    return;
+  }
   const std::uint64_t id = history_.node(index).id;
   for (const auto& [other, one] : history_.nodes()) {
     if (other == index ||
@@ -80,6 +83,9 @@ void Judge::clock(std::size_t index, std::uint64_t wall_ms) {
 }
 
 void Judge::ticked(std::size_t index, const Tick& tick) {
+  if (!judges_data_) {
+    return;
+  }
   NodeHistory& node = history_.node(index);
   // A node that hears nobody goes on from the time that was agreed, also if its clock is set back.
   if (node.latest_wall_us != 0) {
@@ -265,6 +271,9 @@ void Judge::read_salvaged(NodeHistory& node, const Run& run) {
 }
 
 void Judge::committed(std::size_t index, const replica::LogWrite& write) {
+  if (!judges_data_) {
+    return;
+  }
   read_log(history_.node(index), write.record, write.position, false);
 }
 
@@ -303,6 +312,9 @@ void Judge::read_log(NodeHistory& node, const std::string& bytes, std::uint64_t 
 
 void Judge::sending(std::size_t index, const std::vector<replica::Send>& sends,
                     const replica::Config& config) {
+  if (!judges_data_) {
+    return;
+  }
   if (sends.empty()) {
     return;
   }
@@ -311,16 +323,25 @@ void Judge::sending(std::size_t index, const std::vector<replica::Send>& sends,
 }
 
 void Judge::said(std::size_t index, const wire::PeerMessage& message) {
+  if (!judges_data_) {
+    return;
+  }
   NodeHistory& node = history_.node(index);
   show([&](Checker& checker) { checker.said(node, message); });
 }
 
 void Judge::unsent(std::size_t index, replica::ConnectionId connection, std::uint64_t bytes) {
+  if (!judges_data_) {
+    return;
+  }
   NodeHistory& node = history_.node(index);
   show([&](Checker& checker) { checker.unsent(node, connection, bytes); });
 }
 
 void Judge::heard(std::size_t index, const Hearing& hearing, std::uint64_t now_us) {
+  if (!judges_data_) {
+    return;
+  }
   const auto& [from, connection, message] = hearing;
   NodeHistory& node = history_.node(index);
   std::optional<std::uint64_t> clock_ms;
@@ -338,6 +359,9 @@ void Judge::heard(std::size_t index, const Hearing& hearing, std::uint64_t now_u
 }
 
 void Judge::digested(std::size_t index, const VersionVector& applied, const Digest& digest) {
+  if (!judges_data_) {
+    return;
+  }
   NodeHistory& node = history_.node(index);
   show([&](Checker& checker) { checker.digested(node, applied, digest); });
 }
@@ -345,11 +369,17 @@ void Judge::digested(std::size_t index, const VersionVector& applied, const Dige
 // ---------------------------------------------------------------- looking
 
 void Judge::looked(std::size_t index, const replica::View& view, const replica::Config& config) {
+  if (!judges_data_) {
+    return;
+  }
   NodeHistory& node = history_.node(index);
   show([&](Checker& checker) { checker.looked(node, view, config); });
 }
 
 void Judge::noted(std::size_t index, const replica::ConflictJournal& journal) {
+  if (!judges_data_) {
+    return;
+  }
   NodeHistory& node = history_.node(index);
   show([&](Checker& checker) { checker.noted(node, journal); });
 }

@@ -25,6 +25,10 @@ class Judge {
  public:
   explicit Judge(Coverage& coverage);
 
+  // For clusters with strong keys: the oracle knows no batches. Only complaints count from now on.
+  void leave_data_unjudged() { judges_data_ = false; }
+  [[nodiscard]] bool judges_data() const { return judges_data_; }
+
   // -- events of the cluster, in this order --
   void added(std::size_t node, const replica::Config& config);
   void clock(std::size_t node, std::uint64_t wall_ms);
@@ -115,6 +119,7 @@ class Judge {
   History history_;
   std::vector<std::unique_ptr<Checker>> checkers_;
   std::optional<Violation> violation_;
+  bool judges_data_ = true;
   bool knows_all_ = true;  // false if the oracle misses a write, and so cannot judge answers
 };
 

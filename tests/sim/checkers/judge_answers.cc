@@ -51,6 +51,9 @@ bool watch_failed(const wire::Request& request, const wire::Response& response) 
 
 void Judge::requested(std::size_t index, replica::RequestId id, const wire::Request& request,
                       const ExpiryTime& expiry) {
+  if (!judges_data_) {
+    return;
+  }
   NodeHistory& node = history_.node(index);
   node.asked.insert_or_assign(id, NodeHistory::Asked{request, expiry, node.tick});
 }
@@ -254,6 +257,9 @@ void Judge::count(const Ran& ran, const Oracle::Answer& wanted) {
 }
 
 void Judge::replied(std::size_t index, const wire::Response& response, std::uint64_t now_us) {
+  if (!judges_data_) {
+    return;
+  }
   NodeHistory& node = history_.node(index);
   const Written* entry = nullptr;
   if (!response.repeated && refusal(response) == nullptr) {

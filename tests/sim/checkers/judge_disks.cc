@@ -7,16 +7,25 @@
 namespace starling::sim {
 
 void Judge::synced(std::size_t index, std::uint64_t position) {
+  if (!judges_data_) {
+    return;
+  }
   NodeHistory& node = history_.node(index);
   node.synced = std::max(node.synced, position);
 }
 
 void Judge::froze(std::size_t index) {
+  if (!judges_data_) {
+    return;
+  }
   NodeHistory& node = history_.node(index);
   node.frozen.insert(node.position);
 }
 
 void Judge::ingested(std::size_t index, const FaultyStore& store) {
+  if (!judges_data_) {
+    return;
+  }
   NodeHistory& node = history_.node(index);
   const std::uint64_t w = store.state_position();
   if (w == node.ingested || violation_) {
@@ -47,6 +56,9 @@ void Judge::take_state(NodeHistory& node, const FaultyStore& store) {
 }
 
 void Judge::installed(std::size_t index, const FaultyStore& store) {
+  if (!judges_data_) {
+    return;
+  }
   NodeHistory& node = history_.node(index);
   take_state(node, store);
   show([&](Checker& checker) { checker.installed(node, store); });
@@ -56,17 +68,26 @@ void Judge::installed(std::size_t index, const FaultyStore& store) {
 
 void Judge::truncating(std::size_t index, std::uint64_t first_kept, const replica::View& view,
                        const FaultyStore& store) {
+  if (!judges_data_) {
+    return;
+  }
   NodeHistory& node = history_.node(index);
   show([&](Checker& checker) { checker.truncating(node, first_kept, view, store); });
 }
 
 void Judge::crashed(std::size_t index, const Crash& crash) {
+  if (!judges_data_) {
+    return;
+  }
   NodeHistory& node = history_.node(index);
   show([&](Checker& checker) { checker.crashed(node, crash); });
   node.asked.clear();
 }
 
 void Judge::restored(std::size_t index, const FaultyStore& store) {
+  if (!judges_data_) {
+    return;
+  }
   NodeHistory& node = history_.node(index);
   take_state(node, store);
   node.synced = store.synced_position();
@@ -83,11 +104,17 @@ void Judge::copied(std::size_t from, std::size_t to) {
 }
 
 void Judge::forgotten(std::size_t index) {
+  if (!judges_data_) {
+    return;
+  }
   NodeHistory& node = history_.node(index);
   show([&](Checker& checker) { checker.forgotten(node); });
 }
 
 void Judge::saved(std::size_t from, std::size_t to) {
+  if (!judges_data_) {
+    return;
+  }
   NodeHistory& refused = history_.node(from);
   NodeHistory& member = history_.node(to);
   if (const Written* lost = history_.lacking(refused.applied, member.durable())) {
@@ -98,6 +125,9 @@ void Judge::saved(std::size_t from, std::size_t to) {
 
 void Judge::started(std::size_t index, const FaultyStore& store, const replica::View& view,
                     std::uint64_t now_us) {
+  if (!judges_data_) {
+    return;
+  }
   NodeHistory& node = history_.node(index);
   node.id = view.node;
   node.self = view.origin;

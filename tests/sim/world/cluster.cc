@@ -63,6 +63,8 @@ void Cluster::start(std::size_t index) {
   node.wake_us = 0;
   node.syncing = false;
   node.synced = 0;
+  node.wanted = 0;
+  node.paused_until_us = 0;
   node.last_sync_us = 0;
   node.appended = node.disk.bounds().last;
   node.duplicates = 0;
@@ -128,6 +130,12 @@ void Cluster::stop(std::size_t index) {
       crash(node, false);
     }
   });
+}
+
+void Cluster::pause(std::size_t node, std::uint64_t for_us) {
+  coverage_.hit("fault pause");
+  note(name(node) + " is paused");
+  nodes_[node]->paused_until_us = std::max(nodes_[node]->paused_until_us, now_us() + for_us);
 }
 
 void Cluster::restore(std::size_t index, std::unique_ptr<MemoryStore> backup) {
@@ -216,6 +224,12 @@ void Cluster::feed(std::size_t index, replica::Input input) {
   if (node.replica == nullptr || failed()) {
     return;
   }
+  if (const std::uint64_t pause_us = pause_left_us(index); pause_us > 0) {
+    later(node, pause_us, [this, index, held = std::make_shared<replica::Input>(std::move(input))] {
+      feed(index, std::move(*held));
+    });
+    return;
+  }
   const Now then = now(node);
   judge_.clock(index, then.unix_ms);
   node.replica->step(std::move(input), then);
@@ -257,6 +271,9 @@ void Cluster::tick(Node& node) {
       look(node);
     }
     node.door->resume();
+    if (!judge_.judges_data() && node.door->has_answers()) {
+      node.replica->step(replica::TimerFired{}, now(node));
+    }
     ++talks_checked_;
     if (auto complaint = talk_.hear(node.index, *node.replica)) {
       judge_.complain("PUBLISH", std::move(*complaint), Talk::property);
@@ -315,6 +332,7 @@ bool Cluster::commit(Node& node, const Effects& effects) {
       return false;
     }
   }
+  node.wanted = effects.sync_soon ? node.appended : node.wanted;
   return !effects.sync_first || sync(node);
 }
 
@@ -484,7 +502,8 @@ void Cluster::count_waiting(const Node& node, const wire::Request& request) {
 
 void Cluster::count_waiting(const Node& node, const wire::PeerMessage& message) {
   const auto* push = std::get_if<wire::Push>(&message);
-  if (node.replica == nullptr || push == nullptr || !node.replica->locks().any()) {
+  if (node.replica == nullptr || push == nullptr || !judge_.judges_data() ||
+      !node.replica->locks().any()) {
     return;
   }
   for (const Written* entry = judge_.history().beginning_at({push->run.origin, push->run.first});

@@ -2,6 +2,7 @@
 // network and disks that fail on purpose.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -36,6 +37,7 @@ class Cluster final : private Endpoints {
   struct Options {
     std::uint64_t seed = 1;
     bool keep_lines = false;  // keeps the trace in memory
+    bool has_strong_keys = false;
   };
   explicit Cluster(const Options& options);
   Cluster(const Cluster&) = delete;
@@ -51,6 +53,14 @@ class Cluster final : private Endpoints {
   // Ends the machine. Everything that was not synced is lost.
   void cut_power(std::size_t node);
   void stop(std::size_t node);  // like `kill -TERM`
+  // Like `kill -STOP`, and `kill -CONT` after this time. Send it no request meanwhile.
+  void pause(std::size_t node, std::uint64_t for_us);
+  [[nodiscard]] std::uint64_t pause_left_us(std::size_t node) const {
+    return nodes_[node]->paused_until_us - std::min(nodes_[node]->paused_until_us, now_us());
+  }
+  [[nodiscard]] std::uint64_t lifetime(std::size_t node) const override {
+    return nodes_[node]->lifetime;
+  }
   [[nodiscard]] bool up(std::size_t node) const { return nodes_[node]->replica != nullptr; }
   // True while a long command of a Redis client runs.
   [[nodiscard]] bool works(std::size_t node) const {
@@ -124,6 +134,7 @@ class Cluster final : private Endpoints {
 
   // -- results --
   [[nodiscard]] Judge& judge() { return judge_; }
+  void leave_data_unjudged() { judge_.leave_data_unjudged(); }
   [[nodiscard]] Coverage& coverage() { return coverage_; }
   [[nodiscard]] const Trace& trace() const { return trace_; }
   void note(const std::string& line) { trace_.note(now_us(), line); }
@@ -143,6 +154,8 @@ class Cluster final : private Endpoints {
     bool syncing = false;
     std::uint64_t synced = 0;  // the position that the shell knows
     std::uint64_t appended = 0;
+    std::uint64_t wanted = 0;  // the core waits for the sync of this position
+    std::uint64_t paused_until_us = 0;
     std::uint64_t last_sync_us = 0;
     Fuse crash_fuse;
     bool crash_power = false;
@@ -164,9 +177,6 @@ class Cluster final : private Endpoints {
   // -- Endpoints --
   [[nodiscard]] std::size_t endpoints() const override { return nodes_.size(); }
   [[nodiscard]] bool reachable(std::size_t node) const override { return up(node); }
-  [[nodiscard]] std::uint64_t lifetime(std::size_t node) const override {
-    return nodes_[node]->lifetime;
-  }
   void feed(std::size_t node, replica::Input input) override;
   void heard(std::size_t node, std::size_t from, replica::ConnectionId connection,
              const wire::PeerMessage& message) override {
@@ -224,7 +234,8 @@ template <typename What>
 void Cluster::later(Node& node, std::uint64_t delay_us, What what) {
   after(delay_us, [this, &node, lifetime = node.lifetime, what = std::move(what)]() mutable {
     if (node.lifetime == lifetime && node.replica != nullptr) {
-      what();
+      const std::uint64_t pause_us = pause_left_us(node.index);
+      pause_us > 0 ? later(node, pause_us, std::move(what)) : (void)what();
     }
   });
 }

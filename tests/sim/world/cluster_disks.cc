@@ -21,8 +21,10 @@ bool Cluster::sync(Node& node) {
 // everysec: the next sync is due a second after the previous one, or at once after an idle second.
 // The disk has the records at some time during the call, and the core learns of it afterwards.
 void Cluster::sync_if_due(Node& node) {
-  if (node.config.sync != replica::SyncMode::everysec || node.syncing ||
-      node.synced >= node.appended || now_us() < node.last_sync_us + second || node.hold_syncs) {
+  const bool is_due =
+      node.synced < node.wanted ||
+      (node.config.sync == replica::SyncMode::everysec && now_us() >= node.last_sync_us + second);
+  if (!is_due || node.syncing || node.synced >= node.appended || node.hold_syncs) {
     return;
   }
   node.syncing = true;

@@ -450,7 +450,7 @@ void RedisPort::look() {
   for (auto it = pending_.begin(); it != pending_.end();) {
     PendingRequest& pending = it->second;
     Replies replies(pending.connection->session.output());
-    bool complete = true;
+    bool complete = !pending.connection->session.replies().is_open();  // it may be taken back
     for (std::size_t i = 1; i < pending.replies && complete; ++i) {
       complete = replies.next().has_value();
     }

@@ -68,6 +68,7 @@ class RedisPort {
   // Resumes sessions that wait for memory or for their turn.
   void resume();
   [[nodiscard]] std::vector<RedisAnswer> take_answers();
+  [[nodiscard]] bool has_answers() const { return !answers_.empty(); }
   // True if the request writes a key that a long command has locked.
   [[nodiscard]] bool writes_locked_key(const wire::Request& request) const;
   [[nodiscard]] bool works() const;  // true while a long command runs
