@@ -148,6 +148,26 @@ def scenario_rolling_upgrade(lab):
         check_equal(said, b"hello\n", "the answer to the old kvctl")
 
 
+def scenario_strong_keys_after_upgrade(lab):
+    """strong keys are refused with a reason until the last member is upgraded; then the old kvd refuses the directory"""
+    a = new_node(lab, "a", NEW)
+    if subprocess.run([OLD / "kvctl", "help", "strong"], capture_output=True, timeout=PATIENCE).returncode == 0:
+        raise SkipAnywhere("the older version has strong keys")
+    b, c = new_node(lab, "b", NEW, a), new_node(lab, "c", OLD, a)
+    c.ok("incr", "lock:id")
+    converge(a, b, c)
+    add = ("strong", "add", "--prefix", "lock:", "--voters", "a,b,c")
+    check_contains(a.fails(7, *add), "the program of c has no strong keys; upgrade it", "a rule beside an old member")
+    check_contains(c.fails(7, "strong", "voters", "a"), "upgrade every node", "voters at the old member")
+    c.stop()
+    start(c, NEW)
+    a.ok(*add, "--wait")
+    check_equal(c.ok("incr", "lock:id"), "2", "a counter from before the upgrade")
+    c.stop()
+    c.program = OLD / "kvd"
+    check_contains(c.refuses_to_start(1), "newer Starling", "the old kvd")
+
+
 def scenario_going_back(lab):
     """the old kvd reads the tables and the log of the new one, also after BGREWRITEAOF and a kill -9"""
     with Redis() as redis:
