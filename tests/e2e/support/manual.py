@@ -27,7 +27,7 @@ def with_names(text, names):
 
 def attempt(node, command, names=None):
     """Goes to `node` unless the command names one."""
-    words = shlex.split(with_names(command, names))[1:]
+    words = shlex.split(with_names(command, names), comments=True)[1:]
     return run_kvctl(*words) if "-n" in words else node.kvctl(*words)
 
 
