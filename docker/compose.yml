@@ -14,7 +14,7 @@ x-node: &node
   stop_grace_period: 15s
   depends_on:
     setup: {condition: service_completed_successfully}
-  environment:  # for the health check, and for kvctl in the container
+  environment: &login  # for the health check, and for kvctl in the container
     KVCTL_TLS_CA: /certs/client/ca.crt
     KVCTL_TLS_CERT: /certs/client/tls.crt
     KVCTL_TLS_KEY: /certs/client/tls.key
@@ -50,6 +50,16 @@ services:
       --tls-cert /certs/c/tls.crt --tls-key /certs/c/tls.key --tls-ca /certs/c/ca.crt
     ports: ["127.0.0.1:7021:7001", "127.0.0.1:6400:6380", "127.0.0.1:7100:7080"]
     volumes: ["c:/var/lib/starling", "certs:/certs:ro"]
+  # Runs only with `--profile strong`. Adds a rule for strong keys, unless the cluster has it. Copy the service for each further rule.
+  strong-keys:
+    <<: *image
+    profiles: [strong]
+    depends_on: [a, b, c]
+    entrypoint: [kvctl, -n, "a:7001,b:7001,c:7001", strong, add, --voters, "a,b,c", --wait]
+    command: [--prefix, "bull:"]
+    environment: *login
+    healthcheck: {disable: true}
+    volumes: ["certs:/certs:ro"]
 
 volumes:
   a:

@@ -25,6 +25,13 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} does not reach {{ $labels.peer }}'
           description: 'Both go on and converge later. Check the network and the process. `kvctl status` says whether other members hear it.'
+      - alert: StarlingStrongKeysUnavailable
+        expr: starling_strong_quorum == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.instance }} has no quorum for strong keys'
+          description: 'It answers CLUSTERDOWN for them, and serves all other keys. `kvctl strong status` names the unreachable voters.'
       - alert: StarlingReplicationLag
         expr: starling_peer_behind_ops > 10000 and starling_peer_connected == 1
         for: 5m

@@ -9,6 +9,8 @@ tests:
       - {series: 'starling_peer_connected{instance="good",peer="bad"}', values: '1x60'}
       - {series: 'starling_peer_connected{instance="bad",peer="good"}', values: '0x60'}
       - {series: 'starling_peer_connected{instance="bad",peer="third"}', values: '1x60'}
+      - {series: 'starling_strong_quorum{instance="good"}', values: '1x59 0'}  # an election
+      - {series: 'starling_strong_quorum{instance="bad"}', values: '0x60'}
       - {series: 'starling_peer_behind_ops{instance="good",peer="bad"}', values: '20000x60'}
       - {series: 'starling_peer_behind_ops{instance="bad",peer="good"}', values: '20000x60'}
       - {series: 'starling_disk_free_bytes{instance="good"}', values: '50x60'}
@@ -44,6 +46,7 @@ tests:
         exp_samples:
           - {labels: '{alertname="StarlingNodeNotReady",instance="bad"}', value: 1}
           - {labels: '{alertname="StarlingMemberUnreachable",instance="bad"}', value: 1}
+          - {labels: '{alertname="StarlingStrongKeysUnavailable",instance="bad"}', value: 1}
           - {labels: '{alertname="StarlingReplicationLag",instance="good"}', value: 1}
           - {labels: '{alertname="StarlingDiskNearlyFull",instance="bad"}', value: 1}
           - {labels: '{alertname="StarlingCheckpointsFail",instance="bad"}', value: 1}

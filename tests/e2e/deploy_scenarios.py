@@ -1,5 +1,6 @@
 """The files of docker/ and deploy/: their references, their flags on real nodes, and a rolling restart in the order of Kubernetes."""
 
+import concurrent.futures
 import json
 import re
 import shlex
@@ -13,6 +14,7 @@ from tls_scenarios import redis_cli
 
 FOLDER = ROOT / "deploy" / "kubernetes"
 TEST_OVERLAY = ROOT / "deploy" / "kubernetes-test-without-tls"
+STRONG_KEYS = ROOT / "deploy" / "kubernetes-strong-keys"
 PASSWORD = "a password"
 
 
@@ -120,6 +122,13 @@ def scenario_overlay_for_tests(lab):
     check("/etc/starling" not in built.stdout, "the overlay for tests needs no secrets")
 
 
+def scenario_job_for_strong_keys(lab):
+    """kubectl builds the Job for strong keys, with the image of the nodes"""
+    kubectl = current_server("kubernetes-client-1.32", "kubectl")
+    built = [subprocess.check_output([kubectl, "kustomize", folder], text=True, timeout=60) for folder in (FOLDER, STRONG_KEYS)]
+    check_equal(*(re.findall(r"image: (\S+)", text) for text in built), "the images")
+
+
 def start_cluster(lab, flags_of_nodes):
     """Starts nodes with the flags of their containers, all at once. Only addresses are those of this machine."""
     given = {}
@@ -164,6 +173,22 @@ def check_clients(nodes, certificate, password, environment):
         check_contains(redis_cli(node, *login, "GET", "greeting"), "only connections with TLS", "a client without TLS")
 
 
+def check_declared_rule(nodes, hosts, words, environment):
+    """Runs the command that declares a rule: first while a node is down, and then again. `hosts` are the names of the nodes in it."""
+    program, *args = words
+    check_equal((program, args[:2]), ("kvctl", ["-n", ",".join(f"{host}:7001" for host in hosts)]), "the program and its nodes")
+    args[1] = ",".join(node.doors["client"] for node in nodes)
+    nodes[0].stop()
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        first = pool.submit(run_kvctl, *args, env=environment)
+        nodes[0].start()
+    for done in first.result(), run_kvctl(*args, env=environment):
+        check_equal(done.returncode, 0, f"{words}: {done.stderr}")
+    strong = json.loads(run_kvctl(*args[:2], "strong", "status", "-o", "json", env=environment).stdout)
+    check_equal(strong["rules"], [{"db": None, "prefix": "bull:", "in_force": True}], "the rules")
+    check_equal(sorted(voter["name"] for voter in strong["voters"]), [node.name for node in nodes], "the voters")
+
+
 def start_pods(lab):
     """The nodes of the manifests with certificates of the commands in their README, and the environment of their kvctl."""
     stateful = manifests()["StatefulSet", "starling"]["spec"]
@@ -178,9 +203,18 @@ def start_pods(lab):
 
 
 def scenario_kubernetes_with_tls(lab):
-    """nodes with the flags of the manifests and the certificates of their README serve clients with TLS and password"""
+    """nodes with the flags of the manifests and the certificates of their README serve clients with TLS and password; the Job works"""
     nodes, environment = start_pods(lab)
     check_clients(nodes, nodes[0].certificate, PASSWORD, environment)
+
+    pod = need_yaml().safe_load((STRONG_KEYS / "job.yaml").read_text())["spec"]["template"]
+    stateful = manifests()["StatefulSet", "starling"]["spec"]
+    check(not stateful["selector"]["matchLabels"].items() <= pod["metadata"]["labels"].items(), "the services lead to the pod of the Job")
+    (job,), (secrets,) = pod["spec"]["containers"], pod["spec"]["volumes"]
+    check(secrets in stateful["template"]["spec"]["volumes"], "the Job has the secrets of the nodes")
+    check(all(mount in container_of(stateful)["volumeMounts"] for mount in job["volumeMounts"]), "the Job mounts them as the nodes do")
+    environment = {each["name"]: each["value"].replace("/etc/starling", str(nodes[0].certificate)) for each in job["env"]}
+    check_declared_rule(nodes, [f"{node.name}.starling-peers" for node in nodes], job["command"] + job["args"], environment)
 
 
 def entry_of_image():
@@ -192,7 +226,7 @@ def entry_of_image():
 def scenario_compose_with_tls(lab):
     """nodes with the flags of compose.yml and the files of its setup serve clients with TLS and password, after a second `up`, too"""
     services = need_yaml().safe_load((ROOT / "docker" / "compose.yml").read_text())["services"]
-    setup = services.pop("setup")
+    setup, rule = services.pop("setup"), services.pop("strong-keys")
     volumes = lab.path / "volumes"
 
     def here(service, text):
@@ -217,6 +251,10 @@ def scenario_compose_with_tls(lab):
     nodes = start_cluster(lab, flags)
     environment = {name: here(services["a"], value) for name, value in services["a"]["environment"].items()}
     check_clients(nodes, client, *passwords, environment)
+
+    check_equal(rule["profiles"], ["strong"], "the profile that adds the rule")
+    environment = {name: here(rule, value) for name, value in rule["environment"].items()}
+    check_declared_rule(nodes, list(services), rule["entrypoint"] + rule["command"], environment)
 
 
 def client_of(node):

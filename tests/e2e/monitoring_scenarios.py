@@ -4,7 +4,7 @@ import json
 import re
 import subprocess
 
-from harness import ROOT, check_equal, need_program
+from harness import ROOT, check_equal, eventually, need_program
 
 FOLDER = ROOT / "deploy" / "monitoring"
 
@@ -36,6 +36,8 @@ def scenario_metrics_of_alerts_and_dashboard(lab):
     promtool("check", "rules", lab.path / "panels.yml")
 
     a, _ = lab.cluster("a", "b")
+    a.ok("strong", "voters", "a")
+    eventually(lambda: "starling_strong_quorum" in a.metrics(), "a has the metrics of strong keys")
     told = names_in(a.http("/metrics")[1])
     told |= {f"starling_tls_certificate_{kind}_time_seconds" for kind in ("expiry", "renewal")}  # of nodes with a certificate
     wanted = names_in("\n".join(queries)) | names_in((FOLDER / "alerts.yml").read_text())
