@@ -9,7 +9,9 @@ WORKDIR /src
 COPY dev ./
 RUN ./dev deps build
 COPY . .
-RUN --mount=type=cache,target=/root/.cache/ccache cmake --preset release -DSTARLING_TESTS=OFF -DSTARLING_BENCH=OFF \
+# StarlingSources.cmake fails without the source of libraft; the build alone would leave out strong keys.
+RUN --mount=type=cache,target=/root/.cache/ccache mkdir -p build && cmake -DSOURCE=raft -DFOLDER=build -P cmake/StarlingSources.cmake \
+ && cmake --preset release -DSTARLING_TESTS=OFF -DSTARLING_BENCH=OFF \
  && cmake --build build --parallel "${JOBS:-$(nproc)}" --target kvd kvctl
 RUN docker/make_root build /image && mkdir -p /data/starling
 

@@ -89,5 +89,7 @@ def scenario_files_of_the_image(lab):
     (root / "cities.csv").write_text("id,name\n1,Köln\n", encoding="utf-16")
     output_of(*kvctl, "import", "/cities.csv", "--key", "id")
     check_equal(node.ok("hget", "1", "name"), "Köln", "a field of the table")
+    licences = output_of("zcat", root / "usr/local/share/doc/starling/third-party-licences.gz")
+    check("LGPL-3.0-linking-exception" in licences, "the image lacks the licence of libraft")
     openssl_folder = output_of("openssl", "version", "-d").split('"')[1].lstrip("/")
     check("BEGIN CERTIFICATE" in (root / openssl_folder / "cert.pem").read_text(), "the default file of OpenSSL has no CA")
