@@ -7,7 +7,7 @@ from follow_scenarios import client, source
 from harness import check_contains, check_equal, count_up, eventually
 from manual import section
 from procedure_scenarios import run_once_possible
-from recovery_scenarios import BACKUPS, empty_and_join
+from recovery_scenarios import BACKUPS, empty_and_join, join
 from resp_client import OK
 from strong_scenarios import Client, add_rule, ask, ids_drawn_at, leader_first, strong_status
 
@@ -23,6 +23,17 @@ def voters(node):
 
 def check_is_strong(node):
     check_contains(ask(node, "MGET lock:id plain"), "strong key", f"a mixed request at {node.name}")
+
+
+def scenario_endless_script(lab):
+    """SCRIPT KILL at the leader stops a script that a follower has forwarded"""
+    leader, follower, other = add_rule(lab.cluster("a", "b", "c"), "lock:")
+    check_equal(ask(leader, "CONFIG SET lua-time-limit 100"), OK, "the time after which a script can be stopped")
+    looping = Client(follower).begin("EVAL \"redis.call('GET', KEYS[1]) while true do end\" 1 lock:id")
+    (kill,) = commands("Stop an endless script")
+    run_once_possible(other, kill, {"LEADER": leader.doors["client"]})
+    check_contains(looping.reply(), "Script killed", "the reply to the script")
+    check_equal(ask(other, "INCR lock:id"), 1, "the next strong request")
 
 
 def scenario_backup_and_restore(lab):
@@ -107,6 +118,12 @@ def scenario_join_repair_and_replace(lab):
     a.kill()
     leader_first([b, d])
     check_equal(ask(d, "INCR lock:id"), last + 1, "the next ID, for which the new voter is needed")
+
+    e = lab.node("e")
+    ask(e, "SET lock:id 0")
+    join(e, b)
+    eventually(lambda: "without knowing its rule" in b.ok("status", "--no-digest"), "b refuses the write of a node that joins with data")
+    check_equal(ask(b, "INCR lock:id"), last + 2, "the next ID after that")
 
 
 def scenario_lost_majority(lab):
