@@ -65,6 +65,13 @@ def scenario_backup_and_restore(lab):
     check_equal(ask(new[1], "TTL lock:report") // 1000, 4, "the TTL of the lock, in thousands of seconds")
     check_is_strong(new[2])
 
+    single = lab.node("single")
+    add_rule([single], "lock:")
+    said = manual.run(single, restore, {BACKUPS: lab.path / "logical"})
+    check_contains(said, "the backup is of another cluster", "a restore into another cluster with rules")
+    check_equal(Client(single).pipeline(*reads), values, "the keys of that cluster")
+    check_is_strong(lab.node("joined", join=[single]))
+
 
 def scenario_import(lab):
     """an import loads a file in which strong and ordinary keys alternate; --follow does not succeed without a strong write"""
