@@ -173,15 +173,17 @@ def check_clients(nodes, certificate, password, environment):
         check_contains(redis_cli(node, *login, "GET", "greeting"), "only connections with TLS", "a client without TLS")
 
 
-def check_declared_rule(nodes, hosts, words, environment):
-    """Runs the command that declares a rule: first while a node is down, and then again. `hosts` are the names of the nodes in it."""
+def check_declared_rule(nodes, hosts, words, environment, late=()):
+    """Runs the command that declares a rule twice. It calls the nodes `hosts`. The `late` nodes start after it."""
     program, *args = words
     check_equal((program, args[:2]), ("kvctl", ["-n", ",".join(f"{host}:7001" for host in hosts)]), "the program and its nodes")
     args[1] = ",".join(node.doors["client"] for node in nodes)
-    nodes[0].stop()
+    for node in late:
+        node.stop()
     with concurrent.futures.ThreadPoolExecutor() as pool:
         first = pool.submit(run_kvctl, *args, env=environment)
-        nodes[0].start()
+        for node in late:
+            node.start()
     for done in first.result(), run_kvctl(*args, env=environment):
         check_equal(done.returncode, 0, f"{words}: {done.stderr}")
     strong = json.loads(run_kvctl(*args[:2], "strong", "status", "-o", "json", env=environment).stdout)
@@ -254,7 +256,7 @@ def scenario_compose_with_tls(lab):
 
     check_equal(rule["profiles"], ["strong"], "the profile that adds the rule")
     environment = {name: here(rule, value) for name, value in rule["environment"].items()}
-    check_declared_rule(nodes, list(services), rule["entrypoint"] + rule["command"], environment)
+    check_declared_rule(nodes, list(services), rule["entrypoint"] + rule["command"], environment, late=nodes[:1])
 
 
 def client_of(node):
