@@ -23,10 +23,12 @@ starling_executable(kvbench
     kvbench/sets.cc
     kvbench/slow_node.cc
     kvbench/start.cc
+    kvbench/strong.cc
     kvbench/subcommands.cc
     kvbench/threads.cc
     kvbench/train.cc
     kvbench/workloads.cc
+    kvbench/write_connection.cc
   DEPS starling_client starling_replica starling_rocksdb lib::cli11 lib::json lib::fmt lib::asio)
 if(NOT STARLING_SANITIZE)
   target_link_options(kvbench PRIVATE -static-libstdc++ -static-libgcc)

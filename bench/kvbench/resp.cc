@@ -141,8 +141,8 @@ std::string http_body(std::uint16_t port, std::string_view path) {
     throw Failure(fmt::format("cannot connect to port {}", port));
   }
   limit_waiting(socket);
-  send_all(socket,
-           fmt::format("GET {} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n", path));
+  // With HTTP/1.0 the body comes without chunks, and the server closes the connection.
+  send_all(socket, fmt::format("GET {} HTTP/1.0\r\nHost: localhost\r\n\r\n", path));
   std::string answer;
   std::array<char, 65536> part{};
   for (ssize_t got = 0; (got = ::recv(socket, part.data(), part.size(), 0)) > 0;) {
@@ -150,7 +150,8 @@ std::string http_body(std::uint16_t port, std::string_view path) {
   }
   ::close(socket);
   const auto head = answer.find("\r\n\r\n");
-  if (!answer.starts_with("HTTP/1.1 200") || head == std::string::npos) {
+  const bool is_ok = answer.starts_with("HTTP/1.0 200") || answer.starts_with("HTTP/1.1 200");
+  if (!is_ok || head == std::string::npos) {
     throw Failure(fmt::format("a server did not answer GET {}", path));
   }
   return answer.substr(head + 4);

@@ -65,22 +65,6 @@ constexpr auto stop_timeout = 60s;
   _exit(127);
 }
 
-// Returns a free port. Another process could take it before the server does.
-std::uint16_t free_port() {
-  const int probe = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-  sockaddr_in address{};
-  address.sin_family = AF_INET;
-  address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-  socklen_t size = sizeof address;
-  auto* const plain = reinterpret_cast<sockaddr*>(&address);
-  const bool bound = ::bind(probe, plain, size) == 0 && ::getsockname(probe, plain, &size) == 0;
-  ::close(probe);
-  if (!bound) {
-    throw Failure("no free port on the loopback");
-  }
-  return ntohs(address.sin_port);
-}
-
 std::string text_of_file(const std::filesystem::path& path) {
   const std::ifstream in(path);
   std::ostringstream text;
@@ -214,6 +198,21 @@ void allow_connections(unsigned connections) {
                               wanted, limit.rlim_max),
                   "raise it with `ulimit -Hn` as root, or take fewer connections");
   }
+}
+
+std::uint16_t free_port() {
+  const int probe = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  sockaddr_in address{};
+  address.sin_family = AF_INET;
+  address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+  socklen_t size = sizeof address;
+  auto* const plain = reinterpret_cast<sockaddr*>(&address);
+  const bool bound = ::bind(probe, plain, size) == 0 && ::getsockname(probe, plain, &size) == 0;
+  ::close(probe);
+  if (!bound) {
+    throw Failure("no free port on the loopback");
+  }
+  return ntohs(address.sin_port);
 }
 
 std::string program_in_path(std::string_view name, std::string_view package) {
@@ -406,6 +405,29 @@ std::chrono::duration<double> Server::start() {
   }
   await_pong();
   return SteadyClock::now() - begin;
+}
+
+void Server::launch_etcd(std::uint16_t client_port) {
+  port_ = http_ = client_port;
+  const std::string url = fmt::format("http://127.0.0.1:{}", port_);
+  std::vector<std::string> command{program_in_path("etcd", "etcd-server"), "--name", options_.name};
+  command.insert(command.end(), {"--data-dir", data_directory(), "--listen-client-urls", url,
+                                 "--advertise-client-urls", url});
+  command.insert(command.end(), options_.flags.begin(), options_.flags.end());
+  const int nowhere = ::open("/dev/null", O_WRONLY | O_CLOEXEC);
+  launch(command, nowhere);
+  ::close(nowhere);
+}
+
+void Server::await_etcd() {
+  const auto end = SteadyClock::now() + start_timeout;
+  while (!text_of_file(directory_ / "log").contains("ready to serve client requests")) {
+    check_alive("starting");
+    if (SteadyClock::now() > end) {
+      throw Failure(options_.name + " did not become ready: " + last_words());
+    }
+    std::this_thread::sleep_for(10ms);
+  }
 }
 
 void Server::launch(const std::vector<std::string>& command, int output) {

@@ -1,5 +1,5 @@
-// Starts the servers of a benchmark: kvd and redis-server processes on free loopback ports, with
-// temporary directories.
+// Starts the servers of a benchmark: kvd, redis-server and etcd processes on free loopback ports,
+// with temporary directories.
 #pragma once
 
 #include <chrono>
@@ -29,6 +29,8 @@ void unpin_this_process(const Cores& cores);
 
 // Raises the limit of open files for this process and its servers. Throws Failure.
 void allow_connections(unsigned connections);
+// Returns a free port. Another process could take it before the server does.
+[[nodiscard]] std::uint16_t free_port();
 // Returns the path of a program. Throws a Failure that names its Debian package.
 [[nodiscard]] std::string program_in_path(std::string_view name, std::string_view package);
 
@@ -79,7 +81,7 @@ class Nursery {
   int directories_ = 0;
 };
 
-enum class ServerKind : std::uint8_t { kvd, redis };
+enum class ServerKind : std::uint8_t { kvd, redis, etcd };
 
 struct ServerOptions {
   ServerKind kind = ServerKind::kvd;
@@ -100,12 +102,15 @@ class Server {
 
   // Starts the server, waits until it answers a PING, and returns the time that took.
   std::chrono::duration<double> start();
+  // These replace `start` for etcd, whose members serve only when most of them run.
+  void launch_etcd(std::uint16_t client_port);
+  void await_etcd();
   void stop();           // SIGTERM, and waits
   void kill();           // SIGKILL, and waits
   void suspend() const;  // until `go_on`
   void go_on() const;
 
-  [[nodiscard]] std::uint16_t port() const { return port_; }  // for Redis clients
+  [[nodiscard]] std::uint16_t port() const { return port_; }  // for clients of Redis or etcd
   [[nodiscard]] const std::string& client_address() const { return client_; }
   [[nodiscard]] const std::string& peer_address() const { return peer_; }
   [[nodiscard]] std::filesystem::path data_directory() const { return directory_ / "data"; }
@@ -118,8 +123,8 @@ class Server {
   [[nodiscard]] std::uint64_t private_bytes() const;
   // The size of the data directory, or of one directory in it, without preallocated space.
   [[nodiscard]] std::uint64_t disk_bytes(std::string_view directory = {}) const;
-  // The value of a metric at /metrics, by its name with labels. 0 if there is none. kvd only. Waits
-  // if an earlier page could still be served.
+  // The value of a metric at /metrics, by its name with labels. 0 if there is none. Not for Redis.
+  // Waits if an earlier page could still be served.
   [[nodiscard]] double metric(std::string_view name) const;
 
   // Waits until the server has finished its background work, that is, uses at most 3 % of a core

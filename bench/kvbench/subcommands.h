@@ -47,6 +47,7 @@ Subcommand add_slow_node(CLI::App& app);
 Subcommand add_scale(CLI::App& app);
 Subcommand add_cold(CLI::App& app);
 Subcommand add_threads(CLI::App& app);
+Subcommand add_strong(CLI::App& app);
 Subcommand add_train(CLI::App& app);
 
 // An option for the length of a run: from 0.1 seconds to a day.

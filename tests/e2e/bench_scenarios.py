@@ -287,6 +287,20 @@ def scenario_bench_loads_a_node(lab):
     check(result["seconds"] < 3, f"the time in which the node answered: {result}")
 
 
+def scenario_bench_strong(lab):
+    """kvbench strong has every figure for kvd and etcd, with its ratio; without etcd it names the package"""
+    need_program("etcd", "etcd-server")
+    result = results(lab, "strong", "-s", "0.2", "-c", "5", "--rounds", "1")
+    names = [f"{place}_{figure}" for place in ("leader", "follower") for figure in ("p50_us", "p99_us", "per_second")]
+    for name in (*names, "failover_ms"):
+        figure = result[name]
+        check(figure["kvd"] > 0 and figure["etcd"] > 0, f"{name}: {figure}")
+        check_equal(figure["ratio"], figure["kvd"] / figure["etcd"], f"the ratio of {name}")
+    missing = bench(lab, "strong", env={"PATH": str(lab.path)})
+    check_equal(missing.returncode, 1, "exit code without etcd")
+    check_contains(missing.stderr, "apt-get install etcd-server", "the advice without etcd")
+
+
 def scenario_bench_is_interrupted(lab):
     """Ctrl-C and kill -9 end kvbench and all servers that it started; after Ctrl-C their data is gone"""
     for signal_, code in ((signal.SIGINT, 128 + signal.SIGINT), (signal.SIGKILL, -signal.SIGKILL)):
