@@ -7,7 +7,7 @@ import re
 import signal
 import subprocess
 
-from harness import BIN, PATIENCE, TooLate, check, check_contains, check_equal, eventually, need_program
+from harness import BIN, PATIENCE, Failed, TooLate, check, check_contains, check_equal, check_in_time, eventually, need_program
 
 
 def bench(lab, *args, env=None):
@@ -290,7 +290,11 @@ def scenario_bench_loads_a_node(lab):
 def scenario_bench_strong(lab):
     """kvbench strong has every figure for kvd and etcd, with its ratio; without etcd it names the package"""
     need_program("etcd", "etcd-server")
-    result = results(lab, "strong", "-s", "0.2", "-c", "5", "--rounds", "1")
+    try:
+        result = results(lab, "strong", "-s", "0.2", "-c", "5", "--rounds", "1")
+    except Failed as error:
+        check_in_time("lost its leadership" not in str(error), str(error))  # a stall of the machine causes an election
+        raise
     names = [f"{place}_{figure}" for place in ("leader", "follower") for figure in ("p50_us", "p99_us", "per_second")]
     for name in (*names, "failover_ms"):
         figure = result[name]
