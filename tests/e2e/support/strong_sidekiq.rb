@@ -18,7 +18,7 @@ end
 unless Sidekiq.server?
   _, address, phase, count = ARGV
   limit = count == 'Infinity' ? Float::INFINITY : Integer(count)
-  Sidekiq.redis = { url: "redis://#{address}/1", size: 6 }
+  Sidekiq.configure_client { |config| config.redis = { url: "redis://#{address}/1", size: 6 } }
   Thread.new do
     $stdin.read
     limit = 0
@@ -30,7 +30,7 @@ unless Sidekiq.server?
 
         record('accepted', number, Job.set(queue: phase).perform_async(number))
         sleep 0.03 if phase == 'faults' # else the queue grows for as long as the phase lasts
-      rescue Redis::BaseError => e
+      rescue StandardError => e
         record('error', e.inspect)
         sleep 0.1
       end
