@@ -30,6 +30,7 @@ def scenario_endless_script(lab):
     leader, follower, other = add_rule(lab.cluster("a", "b", "c"), "lock:")
     check_equal(ask(leader, "CONFIG SET lua-time-limit 100"), OK, "the time after which a script can be stopped")
     looping = Client(follower).begin("EVAL \"redis.call('GET', KEYS[1]) while true do end\" 1 lock:id")
+    eventually(lambda: "SCRIPT KILL" in leader.kvctl("strong", "status").stdout, "the status of the leader names the remedy")
     (kill,) = commands("Stop an endless script")
     run_once_possible(other, kill, {"LEADER": leader.doors["client"]})
     check_contains(looping.reply(), "Script killed", "the reply to the script")
@@ -74,7 +75,7 @@ def scenario_backup_and_restore(lab):
 
 
 def scenario_import(lab):
-    """an import loads a file in which strong and ordinary keys alternate; --follow does not succeed without a strong write"""
+    """an import loads a file in which strong and ordinary keys alternate; --follow stops at a strong key, and resumes without the rule"""
     _, follower, other = add_rule(lab.cluster("a", "b", "c"), "lock:")
     values = {"string": "v", "counter": 7, "list": ["x", "y"], "hash": {"f": "v"}, "set": ["x"], "zset": [["m", 1]]}
     lines = [{"db": 0, "key": f"{prefix}{type_}{i}", "type": type_, "value": value}
@@ -87,13 +88,13 @@ def scenario_import(lab):
 
     with source() as redis:
         follow = ("import", "--from-redis", redis.address, "--follow", "--until-caught-up")
-        for count in 1, 2:
-            client(redis.address).incr("lock:followed")
-            done = follower.kvctl(*follow)
-            if done.returncode == 0:
-                check_equal(ask(other, "GET lock:followed"), b"%d" % count, f"a followed key, after {done.stderr}")
-            else:
-                check_contains(done.stderr, "strong", "the reason")
+        client(redis.address).incr("lock:followed")
+        follower.ok(*follow)
+        client(redis.address).incr("lock:followed")
+        check_contains(follower.fails(1, *follow), "--follow cannot change strong keys", "following a strong key")
+        follower.ok("strong", "remove", "--prefix", "lock:")
+        follower.ok(*follow)
+    check_equal(ask(follower, "GET lock:followed"), b"2", "the followed key, without the rule")
 
 
 def scenario_join_repair_and_replace(lab):
