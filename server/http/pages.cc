@@ -161,7 +161,8 @@ void write_strong_metrics(MetricsText& text, const replica::StrongView& strong) 
   const auto flag = [](bool is_on) { return std::uint64_t{is_on ? 1U : 0U}; };
   text.gauge("starling_strong_quorum", "1 if this node hears a leader of strong keys.")
       .sample(flag(!strong.leader.empty()));
-  text.gauge("starling_strong_leader", "1 if this node is that leader.").sample(flag(strong.leads));
+  text.gauge("starling_strong_leader", "1 if this node is the leader of strong keys.")
+      .sample(flag(strong.leads));
   text.gauge("starling_strong_term", "Term of the leader; it grows with each election.")
       .sample(strong.term);
   text.gauge("starling_strong_voters", "Voters of strong keys.").sample(strong.voters.size());
@@ -172,7 +173,8 @@ void write_strong_metrics(MetricsText& text, const replica::StrongView& strong) 
       .sample(seconds_of(strong.recent_commit_us));
   text.counter("starling_strong_commits_total", "Batches that this node has committed as leader.")
       .sample(strong.commits);
-  text.counter("starling_strong_commit_seconds_total", "Time that these commits took.")
+  text.counter("starling_strong_commit_seconds_total",
+               "Total time from proposal to commit of the batches that this node has led.")
       .sample(seconds_of(strong.commit_us));
   text.counter("starling_strong_calls_total",
                "Requests or pipelines of this node's clients for strong keys, by outcome.")
@@ -399,6 +401,9 @@ Page health(const Facts& facts) {
     write_problems(json, snapshot->view);
     write_load(json, facts);
     write_peers(json, snapshot->view);
+    if (snapshot->view.strong) {
+      snapshot->view.strong->write(json.key("strong"));
+    }
   }
   json.end_object();
   return {.content_type = "application/json", .body = json.take() + "\n"};

@@ -52,10 +52,11 @@ void Replica::Impl::serve(ClientRequest request, Now now) {
     return;
   }
   if (std::ranges::any_of(request.request.commands, may_reach_internal_key)) {
-    pending_.refuse(request,
-                    {wire::ErrorCode::bad_request,
-                     "the keys scripts, functions and users of database 255 belong to the "
-                     "cluster, and Redis commands cannot run there; use another database"});
+    pending_.refuse(
+        request,
+        {wire::ErrorCode::bad_request,
+         "the keys scripts, functions, users and starling.strong.* of database 255 "
+         "belong to the cluster, and Redis commands cannot run there; use another database"});
     return;
   }
   const ExecStatus status =

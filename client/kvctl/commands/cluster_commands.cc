@@ -60,7 +60,7 @@ std::vector<CommandSpec> cluster_commands() {
            "`voters` names the 1, 3 or 5 members of which a majority must have each strong "
            "write; it also replaces them. `add` returns when its rule is in force, and needs "
            "every member. Existing keys keep their values, also after `remove`. `status` "
-           "exits with 6 if the node hears no leader. --accept-loss forgets the unreachable "
+           "exits with 6 if it shows a warning or no leader. --accept-loss forgets the unreachable "
            "voters, with all writes that only they have. See docs/guide/strong-keys.md.",
        .examples = "kvctl strong voters a b c\nkvctl strong add --prefix bull:\n"
                    "kvctl strong add --db 1\nkvctl strong status",

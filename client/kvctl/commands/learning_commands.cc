@@ -12,7 +12,8 @@ std::vector<CommandSpec> learning_commands() {
        .options = {{"--auto", "", "run without prompts"},
                    {"--tls", "", "use TLS, with generated certificates"},
                    {"--kvd", "FILE", "the server program (the kvd beside kvctl)"}},
-       .details = "Writes, partitions a node, writes on both sides, heals the partition, and "
+       .details = "Writes, partitions a node, writes a counter and tries a lock on both sides, "
+                  "heals the partition, and "
                   "explains the result. Nodes and data are removed afterwards, also after Ctrl-C.",
        .examples = "kvctl demo\nkvctl demo --auto",
        .run = run_demo},

@@ -180,7 +180,9 @@ void BatchSender::note_replies(Units units, const Reply& reply) {
 }
 
 Applied BatchSender::bisect(Units units, const Error& refusal) {
-  if (context_.options.is_strict || !is_about_data(refusal)) {
+  // A change and its resume point are one request, which a strong key cannot be part of.
+  if (context_.options.is_strict || !is_about_data(refusal) ||
+      refusal.reason == ErrorReason::mixed_keys) {
     return resume_.failure(refusal, &units.front().commands.front());
   }
   if (units.size() == 1) {

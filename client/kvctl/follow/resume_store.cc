@@ -113,6 +113,13 @@ std::unexpected<Failure> ResumeStore::failure(const Error& error, const Command*
                        "would count twice",
                        "run the same command again: it resumes where that run stopped"));
   }
+  if (error.reason == ErrorReason::mixed_keys) {
+    return std::unexpected(
+        import_failure("import: --follow cannot change strong keys: " +
+                           error.message.substr(0, error.message.find(" and the ordinary key")),
+                       "remove the rule with `kvctl strong remove`, run the same command again, "
+                       "and add the rule when the import has ended"));
+  }
   Failure described = describe(error, "import", context_.session.where());
   if (first != nullptr) {
     described.what = fmt::format("import: in the batch of changes that starts with \"{}\": {}",

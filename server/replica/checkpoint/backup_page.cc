@@ -160,7 +160,7 @@ std::optional<SnapshotRow> BackupPage::pass_plain_strings() {
     const std::string_view key = prefix.substr(prefix.size() - key_size);
     reader_.skip();
     const bool has_more = reader_.valid() && reader_.key().starts_with(prefix);
-    if (has_more || key_hash != hash_key(db, key) || done_.error) {
+    if (has_more || key_hash != hash_key(db, key) || done_.error || db == internal_db) {
       return done_.error ? std::nullopt : reader_.decode(key_, value_);
     }
     done_.keys.see_single(db);

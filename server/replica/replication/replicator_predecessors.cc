@@ -20,6 +20,7 @@ NodeIds writers_in(const VersionVector& vector) {
   for (const auto& seal : vector.seals()) {
     nodes.push_back(seal.node);
   }
+  std::erase(nodes, strong_node);  // it is the same in every cluster
   return nodes;
 }
 

@@ -141,7 +141,8 @@ void StrongKeys::send_heartbeats(Effects& effects, Now now) {
   }
   if (leadership) {
     const bool is_stalled =
-        stalled_since_us_ && now.monotonic_us >= *stalled_since_us_ + max_stall_us;
+        (stalled_since_us_ && now.monotonic_us >= *stalled_since_us_ + max_stall_us) ||
+        (!batches_.is_idle() && now.monotonic_us >= batches_.opened_us() + strong_timeout_us);
     links_.send_to_all(
         strong::Announcement{*leadership, batches_.figures().recent_commit_us, is_stalled});
   }

@@ -27,8 +27,8 @@ std::vector<Problem> StrongView::problems() const {
   } else if (is_stalled) {
     found.push_back({Problem::Code::no_quorum,
                      "strong keys are unavailable: the leader " + leader +
-                         " cannot apply writes, and no other voter has taken over; look for a "
-                         "state transfer, a long script or a full disk at the voters",
+                         " cannot run requests; look for a long script, which SCRIPT KILL at that "
+                         "node ends, or for a state transfer or a full disk at the voters",
                      "stalled"});
   }
   if (!abstention.empty()) {

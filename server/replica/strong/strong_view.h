@@ -39,7 +39,7 @@ struct StrongView {
 
   [[nodiscard]] std::size_t connected_voters() const;
   [[nodiscard]] std::vector<Problem> problems() const;
-  // The object "strong" of `status` (docs/reference/status.md).
+  // The object "strong" of `status` and /health (docs/reference/kvctl.md).
   void write(JsonWriter& json) const;
 };
 
