@@ -273,7 +273,7 @@ starling_test(test_backup LABEL unit
   DEPS starling_cli)
 
 if(TARGET starling_raft)
-  starling_test(test_strong LABEL unit SOURCES server/strong/voter_test.cc DEPS starling_strong)
+  starling_test(test_strong LABEL unit SOURCES server/strong/codec_test.cc server/strong/voter_test.cc DEPS starling_strong)
   add_subdirectory(sim)
 else()  # CMake has warned that the source of libraft is missing
   add_test(NAME simulator_needs_libraft COMMAND false)
@@ -332,27 +332,33 @@ add_test(NAME e2e_redis_clients COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run
   follow_scenarios follow_resume_scenarios redis_cluster_scenarios import_scenarios import_loss_scenarios source_scenarios
   current_server_scenarios other_source_scenarios switch_scenarios)
 add_test(NAME e2e_failover COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run failover_scenarios)
+add_test(NAME e2e_strong COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run strong_scenarios strong_procedure_scenarios)
+add_test(NAME e2e_strong_libraries COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run strong_library_scenarios)
+add_test(NAME e2e_strong_faults COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run strong_fault_scenarios)
 add_test(NAME e2e_tls COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run tls_scenarios pki_scenarios user_scenarios)
 # Checks the form of kvbench's output, not its figures.
 add_test(NAME e2e_bench COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run bench_scenarios)
 add_test(NAME e2e_bench_scripts COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run -j 4 bench_script_scenarios)  # they mostly sleep
 set_tests_properties(e2e_cluster e2e_doors e2e_operation e2e_faults e2e_disk e2e_dataset e2e_redis_clients e2e_failover e2e_tls e2e_bench
-  e2e_bench_scripts PROPERTIES LABELS e2e TIMEOUT 1500 SKIP_RETURN_CODE 77
+  e2e_bench_scripts e2e_strong e2e_strong_libraries e2e_strong_faults PROPERTIES LABELS e2e TIMEOUT 1500 SKIP_RETURN_CODE 77
   ENVIRONMENT STARLING_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 set_tests_properties(e2e_faults_tls PROPERTIES LABELS e2e TIMEOUT 1500 SKIP_RETURN_CODE 77
   ENVIRONMENT "STARLING_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY};STARLING_TLS=1")
 # Clients of the failover scenarios have a mount namespace. Its copy of a loop disk would outlive the power cut of that disk.
-set_tests_properties(e2e_failover e2e_disk e2e_faults e2e_faults_tls PROPERTIES RESOURCE_LOCK mounts)
+set_tests_properties(e2e_failover e2e_disk e2e_faults e2e_faults_tls e2e_strong_faults PROPERTIES RESOURCE_LOCK mounts)
 set_tests_properties(e2e_dataset PROPERTIES PROCESSORS 2 TIMEOUT 1800)
 starling_test_target(e2e_cluster e2e_doors e2e_operation e2e_disk e2e_dataset e2e_redis_clients e2e_failover e2e_tls NEEDS kvd kvctl)
 starling_test_target(e2e_faults e2e_faults_tls NEEDS kvd kvctl fault_shim)
+starling_test_target(e2e_strong e2e_strong_libraries NEEDS kvd kvctl)
+starling_test_target(e2e_strong_faults NEEDS kvd kvctl sim fault_shim)
 starling_test_target(e2e_bench e2e_bench_scripts NEEDS kvbench kvd kvctl)
 
 # The test suite of Redis, without its slow units.
 add_test(NAME e2e_redis_suite COMMAND ${PROJECT_SOURCE_DIR}/tests/redis_suite/run.py --quick)
-set_tests_properties(e2e_redis_suite PROPERTIES LABELS e2e TIMEOUT 1500 SKIP_RETURN_CODE 77
+add_test(NAME e2e_redis_suite_strong COMMAND ${PROJECT_SOURCE_DIR}/tests/redis_suite/run.py --quick --strong)
+set_tests_properties(e2e_redis_suite e2e_redis_suite_strong PROPERTIES LABELS e2e TIMEOUT 1500 SKIP_RETURN_CODE 77
   ENVIRONMENT STARLING_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
-starling_test_target(e2e_redis_suite NEEDS kvd)
+starling_test_target(e2e_redis_suite e2e_redis_suite_strong NEEDS kvd kvctl)
 
 # Sends the same commands to Redis and to kvd (docs/internals/testing.md). The self-test needs no kvd.
 add_test(NAME differential_self_test COMMAND ${PROJECT_SOURCE_DIR}/tests/differential/differential.py --self-test --seed 1)
@@ -368,7 +374,9 @@ add_test(NAME e2e_redis_roaming
   COMMAND ${PROJECT_SOURCE_DIR}/tests/differential/differential.py --roaming --commands 10000 --seed 4)
 add_test(NAME e2e_redis_roaming_large
   COMMAND ${PROJECT_SOURCE_DIR}/tests/differential/differential.py --roaming --large --commands 3000 --seed 5)
-set(differential_tests e2e_redis e2e_redis_in_turns e2e_redis_scripts e2e_redis_roaming e2e_redis_roaming_large)
+add_test(NAME e2e_redis_strong
+  COMMAND ${PROJECT_SOURCE_DIR}/tests/differential/differential.py --strong --commands 10000 --seed 6)
+set(differential_tests e2e_redis e2e_redis_in_turns e2e_redis_scripts e2e_redis_roaming e2e_redis_roaming_large e2e_redis_strong)
 set_tests_properties(${differential_tests} PROPERTIES LABELS e2e TIMEOUT 1500
   ENVIRONMENT STARLING_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 starling_test_target(${differential_tests} NEEDS command_table_json kvd kvctl)

@@ -33,8 +33,10 @@ from servers import RunningServer, Kvd, Redis, harness  # noqa: E402
 from several_clients import SeveralClients  # noqa: E402
 from shrink import as_report, shrink  # noqa: E402
 from side_effects import compare_side_effects  # noqa: E402
+from strong_follower import StrongFollower  # noqa: E402
 
 ALL_COMMANDS = 340_000
+IN_TURNS = ("--long-cells", "2", "--turn-us", "0", "--io-threads", "1")
 LEAST_OF_COMMAND, LEAST_OF_OPTION = 150, 15  # in a whole run
 LEAST_MALFORMED = 0.05  # share of the commands that were drawn
 LEAST_TELLING = 0.60  # share of replies that are neither an error nor nil
@@ -137,7 +139,7 @@ class Run:
     def several_clients(self, commands):
         """Plays clients that wait for elements and clients that push them."""
         for protocol in self.protocols():
-            clients = SeveralClients(self.addresses, protocol, self.options.seed)
+            clients = SeveralClients(self.addresses, protocol, self.options.seed, self.options.strong)
             clients.run(commands // len(self.protocols()))
             self.directed += clients.commands
             if clients.reports:
@@ -145,7 +147,7 @@ class Run:
                 print("\n" + "\n".join(clients.reports), flush=True)
 
     def side_effects(self, commands):
-        ran, reports = compare_side_effects(self.addresses, self.options.seed, commands)
+        ran, reports = compare_side_effects(self.addresses, self.options.seed, commands, self.options.strong)
         self.directed += ran
         for report in reports:
             self.kinds["side effects"] += 1
@@ -245,11 +247,13 @@ def with_fault(server, fault):
 def other_side(options):
     if options.roaming:
         return RoamingCluster(options.seed)
+    if options.strong:
+        return StrongFollower(*(IN_TURNS if options.in_turns else ()))
     if options.door:
         return RunningServer(options.door)
     if options.against_redis or options.fault:
         return Redis()
-    return Kvd("--long-cells", "2", "--turn-us", "0", "--io-threads", "1") if options.in_turns else Kvd()
+    return Kvd(*IN_TURNS) if options.in_turns else Kvd()
 
 
 def self_test(table, redis, options):
@@ -290,6 +294,7 @@ def parse_options():
     parser.add_argument("--large", action="store_true", help="a few large collections instead of the families")
     other = parser.add_mutually_exclusive_group()
     other.add_argument("--roaming", action="store_true", help="three nodes in turn, which restart and are cut off")
+    other.add_argument("--strong", action="store_true", help="strong keys, at a follower of three voters")
     other.add_argument("--against-redis", action="store_true", help="a second Redis instead of kvd")
     other.add_argument("--fault", choices=list(FAULTS), help="a second Redis with a planted mistake")
     parser.add_argument("--self-test", action="store_true", help="test the tester")

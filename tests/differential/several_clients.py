@@ -1,7 +1,11 @@
 """Several clients that wait for elements, push them and disconnect. After each step every client must have the same replies
 from both servers. So the test also compares the order in which Redis serves waiting clients.
+
+With strong keys, what follows a blocking command in a pipeline needs a round trip to the leader, and races with other clients. So
+there a client sends nothing while it waits.
 """
 
+import collections
 import select
 import time
 
@@ -19,8 +23,9 @@ _LATE_SECONDS = 0.3  # on a busy machine a reply may come after those of the oth
 class Side:
     """The clients of one server."""
 
-    def __init__(self, address, protocol):
-        self.address, self.protocol = address, protocol
+    def __init__(self, address, protocol, is_strong):
+        self.address, self.protocol, self.is_strong = address, protocol, is_strong
+        self.unanswered = collections.Counter()  # by connection
         self.control = Connection(address, 2)
         self.clients, self.ids = {}, {}
 
@@ -41,7 +46,10 @@ class Side:
             if client not in self.clients:
                 self.clients[client] = Connection(self.address, self.protocol)
                 self.ids[client] = self.clients[client].ask(b"CLIENT", b"ID")
-            self.clients[client].send([self._with_ids(one) for one in what])
+            connection = self.clients[client]
+            if not (self.is_strong and self.unanswered[connection]):
+                connection.send([self._with_ids(one) for one in what])
+                self.unanswered[connection] += len(what)
         return self.hear()
 
     def hear(self):
@@ -57,21 +65,22 @@ class Side:
     def _settle(self):
         """Waits for the replies that a step causes, by a few commands on another connection."""
         for _ in range(4):
-            self.control.ask(b"PING")
+            self.control.ask(b"EXISTS", b"none")
 
-    @staticmethod
-    def _heard(connection):
+    def _heard(self, connection):
         heard = []
         while connection.at < len(connection.bytes) or select.select([connection.socket], [], [], 0)[0]:
             heard.append(connection.read())
+        self.unanswered[connection] -= len(heard)
         return heard
 
 
 class SeveralClients:
     """Random episodes; a difference is shrunk and kept as a report."""
 
-    def __init__(self, addresses, protocol, seed):
-        self.sides = [Side(address, protocol) for address in addresses]
+    def __init__(self, addresses, protocol, seed, is_strong):
+        self.sides = [Side(address, protocol, is_strong) for address in addresses]
+        self.is_strong = is_strong
         self.draw = Draw(seed)
         self.commands, self.reports = 0, []
 
@@ -138,7 +147,7 @@ class SeveralClients:
         kind = draw.random()
         if kind < 0.05:
             return client, GOES
-        if kind < 0.45:
+        if kind < (0.55 if self.is_strong else 0.45):
             return client, [self._wait()]
         if kind < 0.55:  # with something behind it
             return client, [self._wait(), self._write(), *([self._wait()] if draw.maybe(0.3) else [])]

@@ -20,29 +20,68 @@ proc apply_directives {port directives} {
     $client close
 }
 
+# Returns the pid and the fields of the line with which the node says that it is ready.
+proc start_kvd {stderr args} {
+    set flags [list --allow-faults {*}$args {*}$::env(STARLING_KVD_FLAGS)]
+    foreach listener {client peer http} {
+        lappend flags --$listener 127.0.0.1:0
+    }
+    set output [open "|[list $::env(STARLING_BIN)/kvd {*}$flags 2>> $stderr]"]
+    set pid [pid $output]
+    set line [gets $output]
+    if {![string match "ready *" $line]} {
+        error "kvd did not start: [exec tail -n 5 $stderr]"
+    }
+    fconfigure $output -blocking 0 ;# so that `close` does not wait for the process
+    close $output
+    return [dict create pid $pid {*}[string map {= " "} [lrange $line 1 end]]]
+}
+
+# Makes all keys strong, and `node` a follower of one of two new nodes. These outlive its restarts.
+proc make_follower {node data stderr flags} {
+    foreach name {b c} {
+        set voter [start_kvd $stderr --name $name --data $data-$name --join [dict get $node peer] --resp 127.0.0.1:0 {*}$flags]
+        lappend ::voters_of([file dirname $data]) [dict get $voter pid]
+    }
+    set strong [list $::env(STARLING_BIN)/kvctl --node [dict get $node client] strong]
+    while {[string match "leader  a,*" [exec {*}$strong voters a b c --wait]]} {
+        exec {*}$strong voters b
+    }
+    exec {*}$strong add --prefix "" --wait
+}
+
 proc spawn_server {config_file stdout stderr args} {
     set directives [directives $config_file]
     set config [join [lmap line $directives {lrange $line 0 1}]]
     set folder [dict get $config dir]
     set port [dict get $config port]
-    set flags [list --data $folder/kvd-$port --resp 127.0.0.1:$port --allow-faults {*}$::env(STARLING_KVD_FLAGS)]
-    foreach door {client peer http} {
-        lappend flags --$door 127.0.0.1:0
-    }
-    if {[dict exists $config aclfile]} {
-        lappend flags --acl-file $folder/[dict get $config aclfile]
-    }
-    set ready_line [open "|[list $::env(STARLING_KVD) {*}$flags 2>> $stderr]"]
-    set pid [pid $ready_line]
+    set data $folder/kvd-$port
+    set flags [expr {[dict exists $config aclfile] ? [list --acl-file $folder/[dict get $config aclfile]] : {}}]
+    set is_new [expr {![file exists $data]}]
+    set node [start_kvd $stderr --name a --data $data --resp 127.0.0.1:$port {*}$flags]
+    set pid [dict get $node pid]
     send_data_packet $::test_server_fd server-spawned $pid
-    if {![string match "ready *" [gets $ready_line]]} {
-        error "kvd did not start: [exec tail -n 5 $stderr]"
+    if {$::env(STARLING_STRONG) && $is_new} {
+        make_follower $node $data $stderr $flags
     }
-    fconfigure $ready_line -blocking 0 ;# so that `close` does not wait for the process
-    close $ready_line
     apply_directives $port $directives
     exec echo "kvd PID: $pid Ready to accept connections" >> $stdout
     return $pid
+}
+
+rename start_server start_first_node
+proc start_server {args} {
+    set before [array names ::voters_of]
+    try {
+        uplevel 1 [list start_first_node {*}$args]
+    } finally {
+        foreach folder [array names ::voters_of] {
+            if {$folder ni $before} {
+                catch {exec kill -KILL {*}$::voters_of($folder)}
+                unset ::voters_of($folder)
+            }
+        }
+    }
 }
 
 # The original also opens ports outside of the range that it has got, and on every address.

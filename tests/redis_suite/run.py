@@ -4,6 +4,8 @@
 The suite is Debian's source of redis-server, and is downloaded once into build/. hooks.tcl makes it start kvd. skipped.txt names
 the tests that kvd does not pass, each with its reason. Some tests depend on timing, so a unit that fails runs again, alone,
 unless it hung or lost its server. The summary counts these repeats.
+
+With --strong all keys are strong, and the suite talks to a follower of three voters. skipped_when_strong.txt names more tests then.
 """
 
 import argparse
@@ -64,24 +66,25 @@ def unpack(archive, place):
     return suite
 
 
-def read_skipped():
+def read_skipped(is_strong):
     """unit -> names of tests; "uses" -> patterns of their code"""
     skipped = {}
-    for line in (HERE / "skipped.txt").read_text().splitlines():
+    text = (HERE / "skipped.txt").read_text() + ((HERE / "skipped_when_strong.txt").read_text() if is_strong else "")
+    for line in text.splitlines():
         if line and not line.startswith("#"):
             unit, name = line.split(maxsplit=1)
             skipped.setdefault(unit, set()).add(name)
     return skipped
 
 
-def run_unit(archive, unit, skipped, first_port, kvd_flags):
+def run_unit(archive, unit, skipped, first_port, options):
     command = ["tclsh", "tests/test_helper.tcl", "--single", f"unit/{unit}", "--clients", "1", "--durable", "--no-latency",
                "--ignore-encoding", "--ignore-digest", "--timeout", str(3 * harness.PATIENCE),
                "--baseport", str(first_port), "--portcount", str(PORTS_OF_UNIT),
                "--tags", " ".join(f"-{tag}" for tag in SKIPPED_TAGS),
                *(word for name in skipped.get(unit, ()) for word in ("--skiptest", name))]  # fmt: skip
-    environment = {**os.environ, "TERM": "dumb", "STARLING_KVD": str(harness.BIN / "kvd"), "STARLING_KVD_FLAGS": kvd_flags,
-                   "STARLING_SKIPPED_CODE": "|".join(skipped["uses"])}  # fmt: skip
+    environment = {**os.environ, "TERM": "dumb", "STARLING_BIN": str(harness.BIN), "STARLING_KVD_FLAGS": options.kvd_flags,
+                   "STARLING_STRONG": str(options.strong), "STARLING_SKIPPED_CODE": "|".join(skipped["uses"])}  # fmt: skip
     with tempfile.TemporaryDirectory(prefix="starling-redis-suite-") as place, tempfile.TemporaryFile() as output:
         process = subprocess.Popen(command, cwd=unpack(archive, place), env=environment, stdout=output, stderr=output,
                                    start_new_session=True)  # fmt: skip
@@ -120,6 +123,7 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("units", nargs="*", metavar="UNIT", help="such as multi or type/list; default: all")
     parser.add_argument("--quick", action="store_true", help="leave out the units that take long")
+    parser.add_argument("--strong", action="store_true", help="on strong keys, at a follower")
     parser.add_argument("--kvd-flags", default="", help="for example '--long-cells 2 --checkpoint-age 50'")
     parser.add_argument("--attempts", type=int, default=ATTEMPTS, help="of a unit that fails; default: %(default)s")
     parser.add_argument("-j", "--jobs", type=int, default=3, choices=range(1, 16), metavar="N", help="units at a time")
@@ -132,14 +136,14 @@ def main():
         print(f"{'FAIL' if is_needed else 'SKIP'}    0.0 s  the test suite of Redis: {reason}")  # as tests/e2e/run prints it
         return harness.summarize(passed=0, failed=int(is_needed), skipped=int(not is_needed), repeated=0)
 
-    skipped = read_skipped()
+    skipped = read_skipped(options.strong)
     units = options.units or (QUICK_UNITS if options.quick else SLOW_UNITS + QUICK_UNITS)
     free_ports = [harness.PORTS[32 + job * (32 + PORTS_OF_UNIT)] for job in range(options.jobs)]
 
     def run(unit):
         first_port = free_ports.pop()
         try:
-            return run_unit(archive, unit, skipped, first_port, options.kvd_flags)
+            return run_unit(archive, unit, skipped, first_port, options)
         finally:
             free_ports.append(first_port)
 
