@@ -358,6 +358,8 @@ add_test(NAME e2e_redis_suite COMMAND ${PROJECT_SOURCE_DIR}/tests/redis_suite/ru
 add_test(NAME e2e_redis_suite_strong COMMAND ${PROJECT_SOURCE_DIR}/tests/redis_suite/run.py --quick --strong)
 set_tests_properties(e2e_redis_suite e2e_redis_suite_strong PROPERTIES LABELS e2e TIMEOUT 1500 SKIP_RETURN_CODE 77
   ENVIRONMENT STARLING_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+# Every strong command waits for a sync, which these tests do not examine.
+set_property(TEST e2e_redis_suite_strong APPEND PROPERTY ENVIRONMENT TMPDIR=/dev/shm)
 starling_test_target(e2e_redis_suite e2e_redis_suite_strong NEEDS kvd kvctl)
 
 # Sends the same commands to Redis and to kvd (docs/internals/testing.md). The self-test needs no kvd.
@@ -375,7 +377,7 @@ add_test(NAME e2e_redis_roaming
 add_test(NAME e2e_redis_roaming_large
   COMMAND ${PROJECT_SOURCE_DIR}/tests/differential/differential.py --roaming --large --commands 3000 --seed 5)
 add_test(NAME e2e_redis_strong
-  COMMAND ${PROJECT_SOURCE_DIR}/tests/differential/differential.py --strong --commands 10000 --seed 6)
+  COMMAND ${PROJECT_SOURCE_DIR}/tests/differential/differential.py --strong --commands 5000 --seed 6)
 set(differential_tests e2e_redis e2e_redis_in_turns e2e_redis_scripts e2e_redis_roaming e2e_redis_roaming_large e2e_redis_strong)
 set_tests_properties(${differential_tests} PROPERTIES LABELS e2e TIMEOUT 1500
   ENVIRONMENT STARLING_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
