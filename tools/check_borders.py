@@ -88,6 +88,8 @@ BORDERS = [
     ("wire/text/", ["wire/text/"]),
     ("wire/rdb/", ["wire/rdb/"]),
     ("wire/", ["crdt/", "wire/"]),
+    ("server/replica/replication/salvage.cc",  # it names the strong keys that it leaves out, as the guard does
+     OUTSIDE_THE_CORE + [f"server/replica/{part}" for part in ("replication/", "state_machine/", "base/", "objects/key_guard.h")]),
     *layers("server/replica/", CORE_ROOMS, OUTSIDE_THE_CORE),
     *layers("server/replica/", {"snapshots": [], "admin": []}, OUTSIDE_THE_CORE + [f"server/replica/{part}" for part in REPLICA_PARTS]),
     ("server/strong/", ["crdt/", "wire/messages.h", "server/strong/"]),

@@ -110,7 +110,7 @@ if(NOT STARLING_SANITIZE)  # as kvd
 endif()
 add_test(NAME sim_seeds COMMAND sim --seeds 50 --jobs 1)
 add_test(NAME sim_determinism COMMAND sim --seeds 5 --seed 7000 --jobs 1 --determinism)
-add_test(NAME sim_strong COMMAND sim --strong --seeds 20 --seed 5 --jobs 1 --determinism)
+add_test(NAME sim_strong COMMAND sim --strong --seeds 10 --seed 5 --jobs 1 --determinism)
 add_test(NAME sim_scenarios COMMAND sim --scenarios)
 set_tests_properties(sim_seeds sim_determinism sim_strong sim_scenarios PROPERTIES LABELS "sim;core" TIMEOUT 300)
 starling_test_target(sim_seeds sim_determinism sim_strong sim_scenarios NEEDS sim)

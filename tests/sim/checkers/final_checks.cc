@@ -384,11 +384,12 @@ std::optional<wire::Response> ask(Cluster& cluster, std::size_t node, wire::Requ
   cluster.request(node, std::move(request),
                   [answer](const wire::Response& response) { *answer = response; });
   const std::uint64_t until_us = cluster.now_us() + answer_us;
-  for (std::uint64_t step_us = ms / 2; !*answer && cluster.now_us() < until_us; step_us *= 2) {
+  for (std::uint64_t step_us = ms / 2; !*answer && cluster.now_us() < until_us;
+       step_us = std::min(2 * step_us, 100 * ms)) {
     if (cluster.failed()) {
       return std::nullopt;
     }
-    cluster.run_for(std::min(step_us, 100 * ms));
+    cluster.run_for(step_us);
   }
   return *answer;
 }

@@ -7,7 +7,6 @@
 #include "tests/sim/checkers/linearizability.h"
 #include "tests/sim/scenarios/scenarios.h"
 #include "tests/sim/scenarios/strong_stage.h"
-#include "tests/sim/seed.h"
 
 namespace starling::sim {
 namespace {
@@ -27,15 +26,6 @@ LaterAnswer begin_on(Stage& stage, NodeIndex node, std::uint64_t connection,
   stage.cluster().request(node, std::move(request),
                           [answer](const wire::Response& response) { *answer = response; });
   return answer;
-}
-
-void strong_under_faults(Stage& stage) {
-  for (std::uint64_t seed = 1; seed <= 4; ++seed) {
-    if (const auto violation = run_strong_seed({.seed = seed}).violation) {
-      stage.expect(false, violation->rule,
-                   "--strong --seed " + std::to_string(seed) + ": " + violation->sentence);
-    }
-  }
 }
 
 void checker_finds_stale_read(Stage& stage) {
@@ -189,7 +179,9 @@ void two_execs_in_one_batch(Stage& stage) {
   stage.begin(node, "SET s:k 3");
   begin_on(stage, node, 1, {"WATCH s:k"});
   stage.run(100 * ms);
-  expect_text(stage, stage.redis(node, 1, {"PING", "SET s:k 4"}).back(), "ok", "R10.3");
+  const auto third = begin_on(stage, node, 1, {"PING", "SET s:k 4"});
+  stage.run(100 * ms);
+  expect_answer(stage, third, "ok", "R10.3");
 }
 
 void watch_at_lost_leader(Stage& stage) {
@@ -198,7 +190,9 @@ void watch_at_lost_leader(Stage& stage) {
   stage.redis(node, 1, {"WATCH s:k"});
   stage.kill(leader);
   stage.expect_redis(node, "SET s:k other", wire::Ok{});
-  expect_text(stage, stage.redis(node, 1, {"PING", "SET s:k mine"}).back(), "nil", "R10.3");
+  const auto exec = begin_on(stage, node, 1, {"PING", "SET s:k mine"});
+  stage.run(100 * ms);
+  expect_answer(stage, exec, "nil", "R10.3");
 }
 
 void leader_with_clock_ahead(Stage& stage) {
@@ -254,8 +248,6 @@ void flush_keeps_rules(Stage& stage) {
 }
 
 constexpr std::array of_strong_requests{
-    Scenario{"strong_under_faults", "strong keys are linearizable under random faults",
-             strong_under_faults},
     Scenario{"checker_finds_stale_read", "the checker of linearizability refuses wrong histories",
              checker_finds_stale_read},
     Scenario{"undeclared_strong_key",

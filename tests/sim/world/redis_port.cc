@@ -312,7 +312,12 @@ RedisPort::RedisPort(replica::Replica& replica, Shell shell, const std::optional
       random_(seed),
       node_(std::make_unique<Node>(*this)) {}
 
-RedisPort::~RedisPort() = default;
+// A session that ends may ask for a tick, and `look` must then find no half-destroyed request.
+RedisPort::~RedisPort() {
+  const auto pending = std::exchange(pending_, {});
+  graveyard_.clear();
+  kept_.clear();
+}
 
 void RedisPort::ask(replica::RequestId id, const wire::Request& request) {
   bury();
