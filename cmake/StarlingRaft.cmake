@@ -3,6 +3,7 @@
 include(StarlingSources)
 starling_source_archive(raft_archive raft ${PROJECT_BINARY_DIR} OPTIONAL)
 if(NOT raft_archive)
+  message(WARNING "Without the source of libraft, kvd has no strong keys, and the simulator is not built.")
   return()
 endif()
 

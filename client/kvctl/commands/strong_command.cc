@@ -105,9 +105,10 @@ class StrongCommand {
 
   [[nodiscard]] Failure failure_of(const Error& error) const {
     Failure failure = describe(error, name_, session_.where(), session_.greeted());
-    if (session_.greeted() && error.code == ErrorCode::refused) {
+    if ((session_.greeted() && error.code == ErrorCode::refused) ||
+        error.message.contains("libraft")) {
       failure.cause = failure.advice = "";  // the message has the remedy
-    } else if (error.code == ErrorCode::unsupported && !error.message.contains("libraft")) {
+    } else if (error.code == ErrorCode::unsupported) {
       failure.advice = "upgrade every node to 0.3.0 or later";
     }
     return failure;
