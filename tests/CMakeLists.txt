@@ -358,8 +358,6 @@ add_test(NAME e2e_redis_suite COMMAND ${PROJECT_SOURCE_DIR}/tests/redis_suite/ru
 add_test(NAME e2e_redis_suite_strong COMMAND ${PROJECT_SOURCE_DIR}/tests/redis_suite/run.py --quick --strong)
 set_tests_properties(e2e_redis_suite e2e_redis_suite_strong PROPERTIES LABELS e2e TIMEOUT 1500 SKIP_RETURN_CODE 77
   ENVIRONMENT STARLING_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
-# Every strong command waits for a sync, which these tests do not examine.
-set_property(TEST e2e_redis_suite_strong APPEND PROPERTY ENVIRONMENT TMPDIR=/dev/shm)
 starling_test_target(e2e_redis_suite e2e_redis_suite_strong NEEDS kvd kvctl)
 
 # Sends the same commands to Redis and to kvd (docs/internals/testing.md). The self-test needs no kvd.

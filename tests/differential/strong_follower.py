@@ -5,6 +5,7 @@ from servers import Server, harness
 
 class StrongFollower(Server):
     def __init__(self, *flags):
+        harness.keep_files_in_memory()
         self.lab, self.flags = harness.Lab(), flags
 
     def __enter__(self):

@@ -79,7 +79,7 @@ def read_skipped(is_strong):
 
 def run_unit(archive, unit, skipped, first_port, options):
     command = ["tclsh", "tests/test_helper.tcl", "--single", f"unit/{unit}", "--clients", "1", "--durable", "--no-latency",
-               "--ignore-encoding", "--ignore-digest", "--timeout", str(3 * harness.PATIENCE),
+               "--ignore-encoding", "--ignore-digest", "--timeout", str((6 if options.strong else 3) * harness.PATIENCE),
                "--baseport", str(first_port), "--portcount", str(PORTS_OF_UNIT),
                "--tags", " ".join(f"-{tag}" for tag in SKIPPED_TAGS),
                *(word for name in skipped.get(unit, ()) for word in ("--skiptest", name))]  # fmt: skip
@@ -136,6 +136,8 @@ def main():
         print(f"{'FAIL' if is_needed else 'SKIP'}    0.0 s  the test suite of Redis: {reason}")  # as tests/e2e/run prints it
         return harness.summarize(passed=0, failed=int(is_needed), skipped=int(not is_needed), repeated=0)
 
+    if options.strong:
+        harness.keep_files_in_memory()
     skipped = read_skipped(options.strong)
     units = options.units or (QUICK_UNITS if options.quick else SLOW_UNITS + QUICK_UNITS)
     free_ports = [harness.PORTS[32 + job * (32 + PORTS_OF_UNIT)] for job in range(options.jobs)]

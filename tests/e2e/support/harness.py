@@ -96,6 +96,12 @@ def summarize(passed, failed, skipped, repeated):
     return 0 if passed else EXIT_SKIPPED
 
 
+def keep_files_in_memory():
+    """For tests whose every command waits for a sync that they do not examine. A container may have too little room for it."""
+    if os.path.isdir("/dev/shm") and shutil.disk_usage("/dev/shm").free > 2 << 30:
+        tempfile.tempdir = "/dev/shm"
+
+
 def need_root(why):
     if os.geteuid() != 0:
         raise Skip(f"{why} needs root")
