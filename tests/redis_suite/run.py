@@ -78,8 +78,9 @@ def read_skipped(is_strong):
 
 
 def run_unit(archive, unit, skipped, first_port, options):
+    timeout = (12 if options.strong and unit in SLOW_UNITS else 3) * harness.PATIENCE  # some tests send 100,000 commands one by one
     command = ["tclsh", "tests/test_helper.tcl", "--single", f"unit/{unit}", "--clients", "1", "--durable", "--no-latency",
-               "--ignore-encoding", "--ignore-digest", "--timeout", str((6 if options.strong else 3) * harness.PATIENCE),
+               "--ignore-encoding", "--ignore-digest", "--timeout", str(timeout),
                "--baseport", str(first_port), "--portcount", str(PORTS_OF_UNIT),
                "--tags", " ".join(f"-{tag}" for tag in SKIPPED_TAGS),
                *(word for name in skipped.get(unit, ()) for word in ("--skiptest", name))]  # fmt: skip
