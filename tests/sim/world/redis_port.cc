@@ -6,6 +6,7 @@
 #include <string_view>
 #include <utility>
 
+#include "server/replica/state_machine/strong_state.h"
 #include "server/resp/server.h"
 #include "server/resp/session/session.h"
 #include "server/resp/table/command_keys.h"
@@ -455,7 +456,9 @@ void RedisPort::look() {
   for (auto it = pending_.begin(); it != pending_.end();) {
     PendingRequest& pending = it->second;
     Replies replies(pending.connection->session.output());
-    bool complete = !pending.connection->session.replies().is_open();  // it may be taken back
+    // An open reply is taken back if its request has met a strong key.
+    bool complete = replica_.strong_state().rules() == nullptr ||
+                    !pending.connection->session.replies().is_open();
     for (std::size_t i = 1; i < pending.replies && complete; ++i) {
       complete = replies.next().has_value();
     }
