@@ -1,6 +1,7 @@
 # Pure values. New .cc files are named here; headers need no mention.
 starling_library(starling_crdt
   SOURCES
+    bitmap.cc
     cell.cc
     cell_key.cc
     coded_symbols.cc

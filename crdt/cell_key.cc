@@ -18,6 +18,8 @@ bool is_known_kind(std::uint8_t kind) {
     case CellKind::string_totals:
     case CellKind::hyperloglog_root:
     case CellKind::hyperloglog_chunk:
+    case CellKind::bitmap_root:
+    case CellKind::bitmap_chunk:
     case CellKind::mv_register:
     case CellKind::flag:
     case CellKind::set_element:
@@ -41,6 +43,9 @@ ObjectType object_type(CellKind kind) {
     case CellKind::hyperloglog_root:
     case CellKind::hyperloglog_chunk:
       return ObjectType::hyperloglog;
+    case CellKind::bitmap_root:
+    case CellKind::bitmap_chunk:
+      return ObjectType::bitmap;
     case CellKind::mv_register:
       return ObjectType::mv_register;
     case CellKind::flag:
@@ -88,6 +93,8 @@ std::string_view type_name(ObjectType type) {
       return "hyperloglog";
     case ObjectType::stream:
       return "stream";
+    case ObjectType::bitmap:
+      return "bitmap";
   }
   return "none";
 }

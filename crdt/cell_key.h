@@ -21,6 +21,8 @@ enum class CellKind : std::uint8_t {
   string_totals = 0x11,      // class L, its increments
   hyperloglog_root = 0x18,   // class D, all siblings are read: hyperloglog.h
   hyperloglog_chunk = 0x19,  // class D, subkey = number of the chunk, one byte
+  bitmap_root = 0x1A,        // class D, all siblings are read: bitmap.h
+  bitmap_chunk = 0x1B,       // class D, subkey = number of the chunk, value of its bits
   mv_register = 0x20,        // class D, all live siblings are read
   flag = 0x28,               // class D, on iff live
   set_element = 0x30,        // class D, subkey = element, no payload
@@ -33,7 +35,7 @@ enum class CellKind : std::uint8_t {
   stream_entry = 0x58,       // class D, subkey = ID; payload = fields; all siblings are read
 };
 
-// The type of a key, as users see it. Concurrent writes may leave objects of two types under one
+// The type of an object. Concurrent writes may leave objects of two types under one
 // key. If both were created at the same HLC, the greater type is visible.
 enum class ObjectType : std::uint8_t {
   none = 0,
@@ -46,7 +48,12 @@ enum class ObjectType : std::uint8_t {
   list = 7,
   hyperloglog = 8,
   stream = 9,
+  bitmap = 10,
 };
+// A bitmap is a form of a string, and clients see it as one.
+[[nodiscard]] constexpr ObjectType client_type(ObjectType type) {
+  return type == ObjectType::bitmap ? ObjectType::string : type;
+}
 
 [[nodiscard]] bool is_known_kind(std::uint8_t kind);
 // True for the deadline of a key, and for that of a field of a hash.

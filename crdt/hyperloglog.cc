@@ -119,6 +119,22 @@ void for_each_used(const Ranks& ranks, const Visit& visit) {
   }
 }
 
+bool rank_covers(std::size_t stored, std::size_t wanted) {
+  return wanted <= stored && stored <= highest_rank;
+}
+
+// Searches {index, rank u8}*.
+template <typename Index>
+bool pairs_cover(std::string_view bytes, std::size_t index, std::size_t rank) {
+  for (ByteReader in(bytes); in.remaining() > sizeof(Index);) {
+    const bool is_wanted = in.be<Index>() == index;
+    if (const std::size_t stored = in.u8(); is_wanted && rank_covers(stored, rank)) {
+      return true;
+    }
+  }
+  return false;
+}
+
 // Corrections from Ertl 2017, "New cardinality estimation algorithms for HyperLogLog sketches".
 // They are the terms of the harmonic mean for registers that are still 0 and for registers at the
 // highest rank.
@@ -170,10 +186,15 @@ void HyperLogLog::raise(std::size_t index, std::size_t rank) {
   }
 }
 
-void HyperLogLog::add(std::string_view element) {
+HyperLogLog::Register HyperLogLog::register_of(std::string_view element) {
   const std::uint64_t hash = hash_of(element);
   const std::uint64_t rest = hash >> index_bits | std::uint64_t{1} << (64 - index_bits);
-  raise(hash % register_count, static_cast<std::size_t>(std::countr_zero(rest)) + 1);
+  return {hash % register_count, static_cast<std::size_t>(std::countr_zero(rest)) + 1};
+}
+
+void HyperLogLog::add(std::string_view element) {
+  const auto [index, rank] = register_of(element);
+  raise(index, rank);
 }
 
 void HyperLogLog::join(const HyperLogLog& other) {
@@ -281,6 +302,40 @@ void HyperLogLog::join_chunk(std::size_t number, std::string_view bytes) {
     const std::size_t index = in.u8();
     raise(first + index, in.u8());
   }
+}
+
+bool HyperLogLog::root_covers(std::string_view bytes, const Register& wanted) {
+  return pairs_cover<std::uint16_t>(bytes, wanted.index, wanted.rank);
+}
+
+bool HyperLogLog::chunk_covers(std::string_view bytes, const Register& wanted) {
+  const std::size_t index = wanted.index % chunk_registers;
+  if (bytes.size() != dense_chunk_bytes) {
+    return pairs_cover<std::uint8_t>(bytes, index, wanted.rank);
+  }
+  const std::size_t bit = index * rank_bits;
+  return rank_covers(little_endian(bytes.substr(bit / 8, 2)) >> (bit % 8) & 63U, wanted.rank);
+}
+
+std::optional<std::string> HyperLogLog::raised_chunk(std::string_view bytes,
+                                                     const Register& wanted) {
+  const std::size_t index = wanted.index % chunk_registers;
+  std::string raised(bytes);
+  if (bytes.size() == dense_chunk_bytes) {
+    for (std::size_t i = 0, bit = index * rank_bits; i < rank_bits; ++i, ++bit) {
+      const std::size_t others = static_cast<std::uint8_t>(raised[bit / 8]) & ~(1U << (bit % 8));
+      raised[bit / 8] = static_cast<char>(others | (wanted.rank >> i & 1U) << (bit % 8));
+    }
+    return raised;
+  }
+  std::size_t at = 0;
+  while (at + 2 <= bytes.size() && static_cast<std::uint8_t>(bytes[at]) < index) {
+    at += 2;
+  }
+  const bool is_there = at < bytes.size() && static_cast<std::uint8_t>(bytes[at]) == index;
+  const std::array pair{static_cast<char>(index), static_cast<char>(wanted.rank)};
+  raised.replace(at, is_there ? pair.size() : 0, pair.data(), pair.size());
+  return raised.size() < dense_chunk_bytes ? std::optional(std::move(raised)) : std::nullopt;
 }
 
 // ---------------------------------------------------------------- Redis's form

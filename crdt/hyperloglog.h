@@ -31,6 +31,13 @@ class HyperLogLog {
   static constexpr std::string_view spread = "*";           // a root: see the chunks
   using Ranks = std::array<std::uint8_t, chunk_registers>;  // of one chunk
 
+  // The register of an element, and the rank to which the element raises it.
+  struct Register {
+    std::size_t index = 0;
+    std::size_t rank = 0;
+  };
+  [[nodiscard]] static Register register_of(std::string_view element);
+
   void add(std::string_view element);
   void join(const HyperLogLog& other);
   [[nodiscard]] std::uint8_t rank(std::size_t index) const {
@@ -50,6 +57,12 @@ class HyperLogLog {
   [[nodiscard]] std::string chunk(std::size_t number) const;
   void join_root(std::string_view bytes);
   void join_chunk(std::size_t number, std::string_view bytes);
+  // True if this root, or the chunk of the register, has at least its rank. Unpacks nothing.
+  [[nodiscard]] static bool root_covers(std::string_view bytes, const Register& wanted);
+  [[nodiscard]] static bool chunk_covers(std::string_view bytes, const Register& wanted);
+  // The chunk with a register that it does not cover. nullopt if the chunk must become dense.
+  [[nodiscard]] static std::optional<std::string> raised_chunk(std::string_view bytes,
+                                                               const Register& wanted);
 
   // -- as a string of Redis: it begins with "HYLL", and GET returns it --
   [[nodiscard]] std::string redis_string() const;

@@ -94,6 +94,7 @@ starling_library(starling_replica
     replica/memtable/stored_filter.cc
     replica/memtable/visibility.cc
     replica/memtable/warmups.cc
+    replica/objects/bitmap.cc
     replica/objects/commands.cc
     replica/objects/consumer_group.cc
     replica/objects/counted_register.cc

@@ -8,6 +8,7 @@ starling_test(test_crdt LABEL unit OPTIMIZED
   SOURCES
     crdt/allocation_test.cc
     crdt/causality_test.cc
+    crdt/bitmap_test.cc
     crdt/cell_key_test.cc
     crdt/cell_test.cc
     crdt/coded_symbols_test.cc
@@ -317,7 +318,7 @@ add_test(NAME e2e_cluster COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run
   start_scenarios semantics_scenarios session_scenarios kvctl_scenarios cluster_scenarios expiry_scenarios away_scenarios
   ended_field_scenarios notification_scenarios queue_scenarios script_scenarios format_scenarios)
 add_test(NAME e2e_doors COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run
-  busy_scenarios door_scenarios overload_scenarios resp_scenarios config_scenarios bad_input_scenarios trace_scenarios)
+  bitmap_scenarios busy_scenarios door_scenarios overload_scenarios resp_scenarios config_scenarios bad_input_scenarios trace_scenarios)
 add_test(NAME e2e_operation COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run
   recovery_scenarios procedure_scenarios setup_procedure_scenarios
   deploy_scenarios monitoring_scenarios page_scenarios backup_scenarios file_backup_scenarios operator_scenarios dev_scenarios

@@ -21,6 +21,8 @@ TEST_CASE("a stored key comes back, with any bytes in key and subkey") {
                                       CellKind::scored_totals,
                                       CellKind::list_element,
                                       CellKind::deadline,
+                                      CellKind::bitmap_root,
+                                      CellKind::bitmap_chunk,
                                       CellKind::hyperloglog_root,
                                       CellKind::hyperloglog_chunk};
     CellKey key;

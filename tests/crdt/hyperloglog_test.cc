@@ -40,6 +40,38 @@ HyperLogLog through_cells(const HyperLogLog& value) {
 
 }  // namespace
 
+TEST_CASE("a test of one register in a root or chunk agrees with the unpacked registers") {
+  for (const std::size_t elements : {100U, 3000U, 50'000U}) {
+    const HyperLogLog value = counted(0, elements);
+    const bool has_root = value.used() <= HyperLogLog::most_in_root;
+    const auto covers = has_root ? HyperLogLog::root_covers : HyperLogLog::chunk_covers;
+    for (std::size_t index = 0; index < 4 * HyperLogLog::chunk_registers; ++index) {
+      const std::string bytes =
+          has_root ? value.root() : value.chunk(index / HyperLogLog::chunk_registers);
+      const std::size_t rank = value.rank(index);
+      CAPTURE(index);
+      CHECK((rank == 0 || covers(bytes, {index, rank})));
+      CHECK_FALSE(covers(bytes, {index, rank + 1}));
+    }
+  }
+}
+
+TEST_CASE("a chunk that is raised in place has the bytes of one that is encoded anew") {
+  HyperLogLog value;
+  std::size_t conversions = 0;
+  for (int i = 0; i < 20'000; ++i) {
+    const auto wanted = HyperLogLog::register_of(std::to_string(i));
+    const std::size_t chunk = wanted.index / HyperLogLog::chunk_registers;
+    if (value.rank(wanted.index) < wanted.rank) {
+      const auto raised = HyperLogLog::raised_chunk(value.chunk(chunk), wanted);
+      value.add(std::to_string(i));
+      conversions += raised ? 0U : 1U;
+      REQUIRE((!raised || *raised == value.chunk(chunk)));
+    }
+  }
+  CHECK(conversions == HyperLogLog::chunk_count);
+}
+
 TEST_CASE("the estimate is that of Redis 7.0.15 for the same elements") {
   HyperLogLog value;
   std::size_t next = 0;

@@ -105,6 +105,8 @@ inline Entry random_entry(const Origin& self, const OriginStream& stream) {
                                      CellKind::deadline,
                                      CellKind::scored_member,
                                      CellKind::list_element,
+                                     CellKind::bitmap_root,
+                                     CellKind::bitmap_chunk,
                                      CellKind::hyperloglog_root,
                                      CellKind::hyperloglog_chunk};
   const std::vector<CellKind> summed{CellKind::string_totals, CellKind::hash_totals,

@@ -119,7 +119,7 @@ StoreResult<std::string> Explainer::why(const ObjectKey& key) {
   json.begin_object();
   json.key("key");
   write_bytes(json, key.key);
-  json.key("type").value(type_name(visible));
+  json.key("type").value(type_name(client_type(visible)));
   json.key("sentences").begin_array();
   for (const std::string& sentence : sentences) {
     json.value(sentence);
@@ -326,6 +326,15 @@ void Explainer::sentences_of(const ObjectKey& key, const std::vector<Cell>& cell
                         "; what several nodes counted is merged.");
         }
         break;
+      case CellKind::bitmap_root:
+        for (const Sibling& sibling : std::get<DottedCell>(cell.value).siblings()) {
+          out.push_back(hidden + "A bit of " + shown(key.key) + " was last written by " +
+                        node_name(sibling.dot.origin.node) + " (its operation " +
+                        std::to_string(sibling.dot.n) + "), " + seen_phrase(sibling.dot) +
+                        "; the bits of several nodes are merged.");
+        }
+        break;
+      case CellKind::bitmap_chunk:
       case CellKind::hyperloglog_chunk:  // written together with the root
         break;
       case CellKind::mv_register:

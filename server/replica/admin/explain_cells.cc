@@ -24,6 +24,10 @@ std::string_view kind_name(CellKind kind) {
       return "registers";
     case CellKind::hyperloglog_chunk:
       return "chunk of registers";
+    case CellKind::bitmap_root:
+      return "bitmap";
+    case CellKind::bitmap_chunk:
+      return "chunk of bits";
     case CellKind::mv_register:
       return "mv register";
     case CellKind::flag:
@@ -145,7 +149,7 @@ StoreResult<std::string> Explainer::explain(const ObjectKey& key) {
   json.begin_object();
   json.key("key");
   write_bytes(json, key.key);
-  json.key("type").value(type_name(found->visible_type()));
+  json.key("type").value(type_name(client_type(found->visible_type())));
   json.key("cells").begin_array();
   for (const Cell& cell : found->cells) {
     metadata += metadata_bytes(cell.name, cell.value);

@@ -207,6 +207,8 @@ void ObjectLines::write(const ObjectKey& object, ObjectType type, std::int64_t n
   switch (type) {
     case ObjectType::string:
       return add_text(text_of(counted(rows).begin()->second));
+    case ObjectType::bitmap:
+      return add_text(bitmap_text(rows));
     case ObjectType::hyperloglog:  // exported as the string that it is in Redis
       return add_text(registers(rows));
     case ObjectType::flag:

@@ -66,6 +66,9 @@ std::vector<std::string> ObjectRecords::items(const ObjectKey& object, ObjectTyp
       items.push_back(StringView(value.base, value.increments).text().value_or(""));
       break;
     }
+    case ObjectType::bitmap:
+      items.push_back(bitmap_text(cells));
+      break;
     case ObjectType::hyperloglog:
       items.push_back(registers(cells));
       break;
@@ -143,7 +146,7 @@ std::uint64_t ObjectRecords::write(const ObjectKey& object, ObjectType type, std
     }
     mark = std::move(next);
   }
-  append(object, static_cast<RecordKind>(type), before, items, out);
+  append(object, static_cast<RecordKind>(client_type(type)), before, items, out);
   return found->second.size();
 }
 

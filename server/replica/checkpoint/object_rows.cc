@@ -1,5 +1,6 @@
 #include "server/replica/checkpoint/object_rows.h"
 
+#include "crdt/bitmap.h"
 #include "crdt/hyperloglog.h"
 #include "server/replica/base/deadline_clocks.h"
 #include "server/replica/memtable/counts.h"
@@ -63,6 +64,19 @@ std::string ObjectRows::registers(const Rows& rows) {
     }
   }
   return all.redis_string();
+}
+
+std::string ObjectRows::bitmap_text(const Rows& rows) {
+  BitmapText text(0, 0);
+  for (const auto& [name, value] : rows) {
+    const auto& cell = std::get<DottedCell>(value);
+    if (name.kind() == CellKind::bitmap_chunk) {
+      text.add(name, cell);
+    } else if (name.subkey().empty()) {
+      text = BitmapText(0, BitmapRoot::of(cell).size);
+    }
+  }
+  return text.take();
 }
 
 }  // namespace starling::replica

@@ -55,6 +55,7 @@ class ObjectRows {
                                                            std::int64_t now_ms) const;
   // The string that Redis has for a HyperLogLog.
   [[nodiscard]] static std::string registers(const Rows& rows);
+  [[nodiscard]] static std::string bitmap_text(const Rows& rows);
 
   std::map<ObjectType, Rows> rows_;
   VisibleType shown_;

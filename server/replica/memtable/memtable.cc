@@ -303,7 +303,7 @@ StoreResult<void> MemTable::look_at_single_cells(ObjectEntry& entry, std::uint64
                                                  Look& look) {
   for (const CellKind kind :
        {CellKind::string_register, CellKind::string_totals, CellKind::hyperloglog_root,
-        CellKind::mv_register, CellKind::flag, CellKind::deadline}) {
+        CellKind::bitmap_root, CellKind::mv_register, CellKind::flag, CellKind::deadline}) {
     if ((kinds & kind_bit(kind)) == 0) {
       continue;
     }
@@ -354,7 +354,8 @@ StoreResult<MemTable::Look> MemTable::look(const ObjectKey& object) {
     } else if (cell->second.is_whole() && is_empty(cell->second.value())) {
       perhaps &= ~kind_bit(kind);
     }
-    if (kind == CellKind::field_deadline || kind == CellKind::hyperloglog_chunk) {
+    if (kind == CellKind::field_deadline || kind == CellKind::hyperloglog_chunk ||
+        kind == CellKind::bitmap_chunk) {
       cell = entry.cells.lower_bound(CellName::behind(kind));  // there may be many
 
     } else {

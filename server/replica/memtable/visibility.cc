@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "crdt/deadline.h"
+#include "crdt/mutants.h"
 
 namespace starling::replica {
 namespace {
@@ -19,7 +20,10 @@ Creation oldest_part(ObjectType type, const CellValue& value) {
   const auto oldest =
       std::ranges::min_element(std::get<DottedCell>(value).siblings(), {},
                                [](const Sibling& s) { return std::tie(s.hlc, s.dot); });
-  return {type, oldest->hlc, oldest->dot};
+  // A bitmap without a header is the rest of a deleted one. It must not hide the string that has
+  // replaced it.
+  const bool is_rest = type == ObjectType::bitmap && !mutant("bitmap_rest_wins");
+  return {type, is_rest ? 0 : oldest->hlc, oldest->dot};
 }
 
 }  // namespace

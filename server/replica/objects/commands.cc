@@ -260,8 +260,9 @@ class Execution {
   }
 
   Result incr() {
+    Counter counter(object_);
     object_.create(ObjectType::string);
-    return add(Counter(object_), "value");
+    return add(std::move(counter), "value");
   }
 
   Result del() {

@@ -1,5 +1,7 @@
 #include "server/replica/objects/counted_register.h"
 
+#include "server/replica/objects/bitmap.h"
+
 namespace starling::replica {
 namespace {
 
@@ -27,6 +29,15 @@ CountedRegister::CountedRegister(const Object& object, CellKind base, CellKind i
     }
     base_ = tx.dotted(object.key(), name_);
   }
+}
+
+CountedRegister CountedRegister::of_bitmap(const Object& object) {
+  CountedRegister value = plain_string(object);
+  value.is_of_bitmap_ = true;
+  value.increments_ = {};
+  value.base_ = {};
+  value.base_.assign({{}, 0, read_bitmap(object)});
+  return value;
 }
 
 void CountedRegister::assign(Payload bytes) {
@@ -68,7 +79,7 @@ bool CountedRegister::assign_field(const Object& object, std::string_view name, 
 
 std::optional<std::string_view> CountedRegister::plain_text(const Object& object) {
   Transaction& tx = object.transaction();
-  if (!object.holds(ObjectType::string)) {
+  if (!object.holds(ObjectType::string) || object.is_bitmap()) {
     return std::nullopt;
   }
   if (const auto text = tx.plain_text(object.key())) {

@@ -20,7 +20,11 @@ namespace starling::replica {
 // Runs on: main thread, within one step.
 class CountedRegister {
  public:
+  // A visible bitmap reads as a register with its text.
   static CountedRegister string(const Object& object) {
+    return object.is_bitmap() ? of_bitmap(object) : plain_string(object);
+  }
+  static CountedRegister plain_string(const Object& object) {
     return {object, CellKind::string_register, CellKind::string_totals, {}};
   }
   static CountedRegister field(const Object& object, std::string_view name) {
@@ -54,13 +58,16 @@ class CountedRegister {
   static void assign_string(const Object& object, Payload bytes);
   // The same for a field. Returns true if the field existed.
   static bool assign_field(const Object& object, std::string_view name, Payload bytes);
-  // The text of a string without increments, not copied; nullopt for other strings. Not allowed
-  // after an `add` in the same command. Valid until the next read.
+  // The text of a plain string without increments, not copied; nullopt for other strings. Not
+  // allowed after an `add` in the same command. Valid until the next read.
   [[nodiscard]] static std::optional<std::string_view> plain_text(const Object& object);
   void add(const Total& delta) {
     Transaction& tx = object_.transaction();
     if (name_.kind() == CellKind::hash_field && !exists()) {
       object_.clear_field_deadline(name_.subkey());  // of a deleted value
+    }
+    if (std::exchange(is_of_bitmap_, false)) {
+      tx.assign(base_key(), base_.winner()->bytes);
     }
     tx.increment(increments_key(), delta, increments_.find(tx.origin()));
   }
@@ -68,6 +75,7 @@ class CountedRegister {
 
  private:
   CountedRegister(const Object& object, CellKind base, CellKind increments, std::string_view name);
+  static CountedRegister of_bitmap(const Object& object);
 
   [[nodiscard]] CellKey base_key() const { return {object_.key(), name_}; }
   [[nodiscard]] CellKey increments_key() const {
@@ -77,6 +85,7 @@ class CountedRegister {
   const Object& object_;
   CellName name_;  // of the register
   CellKind increments_kind_;
+  bool is_of_bitmap_ = false;  // no cell has `base_` yet
   DottedCell base_;
   OriginTotals increments_;
 };

@@ -18,7 +18,8 @@ class Counter {
  public:
   explicit Counter(const Object& object)
       : object_(object),
-        count_(object.exists() ? object.transaction().count(object.key()) : std::nullopt) {
+        count_(object.exists() && !object.is_bitmap() ? object.transaction().count(object.key())
+                                                      : std::nullopt) {
     if (count_ && (count_->value == INT64_MIN || count_->value == INT64_MAX)) {
       count_.reset();  // the exact sum may be out of range
     }

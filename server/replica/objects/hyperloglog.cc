@@ -1,5 +1,8 @@
 #include "server/replica/objects/hyperloglog.h"
 
+#include <algorithm>
+#include <functional>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -40,6 +43,38 @@ void join_chunk(const Object& object, std::size_t number, HyperLogLog& into) {
       into.join_chunk(number, sibling.bytes);
     }
   }
+}
+
+// True if the register was raised. nullopt if that needs a join: of siblings, or into another form.
+std::optional<bool> raise_in_place(Object& object, const HyperLogLog::Register& wanted) {
+  Transaction& tx = object.transaction();
+  const auto number = static_cast<char>(wanted.index / HyperLogLog::chunk_registers);
+  const CellName name(CellKind::hyperloglog_chunk, {&number, 1});
+  const auto chunks = tx.dotted(object.key(), name).siblings();
+  if (std::ranges::any_of(chunks, [&](const Sibling& chunk) {
+        return HyperLogLog::chunk_covers(chunk.bytes, wanted);
+      })) {
+    return false;
+  }
+  const auto raised =
+      chunks.size() == 1 ? HyperLogLog::raised_chunk(chunks.front().bytes, wanted) : std::nullopt;
+  bool is_spread = true;
+  for (const Sibling& root : tx.dotted(root_cell(object)).siblings()) {
+    if (HyperLogLog::root_covers(root.bytes, wanted)) {
+      return false;
+    }
+    is_spread = is_spread && root.bytes.view() == HyperLogLog::spread;
+  }
+  if (!raised || !is_spread) {
+    return std::nullopt;
+  }
+  const auto write = [&] {
+    object.create(ObjectType::hyperloglog);
+    tx.assign({object.key(), name}, *raised);
+    tx.assign(root_cell(object), HyperLogLog::spread);
+  };
+  tx.together(std::cref(write));
+  return true;
 }
 
 }  // namespace
@@ -113,6 +148,17 @@ bool join_hyperloglog(Object& object, const HyperLogLog& more) {
     tx.assign(root_cell(object), HyperLogLog::spread);
   });
   return true;
+}
+
+bool add_to_hyperloglog(Object& object, std::string_view element) {
+  if (object.holds(ObjectType::hyperloglog)) {
+    if (const auto raised = raise_in_place(object, HyperLogLog::register_of(element))) {
+      return *raised;
+    }
+  }
+  HyperLogLog more;
+  more.add(element);
+  return join_hyperloglog(object, more);
 }
 
 }  // namespace starling::replica

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string_view>
 
 #include "crdt/hyperloglog.h"
 #include "server/replica/objects/object.h"
@@ -18,5 +19,8 @@ namespace starling::replica {
 // cell includes all siblings that it replaces, so nothing is lost. Returns false if no register was
 // raised; then nothing is written.
 bool join_hyperloglog(Object& object, const HyperLogLog& more);
+// The same for one element, usually without unpacking registers. Most elements of a large
+// HyperLogLog raise none, and that takes one cell to find out.
+bool add_to_hyperloglog(Object& object, std::string_view element);
 
 }  // namespace starling::replica

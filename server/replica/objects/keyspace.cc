@@ -126,7 +126,7 @@ class KeyWalk {
 
   [[nodiscard]] std::optional<ListedKey> listed(const ObjectKey& object,
                                                 const VisibleType& shown) const {
-    const ObjectType type = shown.type();
+    const ObjectType type = client_type(shown.type());
     return type == ObjectType::none
                ? std::nullopt
                : std::optional(ListedKey{std::string(object.key), type, shown.deadline()});

@@ -6,6 +6,7 @@
 
 #include "crdt/mv_register.h"
 #include "server/replica/conflicts/conflict_finder.h"
+#include "server/replica/objects/bitmap.h"
 #include "server/replica/objects/counted_register.h"
 #include "server/replica/objects/hyperloglog.h"
 #include "server/replica/objects/list.h"
@@ -30,7 +31,7 @@ bool has_lost(const Sibling& sibling, const DottedCell& cell, ObjectType type) {
 
 void find_overwritten(const Object& object, std::vector<LostValue>& found) {
   Transaction& tx = object.transaction();
-  const ObjectType type = object.type();
+  const ObjectType type = object.stored_type();
   std::size_t index = 0;
   tx.for_each(object.key(), [&](const CellName& name, const CellValue& value) {
     if (object_type(name.kind()) != type || !has_one_winner(name)) {
@@ -70,12 +71,12 @@ CountedRegister register_at(const Object& object, const CellName& name) {
     case ObjectType::sorted_set:
       return CountedRegister::member(object, name.subkey());
     default:
-      return CountedRegister::string(object);
+      return CountedRegister::plain_string(object);
   }
 }
 
 void find_hidden_increments(const Object& object, std::vector<LostValue>& found) {
-  const ObjectType type = object.type();
+  const ObjectType type = object.stored_type();
   if (type != ObjectType::string && type != ObjectType::hash) {
     return;
   }
@@ -139,6 +140,8 @@ std::vector<std::string> texts_of_cell(Object& object, const CellName& name) {
       return mv_values(object.transaction().dotted(object.key(), name));
     case CellKind::hyperloglog_root:
       return {read_hyperloglog(object).redis_string()};
+    case CellKind::bitmap_root:
+      return {read_bitmap(object)};
     case CellKind::flag:
       return {"on"};
     default:
@@ -201,7 +204,7 @@ std::vector<LostValue> find_lost_values(const Object& object) {
   find_overwritten(object, found);
   find_hidden_increments(object, found);
   for (const Creation& creation : object.types()) {
-    if (creation.type != object.type()) {
+    if (creation.type != object.stored_type()) {
       found.push_back({ConflictKind::hidden_type, creation.type, creation.dot});
     }
   }
@@ -218,7 +221,7 @@ std::vector<std::string> read_lost_value(Object& object, const LostValue& lost) 
 }
 
 void promote(Object& object, const LostValue& lost) {
-  object.create(object.type());  // removes a deadline that the key has outlived
+  object.create(object.stored_type());  // removes a deadline that the key has outlived
   if (lost.kind == ConflictKind::hidden_type) {
     remove_other_types(object, lost.type);
     return;

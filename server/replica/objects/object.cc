@@ -13,7 +13,8 @@ namespace {
 // True for types with several cells, which a new value does not replace one by one.
 bool is_collection(ObjectType type) {
   return type == ObjectType::set || type == ObjectType::hash || type == ObjectType::sorted_set ||
-         type == ObjectType::list || type == ObjectType::hyperloglog || type == ObjectType::stream;
+         type == ObjectType::list || type == ObjectType::hyperloglog ||
+         type == ObjectType::stream || type == ObjectType::bitmap;
 }
 
 }  // namespace
@@ -145,6 +146,10 @@ void Object::kill_expired() {
 }
 
 void Object::create(ObjectType type) {
+  if (type == ObjectType::string && is_bitmap()) {
+    clear_for(type, /*keep_deadline=*/true);
+    return;
+  }
   if (type != ObjectType::hash && !exists() && tx_.has_hidden(key_)) {
     erase();  // a hash whose fields have all ended
   }

@@ -43,8 +43,10 @@ class Object {
   [[nodiscard]] bool exists() const { return types_ != 0; }
   // An object is stored, but its deadline has passed, so readers see nothing.
   [[nodiscard]] bool expired() const { return expired_; }
-  // The visible type; `none` if the key does not exist.
-  [[nodiscard]] ObjectType type() const { return visible_; }
+  // The visible type; `none` if the key does not exist. A bitmap shows as a string.
+  [[nodiscard]] ObjectType type() const { return client_type(visible_); }
+  [[nodiscard]] ObjectType stored_type() const { return visible_; }
+  [[nodiscard]] bool is_bitmap() const { return visible_ == ObjectType::bitmap; }
   [[nodiscard]] bool holds(ObjectType type) const { return (types_ & MemTable::bit_of(type)) != 0; }
   [[nodiscard]] bool holds_only(ObjectType type) const { return types_ == MemTable::bit_of(type); }
   // All types under the key, the visible one first. Reads a few cells of each.
@@ -68,7 +70,7 @@ class Object {
 
   // Call this before the first write into the object of this type. It kills an expired object, and
   // writes a header if the object is new. Strings have no header: the time of their register serves
-  // as one.
+  // as one. A string replaces a visible bitmap, so read the old value first.
   void create(ObjectType type);
   // Call this after items were removed. If none is left, it removes the rest of the object.
   void settle(ObjectType type);

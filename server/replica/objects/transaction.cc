@@ -105,8 +105,9 @@ MemTable::Look Transaction::look(const ObjectKey& object) {
 
 MemTable::Look Transaction::look_at_changed(const ObjectKey& object) {
   MemTable::Look look;
-  for (const CellKind kind : {CellKind::string_register, CellKind::string_totals,
-                              CellKind::hyperloglog_root, CellKind::mv_register, CellKind::flag}) {
+  for (const CellKind kind :
+       {CellKind::string_register, CellKind::string_totals, CellKind::hyperloglog_root,
+        CellKind::bitmap_root, CellKind::mv_register, CellKind::flag}) {
     if (is_present(read({object, {kind, {}}}))) {
       look.types |= MemTable::bit_of(object_type(kind));
     }

@@ -49,6 +49,7 @@ class LongRun : public Yielder {
 struct FeatureRules {
   StreamTag tag = 1;    // of the stream IDs that it makes beside other members
   std::string problem;  // why it may not write such data, for people; empty if it may
+  bool allows_format_4 = true;
 };
 
 // A transaction collects ops, and keeps the changed cells in an overlay over the memtable. Each op
@@ -141,6 +142,7 @@ class Transaction {
   [[nodiscard]] StreamTag stream_tag() const { return alone() ? 0 : feature_rules_->tag; }
   // False if a member does not know the data of format 2 yet. The transaction then has an error.
   [[nodiscard]] bool may_write_format_2();
+  [[nodiscard]] bool may_write_format_4() const { return feature_rules_->allows_format_4; }
   // Where reads of consumer groups start; null: at the first entry. It must outlive the
   // transaction.
   void read_groups_from(GroupStarts& starts) { group_starts_ = &starts; }

@@ -64,7 +64,7 @@ void Transaction::end_copies() {
 }
 
 // An entry is applied as a whole, so nobody reads a value that a later op of it replaces. The
-// earlier op stays, because the dots of the others must not move. Without this, each SETBIT or
+// earlier op stays, because the dots of the others must not move. Without this, each BITFIELD or
 // APPEND of a transaction would log the whole string.
 void Transaction::drop_overwritten_value(const CellKey& key) {
   constexpr std::size_t min_bytes = 1024;

@@ -1,5 +1,5 @@
-// Commands on the bits of a string. A bitmap is a single value, and each command writes it as a
-// whole (merge-rules.md).
+// Commands on the bits of a string. SETBIT writes one chunk of a bitmap; the other commands write
+// the whole string (merge-rules.md).
 #include <algorithm>
 #include <array>
 #include <bit>
@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "crdt/string.h"
+#include "server/replica/objects/bitmap.h"
 #include "server/replica/objects/counted_register.h"
 #include "server/resp/commands/families.h"
 
@@ -24,13 +25,28 @@ using replica::CountedRegister;
 using replica::Object;
 
 // Bit 0 is the highest bit of the first byte. Bits behind the end are 0.
-// A bitmap may have megabytes, so it is copied only for a change. Until then it is a view that is
+// A string may have megabytes, so it is copied only for a change. Until then it is a view that is
 // valid until the next read of the transaction.
 class Bits {
  public:
   explicit Bits(const Object& object) : stored_(CountedRegister::plain_text(object)) {
     if (!stored_ && object.exists()) {
       copy_ = CountedRegister::string(object).text().value_or("");
+    }
+  }
+
+  // Only up to `most` bytes from byte `first` on, which becomes byte 0.
+  Bits(const Object& object, std::size_t first, std::size_t most) {
+    if (object.is_bitmap()) {
+      copy_ = replica::read_bitmap(object, first, most);
+      return;
+    }
+    *this = Bits(object);
+    const std::string_view part = bytes().substr(std::min(first, bytes().size()), most);
+    if (stored_) {
+      stored_ = part;
+    } else {
+      copy_ = part;
     }
   }
 
@@ -74,6 +90,10 @@ class Bits {
   Payload copy_;
 };
 
+std::size_t string_size(const Object& object) {
+  return object.is_bitmap() ? replica::bitmap_size(object) : Bits(object).bytes().size();
+}
+
 void store_bits(Object& object, Bits bits) {
   Payload bytes = std::move(bits.own());
   object.create(ObjectType::string);
@@ -96,6 +116,22 @@ std::optional<std::uint64_t> bit_offset(const Call& call, std::string_view text,
 
 // ---------------------------------------------------------------- single bits
 
+// Returns the old bit. As in Redis, a bit that has this value already is no write.
+bool set_plain_bit(Object& object, std::uint64_t offset, bool on) {
+  Bits bits(object);
+  const bool before = bits.at(offset);
+  if (before == on && offset < bits.size()) {
+    return before;
+  }
+  if (replica::may_become_bitmap(object, bits.bytes().size())) {
+    return replica::set_bitmap_bit(object, offset, on);
+  }
+  bits.grow_to_hold(offset);
+  bits.set(offset, on);
+  store_bits(object, std::move(bits));
+  return before;
+}
+
 void set_bit(Call& call) {
   const auto offset = bit_offset(call, call[2]);
   if (!offset) {
@@ -109,15 +145,9 @@ void set_bit(Call& call) {
   if (!object || !call.value_fits(*offset / 8 + 1)) {
     return;
   }
-  Bits bits(*object);
-  const bool before = bits.at(*offset);
   const bool on = call[3] == "1";
-  // As in Redis, a bit that has this value already is no write.
-  if (before != on || *offset >= bits.size()) {
-    bits.grow_to_hold(*offset);
-    bits.set(*offset, on);
-    store_bits(*object, std::move(bits));
-  }
+  const bool before = object->is_bitmap() ? replica::set_bitmap_bit(*object, *offset, on)
+                                          : set_plain_bit(*object, *offset, on);
   call.reply.integer(before ? 1 : 0);
 }
 
@@ -125,23 +155,32 @@ void get_bit(Call& call) {
   const auto offset = bit_offset(call, call[2]);
   const auto object = offset ? call.object(call[1], ObjectType::string) : std::nullopt;
   if (object) {
-    call.reply.integer(Bits(*object).at(*offset) ? 1 : 0);
+    const bool on =
+        object->is_bitmap() ? replica::bitmap_bit(*object, *offset) : Bits(*object).at(*offset);
+    call.reply.integer(on ? 1 : 0);
   }
 }
 
 // ---------------------------------------------------------------- ranges
 
-// A range of bits; `end` is not included.
+// A range of bits. `first` and `end` count from byte `base` on; `end` is not included.
 struct BitRange {
+  std::int64_t base = 0;
   std::int64_t first = 0;
   std::int64_t end = 0;
 
-  [[nodiscard]] bool has_word_at(std::int64_t i) const { return i % 8 == 0 && end - i >= 64; }
+  [[nodiscard]] Bits read(const Object& object) const {
+    return {object, static_cast<std::size_t>(base), static_cast<std::size_t>((end + 7) / 8)};
+  }
+  // `bits` may be shorter than the range after a failed read.
+  [[nodiscard]] bool has_word_at(std::int64_t i, const Bits& bits) const {
+    return i % 8 == 0 && std::min(end, static_cast<std::int64_t>(bits.size())) - i >= 64;
+  }
 };
 
 // Reads "[start [end [BYTE|BIT]]]" from argument `at` on. If it is invalid, answers the error and
 // returns nullopt.
-std::optional<BitRange> bit_range(const Call& call, std::size_t at, const Bits& bits) {
+std::optional<BitRange> bit_range(const Call& call, std::size_t at, std::size_t bytes) {
   const auto start = call.size() > at ? call.integer(at) : std::optional<std::int64_t>(0);
   if (!start) {
     return std::nullopt;
@@ -156,14 +195,15 @@ std::optional<BitRange> bit_range(const Call& call, std::size_t at, const Bits& 
   if (!last) {
     return std::nullopt;
   }
-  const auto size = static_cast<std::int64_t>(in_bits ? bits.size() : bits.bytes().size());
+  const auto size = static_cast<std::int64_t>(in_bits ? bytes * 8 : bytes);
   const auto from_start = [&](std::int64_t i) {
     return std::max<std::int64_t>(i < 0 ? size + i : i, 0);
   };
   const std::int64_t first = from_start(*start);
   const std::int64_t end = std::min(from_start(*last), size - 1) + 1;
   const std::int64_t unit = in_bits ? 1 : 8;
-  return first < end ? BitRange{first * unit, end * unit} : BitRange{};
+  const std::int64_t base = std::min(first, size) * unit / 8;
+  return first < end ? BitRange{base, first * unit - base * 8, end * unit - base * 8} : BitRange{};
 }
 
 void bitcount(Call& call) {
@@ -190,14 +230,14 @@ void bitcount(Call& call) {
       return;
     }
   }
-  const Bits bits(*object);
-  const auto range = bit_range(call, 2, bits);
+  const auto range = bit_range(call, 2, string_size(*object));
   if (!range) {
     return;
   }
+  const Bits bits = range->read(*object);
   std::int64_t count = 0;
   for (std::int64_t i = range->first; i < range->end;) {
-    if (range->has_word_at(i)) {
+    if (range->has_word_at(i, bits)) {
       count += std::popcount(bits.word(i));
       i += 64;
     } else {
@@ -225,17 +265,17 @@ void bitpos(Call& call) {
     call.reply.integer(*wanted == 1 ? -1 : 0);
     return;
   }
-  const Bits bits(*object);
-  const auto range = bit_range(call, 3, bits);
+  const auto range = bit_range(call, 3, string_size(*object));
   if (!range) {
     return;
   }
+  const Bits bits = range->read(*object);
   const std::uint64_t nothing = *wanted == 1 ? 0 : ~std::uint64_t{0};
   for (std::int64_t i = range->first; i < range->end;) {
-    if (range->has_word_at(i) && bits.word(i) == nothing) {
+    if (range->has_word_at(i, bits) && bits.word(i) == nothing) {
       i += 64;
     } else if (bits.at(static_cast<std::uint64_t>(i)) == (*wanted == 1)) {
-      call.reply.integer(i);
+      call.reply.integer(range->base * 8 + i);
       return;
     } else {
       ++i;
@@ -243,7 +283,7 @@ void bitpos(Call& call) {
   }
   // Without a given end the string counts as continued with zeros.
   const bool zeros_follow = *wanted == 0 && call.size() < 5 && range->first < range->end;
-  call.reply.integer(zeros_follow ? range->end : -1);
+  call.reply.integer(zeros_follow ? range->base * 8 + range->end : -1);
 }
 
 // ---------------------------------------------------------------- BITOP
@@ -440,6 +480,16 @@ std::optional<std::vector<Field>> read_fields(const Call& call) {
   return fields;
 }
 
+void reply_bit_fields(const Call& call, const Object& object, const std::vector<Field>& fields) {
+  constexpr std::size_t max_field_bytes = 9;
+  call.reply.array(fields.size());
+  for (Field field : fields) {
+    const Bits bits(object, field.offset / 8, max_field_bytes);
+    field.offset %= 8;
+    call.reply.integer(static_cast<std::int64_t>(field.read(bits)));
+  }
+}
+
 void bitfield(Call& call) {
   const auto fields = read_fields(call);
   if (!fields) {
@@ -459,11 +509,13 @@ void bitfield(Call& call) {
   if (!object || (last && !call.value_fits(*last / 8 + 1))) {
     return;
   }
+  if (!last) {
+    reply_bit_fields(call, *object, *fields);
+    return;
+  }
   Bits bits(*object);
   const Bits before = bits;
-  if (last) {
-    bits.grow_to_hold(*last);
-  }
+  bits.grow_to_hold(*last);
   call.reply.array(fields->size());
   for (const Field& field : *fields) {
     const Int128 old = field.read(bits);
@@ -480,7 +532,7 @@ void bitfield(Call& call) {
     field.write(bits, *value);
     call.reply.integer(static_cast<std::int64_t>(field.what == Field::Do::set ? old : *value));
   }
-  if (last && (!object->exists() || bits.bytes() != before.bytes())) {
+  if (!object->exists() || bits.bytes() != before.bytes()) {
     store_bits(*object, std::move(bits));
   }
 }

@@ -46,6 +46,7 @@ std::string dump_of(Object object) {
   };
   switch (type) {
     case ObjectType::string:
+    case ObjectType::bitmap:
     case ObjectType::hyperloglog:
       add(text_of(object));
       break;
@@ -196,6 +197,7 @@ void write_dumped(Object& target, const Dumped& dumped) {
     case ObjectType::mv_register:
       tx.assign(target.cell(CellKind::mv_register), parts.front());
       break;
+    case ObjectType::bitmap:
     case ObjectType::hyperloglog:
     case ObjectType::none:
       break;

@@ -37,8 +37,7 @@ std::optional<HyperLogLog> registers_of(const Call& call, const Object& object) 
 
 // Joins `more` into the HyperLogLog of a key. False if that changes nothing. If the key holds
 // something else, answers the error and returns nullopt.
-std::optional<bool> count_in(const Call& call, std::string_view key, const HyperLogLog& more) {
-  Object object = call.object(key);
+std::optional<bool> count_in(const Call& call, Object object, const HyperLogLog& more) {
   if (object.is(ObjectType::hyperloglog)) {
     return replica::join_hyperloglog(object, more);
   }
@@ -56,11 +55,16 @@ std::optional<bool> count_in(const Call& call, std::string_view key, const Hyper
 }
 
 void pfadd(Call& call) {
+  Object object = call.object(call[1]);
+  if (call.size() == 3 && object.is(ObjectType::hyperloglog)) {
+    call.reply.integer(replica::add_to_hyperloglog(object, call[2]) ? 1 : 0);
+    return;
+  }
   HyperLogLog more;
   for (std::size_t i = 2; i < call.size(); ++i) {
     more.add(call[i]);
   }
-  if (const auto raised = count_in(call, call[1], more)) {
+  if (const auto raised = count_in(call, std::move(object), more)) {
     call.reply.integer(*raised ? 1 : 0);
   }
 }
@@ -92,7 +96,7 @@ void pfcount(Call& call) {
 
 void pfmerge(Call& call) {
   const auto all = read_union(call, 1);
-  if (all && count_in(call, call[1], *all)) {
+  if (all && count_in(call, call.object(call[1]), *all)) {
     call.reply.ok();
   }
 }

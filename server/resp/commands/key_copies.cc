@@ -91,6 +91,7 @@ void write_copy(const Object& from, Object& to) {
   replica::Transaction& tx = from.transaction();
   const auto deadline = from.deadline();
   switch (from.type()) {
+    case ObjectType::bitmap:
     case ObjectType::string: {
       const std::string text = CountedRegister::string(from).text().value_or("");
       to.clear_for(ObjectType::string);

@@ -59,8 +59,9 @@ void object_encoding(Call& call) {
     call.reply.nil();
     return;
   }
-  const bool is_raw = object.type() == ObjectType::string &&
-                      call.server.raw_strings().has(object.key(), text_of(object));
+  const bool is_raw =
+      object.is_bitmap() || (object.type() == ObjectType::string &&
+                             call.server.raw_strings().has(object.key(), text_of(object)));
   call.reply.bulk(is_raw ? "raw" : encoding(object));
 }
 
@@ -78,7 +79,8 @@ void object_idletime(Call& call) {
   }
   Hlc newest = object.types().front().hlc;
   if (object.type() == ObjectType::string) {
-    if (const Sibling* winner = call.tx->dotted(object.cell(CellKind::string_register)).winner()) {
+    const CellKind kind = object.is_bitmap() ? CellKind::bitmap_root : CellKind::string_register;
+    if (const Sibling* winner = call.tx->dotted(object.cell(kind)).winner()) {
       newest = std::max(newest, winner->hlc);
     }
   }

@@ -9,6 +9,7 @@
 
 #include "crdt/deadline.h"
 #include "crdt/string.h"
+#include "server/replica/objects/bitmap.h"
 #include "server/replica/objects/counted_register.h"
 #include "server/replica/objects/counter.h"
 #include "server/resp/commands/families.h"
@@ -24,7 +25,7 @@ using replica::Counter;
 using replica::Object;
 
 void reply_text(const Call& call, const Object& object) {
-  if (object.type() == ObjectType::hyperloglog) {  // a string may exist beside it
+  if (object.type() == ObjectType::hyperloglog || object.is_bitmap()) {  // it may hide a string
     call.reply.bulk(text_of(object));
     return;
   }
@@ -96,7 +97,8 @@ void mget(Call& call) {
 void strlen_(Call& call) {
   if (const auto object = text_at(call, call[1])) {
     std::string room;
-    call.reply.integer(static_cast<std::int64_t>(view_of(*object, room).size()));
+    call.reply.integer(static_cast<std::int64_t>(
+        object->is_bitmap() ? replica::bitmap_size(*object) : view_of(*object, room).size()));
   }
 }
 
@@ -111,8 +113,10 @@ void getrange(Call& call) {
     return;
   }
   std::string room;
-  const std::string_view text = view_of(*object, room);
-  const auto size = static_cast<std::int64_t>(text.size());
+  const bool is_bitmap = object->is_bitmap();
+  const std::string_view text = is_bitmap ? std::string_view() : view_of(*object, room);
+  const auto size =
+      static_cast<std::int64_t>(is_bitmap ? replica::bitmap_size(*object) : text.size());
   std::int64_t from = *start;
   std::int64_t to = *stop;
   if (from < 0 && to < 0 && from > to) {
@@ -125,8 +129,10 @@ void getrange(Call& call) {
     call.reply.bulk("");
     return;
   }
-  call.reply.bulk(
-      text.substr(static_cast<std::size_t>(from), static_cast<std::size_t>(to - from + 1)));
+  const auto first = static_cast<std::size_t>(from);
+  const auto count = static_cast<std::size_t>(to - from + 1);
+  is_bitmap ? call.reply.bulk(replica::read_bitmap(*object, first, count))
+            : call.reply.bulk(text.substr(first, count));
 }
 
 // ---------------------------------------------------------------- writing

@@ -303,6 +303,8 @@ std::optional<KeyEvent> event_of(const replica::KeyspaceEvents::Changed& changed
       return event("set", "set", '$');
     case CellKind::string_totals:
       return event("incrby", "set", '$');
+    case CellKind::bitmap_root:
+      return event("setbit", "setbit", '$');
     case CellKind::hyperloglog_root:
       return event("pfadd", "pfadd", '$');
     case CellKind::set_element:

@@ -32,6 +32,7 @@ std::size_t parts_of_element(ObjectType type) {
     case ObjectType::stream:  // the state under an empty ID, then the entries
       return 2;
     case ObjectType::hyperloglog:  // dumped as the string that it is in Redis
+    case ObjectType::bitmap:
     case ObjectType::none:
       break;
   }

@@ -73,6 +73,82 @@ TEST_CASE("a counter's bits are those of its digits") {
   CHECK(redis.ask("INCR n") == "76");
 }
 
+TEST_CASE("each command treats a bitmap like the plain string with its bytes") {
+  const std::string long_text = "12" + std::string(300, '\0') + std::string(300, '\xFF') + "end";
+  for (const std::string& text : {std::string("12"), long_text}) {
+    for (const char* command : {"GET k",
+                                "MGET k k",
+                                "STRLEN k",
+                                "GETRANGE k 1 -2",
+                                "GETRANGE k 300 520",
+                                "GETBIT k 2500",
+                                "BITCOUNT k",
+                                "BITCOUNT k 2419 4100 BIT",
+                                "BITPOS k 1 2",
+                                "BITPOS k 0 302 600",
+                                "BITPOS k 0 -200",
+                                "BITFIELD_RO k GET i64 3069 GET u8 4836 GET u8 9999",
+                                "BITFIELD k INCRBY u8 8 1",
+                                "BITOP NOT k k",
+                                "BITOP OR to k k",
+                                "APPEND k x",
+                                "SETRANGE k 1 x",
+                                "INCR k",
+                                "INCRBYFLOAT k 0.5",
+                                "SET k x GET",
+                                "SET k x KEEPTTL",
+                                "SETNX k x",
+                                "GETDEL k",
+                                "GETEX k PERSIST",
+                                "LCS k k LEN",
+                                "TYPE k",
+                                "SCAN 0 TYPE string",
+                                "DUMP k",
+                                "COPY k to",
+                                "RENAME k to",
+                                "MOVE k 1",
+                                "SORT names BY nosort GET *",
+                                "PFADD k x",
+                                "SADD k x",
+                                "DBSIZE"}) {
+      const auto replies = [&](bool is_bitmap) {
+        TestServer redis;
+        redis.ask("RPUSH names k");
+        redis.ask({"SET", "k", text, "PXAT", "4000000000000"});
+        if (is_bitmap) {
+          redis.ask("SETBIT k 0 1");
+          redis.ask("SETBIT k 0 0");
+        }
+        CHECK(redis.ask("CRDT.WHY k").contains("A bit of") == is_bitmap);
+        std::string all = redis.ask(command);
+        all += redis.ask("MGET k to");
+        return all + redis.ask("PEXPIRETIME k");
+      };
+      INFO(std::string(command));
+      CHECK(replies(true) == replies(false));
+    }
+  }
+}
+
+TEST_CASE("a transaction reads its own bits, through each change of the form") {
+  TestServer redis;
+  for (const char* command : {"MULTI", "INCR k", "SETBIT k 6 1", "INCR k", "SETBIT k 7 1",
+                              "APPEND k 0", "SETBIT k 5 0", "GET k", "DEL k", "SETBIT k 1 1"}) {
+    redis.ask(command);
+  }
+  CHECK(redis.ask("EXEC") == "[1, 0, 4, 0, 2, 1, '10', 1, 0]");
+  redis.backend.restart();
+  CHECK(redis.ask("GET k") == "'@'");
+}
+
+TEST_CASE("a string stays plain if its chunks would not fit into one entry") {
+  TestServer redis;
+  const std::string key(60'000, 'k');
+  redis.ask({"SET", key, std::string(200'000, 'a')});
+  CHECK(redis.ask({"SETBIT", key, "6", "1"}) == "0");
+  CHECK(redis.ask({"GETRANGE", key, "0", "1"}) == "'ca'");
+}
+
 TEST_CASE("fields of any width wrap, saturate or fail") {
   TestServer redis;
   CHECK(redis.ask("BITFIELD f SET u8 0 255 GET i8 0 GET u4 #1") == "[0, -1, 15]");

@@ -115,10 +115,10 @@ TEST_CASE("a transaction logs only the last of its values of a string") {
   redis.ask("SETBIT active 8000000 1");
   redis.ask("MULTI");
   for (int user = 0; user < 100; ++user) {
-    redis.ask("SETBIT active " + std::to_string(user) + " 1");
+    redis.ask("BITFIELD active SET u1 " + std::to_string(user) + " 1");
     redis.ask({"APPEND", "log", std::string(5000, 'x')});
   }
-  CHECK(redis.ask("EXEC").ends_with(", 0, 500000]"));
+  CHECK(redis.ask("EXEC").ends_with(", [0], 500000]"));
   redis.backend.restart();
   CHECK(redis.ask("BITCOUNT active") == "101");
   CHECK(redis.ask("STRLEN log") == "500000");

@@ -1,11 +1,13 @@
 #include "tests/sim/oracle/act.h"
 
 #include <algorithm>
+#include <iterator>
 #include <limits>
 #include <set>
 #include <utility>
 #include <vector>
 
+#include "crdt/bitmap.h"
 #include "crdt/internal_db.h"
 #include "server/scripts/sha1.h"
 #include "tests/sim/base/redis_command.h"
@@ -75,12 +77,14 @@ void Act::create(ObjectType type) {
 void Act::clear_for(ObjectType type, bool keep_deadline) {
   make_way();
   bool others = false;
-  for (const ObjectType other : {ObjectType::string, ObjectType::hash, ObjectType::set,
-                                 ObjectType::flag, ObjectType::mv_register, ObjectType::sorted_set,
-                                 ObjectType::list, ObjectType::hyperloglog, ObjectType::stream}) {
+  for (const ObjectType other :
+       {ObjectType::string, ObjectType::hash, ObjectType::set, ObjectType::flag,
+        ObjectType::mv_register, ObjectType::sorted_set, ObjectType::list, ObjectType::hyperloglog,
+        ObjectType::stream, ObjectType::bitmap}) {
     const bool collection = other == ObjectType::hash || other == ObjectType::set ||
                             other == ObjectType::sorted_set || other == ObjectType::list ||
-                            other == ObjectType::hyperloglog || other == ObjectType::stream;
+                            other == ObjectType::hyperloglog || other == ObjectType::stream ||
+                            other == ObjectType::bitmap;
     others = others || (object_.has(other) && (other != type || collection));
   }
   if (others) {
@@ -159,7 +163,7 @@ Result Act::add(const Number& number, Part part, const std::string& sub, std::in
   }
   const std::int64_t after = number.integer_after(delta);
   const ObjectType type = part == Part::string_increment ? ObjectType::string : ObjectType::hash;
-  create(type);
+  is_bitmap() ? set_string(object_.bitmap.text(), true) : create(type);
   leave({.part = part, .type = type, .sub = sub, .delta = delta});
   return after;
 }
@@ -168,6 +172,62 @@ void Act::set_string(const std::string& text, bool keep_deadline) {
   clear_for(ObjectType::string, keep_deadline);
   take_part(Part::string_increment);
   leave_value(Part::string_value, ObjectType::string, {}, text);
+}
+
+Act::Number Act::string() const {
+  Number of_bitmap;
+  of_bitmap.winner = object_.bitmap.text();
+  return is_bitmap() ? of_bitmap : object_.string;
+}
+
+// ---------------------------------------------------------------- bitmaps
+
+// A write repeats the counts of all bits in its chunk that have the written value.
+void Act::leave_flips(const Oracle::Flips& flips, std::uint64_t chunk, bool value) {
+  Oracle::Atom atom{.part = Part::bit_flips,
+                    .type = ObjectType::bitmap,
+                    .sub = std::string(BitmapChunk::cell(chunk, value).subkey())};
+  std::copy_if(flips.lower_bound(chunk * BitmapChunk::bit_count),
+               flips.lower_bound((chunk + 1) * BitmapChunk::bit_count),
+               std::inserter(atom.flips, atom.flips.end()),
+               [&](const auto& one) { return (one.second % 2 == 1) == value; });
+  take_part(atom.part, atom.sub);
+  leave(std::move(atom));
+}
+
+bool Act::set_bit(std::uint64_t offset, bool value) {
+  const std::string text = string().text().value_or("");
+  const auto is_set = [&](std::uint64_t bit) {
+    return bit / 8 < text.size() && (text[bit / 8] & (0x80 >> (bit % 8))) != 0;
+  };
+  const bool before = is_set(offset);
+  if (before == value && offset / 8 < text.size()) {
+    return before;
+  }
+  Oracle::Flips flips;
+  if (is_bitmap()) {
+    flips = object_.bitmap.flips;
+    create(ObjectType::bitmap);
+  } else {
+    clear_for(ObjectType::bitmap, true);
+    for (std::uint64_t bit = 0; bit < text.size() * 8; ++bit) {
+      if (is_set(bit)) {
+        flips[bit] = 1;
+      }
+    }
+    for (std::uint64_t chunk = 0; chunk * BitmapChunk::byte_count < text.size(); ++chunk) {
+      leave_flips(flips, chunk, true);
+    }
+  }
+  if (before != value) {
+    ++flips[offset];
+    leave_flips(flips, offset / BitmapChunk::bit_count, value);
+  }
+  take_part(Part::bitmap_size);
+  leave({.part = Part::bitmap_size,
+         .type = ObjectType::bitmap,
+         .delta = static_cast<std::int64_t>(std::max<std::uint64_t>(text.size(), offset / 8 + 1))});
+  return before;
 }
 
 // ---------------------------------------------------------------- HyperLogLogs

@@ -29,7 +29,9 @@ class Act {
 
   // The visible content of the key. An expired key has none.
   [[nodiscard]] const Object& object() const { return object_; }
-  [[nodiscard]] ObjectType type() const { return object_.visible(); }
+  [[nodiscard]] ObjectType type() const { return client_type(object_.visible()); }
+  [[nodiscard]] bool is_bitmap() const { return object_.visible() == ObjectType::bitmap; }
+  [[nodiscard]] Number string() const;  // also of a bitmap
   [[nodiscard]] bool exists() const { return type() != ObjectType::none; }
   [[nodiscard]] bool wrong(ObjectType wanted) const { return exists() && type() != wanted; }
   [[nodiscard]] std::optional<std::int64_t> deadline() const;  // nullopt: none, or persistent
@@ -58,6 +60,7 @@ class Act {
   // Commands that exist at both doors.
   wire::Result add(const Number& number, Part part, const std::string& sub, std::int64_t delta);
   void set_string(const std::string& text, bool keep_deadline);
+  bool set_bit(std::uint64_t offset, bool value);  // returns the old bit
   std::int64_t add_elements(std::span<const std::string> elements);
   std::int64_t remove_elements(std::span<const std::string> elements);
   std::int64_t set_fields(std::span<const std::string> pairs);
@@ -83,6 +86,7 @@ class Act {
 
  private:
   [[nodiscard]] std::string placed_between(const std::string& before, const std::string& after);
+  void leave_flips(const Oracle::Flips& flips, std::uint64_t chunk, bool value);
   void make_way();
   void note();  // counts branches for the coverage
 

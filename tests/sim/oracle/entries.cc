@@ -2,9 +2,11 @@
 // the cell that it writes or removes, and atoms have the names of cells.
 #include <cstdio>
 
+#include "crdt/bitmap.h"
 #include "crdt/deadline.h"
 #include "crdt/sorted_set.h"
 #include "crdt/stream_group.h"
+#include "crdt/varint.h"
 #include "tests/sim/oracle/oracle.h"
 
 namespace starling::sim {
@@ -14,6 +16,19 @@ std::string score_as_text(double score) {
   std::string text(40, '\0');
   text.resize(static_cast<std::size_t>(std::snprintf(text.data(), text.size(), "%.17g", score)));
   return text;
+}
+
+std::map<std::uint64_t, std::uint64_t> flips_in(const CellName& name, std::string_view payload) {
+  BitmapChunk chunk;
+  chunk.join(payload);
+  const std::uint64_t first = BitmapChunk::number_of(name).value_or(0) * BitmapChunk::bit_count;
+  std::map<std::uint64_t, std::uint64_t> flips;
+  for (std::size_t bit = 0; bit < BitmapChunk::bit_count; ++bit) {
+    if (chunk.flips(bit) > 0) {
+      flips[first + bit] = chunk.flips(bit);
+    }
+  }
+  return flips;
 }
 
 }  // namespace
@@ -33,6 +48,10 @@ std::optional<Oracle::Part> Oracle::part_of(CellKind kind) {
     case CellKind::hyperloglog_root:
     case CellKind::hyperloglog_chunk:
       return Part::registers;
+    case CellKind::bitmap_root:
+      return Part::bitmap_size;
+    case CellKind::bitmap_chunk:
+      return Part::bit_flips;
     case CellKind::mv_register:
       return Part::mv_value;
     case CellKind::flag:
@@ -128,6 +147,10 @@ void Oracle::apply(const Op& op, const View& view) {
                                                      : Rule::plain;
     } else if (atom.part == Part::deadline || atom.part == Part::field_deadline) {
       atom.delta = decode_deadline(assign->bytes);
+    } else if (atom.part == Part::bitmap_size) {
+      atom.delta = static_cast<std::int64_t>(ByteReader(assign->bytes).varint());
+    } else if (atom.part == Part::bit_flips) {
+      atom.flips = flips_in(op.key.cell, assign->bytes);
     } else if (atom.part == Part::stream_entry) {
       const StreamEntry entry = decode_stream_entry(assign->bytes);
       atom.delta = static_cast<std::int64_t>(entry.number);
@@ -188,6 +211,9 @@ std::string Oracle::shown(const ObjectKey& key, const View& view) const {
   }
   if (object.registers) {
     text += " registers " + object.registers->all().redis_string();
+  }
+  if (object.has(ObjectType::bitmap)) {
+    text += " bits " + object.bitmap.text();
   }
   if (object.flag) {
     text += " flag";

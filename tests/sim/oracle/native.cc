@@ -57,12 +57,12 @@ Result act_natively(Act& act, const Command& command) {
   }
   switch (command.code) {
     case CommandCode::get:
-      return text_of(object.string.text());
+      return text_of(act.string().text());
     case CommandCode::set:
       act.set_string(command.args.at(0), false);
       return Ok{};
     case CommandCode::incr:
-      return act.add(object.string, Act::Part::string_increment, {}, command.number);
+      return act.add(act.string(), Act::Part::string_increment, {}, command.number);
     case CommandCode::del: {
       const bool existed = act.exists();
       if (existed || object.expired) {

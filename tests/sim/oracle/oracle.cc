@@ -19,7 +19,8 @@ using wire::Result;
 
 constexpr std::array all_types{ObjectType::string, ObjectType::hash,        ObjectType::set,
                                ObjectType::flag,   ObjectType::mv_register, ObjectType::sorted_set,
-                               ObjectType::list,   ObjectType::hyperloglog, ObjectType::stream};
+                               ObjectType::list,   ObjectType::hyperloglog, ObjectType::stream,
+                               ObjectType::bitmap};
 constexpr std::int64_t never = std::numeric_limits<std::int64_t>::max();
 
 std::optional<std::int64_t> as_integer(const std::string& text) {
@@ -87,6 +88,8 @@ bool Oracle::Object::has(ObjectType type) const {
       return !members.empty();
     case ObjectType::list:
       return !list.empty();
+    case ObjectType::bitmap:
+      return bitmap.size > 0;
     case ObjectType::hyperloglog:
       return registers.has_value();
     case ObjectType::stream:
@@ -286,6 +289,9 @@ void Oracle::show(Object& object, const Atom& atom, const ExpiryTime& time) cons
       registers.oldest = registers.oldest == 0 ? hlc : std::min(registers.oldest, hlc);
       return;
     }
+    case Part::bitmap_size:
+    case Part::bit_flips:
+      return object.bitmap.add(atom);
     case Part::deadline: {
       const std::int64_t at = time.local(entry.origin, atom.delta);
       object.deadline = std::max(object.deadline.value_or(at), at);
@@ -324,6 +330,21 @@ StreamState Oracle::Stream::now() const {
     }
   }
   return now;
+}
+
+void Oracle::Bitmap::add(const Atom& atom) {
+  size = std::max(size, static_cast<std::size_t>(atom.delta));
+  for (const auto& [bit, count] : atom.flips) {
+    flips[bit] = std::max(flips[bit], count);
+  }
+}
+
+std::string Oracle::Bitmap::text() const {
+  std::string text(size, '\0');
+  for (const auto& [bit, count] : flips) {
+    text.at(bit / 8) |= static_cast<char>(count % 2 << (7 - bit % 8));
+  }
+  return text;
 }
 
 HyperLogLog Oracle::Registers::all() const {

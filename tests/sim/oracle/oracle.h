@@ -142,25 +142,29 @@ class Oracle {
     stream_entry,
     stream_state,
     registers,
+    bitmap_size,
+    bit_flips,
     deadline,
     field_deadline,
     header
   };
   enum class Rule : std::uint8_t { plain, greatest, smallest };
   using Added = std::pair<EntryId, std::string>;  // a stream entry: who added it, and its subkey
+  using Flips = std::map<std::uint64_t, std::uint64_t>;  // how often each bit has flipped
   struct Atom {
     EntryId entry = 0;
     Part part = Part::flag;
     ObjectType type = ObjectType::none;  // of its object
     std::string sub{};                   // element, field or member; in a list the position
     std::string bytes{};
-    std::int64_t delta = 0;  // or a deadline
+    std::int64_t delta = 0;  // or a deadline, or the size of a bitmap
     double real = 0;  // a score or its increment; a multiple of 1/4, so that the order of additions
                       // makes no difference
     Rule rule = Rule::plain;
     std::vector<EntryId> taken_by{};
     // Of a consumer group: the stream entries that it has delivered.
     std::set<Added> delivered{};
+    Flips flips{};
   };
   using Rank = std::tuple<Hlc, Origin, std::uint64_t>;
   struct Number {  // a string or a hash field
@@ -217,6 +221,12 @@ class Oracle {
     Hlc oldest = 0;  // of the roots
     [[nodiscard]] HyperLogLog all() const;
   };
+  struct Bitmap {
+    std::size_t size = 0;  // 0: there is none
+    Flips flips;
+    void add(const Atom& atom);
+    [[nodiscard]] std::string text() const;
+  };
   struct Object {  // everything visible under a key
     Number string;
     std::map<std::string, Number> fields;
@@ -227,6 +237,7 @@ class Oracle {
     std::map<std::string, ListElement> list;  // by position
     Stream stream;
     std::optional<Registers> registers;
+    Bitmap bitmap;
     std::map<ObjectType, Hlc> headers;
     std::map<ObjectType, Rank> creations;  // the latest header of each type
     std::set<std::uint64_t> deadline_nodes;

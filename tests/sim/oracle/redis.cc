@@ -38,7 +38,7 @@ class OtherCommand : public OracleCommand {
         {"PEXPIRE", &OtherCommand::pexpire},   {"PERSIST", &OtherCommand::persist},
         {"PTTL", &OtherCommand::pttl},         {"PEXPIRETIME", &OtherCommand::pexpiretime},
         {"FLUSHDB", &OtherCommand::flushdb},   {"FLUSHALL", &OtherCommand::flushall},
-        {"DBSIZE", &OtherCommand::dbsize},
+        {"DBSIZE", &OtherCommand::dbsize},     {"SETBIT", &OtherCommand::setbit},
     };
     const auto found = known.find(words_.front());
     const bool many = (words_.front() == "DEL" || words_.front() == "EXISTS") && words_.size() > 2;
@@ -51,7 +51,7 @@ class OtherCommand : public OracleCommand {
     if (act_.type() == ObjectType::hyperloglog) {
       return act_.object().registers->all().redis_string();
     }
-    return of_type(ObjectType::string, [&] { return text_or_nil(act_.object().string.text()); });
+    return of_type(ObjectType::string, [&] { return text_or_nil(act_.string().text()); });
   }
   Result set() {
     bool keep = false;
@@ -85,7 +85,13 @@ class OtherCommand : public OracleCommand {
   }
   Result incrby() {
     return of_type(ObjectType::string, [&] {
-      return act_.add(act_.object().string, Act::Part::string_increment, {}, integer(words_.at(2)));
+      return act_.add(act_.string(), Act::Part::string_increment, {}, integer(words_.at(2)));
+    });
+  }
+  Result setbit() {
+    return of_type(ObjectType::string, [&] {
+      const auto offset = static_cast<std::uint64_t>(integer(words_.at(2)));
+      return std::int64_t{act_.set_bit(offset, words_.at(3) == "1") ? 1 : 0};
     });
   }
 

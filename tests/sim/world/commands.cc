@@ -328,8 +328,18 @@ Command CommandMix::count_in() {
   return redis_command(std::move(words));
 }
 
+// Most bits go to one of the strings, so that nodes meet there. Bits 6 and 7 often keep a digit.
+Command CommandMix::set_bit() {
+  return redis_command(Words{"SETBIT", random_.chance(0.9) ? key(keys - 1) : any_key(),
+                             one_of({"6", "7", "7", "1023", "1024", "5000"}),
+                             one_of({"0", "1", "1"})});
+}
+
 Command CommandMix::door_write() {
-  const std::uint64_t dice = random_.below(318);
+  const std::uint64_t dice = random_.below(342);
+  if (dice >= 318) {
+    return set_bit();
+  }
   if (dice >= 310) {
     return redis_command(Words{"SCRIPT", "LOAD", script_of_commands});
   }

@@ -54,6 +54,7 @@ class CommandMix {
   [[nodiscard]] wire::Command change_list();
   [[nodiscard]] wire::Command change_stream();
   [[nodiscard]] wire::Command count_in();
+  [[nodiscard]] wire::Command set_bit();
 
   Random& random_;
   Taste taste_;
