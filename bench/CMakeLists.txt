@@ -7,11 +7,14 @@ starling_executable(kvbench
     kvbench/cluster.cc
     kvbench/cold.cc
     kvbench/converge.cc
+    kvbench/cores.cc
+    kvbench/counts.cc
     kvbench/leftovers.cc
     kvbench/load.cc
     kvbench/machine_load.cc
     kvbench/memory.cc
     kvbench/overload.cc
+    kvbench/patterns.cc
     kvbench/processes.cc
     kvbench/reconcile.cc
     kvbench/redis.cc

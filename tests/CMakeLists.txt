@@ -354,6 +354,13 @@ starling_test_target(e2e_strong e2e_strong_libraries NEEDS kvd kvctl)
 starling_test_target(e2e_strong_faults NEEDS kvd kvctl sim fault_shim)
 starling_test_target(e2e_bench e2e_bench_scripts NEEDS kvbench kvd kvctl)
 
+# The budget holds for the optimized code of g++ on x86-64.
+if(TARGET kvbench AND CMAKE_BUILD_TYPE STREQUAL "Release" AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
+  add_test(NAME bench_budget COMMAND kvbench counts --budget ${PROJECT_SOURCE_DIR}/bench/budget.json)
+  set_tests_properties(bench_budget PROPERTIES LABELS e2e PROCESSORS 2 TIMEOUT 600)
+  starling_test_target(bench_budget NEEDS kvbench kvd)
+endif()
+
 # The test suite of Redis, without its slow units.
 add_test(NAME e2e_redis_suite COMMAND ${PROJECT_SOURCE_DIR}/tests/redis_suite/run.py --quick)
 add_test(NAME e2e_redis_suite_strong COMMAND ${PROJECT_SOURCE_DIR}/tests/redis_suite/run.py --quick --strong)

@@ -36,6 +36,9 @@ constexpr std::array recipes{
     Recipe{"HGET-small", "HGET user:%k name", profile},
     Recipe{"HGETALL-small", "HGETALL user:%k", profile},
     Recipe{"LPUSH-small", "LPUSH feed:%k post:%n;LTRIM feed:%k 0 9"},
+    Recipe{"LPUSH-full", "LPUSH timeline:%k post:%n;LTRIM timeline:%k 0 9",
+           "LPUSH timeline:%k post:%r post:%r post:%r post:%r post:%r post:%r post:%r post:%r "
+           "post:%r post:%r"},
     Recipe{"ZADD-window", "ZADD window:%g %n %n;ZREMRANGEBYSCORE window:%g 0 %o;ZCARD window:%g"},
     Recipe{"ZRANGE-small", "ZREVRANGE board:%g 0 9",
            "ZADD board:%g %k player:%k;ZREMRANGEBYRANK board:%g 0 -51"},
@@ -45,6 +48,7 @@ constexpr std::array recipes{
     Recipe{"SRANDMEMBER", "SRANDMEMBER pool", "SADD pool element:%k"},
     Recipe{"PFADD", "PFADD visitors user:%n"},
     Recipe{"PFCOUNT", "PFCOUNT visitors", "PFADD visitors user:%k"},
+    Recipe{"XRANGE", "XRANGE events 1-%k + COUNT 10", "XADD events 1-* text %v"},
     Recipe{"XREVRANGE", "XREVRANGE events + - COUNT 10", "XADD events * text %v"},
     Recipe{"RANDOMKEY", "RANDOMKEY", "SET page:%k %v"},
     Recipe{"SETBIT", "SETBIT online %k 1"},
@@ -140,6 +144,15 @@ std::vector<Workload> application_workloads(const WorkloadSizes& sizes,
          .needs_preload = !recipe.preload.empty()});
   }
   return list;
+}
+
+std::vector<std::string> pattern_names() {
+  return {"SET-EX",  "INCR-EXPIRE", "HSET-EXPIRE", "HSET-small", "LPUSH-small", "LPUSH-full",
+          "ZPOPMIN", "XRANGE",      "PFADD",       "SETBIT",     "RANDOMKEY"};
+}
+
+Workload pattern_named(std::string_view name, std::uint64_t keys) {
+  return workload_named(name, {.keys = name == "SETBIT" ? 1'000'000 : keys});
 }
 
 }  // namespace starling::bench

@@ -378,7 +378,7 @@ class Comparison {
         return;
       }
       if (server == &redis) {
-        redis_version_ = version_of(connection);
+        redis_version_ = server_info(connection, "redis_version").value_or("unknown");
       }
     }
     if (workload.needs_preload || options_.preload) {
@@ -394,15 +394,6 @@ class Comparison {
       say_progress(fmt::format("{}: throughput {:.2f}, CPU {:.2f} of Redis", cell.name,
                                cell.throughput.median, cell.cpu_ratio()));
     }
-  }
-
-  static std::string version_of(RespConnection& redis) {
-    const std::string info = redis.must({"INFO", "server"}).text;
-    constexpr std::string_view mark = "redis_version:";
-    const auto at = info.find(mark);
-    return at == std::string::npos
-               ? "unknown"
-               : info.substr(at + mark.size(), info.find('\r', at) - at - mark.size());
   }
 
   Report report() {

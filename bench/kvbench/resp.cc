@@ -157,6 +157,16 @@ std::string http_body(std::uint16_t port, std::string_view path) {
   return answer.substr(head + 4);
 }
 
+std::optional<std::string> server_info(RespConnection& connection, std::string_view name) {
+  const std::string info = connection.must({"INFO", "server"}).text;
+  const std::string mark = fmt::format("\n{}:", name);
+  const auto at = info.find(mark);
+  if (at == std::string::npos) {
+    return std::nullopt;
+  }
+  return info.substr(at + mark.size(), info.find('\r', at) - at - mark.size());
+}
+
 bool has_command(RespConnection& connection, std::string_view name) {
   const resp::Reply reply = connection.must({"COMMAND", "INFO", name});
   return reply.parts.size() == 1 && reply.parts.front().kind == resp::Reply::Kind::list;

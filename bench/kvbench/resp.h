@@ -48,6 +48,10 @@ class RespConnection {
 // Returns the body of the reply to GET `path`. Throws Failure.
 [[nodiscard]] std::string http_body(std::uint16_t port, std::string_view path);
 
+// A field of INFO server.
+[[nodiscard]] std::optional<std::string> server_info(RespConnection& connection,
+                                                     std::string_view name);
+
 // True if the server knows the command, according to COMMAND INFO.
 [[nodiscard]] bool has_command(RespConnection& connection, std::string_view name);
 

@@ -145,48 +145,7 @@ std::string last_lines_of(const std::filesystem::path& log) {
   return last.empty() ? "it said nothing" : fmt::format("{}", fmt::join(last, "; "));
 }
 
-void run_on_cores(const std::vector<int>& cores) {
-  cpu_set_t set;
-  CPU_ZERO(&set);
-  for (const int core : cores) {
-    CPU_SET(static_cast<std::size_t>(core), &set);
-  }
-  if (sched_setaffinity(0, sizeof set, &set) != 0) {
-    throw Failure(
-        fmt::format("cannot run on core {}: {}", fmt::join(cores, ", "), std::strerror(errno)));
-  }
-}
-
 }  // namespace
-
-Cores two_cores() {
-  cpu_set_t set;
-  CPU_ZERO(&set);
-  std::vector<int> usable;
-  if (sched_getaffinity(0, sizeof set, &set) == 0) {
-    for (int core = 0; core < CPU_SETSIZE; ++core) {
-      if (CPU_ISSET(static_cast<std::size_t>(core), &set)) {
-        usable.push_back(core);
-      }
-    }
-  }
-  if (usable.size() < 2) {
-    return {std::nullopt, std::nullopt, usable};
-  }
-  return {usable[0], usable[1], usable};
-}
-
-void pin_this_process(std::optional<int> core) {
-  if (core) {
-    run_on_cores({*core});
-  }
-}
-
-void unpin_this_process(const Cores& cores) {
-  if (!cores.all.empty()) {
-    run_on_cores(cores.all);
-  }
-}
 
 void allow_connections(unsigned connections) {
   const rlim_t wanted = rlim_t{connections} + 1024;  // a server has files, too
@@ -363,10 +322,11 @@ Server::~Server() {
 std::chrono::duration<double> Server::start() {
   const std::string data = data_directory();
   std::filesystem::create_directory(data);
+  std::vector<std::string> command = program();
   const auto begin = SteadyClock::now();
   if (options_.kind == ServerKind::redis) {
     port_ = free_port();
-    std::vector<std::string> command{nursery_.redis(), "--port", std::to_string(port_)};
+    command.insert(command.end(), {"--port", std::to_string(port_)});
     for (const auto& [name, value] : std::initializer_list<std::pair<const char*, std::string>>{
              {"--bind", "127.0.0.1"},
              {"--dir", data},
@@ -377,11 +337,9 @@ std::chrono::duration<double> Server::start() {
       command.insert(command.end(), {name, value});
     }
     command.insert(command.end(), options_.flags.begin(), options_.flags.end());
-    const int nowhere = ::open("/dev/null", O_WRONLY | O_CLOEXEC);
-    launch(command, nowhere);
-    ::close(nowhere);
+    launch_without_output(command);
   } else {
-    std::vector<std::string> command{nursery_.kvd(), "--data", data, "--name", options_.name};
+    command.insert(command.end(), {"--data", data, "--name", options_.name});
     for (const char* flag : {"--client", "--peer", "--resp", "--http"}) {
       command.insert(command.end(), {flag, "127.0.0.1:0"});
     }
@@ -407,21 +365,27 @@ std::chrono::duration<double> Server::start() {
   return SteadyClock::now() - begin;
 }
 
-void Server::launch_etcd(std::uint16_t client_port) {
-  port_ = http_ = client_port;
-  const std::string url = fmt::format("http://127.0.0.1:{}", port_);
-  std::vector<std::string> command{program_in_path("etcd", "etcd-server"), "--name", options_.name};
-  command.insert(command.end(), {"--data-dir", data_directory(), "--listen-client-urls", url,
-                                 "--advertise-client-urls", url});
-  command.insert(command.end(), options_.flags.begin(), options_.flags.end());
+std::vector<std::string> Server::program() const {
+  if (!options_.command.empty()) {
+    return options_.command;
+  }
+  return {options_.kind == ServerKind::redis ? nursery_.redis() : nursery_.kvd()};
+}
+
+void Server::launch_on(std::uint16_t port, const std::vector<std::string>& command) {
+  port_ = http_ = port;
+  launch_without_output(command);
+}
+
+void Server::launch_without_output(const std::vector<std::string>& command) {
   const int nowhere = ::open("/dev/null", O_WRONLY | O_CLOEXEC);
   launch(command, nowhere);
   ::close(nowhere);
 }
 
-void Server::await_etcd() {
+void Server::await_log_line(std::string_view part) {
   const auto end = SteadyClock::now() + start_timeout;
-  while (!text_of_file(directory_ / "log").contains("ready to serve client requests")) {
+  while (!text_of_file(directory_ / "log").contains(part)) {
     check_alive("starting");
     if (SteadyClock::now() > end) {
       throw Failure(options_.name + " did not become ready: " + last_words());
@@ -542,11 +506,15 @@ std::uint64_t Server::disk_bytes(std::string_view directory) const {
   return bytes;
 }
 
-double Server::metric(std::string_view name) const {
+std::string Server::metrics() const {
   constexpr auto longest_age = 250ms;  // of the numbers of a page (StatusBoard::fresh)
   std::this_thread::sleep_until(page_asked_at_ + longest_age + 10ms);
   page_asked_at_ = SteadyClock::now();
-  std::istringstream lines(http_body(http_, "/metrics"));
+  return http_body(http_, "/metrics");
+}
+
+double metric_in(const std::string& page, std::string_view name) {
+  std::istringstream lines(page);
   for (std::string line; std::getline(lines, line);) {
     if (line.starts_with(name) && line.size() > name.size() && line[name.size()] == ' ') {
       return std::strtod(line.c_str() + name.size(), nullptr);
@@ -572,11 +540,11 @@ void Server::settle(std::chrono::milliseconds timeout, std::size_t peers) const 
   }
 }
 
-void Server::checkpoint() const {
+void Server::checkpoint(std::chrono::milliseconds timeout) const {
   if (options_.kind == ServerKind::kvd) {
     RespConnection connection = RespConnection::open(port_);
     connection.must({"BGSAVE"});
-    const auto end = SteadyClock::now() + default_timeout;
+    const auto end = SteadyClock::now() + timeout;
     while (!connection.must({"INFO", "persistence"}).text.contains("changes_since_last_save:0\r")) {
       if (SteadyClock::now() > end) {
         throw Failure(options_.name + " has not finished its checkpoint: " + last_words(),

@@ -13,19 +13,9 @@
 #include <sys/types.h>
 #include <vector>
 
-namespace starling::bench {
+#include "bench/kvbench/cores.h"
 
-// Separate cores for the server and the load generator, so that they do not compete. They are the
-// first two that this process may use. Both are empty on a machine with one core.
-struct Cores {
-  std::optional<int> server;
-  std::optional<int> load;
-  std::vector<int> all;  // that this process may use
-};
-[[nodiscard]] Cores two_cores();
-void pin_this_process(std::optional<int> core);
-// Lets this process, and the servers that have no core of their own, use all cores again.
-void unpin_this_process(const Cores& cores);
+namespace starling::bench {
 
 // Raises the limit of open files for this process and its servers. Throws Failure.
 void allow_connections(unsigned connections);
@@ -87,9 +77,13 @@ struct ServerOptions {
   ServerKind kind = ServerKind::kvd;
   std::string name = "kvd";
   std::optional<int> core;
-  std::string join{};                // the peer address of a member
-  std::vector<std::string> flags{};  // in addition to the usual ones
+  std::string join{};                  // the peer address of a member
+  std::vector<std::string> flags{};    // in addition to the usual ones
+  std::vector<std::string> command{};  // the words before the flags; empty: the usual program
 };
+
+// The value of a metric, by its name with labels. 0 if there is none.
+[[nodiscard]] double metric_in(const std::string& page, std::string_view name);
 
 // A server process. Its functions throw Failure if the server does not respond as expected.
 class Server {
@@ -102,9 +96,9 @@ class Server {
 
   // Starts the server, waits until it answers a PING, and returns the time that took.
   std::chrono::duration<double> start();
-  // These replace `start` for etcd, whose members serve only when most of them run.
-  void launch_etcd(std::uint16_t client_port);
-  void await_etcd();
+  // These replace `start` for a program that serves clients and /metrics on one port.
+  void launch_on(std::uint16_t port, const std::vector<std::string>& command);
+  void await_log_line(std::string_view part);
   void stop();           // SIGTERM, and waits
   void kill();           // SIGKILL, and waits
   void suspend() const;  // until `go_on`
@@ -123,9 +117,9 @@ class Server {
   [[nodiscard]] std::uint64_t private_bytes() const;
   // The size of the data directory, or of one directory in it, without preallocated space.
   [[nodiscard]] std::uint64_t disk_bytes(std::string_view directory = {}) const;
-  // The value of a metric at /metrics, by its name with labels. 0 if there is none. Not for Redis.
-  // Waits if an earlier page could still be served.
-  [[nodiscard]] double metric(std::string_view name) const;
+  // The page /metrics. Not for Redis. Waits if an earlier page could still be served.
+  [[nodiscard]] std::string metrics() const;
+  [[nodiscard]] double metric(std::string_view name) const { return metric_in(metrics(), name); }
 
   // Waits until the server has finished its background work, that is, uses at most 3 % of a core
   // for a tenth of a second, and 0.3 % for the heartbeats of each peer. It must not wait for the
@@ -133,11 +127,13 @@ class Server {
   void settle(std::chrono::milliseconds timeout = default_timeout, std::size_t peers = 0) const;
   // Makes kvd write all changes into a checkpoint, and waits for its end. By itself kvd would begin
   // it seconds later, when the measurement has ended. Does nothing for Redis.
-  void checkpoint() const;
+  void checkpoint(std::chrono::milliseconds timeout = default_timeout) const;
   static constexpr std::chrono::seconds default_timeout{20};
 
  private:
   void launch(const std::vector<std::string>& command, int output);
+  void launch_without_output(const std::vector<std::string>& command);
+  [[nodiscard]] std::vector<std::string> program() const;
   void await_ready_line(int input);
   void await_pong();
   void check_alive(std::string_view doing);

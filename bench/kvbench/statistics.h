@@ -38,4 +38,9 @@ inline double mean_of(const std::vector<double>& values) {
   return std::accumulate(values.begin(), values.end(), 0.0) / static_cast<double>(values.size());
 }
 
+inline double geometric_mean_of(std::vector<double> values) {
+  std::ranges::transform(values, values.begin(), [](double value) { return std::log(value); });
+  return std::exp(mean_of(values));
+}
+
 }  // namespace starling::bench

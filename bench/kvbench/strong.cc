@@ -98,16 +98,19 @@ void start_etcd_voters(const Context& context, Voters& voters) {
     members.push_back(fmt::format("etcd-{}={}", name, peer_urls.back()));
   }
   for (std::size_t i = 0; i < voter_names.size(); ++i) {
-    const ServerOptions options{
-        .kind = ServerKind::etcd,
-        .name = fmt::format("etcd-{}", voter_names.at(i)),
-        .core = std::nullopt,
-        .flags = {"--listen-peer-urls", peer_urls[i], "--initial-advertise-peer-urls", peer_urls[i],
-                  "--initial-cluster", fmt::format("{}", fmt::join(members, ","))}};
-    voters.emplace_back(context.nursery, options).launch_etcd(*port++);
+    const std::string name = fmt::format("etcd-{}", voter_names.at(i));
+    const std::string url = fmt::format("http://127.0.0.1:{}", *port);
+    Server& voter = voters.emplace_back(
+        context.nursery,
+        ServerOptions{.kind = ServerKind::etcd, .name = name, .core = std::nullopt});
+    voter.launch_on(
+        *port++, {program_in_path("etcd", "etcd-server"), "--name", name, "--data-dir",
+                  voter.data_directory(), "--listen-client-urls", url, "--advertise-client-urls",
+                  url, "--listen-peer-urls", peer_urls[i], "--initial-advertise-peer-urls",
+                  peer_urls[i], "--initial-cluster", fmt::format("{}", fmt::join(members, ","))});
   }
   for (Server& voter : voters) {
-    voter.await_etcd();
+    voter.await_log_line("ready to serve client requests");  // only when most of them run
   }
 }
 

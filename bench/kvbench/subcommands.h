@@ -33,6 +33,8 @@ struct Subcommand {
   std::function<Report(const Context&)> run;
 };
 
+Subcommand add_patterns(CLI::App& app);
+Subcommand add_counts(CLI::App& app);
 Subcommand add_all(CLI::App& app);
 Subcommand add_redis(CLI::App& app);
 Subcommand add_converge(CLI::App& app);

@@ -261,6 +261,7 @@ void Driver::run_checkpoint(std::unique_ptr<replica::CheckpointJob> job, Executo
       parts_.counters.checkpoint_us += took;
       parts_.counters.checkpoint_bytes += done.bytes;
       parts_.counters.checkpoint_cells += done.cells;
+      parts_.counters.checkpoint_rows += done.rows;
       step(std::move(done));
     });
   });

@@ -50,6 +50,7 @@ struct ShellCounters {
   std::uint64_t checkpoint_us = 0;
   std::uint64_t checkpoint_bytes = 0;
   std::uint64_t checkpoint_cells = 0;
+  std::uint64_t checkpoint_rows = 0;
   std::uint64_t trace_spans_sent = 0;
   std::uint64_t trace_spans_dropped = 0;
 };

@@ -1,6 +1,7 @@
 """kvbench starts servers, measures, prints all figures and removes everything. No test judges a figure."""
 
 import json
+import math
 import os
 import pathlib
 import re
@@ -73,6 +74,39 @@ def scenario_bench_compares_with_redis(lab):
     baseline.write_text("[]")
     notes = results(lab, "redis", "--commands", "set", "-P", "1", "--baseline", baseline, *tiny)["notes"]
     check_contains(notes[-1], "is not a baseline", "a damaged baseline")
+
+
+def scenario_bench_compares_patterns(lab):
+    """kvbench patterns: each ratio is to the best of the installed servers, with the geometric mean and the worst one"""
+    need_program("redis-server", "redis-server")
+    result = results(lab, "patterns", "--only", "LPUSH-full,XRANGE", "-k", "100", "-n", "200", "--rounds", "1")
+    installed = list(BIN.glob("../servers/*-server-*/bin"))
+    for pattern in result["patterns"]:
+        servers = pattern["servers"]
+        kvd = servers.pop("kvd")
+        check_equal(len(servers), 1 + len(installed), f"the number of servers in {list(servers)}")
+        for cost, figure, sign in (("throughput", "per_second", -1), ("cpu", "cpu_us_per_op", 1), ("memory", "resident_bytes", 1)):
+            ratios = {name: (server[figure] / kvd[figure]) ** sign for name, server in servers.items()}
+            check(math.isclose(pattern["ratio_to_best"][cost], min(ratios.values())), f"{cost} of {pattern}")
+            check(math.isclose(pattern["ratio_to_reference"][cost], ratios[result["reference"]]), f"{cost} of {pattern}")
+    one, other = (pattern["ratio_to_best"]["cpu"] for pattern in result["patterns"])
+    check(math.isclose(result["geometric_mean"]["ratio_to_best"]["cpu"] ** 2, one * other), f"the mean in {result}")
+    check_equal(result["worst"]["ratio_to_best"]["cpu"], min(one, other), "the worst ratio")
+
+
+def scenario_bench_counts_fail_off_budget(lab):
+    """kvbench counts fails for a count above its budget, far below it or without one, and without valgrind"""
+    need_program("valgrind", "valgrind")
+    budget = lab.path / "budget.json"
+    budget.write_text(json.dumps({"SET-EX": {"rows": 1000, "instructions": 1}}))
+    done = bench(lab, "counts", "--only", "SET-EX", "-n", "16", "--budget", budget, "--profiles", lab.path)
+    check_equal(done.returncode, 1, "the exit code")
+    for count in ("rows", "log_bytes", "instructions"):
+        check_contains(done.stdout + done.stderr, f"{count} a command, but the budget is", "the report")
+    check_contains((lab.path / "SET-EX.callgrind").read_text(), "starling::", "the profile")
+    missing = bench(lab, "counts", env={"PATH": str(lab.path)})
+    check_equal(missing.returncode, 1, "the exit code without valgrind")
+    check_contains(missing.stderr, "apt-get install valgrind", "the advice without valgrind")
 
 
 def scenario_bench_measures_nodes(lab):

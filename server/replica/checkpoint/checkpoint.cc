@@ -13,6 +13,7 @@
 #include "server/replica/base/row_keys.h"
 #include "server/replica/checkpoint/checkpoint_cells.h"
 #include "server/replica/checkpoint/checkpoint_sweep.h"
+#include "server/replica/checkpoint/counting_writer.h"
 #include "server/replica/checkpoint/derived_rows.h"
 #include "server/replica/checkpoint/stored_base.h"
 #include "server/replica/checkpoint/tombstone_gc.h"
@@ -537,8 +538,9 @@ CheckpointDone CheckpointJob::run(Store& store) const {
     done.error = writer.error();
     return done;
   }
+  CountingWriter counted(**writer, done.rows);
   // The run releases its snapshot before the ingest.
-  const auto written = CheckpointRun(store, **writer, *memtable_, *meta_, done).write();
+  const auto written = CheckpointRun(store, counted, *memtable_, *meta_, done).write();
   if (!written && !mutant("checkpoint_torn")) {
     done.error = written.error();
     return done;

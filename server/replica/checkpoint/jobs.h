@@ -33,6 +33,7 @@ struct CheckpointDone {
   std::uint64_t number = 0;
   std::optional<StoreError> error;  // set: the state is unchanged, and the core tries again later
   std::uint64_t cells = 0;
+  std::uint64_t rows = 0;
   std::uint64_t bytes = 0;
   std::vector<Conflict> conflicts;      // found when partial cells were joined with their rows
   std::uint64_t conflicts_dropped = 0;  // conflicts for which the journal has no room
