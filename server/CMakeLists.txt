@@ -24,6 +24,7 @@ starling_library(starling_replica
     replica/checkpoint/backup_context.cc
     replica/checkpoint/backup_page.cc
     replica/checkpoint/checkpoint.cc
+    replica/checkpoint/checkpoint_cells.cc
     replica/checkpoint/checkpoint_row.cc
     replica/checkpoint/checkpoint_sweep.cc
     replica/checkpoint/derived_rows.cc
@@ -34,6 +35,7 @@ starling_library(starling_replica
     replica/checkpoint/object_lines.cc
     replica/checkpoint/object_records.cc
     replica/checkpoint/object_rows.cc
+    replica/checkpoint/object_writer.cc
     replica/checkpoint/preload_page.cc
     replica/checkpoint/row_copy.cc
     replica/checkpoint/row_sorter.cc
@@ -92,6 +94,7 @@ starling_library(starling_replica
     replica/memtable/score_index.cc
     replica/memtable/score_indexes.cc
     replica/memtable/stored_filter.cc
+    replica/memtable/stored_object.cc
     replica/memtable/visibility.cc
     replica/memtable/warmups.cc
     replica/objects/bitmap.cc
@@ -136,6 +139,7 @@ starling_library(starling_replica
     replica/replication/salvage.cc
     replica/replication/seal_promises.cc
     replica/replication/sealed_origins.cc
+    replica/state_machine/disk_format.cc
     replica/state_machine/expiry.cc
     replica/state_machine/group.cc
     replica/state_machine/group_admission.cc

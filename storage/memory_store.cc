@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "storage/expanded_snapshot.h"
+
 namespace starling {
 namespace {
 
@@ -245,16 +247,21 @@ StoreResult<void> MemoryStore::truncate(std::uint64_t first_kept) {
 }
 
 StoreResult<std::optional<std::string>> MemoryStore::get(std::string_view key) const {
-  const auto it = state_->find(key);
-  return it == state_->end() ? std::nullopt : std::optional(it->second);
+  return snapshot()->get(key);
 }
 
 std::unique_ptr<Snapshot> MemoryStore::snapshot() const {
+  return expand_key_rows(*this, stored_rows());
+}
+
+std::unique_ptr<Snapshot> MemoryStore::stored_rows() const {
   return std::make_unique<MemorySnapshot>(state_, state_position_, reads_);
 }
 
 std::unique_ptr<Snapshot> MemoryStore::cached_snapshot() const {
-  return far_ ? std::make_unique<FarSnapshot>(state_, state_position_, near_rows_) : snapshot();
+  return far_ ? expand_key_rows(*this,
+                                std::make_unique<FarSnapshot>(state_, state_position_, near_rows_))
+              : snapshot();
 }
 
 StoreResult<std::unique_ptr<CheckpointWriter>> MemoryStore::begin_checkpoint(

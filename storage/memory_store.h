@@ -33,6 +33,8 @@ class MemoryStore final : public Store {
   [[nodiscard]] std::unique_ptr<MemoryStore> clone() const;
   // A power cut: drops everything that was not synced. The object is then the disk after the crash.
   void crash();
+  // A snapshot that does not expand key rows.
+  [[nodiscard]] std::unique_ptr<Snapshot> stored_rows() const;
   // No entry has room.
   void set_full(bool full) { full_ = full; }
   // Only deletes have room.

@@ -50,6 +50,8 @@ class RowIterator {
   [[nodiscard]] virtual bool valid() const = 0;
   [[nodiscard]] virtual std::string_view key() const = 0;
   [[nodiscard]] virtual std::string_view value() const = 0;
+  // The value of the key row that has the present cell (key_row.h); empty for any other row.
+  [[nodiscard]] virtual std::string_view key_row() const { return {}; }
   virtual void next() = 0;
   // Moves forward to the first row whose key is not less than `key`. It never moves back.
   virtual void seek(std::string_view key) = 0;
@@ -57,7 +59,8 @@ class RowIterator {
 };
 
 // The exact state at one log position (R5.8). Later checkpoints do not change it. Several threads
-// may read it at the same time. It must not outlive its store.
+// may read it at the same time. It must not outlive its store. It shows a row for each cell in
+// every format (expanded_snapshot.h).
 class Snapshot {
  public:
   Snapshot() = default;
@@ -126,12 +129,14 @@ inline constexpr std::string_view store_prefix{"\xFF\xFF\x00", 3};
 inline constexpr unsigned format_2 = 2;
 // The format of a data directory whose cluster has voters for strong keys.
 inline constexpr unsigned strong_format = 3;
+// The format in which a small key is one row.
+inline constexpr unsigned key_row_format = 4;
 
 // Threads: `append`, `read_record`, `get`, `put_fact`, `get_fact` on the main thread; `sync` on the
-// log-sync thread; `begin_checkpoint` and writers on the checkpoint thread; `snapshot`, `truncate`
-// and `bounds` on any thread. Only one checkpoint is written at a time. The main thread may call
-// `ingest` for the checkpoint thread, if that thread no longer uses the writer. A failed `append`
-// or `sync` is final: the caller ends the process (R2.4).
+// log-sync thread; `begin_checkpoint` and writers on the checkpoint thread; `snapshot`, `truncate`,
+// `format` and `bounds` on any thread. Only one checkpoint is written at a time. The main thread
+// may call `ingest` for the checkpoint thread, if that thread no longer uses the writer. A failed
+// `append` or `sync` is final: the caller ends the process (R2.4).
 class Store {
  public:
   Store() : Store(std::make_shared<DamageNotes>()) {}
@@ -208,6 +213,10 @@ class Store {
 
   // -- the version of the data (docs/internals/storage-format.md, "Versions") --
   [[nodiscard]] virtual unsigned format() const { return 1; }
+  // The limit for the cells of a key row; 0 in a format without key rows.
+  [[nodiscard]] virtual std::size_t key_row_bytes() const {
+    return format() >= key_row_format ? 1024 : 0;
+  }
   // Makes older programs refuse the data, before the first record or row that they would misread.
   // Durable on return.
   [[nodiscard]] virtual StoreResult<void> raise_format(unsigned format) {

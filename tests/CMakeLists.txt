@@ -145,6 +145,7 @@ starling_test(test_replica LABEL unit OPTIMIZED
     server/replica/position_index_test.cc
     server/replica/memtable_lists_test.cc
     server/replica/streams_test.cc
+    server/replica/object_writer_test.cc
     server/replica/upgrade_test.cc
     server/replica/consumer_groups_test.cc
     server/replica/score_index_test.cc

@@ -29,8 +29,8 @@ RESP_ROOMS = {
 }
 OUTSIDE_RESP = ["crdt/", "wire/rdb/", "wire/resp/", "wire/text/", "wire/trace_context.h", "server/replica/",
                 "server/scripts/", "server/strong/"]
-OUTSIDE_THE_CORE = ["crdt/", "storage/store.h", "storage/state_files.h", "wire/messages.h", "wire/restore.h", "wire/text/",
-                    "server/strong/"]
+OUTSIDE_THE_CORE = ["crdt/", "storage/store.h", "storage/state_files.h", "storage/key_row.h", "wire/messages.h",
+                    "wire/restore.h", "wire/text/", "server/strong/"]
 # The parts of a replica that its snapshot jobs and admin commands may use.
 REPLICA_PARTS = [*(f"{room}/" for room in CORE_ROOMS), "checkpoint_scheduler.h", "effects.h", "pending_effects.h", "readiness.h",
                  "replica.h", "seal_check.h", "state_damage.h"]

@@ -130,6 +130,7 @@ struct CommandCode {
   # The state on disk.
   const verify :UInt16 = 100;    # args[0] = cursor, args[1] = one bucket, number = max bytes -> list: next cursor, lines of JSON
   const repair :UInt16 = 101;    # -> ok: this node will replace its state by that of another member
+  const raiseFormat :UInt16 = 102;  # -> ok: this node has disk format 4, and all members will follow
   const strong :UInt16 = 110;    # args = "voters", names…; number 1: accept the loss of the majority -> ok
                                  # args = "add" | "remove", database ("" for all), prefix -> integer: 1 if changed
 }

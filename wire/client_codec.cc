@@ -373,6 +373,7 @@ bool is_known(CommandCode code) {
     STARLING_COMMAND(begin_restore, BEGIN_RESTORE);
     STARLING_COMMAND(verify, VERIFY);
     STARLING_COMMAND(repair, REPAIR);
+    STARLING_COMMAND(raise_format, RAISE_FORMAT);
     STARLING_COMMAND(strong, STRONG);
 #undef STARLING_COMMAND
   }

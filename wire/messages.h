@@ -23,11 +23,12 @@ namespace starling::wire {
 // (docs/internals/peer-protocol.md, "Versions").
 inline constexpr std::uint32_t protocol_version = 1;
 // The features that this program knows: 1 adds the data of format 2 (storage/store.h), 2 marks the
-// entries of blocking pops, and 3 adds strong keys.
+// entries of blocking pops, 3 adds strong keys, and 4 adds disk format 4.
 inline constexpr std::uint32_t format_2_feature = 1;
 inline constexpr std::uint32_t marked_pops_feature = 2;
 inline constexpr std::uint32_t strong_feature = 3;
-inline constexpr std::uint32_t feature_level = strong_feature;
+inline constexpr std::uint32_t key_row_feature = 4;
+inline constexpr std::uint32_t feature_level = key_row_feature;
 
 // ---------------------------------------------------------------- peers (R6)
 
@@ -63,6 +64,15 @@ struct ProcessClock {
 };
 inline constexpr std::size_t max_process_clocks = 1024;
 
+// Whether a node has disk format 4 (decision 0064). These numbers are part of the protocol.
+enum class KeyRows : std::uint8_t {
+  off = 0,        // an older program can still open its directory
+  undecided = 1,  // the node is new, and follows the first peer that has decided
+  on = 2,         // since its first start; other members may differ
+  required = 3,   // of the whole cluster: every node follows, and older programs are refused
+};
+[[nodiscard]] constexpr bool has_key_rows(KeyRows state) { return state >= KeyRows::on; }
+
 // The first message of both sides of a peer connection. Its V counts for this connection, even if
 // an earlier V of that peer was larger.
 struct Hello {
@@ -85,6 +95,8 @@ struct Hello {
   std::vector<ProcessClock> clocks;           // those of other processes, unless all clocks agree
   std::string resp_address;                   // host:port for Redis clients, or empty
   std::vector<std::uint64_t> predecessors{};  // node ids (R8.3)
+  KeyRows key_rows = KeyRows::off;
+  bool lacks_raft = false;  // it was built without strong keys
   friend bool operator==(const Hello&, const Hello&) = default;
 };
 
@@ -143,6 +155,7 @@ struct Heartbeat {
   Echo echo;
   std::vector<std::uint64_t> linked{};  // the nodes to which the sender is connected
   std::uint64_t open_write_us = 0;      // age of the oldest command that may still write; 0: none
+  KeyRows key_rows = KeyRows::off;
   friend bool operator==(const Heartbeat&, const Heartbeat&) = default;
 };
 
@@ -342,6 +355,7 @@ enum class CommandCode : std::uint16_t {
   verify = 100,  // args[0] = cursor, args[1] = one bucket; number = max bytes -> list: next cursor,
                  // lines of JSON
   repair = 101,  // -> ok: the state of another member will replace that of this node
+  raise_format = 102,  // -> ok: this node has disk format 4, and all members will follow
   // args = "voters", names…; number 1: accept the loss of the majority -> ok
   // args = "add" | "remove", database ("" for all), prefix -> integer: 1 if the rules have changed
   strong = 110,

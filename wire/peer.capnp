@@ -104,6 +104,8 @@ struct Hello {
   clocks @16 :List(ProcessClock);  # those of other processes, unless all clocks agree
   respAddress @17 :Text;  # host:port for Redis clients, or empty
   predecessors @18 :List(UInt64);  # nodes of the clusters whose backups were restored into this one
+  keyRows @19 :UInt8;  # disk format 4: 0 off, 1 undecided, 2 on, 3 required of all members
+  lacksRaft @20 :Bool;  # built without strong keys, whatever its feature level
 }
 
 struct Pull {
@@ -143,6 +145,7 @@ struct Heartbeat {
   heldUs @12 :UInt64;   # the time since that heartbeat came
   linked @13 :List(UInt64);  # the nodes to which the sender is connected
   openWriteUs @14 :UInt64;  # the age of the oldest command that may still write; 0: none runs
+  keyRows @15 :UInt8;  # as in Hello
 }
 
 struct MemberFacts {

@@ -1,3 +1,5 @@
+#include <utility>
+
 #include "wire/capnp_message.h"
 #include "wire/peer.capnp.h"
 #include "wire/plain_text.h"
@@ -71,9 +73,16 @@ void put_predecessors(auto out, const std::vector<std::uint64_t>& nodes) {
   }
 }
 
+// An unknown number must not upgrade a directory.
+KeyRows key_rows_of(std::uint8_t number) {
+  return number <= std::to_underlying(KeyRows::required) ? KeyRows{number} : KeyRows::off;
+}
+
 void put(schema::Hello::Builder out, const Hello& hello) {
   out.setProtocol(hello.protocol);
   out.setFeatureLevel(hello.feature_level);
+  out.setKeyRows(std::to_underlying(hello.key_rows));
+  out.setLacksRaft(hello.lacks_raft);
   out.setCluster(as_text(hello.cluster));
   out.setNode(hello.node);
   out.setName(as_text(hello.name));
@@ -199,6 +208,7 @@ struct PeerEncoder {
       put_vector(beat.applied, [&](auto bytes) { out.setApplied(bytes); });
       put_vector(beat.durable, [&](auto bytes) { out.setDurable(bytes); });
       out.setHlc(beat.hlc);
+      out.setKeyRows(std::to_underlying(beat.key_rows));
       out.setClockMs(beat.clock_ms);
       put_vector(beat.stable, [&](auto bytes) { out.setStable(bytes); });
       out.setOpsPerSecond(beat.ops_per_second);
@@ -446,6 +456,8 @@ class PeerDecoder {
     Hello out;
     out.protocol = in.getProtocol();
     out.feature_level = in.getFeatureLevel();
+    out.key_rows = key_rows_of(in.getKeyRows());
+    out.lacks_raft = in.getLacksRaft();
     out.cluster = checker_.text(in.getCluster(), max_name_size);
     out.node = in.getNode();
     out.name = checker_.text(in.getName(), max_name_size);
@@ -493,6 +505,7 @@ class PeerDecoder {
     out.durable = checker_.vector(in.getDurable());
     out.hlc = in.getHlc();
     out.clock_ms = in.getClockMs();
+    out.key_rows = key_rows_of(in.getKeyRows());
     out.stable = checker_.vector(in.getStable());
     out.ops_per_second = in.getOpsPerSecond();
     out.members_hash = in.getMembersHash();

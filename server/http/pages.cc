@@ -306,7 +306,7 @@ void write_shell_metrics(MetricsText& text, const ShellCounters& c) {
       .sample(seconds_of(c.checkpoint_us));
   text.counter("starling_checkpoint_bytes_total", "Bytes written by checkpoints.")
       .sample(c.checkpoint_bytes);
-  text.counter("starling_checkpoint_cells_total", "Cells written by checkpoints.")
+  text.counter("starling_checkpoint_cells_total", "Key rows and cell rows of checkpoints.")
       .sample(c.checkpoint_cells);
   text.counter("starling_checkpoint_rows_total", "Rows written or deleted by checkpoints.")
       .sample(c.checkpoint_rows);

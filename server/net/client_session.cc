@@ -281,6 +281,8 @@ void ClientSession::audit(const wire::Request& request) {
         action.append(" ").append(name);
       }
       tools->audit(action.substr(0, longest), user_->name, connection_->remote());
+    } else if (command.code == wire::CommandCode::raise_format) {
+      tools->audit("request to raise-format", user_->name, connection_->remote());
     } else if (command.code == wire::CommandCode::restore &&
                (command.number & wire::restore_dry_run) == 0 &&
                !std::exchange(has_restored_, true)) {

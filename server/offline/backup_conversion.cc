@@ -79,7 +79,7 @@ Converted convert_backup() {
   if (!context) {
     return not_converted(conversion_pipe::input_ends);
   }
-  if (context->format > strong_format) {
+  if (context->format > key_row_format) {
     return not_converted(fmt::format("the state has format {} of a later version; use a newer kvd",
                                      context->format));
   }

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "crdt/varint.h"
-#include "server/replica/facts.h"
+#include "server/replica/base/facts.h"
 
 namespace starling::replica {
 

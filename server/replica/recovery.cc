@@ -9,8 +9,8 @@
 #include "crdt/internal_db.h"
 #include "crdt/mutants.h"
 #include "crdt/varint.h"
+#include "server/replica/base/facts.h"
 #include "server/replica/base/splitmix.h"
-#include "server/replica/facts.h"
 #include "server/replica/replication/salvage.h"
 #include "server/strong/raft_engine.h"
 
@@ -78,9 +78,10 @@ StoreResult<void> begin_origin(Store& store, const Config& config,
 // In a directory of format 1, the keys of users and functions belong to an application. Read as
 // users, they could lock everybody out. A read error does not refuse the start, because a corrupt
 // node has to run in order to heal.
-StoreResult<void> check_internal_keys(const Store& store, Group& group) {
+StoreResult<void> check_internal_keys(Group& group) {
   for (const std::string_view key : {users_key, functions_key}) {
-    if (store.format() < format_2 && group.memtable().exists({internal_db, key}).value_or(false)) {
+    if (group.disk_format().of_data() < format_2 &&
+        group.memtable().exists({internal_db, key}).value_or(false)) {
       return std::unexpected(StoreError{
           StoreError::Code::refused,
           "database 255 has the key `" + std::string(key) +
@@ -184,8 +185,14 @@ StoreResult<RecoveredNode> recover_node(Store& store, const Config& config, Now 
   if (facts->cluster && *facts->cluster != config.cluster) {
     return std::unexpected(of_other_cluster(*facts->cluster, config));
   }
-  if (store.format() >= strong_format && !strong::has_raft) {
+  if (DiskFormat(store).of_data() >= strong_format && !strong::has_raft) {
     return std::unexpected(StoreError{StoreError::Code::refused, strong::lacks_raft});
+  }
+  const bool is_new = !facts->cluster && !config.creates_format_1;
+  if (auto stored =
+          is_new ? DiskFormat::create(store, config.join.empty()) : DiskFormat::recover(store);
+      !stored) {
+    return std::unexpected(stored.error());
   }
   const bool damaged = facts->damage && !facts->damage->empty();
   if (damaged) {
@@ -206,7 +213,7 @@ StoreResult<RecoveredNode> recover_node(Store& store, const Config& config, Now 
   if (auto recovered = group.recover(now.unix_ms); !recovered) {
     return std::unexpected(recovered.error());
   }
-  if (auto checked = check_internal_keys(store, group); !checked) {
+  if (auto checked = check_internal_keys(group); !checked) {
     return std::unexpected(checked.error());
   }
   if (auto begun = begin_origin(store, config, found.known.previous, *node, group, now); !begun) {

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "crdt/mutants.h"
+#include "server/replica/base/facts.h"
 #include "server/replica/base/splitmix.h"
-#include "server/replica/facts.h"
 #include "server/replica/replica_impl.h"
 
 namespace starling::replica {
@@ -113,6 +113,9 @@ Effects Replica::Impl::end_tick(Now now) {
                     effects);
   }
   readiness_.update(effects, now);
+  if (readiness_.joined()) {
+    group_->disk_format().note_joined();
+  }
   for (const DigestRound& round : digests_.take_finished(now)) {
     pending_.reply(round.client, round.client_request, {wire::Result(status(now, &round))});
   }
@@ -205,8 +208,16 @@ void Replica::Impl::transfer_state(Effects& effects, Now now) {
 
 // Writes the facts that have changed in this tick.
 void Replica::Impl::collect_facts(Effects& effects) {
+  DiskFormat& format = group_->disk_format();
   if (group_->has_format_2()) {
-    effects.format = group_->strong().settings() != nullptr ? strong_format : format_2;
+    format.note_data(group_->strong().settings() != nullptr ? strong_format : format_2);
+  }
+  effects.format = format.of_directory();
+  if (effects.format == key_row_format && store_.format() < key_row_format) {
+    pending_.report(Severity::info, "the data directory has format 4 now");
+  }
+  if (auto fact = format.take_fact()) {
+    effects.facts.push_back({std::string(fact_format), std::move(*fact)});
   }
   if (replicator_.features_changed()) {
     effects.facts.push_back({std::string(fact_features), encode_features(replicator_.features())});

@@ -52,6 +52,14 @@ wire::Result forget_members(Replicator& replicator, const wire::Command& command
   return wire::Ok{};
 }
 
+wire::Result upgrade_disk_format(Group& group, const Replicator& replicator) {
+  if (std::string problem = replicator.format_4_problem(); !problem.empty()) {
+    return wire::Error{wire::ErrorCode::refused, std::move(problem)};
+  }
+  group.require_format_4();
+  return wire::Ok{};
+}
+
 // True if writes of the backup are still on their way to this node. A restore would double them.
 bool awaits_part_of(const VersionVector& cut, const VersionVector& applied,
                     const Replicator& replicator) {
@@ -146,6 +154,8 @@ wire::Result Replica::Impl::answer_at_once(const wire::Command& command, Now now
       return journal_json(group_->conflicts(), conflict_query(command), explainer().names());
     case CommandCode::repair:
       return repair();
+    case CommandCode::raise_format:
+      return upgrade_disk_format(*group_, replicator_);
     case CommandCode::forget:
       return forget_members(replicator_, command);
     case CommandCode::begin_restore:

@@ -423,6 +423,7 @@ std::string Replica::Impl::status(Now now, const DigestRound* round) const {
   json.key("peer").value(config_.peer_address);
   json.key("redis").value(config_.resp_address);
   write_readiness(json, view, round);
+  json.key("disk_format").value(store_.format());
   json.key("disk_full").value(!store_.has_room_to_grow(0));
   const std::string& expelled = replicator_.refused_for_good();
   if (!expelled.empty()) {
@@ -452,6 +453,9 @@ std::string Replica::Impl::status(Now now, const DigestRound* round) const {
     json.begin_object();
     write_peer(json, peer, replicator_.members().find(peer.node));
     json.key("may_forget").value(expelled.empty() && may_forget(peer, view.peers));
+    if (const Link* link = replicator_.link_to(peer.node)) {
+      json.key("has_format_4").value(has_key_rows(link->key_rows));
+    }
     if (round != nullptr && round->asked.contains(peer.node)) {
       converged = write_comparison(json, own, digest_in(round, peer.node)) && converged;
     } else if (peer.connected && !peer.cut) {

@@ -7,18 +7,15 @@
 #include <vector>
 
 #include "crdt/cell_key.h"
-#include "server/replica/facts.h"
+#include "server/replica/base/facts.h"
 
 namespace starling::replica {
 namespace {
 
 // Returns the quoted key of a corrupt row. `row` may also be the common prefix of an object's rows.
 std::string damaged_object(std::string_view row) {
-  auto cell = decode_cell_key(row);
-  if (!cell) {  // a prefix: complete it to a row key
-    cell = decode_cell_key(std::string(row) + static_cast<char>(CellKind::string_register));
-  }
-  return cell ? "\"" + std::string(cell->object.key) + "\"" : std::string();
+  const auto object = decode_object_prefix(row);
+  return object ? "\"" + std::string(object->key) + "\"" : std::string();
 }
 
 }  // namespace

@@ -226,11 +226,13 @@ StoreResult<Directory> Directory::open(const fs::path& given) {
 }
 
 StoreResult<void> Directory::raise_format(unsigned format) {
-  if (format <= format_) {
+  if (format <= *format_) {
     return {};
   }
   auto written = write_format(path_, format);
-  format_ = written ? format : format_;
+  if (written) {
+    *format_ = format;
+  }
   return written;
 }
 

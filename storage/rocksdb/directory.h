@@ -1,7 +1,9 @@
 // The data directory: it checks the owner and the format, and locks the directory.
 #pragma once
 
+#include <atomic>
 #include <filesystem>
+#include <memory>
 
 #include "storage/disk/small_file.h"
 #include "storage/store.h"
@@ -11,7 +13,7 @@ namespace starling {
 // The versions of the directory that this program reads. A new directory has the first one, so that
 // older programs read it as long as it has nothing that they do not know.
 inline constexpr unsigned first_directory_format = 1;
-inline constexpr unsigned directory_format_version = strong_format;
+inline constexpr unsigned directory_format_version = key_row_format;
 
 // An open data directory. It is locked against other processes until this object is destroyed.
 // Invariant: FORMAT names this product and a known version, and incoming/ is empty at open.
@@ -20,7 +22,7 @@ class Directory {
   // Creates the directory if its parent exists. Changes nothing in a directory of another program.
   [[nodiscard]] static StoreResult<Directory> open(const std::filesystem::path& path);
 
-  [[nodiscard]] unsigned format() const { return format_; }
+  [[nodiscard]] unsigned format() const { return *format_; }  // on any thread
   // Does nothing if the directory has this format or a later one.
   [[nodiscard]] StoreResult<void> raise_format(unsigned format);
 
@@ -34,11 +36,13 @@ class Directory {
 
  private:
   Directory(std::filesystem::path path, FileDescriptor lock, unsigned format)
-      : path_(std::move(path)), lock_(std::move(lock)), format_(format) {}
+      : path_(std::move(path)),
+        lock_(std::move(lock)),
+        format_(std::make_unique<std::atomic<unsigned>>(format)) {}
 
   std::filesystem::path path_;
   FileDescriptor lock_;
-  unsigned format_;
+  std::unique_ptr<std::atomic<unsigned>> format_;
 };
 
 }  // namespace starling

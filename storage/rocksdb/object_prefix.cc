@@ -1,9 +1,6 @@
 #include "storage/rocksdb/object_prefix.h"
 
-#include <cstdint>
-
-#include "crdt/varint.h"
-#include "storage/store.h"
+#include "storage/key_row.h"
 
 namespace starling {
 namespace {
@@ -20,45 +17,7 @@ class ObjectPrefix final : public rocksdb::SliceTransform {
   }
 };
 
-// True if `key` is at most the successor of `prefix`: the least key after all keys that begin with
-// `prefix`.
-bool not_beyond(std::string_view key, std::string_view prefix) {
-  if (key.starts_with(prefix) || key < prefix) {
-    return true;
-  }
-  std::string successor(prefix);
-  while (!successor.empty() && static_cast<std::uint8_t>(successor.back()) == 0xFF) {
-    successor.pop_back();
-  }
-  if (successor.empty()) {
-    return true;
-  }
-  successor.back() = static_cast<char>(static_cast<std::uint8_t>(successor.back()) + 1);
-  return key <= successor;
-}
-
 }  // namespace
-
-std::optional<std::string_view> object_prefix_of(std::string_view key) {
-  if (key.starts_with(meta_prefix)) {
-    return std::nullopt;
-  }
-  ByteReader in(key);
-  in.be<std::uint16_t>();  // group
-  in.be<std::uint16_t>();  // key hash
-  in.be<std::uint32_t>();
-  in.u8();     // database
-  in.bytes();  // user key
-  if (!in.ok()) {
-    return std::nullopt;
-  }
-  return key.substr(0, key.size() - in.remaining());
-}
-
-bool within_one_object(std::string_view from, std::string_view to) {
-  const auto prefix = object_prefix_of(from);
-  return prefix && !to.empty() && not_beyond(to, *prefix);
-}
 
 std::shared_ptr<const rocksdb::SliceTransform> object_prefix_transform() {
   return std::make_shared<ObjectPrefix>();

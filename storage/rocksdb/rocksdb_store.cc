@@ -10,6 +10,7 @@
 #include "storage/disk/facts.h"
 #include "storage/disk/position_file.h"
 #include "storage/disk/segment_log.h"
+#include "storage/expanded_snapshot.h"
 #include "storage/rocksdb/ballast.h"
 #include "storage/rocksdb/directory.h"
 #include "storage/rocksdb/errors.h"
@@ -319,15 +320,19 @@ StoreResult<void> RocksDbStore::truncate(std::uint64_t first_kept) {
 std::uint64_t RocksDbStore::state_position() const { return parts_->state->position(); }
 
 StoreResult<std::optional<std::string>> RocksDbStore::get(std::string_view key) const {
-  return parts_->state->get(key);
+  // A cell may take two reads, and a checkpoint between them could move it.
+  const bool may_be_in_key_row = format() >= key_row_format && key < meta_prefix;
+  return may_be_in_key_row ? snapshot()->get(key) : parts_->state->get(key);
 }
 
 std::unique_ptr<Snapshot> RocksDbStore::snapshot() const {
-  return parts_->state->snapshot(StateDatabase::Reach::disk);
+  return expand_key_rows(*this, parts_->state->snapshot(StateDatabase::Reach::disk));
 }
-std::unique_ptr<Snapshot> RocksDbStore::latest_rows() const { return parts_->state->latest_rows(); }
+std::unique_ptr<Snapshot> RocksDbStore::latest_rows() const {
+  return expand_key_rows(*this, parts_->state->latest_rows());
+}
 std::unique_ptr<Snapshot> RocksDbStore::cached_snapshot() const {
-  return parts_->state->snapshot(StateDatabase::Reach::memory);
+  return expand_key_rows(*this, parts_->state->snapshot(StateDatabase::Reach::memory));
 }
 
 StoreResult<std::unique_ptr<CheckpointWriter>> RocksDbStore::begin_checkpoint(

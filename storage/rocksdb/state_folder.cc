@@ -12,6 +12,7 @@
 #include <rocksdb/utilities/checkpoint.h>
 
 #include "storage/disk/small_file.h"
+#include "storage/expanded_snapshot.h"
 #include "storage/rocksdb/errors.h"
 #include "storage/rocksdb/footer_check.h"
 #include "storage/rocksdb/state_reader.h"
@@ -169,7 +170,7 @@ StoreResult<std::unique_ptr<Snapshot>> open_state_folder(const fs::path& folder)
   if (auto opened = state->open(); !opened) {
     return std::unexpected(opened.error());
   }
-  return state;
+  return expand_key_rows(std::move(state));
 }
 
 }  // namespace starling

@@ -5,6 +5,7 @@
 #include <rocksdb/table.h>
 
 #include "crdt/varint.h"
+#include "storage/key_row.h"
 #include "storage/rocksdb/errors.h"
 #include "storage/rocksdb/footer_check.h"
 #include "storage/rocksdb/object_prefix.h"

@@ -1,6 +1,6 @@
 #include "storage/rocksdb/state_snapshot.h"
 
-#include "storage/rocksdb/object_prefix.h"
+#include "storage/key_row.h"
 #include "storage/rocksdb/slice.h"
 #include "storage/rocksdb/state_reader.h"
 

@@ -29,7 +29,7 @@ def scenario_new_member_copies_files(lab):
     a.start()
     b = lab.node("b", join=[a])
     eventually(lambda: "its files were copied" in b.log(), "the new member reports a copy of files")
-    check_contains((b.data / "FORMAT").read_text(), "format 2", "the format of a directory with a stream")
+    check_contains((b.data / "FORMAT").read_text(), "format 4", "the format of a directory with copied key rows")
     b.ok("incr", "visits")
     b.kill()
     b.start()

@@ -1,16 +1,72 @@
-"""Data directories that earlier versions have written."""
+"""Data directories that earlier versions have written, and the move to format 4."""
 
+import concurrent.futures
+import contextlib
+import random
 import re
 import shutil
 import tarfile
+import time
 
 from golden_directory import GOLDEN
-from harness import check, check_equal
+from harness import check, check_contains, check_equal, count_up, eventually
+from redis_contents import Door
 from rewrite_scenarios import rewrite
 
 
 def lines_of(export):
     return sorted(re.sub(r"\d{13}", "REMAINING_TTL", export).splitlines())
+
+
+def disk_format(node):
+    return int(re.search(r"format (\d+)", (node.data / "FORMAT").read_text())[1])
+
+
+def cluster_of_format_1(lab, *names, flags=()):
+    """The first node has no rows yet, so only its FORMAT differs from an older directory. The others follow it."""
+    first = lab.node(names[0], *flags)
+    first.stop()
+    (first.data / "FORMAT").write_text("starling data directory\nformat 1\n")
+    first.start()
+    nodes = [first] + [lab.node(name, *flags, join=[first]) for name in names[1:]]
+    eventually(lambda: all(count_up(node) == len(nodes) - 1 for node in nodes), "the members see each other")
+    return nodes
+
+
+def run_all(node, *commands):
+    with contextlib.closing(Door(node.doors["resp"])) as client:
+        return client.run(*commands)
+
+
+def scenario_kill_during_format_upgrade(lab):
+    """a cluster moves to format 4 through kill -9 during the command and the conversion of keys; a member that was down follows"""
+    a, b, c = nodes = cluster_of_format_1(lab, "a", "b", "c", flags=("--checkpoint-bytes", "64K"))
+    keys = [f"hash{i}" for i in range(600)]
+    run_all(a, *(line for key in keys for line in (f"HSET {key} kept 1 removed 2", f"EXPIRE {key} 3600")))
+    a.wait_converged()
+    check_equal([disk_format(node) for node in nodes], [1, 1, 1], "the formats before the command")
+    check_contains(a.ok("status"), "disk format 1", "the status")
+    c.kill()
+    for turn in range(4):
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            run_all(a, *(line for key in keys[turn::4] for line in (f"HDEL {key} removed", f"EXPIRE {key} 7200")))
+            pool.submit(a.kvctl, "--timeout", "300ms", "raise-format")
+            pool.submit(b.kvctl, "--timeout", "300ms", "status")  # begins checkpoints
+            time.sleep(random.uniform(0, 0.03 * (turn + 1)))
+            a.kill()
+            b.kill()
+        a.start()
+        b.start()
+    eventually(lambda: count_up(a) == 1, "a sees b")
+    check_contains(a.ok("raise-format"), "still to follow: c", "the answer")
+    c.start()
+    eventually(lambda: count_up(a) == 2, "a sees c")
+    a.wait_converged()
+    for node in nodes:
+        check_equal(node.status()["disk_format"], 4, f"the format of {node.name}")
+        check_equal(set(run_all(node, *(f"HLEN {key}" for key in keys))), {1}, f"the sizes at {node.name}")
+        check(min(run_all(node, *(f"TTL {key}" for key in keys))) > 3600, f"{node.name} has lost a renewal")
+    a.ok("verify")
 
 
 def scenario_earlier_directories(lab):
@@ -27,6 +83,12 @@ def scenario_earlier_directories(lab):
         node = lab.prepare("a", data=folder / "data")
         node.start()
         check_equal(lines_of(node.ok("export")), expected, f"what {archive.name} holds")
+        node.ok("forget", "--force", "b")
+        node.ok("raise-format")
+        check_equal(run_all(node, "SADD set d", "SREM set d", "HSET hash field value"), [1, 1, 0], "writes that convert keys")
+        node.restart()
+        check_equal(lines_of(node.ok("export")), expected, f"what {archive.name} holds in format 4")
+        node.ok("verify")
         node.ok("set", "from now", "on")
         node.restart()
         check_equal(node.ok("get", "from now"), "on", "a new key in it")

@@ -7,6 +7,7 @@ import subprocess
 import threading
 import time
 
+from format_scenarios import cluster_of_format_1
 from harness import BIN, PATIENCE, ROOT, check, check_contains, check_equal, count_up, eventually, need_program
 from expiry_scenarios import HOUR, clock_off
 from tutorial_scenarios import Shell, commands_and_outputs
@@ -56,9 +57,10 @@ def scenario_sizing(lab):
 
 def scenario_upgrade(lab):
     """the steps of docs/operate/upgrade.md, node by node while clients write; a program that is too old refuses the directory"""
-    nodes = lab.cluster("a", "b", "c")
+    nodes = cluster_of_format_1(lab, "a", "b", "c")
     commands = [shlex.split(command, comments=True) for command, _ in commands_and_outputs(UPGRADE)]
-    check_equal([words[1] for words in commands], ["status", "backup", "health", "redis", "status", "health", "verify"], "the steps")
+    check_equal([words[1] for words in commands], ["status", "backup", "health", "redis", "status", "health", "verify", "raise-format"],
+                "the steps")
 
     def run(node, words, expected):
         check_equal(words[0], "kvctl", "the program")
@@ -93,6 +95,7 @@ def scenario_upgrade(lab):
     nodes[0].wait_converged()
     run(nodes[0], commands[5], "ready")
     run(nodes[0], commands[6], "all are equal")
+    run(nodes[0], commands[7], "the cluster has disk format 4")
     for node in nodes:
         kept = set(node.ok("set-members", "written").splitlines())
         check_equal(set(written) - kept, set(), f"acknowledged writes that {node.name} lacks")
@@ -114,7 +117,7 @@ def scenario_users_and_functions_raise_the_format(lab):
     """a program that would let everybody in, or delete functions, cannot open the directory of any member"""
     library = "#!lua name=lib\nredis.register_function('f', function() return 1 end)"
     for number, command in enumerate((["ACL", "SETUSER", "app", "on", "nopass"], ["FUNCTION", "LOAD", library])):
-        nodes = lab.cluster(f"a{number}", f"b{number}")
+        nodes = cluster_of_format_1(lab, f"a{number}", f"b{number}")
         nodes[0].ok("redis", "SCRIPT", "LOAD", "return 1")
         check_contains((nodes[0].data / "FORMAT").read_text(), "format 1", "the format with a script")
         nodes[0].ok("redis", *command)

@@ -145,7 +145,7 @@ def scenario_directories_that_are_not_ours(lab):
     node.stop()
     form = node.data / "FORMAT"
     good = form.read_text()
-    form.write_text(good.replace("format 1", "format 99"))
+    form.write_text(good.replace("format 4", "format 99"))
     refused("a newer directory", "newer", "99")
     form.write_text("garbage\n")
     refused("a damaged FORMAT", "FORMAT")

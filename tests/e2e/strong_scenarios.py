@@ -9,6 +9,7 @@ import threading
 import time
 
 from certificates import Authority
+from format_scenarios import cluster_of_format_1, disk_format
 from harness import check, check_contains, check_equal, check_in_time, count_up, cut_off, eventually, tls_context
 from procedure_scenarios import conflict
 from resp_client import NIL_ARRAY, OK, QUEUED, Connection, is_error
@@ -65,10 +66,6 @@ def add_rule(nodes, prefix="s:"):
     return leader_first(nodes)
 
 
-def disk_format(node):
-    return int(re.search(r"format (\d+)", (node.data / "FORMAT").read_text())[1])
-
-
 def check_without_voters(a):
     check_contains(a.ok("strong", "status"), "no voters", "the status")
     check_equal(strong_status(a), None, "the status as JSON")
@@ -98,7 +95,7 @@ def check_bad_input(a):
 
 def scenario_rules(lab):
     """kvctl strong names voters, adds and removes rules, and refuses bad input; keys stay, and so does the format until then"""
-    a, b, c = nodes = lab.cluster("a", "b", "c")
+    a, b, c = nodes = cluster_of_format_1(lab, "a", "b", "c")
     check_without_voters(a)
     Client(c).pipeline("SET s:text old", "INCRBY s:id 41", "RPUSH s:list x y", "SET s:lock holder EX 5000", "SELECT 1", "SET job 1")
     a.wait_converged()

@@ -12,6 +12,7 @@ import subprocess
 import threading
 import time
 
+from format_scenarios import disk_format
 from harness import BIN, PATIENCE, SkipAnywhere, check, check_contains, check_equal, count_up, cut_off, eventually
 from recovery_scenarios import check_rebuild
 from redis_contents import Door, check_same, contents
@@ -168,6 +169,37 @@ def scenario_strong_keys_after_upgrade(lab):
     check_contains(c.refuses_to_start(1), "newer Starling", "the old kvd")
 
 
+def scenario_format_4_after_upgrade(lab):
+    """a new member of an old cluster can roll back; format 4 waits for the last upgrade, and then the old kvd is refused"""
+    with Redis() as redis:
+        model = Model(redis)
+        a = new_node(lab, "a", OLD)
+        if disk_format(a) >= 4:
+            raise SkipAnywhere("the older version has format 4")
+        b = new_node(lab, "b", NEW, a)
+        model.write_everywhere(a, b)
+        check_contains(b.fails(7, "raise-format"), "a has not said so: upgrade it", "the command beside an old member")
+        check_contains(a.fails(7, "raise-format"), "upgrade every node", "the command at the old member")
+        for node, version in ((b, OLD), (a, NEW), (b, NEW)):
+            node.kill()
+            start(node, version)
+            model.check(a, b)
+        with model.load_on(a):
+            b.ok("raise-format")
+            model.write(b)
+            b.kill()
+            start(b, NEW)
+        model.write_everywhere(a, b)
+        a.ok("verify")
+        a.stop()
+        a.program = OLD / "kvd"
+        check_contains(a.refuses_to_start(1), "newer Starling", "the old kvd")
+        late = lab.prepare("late", join=[b])
+        late.program = OLD / "kvd"
+        late.launch()
+        eventually(lambda: "which has disk format 4; upgrade it" in late.log(), "an old node learns why it cannot join")
+
+
 def scenario_going_back(lab):
     """the old kvd reads the tables and the log of the new one, also after BGREWRITEAOF and a kill -9"""
     with Redis() as redis:
@@ -192,7 +224,9 @@ def scenario_transfers_between_versions(lab):
             model.fill(source, megabytes=40)  # enough for a copy of files
             source.digest()  # writes a checkpoint
             member = new_node(lab, f"member{len(lab.nodes)}", member_version, source)
-            if not is_first_release(OLD):
+            if disk_format(source) > disk_format(member):
+                check("its files were copied" not in member.log(), "an older program has got files of format 4")
+            elif not is_first_release(OLD):
                 eventually(lambda: "its files were copied" in member.log(), "the new member reports a copy of files")
             source.restart()  # version 0.1.0 would keep its log for five minutes after a transfer
             model.write_everywhere(member, source)

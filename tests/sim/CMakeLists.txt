@@ -41,6 +41,7 @@ starling_library(starling_simulator
     scenarios/conflicts.cc
     scenarios/copies.cc
     scenarios/expiry.cc
+    scenarios/formats.cc
     scenarios/catching_up.cc
     scenarios/clocks.cc
     scenarios/busy_nodes.cc

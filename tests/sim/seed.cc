@@ -65,6 +65,7 @@ class Seed {
         cluster_(options),
         random_(options.seed ^ 0x5EED),
         bounds_(options.seed ^ 0xB0D5),
+        formats_(options.seed ^ 0xF094),
         faults_(cluster_, options.seed ^ 0xFA17),
         operator_(cluster_, options.seed ^ 0x09E7),
         blocked_clients_(cluster_, options.seed ^ 0xB10C) {
@@ -141,7 +142,9 @@ class Seed {
       config.peer_timeout = std::chrono::milliseconds(heartbeat_ms * random_.between(4, 8));
       config.expiry_wait = std::chrono::seconds(heartbeat_ms % 3 * 4);
       config.log_budget_bytes = short_logs_ ? bounds_.between(0, 8u << 10) : UINT64_MAX;
+      config.creates_format_1 = formats_.chance(i == 0 ? 0.5 : 0.1);
       cluster_.add(std::move(config), random_clock(random_, cluster_.coverage()));
+      cluster_.disk(i).limit_key_rows(formats_.chance(0.7) ? formats_.between(20, 200) : SIZE_MAX);
     }
     auto& weather = cluster_.network.weather;
     weather.delay_min_us = random_.between(100, 2'000);
@@ -178,6 +181,17 @@ class Seed {
     faults_.schedule(busy_us - 5 * second);
     if (has_operator()) {
       operator_.schedule(busy_us - 30 * second);
+    }
+    if (formats_.chance(0.7)) {
+      cluster_.after(formats_.below(busy_us), [this] { raise_format(); });
+    }
+  }
+
+  void raise_format() {
+    wire::Request request;
+    request.commands = {{wire::CommandCode::raise_format, 0, "", {}, 0}};
+    if (const std::size_t node = formats_.below(cluster_.size()); cluster_.up(node)) {
+      cluster_.request(node, std::move(request), {});
     }
   }
 
@@ -266,6 +280,7 @@ class Seed {
   Cluster cluster_;
   Random random_;
   Random bounds_;  // separate, so that the bounds do not change the other random numbers
+  Random formats_;
   bool short_logs_ = false;
   Faults faults_;
   Operator operator_;

@@ -68,6 +68,7 @@ struct Format {
   std::vector<std::string> writes;
   std::vector<std::string> writes_behind_the_checkpoint;
   std::vector<std::string> reads;
+  bool has_key_rows = false;
 };
 
 const Format format_1{
@@ -171,12 +172,43 @@ const Format format_2_of_fields{
     },
 };
 
+const Format format_4{
+    STARLING_GOLDEN "/disk_format_4.txt",
+    {},
+    {
+        "SET text words",
+        "SET session x PXAT 1900000000000",
+        "INCRBY counter 42",
+        "HSET hash ends 1 stays 2",
+        "HPEXPIREAT hash 1900000000001 FIELDS 1 ends",
+        "RPUSH list a b",
+        "XADD stream 1-1 field value",
+        "HSET large short 1 long " + std::string(1024, 'x'),
+        "PEXPIREAT large 1900000000002",
+    },
+    {
+        "HSET hash new 3",
+    },
+    {
+        "MGET text session counter",
+        "PEXPIRETIME session",
+        "HPEXPIRETIME hash FIELDS 2 ends stays",
+        "HLEN hash",
+        "LRANGE list 0 -1",
+        "XRANGE stream - +",
+        "HSTRLEN large long",
+        "DBSIZE",
+    },
+    true,
+};
+
 // One line for each stored item: its kind, its name and its bytes.
 using Lines = std::vector<std::vector<std::string>>;
 
 Lines written_now(const Format& format) {
   replica::Config config;
   config.conflict_lines = 1;  // one line is dropped, which writes a row, too
+  config.creates_format_1 = !format.has_key_rows;
   TestServer server(config, {}, format.prepare);
   for (const std::string& line : format.writes) {
     REQUIRE_FALSE(server.ask(line).starts_with('-'));
@@ -203,6 +235,9 @@ Lines written_now(const Format& format) {
       facts[name] = *value;
     }
   }
+  if (format.has_key_rows) {
+    facts["format"] = must(store.get_fact("format")).value();
+  }
   lines.push_back({"file", "facts", hex(encode_facts(facts))});
   lines.push_back({"file", "outside", hex(encode_position(store.bounds().last))});
   const SegmentHead head{1, 0x0123456789ABCDEF};
@@ -214,8 +249,8 @@ Lines written_now(const Format& format) {
     record.copy(bytes.data() + record_head_size, record.size());
     lines.push_back({"segment", std::to_string(at), hex(bytes)});
   }
-  for (const auto& [key, value] : rows_of(store)) {
-    lines.push_back({"row", hex(key), hex(value)});
+  for (const auto rows = store.stored_rows()->scan({}, {}); rows->valid(); rows->next()) {
+    lines.push_back({"row", hex(rows->key()), hex(rows->value())});
   }
   lines.push_back({"state", "position", std::to_string(store.state_position())});
   for (const std::string& read : format.reads) {
@@ -290,6 +325,7 @@ void check_read(const Format& format) {
     }
     REQUIRE(last > w);
     must(store.sync());
+    must(store.raise_format(format.has_key_rows ? key_row_format : 1));
     checkpoint(store, w, rows);
     for (const auto& [name, value] : facts) {
       must(store.put_fact(name, value));
@@ -322,6 +358,11 @@ TEST_CASE("TTLs of hash fields are written to a disk as the bytes of format 2") 
 TEST_CASE("what earlier versions have written in format 2 is read, and means the same") {
   check_read(format_2);
   check_read(format_2_of_fields);
+}
+
+TEST_CASE("key rows are written and read as the bytes of format 4") {
+  check_written(format_4);
+  check_read(format_4);
 }
 
 }  // namespace

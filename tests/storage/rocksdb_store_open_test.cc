@@ -56,10 +56,10 @@ TEST_CASE("a first start that died before it wrote FORMAT is repeated") {
 TEST_CASE("a newer format is refused and not touched") {
   TempDir dir;
   fill(dir / "data", 3, 2);
-  write_file(dir / "data" / "FORMAT", "starling data directory\nformat 4\n");
+  write_file(dir / "data" / "FORMAT", "starling data directory\nformat 5\n");
   const auto message = refusal(dir / "data");
   CHECK_SAYS(message, "newer");
-  CHECK_SAYS(message, "format 4");
+  CHECK_SAYS(message, "format 5");
 }
 
 TEST_CASE("what was written before format 1 is refused and not touched") {

@@ -10,7 +10,7 @@
 
 #include <doctest/doctest.h>
 
-#include "storage/rocksdb/object_prefix.h"
+#include "storage/key_row.h"
 #include "tests/storage/directory_helpers.h"
 #include "tests/storage/store_helpers.h"
 #include "tests/support/temp_dir.h"

@@ -61,6 +61,7 @@ enum class CommandCode : std::uint16_t {
   adopt = 95,
   verify = 100,
   repair = 101,
+  raise_format = 102,  // -> ok: the cluster moves to disk format 4
   strong = 110,
 };
 

@@ -124,6 +124,7 @@ std::expected<StatusView, std::string> parse_status(std::string_view json) {
   view.version = text(document, "version");
   view.digest = text(document, "digest");
   view.certificate_expires = text(document, "certificate_expires");
+  view.disk_format = number(document, "disk_format", 0);
   view.cells = number(document, "cells", -1);
   add_texts(document, "reasons", view.reasons);
   add_texts(document, "predecessors", view.predecessors);
@@ -159,6 +160,7 @@ std::expected<StatusView, std::string> parse_status(std::string_view json) {
       member.digest = text(item, "digest");
       member.converged = truth(item, "converged");
       member.may_forget = truth(item, "may_forget");
+      member.has_format_4 = truth(item, "has_format_4");
       member.slow = text(item, "breaker") == "open";
       if (member.reachable() && !member.self) {
         equal =

@@ -24,8 +24,9 @@ struct MemberView {
   std::int64_t last_heard_ms = -1;
   std::string digest;
   bool converged = false;
-  bool may_forget = false;  // it is down, and no other member hears it
-  bool slow = false;        // the asked node gets its answers too late and prefers other members
+  bool has_format_4 = false;  // false, too, if it is unreachable
+  bool may_forget = false;    // it is down, and no other member hears it
+  bool slow = false;          // the asked node gets its answers too late and prefers other members
 
   [[nodiscard]] bool reachable() const { return self || state == "up"; }
   [[nodiscard]] bool is_unreachable() const { return !reachable() && state != "left"; }
@@ -57,6 +58,7 @@ struct StatusView {
   bool ready = false;
   bool ready_for_writes = false;  // as /readyz: false on a full disk, too
   bool converged = false;
+  std::int64_t disk_format = 0;  // 0: the node does not tell
   bool disk_full = false;
   std::string expelled;  // why the members refuse this node permanently; empty if they do not
   std::string version;

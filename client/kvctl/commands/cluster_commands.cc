@@ -179,6 +179,18 @@ std::vector<CommandSpec> cluster_commands() {
                   "ready during the repair.",
        .examples = "kvctl -n 127.0.0.1:7101 repair",
        .run = run_repair},
+      {.name = "raise-format",
+       .group = "Cluster",
+       .summary = "move the cluster to disk format 4",
+       .positionals = {},
+       .options = {},
+       .details =
+           "The last step of an upgrade from a version before 0.3.0. Format 4 stores a small "
+           "key in one row. This cannot be undone: older programs can then neither open the "
+           "directories nor join. Refused until every member has run the new program. "
+           "Members that are down follow when they return. It is safe to run twice.",
+       .examples = "kvctl raise-format",
+       .run = run_raise_format},
       {.name = "health",
        .group = "Cluster",
        .summary = "exit code 0 if the node is ready, 6 if not",

@@ -35,6 +35,7 @@ int run_top(Session& session, const Invocation& call);
 int run_wait(Session& session, const Invocation& call);
 int run_partition(Session& session, const Invocation& call);
 int run_heal(Session& session, const Invocation& call);
+int run_raise_format(Session& session, const Invocation& call);
 int run_forget(Session& session, const Invocation& call);
 int run_salvage(Session& session, const Invocation& call);
 int run_why(Session& session, const Invocation& call);

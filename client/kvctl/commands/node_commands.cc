@@ -1,4 +1,5 @@
-// Commands about a node or the cluster: status, wait, forget, salvage, partition, heal, health.
+// Commands about a node or the cluster: status, wait, forget, salvage, partition, heal, health,
+// raise-format.
 #include <algorithm>
 #include <cstdio>
 #include <thread>
@@ -37,6 +38,20 @@ std::string styled_state(const std::string& state, std::size_t width) {
   return styled(style, padded(state, width));
 }
 
+std::string format_line(const StatusView& view) {
+  std::vector<std::string> older;
+  for (const MemberView& member : view.members) {
+    if (!member.self && member.reachable() && !member.has_format_4) {
+      older.push_back(escaped(member.name));
+    }
+  }
+  const std::string line = fmt::format("disk format {}", view.disk_format);
+  if (view.disk_format < 4) {
+    return view.ready ? line + "; see `kvctl help raise-format`" : line;
+  }
+  return older.empty() ? line : fmt::format("{}, but older at {}", line, fmt::join(older, ", "));
+}
+
 void print_status(const StatusView& view, bool wants_digests) {
   print_line(fmt::format(
       "cluster {}, asked {}: {}", styled(Style::bold, escaped(view.cluster)),
@@ -52,6 +67,9 @@ void print_status(const StatusView& view, bool wants_digests) {
     print_line(
         "digest  not ready in time, so equal versions are not proved to be equal data; --timeout "
         "waits longer");
+  }
+  if (view.disk_format > 0) {
+    print_line(format_line(view));
   }
   if (!view.certificate_expires.empty()) {
     print_line(fmt::format("certificate valid until {}", escaped(view.certificate_expires)));
@@ -286,6 +304,45 @@ int run_wait(Session& session, const Invocation& call) {
   }
   const auto took = std::chrono::duration_cast<std::chrono::milliseconds>(Clock::now() - begin);
   return report_convergence(globals, call, last, took);
+}
+
+int run_raise_format(Session& session, const Invocation& call) {
+  const Globals& globals = session.globals();
+  if (const auto done = session.client().execute({{.code = CommandCode::raise_format}}); !done) {
+    Failure failure =
+        describe(done.error(), call.command->name, session.where(), session.greeted());
+    if (session.greeted() && done.error().code == ErrorCode::refused) {
+      failure.cause = failure.advice = "";  // the message has the remedy
+    } else if (done.error().code == ErrorCode::unsupported) {
+      failure.advice = "upgrade every node to 0.3.0 or later";
+    }
+    return fail(globals, failure);
+  }
+  // Connected members follow within a round trip and a sync.
+  constexpr auto is_pending = [](const MemberView& member) {
+    return !member.self && !member.has_format_4;
+  };
+  StatusView last;
+  for (const auto end = Clock::now() + 2s; Clock::now() < end; std::this_thread::sleep_for(20ms)) {
+    const auto answer = ask(session, {.code = CommandCode::status});
+    if (auto view = answer ? parse_status(*answer) : std::unexpected(std::string()); view) {
+      last = std::move(*view);
+    }
+    if (std::ranges::none_of(last.members, [&](const MemberView& member) {
+          return member.reachable() && is_pending(member);
+        })) {
+      break;
+    }
+  }
+  const auto pending = names(last, is_pending);
+  if (globals.json) {
+    print_line(json_line(Json{{"disk_format", 4}, {"pending", pending}}));
+  } else {
+    print_line(escaped(
+        fmt::format("the cluster has disk format 4{}{}",
+                    pending.empty() ? "" : "; still to follow: ", fmt::join(pending, ", "))));
+  }
+  return exit_ok;
 }
 
 int run_forget(Session& session, const Invocation& call) {

@@ -56,6 +56,7 @@ struct Config : RunningSettings {
   std::uint64_t window_bytes = 0;               // entries in flight to one peer; 0: see `window`
   std::size_t waiting_bytes = 0;                // waiting requests; 0: see `most_waiting`
   std::size_t conflict_lines = 10'000;          // lines in the conflict journal (--conflict-lines)
+  bool creates_format_1 = false;  // for tests: a new directory is like one of an older program
   bool allow_faults = false;
   // The source of the node id of a new directory, and of the nonce and the jitter of each start.
   std::uint64_t random_seed = 0;

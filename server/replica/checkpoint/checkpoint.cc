@@ -37,8 +37,10 @@ class CheckpointRun {
         // The rows for the frozen objects alone never need the disk.
         rows_(store, std::max(meta.sort_bytes, memtable.changes.bytes())),
         gc_(base_, meta.row.stable, rows_),
-        derived_(base_, rows_),
-        cells_(writer, base_.origins(), gc_, done),
+        objects_(writer, rows_, &base_.snapshot(), base_.origins(),
+                 {store.key_row_bytes(), meta.index_passed_ms}),
+        derived_(base_, rows_, objects_),
+        cells_(objects_, base_, gc_),
         sweep_(base_, cells_, gc_, derived_, done),
         conflicts_(meta.conflict_limits) {
     list_frozen();
@@ -57,7 +59,7 @@ class CheckpointRun {
       if (auto written = write_frozen_below(from); !written) {
         return written;
       }
-      if (auto written = collect_up_to(from); !written) {
+      if (auto written = cells_.collect_up_to(from); !written) {
         return written;
       }
       if (auto swept = sweep(from, to); !swept) {
@@ -69,9 +71,11 @@ class CheckpointRun {
         return written;
       }
     }
-    if (auto written = write_collected_below(meta_prefix); !written) {
+    if (auto written = cells_.collect_up_to(meta_prefix); !written) {
       return written;
     }
+    done_.cells = objects_.rows();
+    done_.bytes = objects_.bytes();
     done_.has_tombstones = gc_.any_left();
     done_.gc_next = gc_.next_from();
     return write_meta();
@@ -152,49 +156,25 @@ class CheckpointRun {
   StoreResult<void> write_next() {
     prefetch_ahead();
     const Frozen& frozen = frozen_[next_++];
-    if (gc_.has_found() && frozen.packed != nullptr) {
-      if (auto written = collect_up_to(frozen.prefix()); !written) {
-        return written;
-      }
-    }
     return frozen.packed != nullptr ? write_packed(*frozen.packed)
                                     : write_frozen({frozen.prefix(), &frozen.object->key(),
                                                     frozen.object, SortedCells(*frozen.object)});
-  }
-
-  StoreResult<void> write_collected_below(std::string_view end) {
-    while (const TombstoneGc::Cell* cell = gc_.next_below(end)) {
-      if (auto written = cells_.write(cell->key, cell->kind, cell->value); !written) {
-        return written;
-      }
-    }
-    return {};
-  }
-
-  // Drops the counter tombstones below `prefix`. The caller writes the rows with this prefix, so
-  // their tombstones wait for the next checkpoint.
-  StoreResult<void> collect_up_to(std::string_view prefix) {
-    auto written = write_collected_below(prefix);
-    gc_.pass_over(prefix);
-    return written;
   }
 
   // A packed object has its cells in the encoding of the disk already.
   StoreResult<void> write_packed(const PackedObject& packed) {
     key_.clear();
     append_object_prefix(key_, only_group, packed.db(), packed.key());
-    const std::size_t prefix = key_.size();
-    StoreResult<void> written;
+    cells_.begin(key_, shape_with(packed.stored_deadline()));
     packed.for_each_dirty([&](const PackedObject::Row& row) {
-      if (written) {
-        written = write_row(packed, prefix, row);
-      }
+      cells_.write(StoredCell{row.kind, has_place(row.kind) ? hash_key(row.subkey) : 0, row.subkey,
+                              row.cell});
     });
-    if (!written) {
-      return written;
-    }
-    if (packed.has_new_counts && (packed.is_visible || packed.stored_rows != 0)) {
-      rows_.set_counts({key_.data(), prefix}, packed.counts());
+    const bool has_new_counts =
+        packed.has_new_counts && (packed.is_visible || packed.stored_rows != 0);
+    if (auto shape = cells_.end(has_new_counts ? std::optional(packed.counts()) : std::nullopt);
+        !shape) {
+      return std::unexpected(shape.error());
     }
     const auto existed = packed.existed == Presence::unknown
                              ? has_stored_text(base_.snapshot(), packed.object())
@@ -206,25 +186,9 @@ class CheckpointRun {
     return {};
   }
 
-  // `key_` begins with the `prefix` bytes of the object.
-  StoreResult<void> write_row(const PackedObject& packed, std::size_t prefix,
-                              const PackedObject::Row& row) {
-    const auto& [kind, subkey, cell, change] = row;
-    key_.resize(prefix);
-    append_cell_name(key_, {kind, subkey});
-    if (kind == CellKind::deadline) {
-      const auto before = deadline_at_w(key_, kind, packed.stored_deadline());
-      if (!before) {
-        return std::unexpected(before.error());
-      }
-      const auto now = plain_index_time(cell);
-      derived_.follow_deadline({key_.data(), prefix}, {}, *before,
-                               now ? *now : index_time(decoded(kind, cell)));
-    }
-    const bool may_have_tombstones =
-        is_totals(kind) && !cell.empty() && !plain_totals(cell, {}, base_.origins());
-    return may_have_tombstones ? cells_.write(key_, kind, decoded(kind, cell))
-                               : cells_.write(key_, cell);
+  // The main thread notes the old deadline where it knows it. Cell rows are indexed at that time.
+  static StoredShape shape_with(std::optional<std::int64_t> deadline) {
+    return {.index_ms = deadline.value_or(StoredShape::unknown_ms)};
   }
 
   // Decodes a cell of a packed object. This process has encoded it.
@@ -247,26 +211,13 @@ class CheckpointRun {
     if (frozen.object->undecided || frozen.object->existed == Presence::unknown) {
       base_.prefetch(frozen.prefix);
     }
-    std::string key = frozen.prefix;
+    cells_.begin(frozen.prefix, shape_with(frozen.object->stored_deadline));
     for (const auto& [name, cell] : frozen.cells) {
-      set_cell(key, frozen.prefix, name);
-      if (gc_.has_found()) {
-        if (auto written = collect_up_to(key); !written) {
-          return written;
-        }
-      }
-      if (is_deadline(name.kind())) {
-        if (auto followed = follow_deadline(frozen, key, name, cell); !followed) {
-          return followed;
-        }
-      }
       if (came_and_went(name, cell)) {
         continue;
       }
       if (cell.is_whole()) {
-        if (auto written = cells_.write(key, name.kind(), cell.value()); !written) {
-          return written;
-        }
+        cells_.write(name, cell.value());
         continue;
       }
       const auto joined = base_.read(*frozen.key, name, &cell);
@@ -275,43 +226,16 @@ class CheckpointRun {
       }
       if (!*joined) {
         ++done_.quarantined;
-      } else if (auto written = cells_.write(key, name.kind(), **joined); !written) {
-        return written;
+      } else {
+        cells_.write(name, **joined);
       }
     }
     if (auto noted = note_conflicts(frozen); !noted) {
       return noted;
     }
-    return derived_.follow(frozen);
-  }
-
-  // A read of the row takes longer than all else that a checkpoint does for a key. So the main
-  // thread notes the old deadline where it knows it.
-  [[nodiscard]] StoreResult<std::int64_t> deadline_at_w(const std::string& key, CellKind kind,
-                                                        std::optional<std::int64_t> note) const {
-    if (note) {
-      return *note;
-    }
-    const auto cell = base_.cell(key, kind);
-    return cell ? StoreResult<std::int64_t>(index_time(*cell)) : std::unexpected(cell.error());
-  }
-
-  StoreResult<void> follow_deadline(const FrozenObject& frozen, const std::string& key,
-                                    const CellName& name, const TableCell& cell) {
-    const bool is_of_key = name.kind() == CellKind::deadline && name.subkey().empty();
-    const auto before =
-        deadline_at_w(key, name.kind(), is_of_key ? frozen.object->stored_deadline : std::nullopt);
-    if (!before) {
-      return std::unexpected(before.error());
-    }
-    const auto now = base_.read(*frozen.key, name, &cell);
-    if (!now) {
-      return std::unexpected(now.error());
-    }
-    if (*now) {
-      derived_.follow_deadline(frozen.prefix, name.subkey(), *before, index_time(**now));
-    }
-    return {};
+    const auto counts = derived_.follow(frozen);
+    const auto shape = counts ? cells_.end(*counts) : std::unexpected(counts.error());
+    return shape ? StoreResult<void>() : std::unexpected(shape.error());
   }
 
   // True if the cell was added and removed since the last checkpoint, so that it has no row to
@@ -504,6 +428,7 @@ class CheckpointRun {
   StoredBase base_;
   OwnRows rows_;
   TombstoneGc gc_;
+  ObjectWriter objects_;
   DerivedRows derived_;
   CheckpointCells cells_;
   CheckpointSweep sweep_;
@@ -511,7 +436,7 @@ class CheckpointRun {
   std::unique_ptr<RowIterator> conflict_rows_;
   std::vector<Frozen> frozen_;
   std::size_t next_ = 0;
-  std::string key_;  // of the packed row being written
+  std::string key_;  // the prefix of the packed object being written
 };
 
 }  // namespace
@@ -543,6 +468,9 @@ CheckpointDone CheckpointJob::run(Store& store) const {
   const auto written = CheckpointRun(store, counted, *memtable_, *meta_, done).write();
   if (!written && !mutant("checkpoint_torn")) {
     done.error = written.error();
+    if (done.error->code == StoreError::Code::corruption) {
+      store.known_damage().note({}, done.error->message);
+    }
     return done;
   }
   if (auto ingested = (*writer)->ingest(); !ingested) {

@@ -87,8 +87,9 @@ struct CheckpointMeta {
   std::shared_ptr<const OpOutcomes> outcomes;  // of the entries since the last checkpoint
   ConflictRows conflicts;                      // rows that changed since the last checkpoint
   ConflictJournal::Limits conflict_limits;
-  std::size_t sort_bytes = 0;   // see Config
-  std::string gc_from;          // the cell key where the search for counter tombstones continues
+  std::size_t sort_bytes = 0;  // see Config
+  std::string gc_from;         // the cell key where the search for counter tombstones continues
+  std::int64_t index_passed_ms = -1;  // ExpiryQueue::passed_ms
   std::uint64_t log_first = 1;  // the first record in the log; places of older records are deleted
   std::uint64_t now_hour = 0;   // answers that are older than `outcome_hours_kept` are deleted
 };

@@ -1,54 +1,54 @@
 // Writes the cells of a checkpoint file.
 #pragma once
 
+#include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 
 #include "crdt/cell.h"
-#include "server/replica/checkpoint/jobs.h"
+#include "server/replica/checkpoint/object_writer.h"
 #include "server/replica/checkpoint/tombstone_gc.h"
 #include "storage/store.h"
 
 namespace starling::replica {
 
-// Writes cells in the order of their keys, and counts them.
+// An ObjectWriter that also drops counter tombstones: from the cells that it is given, and from the
+// stored cells between them.
 // Runs on: checkpoint thread.
 class CheckpointCells {
  public:
-  CheckpointCells(CheckpointWriter& writer, const OriginTable& origins, TombstoneGc& gc,
-                  CheckpointDone& done)
-      : writer_(writer), origins_(origins), gc_(gc), done_(done) {}
+  CheckpointCells(ObjectWriter& writer, const StoredBase& base, TombstoneGc& gc)
+      : writer_(writer), base_(base), origins_(base.origins()), gc_(gc) {}
 
-  [[nodiscard]] StoreResult<void> write(std::string_view key, CellKind kind,
-                                        const CellValue& value) {
-    if (is_empty(value)) {
-      return write(key, std::string_view());
-    }
-    if (const auto* totals = std::get_if<OriginTotals>(&value);
-        totals != nullptr && totals->has_tombstones()) {
-      const CellValue left = gc_.collect(key, *totals);
-      return write(key, is_empty(left) ? std::string() : encode_stored(kind, left, origins_));
-    }
-    stored_.clear();
-    append_stored(stored_, kind, value, origins_);
-    return write(key, stored_);
-  }
-  // Writes a cell that is encoded already. Empty bytes delete its row.
-  [[nodiscard]] StoreResult<void> write(std::string_view key, std::string_view stored) {
-    ++done_.cells;
-    if (stored.empty()) {
-      return writer_.erase(key);
-    }
-    done_.bytes += key.size() + stored.size();
-    return writer_.put(key, stored);
-  }
+  // See ObjectWriter for these.
+  [[nodiscard]] StoreResult<StoredShape> write_whole(std::string_view prefix, StoredShape shape,
+                                                     std::span<const StoredCell> cells,
+                                                     const Counts& counts, bool has_new_counts);
+  void begin(std::string_view prefix, StoredShape shape = {});
+  void begin_at(std::string_view prefix, const RowIterator& rows);
+  void write(const StoredCell& cell, std::optional<std::string_view> before = std::nullopt);
+  void write(const CellName& name, const CellValue& value,
+             std::optional<std::string_view> before = std::nullopt);
+  [[nodiscard]] StoreResult<StoredShape> end(const std::optional<Counts>& new_counts);
+
+  // Drops the tombstones of the objects below `prefix`. Those of rows with this prefix wait for the
+  // next checkpoint. Call this between two objects.
+  [[nodiscard]] StoreResult<void> collect_up_to(std::string_view prefix);
 
  private:
-  CheckpointWriter& writer_;
+  void collect_objects_below(std::string_view bound);
+  void collect_cells_below(std::string_view bound);
+  [[nodiscard]] std::optional<std::string> collected(std::string_view prefix,
+                                                     const StoredCell& cell);
+  [[nodiscard]] std::string encode_collected(std::string_view key, CellKind kind,
+                                             const OriginTotals& totals);
+
+  ObjectWriter& writer_;
+  const StoredBase& base_;
   const OriginTable& origins_;
   TombstoneGc& gc_;
-  CheckpointDone& done_;
-  std::string stored_;  // the cell being written
+  std::string stored_;  // reused
 };
 
 }  // namespace starling::replica

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "crdt/deadline.h"
 #include "crdt/mutants.h"
 #include "server/replica/base/row_keys.h"
 
@@ -40,35 +39,31 @@ StoreResult<void> CheckpointSweep::sweep(const ObjectKey& object, const std::str
       return MemTable::Walk::on;
     }
     const CellKind kind = cell.name->kind();
-    if (cell.stored ? cell.change != nullptr || is_empty(*value) ||
+    const bool needs_index = derived_.anew() && is_deadline(kind);
+    if (cell.stored ? cell.change != nullptr || needs_index || is_empty(*value) ||
                           encode_stored(kind, *value, base_.origins()) != *cell.stored
                     : !is_empty(*value)) {
-      if (auto written = cells_.write(cell.row, kind, *value); !written) {
-        return std::unexpected(written.error());
-      }
+      cells_.write(*cell.name, *value, cell.stored ? *cell.stored : std::string_view());
     } else if (const auto* totals = std::get_if<OriginTotals>(&*value);
                totals != nullptr && totals->has_tombstones()) {
       gc_.note(cell.row);
     }
     exists = exists || (is_value(kind) && is_present(*value));
-    if (is_deadline(kind)) {
-      const auto before = cell.stored ? decode_stored(kind, *cell.stored, base_.origins())
-                                      : std::expected<CellValue, std::string>(empty_cell(kind));
-      derived_.follow_deadline(prefix, cell.name->subkey(),
-                               before ? index_time(*before) : never_expires, index_time(*value));
-    }
     if (auto counted = count(object, frozen, *cell.name, *value, counts); !counted) {
       return std::unexpected(counted.error());
     }
     return MemTable::Walk::on;
   };
+  cells_.begin_at(prefix, rows);
   if (auto merged = merge_cells(prefix, frozen, rows, sweep_cell); !merged) {
     return merged;
   }
   if (exists || !mutant("swept_still_counted")) {
     derived_.follow_key(object.db, existed, exists);
   }
-  return derived_.note_counts(prefix, counts);
+  const auto new_counts = derived_.if_changed(prefix, counts);
+  const auto shape = new_counts ? cells_.end(*new_counts) : std::unexpected(new_counts.error());
+  return shape ? StoreResult<void>() : std::unexpected(shape.error());
 }
 
 // True if the stored cell made its key count as existing.

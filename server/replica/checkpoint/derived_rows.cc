@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "crdt/deadline.h"
 #include "server/replica/base/forward_reads.h"
 #include "server/replica/base/row_keys.h"
 #include "server/replica/memtable/deadlines.h"
@@ -24,19 +23,15 @@ StoreResult<void> DerivedRows::begin() {
   // The first checkpoint of a node has nothing to derive again, and need not sweep.
   const auto rows = base_.snapshot().scan({}, {});
   anew_ = base_.snapshot().position() > 0 || rows->valid();
+  if (anew_) {
+    objects_.ignore_derived_rows();
+  }
   return rows->status();
 }
 
-StoreResult<void> DerivedRows::follow(const FrozenObject& frozen) {
+StoreResult<std::optional<Counts>> DerivedRows::follow(const FrozenObject& frozen) {
   auto counted = count_key(frozen);
-  return counted ? count_items(frozen) : counted;
-}
-
-// ---------------------------------------------------------------- deadlines
-
-void DerivedRows::follow_deadline(std::string_view object_prefix, std::string_view field,
-                                  std::int64_t before_ms, std::int64_t now_ms) {
-  rows_.move_deadline(object_prefix, field, anew_ ? never_expires : before_ms, now_ms);
+  return counted ? count_items(frozen) : std::unexpected(counted.error());
 }
 
 // ---------------------------------------------------------------- keys
@@ -96,7 +91,7 @@ StoreResult<std::int64_t> DerivedRows::keys_at_w(std::uint8_t db) {
 // Count at the checkpoint = count at W + change by the frozen cells. If the main thread did not
 // know whether a cell had a value, the stored cell tells. An object without items had none of these
 // cells.
-StoreResult<void> DerivedRows::count_items(const FrozenObject& frozen) {
+StoreResult<std::optional<Counts>> DerivedRows::count_items(const FrozenObject& frozen) {
   std::optional<Counts> counts = frozen.object->stored_counts;
   if (frozen.object->existed == Presence::absent) {
     counts.emplace();  // a load of new keys reads nothing
@@ -126,17 +121,19 @@ StoreResult<void> DerivedRows::count_items(const FrozenObject& frozen) {
     return std::unexpected(change.error());
   }
   if (change->zero()) {
-    return {};
+    return std::nullopt;
   }
   if (auto read = read_counts(); !read) {
-    return read;
+    return std::unexpected(read.error());
   }
   *counts += *change;
-  rows_.set_counts(frozen.prefix, *counts);
-  return {};
+  return counts;
 }
 
 StoreResult<Counts> DerivedRows::counts_at_w(const std::string& prefix) {
+  if (const auto known = objects_.old_counts()) {
+    return *known;
+  }
   const std::string row = counts_key(prefix);
   if (all_counts_ != nullptr) {
     const auto stored = read_forward(*all_counts_, row);
@@ -150,15 +147,13 @@ StoreResult<Counts> DerivedRows::counts_at_w(const std::string& prefix) {
   return *stored ? decode_counts(**stored).value_or(Counts{}) : Counts{};
 }
 
-StoreResult<void> DerivedRows::note_counts(const std::string& prefix, const Counts& counts) {
+StoreResult<std::optional<Counts>> DerivedRows::if_changed(const std::string& prefix,
+                                                           const Counts& counts) {
   const auto before = anew_ ? StoreResult<Counts>{} : counts_at_w(prefix);
   if (!before) {
     return std::unexpected(before.error());
   }
-  if (*before != counts) {
-    rows_.set_counts(prefix, counts);
-  }
-  return {};
+  return *before != counts ? std::optional(counts) : std::nullopt;
 }
 
 // ---------------------------------------------------------------- rows

@@ -4,10 +4,12 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
 #include "crdt/cell.h"
+#include "server/replica/checkpoint/object_writer.h"
 #include "server/replica/checkpoint/own_rows.h"
 #include "server/replica/checkpoint/stored_base.h"
 #include "server/replica/memtable/counts.h"
@@ -30,7 +32,8 @@ struct FrozenObject {
 // Runs on: checkpoint thread. Objects come in the order of their rows.
 class DerivedRows {
  public:
-  DerivedRows(const StoredBase& base, OwnRows& rows) : base_(base), rows_(rows) {}
+  DerivedRows(const StoredBase& base, OwnRows& rows, ObjectWriter& objects)
+      : base_(base), rows_(rows), objects_(objects) {}
   // Reads the version of the derived rows on disk.
   [[nodiscard]] StoreResult<void> begin();
   [[nodiscard]] bool anew() const { return anew_; }
@@ -39,17 +42,16 @@ class DerivedRows {
     return anew_ || base_.tombstones().any_wide_over(db);
   }
 
-  // Updates the rows for an object of which only the frozen cells were read.
-  [[nodiscard]] StoreResult<void> follow(const FrozenObject& frozen);
+  // For an object of which only the frozen cells were read, and which the writer has begun. Returns
+  // its counts if they have changed.
+  [[nodiscard]] StoreResult<std::optional<Counts>> follow(const FrozenObject& frozen);
   // Updates the number of keys for one key.
   void follow_key(std::uint8_t db, bool existed, bool exists) {
     key_change_[db] += (exists ? 1 : 0) - (existed ? 1 : 0);
   }
-  // For the deadline of a key, or of one of its fields. The times are those of `index_time`.
-  void follow_deadline(std::string_view object_prefix, std::string_view field,
-                       std::int64_t before_ms, std::int64_t now_ms);
-  // Records the counts of an object that was read as a whole.
-  [[nodiscard]] StoreResult<void> note_counts(const std::string& prefix, const Counts& counts);
+  // The same result for the counts of an object that was read as a whole.
+  [[nodiscard]] StoreResult<std::optional<Counts>> if_changed(const std::string& prefix,
+                                                              const Counts& counts);
 
   // Call this after the last object.
   [[nodiscard]] StoreResult<void> finish();
@@ -57,12 +59,13 @@ class DerivedRows {
  private:
   [[nodiscard]] StoreResult<void> count_key(const FrozenObject& frozen);
   [[nodiscard]] StoreResult<std::int64_t> keys_at_w(std::uint8_t db);
-  [[nodiscard]] StoreResult<void> count_items(const FrozenObject& frozen);
+  [[nodiscard]] StoreResult<std::optional<Counts>> count_items(const FrozenObject& frozen);
   [[nodiscard]] StoreResult<Counts> counts_at_w(const std::string& prefix);
   [[nodiscard]] StoreResult<void> erase_old_rows();
 
   const StoredBase& base_;
   OwnRows& rows_;
+  ObjectWriter& objects_;
   bool anew_ = false;
   std::unique_ptr<RowIterator> all_counts_;  // in a flush, which passes all objects
   std::unique_ptr<RowIterator> looking_;

@@ -144,6 +144,7 @@ class SnapshotJob {
     std::shared_ptr<const StateFiles> files;
     // rows: link the files of a state of at least this size, and return their first piece instead.
     std::optional<std::uint64_t> file_copy_bytes;
+    bool peer_has_key_rows = false;  // rows: its directory may get files of format 4
   };
   explicit SnapshotJob(Params params) : params_(std::move(params)) {}
 

@@ -31,6 +31,9 @@ class ObjectCache final : public RowIterator {
       if (rows_.size() == most_rows || source_->value().size() > largest_value) {
         return;
       }
+      if (rows_.empty()) {
+        key_row_ = source_->key_row();
+      }
       rows_.emplace_back(source_->key(), source_->value());
     }
     if (source_->status()) {
@@ -50,6 +53,7 @@ class ObjectCache final : public RowIterator {
   bool valid() const override { return index_ < rows_.size(); }
   std::string_view key() const override { return rows_[index_].first; }
   std::string_view value() const override { return rows_[index_].second; }
+  std::string_view key_row() const override { return key_row_; }
   void next() override { ++index_; }
   void seek(std::string_view key) override {
     while (valid() && this->key() < key) {
@@ -62,6 +66,7 @@ class ObjectCache final : public RowIterator {
   std::unique_ptr<RowIterator> source_;
   std::string prefix_;  // empty: no object
   std::vector<std::pair<std::string, std::string>> rows_;
+  std::string key_row_;
   std::size_t index_ = 0;
 };
 

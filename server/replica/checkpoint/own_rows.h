@@ -25,10 +25,6 @@ class OwnRows : public RowSorter {
   void set_key_count(std::uint8_t db, std::int64_t keys) {
     set(key_count_key(db), keys == 0 ? std::nullopt : std::optional(encode_key_count(keys)));
   }
-  void set_counts(std::string_view object_prefix, const Counts& counts) {
-    set(counts_key(object_prefix),
-        counts.zero() ? std::nullopt : std::optional(encode_counts(counts)));
-  }
   // For the deadline of a key, or of one of its fields. The times are those of `index_time`. Two
   // times before 1970 share a row, and then the put wins.
   void move_deadline(std::string_view object_prefix, std::string_view field, std::int64_t from_ms,

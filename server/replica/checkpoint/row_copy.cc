@@ -33,7 +33,7 @@ StoreResult<void> RowCopy::take(std::string_view rows, bool last) {
     return taken;
   }
   complete_ = true;
-  return indexer_.finish(*file_);
+  return indexer_.finish();
 }
 
 StoreResult<void> RowCopy::take_row(std::string_view key, std::string_view value) {
@@ -52,8 +52,7 @@ StoreResult<void> RowCopy::take_row(std::string_view key, std::string_view value
   if (!decoded) {
     return undecodable_peer_row();
   }
-  indexer_.see(key, *cell, empty_cell(kind), *decoded);
-  return file_->put(key, value);
+  return indexer_.write(key, *cell, empty_cell(kind), *decoded, value);
 }
 
 }  // namespace starling::replica

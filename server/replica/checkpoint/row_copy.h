@@ -15,9 +15,9 @@
 
 namespace starling::replica {
 
-// The rows of the peer arrive in slices, in the order of their keys, and are written unchanged.
-// Their origin numbers stay valid, because the checkpoint row of the peer is copied, too. Our own
-// state is not read.
+// The rows of the peer arrive in slices, in the order of their keys, and their cells stay
+// unchanged. Their origin numbers stay valid, because the checkpoint row of the peer is copied,
+// too. Our own state is not read.
 class RowCopy final : public StateCopy {
  public:
   // `journal`: the rows of our own conflict journal, which the copy keeps.
@@ -38,7 +38,7 @@ class RowCopy final : public StateCopy {
           std::size_t sort_bytes)
       : file_(std::move(file)),
         theirs_(std::move(theirs)),
-        indexer_(store, sort_bytes, nullptr, theirs_.origins) {}
+        indexer_(store, *file_, sort_bytes, nullptr, theirs_.origins) {}
 
   [[nodiscard]] StoreResult<void> take_row(std::string_view key, std::string_view value);
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "crdt/hash.h"
+#include "crdt/mutants.h"
 #include "crdt/varint.h"
 #include "server/replica/base/row_keys.h"
 #include "server/replica/checkpoint/backup_page.h"
@@ -42,7 +43,13 @@ StoreResult<void> link_files(const Store& store, SnapshotJobDone& done) {
 std::shared_ptr<const StateFiles> files_for_peer(const SnapshotJob::Params& params,
                                                  const Store& store) {
   const bool links = params.file_copy_bytes && store.state_bytes() >= *params.file_copy_bytes;
-  return links ? store.link_state_files().value_or(nullptr) : params.files;
+  if (!links) {
+    return params.files;
+  }
+  auto files = store.link_state_files().value_or(nullptr);
+  // The format is read last, because it may rise at any time.
+  const bool are_readable = params.peer_has_key_rows || store.format() < key_row_format;
+  return are_readable || mutant("key_rows_for_older_peer") ? files : nullptr;
 }
 
 // For a peer that takes over the state: rows, a piece of a file, or the symbols from which it

@@ -7,6 +7,7 @@
 #include "server/replica/base/forward_reads.h"
 #include "server/replica/base/row_keys.h"
 #include "server/replica/base/text_format.h"
+#include "server/replica/memtable/stored_object.h"
 #include "wire/text/json_writer.h"
 
 namespace starling::replica {
@@ -88,7 +89,7 @@ void StateCheck::check_objects(std::uint64_t place, std::uint64_t end) {
   while (place < end) {
     const auto rows = rows_from(place, end);
     for (; rows->valid(); rows->next()) {
-      check_row(rows->key(), rows->value());
+      check_row(*rows);
     }
     const auto read = rows->status();
     if (read) {
@@ -130,7 +131,9 @@ std::uint64_t StateCheck::place_behind_damage(std::uint64_t place, std::uint64_t
   return next;
 }
 
-void StateCheck::check_row(std::string_view key, std::string_view value) {
+void StateCheck::check_row(const RowIterator& row) {
+  const std::string_view key = row.key();
+  const std::string_view value = row.value();
   bytes_ += key.size() + value.size();
   const bool ours = ByteReader(key).be<std::uint16_t>() == only_group;
   const auto cell = ours ? decode_cell_key(key) : std::nullopt;
@@ -144,6 +147,9 @@ void StateCheck::check_row(std::string_view key, std::string_view value) {
                      .key = cell->object,
                      .digest = {},
                      .counts = {}};
+    if (!row.key_row().empty()) {
+      object_->in_key_row = counts_in_key_row(row.key_row());
+    }
   }
   const auto decoded = decode_stored(cell->cell.kind(), value, origins_);
   if (!decoded) {
@@ -200,17 +206,14 @@ bool StateCheck::scan_confirms(const std::string& row, const Counts& counts) {
 
 // Only a point read names a problem, because the scan may have failed at the row of another object.
 void StateCheck::check_counts(const Object& object) {
-  const std::string key = counts_key(object.prefix);
-  if (scan_confirms(key, object.counts)) {
+  if (object.in_key_row ? object.in_key_row == object.counts
+                        : scan_confirms(counts_key(object.prefix), object.counts)) {
     return;
   }
-  const auto row = snapshot_.get(key);
-  if (!row) {
-    tell(object.prefix, row.error().message);
-    return;
-  }
-  const auto counted = *row ? decode_counts(**row) : Counts{};
-  if (counted_ && counted != object.counts) {
+  const auto counted = stored_counts(snapshot_, object.prefix);
+  if (!counted) {
+    tell(object.prefix, counted.error().message);
+  } else if (counted_ && *counted != object.counts) {
     tell(object.prefix, "it has other items than were counted: rows are missing");
   }
 }

@@ -53,13 +53,14 @@ class StateCheck {
     ObjectKey key;
     Digest digest;
     Counts counts;
+    std::optional<Counts> in_key_row{};
     bool whole = true;  // all its rows were read and decode
   };
 
   void check_bucket(std::uint16_t bucket);
   // The objects with key hashes in [place, end).
   void check_objects(std::uint64_t place, std::uint64_t end);
-  void check_row(std::string_view key, std::string_view value);
+  void check_row(const RowIterator& row);
   void check_counts(const Object& object);
   [[nodiscard]] bool scan_confirms(const std::string& row, const Counts& counts);
   void end_object();

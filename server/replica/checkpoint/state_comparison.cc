@@ -263,11 +263,11 @@ StoreResult<std::unique_ptr<CheckpointWriter>> StateComparison::resolve(Store& s
   if (!writer) {
     return writer;
   }
-  TransferIndexer indexer(store, sort_bytes, snapshot.get(), now->origins);
+  TransferIndexer indexer(store, **writer, sort_bytes, snapshot.get(), now->origins);
   indexer.rows().put(checkpoint_key(), join_rows(*now, theirs_).encode());
-  auto written = write_joins(**writer, indexer, *now);
+  auto written = write_joins(indexer, *now);
   if (written) {
-    written = indexer.finish(**writer);
+    written = indexer.finish();
   }
   if (!written) {
     return std::unexpected(written.error());
@@ -275,8 +275,7 @@ StoreResult<std::unique_ptr<CheckpointWriter>> StateComparison::resolve(Store& s
   return writer;
 }
 
-StoreResult<void> StateComparison::write_joins(CheckpointWriter& writer, TransferIndexer& indexer,
-                                               const StateMeaning& now) {
+StoreResult<void> StateComparison::write_joins(TransferIndexer& indexer, const StateMeaning& now) {
   constexpr std::size_t most_met = 1000;
   met_.clear();
   const auto kept = kept_->rows();
@@ -296,10 +295,8 @@ StoreResult<void> StateComparison::write_joins(CheckpointWriter& writer, Transfe
     if (met_.size() < most_met && joined != *ours && joined != *theirs && register_of(key.cell)) {
       met_.push_back(key);
     }
-    indexer.see(row, key, *ours, joined);
-    if (auto written = is_empty(joined) ? writer.erase(row)
-                                        : writer.put(row, encode_stored(kind, joined, now.origins));
-        !written) {
+    const std::string stored = is_empty(joined) ? "" : encode_stored(kind, joined, now.origins);
+    if (auto written = indexer.write(row, key, *ours, joined, stored); !written) {
       return written;
     }
   }

@@ -89,8 +89,7 @@ class StateComparison {
   [[nodiscard]] StoreResult<void> compare(std::string_view key, std::string_view own,
                                           std::string_view other);
   [[nodiscard]] StoreResult<void> keep(std::string_view key, std::string_view other);
-  [[nodiscard]] StoreResult<void> write_joins(CheckpointWriter& writer, TransferIndexer& indexer,
-                                              const StateMeaning& now);
+  [[nodiscard]] StoreResult<void> write_joins(TransferIndexer& indexer, const StateMeaning& now);
 
   std::unique_ptr<Snapshot> own_;
   std::unique_ptr<RowIterator> own_rows_;  // null: all rows were compared

@@ -31,6 +31,10 @@ class StoredBase {
 
   // Reads the rows of an object ahead, if they are few.
   void prefetch(const std::string& prefix) { cache_.load(*snapshot_, prefix); }
+  // Null if the object was not read ahead.
+  [[nodiscard]] const RowIterator* prefetched(std::string_view prefix) const {
+    return cache_.move_to(prefix) ? &cache_ : nullptr;
+  }
   // The rows from an object on, until the next read. Unless they were prefetched, they come from
   // `scan`, which this function opens or moves forward.
   [[nodiscard]] RowIterator& rows_of(const std::string& prefix,

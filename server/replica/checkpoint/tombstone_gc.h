@@ -31,6 +31,7 @@ class TombstoneGc {
     CellValue value;  // without the tombstones that can go
   };
   [[nodiscard]] bool has_found() const { return next_ < found_.size(); }
+  [[nodiscard]] std::string_view next_key() const { return found_[next_].key; }
   // The next found cell with a key below `end`, which the checkpoint must write again. Null if
   // there is none.
   [[nodiscard]] const Cell* next_below(std::string_view end);

@@ -9,9 +9,14 @@
 
 namespace starling::replica {
 
-TransferIndexer::TransferIndexer(Store& store, std::size_t sort_bytes, const Snapshot* base,
-                                 const OriginTable& origins)
-    : base_(base), origins_(origins), rows_(store, sort_bytes), registers_(store, sort_bytes) {
+TransferIndexer::TransferIndexer(Store& store, CheckpointWriter& file, std::size_t sort_bytes,
+                                 const Snapshot* base, const OriginTable& origins)
+    : file_(file),
+      base_(base),
+      origins_(origins),
+      rows_(store, sort_bytes),
+      writer_(file, rows_, base, origins, {store.key_row_bytes()}),
+      registers_(store, sort_bytes) {
   if (base == nullptr) {
     rows_.put(derived_version_key(), derived_version);
   } else {
@@ -39,25 +44,28 @@ void TransferIndexer::move_to(std::string_view row, const ObjectKey& object) {
   if (base_ != nullptr) {
     step_to(*base_cells_, object_.prefix);
     object_.has_rows = base_cells_->valid() && base_cells_->key().starts_with(object_.prefix);
+    writer_.begin_at(object_.prefix, *base_cells_);
+  } else {
+    writer_.begin(object_.prefix);
   }
 }
 
 std::string_view TransferIndexer::read(std::string_view row, const CellKey& key) {
   move_to(row, key.object);
-  return value_of(read_forward(*base_cells_, row));
+  last_read_ = value_of(read_forward(*base_cells_, row));
+  return last_read_;
 }
 
-void TransferIndexer::see(std::string_view row, const CellKey& key, const CellValue& before,
-                          const CellValue& now) {
+StoreResult<void> TransferIndexer::write(std::string_view row, const CellKey& key,
+                                         const CellValue& before, const CellValue& now,
+                                         std::string_view stored) {
   move_to(row, key.object);
   const CellKind kind = key.cell.kind();
   if (const auto* totals = std::get_if<OriginTotals>(&now);
       totals != nullptr && totals->has_tombstones()) {
     rows_.put(tombstone_row(row), {});
   }
-  if (is_deadline(kind) && !mutant("transfer_without_deadlines")) {
-    rows_.move_deadline(object_.prefix, key.cell.subkey(), index_time(before), index_time(now));
-  }
+  writer_.write(row.substr(object_.prefix.size()), stored, last_read_);
   if (is_value(kind)) {
     object_.visible_before += is_present(before) ? 1 : 0;
     object_.visible_now += is_present(now) ? 1 : 0;
@@ -65,14 +73,18 @@ void TransferIndexer::see(std::string_view row, const CellKey& key, const CellVa
   if (is_element(kind) && is_present(before) != is_present(now)) {
     count(row, key.cell, is_present(now));
   }
+  return writer_.status();
 }
 
 // The two halves of an item change one after the other: first the register beside the old totals,
 // then the totals beside the new register.
 void TransferIndexer::count(std::string_view row, const CellName& name, bool is_visible) {
   if (!object_.counts) {
+    object_.counts = writer_.old_counts();
+  }
+  if (!object_.counts) {
     const std::string_view stored =
-        object_.has_rows ? value_of(read_forward(*base_counts_, counts_key(object_.prefix))) : "";
+        value_of(read_forward(*base_counts_, counts_key(object_.prefix)));
     object_.counts = decode_counts(stored).value_or(Counts{});
   }
   const CellKind kind = name.kind();
@@ -145,8 +157,8 @@ void TransferIndexer::forget_registers() {
 }
 
 void TransferIndexer::end_object() {
-  if (object_.counts) {
-    rows_.set_counts(object_.prefix, *object_.counts);
+  if (!object_.prefix.empty()) {
+    value_of(writer_.end(object_.counts));
   }
   const bool is_visible = object_.visible_now > 0;
   if (is_visible != (object_.visible_before > 0) && !has_other_cells()) {
@@ -155,15 +167,15 @@ void TransferIndexer::end_object() {
   forget_registers();
 }
 
-StoreResult<void> TransferIndexer::finish(CheckpointWriter& file) {
+StoreResult<void> TransferIndexer::finish() {
   end_object();
   for (const auto& [db, change] : key_change_) {
     const auto before = base_ != nullptr ? value_of(base_->get(key_count_key(db))) : std::nullopt;
     rows_.set_key_count(db, decode_key_count(before) + change);
   }
-  const auto written = status_ ? rows_.write_to(file) : status_;
+  const auto written = status_ ? rows_.write_to(file_) : status_;
   rows_.clear();  // here, so that the main thread deletes no files
-  return written ? file.finish() : written;
+  return written ? file_.finish() : written;
 }
 
 }  // namespace starling::replica

@@ -1,4 +1,4 @@
-// Updates the derived rows for the cells that a state transfer changes (R4.1).
+// Writes the cells that a state transfer changes, and their derived rows (R4.1).
 #pragma once
 
 #include <cstddef>
@@ -11,29 +11,33 @@
 
 #include "crdt/cell.h"
 #include "crdt/cell_key.h"
+#include "server/replica/checkpoint/object_writer.h"
 #include "server/replica/checkpoint/own_rows.h"
 
 namespace starling::replica {
 
-// A peer sends only cells. The indexer sees each one that changes, in the order of their keys, and
-// makes the rows for counts, deadlines and counter tombstones. So no checkpoint has to read the
+// A peer sends only cells. The indexer writes each one that changes, in the order of their keys,
+// and makes the rows for counts, deadlines and counter tombstones. So no checkpoint has to read the
 // whole state after a transfer.
 // Runs on: one thread at a time, off the main thread.
 class TransferIndexer {
  public:
-  // `base`: the state before the changes, whose cells `origins` decodes; null for a copy. Both must
+  // `base`: the state before the changes, whose cells `origins` decodes; null for a copy. All must
   // outlive the indexer.
-  TransferIndexer(Store& store, std::size_t sort_bytes, const Snapshot* base,
-                  const OriginTable& origins);
+  TransferIndexer(Store& store, CheckpointWriter& file, std::size_t sort_bytes,
+                  const Snapshot* base, const OriginTable& origins);
 
   // The value of a row in the base, until the next call; empty if it has none. Call this before
-  // `see` for that row, unless the transfer is a copy.
+  // `write` for that row, unless the transfer is a copy.
   [[nodiscard]] std::string_view read(std::string_view row, const CellKey& key);
-  void see(std::string_view row, const CellKey& key, const CellValue& before, const CellValue& now);
+  // `stored` has the bytes of `now`, and is empty for an empty cell.
+  [[nodiscard]] StoreResult<void> write(std::string_view row, const CellKey& key,
+                                        const CellValue& before, const CellValue& now,
+                                        std::string_view stored);
   // For the other rows that lie behind the cells.
   [[nodiscard]] OwnRows& rows() { return rows_; }
   // Writes all these rows and finishes the file. Fails if any read has failed.
-  [[nodiscard]] StoreResult<void> finish(CheckpointWriter& file);
+  [[nodiscard]] StoreResult<void> finish();
 
  private:
   struct Object {
@@ -57,12 +61,15 @@ class TransferIndexer {
   template <typename T>
   T value_of(StoreResult<T> result);
 
+  CheckpointWriter& file_;
   const Snapshot* base_;
   const OriginTable& origins_;
   std::unique_ptr<RowIterator> base_cells_;
   std::unique_ptr<RowIterator> other_cells_;  // a second scan, for `has_other_cells`
   std::unique_ptr<RowIterator> base_counts_;
   OwnRows rows_;
+  ObjectWriter writer_;
+  std::string_view last_read_;
   std::map<std::uint8_t, std::int64_t> key_change_;  // by database
   StoreResult<void> status_;
 

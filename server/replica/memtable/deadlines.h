@@ -71,7 +71,7 @@ class Deadlines {
 };
 
 // The deadline index of the state database: one row for each key with a deadline, in the order of
-// time. A deadline before 1970 is stored as 0.
+// time. That of a key row may be earlier than its deadline. A deadline before 1970 is stored as 0.
 // A field of a hash with a deadline has a row of its own.
 [[nodiscard]] std::string deadline_row(std::int64_t unix_ms, const ObjectKey& object,
                                        std::string_view field = {});

@@ -5,6 +5,7 @@
 #include "crdt/mutants.h"
 #include "server/replica/base/row_keys.h"
 #include "server/replica/memtable/memtable.h"
+#include "server/replica/memtable/stored_object.h"
 
 namespace starling::replica {
 
@@ -299,11 +300,11 @@ StoreResult<std::optional<Counts>> ElementCounts::stored_counts(ObjectEntry& ent
   if (*version != derived_version) {
     return std::nullopt;
   }
-  const auto row = snapshot->get(counts_key(encode_object_prefix(only_group, object)));
+  const auto row = replica::stored_counts(*snapshot, encode_object_prefix(only_group, object));
   if (!row) {
     return std::unexpected(row.error());
   }
-  std::optional<Counts> counts = *row ? decode_counts(**row) : Counts{};
+  std::optional<Counts> counts = *row;
   RowLookups lookups(*snapshot, object, nullptr);
   const auto stored = [&](const CellName& name) { return stored_cell(lookups, object, name); };
   // The checkpoint may be ingested before the main thread is told. Then the row already includes

@@ -104,10 +104,14 @@ StoreResult<void> ExpiryQueue::take_rows(const Snapshot& snapshot, RowCursor& cu
     cursor.through = row->unix_ms;
     cursor.row = std::string(rows->key()) + '\0';
     if (due.empty() || due.back().key != row->object) {  // else it names another field
-      due.push_back({std::move(row->object), true});
+      due.push_back({std::move(row->object), row->unix_ms});
     }
   }
   return rows->status();
+}
+
+std::int64_t ExpiryQueue::passed_ms() const {
+  return std::ranges::max_element(cursors_, {}, &RowCursor::through)->through;
 }
 
 void ExpiryQueue::checkpoint_begins() { frozen_ = std::exchange(live_, {}); }

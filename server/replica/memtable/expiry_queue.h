@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "crdt/cell_key.h"
+#include "crdt/deadline.h"
 #include "server/replica/base/deadline_clocks.h"
 #include "server/replica/base/lazy_free.h"
 #include "server/replica/memtable/deadlines.h"
@@ -17,8 +18,8 @@
 namespace starling::replica {
 
 // A deadline is a hint in memory until a checkpoint has written it. From then on it is a row of the
-// deadline index, which cursors read. All times are on the clock of this process.
-// Runs on: main thread.
+// deadline index, which cursors read. Both may be earlier than the deadline (decision 0064). All
+// times are on the clock of this process. Runs on: main thread.
 class ExpiryQueue {
  public:
   // Without `clocks`, all rows are on the clock of this process, too.
@@ -32,10 +33,15 @@ class ExpiryQueue {
   void set_earlier(const ObjectKey& object, std::int64_t unix_ms) {
     live_.set_earlier(object, unix_ms);
   }
+  // True if a deadline that moves like this needs no `set`: expiry meets the key at the old time,
+  // and then finds the new one. The times are those of `index_time`.
+  [[nodiscard]] bool covers(std::int64_t before_ms, std::int64_t now_ms) const {
+    return before_ms <= now_ms && now_ms != never_expires && offsets() == nullptr;
+  }
 
   struct DueKey {
     ObjectKey key;
-    bool by_row = false;  // a row of the state names it, and is not needed any more
+    std::optional<std::int64_t> row_ms{};  // the time of the index row that has named it
   };
   // Returns keys whose deadline has come by `now_ms`. Each key is returned once, and then is the
   // caller's job. A key may have a new deadline by now, so the caller checks it.
@@ -47,6 +53,8 @@ class ExpiryQueue {
   [[nodiscard]] StoreResult<std::vector<ObjectKey>> sample(std::uint8_t db,
                                                            const Snapshot& snapshot) const;
 
+  // No cursor has read an index row with a later time, on whichever clock.
+  [[nodiscard]] std::int64_t passed_ms() const;
   void checkpoint_begins();
   void checkpoint_done(bool ingested, LazyFree& garbage);
 

@@ -292,6 +292,8 @@ class MemTable {
 
   // -- checkpoints --
   [[nodiscard]] bool dirty() const { return !live_.empty() || !tombstones_.empty(); }
+  // Makes the next checkpoint write the key, even without a change.
+  void touch(const ObjectKey& object) { (void)live_changes(hold(object)); }
   [[nodiscard]] bool freezing() const { return frozen_ != nullptr; }
   // Hands the changes since the last freeze to a checkpoint: all of the log up to `position`, which
   // gives the ops `applied`. No cell moves. Requires !freezing().

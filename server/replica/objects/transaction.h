@@ -47,9 +47,9 @@ class LongRun : public Yielder {
 
 // How this node writes the data of format 2, which older members do not know (decision 0047).
 struct FeatureRules {
-  StreamTag tag = 1;    // of the stream IDs that it makes beside other members
-  std::string problem;  // why it may not write such data, for people; empty if it may
-  bool allows_format_4 = true;
+  StreamTag tag = 1;            // of the stream IDs that it makes beside other members
+  std::string problem;          // why it may not write such data, for people; empty if it may
+  bool allows_format_4 = true;  // the cluster has that format, and every member knows it
 };
 
 // A transaction collects ops, and keeps the changed cells in an overlay over the memtable. Each op

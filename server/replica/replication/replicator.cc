@@ -91,7 +91,8 @@ void Replicator::received(PeerReceived&& input, Now now) {
     on(link, *goodbye, now);
     return;
   }
-  if (!link.greeted || refuses_as_outdated(link, link.name, link.feature_level, now)) {
+  if (!link.greeted ||
+      refuses_as_outdated(link, link.name, link.feature_level, link.has_strong_keys, now)) {
     return;
   }
   if (auto* push = std::get_if<wire::Push>(&input.message)) {
@@ -285,6 +286,7 @@ void Replicator::on(Link& link, const wire::Heartbeat& message, Now now) {
   link.outbound_stall.update(group_.applied(), message.applied, sent_us);
   note_vectors(link, message.applied, message.durable);
   link.ready = message.ready;
+  note_key_rows(link, message.key_rows);
   consider_join_goal(message.ready, message.applied);
   if (message.ready) {
     reconsider_join_goal(message.applied);
@@ -355,6 +357,7 @@ void Replicator::say_heartbeat(Link& link, bool ready, Now now) {
   heartbeat.clock_ms = now.unix_ms;
   heartbeat.members_hash = members_.hash();
   heartbeat.ready = ready;
+  heartbeat.key_rows = link.told_key_rows = group_.disk_format().key_rows();
   heartbeat.deadline_clock_ms = static_cast<std::uint64_t>(group_.deadline_clocks().now_ms(now));
   heartbeat.clocks = group_.deadline_clocks().to_tell(now);
   heartbeat.echo = link.round_trip.echo(now.monotonic_us);
@@ -409,9 +412,11 @@ void Replicator::send_due(Now now, bool ready) {
       say(connection, wire::MemberFacts{members_.all(), predecessors_});
     }
     // All heartbeats are due at the same moments, so that one tick sends them. A lost link is
-    // told at once, because `kvctl forget` may follow the stop of a node immediately.
+    // told at once, because `kvctl forget` may follow the stop of a node immediately. So is a
+    // new format, because it decides whether this node gets files.
     const std::uint64_t period = now.monotonic_us / interval_us;
-    if (period > link.last_heartbeat_us / interval_us || links_.size() < link.told_linked) {
+    if (period > link.last_heartbeat_us / interval_us || links_.size() < link.told_linked ||
+        link.told_key_rows != group_.disk_format().key_rows()) {
       say_heartbeat(link, ready, now);
     }
     due((period + 1) * interval_us);

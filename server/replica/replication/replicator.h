@@ -50,6 +50,9 @@ struct Link {
   std::string resp_address;
   bool ready = false;
   std::uint32_t feature_level = 0;
+  bool has_strong_keys = false;  // its program
+  wire::KeyRows key_rows = wire::KeyRows::off;
+  wire::KeyRows told_key_rows = wire::KeyRows::off;  // ours, in the last heartbeat
   std::vector<std::uint64_t> linked;  // the nodes to which the peer is connected, as last reported
   std::size_t told_linked = 0;        // the number of ours in the last heartbeat
   VersionVector applied;              // V of the peer, as last reported
@@ -263,6 +266,8 @@ class Replicator {
   // -- features --
   // The rules for the present members. nullopt if they are as in the last call.
   [[nodiscard]] std::optional<FeatureRules> new_feature_rules();
+  // Names a member that may not know disk format 4, for people. Empty if all know it.
+  [[nodiscard]] std::string format_4_problem() const;
   [[nodiscard]] const FeatureLevels& features() const { return features_; }
   [[nodiscard]] bool features_changed();  // since the last call: persist them
 
@@ -361,6 +366,9 @@ class Replicator {
   [[nodiscard]] bool is_credible(std::int64_t ahead_ms, Now now) const;
   void say_heartbeat(Link& link, bool ready, Now now);
   void note_features(Link& link, std::uint32_t level);
+  void note_key_rows(Link& link, wire::KeyRows theirs);
+  [[nodiscard]] std::optional<wire::Member> member_below(std::uint32_t level) const;
+  [[nodiscard]] bool allows_format_4() const;
   void note_horizon(const Link& link, Hlc hlc);
   [[nodiscard]] Hlc promised_time(Now now);
   void note_vectors(Link& link, const VersionVector& applied, const VersionVector& durable);
@@ -376,7 +384,8 @@ class Replicator {
   void on(Link& link, const wire::Closed& message, Now now);
 
   [[nodiscard]] bool acceptable(Link& link, const wire::Hello& hello, Now now);
-  bool refuses_as_outdated(Link& link, const std::string& name, std::uint32_t level, Now now);
+  bool refuses_as_outdated(Link& link, const std::string& name, std::uint32_t level,
+                           bool has_strong_keys, Now now);
   // Ends the link if one of the two clusters was restored from a backup of the other.
   bool refuses_as_restored(Link& link, const std::string& name, const wire::MemberFacts& theirs,
                            Now now);
@@ -492,6 +501,7 @@ class Replicator {
   bool features_changed_ = false;
   bool features_are_new_ = true;          // for `new_feature_rules`
   std::uint64_t members_with_rules_ = 0;  // the hash of the member list at that time
+  wire::KeyRows key_rows_with_rules_ = wire::KeyRows::off;
   SealPromises promises_;
   CatchUp catch_up_;
   bool promises_changed_ = false;

@@ -11,22 +11,35 @@ namespace {
 constexpr std::uint64_t conflict_memory_us = 10'000'000;
 constexpr std::size_t max_conflicts = 16;
 
-std::string is_outdated(const Group& group) {
+bool knows_strong_keys(const wire::Hello& hello) {
+  return hello.feature_level >= wire::strong_feature && !hello.lacks_raft;
+}
+
+bool lacks_format_4(const Group& group, std::uint32_t level) {
+  return level < wire::key_row_feature && group.disk_format().key_rows() == wire::KeyRows::required;
+}
+
+std::string is_outdated(const Group& group, std::uint32_t level) {
+  if (lacks_format_4(group, level)) {
+    return "its program is too old for this cluster, which has disk format 4; upgrade it";
+  }
   return group.strong().settings() != nullptr
              ? "its program has no strong keys, which this cluster uses; upgrade it"
              : "its program is too old for this cluster, which has streams, users, functions or "
                "TTLs of hash fields; upgrade it";
 }
 
-std::string refusal_as_outdated(const std::string& name, const Group& group) {
-  return "node " + name + " is refused: " + is_outdated(group);
+std::string refusal_as_outdated(const std::string& name, const Group& group, std::uint32_t level) {
+  return "node " + name + " is refused: " + is_outdated(group, level);
 }
 
 }  // namespace
 
 wire::Hello Replicator::hello(Now now) const {
   wire::Hello hello;
-  hello.feature_level = strong::has_raft ? wire::feature_level : wire::marked_pops_feature;
+  hello.feature_level = wire::feature_level;
+  hello.lacks_raft = !strong::has_raft;
+  hello.key_rows = group_.disk_format().key_rows();
   hello.cluster = config_.cluster;
   hello.node = node_;
   hello.name = config_.name;
@@ -99,7 +112,7 @@ bool Replicator::acceptable(Link& link, const wire::Hello& hello, Now now) {
     end(link, Reason::ended, why, now);
     return false;
   }
-  if (refuses_as_outdated(link, hello.name, hello.feature_level, now)) {
+  if (refuses_as_outdated(link, hello.name, hello.feature_level, knows_strong_keys(hello), now)) {
     return false;
   }
   for (const wire::StreamHash& theirs : hello.hashes) {
@@ -122,15 +135,16 @@ bool Replicator::acceptable(Link& link, const wire::Hello& hello, Now now) {
 // store the users, but serve everything without a login, and its FLUSHALL would delete them
 // everywhere.
 bool Replicator::refuses_as_outdated(Link& link, const std::string& name, std::uint32_t level,
-                                     Now now) {
+                                     bool has_strong_keys, Now now) {
   if ((level >= wire::format_2_feature || !group_.has_format_2()) &&
-      (level >= wire::strong_feature || group_.strong().settings() == nullptr)) {
+      !lacks_format_4(group_, level) &&
+      (has_strong_keys || group_.strong().settings() == nullptr)) {
     return false;
   }
-  const std::string text = refusal_as_outdated(name, group_);
+  const std::string text = refusal_as_outdated(name, group_, level);
   note_conflict(text, now);
   event(Severity::error, text);
-  end(link, wire::Goodbye::Reason::wrong_protocol, is_outdated(group_), now);
+  end(link, wire::Goodbye::Reason::wrong_protocol, is_outdated(group_, level), now);
   return true;
 }
 
@@ -148,7 +162,7 @@ void Replicator::on(Link& link, const wire::Hello& message, Now now) {
     event(Severity::error, name_conflict(message.node));
   }
   link.greeted = true;
-  conflicts_.erase(refusal_as_outdated(message.name, group_));
+  conflicts_.erase(refusal_as_outdated(message.name, group_, 0));
   join_problems_.erase(link.dialed);
   led_to_members_.insert(link.dialed);
   link.node = message.node;
@@ -161,6 +175,8 @@ void Replicator::on(Link& link, const wire::Hello& message, Now now) {
   learn(message.members);
   add_predecessors(message.predecessors);
   note_features(link, message.feature_level);
+  link.has_strong_keys = knows_strong_keys(message);
+  note_key_rows(link, message.key_rows);
   note_vectors(link, message.applied, message.durable);
   if (members_.find(link.node) != nullptr) {  // for the reason at note_vectors
     catch_up_.greeted(link.node);

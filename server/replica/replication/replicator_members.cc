@@ -52,40 +52,76 @@ void Replicator::tell_if_full(const wire::Member& member) {
 // Remembers the level of members only, for the reason at note_vectors.
 void Replicator::note_features(Link& link, std::uint32_t level) {
   link.feature_level = level;
+  features_are_new_ = true;
   if (members_.find(link.node) == nullptr) {
     return;
   }
   if (const auto known = features_.find(link.node);
       known == features_.end() || known->second != level) {
     features_[link.node] = level;
-    features_changed_ = features_are_new_ = true;
+    features_changed_ = true;
   }
 }
 
 bool Replicator::features_changed() { return std::exchange(features_changed_, false); }
 
+void Replicator::note_key_rows(Link& link, wire::KeyRows theirs) {
+  features_are_new_ = std::exchange(link.key_rows, theirs) != theirs || features_are_new_;
+  group_.disk_format().note_peer(theirs);
+}
+
+// A member that has not announced this feature level.
+std::optional<wire::Member> Replicator::member_below(std::uint32_t level) const {
+  for (const wire::Member& member : members_.all()) {
+    const auto known = features_.find(member.node);
+    if (member.node != node_ && member.state == wire::MemberState::active &&
+        (known == features_.end() || known->second < level)) {
+      return member;
+    }
+  }
+  return std::nullopt;
+}
+
+std::string Replicator::format_4_problem() const {
+  const auto member = member_below(wire::key_row_feature);
+  if (!member || group_.disk_format().key_rows() == wire::KeyRows::required) {
+    return {};
+  }
+  return "every member must know disk format 4, and " + member->name +
+         (features_.contains(member->node) ? " has not said so: upgrade it"
+                                           : " has not met this node: start it") +
+         ", or run `kvctl forget " + member->name + "`";
+}
+
+// Data of format 4 would upgrade a member that can still roll back.
+bool Replicator::allows_format_4() const {
+  using enum wire::KeyRows;
+  const wire::KeyRows own = group_.disk_format().key_rows();
+  return own == required ||
+         (own == on && !member_below(wire::key_row_feature) &&
+          std::ranges::none_of(links(), [](const Link* link) { return link->key_rows == off; }));
+}
+
 // An older node would refuse an entry of format 2, and all later ones of its writer (R6.2).
 std::optional<FeatureRules> Replicator::new_feature_rules() {
-  if (!features_are_new_ && members_with_rules_ == members_.hash()) {
+  const wire::KeyRows key_rows = group_.disk_format().key_rows();
+  if (!features_are_new_ && members_with_rules_ == members_.hash() &&
+      key_rows_with_rules_ == key_rows) {
     return std::nullopt;
   }
   features_are_new_ = false;
   members_with_rules_ = members_.hash();
-  FeatureRules rules{members_.stream_tag(node_), {}};
-  for (const wire::Member& member : members_.all()) {
-    const auto level = features_.find(member.node);
-    if (member.node != node_ && member.state == wire::MemberState::active &&
-        (level == features_.end() || level->second < wire::format_2_feature)) {
-      rules.problem =
-          "streams, users, functions and TTLs of hash fields work once every member knows them, "
-          "and " +
-          member.name +
-          (level == features_.end()
-               ? " has not met this node: start it, or write at a node that has met it"
-               : " has not said so: upgrade it") +
-          "; see `kvctl status`";
-      break;
-    }
+  key_rows_with_rules_ = key_rows;
+  FeatureRules rules{members_.stream_tag(node_), {}, allows_format_4()};
+  if (const auto member = member_below(wire::format_2_feature)) {
+    rules.problem =
+        "streams, users, functions and TTLs of hash fields work once every member knows them, "
+        "and " +
+        member->name +
+        (features_.contains(member->node)
+             ? " has not said so: upgrade it"
+             : " has not met this node: start it, or write at a node that has met it") +
+        "; see `kvctl status`";
   }
   return rules;
 }

@@ -122,6 +122,8 @@ void SnapshotSender::answer(Replicator::StateQuestion question, Now now) {
     job.only = lent->second.only;
   } else if (question.pull.accepts_files && store_.has_room_to_grow(0)) {
     job.file_copy_bytes = config_.file_copy_bytes;
+    const Link* const link = replicator_.link_to(question.node);
+    job.peer_has_key_rows = link != nullptr && has_key_rows(link->key_rows);
   }
   nodes_with_job_.insert(question.node);
   auto rows = job.only;

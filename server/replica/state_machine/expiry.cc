@@ -89,9 +89,9 @@ StoreResult<void> Expiry::find_due(Group& group, const Rank& rank, const Time& t
   if (!due) {
     return std::unexpected(due.error());
   }
-  for (auto& [object, by_row] : *due) {
-    const std::uint64_t turn_us = time.now.monotonic_us + rank(object) * rank_us;
-    turns_.emplace(turn_us, Turn{std::move(object), by_row});
+  for (Turn& turn : *due) {
+    const std::uint64_t turn_us = time.now.monotonic_us + rank(turn.key) * rank_us;
+    turns_.emplace(turn_us, std::move(turn));
   }
   return {};
 }
@@ -128,12 +128,13 @@ struct Expiry::Findings {
   std::vector<ObjectKey> changed;                         // hashes of which fields have ended
   std::vector<ObjectKey> hashes;                          // with fields that may end later
   std::vector<std::pair<ObjectKey, std::int64_t>> later;  // with their deadlines
+  std::vector<ObjectKey> renewed;  // their index rows are earlier than their deadlines
   // Keys that a row of the deadline index named too early, and that no row will name again, with
   // the milliseconds that they have left.
   // Each clock has a cursor over these rows. Normally the cursor of the clock that wrote the
   // deadline names the key again at the right time. It does not if the two clocks share a cursor,
   // or if the key has several concurrent deadlines, because only one of them has a row.
-  std::vector<std::pair<ObjectKey, std::int64_t>> waiting;
+  std::vector<std::pair<Turn, std::int64_t>> waiting;
 };
 
 // Deletes all keys of a step with one entry. If that entry would be too large, the keys are tried
@@ -172,7 +173,8 @@ StoreResult<void> Expiry::expire_keys(Group& group, const Time& time) {
     return {};
   }
   if (mine.size() == 1 && too_long && !large_) {
-    large_ = Large{std::move(mine.front().key), CellName::first_at(CellKind{0})};
+    large_ =
+        Large{std::move(mine.front().key), mine.front().row_ms, CellName::first_at(CellKind{0})};
     return {};
   }
   // Nothing was written. Try the same keys again.
@@ -190,7 +192,7 @@ StoreResult<void> Expiry::expire_keys(Group& group, const Time& time) {
 
 void Expiry::expire_key(Transaction& transaction, const MemTable& memtable, const Turn& turn,
                         std::int64_t due_ms, Findings& findings) {
-  const auto& [key, by_row] = turn;
+  const auto& [key, row_ms] = turn;
   const std::size_t before = transaction.op_count();
   Object object(transaction, key);  // deletes the fields that have ended
   if (transaction.op_count() > before) {
@@ -213,10 +215,13 @@ void Expiry::expire_key(Transaction& transaction, const MemTable& memtable, cons
   if (!object.deadline() && !object.expired()) {
     // It belongs to no key, or the value is newer (R4.4).
     transaction.remove(object.cell(CellKind::deadline));
-  } else if (!by_row || memtable.offsets() == nullptr) {
+  } else if (row_ms && row_ms < starling::deadline_of(cell)) {
+    findings.renewed.push_back(key);
+    findings.later.emplace_back(key, *at);
+  } else if (!row_ms || memtable.offsets() == nullptr) {
     findings.later.emplace_back(key, *at);
   } else if (has_several || *at - due_ms < shared_cursor_ms) {
-    findings.waiting.emplace_back(key, *at - due_ms);
+    findings.waiting.emplace_back(turn, *at - due_ms);
   }
 }
 
@@ -265,6 +270,12 @@ void Expiry::follow_up(Group& group, Findings findings, const Time& time) {
   for (const auto& [key, at] : findings.later) {
     memtable.expiry_queue().set_earlier(key, at);
   }
+  // The checkpoint that drops the hint must also move the index row.
+  if (has_key_rows(group.disk_format().key_rows()) && !mutant("renewed_key_untouched")) {
+    for (const ObjectKey& key : findings.renewed) {
+      memtable.touch(key);
+    }
+  }
   for (const ObjectKey& key : findings.hashes) {
     if (const auto next = memtable.field_deadlines().first_end(key); next && *next) {
       // Nothing has ended although the time has come: a concurrent deadline is later. Do not spin.
@@ -274,9 +285,9 @@ void Expiry::follow_up(Group& group, Findings findings, const Time& time) {
           key, too_early ? std::max(**next, time.due_ms + pause_ms) : **next);
     }
   }
-  for (auto& [key, wait_ms] : findings.waiting) {
+  for (auto& [turn, wait_ms] : findings.waiting) {
     const auto wait_us = static_cast<std::uint64_t>(std::max<std::int64_t>(wait_ms, 1)) * 1000;
-    turns_.emplace(time.now.monotonic_us + wait_us, Turn{std::move(key), true});
+    turns_.emplace(time.now.monotonic_us + wait_us, std::move(turn));
   }
 }
 
@@ -284,10 +295,10 @@ void Expiry::follow_up(Group& group, Findings findings, const Time& time) {
 // many counters takes more than one entry. Clients never see a part of it: the key stays expired
 // until the last entry, which also deletes the deadline.
 StoreResult<void> Expiry::expire_part(Group& group, const Time& time) {
-  auto& [key, from, is_locked] = *large_;
+  auto& [key, row_ms, from, is_locked] = *large_;
   if (const auto* rules = group.strong().rules();
       rules != nullptr && rules->rule_of(key) != nullptr) {
-    turns_.emplace(time.now.monotonic_us, Turn{std::move(key)});
+    turns_.emplace(time.now.monotonic_us, Turn{std::move(key), row_ms});
     large_.reset();
     return {};
   }
@@ -340,6 +351,8 @@ StoreResult<void> Expiry::expire_part(Group& group, const Time& time) {
   if (erased) {
     ++expired_;
     group.keyspace_events().expired(key);
+  } else {  // it may have a later deadline
+    turns_.emplace(time.now.monotonic_us, Turn{std::move(key), row_ms});
   }
   large_.reset();
   return {};

@@ -49,7 +49,8 @@ class Expiry {
   // A collection with more counters than one entry should reset.
   struct Large {
     ObjectKey key;
-    CellName from;  // counters before this one are reset
+    std::optional<std::int64_t> row_ms;  // as in its turn
+    CellName from;                       // counters before this one are reset
     bool is_locked = false;
   };
   struct Findings;

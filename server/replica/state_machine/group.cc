@@ -71,7 +71,8 @@ Group::Group(const Store& store, const Limits& limits)
     : store_(store),
       limits_(limits),
       memtable_(store, origins_, limits.memtable, &deadline_clocks_),
-      has_format_2_(store.format() >= format_2),
+      disk_format_(store),
+      has_format_2_(disk_format_.of_data() >= format_2),
       held_(limits.hold_bytes),
       log_(store),
       conflicts_(limits.conflicts) {}

@@ -22,6 +22,7 @@
 #include "server/replica/memtable/memtable.h"
 #include "server/replica/objects/commands.h"
 #include "server/replica/state_machine/blocked_keys.h"
+#include "server/replica/state_machine/disk_format.h"
 #include "server/replica/state_machine/hold_buffer.h"
 #include "server/replica/state_machine/key_locks.h"
 #include "server/replica/state_machine/keyspace_events.h"
@@ -141,6 +142,10 @@ class Group {
     has_format_2_ = true;
     feature_rules_.problem.clear();
   }
+  [[nodiscard]] DiskFormat& disk_format() { return disk_format_; }
+  [[nodiscard]] const DiskFormat& disk_format() const { return disk_format_; }
+  // Moves the whole cluster to format 4, this node before its next record.
+  void require_format_4() { disk_format_.require_key_rows(); }
   [[nodiscard]] bool peers_paused() const { return peers_paused_; }
   // Applies the held entries that are ready now, and returns their number. Clients wait meanwhile,
   // so it stops after a part of the buffer. The next tick must then call it again.
@@ -314,6 +319,7 @@ class Group {
   bool recovering_ = false;
   bool peers_paused_ = false;
   bool alone_ = false;
+  DiskFormat disk_format_;
   bool has_format_2_;
   FeatureRules feature_rules_;
   bool underived_ = false;

@@ -78,6 +78,10 @@ Sibling take_value(Entry& entry, std::size_t i) {
   if (!has_format_2_ && needs_format_2(op, entry.origin == self_ && !recovering_)) {
     note_format_2();
   }
+  if (const CellKind kind = op.key.cell.kind();
+      kind == CellKind::bitmap_root || kind == CellKind::bitmap_chunk) {
+    require_format_4();
+  }
 }
 
 [[gnu::always_inline]] inline void Group::apply_op(Entry& entry, std::size_t i,
@@ -170,7 +174,7 @@ void Group::apply(Entry& entry) {
 
 void Group::read_strong_state(Hlc hlc) {
   for (const strong::RetryAnswer& answer :
-       strong_.read(memtable_, self_, store_.format() >= strong_format)) {
+       strong_.read(memtable_, self_, disk_format_.of_data() >= strong_format)) {
     answers_.add(answer.id, {hlc, answer.outcome});
   }
   if (strong_.settings() != nullptr) {

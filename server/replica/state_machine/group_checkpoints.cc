@@ -52,6 +52,7 @@ std::unique_ptr<CheckpointJob> Group::checkpoint(std::uint64_t unix_ms,
   meta->row.hlc = clock_.last();
   meta->row.stable = stable;
   meta->gc_from = gc_from_;
+  meta->index_passed_ms = memtable_.expiry_queue().passed_ms();
   meta->places = log_.take_unsaved();
   meta->outcomes = answers_.freeze();
   meta->conflicts = conflicts_.take_rows();

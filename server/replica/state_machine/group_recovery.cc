@@ -10,7 +10,6 @@
 namespace starling::replica {
 
 StoreResult<void> Group::recover(std::uint64_t unix_ms) {
-  has_format_2_ = has_format_2_ || store_.format() >= format_2;
   if (auto restored = restore_checkpoint(unix_ms); !restored) {
     return restored;
   }

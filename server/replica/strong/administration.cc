@@ -93,7 +93,7 @@ std::string Administration::missing_member(const Voters& except) const {
       return "this needs every member, and " + member.name +
              " is unreachable; start it, or run `kvctl forget " + member.name + "`";
     }
-    if (link->feature_level < wire::strong_feature) {
+    if (!link->has_strong_keys) {
       return "this needs every member, and the program of " + member.name +
              " has no strong keys; upgrade it";
     }

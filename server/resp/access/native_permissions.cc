@@ -92,6 +92,7 @@ NeededPermission permission_for(CommandCode code) {
       return {"debug"};
     case CommandCode::forget:
     case CommandCode::repair:
+    case CommandCode::raise_format:
     case CommandCode::strong:
       return {"replicaof"};
     case CommandCode::taken:

@@ -171,7 +171,7 @@ TEST_CASE("places of truncated records and outcomes beyond the window go") {
 
 TEST_CASE("bytes that do not decode are kept, counted and read as an error (R3.8)") {
   TestGroup a(1);
-  TestGroup b(2);
+  TestGroup b(3);
   b.run(set_add("s", {"x", "y"}));
   b.checkpoint();
   const std::string row = encode_cell_key(0, {{0, "s"}, {CellKind::set_element, "x"}});
@@ -180,6 +180,8 @@ TEST_CASE("bytes that do not decode are kept, counted and read as an error (R3.8
     REQUIRE(writer->put(row, "nonsense"));
     REQUIRE(writer->ingest());
   }
+  SUBCASE("in a cell row") {}
+  SUBCASE("in a key row") { REQUIRE(b.store().raise_format(key_row_format)); }
   b.restart();
   a.run(set_add("s", {"x"}));
   b.pull_from(a);
@@ -191,6 +193,8 @@ TEST_CASE("bytes that do not decode are kept, counted and read as an error (R3.8
 
 TEST_CASE("a checkpoint makes no point reads for cold keys that a peer has written") {
   TestGroup a(1);
+  SUBCASE("in cell rows") {}
+  SUBCASE("in key rows") { REQUIRE(a.store().raise_format(key_row_format)); }
   TestGroup b(2);
   for (TestGroup* group : {&a, &b}) {
     for (int i = 0; i < 100; ++i) {

@@ -7,6 +7,7 @@
 #include <set>
 
 #include "crdt/aw_set.h"
+#include "server/replica/memtable/stored_object.h"
 #include "tests/server/replica/test_group.h"
 #include "tests/server/replica/two_groups.h"
 #include "tests/support/cases.h"
@@ -59,6 +60,12 @@ std::map<std::string, Counts> derived_rows(Store& store) {
   const auto it = found->scan(from, replica::counts_end());
   for (; it->valid(); it->next()) {
     rows[std::string(it->key().substr(from.size()))] = *replica::decode_counts(it->value());
+  }
+  for (const auto cells = found->scan({}, meta_prefix); cells->valid(); cells->next()) {
+    if (const auto counts = replica::counts_in_key_row(cells->key_row());
+        counts && !counts->zero()) {
+      rows[std::string(decode_object_prefix(cells->key())->prefix)] = *counts;
+    }
   }
   return rows;
 }

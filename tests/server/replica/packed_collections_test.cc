@@ -7,6 +7,7 @@
 
 #include "server/replica/memtable/counts.h"
 #include "server/replica/memtable/hot_keys.h"
+#include "server/replica/memtable/stored_object.h"
 #include "server/replica/objects/list.h"
 #include "tests/server/replica/keyspace_helpers.h"
 #include "tests/server/replica/test_group.h"
@@ -21,8 +22,9 @@ bool is_packed(TestGroup& group, const std::string& key) {
 
 // The number in the derived row of a set.
 std::int64_t stored_size(TestGroup& group, const std::string& key) {
-  const auto row = *group.store().get(replica::counts_key(encode_object_prefix(0, {0, key})));
-  return row ? replica::decode_counts(*row)->elements : 0;
+  return replica::stored_counts(*group.store().snapshot(), encode_object_prefix(0, {0, key}))
+      ->value()
+      .elements;
 }
 
 List sorted_members(TestGroup& group, const std::string& key) {

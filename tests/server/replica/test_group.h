@@ -33,10 +33,12 @@ inline Group::Limits small_objects(std::size_t rows, std::uint64_t memory_bytes 
                        .backfill_cells = 1 + rows / 4}};
 }
 
+// Even nodes have key rows, so that a test with several groups compares the formats.
 class TestGroup {
  public:
   explicit TestGroup(std::uint64_t node, Group::Limits limits = {})
       : node_(node), limits_(limits), store_(std::make_unique<TestStore>()) {
+    REQUIRE(store_->raise_format(node % 2 == 0 ? key_row_format : 1));
     start();
   }
 

@@ -21,6 +21,7 @@ class CountingRows final : public RowIterator {
   bool valid() const override { return rows_->valid(); }
   std::string_view key() const override { return rows_->key(); }
   std::string_view value() const override { return rows_->value(); }
+  std::string_view key_row() const override { return rows_->key_row(); }
   void next() override {
     ++steps_;
     rows_->next();

@@ -1,13 +1,20 @@
-// A cluster in which a member runs the program that knows only format 1 (R6.2).
+// A cluster in which a member runs an older program (R6.2).
 #include <string>
 
 #include "crdt/internal_db.h"
+#include "server/replica/state_machine/disk_format.h"
 #include "tests/server/replica/test_cluster.h"
 
 namespace starling::test {
 namespace {
 
 wire::Command new_entry() { return command(CommandCode::stream_put, "s", {"1-1", "f", "v"}); }
+
+Config of_older_directory() {
+  Config config;
+  config.creates_format_1 = true;
+  return config;
+}
 
 // Three members with a log so short that a member that was away takes over a state.
 struct MixedCluster : TestCluster {
@@ -18,7 +25,7 @@ struct MixedCluster : TestCluster {
       }
       return true;
     };
-    Config config;
+    Config config = of_older_directory();
     config.log_budget_bytes = 0;
     config.checkpoint_bytes = 1u << 10;
     meet(*this, {"b", "c"}, config);
@@ -89,7 +96,7 @@ void write_in_format_1(TestCluster& cluster, const Replica::CommandFn& work) {
 
 TEST_CASE("a key `users` that an application has deleted is no new data, also for a new member") {
   TestCluster cluster;
-  cluster.add("a");
+  cluster.add("a", {}, of_older_directory());
   write_in_format_1(cluster, [](replica::Transaction& tx) { tx.assign(alice, "42"); });
   write_in_format_1(cluster, [](replica::Transaction& tx) { tx.remove(alice); });
   cluster.restart("a");
@@ -101,7 +108,7 @@ TEST_CASE("a key `users` that an application has deleted is no new data, also fo
 
 TEST_CASE("users raise the format of every member, also of one that pulls them") {
   TestCluster cluster;
-  meet(cluster, {"b"});
+  meet(cluster, {"b"}, of_older_directory());
   const auto make_user = [](replica::Transaction& tx) { tx.assign(alice, "on"); };
   REQUIRE_FALSE(cluster.at("a").replica->run(make_user, {.writes = true}, cluster.now).refusal);
   cluster.settle();
@@ -115,13 +122,77 @@ TEST_CASE("users raise the format of every member, also of one that pulls them")
 
 TEST_CASE("a node does not take the key `users` of an application for the users of the cluster") {
   TestCluster cluster;
-  TestCluster::Node& node = cluster.add("a");
+  TestCluster::Node& node = cluster.add("a", {}, of_older_directory());
   write_in_format_1(cluster, [](replica::Transaction& tx) { tx.assign(alice, "42"); });
   cluster.kill("a");
   const auto opened = Replica::open(*node.store, node.config, cluster.now);
   REQUIRE_FALSE(opened);
   CHECK(opened.error().message.contains("database 255 has the key `users`"));
   CHECK(node.store->format() == 1);
+}
+
+bool may_write_format_4(TestCluster& cluster, const std::string& name) {
+  bool may = false;
+  const auto look = [&](replica::Transaction& tx) { may = tx.may_write_format_4(); };
+  REQUIRE_FALSE(cluster.at(name).replica->run(look, {.writes = true}, cluster.now).refusal);
+  return may;
+}
+
+TEST_CASE("format 4 waits for the last upgrade, reaches a member that was down, and is final") {
+  MixedCluster cluster(true);
+  const wire::Command upgrade = command(CommandCode::raise_format, "");
+  CHECK(std::get<wire::Error>(cluster.ask("a", upgrade)).message.contains("c has not said so"));
+  cluster.c_is_old = false;
+  cluster.restart("c");
+  cluster.run_ms(1000);
+  CHECK(cluster.at("a").store->format() == 1);
+  CHECK_FALSE(may_write_format_4(cluster, "a"));
+
+  cluster.kill("c");
+  REQUIRE_FALSE(cluster.refusal("a", upgrade));
+  CHECK(may_write_format_4(cluster, "b"));
+  cluster.kill("a");
+  cluster.restart("b");
+  cluster.c_is_old = true;
+  cluster.restart("c");
+  cluster.run_ms(3000);
+  CHECK(cluster.said("b", "too old for this cluster, which has disk format 4"));
+  cluster.c_is_old = false;
+  cluster.restart("c");
+  cluster.run_ms(3000);
+  for (const char* name : {"a", "b", "c"}) {
+    CHECK(cluster.at(name).store->format() == key_row_format);
+  }
+}
+
+TEST_CASE("a new cluster has format 4") {
+  TestCluster cluster;
+  SUBCASE("with a first node") { cluster.add("a"); }
+  SUBCASE("of nodes that join each other") { cluster.add("a", {"b"}); }
+  cluster.add("b", {"a"});
+  cluster.run_ms(2000);
+  for (const char* name : {"a", "b"}) {
+    CHECK(cluster.at(name).store->format() == key_row_format);
+    CHECK(may_write_format_4(cluster, name));
+  }
+}
+
+TEST_CASE("a node that has started alone does not upgrade the older members that connect to it") {
+  TestCluster cluster;
+  cluster.add("a");
+  cluster.add("b", {"a"}, of_older_directory());
+  cluster.ask("a", set("k", "v"));
+  REQUIRE(cluster.converge());
+  CHECK(cluster.at("b").store->format() == 1);
+  CHECK_FALSE(may_write_format_4(cluster, "a"));
+}
+
+TEST_CASE("a directory of format 4 remembers which kinds of data it has") {
+  TestCluster cluster;
+  const TestCluster::Node& node = cluster.add("a");
+  CHECK(replica::DiskFormat(*node.store).of_data() == 1);
+  REQUIRE_FALSE(cluster.refusal("a", new_entry()));
+  CHECK(replica::DiskFormat(*node.store).of_data() == 2);
 }
 
 }  // namespace

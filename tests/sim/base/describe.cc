@@ -112,6 +112,8 @@ const char* name_of(wire::CommandCode code) {
       return "verify";
     case repair:
       return "repair";
+    case raise_format:
+      return "raise-format";
     case partition:
       return "partition";
     case heal:

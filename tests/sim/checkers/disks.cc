@@ -10,7 +10,9 @@
 #include "server/replica/checkpoint/checkpoint.h"
 #include "server/replica/memtable/counts.h"
 #include "server/replica/memtable/deadlines.h"
+#include "server/replica/memtable/stored_object.h"
 #include "server/replica/state_machine/record.h"
+#include "storage/key_row.h"
 #include "tests/sim/checkers/checkers.h"
 
 namespace starling::sim {
@@ -73,7 +75,7 @@ class StateIsLogPrefix final : public Checker {
     std::map<std::string, Row, std::less<>> rows;
   };
 
-  // False if a row does not decode.
+  // False if a row does not decode, or if an object has both a key row and cell rows.
   static bool read(const Snapshot& snapshot, const std::vector<Origin>& origins, State& state) {
     const std::vector<Origin>& before = state.origins.origins();
     if (std::ranges::mismatch(before, origins).in1 != before.end()) {
@@ -83,7 +85,13 @@ class StateIsLogPrefix final : public Checker {
       state.origins.intern(origins[i]);
     }
     auto known = state.rows.begin();
+    std::string folded;  // the prefix of the last key row
     for (const auto rows = snapshot.scan({}, meta_prefix); rows->valid(); rows->next(), ++known) {
+      if (!rows->key_row().empty()) {
+        folded = *object_prefix_of(rows->key());
+      } else if (object_prefix_of(rows->key()) == folded) {
+        return false;
+      }
       while (known != state.rows.end() && known->first < rows->key()) {
         known = state.rows.erase(known);
       }
@@ -122,7 +130,7 @@ class StateIsLogPrefix final : public Checker {
     }
     State& found = states_[node.name];
     if (!read(snapshot, row->origins, found)) {
-      complain(state + " holds a cell that does not decode");
+      complain(state + " holds a cell that does not decode, or a key in two forms");
       return;
     }
     const ReferenceState::Cells& wanted = node.ingested_state.cells();
@@ -190,14 +198,14 @@ class Recount final : public Checker {
     const std::string state = "the state on the disk of " + node.name;
     std::size_t rows = 0;
     for (const auto& [object, counts] : wanted.items) {
-      const auto row = snapshot->get(replica::counts_key(encode_object_prefix(0, object)));
-      const auto stored = row && *row ? replica::decode_counts(**row) : std::nullopt;
+      const auto stored =
+          replica::stored_counts(*snapshot, encode_object_prefix(0, object)).value_or(std::nullopt);
       if (stored.value_or(replica::Counts{}) != counts) {
         complain(state + " counts other items under \"" + std::string(object.key) +
                  "\" than there are");
         return;
       }
-      rows += counts.zero() ? 0 : 1;
+      rows += counts.zero() || index_in_key_row(*snapshot, object) ? 0 : 1;
     }
     const std::string first = replica::counts_key({});
     for (const auto found = snapshot->scan(first, replica::counts_end()); found->valid();
@@ -220,7 +228,9 @@ class Recount final : public Checker {
     }
     std::set<std::string> deadline_rows;
     for (const auto& [of, at] : wanted.deadlines) {
-      deadline_rows.insert(replica::deadline_row(at, of.first, of.second));
+      const std::int64_t noted =
+          of.second.empty() ? index_in_key_row(*snapshot, of.first).value_or(at) : at;
+      deadline_rows.insert(replica::deadline_row(std::min(at, noted), of.first, of.second));
     }
     const auto key_of = [](std::string_view row) {
       return std::string(replica::decode_deadline_row(row).value().object.key);
@@ -240,6 +250,13 @@ class Recount final : public Checker {
   }
 
  private:
+  // nullopt if the object has no key row.
+  static std::optional<std::int64_t> index_in_key_row(const Snapshot& snapshot,
+                                                      const ObjectKey& object) {
+    const auto row = snapshot.get(key_row_key(encode_object_prefix(0, object)));
+    return row && *row ? std::optional(KeyRow::decode(**row).value().index_ms) : std::nullopt;
+  }
+
   struct Derived {
     const ReferenceState::Cells& cells;
     std::map<ObjectKey, replica::Counts> items{};  // of all keys that exist

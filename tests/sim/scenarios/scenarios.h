@@ -41,6 +41,7 @@ void play_row(Stage& stage, const SemanticsRow& row);
 [[nodiscard]] std::span<const Scenario> scenarios_of_tombstones();
 [[nodiscard]] std::span<const Scenario> scenarios_of_states();
 [[nodiscard]] std::span<const Scenario> scenarios_of_copies();
+[[nodiscard]] std::span<const Scenario> scenarios_of_formats();
 [[nodiscard]] std::span<const Scenario> scenarios_of_slow_links();
 [[nodiscard]] std::span<const Scenario> scenarios_of_catching_up();
 [[nodiscard]] std::span<const Scenario> scenarios_of_waiting();

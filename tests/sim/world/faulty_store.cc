@@ -65,8 +65,8 @@ class FaultyCheckpoint final : public CheckpointWriter {
 
 class SpoiledSnapshot final : public Snapshot {
  public:
-  explicit SpoiledSnapshot(const FaultyStore& store)
-      : store_(store), snapshot_(store.disk_->snapshot()) {}
+  SpoiledSnapshot(const FaultyStore& store, std::unique_ptr<Snapshot> snapshot)
+      : store_(store), snapshot_(std::move(snapshot)) {}
   std::uint64_t position() const override { return snapshot_->position(); }
   StoreResult<std::optional<std::string>> get(std::string_view key) const override {
     if (store_.is_spoiled(key)) {
@@ -92,6 +92,7 @@ class SpoiledSnapshot final : public Snapshot {
     bool valid() const override { return !within_ && rows_->valid(); }
     std::string_view key() const override { return rows_->key(); }
     std::string_view value() const override { return rows_->value(); }
+    std::string_view key_row() const override { return rows_->key_row(); }
     void next() override {
       rows_->next();
       skip();
@@ -127,7 +128,8 @@ StoreError FaultyStore::spoiled(std::string_view key) const {
 }
 
 std::unique_ptr<Snapshot> FaultyStore::snapshot() const {
-  return spoiled_.empty() ? disk_->snapshot() : std::make_unique<SpoiledSnapshot>(*this);
+  return spoiled_.empty() ? disk_->snapshot()
+                          : std::make_unique<SpoiledSnapshot>(*this, disk_->snapshot());
 }
 
 bool FaultyStore::lives() {
@@ -195,7 +197,7 @@ StoreResult<std::unique_ptr<CheckpointWriter>> FaultyStore::begin_new_state(
 }
 
 StoreResult<std::shared_ptr<const StateFiles>> FaultyStore::link_state_files() const {
-  auto files = files_of(*snapshot());
+  auto files = files_of(SpoiledSnapshot(*this, disk_->stored_rows()));
   links_ = files;
   return files;
 }
@@ -207,6 +209,10 @@ StoreResult<std::shared_ptr<IncomingFiles>> FaultyStore::receive_state_files(
     return std::unexpected(StoreError{StoreError::Code::corruption, "an unknown format"});
   }
   return incoming_files_for(*this);
+}
+
+StoreResult<void> FaultyStore::raise_format(unsigned format) {
+  return format <= disk_->format() || lives() ? disk_->raise_format(format) : died();
 }
 
 StoreResult<void> FaultyStore::put_fact(std::string_view name, std::string_view value) {

@@ -1,6 +1,7 @@
 // A simulated disk that fails on purpose.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -45,6 +46,8 @@ class FaultyStore final : public Store {
   [[nodiscard]] bool damaged() const { return damaged_; }
   [[nodiscard]] bool has_damaged_rows() const { return !spoiled_.empty(); }
 
+  void limit_key_rows(std::size_t bytes) { key_row_bytes_ = bytes; }
+
   [[nodiscard]] std::uint64_t synced_position() const { return synced_; }
   [[nodiscard]] std::uint64_t file_copies() const { return file_copies_; }  // that have begun
   [[nodiscard]] bool has_links() const { return !links_.expired(); }
@@ -81,7 +84,10 @@ class FaultyStore final : public Store {
   std::uint64_t log_bytes(std::uint64_t behind) const override { return disk_->log_bytes(behind); }
   bool checkpoint_stalled() const override { return stalled_; }
   unsigned format() const override { return disk_->format(); }
-  StoreResult<void> raise_format(unsigned format) override { return disk_->raise_format(format); }
+  StoreResult<void> raise_format(unsigned format) override;
+  std::size_t key_row_bytes() const override {
+    return std::min(key_row_bytes_, disk_->key_row_bytes());
+  }
   StoreResult<void> put_fact(std::string_view name, std::string_view value) override;
   StoreResult<std::optional<std::string>> get_fact(std::string_view name) const override {
     return disk_->get_fact(name);
@@ -109,6 +115,7 @@ class FaultyStore final : public Store {
   bool stalled_ = false;
   bool damaged_ = false;
   bool refuses_files_ = false;
+  std::size_t key_row_bytes_ = SIZE_MAX;
   std::uint64_t file_copies_ = 0;
   mutable std::weak_ptr<const StateFiles> links_;  // the latest
   std::string spoiled_;

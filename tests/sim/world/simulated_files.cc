@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "crdt/varint.h"
+#include "storage/expanded_snapshot.h"
 #include "storage/memory_store.h"
 
 namespace starling::sim {
@@ -19,7 +20,7 @@ StoreResult<std::unique_ptr<Snapshot>> load_rows(std::string_view bytes, MemoryS
     }
   }
   (void)writer->ingest();
-  return store.snapshot();
+  return expand_key_rows(store.stored_rows());
 }
 
 // The second file is empty, like RocksDB's own log.

@@ -16,6 +16,7 @@ inline constexpr std::string_view fact_fence = "fence";        // why all others
 inline constexpr std::string_view fact_clocks = "clocks";  // how clocks of processes differ (R4.4)
 inline constexpr std::string_view fact_joined = "joined";  // V that this node had to reach to serve
 inline constexpr std::string_view fact_predecessors = "predecessors";  // node ids (R8.3)
+inline constexpr std::string_view fact_format = "format";              // see DiskFormat
 // Describes the damage of the state; empty if there is none.
 inline constexpr std::string_view fact_damage = "damage";
 
