@@ -92,6 +92,21 @@ double instructions_in(const std::filesystem::path& profile) {
   throw Failure("callgrind wrote no totals into " + profile.string());
 }
 
+// Calls that began before `zero` have the count 0. callgrind_annotate would take their cost for
+// that of the caller itself.
+void keep_profile(const std::filesystem::path& profile, const std::filesystem::path& copy) {
+  constexpr std::string_view no_calls = "calls=0 ";
+  std::filesystem::create_directories(copy.parent_path());
+  std::ifstream in(profile);
+  std::ofstream out(copy);
+  for (std::string line; std::getline(in, line);) {
+    out << (line.starts_with(no_calls) ? "calls=1 " + line.substr(no_calls.size()) : line) << '\n';
+  }
+  if (!out.flush()) {
+    throw Failure("cannot write " + copy.string());
+  }
+}
+
 // One connection makes each pipeline one tick, whatever the timing.
 void run_to_checkpoint(const Server& server, std::uint64_t count, const NextCommand& next) {
   const RespLoad load{.connections = 1, .pipeline = 16, .requests = count};
@@ -116,9 +131,7 @@ Json count_pattern(const CountOptions& options, const Workload& pattern, Profile
   const std::filesystem::path profile = node.dump();
   const auto [rows, bytes] = written();
   if (!options.profiles.empty()) {
-    std::filesystem::create_directories(options.profiles);
-    std::filesystem::copy_file(profile, options.profiles + "/" + pattern.name + ".callgrind",
-                               std::filesystem::copy_options::overwrite_existing);
+    keep_profile(profile, options.profiles + "/" + pattern.name + ".callgrind");
   }
   const auto each = [&](double sum, double precision) {
     return std::round(sum / static_cast<double>(options.requests) * precision) / precision;
