@@ -4,6 +4,7 @@ import concurrent.futures
 import json
 import random
 
+from format_scenarios import cluster_of_format_1
 from harness import check, check_contains, check_equal, cut_off, eventually
 from notification_scenarios import Listener
 from strong_scenarios import Client, add_rule, ask
@@ -94,6 +95,24 @@ def scenario_a_hidden_bitmap_is_recovered(lab):
     a.ok("promote", "k")
     a.wait_converged()
     check_equal(b.ok("get", "k"), "A", "the promoted bitmap")
+
+
+def scenario_bits_merge_only_in_format_4(lab):
+    """SETBIT writes the whole string and leaves the disk format alone, until the operator raises it"""
+    nodes = a, b = cluster_of_format_1(lab, "a", "b")
+
+    def count_after_concurrent_bits(first):
+        with cut_off(b):
+            write_bits(a, "k", [first])
+            write_bits(b, "k", [first + 1])
+        a.wait_converged()
+        return ask(a, "BITCOUNT k")
+
+    check_equal(count_after_concurrent_bits(0), 1, "the bits of the later write")
+    for node in nodes:
+        check_contains((node.data / "FORMAT").read_text(), "format 1", f"the format of {node.name}")
+    a.ok("raise-format")
+    check_equal(count_after_concurrent_bits(2), 3, "that bit and both new ones")
 
 
 def scenario_strong_bits(lab):
