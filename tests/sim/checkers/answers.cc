@@ -127,7 +127,7 @@ class CommandsInTurns final : public Checker {
     checked();
     const std::string what = "\"" + describe(answer.request.commands.front()) + "\"";
     if (answer.entry == nullptr && answer.kind == Kind::write) {
-      if (!answer.wanted.leaves_the_same && !answer.wanted.made_id) {
+      if (!answer.wanted.leaves_the_same && !answer.wanted.made_id && !answer.wanted.chose_form) {
         complain("the " + std::to_string(answer.run->parts) + " entries that " + answer.node.name +
                  " wrote for " + what + " leave something else than the command does");
       }

@@ -66,7 +66,8 @@ constexpr const char* wanted[] = {
     "command ZSCORE", "command ZCARD", "command PEXPIRE", "command PEXPIRE GT",
     "command PEXPIRE LT", "command PERSIST", "command PTTL", "command PEXPIRETIME", "command XADD",
     "command XDEL", "command XTRIM", "command XGROUP", "command XREADGROUP", "command XACK",
-    "command FLUSHDB", "command FLUSHALL", "command DBSIZE", "command SETBIT"};
+    "command FLUSHDB", "command FLUSHALL", "command DBSIZE", "command SETBIT",
+    "branch SETBIT makes a bitmap"};
 
 }  // namespace
 

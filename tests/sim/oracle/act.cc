@@ -182,6 +182,18 @@ Act::Number Act::string() const {
 
 // ---------------------------------------------------------------- bitmaps
 
+namespace {
+
+std::string with_bit(std::string text, std::uint64_t offset, bool value) {
+  text.resize(std::max<std::size_t>(text.size(), offset / 8 + 1), '\0');
+  const int mask = 0x80 >> (offset % 8);
+  char& byte = text[offset / 8];
+  byte = static_cast<char>(value ? byte | mask : byte & ~mask);
+  return text;
+}
+
+}  // namespace
+
 // A write repeats the counts of all bits in its chunk that have the written value.
 void Act::leave_flips(const Oracle::Flips& flips, std::uint64_t chunk, bool value) {
   Oracle::Atom atom{.part = Part::bit_flips,
@@ -204,12 +216,20 @@ bool Act::set_bit(std::uint64_t offset, bool value) {
   if (before == value && offset / 8 < text.size()) {
     return before;
   }
+  if (!is_bitmap() && !(has_entry() && oracle_.entry(view_.pending).makes_bitmap)) {
+    answer_.chose_form = true;
+    create(ObjectType::string);
+    take_part(Part::string_increment);
+    leave_value(Part::string_value, ObjectType::string, {}, with_bit(text, offset, value));
+    return before;
+  }
   Oracle::Flips flips;
   if (is_bitmap()) {
     flips = object_.bitmap.flips;
     create(ObjectType::bitmap);
   } else {
     clear_for(ObjectType::bitmap, true);
+    answer_.branches.emplace_back("branch SETBIT makes a bitmap");
     for (std::uint64_t bit = 0; bit < text.size() * 8; ++bit) {
       if (is_set(bit)) {
         flips[bit] = 1;

@@ -190,8 +190,12 @@ const Written* History::lacking(const VersionVector& seen, const VersionVector& 
 
 void History::link(Written& written, const std::vector<wire::Result>& results) {
   const Entry& entry = written.entry;
+  const CellName bitmap_header(CellKind::header,
+                               std::string(1, static_cast<char>(ObjectType::bitmap)));
+  bool makes_bitmap = false;
   std::vector<std::string> positions;
   for (const Op& op : entry.ops) {
+    makes_bitmap = makes_bitmap || op.key.cell == bitmap_header;
     const CellKind kind = op.key.cell.kind();
     const bool is_placed = kind == CellKind::list_element || kind == CellKind::stream_entry;
     if (is_placed && std::holds_alternative<Assign>(op.change)) {
@@ -199,7 +203,7 @@ void History::link(Written& written, const std::vector<wire::Result>& results) {
     }
   }
   written.id = oracle_.add_entry({entry.origin, entry.first, entry.last(), entry.deps, entry.hlc,
-                                  entry.op_id, results, std::move(positions)});
+                                  entry.op_id, results, std::move(positions), makes_bitmap});
   if (entry.op_id) {
     by_op_id_[*entry.op_id].push_back(written.id);
   }

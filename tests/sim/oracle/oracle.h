@@ -51,6 +51,7 @@ struct OracleEntry {
   std::vector<wire::Result> results;  // of the request, as first answered
   // Positions of the list elements, and subkeys of the stream entries, that it added, in its order.
   std::vector<std::string> positions{};
+  bool makes_bitmap = false;  // never before disk format 4
 };
 
 // The specification. Each command adds *atoms*, for example "this value was set", and removes
@@ -75,6 +76,7 @@ class Oracle {
     std::size_t placed = 0;             // number of list elements that were added so far
     bool in_place = true;               // false: an element is not between its neighbours
     bool made_id = false;               // it has an ID that only the real entry tells
+    bool chose_form = false;            // only the real entry tells whether SETBIT made a bitmap
     bool needs_timestamp = false;       // the visible type of a key depends on that of the entry
   };
   struct Deadline {
