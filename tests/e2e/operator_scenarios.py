@@ -221,7 +221,7 @@ def scenario_mends(lab):
         "forget NAME": ((0,), ""),
     }
     # Run by other scenarios, because they need another situation.
-    elsewhere = {"backup", "restore", "import", "cert", "repair", "salvage", "strong", "top", "redis",
+    elsewhere = {"backup", "restore", "import", "cert", "raise-format", "repair", "salvage", "strong", "top", "redis",
                  "-n", "--user", "--tls-ca", "--timeout"}  # fmt: skip
     pages = "\n".join(page.read_text() for page in (SIZING, UPGRADE, TROUBLES, MESSAGES))
     shown = {re.sub(r"\s+", " ", found) for found in re.findall(r"`kvctl ([^`]+)`", pages)}
