@@ -77,7 +77,6 @@ function(starling_find_libraries)
   _starling_import(fmt "fmt 9" HEADER fmt/core.h VERSION FMT_VERSION 90000 DEFINES FMT_HEADER_ONLY)
   _starling_import(gnutls "GnuTLS 3.7" HEADER gnutls/gnutls.h SHARED gnutls)
   _starling_import(json "nlohmann JSON 3.11" HEADER nlohmann/json.hpp)
-  _starling_import(lz4 "LZ4 1.9" HEADER lz4.h ARCHIVES lz4)
   _starling_import(microhttpd "libmicrohttpd 0.9.75" HEADER microhttpd.h ARCHIVES microhttpd DEPS lib::gnutls Threads::Threads)
   _starling_import(mimalloc "mimalloc 2.0.9" HEADER mimalloc.h VERSION MI_MALLOC_VERSION 209 SHARED mimalloc)  # replaces malloc
   # Shared, like GnuTLS, so that the distribution's security updates reach the programs.

@@ -1,6 +1,7 @@
 #include "crdt/cell.h"
 
 #include <cstdlib>
+#include <cstring>
 
 #include "crdt/allocated.h"
 #include "crdt/byte_writer.h"
@@ -13,34 +14,45 @@ namespace {
 
 // An origin without a number in the table is a bug. Any number written here could later mean
 // another origin, so stop the process instead.
-void put_origin_id(ByteWriter& out, const Origin& origin, const OriginTable& origins) {
+std::uint32_t id_of(const Origin& origin, const OriginTable& origins) {
   const auto id = origins.find(origin);
   if (!id) {
     std::abort();
   }
-  put_varint(out, *id);
+  return *id;
 }
 
 void put_part(ByteWriter& out, const TotalPart& part, const OriginTable& origins) {
-  put_origin_id(out, part.origin, origins);
+  put_varint(out, id_of(part.origin, origins));
   put_varint(out, part.life);
   put_varint(out, part.n - part.life);
   put_total(out, part.total);
   put_varint(out, part.base_n);
   if (part.base_n > 0) {
     put_total(out, part.base);
-    put_origin_id(out, part.reset_by.origin, origins);
+    put_varint(out, id_of(part.reset_by.origin, origins));
     put_varint(out, part.reset_by.n);
   }
 }
 
+char* write_sibling_head(char* to, CellKind kind, const SiblingView& sibling,
+                         const OriginTable& origins) {
+  to = write_varint(write_varint(to, id_of(sibling.dot.origin, origins)), sibling.dot.n);
+  if (!has_payload(kind)) {
+    return to;
+  }
+  const Hlc hlc = big_endian(sibling.hlc);
+  std::memcpy(to, &hlc, sizeof hlc);
+  return write_varint(to + sizeof hlc, sibling.bytes.size());
+}
+
 void put_sibling(ByteWriter& out, CellKind kind, const Sibling& sibling,
                  const OriginTable& origins) {
-  put_origin_id(out, sibling.dot.origin, origins);
-  put_varint(out, sibling.dot.n);
+  out.put(sizeof(SiblingHead), [&](char* to) {
+    return write_sibling_head(to, kind, {sibling.dot, sibling.hlc, sibling.bytes}, origins);
+  });
   if (has_payload(kind)) {
-    put_be(out, sibling.hlc);
-    put_bytes(out, sibling.bytes);
+    out.append(sibling.bytes);
   }
 }
 
@@ -222,11 +234,26 @@ void append_stored(std::string& out, CellKind kind, const CellValue& cell,
   }
 }
 
-void append_stored(std::string& out, CellKind kind, const Sibling& sibling,
-                   const OriginTable& origins) {
-  ByteWriter to(out);
-  put_u8(to, cell_format_version);
-  put_sibling(to, kind, sibling, origins);
+std::string_view encode_head(SiblingHead& out, CellKind kind, const SiblingView& sibling,
+                             const OriginTable& origins) {
+  out.front() = cell_format_version;
+  return {out.data(), write_sibling_head(out.data() + 1, kind, sibling, origins)};
+}
+
+std::optional<SiblingView> only_sibling(CellKind kind, std::string_view stored,
+                                        const OriginTable& origins) {
+  ByteReader in(stored);
+  if (is_totals(kind) || in.u8() != cell_format_version) {
+    return std::nullopt;
+  }
+  const std::uint64_t id = in.varint();
+  const std::uint64_t n = in.varint();
+  const Hlc hlc = has_payload(kind) ? in.be<std::uint64_t>() : 0;
+  const std::string_view bytes = has_payload(kind) ? in.bytes() : std::string_view();
+  if (!in.complete() || n == 0 || id >= origins.origins().size()) {
+    return std::nullopt;
+  }
+  return SiblingView{{origins.origins()[id], n}, hlc, bytes};
 }
 
 std::optional<std::string_view> only_payload(std::string_view stored) {
@@ -270,6 +297,12 @@ std::optional<PlainTotals> plain_totals(std::string_view stored, const Origin& o
 
 bool append_counted(std::string& out, std::string_view stored, const TotalPart& part,
                     const OriginTable& origins) {
+  if (stored.empty() && part.base_n == 0) {
+    ByteWriter to(out);
+    put_u8(to, cell_format_version);
+    put_part(to, part, origins);
+    return true;
+  }
   const auto totals = plain_totals(stored, part.origin, origins);
   if (!totals || totals->own.life != part.life || totals->own.n >= part.n || part.base_n != 0) {
     return false;
@@ -298,6 +331,13 @@ CellDelta::CellDelta(CellKind kind) {
   }
 }
 
+CellDelta CellDelta::partial(CellValue value, const VersionVector& killed) {
+  CellDelta delta(std::move(value));
+  delta.whole_ = false;
+  delta.remember_killed(killed);
+  return delta;
+}
+
 CellDelta::CellDelta(const CellDelta& other)
     : killed_(other.killed_ ? std::make_unique<VersionVector>(*other.killed_) : nullptr),
       value_(other.value_),
@@ -318,10 +358,9 @@ const VersionVector& CellDelta::killed() const {
 void CellDelta::assign(Sibling&& sibling, const VersionVector& context) {
   auto& cell = std::get<DottedCell>(value_);
   remember_killed(context);
-  if (killed_ && killed_->covers(sibling.dot)) {  // a partial delta may know a later kill
-    cell.kill(context);
-  } else {
-    cell.replace(std::move(sibling), context);
+  cell.kill(context);
+  if (!killed().covers(sibling.dot)) {  // a partial delta may know a later kill
+    cell.assign(std::move(sibling));
   }
 }
 

@@ -1,6 +1,7 @@
 // A cell of either class: in memory, and encoded as bytes.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <expected>
 #include <memory>
@@ -62,9 +63,10 @@ inline constexpr std::uint8_t cell_format_version = 0;
 // Appends the stored form to `out`.
 void append_stored(std::string& out, CellKind kind, const CellValue& cell,
                    const OriginTable& origins);
-// Appends the stored form of a cell whose only sibling is `sibling`.
-void append_stored(std::string& out, CellKind kind, const Sibling& sibling,
-                   const OriginTable& origins);
+// The stored form of a cell whose only sibling is `sibling`, up to its payload.
+using SiblingHead = std::array<char, 40>;
+[[nodiscard]] std::string_view encode_head(SiblingHead& out, CellKind kind,
+                                           const SiblingView& sibling, const OriginTable& origins);
 // Bytes that do not decode are an error, never an absent cell (R3.8).
 [[nodiscard]] std::expected<CellValue, std::string> decode_stored(CellKind kind,
                                                                   std::string_view bytes,
@@ -73,6 +75,9 @@ void append_stored(std::string& out, CellKind kind, const Sibling& sibling,
 // The payload of a stored register with exactly one sibling, which is the usual case. The result is
 // a view into `stored`. nullopt for any other cell.
 [[nodiscard]] std::optional<std::string_view> only_payload(std::string_view stored);
+// The same with its dot, for a cell of any kind. The result is checked as by `decode_stored`.
+[[nodiscard]] std::optional<SiblingView> only_sibling(CellKind kind, std::string_view stored,
+                                                      const OriginTable& origins);
 
 // A `TotalPart` in its usual form: its sum is an integer, and no reset has taken anything away.
 struct PlainPart {
@@ -95,7 +100,7 @@ struct PlainTotals {
                                                       const OriginTable& origins);
 // Appends the stored cell with `part` in place of the older part of the same origin. Returns false
 // and appends nothing if the cell is not in the usual form or has no older part of the same life.
-// The caller then decodes and joins.
+// The caller then decodes and joins. Empty bytes are a cell that gets its first part.
 [[nodiscard]] bool append_counted(std::string& out, std::string_view stored, const TotalPart& part,
                                   const OriginTable& origins);
 
@@ -122,6 +127,8 @@ class CellDelta {
   // A delta that holds the whole cell. It keeps no kill context, because no older op can matter
   // (R3.2).
   static CellDelta whole(CellValue value) { return CellDelta(std::move(value)); }
+  // The inverse of `value` and `killed`.
+  static CellDelta partial(CellValue value, const VersionVector& killed);
   // A whole cell that is empty.
   static CellDelta empty(CellKind kind) {
     CellDelta delta(kind);

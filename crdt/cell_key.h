@@ -63,6 +63,10 @@ enum class ObjectType : std::uint8_t {
 // True for the cells of collections: one per element, field, member or entry. These kinds come
 // last.
 [[nodiscard]] constexpr bool is_element(CellKind kind) { return kind >= CellKind::set_element; }
+// True for the parts of a HyperLogLog or a bitmap, beside their root.
+[[nodiscard]] constexpr bool is_chunk(CellKind kind) {
+  return kind == CellKind::hyperloglog_chunk || kind == CellKind::bitmap_chunk;
+}
 // True for lists and streams, whose cells are sorted by their subkey alone.
 [[nodiscard]] constexpr bool is_sequence(CellKind kind) { return kind >= CellKind::list_element; }
 // True if the rows of this kind are sorted by the hash of their subkey.
@@ -119,6 +123,9 @@ class CellName {
   CellName() = default;
   CellName(CellKind kind, std::string_view subkey)
       : place_(has_place(kind) ? hash_key(subkey) : 0), kind_(kind), subkey_(subkey) {}
+  // For a caller that knows the hash.
+  CellName(CellKind kind, std::uint32_t place, std::string_view subkey)
+      : place_(place), kind_(kind), subkey_(subkey) {}
   // A lower bound for all names of this kind whose hash is at least `place`.
   static CellName first_at(CellKind kind, std::uint32_t place = 0) {
     CellName name;

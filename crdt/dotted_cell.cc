@@ -43,23 +43,17 @@ void DottedCell::assign(Sibling sibling) {
   }
 }
 
-void DottedCell::replace(Sibling&& sibling, const VersionVector& context) {
-  auto* const one = std::get_if<Sibling>(&siblings_);
-  if (one != nullptr ? !context.covers(one->dot) : !empty()) {
-    kill(context);
-    assign(std::move(sibling));
-    return;
+void DottedCell::set(const SiblingView& sibling) {
+  auto* one = std::get_if<Sibling>(&siblings_);
+  if (one == nullptr) {
+    one = &siblings_.emplace<Sibling>();
   }
-  // The old bytes are seldom in the processor's cache. A copy over them need not wait for memory,
-  // but the allocator would, when it hands them out again.
-  constexpr std::size_t most_copied = 256;
-  if (const std::size_t size = sibling.bytes.size();
-      one != nullptr && size == one->bytes.size() && size <= most_copied) {
-    one->dot = sibling.dot;
-    one->hlc = sibling.hlc;
-    sibling.bytes.view().copy(one->bytes.data(), size);
+  one->dot = sibling.dot;
+  one->hlc = sibling.hlc;
+  if (one->bytes.size() == sibling.bytes.size()) {
+    sibling.bytes.copy(one->bytes.data(), sibling.bytes.size());
   } else {
-    siblings_ = std::move(sibling);
+    one->bytes = sibling.bytes;
   }
 }
 

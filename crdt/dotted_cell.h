@@ -2,6 +2,7 @@
 #pragma once
 
 #include <span>
+#include <string_view>
 #include <variant>
 #include <vector>
 
@@ -19,6 +20,13 @@ struct Sibling {
   Payload bytes;  // empty for set elements and flags
 
   friend bool operator==(const Sibling&, const Sibling&) = default;
+};
+
+// A sibling whose bytes lie elsewhere.
+struct SiblingView {
+  Dot dot;
+  Hlc hlc = 0;
+  std::string_view bytes;
 };
 
 // The live content of one element, field or register: at most one dot per origin, each with its
@@ -41,8 +49,8 @@ class DottedCell {
 
   void assign(Sibling sibling);             // keeps the newer sibling of that origin
   void kill(const VersionVector& context);  // drops the siblings that the context covers
-  // Does both: first the kill.
-  void replace(Sibling&& sibling, const VersionVector& context);
+  // Makes this the only sibling. Reuses the memory of the old one if it can.
+  void set(const SiblingView& sibling);
 
   friend bool operator==(const DottedCell&, const DottedCell&) = default;
 

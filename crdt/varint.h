@@ -52,6 +52,15 @@ inline void put_u8(std::string& out, std::uint8_t value) {
   return to + 1;
 }
 
+// Reads bytes(x) that this process has written, so it checks nothing.
+[[nodiscard, gnu::always_inline]] inline std::string_view read_bytes(const char* from) {
+  std::size_t size = static_cast<std::uint8_t>(*from++);
+  for (unsigned bits = 7; size >> bits != 0; bits += 7) [[unlikely]] {
+    size += (std::size_t{static_cast<std::uint8_t>(*from++)} - 1) << bits;
+  }
+  return {from, size};
+}
+
 inline void put_varint(std::string& out, std::uint64_t value) {
   if (value < 0x80) {
     put_u8(out, static_cast<std::uint8_t>(value));

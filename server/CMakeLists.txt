@@ -19,7 +19,6 @@ starling_library(starling_replica
   SOURCES
     replica/base/bytes_json.cc
     replica/base/deadline_clocks.cc
-    replica/base/lz4_block.cc
     replica/base/text_format.cc
     replica/checkpoint/backup_context.cc
     replica/checkpoint/backup_page.cc
@@ -54,49 +53,41 @@ starling_library(starling_replica
     replica/conflicts/conflict_report.cc
     replica/memtable/backfills.cc
     replica/memtable/bloom_filter.cc
+    replica/memtable/cell_editor.cc
+    replica/memtable/cell_op.cc
+    replica/memtable/cell_view.cc
+    replica/memtable/cell_walk.cc
     replica/memtable/cells.cc
-    replica/memtable/cells_pages.cc
+    replica/memtable/checkpoints.cc
     replica/memtable/counts.cc
-    replica/memtable/dead_cells.cc
     replica/memtable/deadlines.cc
     replica/memtable/element_counts.cc
+    replica/memtable/eviction.cc
     replica/memtable/expiry_queue.cc
     replica/memtable/field_deadlines.cc
     replica/memtable/generation.cc
+    replica/memtable/generations.cc
+    replica/memtable/indexes.cc
     replica/memtable/key_counts.cc
     replica/memtable/key_lists.cc
+    replica/memtable/kills.cc
+    replica/memtable/list_ends.cc
+    replica/memtable/loader.cc
     replica/memtable/memtable.cc
-    replica/memtable/memtable_backwards.cc
-    replica/memtable/memtable_changes.cc
-    replica/memtable/memtable_checkpoints.cc
-    replica/memtable/memtable_conflicts.cc
-    replica/memtable/memtable_eviction.cc
-    replica/memtable/memtable_kills.cc
-    replica/memtable/memtable_lists.cc
-    replica/memtable/memtable_packed.cc
-    replica/memtable/memtable_packed_reads.cc
-    replica/memtable/memtable_packed_writes.cc
-    replica/memtable/memtable_walk.cc
     replica/memtable/object_table.cc
     replica/memtable/object_walk.cc
-    replica/memtable/pack_cells.cc
-    replica/memtable/packed_object.cc
-    replica/memtable/packed_page.cc
-    replica/memtable/packed_writer.cc
-    replica/memtable/packed_writer_collections.cc
-    replica/memtable/packed_writer_strings.cc
-    replica/memtable/packer.cc
+    replica/memtable/page.cc
     replica/memtable/pending_indexes.cc
     replica/memtable/position_index.cc
     replica/memtable/position_indexes.cc
-    replica/memtable/row_cache.cc
     replica/memtable/row_lookups.cc
+    replica/memtable/row_merge.cc
     replica/memtable/score_index.cc
     replica/memtable/score_indexes.cc
     replica/memtable/stored_filter.cc
     replica/memtable/stored_object.cc
     replica/memtable/visibility.cc
-    replica/memtable/warmups.cc
+    replica/memtable/writer.cc
     replica/objects/bitmap.cc
     replica/objects/commands.cc
     replica/objects/consumer_group.cc
@@ -192,7 +183,9 @@ starling_library(starling_replica
     replica/strong/voter_log.cc
     replica/traced_writes.cc
     replica/waiting_requests.cc
-  DEPS starling_crdt starling_storage starling_strong starling_messages starling_text lib::boost_unordered lib::lz4 lib::zstd)
+  DEPS starling_crdt starling_storage starling_strong starling_messages starling_text lib::boost_unordered lib::zstd)
+# In a unity build g++ uses up its budget for inlining, and then calls even the constructor of a string_view.
+target_compile_options(starling_replica PRIVATE $<$<CXX_COMPILER_ID:GNU>:--param=inline-unit-growth=120>)
 
 # The parts of Redis's protocol that scripts use, too.
 starling_library(starling_replies

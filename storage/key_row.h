@@ -40,8 +40,14 @@ class KeyRowCells {
  public:
   explicit KeyRowCells(std::string_view cells = {}) : in_(cells) { next(); }
   static void append(std::string& cells, std::string_view name, std::string_view stored) {
-    put_bytes(cells, name);
-    put_bytes(cells, stored);
+    constexpr std::size_t lengths = 20;
+    append_at_most(cells, lengths + name.size() + stored.size(), [&](char* to) {
+      for (const std::string_view part : {name, stored}) {
+        to = write_varint(to, part.size());
+        to += part.copy(to, part.size());
+      }
+      return to;
+    });
   }
 
   [[nodiscard]] bool valid() const { return !name_.empty(); }

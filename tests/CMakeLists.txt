@@ -108,11 +108,7 @@ starling_test(test_replica LABEL unit OPTIMIZED
     server/replica/keyspace_events_test.cc
     server/replica/object_rows_test.cc
     server/replica/object_table_test.cc
-    server/replica/packed_collections_test.cc
-    server/replica/packed_object_test.cc
-    server/replica/packed_page_test.cc
-    server/replica/large_collections_test.cc
-    server/replica/idle_objects_test.cc
+    server/replica/small_objects_test.cc
     server/replica/preload_test.cc
     server/replica/rank_tree_test.cc
     server/replica/row_sorter_test.cc
@@ -128,7 +124,6 @@ starling_test(test_replica LABEL unit OPTIMIZED
     server/replica/truncation_points_test.cc
     server/replica/counter_tombstones_test.cc
     server/replica/salvage_test.cc
-    server/replica/row_cache_test.cc
     server/replica/scan_cursors_test.cc
     server/replica/scan_page_test.cc
     server/replica/seals_test.cc

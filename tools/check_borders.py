@@ -130,7 +130,6 @@ HOMES = [
     ("toml++", r"toml\+\+/", ["server/config/config_file"]),
     ("libedit", r"editline/", ["client/kvctl/base/line_editor"]),
     ("zlib and zstd", r"zlib\.h$|zstd\.h$", ["client/", "server/replica/checkpoint/", "tests/"]),
-    ("LZ4", r"lz4\.h$", ["server/replica/base/lz4_block"]),
     ("libmicrohttpd", r"microhttpd\.h$", ["server/http/", "server/net/"]),
     ("OpenSSL", r"openssl/", ["wire/tls/", "wire/text/base64.cc", "server/scripts/sha1.cc", "tests/wire/tls/"]),
     ("libraft", r"raft\.h$", ["server/strong/raft_engine.cc"]),

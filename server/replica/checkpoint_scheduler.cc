@@ -34,7 +34,7 @@ CheckpointScheduler::CheckpointScheduler(const Store& store, Group& group,
       replicator_(replicator),
       config_(config),
       pending_(pending),
-      requested_(group.memtable().any_undecided() || group.underived()),
+      requested_(group.memtable().generations().any_undecided() || group.underived()),
       started_full_(group.full()),
       retry_us_(first_retry_us) {}
 
@@ -96,7 +96,7 @@ void CheckpointScheduler::run(bool postponed, Effects& effects, Now now) {
     log_position_ = group_.log_position();
     written_us_ = now.monotonic_us;
   }
-  requested_ = requested_ || group_.memtable().dead_cells().has_slow_walks();
+  requested_ = requested_ || group_.memtable().checkpoints().has_slow_walks();
   if (const std::uint64_t due_at = due_at_us();
       !requested_ && !has_enough() && now.monotonic_us < due_at) {
     pending_.wake_at(due_at);
@@ -120,7 +120,8 @@ void CheckpointScheduler::run(bool postponed, Effects& effects, Now now) {
   dirty_since_us_ = 0;
   // If a checkpoint of blind writes falls behind, writers read their keys, which costs much more.
   effects.checkpoint_is_urgent =
-      std::exchange(was_full_, false) || (had_enough_ && group_.memtable().has_blind_writes());
+      std::exchange(was_full_, false) ||
+      (had_enough_ && group_.memtable().generations().live().has_blind_writes);
   effects.checkpoint = group_.checkpoint(group_.stamp_ms(now), replicator_.stable());
 }
 

@@ -299,11 +299,11 @@ Replica::Outcome CommandRunner::run_admitted(const Replica::CommandFn& work,
     if (demand.most_cells) {
       transaction.limit_steps(*demand.most_cells);
     }
-    group_.memtable().wait_for_disk(!demand.stops_at_disk);
+    group_.memtable().loader().wait_for_disk(!demand.stops_at_disk);
     group_.memtable().backfills().defer_for(demand.backfills);
     work(transaction);
     group_.memtable().backfills().defer_for(nullptr);
-    group_.memtable().wait_for_disk(true);
+    group_.memtable().loader().wait_for_disk(true);
     if (guard && guard->has_objected()) {
       outcome = objection_of(*guard);
       transaction.fail(stopped());

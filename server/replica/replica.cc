@@ -131,10 +131,9 @@ Effects Replica::Impl::end_tick(Now now) {
   pending_.move_to(effects);
   traced_writes_.end_tick(effects, now);
   thaw(now);
-  pack(now);
   backfill();
-  group_->memtable().drop_dead_cells();
-  group_->memtable().evict();
+  group_->memtable().eviction().evict();
+  group_->memtable().free_buffers();
   file_backups_.end_idle(now);
   effects.garbage = group_->memtable().garbage().take();
   pages_.unpin_idle(now);
@@ -149,26 +148,17 @@ void Replica::Impl::thaw(Now now) {
   constexpr std::size_t if_due = 16;         // some 0.5 ms
   constexpr std::size_t bytes_for_one = 16;  // so a third of the writes of a checkpoint end it
   const std::size_t before = std::exchange(dirty_bytes_, group_->dirty_bytes());
-  if (!group_->memtable().thawing()) {
+  if (!group_->memtable().checkpoints().thawing()) {
     return;
   }
   const bool is_due = checkpoints_.is_behind() || checkpoints_.is_requested();
-  group_->memtable().thaw(config_.thawed_per_tick * (is_due ? if_due : 1) +
-                          (dirty_bytes_ - std::min(dirty_bytes_, before)) / bytes_for_one);
+  group_->memtable().checkpoints().thaw(config_.thawed_per_tick * (is_due ? if_due : 1) +
+                                        (dirty_bytes_ - std::min(dirty_bytes_, before)) /
+                                            bytes_for_one);
   // Also after the last step, because the checkpoint begins in a tick.
   if (is_due) {
     pending_.want_tick();
   } else {
-    pending_.wake_at(now.monotonic_us + thaw_again_us);
-  }
-}
-
-void Replica::Impl::pack(Now now) {
-  constexpr std::size_t times_thawed = 4;  // some 0.2 ms
-  Packer& packer = group_->memtable().packer();
-  packer.set_round(now.monotonic_us / config_.packing_round_us);
-  if (packer.has_work()) {
-    packer.run(config_.thawed_per_tick * times_thawed);
     pending_.wake_at(now.monotonic_us + thaw_again_us);
   }
 }
@@ -340,7 +330,7 @@ Replica::Outcome Replica::run(const CommandFn& work, const ExecOptions& demand, 
   return impl_->run(work, demand, now);
 }
 std::optional<std::string> Replica::missing_rows(const ObjectKey& key) const {
-  return impl_->group().memtable().missing_rows(key);
+  return impl_->group().memtable().loader().missing_rows(key);
 }
 void Replica::prefetch(std::uint8_t db, std::span<const PrefetchHint> asked) const {
   SmallVector<MemTable::PrefetchHint, 32> places;

@@ -155,7 +155,6 @@ class Replica::Impl {
   void release_state(Now now);
   void transfer_state(Effects& effects, Now now);
   void thaw(Now now);
-  void pack(Now now);
   void backfill();
   void collect_facts(Effects& effects);
 

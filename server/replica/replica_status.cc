@@ -247,7 +247,7 @@ View Replica::Impl::figures(Now now) const {
   view.log_position = group_->log_position();
   view.state_position = store_.state_position();
   view.table_bytes = group_->memtable().bytes();
-  view.evicted_bytes = group_->memtable().evicted_bytes();
+  view.evicted_bytes = group_->memtable().eviction().evicted_bytes();
   view.held_bytes = group_->held().bytes();
   view.waiting_bytes = waiting_.bytes();
   view.waiting_requests = waiting_.size();
@@ -264,7 +264,7 @@ View Replica::Impl::figures(Now now) const {
   view.duplicates_dropped = group_->duplicates();
   view.runs_dropped = group_->held().runs_dropped();
   view.messages = replicator_.channels().counts();
-  view.range_tombstones = group_->memtable().tombstones().size();
+  view.range_tombstones = group_->memtable().generations().tombstones().size();
   view.quarantined = checkpoints_.quarantined();
   view.expired_keys = expiry_.expired();
   view.conflict_lines = group_->conflicts().size();

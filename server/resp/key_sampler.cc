@@ -42,8 +42,10 @@ KeySampler::Sample KeySampler::sample_keys(replica::Transaction& transaction, st
 // Finds some keys that have a deadline, even if they are too few for a sample of all keys.
 KeySampler::Sample KeySampler::sample_deadlines(replica::Transaction& transaction, std::uint8_t db,
                                                 const IsLate& is_late) {
-  const auto keys =
-      transaction.memtable().some_with_deadline(db).value_or(std::vector<ObjectKey>());
+  const auto keys = transaction.memtable()
+                        .expiry_queue()
+                        .sample(db, *transaction.memtable().loader().rows())
+                        .value_or(std::vector<ObjectKey>());
   Sample sample;
   for (const ObjectKey& key : std::set(keys.begin(), keys.end())) {
     const replica::Object object(transaction, key, replica::Object::Fields::named);

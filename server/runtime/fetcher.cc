@@ -6,8 +6,7 @@
 #include <utility>
 
 #include "server/replica/base/row_keys.h"
-#include "server/replica/memtable/memtable.h"
-#include "server/replica/memtable/packed_object.h"
+#include "server/replica/memtable/memtable_limits.h"
 
 namespace starling {
 namespace {
@@ -15,13 +14,14 @@ namespace {
 void read(const Snapshot& snapshot, const std::string& prefix) {
   if (const auto cell = decode_cell_key(prefix)) {  // the prefix is itself the key of a row
     (void)snapshot.get(prefix);
-    if (replica::string_row(cell->cell.kind()) != 0) {
+    if (const CellKind kind = cell->cell.kind();
+        kind == CellKind::deadline || object_type(kind) == ObjectType::string) {
       return;
     }
   }
   const auto rows = snapshot.scan(prefix, replica::prefix_end(prefix));
   // The memtable loads no more of an object at once.
-  constexpr replica::MemTable::Limits limits;
+  constexpr replica::MemTableLimits limits;
   for (std::size_t count = 1, bytes = 0; rows->valid(); ++count, rows->next()) {
     bytes += rows->key().size() - prefix.size() + rows->value().size();
     if (limits.is_large(count, bytes)) {

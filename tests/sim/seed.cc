@@ -128,7 +128,7 @@ class Seed {
       config.whole_object_rows = large_objects ? bounds_.between(2, 12) : 4096;
       config.thawed_per_tick = random_.between(1, 20);
       config.backfill_cells = 1 + config.thawed_per_tick / 6;
-      config.packing_round_us = config.thawed_per_tick * config.thawed_per_tick * 1000;
+      config.page_cells = 2 + config.thawed_per_tick % 3;
       config.filter_rows = config.thawed_per_tick;
       config.preloads = config.thawed_per_tick % 3 == 0;
       config.preload_bytes = 20 * config.thawed_per_tick;

@@ -44,8 +44,7 @@ struct Config : RunningSettings {
   std::size_t digest_rows = 100'000;       // rows that one job reads for the audit digest
   std::size_t filter_rows = 100'000;       // rows that one job reads to know the keys after a start
   std::size_t preload_bytes = 512u << 10;  // of the rows that one job reads for the memtable
-  // An object is packed if nobody uses it for five such rounds (decision 0046).
-  std::uint64_t packing_round_us = 1'000'000;
+  std::size_t page_cells = 128;            // of one page in memory
   // So many deleted keys never renew the filter. With 0, for tests, any new key does.
   std::uint64_t stale_filter_keys = 1u << 20;
   // A new member gets a state of at least this size as files (decision 0057).

@@ -82,25 +82,21 @@ class CheckpointRun {
   }
 
  private:
-  // A frozen object: either its changed cells, or its packed form.
   struct Frozen {
     std::uint64_t place;
     const ObjectChanges* object;
-    const PackedObject* packed;
 
-    [[nodiscard]] ObjectKey key() const { return packed ? packed->object() : object->key(); }
+    [[nodiscard]] ObjectKey key() const { return object->entry->object(); }
     [[nodiscard]] std::string prefix() const { return encode_object_prefix(only_group, key()); }
   };
 
   void list_frozen() {
-    const Generation& changes = memtable_.changes;
-    frozen_.reserve(changes.objects().size() + changes.packed_count());
-    for (const ObjectChanges& object : changes.objects()) {
-      frozen_.push_back({object.key_hash(), &object, nullptr});
+    frozen_.reserve(memtable_.changes.objects.size());
+    for (const ObjectChanges& object : memtable_.changes.objects) {
+      if (object.entry != nullptr) {
+        frozen_.push_back({object.key_hash, &object});
+      }
     }
-    for_each_from_both_ends(changes.packed(), [&](const PackedObject& packed) {
-      frozen_.push_back({hash_key(packed.db(), packed.key()), nullptr, &packed});
-    });
   }
 
   // Equal places are rare, and the sort is much faster if it compares only numbers.
@@ -135,127 +131,87 @@ class CheckpointRun {
   // Neighbours in the order of the file lie anywhere in memory.
   // Each step reads the memory that the step before has prefetched.
   void prefetch_ahead() const {
-    constexpr std::size_t step = 2;           // objects
-    constexpr std::size_t usual_bytes = 160;  // of a packed string with its key
-    if (next_ + 4 * step >= frozen_.size()) {
-      return;
+    constexpr std::size_t step = 3;           // objects
+    constexpr std::size_t usual_bytes = 192;  // of a page
+    if (next_ + 2 * step < frozen_.size()) {
+      prefetch_object(frozen_[next_ + 2 * step].object);
+      const ObjectChanges& near = *frozen_[next_ + step].object;
+      prefetch_line(near.entry);
+      if (near.cells.address() != nullptr) {
+        prefetch_bytes(near.cells.address(), usual_bytes);
+      }
     }
-    if (const Frozen& far = frozen_[next_ + 4 * step]; far.packed != nullptr) {
-      prefetch_bytes(far.packed, usual_bytes);
-    } else {
-      prefetch_object(far.object);
-    }
-    if (const ObjectChanges* const object = frozen_[next_ + 2 * step].object) {
-      object->prefetch_entry();
-    }
-    if (const ObjectChanges* const object = frozen_[next_ + step].object) {
-      object->prefetch_first_cells();
-    }
+  }
+
+  FrozenObject take_next() {
+    prefetch_ahead();
+    const ObjectChanges& changes = *frozen_[next_++].object;
+    prefix_.clear();
+    append_object_prefix(prefix_, only_group, changes.entry->db(), changes.entry->key());
+    return {prefix_, changes};
   }
 
   StoreResult<void> write_next() {
-    prefetch_ahead();
-    const Frozen& frozen = frozen_[next_++];
-    return frozen.packed != nullptr ? write_packed(*frozen.packed)
-                                    : write_frozen({frozen.prefix(), &frozen.object->key(),
-                                                    frozen.object, SortedCells(*frozen.object)});
-  }
-
-  // A packed object has its cells in the encoding of the disk already.
-  StoreResult<void> write_packed(const PackedObject& packed) {
-    key_.clear();
-    append_object_prefix(key_, only_group, packed.db(), packed.key());
-    cells_.begin(key_, shape_with(packed.stored_deadline()));
-    packed.for_each_dirty([&](const PackedObject::Row& row) {
-      cells_.write(StoredCell{row.kind, has_place(row.kind) ? hash_key(row.subkey) : 0, row.subkey,
-                              row.cell});
-    });
-    const bool has_new_counts =
-        packed.has_new_counts && (packed.is_visible || packed.stored_rows != 0);
-    if (auto shape = cells_.end(has_new_counts ? std::optional(packed.counts()) : std::nullopt);
-        !shape) {
-      return std::unexpected(shape.error());
-    }
-    const auto existed = packed.existed == Presence::unknown
-                             ? has_stored_text(base_.snapshot(), packed.object())
-                             : packed.existed == Presence::present;
-    if (!existed) {
-      return std::unexpected(existed.error());
-    }
-    derived_.follow_key(packed.db(), *existed, packed.is_visible);
-    return {};
-  }
-
-  // The main thread notes the old deadline where it knows it. Cell rows are indexed at that time.
-  static StoredShape shape_with(std::optional<std::int64_t> deadline) {
-    return {.index_ms = deadline.value_or(StoredShape::unknown_ms)};
-  }
-
-  // Decodes a cell of a packed object. This process has encoded it.
-  [[nodiscard]] CellValue decoded(CellKind kind, std::string_view cell) const {
-    return cell.empty() ? empty_cell(kind)
-                        : decode_stored(kind, cell, base_.origins()).value_or(empty_cell(kind));
-  }
-
-  // Unpacks the dirty rows. An empty cell stands for a row that must be deleted.
-  [[nodiscard]] Cells cells_of(const PackedObject& packed) const {
-    Cells cells;
-    packed.for_each_dirty([&](const PackedObject::Row& row) {
-      (void)cells.emplace(cells.end(), {row.kind, row.subkey},
-                          CellDelta::whole(decoded(row.kind, row.cell)));
-    });
-    return cells;
-  }
-
-  StoreResult<void> write_frozen(const FrozenObject& frozen) {
-    if (frozen.object->undecided || frozen.object->existed == Presence::unknown) {
+    const FrozenObject frozen = take_next();
+    const ObjectChanges& changes = frozen.changes;
+    if (changes.is_undecided || (changes.existed == Presence::unknown && !changes.is_blind)) {
       base_.prefetch(frozen.prefix);
     }
-    cells_.begin(frozen.prefix, shape_with(frozen.object->stored_deadline));
-    for (const auto& [name, cell] : frozen.cells) {
-      if (came_and_went(name, cell)) {
-        continue;
-      }
-      if (cell.is_whole()) {
-        cells_.write(name, cell.value());
-        continue;
-      }
-      const auto joined = base_.read(*frozen.key, name, &cell);
-      if (!joined) {
+    const bool is_whole = changes.cells.is_complete() && changes.cells.page_count() <= 1;
+    const auto shape = is_whole ? write_whole(frozen) : write_changes(frozen);
+    if (!shape) {
+      return std::unexpected(shape.error());
+    }
+    if (!mutant("shape_not_updated")) {
+      changes.shape = *shape;
+    }
+    const auto counted = derived_.count_key(frozen);
+    return counted ? note_conflicts(frozen) : counted;
+  }
+
+  // Memory has all cells in the encoding of the disk, so their key row needs no read.
+  StoreResult<StoredShape> write_whole(const FrozenObject& frozen) {
+    const Cells& cells = frozen.changes.cells;
+    bool has_new_counts = false;
+    whole_.clear();
+    for (std::size_t i = 0; i < cells.size(); ++i) {
+      const CellView cell = cells.cell({0, i});
+      has_new_counts = has_new_counts || cell.may_change_counts();
+      whole_.push_back({cell.kind(), cell.place(), cell.subkey, cell.bytes, cell.state.marks != 0});
+    }
+    return cells_.write_whole(frozen.prefix, frozen.changes.shape, whole_, count_cells(cells),
+                              has_new_counts && !mutant("new_counts_forgotten"));
+  }
+
+  StoreResult<StoredShape> write_changes(const FrozenObject& frozen) {
+    cells_.begin(frozen.prefix, frozen.changes.shape);
+    for (const CellView cell : frozen.cells) {
+      if (!cell.state.is_partial) {
+        cells_.write(StoredCell{cell.kind(), cell.place(), cell.subkey, cell.bytes});
+      } else if (const auto joined = base_.read(frozen.key(), cell.name(), cell); !joined) {
         return std::unexpected(joined.error());
-      }
-      if (!*joined) {
-        ++done_.quarantined;
+      } else if (*joined) {
+        cells_.write(cell.name(), **joined);
       } else {
-        cells_.write(name, **joined);
+        ++done_.quarantined;
       }
     }
-    if (auto noted = note_conflicts(frozen); !noted) {
-      return noted;
-    }
-    const auto counts = derived_.follow(frozen);
-    const auto shape = counts ? cells_.end(*counts) : std::unexpected(counts.error());
-    return shape ? StoreResult<void>() : std::unexpected(shape.error());
+    const auto counts = derived_.count_items(frozen);
+    return counts ? cells_.end(*counts) : std::unexpected(counts.error());
   }
 
-  // True if the cell was added and removed since the last checkpoint, so that it has no row to
-  // delete. A counter cell may have a row although it had no value.
-  static bool came_and_went(const CellName& name, const TableCell& cell) {
-    return cell.was == Presence::absent && !is_totals(name.kind()) && cell.is_whole() &&
-           is_empty(cell.value());
-  }
-
-  // Finds conflicts in cells that the main thread had not read (MemTable::leave_undecided).
+  // Finds conflicts in cells that the main thread had not read (Generations::leave_undecided).
   StoreResult<void> note_conflicts(const FrozenObject& frozen) {
-    if (!frozen.object->undecided) {
+    if (!frozen.changes.is_undecided) {
       return {};
     }
+    const ObjectKey key = frozen.key();
     const auto read = [&](const CellName& name) {
-      return base_.read(*frozen.key, name, frozen.cells.find(name));
+      return base_.read(key, name, frozen.cells.find(name));
     };
     const ConflictFinder::Note note = [this](Conflict line) { conflicts_.note(std::move(line)); };
     const ConflictFinder finder(meta_.row.streams, note);
-    if (auto found = find_conflicts(finder, *frozen.key, frozen.cells, read); !found) {
+    if (auto found = find_conflicts(finder, key, frozen.cells, read); !found) {
       return found;
     }
     VisibleType types;
@@ -263,22 +219,21 @@ class CheckpointRun {
     const auto merged = merge_cells(
         frozen.prefix, frozen.cells, base_.rows_of(frozen.prefix, conflict_rows_),
         [&](const MergedCell& cell) -> StoreResult<MemTable::Walk> {
-          const auto value = base_.joined(*frozen.key, cell);
+          const auto value = base_.joined(key, cell);
           if (!value || is_empty(*value)) {
             return MemTable::Walk::on;
           }
-          has_unchanged_text =
-              has_unchanged_text ||
-              (cell.change == nullptr && cell.name->kind() == CellKind::string_register);
+          has_unchanged_text = has_unchanged_text ||
+                               (!cell.change && cell.name->kind() == CellKind::string_register);
           return types.see(*cell.name, *value);
         });
     if (!merged) {
       return std::unexpected(merged.error());
     }
-    finder.compare(*frozen.key, types);
+    finder.compare(key, types);
     // A kill may have taken the winner of a string on disk, so that another value wins now.
     return has_unchanged_text && !mutant("cold_kill_is_silent")
-               ? compare_register(finder, *frozen.key, {CellKind::string_register, {}}, read)
+               ? compare_register(finder, key, {CellKind::string_register, {}}, read)
                : StoreResult<void>();
   }
 
@@ -327,14 +282,9 @@ class CheckpointRun {
   }
 
   StoreResult<void> sweep_next(RowIterator& rows) {
-    const Frozen& frozen = frozen_[next_++];
-    const ObjectKey key = frozen.key();
-    if (frozen.packed != nullptr) {
-      const Cells cells = cells_of(*frozen.packed);
-      return sweep_.sweep(key, frozen.prefix(), SortedCells(cells), rows);
-    }
-    const FrozenObject object{frozen.prefix(), &key, frozen.object, SortedCells(*frozen.object)};
-    const auto swept = sweep_.sweep(key, object.prefix, object.cells, rows);
+    const FrozenObject object = take_next();
+    object.changes.shape = {};
+    const auto swept = sweep_.sweep(object.key(), object.prefix, object.cells, rows);
     return swept ? note_conflicts(object) : swept;
   }
 
@@ -436,7 +386,8 @@ class CheckpointRun {
   std::unique_ptr<RowIterator> conflict_rows_;
   std::vector<Frozen> frozen_;
   std::size_t next_ = 0;
-  std::string key_;  // the prefix of the packed object being written
+  std::string prefix_;             // of the object being written
+  std::vector<StoredCell> whole_;  // its cells
 };
 
 }  // namespace

@@ -26,7 +26,7 @@ KeyRanges ranges_under(const RangeTombstones& tombstones) {
 }
 
 StoreResult<void> CheckpointSweep::sweep(const ObjectKey& object, const std::string& prefix,
-                                         const SortedCells& frozen, RowIterator& rows) {
+                                         const DirtyCells& frozen, RowIterator& rows) {
   Counts counts;
   const bool counts_anew = derived_.counts_keys_anew(object.db);
   bool existed = false;
@@ -40,7 +40,7 @@ StoreResult<void> CheckpointSweep::sweep(const ObjectKey& object, const std::str
     }
     const CellKind kind = cell.name->kind();
     const bool needs_index = derived_.anew() && is_deadline(kind);
-    if (cell.stored ? cell.change != nullptr || needs_index || is_empty(*value) ||
+    if (cell.stored ? cell.change || needs_index || is_empty(*value) ||
                           encode_stored(kind, *value, base_.origins()) != *cell.stored
                     : !is_empty(*value)) {
       cells_.write(*cell.name, *value, cell.stored ? *cell.stored : std::string_view());
@@ -76,7 +76,7 @@ bool CheckpointSweep::is_visible(const std::optional<CellName>& name,
   return value && is_present(*value);
 }
 
-StoreResult<void> CheckpointSweep::count(const ObjectKey& object, const SortedCells& frozen,
+StoreResult<void> CheckpointSweep::count(const ObjectKey& object, const DirtyCells& frozen,
                                          const CellName& name, const CellValue& value,
                                          Counts& counts) const {
   StoreResult<void> read;

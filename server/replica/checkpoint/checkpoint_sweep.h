@@ -11,7 +11,7 @@
 #include "server/replica/checkpoint/derived_rows.h"
 #include "server/replica/checkpoint/stored_base.h"
 #include "server/replica/checkpoint/tombstone_gc.h"
-#include "server/replica/memtable/generation.h"
+#include "server/replica/memtable/dirty_cells.h"
 
 namespace starling::replica {
 
@@ -34,12 +34,12 @@ class CheckpointSweep {
   // Merges the stored and the frozen cells of one object. `rows` must be at the first row of the
   // object, if it has any, and ends behind its last one.
   [[nodiscard]] StoreResult<void> sweep(const ObjectKey& object, const std::string& prefix,
-                                        const SortedCells& frozen, RowIterator& rows);
+                                        const DirtyCells& frozen, RowIterator& rows);
 
  private:
   [[nodiscard]] bool is_visible(const std::optional<CellName>& name,
                                 const std::string& stored) const;
-  [[nodiscard]] StoreResult<void> count(const ObjectKey& object, const SortedCells& frozen,
+  [[nodiscard]] StoreResult<void> count(const ObjectKey& object, const DirtyCells& frozen,
                                         const CellName& name, const CellValue& value,
                                         Counts& counts) const;
 

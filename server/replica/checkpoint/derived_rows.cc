@@ -29,20 +29,21 @@ StoreResult<void> DerivedRows::begin() {
   return rows->status();
 }
 
-StoreResult<std::optional<Counts>> DerivedRows::follow(const FrozenObject& frozen) {
-  auto counted = count_key(frozen);
-  return counted ? count_items(frozen) : std::unexpected(counted.error());
-}
-
 // ---------------------------------------------------------------- keys
 
 // Keys at the checkpoint = keys at W + keys created - keys deleted by frozen objects. If the main
 // thread did not know whether an object existed, the stored rows tell.
 StoreResult<void> DerivedRows::count_key(const FrozenObject& frozen) {
-  Presence existed = frozen.object->existed;
-  Presence exists = frozen.object->exists;
-  const std::uint8_t db = frozen.key->db;
-  if (existed == Presence::unknown) {
+  Presence existed = frozen.changes.existed;
+  Presence exists = frozen.changes.exists;
+  const std::uint8_t db = frozen.changes.entry->db();
+  if (existed == Presence::unknown && frozen.changes.is_blind) {
+    const auto has_text = has_stored_text(base_.snapshot(), frozen.key());
+    if (!has_text) {
+      return std::unexpected(has_text.error());
+    }
+    existed = presence(*has_text);
+  } else if (existed == Presence::unknown) {
     const auto before = keys_at_w(db);
     if (!before) {
       return std::unexpected(before.error());
@@ -55,7 +56,7 @@ StoreResult<void> DerivedRows::count_key(const FrozenObject& frozen) {
     const auto looked = existence(
         frozen.prefix, frozen.cells, base_.rows_of(frozen.prefix, looking_), base_.origins(),
         [&](const MergedCell& cell) -> StoreResult<std::optional<CellValue>> {
-          return base_.joined(*frozen.key, cell);
+          return base_.joined(frozen.key(), cell);
         });
     if (!looked && looked.error().code == StoreError::Code::corruption &&
         exists != Presence::unknown) {
@@ -88,46 +89,69 @@ StoreResult<std::int64_t> DerivedRows::keys_at_w(std::uint8_t db) {
 
 // ---------------------------------------------------------------- items
 
-// Count at the checkpoint = count at W + change by the frozen cells. If the main thread did not
-// know whether a cell had a value, the stored cell tells. An object without items had none of these
-// cells.
+// Count at the checkpoint = count at W + change by the frozen cells. All registers come before the
+// totals, so a register meets its twin as it was, and totals meet theirs as it is now.
 StoreResult<std::optional<Counts>> DerivedRows::count_items(const FrozenObject& frozen) {
-  std::optional<Counts> counts = frozen.object->stored_counts;
-  if (frozen.object->existed == Presence::absent) {
-    counts.emplace();  // a load of new keys reads nothing
+  auto next = frozen.cells.begin();
+  while (next != DirtyCells::end() && !(*next).may_change_counts()) {
+    ++next;
   }
-  const auto read_counts = [&]() -> StoreResult<void> {
-    if (!counts) {
-      const auto read = counts_at_w(frozen.prefix);
-      if (!read) {
-        return std::unexpected(read.error());
-      }
-      counts = *read;
-    }
-    return {};
-  };
-  const auto change = change_of(frozen.cells, [&](const CellName& name) -> StoreResult<CellValue> {
-    if (auto read = read_counts(); !read) {
-      return std::unexpected(read.error());
-    }
-    if (counts->zero()) {  // at most a counter tombstone, which is never visible
-      return empty_cell(name.kind());
-    }
-    std::string key = frozen.prefix;
-    append_cell_name(key, name);
-    return base_.cell(key, name.kind());
-  });
-  if (!change) {
-    return std::unexpected(change.error());
-  }
-  if (change->zero()) {
+  if (next == DirtyCells::end()) {
     return std::nullopt;
   }
-  if (auto read = read_counts(); !read) {
-    return std::unexpected(read.error());
+  if (const Cells& cells = frozen.changes.cells;
+      cells.has_directory() && cells.directory().counts) {
+    return cells.directory().counts;
   }
-  *counts += *change;
-  return counts;
+  const auto at_w =
+      frozen.changes.existed == Presence::absent ? Counts() : counts_at_w(frozen.prefix);
+  if (!at_w) {
+    return std::unexpected(at_w.error());
+  }
+  Counts counts = *at_w;
+  for (; next != DirtyCells::end(); ++next) {
+    const CellName name = (*next).name();
+    const auto before = was(frozen, name, *next, *at_w);
+    const auto after = before ? now(frozen, name, *next, *at_w) : before;
+    auto twin = after;
+    if (after && *before != *after && has_twin(name.kind())) {
+      const CellName other = twin_of(name);
+      twin = is_totals(name.kind()) ? now(frozen, other, frozen.cells.find(other), *at_w)
+                                    : was(frozen, other, std::nullopt, *at_w);
+    }
+    if (!twin) {
+      return std::unexpected(twin.error());
+    }
+    counts.add(name.kind(), change_of(*before, *after), *twin == Presence::present);
+  }
+  return counts == *at_w ? std::nullopt : std::optional(counts);
+}
+
+// Reads the stored cell, unless the main thread or the counts tell.
+StoreResult<Presence> DerivedRows::was(const FrozenObject& frozen, const CellName& name,
+                                       const std::optional<CellView>& change,
+                                       const Counts& at_w) const {
+  if (change && change->state.was != Presence::unknown) {
+    return change->state.was;
+  }
+  if (is_totals(name.kind()) ? at_w.totals_beside(twin_of(name.kind())) == 0 : at_w.zero()) {
+    return Presence::absent;
+  }
+  std::string key = frozen.prefix;
+  append_cell_name(key, name);
+  const auto stored = base_.cell(key, name.kind());
+  return stored ? StoreResult<Presence>(presence_of(*stored)) : std::unexpected(stored.error());
+}
+
+StoreResult<Presence> DerivedRows::now(const FrozenObject& frozen, const CellName& name,
+                                       const std::optional<CellView>& change,
+                                       const Counts& at_w) const {
+  if (!change || !change->state.is_partial) {
+    return change ? change->presence() : was(frozen, name, change, at_w);
+  }
+  const auto joined = base_.read(frozen.key(), name, change);
+  return joined ? StoreResult<Presence>(presence(*joined && is_present(**joined)))
+                : std::unexpected(joined.error());
 }
 
 StoreResult<Counts> DerivedRows::counts_at_w(const std::string& prefix) {

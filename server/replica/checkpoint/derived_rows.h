@@ -19,10 +19,11 @@ namespace starling::replica {
 
 // One object of the frozen memtable, as a checkpoint writes it.
 struct FrozenObject {
-  std::string prefix;  // of its rows
-  const ObjectKey* key;
-  const ObjectChanges* object;
-  SortedCells cells;
+  const std::string& prefix;  // of its rows
+  const ObjectChanges& changes;
+  DirtyCells cells{changes.cells};
+
+  [[nodiscard]] ObjectKey key() const { return changes.entry->object(); }
 };
 
 // Derived rows have the number of items of an object, the number of keys of a database, and the
@@ -42,9 +43,10 @@ class DerivedRows {
     return anew_ || base_.tombstones().any_wide_over(db);
   }
 
-  // For an object of which only the frozen cells were read, and which the writer has begun. Returns
-  // its counts if they have changed.
-  [[nodiscard]] StoreResult<std::optional<Counts>> follow(const FrozenObject& frozen);
+  // These two are for an object of which only the frozen cells were read. The second requires that
+  // the writer has begun it, and returns its counts if they may have changed.
+  [[nodiscard]] StoreResult<void> count_key(const FrozenObject& frozen);
+  [[nodiscard]] StoreResult<std::optional<Counts>> count_items(const FrozenObject& frozen);
   // Updates the number of keys for one key.
   void follow_key(std::uint8_t db, bool existed, bool exists) {
     key_change_[db] += (exists ? 1 : 0) - (existed ? 1 : 0);
@@ -57,9 +59,13 @@ class DerivedRows {
   [[nodiscard]] StoreResult<void> finish();
 
  private:
-  [[nodiscard]] StoreResult<void> count_key(const FrozenObject& frozen);
   [[nodiscard]] StoreResult<std::int64_t> keys_at_w(std::uint8_t db);
-  [[nodiscard]] StoreResult<std::optional<Counts>> count_items(const FrozenObject& frozen);
+  [[nodiscard]] StoreResult<Presence> was(const FrozenObject& frozen, const CellName& name,
+                                          const std::optional<CellView>& change,
+                                          const Counts& at_w) const;
+  [[nodiscard]] StoreResult<Presence> now(const FrozenObject& frozen, const CellName& name,
+                                          const std::optional<CellView>& change,
+                                          const Counts& at_w) const;
   [[nodiscard]] StoreResult<Counts> counts_at_w(const std::string& prefix);
   [[nodiscard]] StoreResult<void> erase_old_rows();
 

@@ -1,6 +1,7 @@
 #include "server/replica/checkpoint/object_writer.h"
 
 #include <algorithm>
+#include <cstring>
 #include <utility>
 
 #include "crdt/mutants.h"
@@ -320,11 +321,14 @@ std::int64_t ObjectWriter::time_of(std::string_view deadline) const {
 
 std::string_view ObjectWriter::name_of(const StoredCell& cell) {
   name_.clear();
-  put_u8(name_, static_cast<std::uint8_t>(cell.kind));
-  if (has_place(cell.kind)) {
-    put_be(name_, cell.place);
-  }
-  return name_.append(cell.subkey);
+  const std::uint32_t place = big_endian(cell.place);
+  append_at_most(name_, 1 + sizeof place + cell.subkey.size(), [&](char* to) {
+    *to++ = static_cast<char>(cell.kind);
+    std::memcpy(to, &place, sizeof place);
+    to += has_place(cell.kind) ? sizeof place : 0;
+    return to + cell.subkey.copy(to, cell.subkey.size());
+  });
+  return name_;
 }
 
 std::string_view ObjectWriter::key_of(std::string_view name) {

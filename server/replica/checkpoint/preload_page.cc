@@ -5,8 +5,6 @@
 
 #include "crdt/mutants.h"
 #include "server/replica/base/row_keys.h"
-#include "server/replica/memtable/generation.h"
-#include "server/replica/memtable/pack_cells.h"
 
 namespace starling::replica {
 namespace {
@@ -14,30 +12,29 @@ namespace {
 // Moves the reader behind its present object, and adds that to the page if it is small. Returns
 // the number of bytes that it has read.
 std::size_t read_small_object(SnapshotReader& reader, std::size_t most_cells, PreloadPage& page) {
+  const StoredShape shape = shape_at(reader.rows());
   auto row = reader.next();
   if (!row) {
     return 0;
   }
-  const ObjectKey object = row->key.object;
-  const std::string prefix = encode_object_prefix(only_group, object);
+  constexpr std::size_t most_bytes = 16u << 10;
+  PreloadedObject object{row->key.object, shape, {}};
+  const std::string prefix = encode_object_prefix(only_group, object.key);
   const auto has_more = [&] { return reader.valid() && reader.key().starts_with(prefix); };
-  Cells cells;
   bool has_value = false;
   std::size_t bytes = 0;
   while (row) {
     bytes += row->stored_bytes;
-    CellDelta cell = CellDelta::whole(std::move(row->value));
-    has_value = has_value || is_visible(row->key.cell, cell);
-    (void)cells.emplace(cells.end(), row->key.cell, std::move(cell));
-    const bool has_room = cells.size() < most_cells && bytes < most_bytes_to_pack;
+    const CellKind kind = row->key.cell.kind();
+    has_value = has_value || (is_value(kind) && is_present(row->value));
+    object.cells.emplace_back(row->key.cell, encode_stored(kind, row->value, reader.origins()));
+    const bool has_room = object.cells.size() < most_cells && bytes < most_bytes;
     row = has_room && has_more() ? reader.next() : std::nullopt;
   }
   if (has_more() && !mutant("preload_of_a_part")) {
     reader.seek(prefix_end(prefix));
-  } else if (has_value && reader.valid()) {
-    if (auto packed = pack_cells(object, cells, reader.origins())) {
-      page.objects.push_back(std::move(packed));
-    }
+  } else if (has_value && bytes < most_bytes && reader.valid()) {
+    page.objects.push_back(std::move(object));
   }
   return bytes;
 }

@@ -1,4 +1,4 @@
-// Reads the small objects of a snapshot in the form that the memtable keeps (R5.3).
+// Reads the small objects of a snapshot for the memtable (R5.3).
 #pragma once
 
 #include <string>
@@ -6,12 +6,12 @@
 
 #include "server/replica/checkpoint/jobs.h"
 #include "server/replica/checkpoint/snapshot_reader.h"
-#include "server/replica/memtable/packed_object.h"
+#include "server/replica/memtable/loader.h"
 
 namespace starling::replica {
 
 struct PreloadPage {
-  std::vector<PackedObject::Ptr> objects;  // each has a value
+  std::vector<PreloadedObject> objects;  // each has a value
 };
 
 // Reads whole objects from the cursor of the page on. Returns the cursor of the next page; empty:

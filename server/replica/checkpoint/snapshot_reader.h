@@ -80,6 +80,7 @@ class SnapshotReader {
   // The present row as it is stored, until the next call of `skip` or `next`.
   [[nodiscard]] std::string_view key() const { return rows_->key(); }
   [[nodiscard]] std::string_view value() const { return rows_->value(); }
+  [[nodiscard]] const RowIterator& rows() const { return *rows_; }
   void skip() { rows_->next(); }
 
   // The next cell; nullopt at the end or on an error.

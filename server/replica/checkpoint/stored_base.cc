@@ -47,9 +47,9 @@ StoreResult<CellValue> StoredBase::cell(const std::string& key, CellKind kind) c
 }
 
 std::optional<CellValue> StoredBase::joined(const ObjectKey& object, const CellName& name,
-                                            const CellDelta* change,
+                                            const std::optional<CellView>& change,
                                             const std::optional<std::string>& stored) const {
-  CellDelta joined = change != nullptr ? *change : CellDelta(name.kind());
+  CellDelta joined = change ? decode_delta(*change, origins_) : CellDelta(name.kind());
   if (!joined.is_whole()) {
     CellValue base = empty_cell(name.kind());
     if (stored && !mutant("load_old_base")) {
@@ -72,11 +72,10 @@ std::optional<CellValue> StoredBase::joined(const ObjectKey& object, const Merge
   return cell.name ? joined(object, *cell.name, cell.change, cell.stored) : std::nullopt;
 }
 
-StoreResult<std::optional<CellValue>> StoredBase::read(const ObjectKey& object,
-                                                       const CellName& name,
-                                                       const CellDelta* change) const {
-  if (change != nullptr && change->is_whole()) {
-    return change->value();
+StoreResult<std::optional<CellValue>> StoredBase::read(
+    const ObjectKey& object, const CellName& name, const std::optional<CellView>& change) const {
+  if (change && !change->state.is_partial) {
+    return decode_value(*change, origins_);
   }
   const auto stored = get(encode_cell_key(only_group, {object, name}));
   if (!stored) {

@@ -43,18 +43,17 @@ class StoredBase {
   // A cell at W, before range tombstones are applied. Empty if there is no such cell, or if it does
   // not decode.
   [[nodiscard]] StoreResult<CellValue> cell(const std::string& key, CellKind kind) const;
-  // The cell after `change`, which may be null. `stored` has the bytes of its row, if there is one.
+  // The cell after `change`, if there is one. `stored` has the bytes of its row, if there is one.
   // nullopt if these bytes are needed and do not decode.
   [[nodiscard]] std::optional<CellValue> joined(const ObjectKey& object, const CellName& name,
-                                                const CellDelta* change,
+                                                const std::optional<CellView>& change,
                                                 const std::optional<std::string>& stored) const;
   // nullopt, too, if the key of the cell does not decode.
   [[nodiscard]] std::optional<CellValue> joined(const ObjectKey& object,
                                                 const MergedCell& cell) const;
   // The same, with a read of the row if it is needed.
-  [[nodiscard]] StoreResult<std::optional<CellValue>> read(const ObjectKey& object,
-                                                           const CellName& name,
-                                                           const CellDelta* change) const;
+  [[nodiscard]] StoreResult<std::optional<CellValue>> read(
+      const ObjectKey& object, const CellName& name, const std::optional<CellView>& change) const;
 
  private:
   [[nodiscard]] StoreResult<std::optional<std::string>> get(std::string_view key) const;

@@ -99,8 +99,7 @@ void TransferIndexer::count(std::string_view row, const CellName& name, bool is_
     row.remove_prefix(object_.prefix.size());
     is_visible ? registers_.put(row, {}) : registers_.erase(row);
   }
-  *object_.counts +=
-      *Item::of_half(kind, presence(!is_visible), presence(is_visible), presence(twin)).change();
+  object_.counts->add(kind, is_visible ? 1 : -1, twin);
 }
 
 bool TransferIndexer::has_register(const CellName& name) {

@@ -213,10 +213,11 @@ StoreResult<void> compare_register(const ConflictFinder& finder, const ObjectKey
 }
 
 StoreResult<void> find_conflicts(const ConflictFinder& finder, const ObjectKey& object,
-                                 const SortedCells& cells, const ReadCell& read) {
-  for (const auto& [name, cell] : cells) {
+                                 const DirtyCells& cells, const ReadCell& read) {
+  for (const CellView cell : cells) {
+    const CellName name = cell.name();
     const auto base_name = register_of(name);
-    if (!base_name || (name != *base_name && cells.contains(*base_name))) {
+    if (!base_name || (name != *base_name && cells.find(*base_name))) {
       continue;  // it is compared at its register
     }
     if (auto compared = compare_register(finder, object, *base_name, read); !compared) {

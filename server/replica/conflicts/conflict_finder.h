@@ -10,7 +10,7 @@
 #include "crdt/cell_key.h"
 #include "crdt/entry.h"
 #include "server/replica/conflicts/conflict.h"
-#include "server/replica/memtable/generation.h"
+#include "server/replica/memtable/dirty_cells.h"
 #include "server/replica/memtable/visibility.h"
 #include "storage/store.h"
 
@@ -54,7 +54,7 @@ class ConflictFinder {
 // it is with the changes; nullopt if the stored bytes do not decode.
 using ReadCell = std::function<StoreResult<std::optional<CellValue>>(const CellName&)>;
 [[nodiscard]] StoreResult<void> find_conflicts(const ConflictFinder& finder,
-                                               const ObjectKey& object, const SortedCells& cells,
+                                               const ObjectKey& object, const DirtyCells& cells,
                                                const ReadCell& read);
 // The same for one register and its increments.
 [[nodiscard]] StoreResult<void> compare_register(const ConflictFinder& finder,

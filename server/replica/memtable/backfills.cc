@@ -28,14 +28,6 @@ bool Backfills::may_defer(const ObjectKey& object, Backfill::Kind kind) const {
                              std::ranges::count_if(earlier, is_same) < most_for_one);
 }
 
-bool Backfills::start(Backfill backfill, Function work) {
-  if (tasks_.size() >= most_backfills) {
-    return false;
-  }
-  tasks_.try_emplace(std::move(backfill), Task{std::move(work), ++tickets_});
-  return true;
-}
-
 void Backfills::note_change(const ObjectKey& object) {
   for (auto task = tasks_.lower_bound({object, Backfill::Kind::counts});
        task != tasks_.end() && task->first.object == object; ++task) {
@@ -43,10 +35,7 @@ void Backfills::note_change(const ObjectKey& object) {
   }
 }
 
-bool Backfills::cancel() {
-  return std::erase_if(
-             tasks_, [](const auto& task) { return task.first.kind != Backfill::Kind::cells; }) > 0;
-}
+bool Backfills::cancel() { return !std::exchange(tasks_, {}).empty(); }
 
 StoreError Backfills::defer(Backfill backfill, Function work) {
   const auto task = tasks_.try_emplace(backfill, Task{std::move(work), ++tickets_}).first;
@@ -94,7 +83,7 @@ bool Backfills::advance(const ObjectKey& object, Task& task) {
   const std::int64_t for_changes =
       std::min(std::exchange(task.changes, 0) * cells_per_change, most_for_changes * step_cells_);
   const std::int64_t cells = step_cells_ * (1 + task.steps++ / steps_per_growth) + for_changes;
-  return take({object, cells, true}, task.work).value_or(true);
+  return take({object, cells}, task.work).value_or(true);
 }
 
 }  // namespace starling::replica

@@ -15,16 +15,9 @@
 
 namespace starling::replica {
 
-// Names the work for one object: the warm-up of its cells, or one kind of its derived data.
+// Names the work for one object: one kind of its derived data.
 struct Backfill {
-  enum class Kind : std::uint8_t {
-    cells,
-    counts,
-    scores,
-    positions,
-    field_deadlines,
-    pending_entries
-  };
+  enum class Kind : std::uint8_t { counts, scores, positions, field_deadlines, pending_entries };
   ObjectKey object;
   Kind kind = Kind::counts;
 
@@ -40,10 +33,8 @@ struct BackfillWaits {
 
 // One step of a backfill. The object may change in any way between two steps.
 struct BackfillStep {
-  static constexpr std::size_t bytes_per_cell = 1024;  // a longer value counts as several
   const ObjectKey& object;
-  std::int64_t cells = 0;       // it may still read so many
-  bool may_take_ticks = false;  // otherwise all clients wait for the end
+  std::int64_t cells = 0;  // it may still read so many
 };
 
 // The place of a walk over the cells of one kind, between two steps.
@@ -68,10 +59,6 @@ class Backfills {
   [[nodiscard]] StoreResult<void> run(const ObjectKey& object, Backfill::Kind kind, Yielder* turns,
                                       const Work& work);
 
-  using Function = std::function<StoreResult<bool>(BackfillStep&)>;  // true: it is done
-  // Begins a backfill for which nobody waits. Returns false if there are too many.
-  [[nodiscard]] bool start(Backfill backfill, Function work);
-
   // The next steps for this object are larger, so that they keep up with its writes.
   void note_change(const ObjectKey& object);
   // The running step, if there is one, looks up a single row on disk.
@@ -82,18 +69,18 @@ class Backfills {
     }
   }
 
-  // A warm-up does not count.
   [[nodiscard]] bool any_of(const ObjectKey& object) const;
   // True until the last backfill of this request has ended.
   [[nodiscard]] bool hold_up(const BackfillWaits& waits) const;
   // Does a step of a few backfills.
   void tick();
-  // Lets the waiting commands go. The results so far stay, and so do warm-ups.
+  // Lets the waiting commands go. The results so far stay.
   // Returns false if no command can have waited.
   [[nodiscard]] bool cancel();
   [[nodiscard]] bool empty() const { return tasks_.empty(); }
 
  private:
+  using Function = std::function<StoreResult<bool>(BackfillStep&)>;  // true: it is done
   struct Task {
     Function work;
     std::uint64_t ticket = 0;
@@ -128,7 +115,7 @@ StoreResult<void> Backfills::run(const ObjectKey& object, Backfill::Kind kind, Y
     return std::unexpected(defer({object, kind}, work));
   }
   for (;;) {
-    const auto is_done = take({object, step_cells_, defers}, work);
+    const auto is_done = take({object, step_cells_}, work);
     if (!is_done) {
       return std::unexpected(is_done.error());
     }

@@ -8,6 +8,7 @@
 #include "crdt/cell_key.h"
 #include "crdt/free_buffer.h"
 #include "server/replica/memtable/backfills.h"
+#include "server/replica/memtable/cell_view.h"
 #include "server/replica/memtable/index_cache.h"
 #include "storage/store.h"
 
@@ -51,10 +52,8 @@ class CellIndexes : public IndexCache<Index> {
 
   // With so many pending cells, an update costs as much as a new index.
   [[nodiscard]] bool is_far_behind(const Cached& cached) const {
-    return cached.pending.size() > cached.index.size() / 8 + 4096 && !has_backfill(cached);
-  }
-  [[nodiscard]] bool has_backfill(const Cached& cached) const {
-    return backfills_.any_of(*cached.object);
+    return cached.pending.size() > cached.index.size() / 8 + 4096 &&
+           !backfills_.any_of(*cached.object);
   }
 
   MemTable& cells_;
@@ -77,7 +76,6 @@ class CellIndexes : public IndexCache<Index> {
 
   [[nodiscard]] StoreResult<bool> catch_up(Cached& cached, BackfillStep& step) {
     constexpr std::size_t most_kept = 256;
-    cached.pending_on_disk = 0;
     for (; !cached.pending.empty(); cached.pending.pop_back()) {
       if (step.cells-- <= 0) {
         return false;

@@ -4,23 +4,6 @@
 #include "server/replica/base/row_keys.h"
 
 namespace starling::replica {
-namespace {
-
-Presence either(Presence a, Presence b) {
-  if (a == Presence::present || b == Presence::present) {
-    return Presence::present;
-  }
-  return a == Presence::absent && b == Presence::absent ? Presence::absent : Presence::unknown;
-}
-
-std::optional<std::int64_t> difference(Presence was, Presence now) {
-  if (was == Presence::unknown || now == Presence::unknown) {
-    return std::nullopt;
-  }
-  return (now == Presence::present ? 1 : 0) - (was == Presence::present ? 1 : 0);
-}
-
-}  // namespace
 
 Counts& Counts::operator+=(const Counts& other) {
   elements += other.elements;
@@ -88,29 +71,6 @@ CellKind twin_of(CellKind kind) {
 }
 
 CellName twin_of(const CellName& name) { return name.as(twin_of(name.kind())); }
-
-std::optional<Counts> Item::change() const {
-  const auto base = difference(base_was, base_now);
-  if (kind == CellKind::set_element) {
-    return base ? std::optional(Counts{.elements = *base}) : std::nullopt;
-  }
-  if (kind == CellKind::list_element) {
-    return base ? std::optional(Counts{.list_elements = *base}) : std::nullopt;
-  }
-  if (kind == CellKind::stream_entry) {
-    return base ? std::optional(Counts{.stream_entries = *base}) : std::nullopt;
-  }
-  if (kind == CellKind::stream_state) {
-    return base ? std::optional(Counts{.stream_states = *base}) : std::nullopt;
-  }
-  const auto totals = totals_touched ? difference(totals_was, totals_now) : 0;
-  const auto field = difference(either(base_was, totals_was), either(base_now, totals_now));
-  if (!totals || !field) {
-    return std::nullopt;
-  }
-  return kind == CellKind::hash_field ? Counts{.fields = *field, .field_totals = *totals}
-                                      : Counts{.members = *field, .member_totals = *totals};
-}
 
 std::string counts_key(std::string_view object_prefix) {
   return meta_key('n').append(object_prefix);

@@ -51,6 +51,9 @@ struct Counts {
   }
   // The counts after a kill of every register. Items with totals stay until a reset names them.
   [[nodiscard]] Counts without_registers() const;
+  // So many cells of this kind have become visible; negative: invisible. `beside_twin`: the other
+  // half of each field or member is visible.
+  void add(CellKind kind, std::int64_t cells, bool beside_twin);
   Counts& operator+=(const Counts& other);
   Counts& operator-=(const Counts& other);
   friend bool operator==(const Counts&, const Counts&) = default;
@@ -70,58 +73,48 @@ struct Counts {
 [[nodiscard]] CellKind twin_of(CellKind kind);
 [[nodiscard]] CellName twin_of(const CellName& name);
 
-// One element, field or member, as two halves: the register (or the element itself) and the totals.
-struct Item {
-  CellKind kind = CellKind::set_element;  // as returned by item_kind
-  Presence base_was = Presence::absent;
-  Presence base_now = Presence::absent;
-  Presence totals_was = Presence::absent;
-  Presence totals_now = Presence::absent;
-  bool totals_touched = false;  // false: the totals did not change, known or not
-
-  // An item of which the half of this kind has changed, and the other half, `twin`, has not.
-  [[nodiscard]] static Item of_half(CellKind kind, Presence was, Presence now, Presence twin) {
-    return is_totals(kind) ? Item{twin_of(kind), twin, twin, was, now, true}
-                           : Item{kind, was, now, twin, twin, false};
+inline void Counts::add(CellKind kind, std::int64_t cells, bool beside_twin) {
+  const std::int64_t items = beside_twin ? 0 : cells;
+  switch (kind) {
+    case CellKind::set_element:
+      elements += cells;
+      break;
+    case CellKind::hash_totals:
+      field_totals += cells;
+      [[fallthrough]];
+    case CellKind::hash_field:
+      fields += items;
+      break;
+    case CellKind::scored_totals:
+      member_totals += cells;
+      [[fallthrough]];
+    case CellKind::scored_member:
+      members += items;
+      break;
+    case CellKind::list_element:
+      list_elements += cells;
+      break;
+    case CellKind::stream_entry:
+      stream_entries += cells;
+      break;
+    case CellKind::stream_state:
+      stream_states += cells;
+      break;
+    default:
+      break;
   }
-  // The change of the counts of the object; nullopt if a presence that matters is unknown.
-  [[nodiscard]] std::optional<Counts> change() const;
-};
+}
+
+// The argument of `Counts::add` for one cell. Requires that both are known.
+[[nodiscard]] inline int change_of(Presence was, Presence now) {
+  return (now == Presence::present ? 1 : 0) - (was == Presence::present ? 1 : 0);
+}
 
 // Counts one visible cell. Cells arrive in the order of names. `has_register` says whether the
 // register of a field or member, which came earlier, is visible.
 template <typename HasRegister>
 void count_present(CellKind kind, Counts& counts, const HasRegister& has_register) {
-  switch (kind) {
-    case CellKind::set_element:
-      ++counts.elements;
-      break;
-    case CellKind::hash_field:
-      ++counts.fields;
-      break;
-    case CellKind::hash_totals:
-      ++counts.field_totals;
-      counts.fields += has_register() ? 0 : 1;
-      break;
-    case CellKind::scored_member:
-      ++counts.members;
-      break;
-    case CellKind::scored_totals:
-      ++counts.member_totals;
-      counts.members += has_register() ? 0 : 1;
-      break;
-    case CellKind::list_element:
-      ++counts.list_elements;
-      break;
-    case CellKind::stream_entry:
-      ++counts.stream_entries;
-      break;
-    case CellKind::stream_state:
-      ++counts.stream_states;
-      break;
-    default:
-      break;
-  }
+  counts.add(kind, 1, is_totals(kind) && has_twin(kind) && has_register());
 }
 
 // The key of the row with the counts of an object. An object without items has no such row.

@@ -1,5 +1,6 @@
 #include "server/replica/memtable/element_counts.h"
 
+#include <memory>
 #include <utility>
 
 #include "crdt/mutants.h"
@@ -8,395 +9,271 @@
 #include "server/replica/memtable/stored_object.h"
 
 namespace starling::replica {
+namespace {
 
-Presence presence_in(ObjectEntry& entry, const CellName& name) {
-  const bool may_be_here = !entry.cells.ends_before(name.kind());
-  const auto cell = may_be_here ? entry.cells.find(name) : entry.cells.end();
-  if (cell != entry.cells.end()) {
-    return presence_of(cell->second);
-  }
-  return entry.has_all(name.kind()) || entry.is_warm(name) ? Presence::absent : Presence::unknown;
+Recount* recount_of(const Cells& cells) {
+  return cells.has_directory() ? cells.directory().notes.recount.get() : nullptr;
 }
 
-// Nearly no field or member has increments, and the counts tell that of cells that are on disk.
-Presence presence_of_twin(ObjectEntry& entry, const CellName& name) {
-  if (!has_twin(name.kind())) {
-    return Presence::absent;
+// How a recount has a cell whose change it may lack; nullopt if it has the cell as it is now.
+std::optional<Presence> as_counted(const Recount* recount, const CellName& name) {
+  if (recount == nullptr) {
+    return std::nullopt;
   }
-  const Presence here = presence_in(entry, twin_of(name));
-  if (here != Presence::unknown || is_totals(name.kind()) || !entry.counts) {
-    return here;
-  }
-  // Partial totals in memory may not be counted yet.
-  if (has_uncounted(entry) && entry.cells.find(twin_of(name)) != entry.cells.end()) {
+  if (recount->cursor && name >= *recount->cursor) {
     return Presence::unknown;
   }
-  return entry.counts->totals_beside(name.kind()) == 0 ? Presence::absent : Presence::unknown;
+  const auto found = recount->uncounted.find(name);
+  return found == recount->uncounted.end() ? std::nullopt : std::optional(found->second);
 }
 
-void mark_all_counted(ObjectEntry& entry) {
-  for (ObjectChanges* const changes : entry.changes) {
-    if (changes != nullptr) {
-      changes->counted = changes->cells.size();
-    }
-  }
-}
-
-StoreResult<void> ElementCounts::count_anew(ObjectEntry& entry) {
-  return table_.backfills_.run(entry.key, Backfill::Kind::counts, nullptr,
-                               [this](BackfillStep& step) {
-                                 ObjectEntry* const found = table_.entry(step.object);
-                                 return found != nullptr ? count_some(*found, step) : true;
-                               });
-}
-
-// Tries the cheapest source first: the counts in memory, then their row, then all cells.
-StoreResult<bool> ElementCounts::count_some(ObjectEntry& entry, BackfillStep& step) {
-  std::size_t due = 0;
-  for (const ObjectChanges* const changes : entry.changes) {
-    if (changes != nullptr && (!entry.counts || changes->has_uncounted())) {
-      due += changes->cells.size() - (entry.counts ? changes->counted : 0);
-    }
-  }
-  table_.warmups_.begin_if_cheaper(entry, 0, due);
-  // A peer may write faster than its cells can be looked up. The warm-up counts them, too.
-  if (step.may_take_ticks && due > table_.limits_.backfill_cells && entry.warmup != nullptr &&
-      entry.warmup->has_begun && !table_.warmups_.advance(entry, step)) {
-    return false;
-  }
-  if (entry.counts && has_uncounted(entry)) {
-    if (auto counted = count_rest(entry, step); !counted) {
-      return std::unexpected(counted.error());
-    }
-  }
-  if (!entry.counts && has_stored_counts(entry)) {
-    if (auto counted = count_from_row(entry); !counted) {
-      return std::unexpected(counted.error());
-    }
-  }
-  if (!entry.counts) {
-    const auto walked = walk_counts(entry);
-    if (!walked) {
-      return std::unexpected(walked.error());
-    }
-    entry.counts = *walked;
-    mark_all_counted(entry);
-  }
-  return !has_uncounted(entry);
-}
-
-bool ElementCounts::has_stored_counts(const ObjectEntry& entry) const {
-  return !entry.complete && !table_.has_range_tombstone(entry.key) &&
-         !table_.may_follow_frozen_rows(entry);
-}
-
-// Leaves many changes to `count_rest`, which works in steps.
-StoreResult<void> ElementCounts::count_from_row(ObjectEntry& entry) {
-  std::size_t cells = 0;
-  bool in_steps = true;
-  for (const ObjectChanges* const changes : {table_.frozen(&entry), table_.live_.object(&entry)}) {
-    if (changes != nullptr) {
-      cells += changes->cells.size();
-      in_steps = in_steps && !changes->needs_whole_count;
-    }
-  }
-  in_steps = in_steps && cells > table_.limits_.backfill_cells;
-  const auto stored = stored_counts(entry, in_steps);
-  if (!stored) {
-    return std::unexpected(stored.error());
-  }
-  entry.counts = *stored;
-  if (!in_steps || mutant("recount_skips_changes")) {
-    mark_all_counted(entry);
-  }
-  return {};
-}
-
-Presence ElementCounts::counted_twin(ObjectEntry& entry, const Cells::value_type& cell) const {
-  const CellKind kind = cell.first.kind();
-  if (!has_twin(kind) || (!is_totals(kind) && entry.counts->totals_beside(kind) == 0)) {
+// How the counts have the other half of a field or member. `unknown`: as the disk has it.
+Presence counted_twin(const Cells& cells, const CellName& name) {
+  const CellKind kind = name.kind();
+  if (!has_twin(kind) ||
+      (!is_totals(kind) && cells.directory().counts_so_far()->totals_beside(kind) == 0)) {
     return Presence::absent;
   }
-  const ObjectChanges* const live = table_.live_.object(&entry);
-  for (const ObjectChanges* const changes : entry.changes) {
-    if (changes != nullptr && changes != live && changes->has_uncounted()) {
-      return Presence::unknown;  // the twin may be among them
+  const CellName twin = twin_of(name);
+  const auto counted = as_counted(recount_of(cells), twin);
+  return counted ? *counted : cells.find(twin).presence();
+}
+
+// Unlike `Cells::find` this notes no use, so a checkpoint may call it.
+bool is_visible_in(const Cells& cells, const CellName& name) {
+  const auto [at, is_here] = cells.seek(name);
+  return is_here && cells.state(at).is_visible;
+}
+
+}  // namespace
+
+// A register counts, and so do totals without one.
+Counts count_cells(const Cells& cells) {
+  Counts counts;
+  for (std::size_t p = 0; p < cells.page_count(); ++p) {
+    const Page& page = cells.page(p);
+    std::size_t i = 0;
+    while (i < page.size() && !is_value(page.kind(i))) {
+      ++i;
     }
-  }
-  if (const auto twin = entry.cells.find(twin_of(cell.first)); twin != entry.cells.end()) {
-    const TableCell& other = twin->second;
-    if (!table_.live_.has(other) || other.index < live->counted) {
-      return presence_of(other);
-    }
-    // After a recount the twin may have changed first, although it is counted later.
-    if (other.was != Presence::unknown || cell.second.index >= live->counted) {
-      return other.was;
-    }
-  } else if (entry.has_all(twin_of(kind))) {
-    return Presence::absent;
-  }
-  // No change of the twin was counted since this cell became dirty, unless by a range tombstone.
-  return table_.has_range_tombstone(entry.key) ? Presence::unknown : cell.second.twin_was;
-}
-
-// An entry of another node changes cells of a large object that are not in memory. Whether they had
-// a value, only the disk knows, and the main thread does not wait for it (R4.2). Such cells are
-// counted later, in the order in which they became dirty: a command that needs the counts reads the
-// base of each once.
-void ElementCounts::note_change(ObjectEntry& entry, const Cells::value_type& cell,
-                                Presence before) {
-  if (!entry.counts) {
-    return;
-  }
-  const auto& [name, change] = cell;
-  ObjectChanges& live = *table_.live_.object(&entry);
-  if (change.index > live.counted) {
-    return;
-  }
-  const Presence twin = counted_twin(entry, cell);
-  if (change.index == live.counted) {
-    if (is_element(name.kind()) && (change.was == Presence::unknown || twin == Presence::unknown)) {
-      return;
-    }
-    ++live.counted;
-    before = change.was;
-  }
-  count_known_change(entry, name.kind(), before, presence_of(change), twin);
-}
-
-void ElementCounts::note_removal(ObjectEntry& entry, const Cells::value_type& cell) const {
-  if (entry.counts) {
-    count_known_change(entry, cell.first.kind(), Presence::present, Presence::absent,
-                       counted_twin(entry, cell));
-  }
-}
-
-void ElementCounts::count_known_change(ObjectEntry& entry, CellKind kind, Presence before,
-                                       Presence now, Presence twin) {
-  if (!is_element(kind) || (before == now && now != Presence::unknown)) {
-    return;
-  }
-  if (const auto change = Item::of_half(kind, before, now, twin).change()) {
-    *entry.counts += *change;
-  } else {
-    entry.counts.reset();
-  }
-}
-
-// Reads a cell from the disk, and does not apply the range tombstones in memory.
-StoreResult<CellValue> ElementCounts::stored_cell(RowLookups& rows, const ObjectKey& object,
-                                                  const CellName& name) const {
-  const auto bytes = rows.get(name);
-  if (!bytes) {
-    return std::unexpected(bytes.error());
-  }
-  return *bytes ? table_.decode(object, name.kind(), **bytes) : empty_cell(name.kind());
-}
-
-// The rows on disk may already include the cells that a checkpoint has written, and a range
-// tombstone changes the base of many cells. Then all is counted anew.
-StoreResult<void> ElementCounts::count_rest(ObjectEntry& entry, BackfillStep& step) {
-  const auto snapshot = table_.rows();
-  const bool has_frozen =
-      table_.frozen_ != nullptr && snapshot->position() == table_.frozen_->position;
-  RowLookups lookups(*snapshot, entry.key, has_frozen ? nullptr : &table_.row_cache_);
-  for (ObjectChanges* const changes :
-       {table_.written_.object(&entry), table_.frozen(&entry), table_.live_.object(&entry)}) {
-    if (changes == nullptr || !changes->has_uncounted()) {
+    if (const CellKind last = page.kind(page.size() - 1);
+        i < page.size() && page.kind(i) == last && !is_totals(last)) {
+      counts.add(last, page.tally().visible, false);
       continue;
     }
-    const bool is_stored =
-        changes->mark() != table_.live_.mark() && (has_frozen || table_.frozen_ == nullptr);
-    if ((is_stored || table_.has_range_tombstone(entry.key)) && !mutant("counted_twice")) {
-      entry.counts.reset();
-    }
-    for (; entry.counts && changes->has_uncounted() && step.cells > 0; --step.cells) {
-      if (auto counted = count_next(entry, *changes, lookups, table_.freezing() && !has_frozen);
-          !counted) {
-        return counted;
+    for (; i < page.size(); ++i) {
+      if (const CellKind kind = page.kind(i); page.state(i).is_visible && is_element(kind)) {
+        counts.add(kind, 1,
+                   is_totals(kind) &&
+                       counts.of(object_type(kind)) > counts.totals_beside(twin_of(kind)) &&
+                       is_visible_in(cells, twin_of(page.cell(i).name())));
       }
-      ++changes->counted;
-      changes->needs_whole_count = changes->needs_whole_count || !entry.counts;
     }
   }
+  return counts;
+}
+
+// ---------------------------------------------------------------- changes
+
+void ElementCounts::note_change(const Cells& cells, const CellName& name, Presence before,
+                                Presence now) {
+  constexpr std::size_t node_bytes = 80;
+  Directory& directory = cells.directory();
+  Counts* const counts = directory.counts_so_far();
+  if (counts == nullptr) {
+    if (cells.is_complete()) {
+      directory.counts = count_cells(cells);
+    }
+    return;
+  }
+  const bool is_known = before != Presence::unknown && now != Presence::unknown;
+  if ((is_known && before == now) || as_counted(recount_of(cells), name)) {
+    return;
+  }
+  if (const Presence twin = is_known ? counted_twin(cells, name) : Presence::unknown;
+      twin != Presence::unknown) {
+    counts->add(name.kind(), change_of(before, now), twin == Presence::present);
+    return;
+  }
+  Generation& live = table_.generations().live();
+  if (directory.counts) {
+    directory.notes.recount = std::make_unique<Recount>(Recount{*counts, live.number()});
+    directory.counts.reset();
+  }
+  directory.notes.recount->uncounted.emplace(name, before);
+  live.uncounted_bytes += node_bytes + name.heap_bytes();
+  live.add_bytes(node_bytes + name.heap_bytes());
+}
+
+void ElementCounts::set(Directory& directory, const std::optional<Counts>& counts) {
+  directory.counts = counts;
+  drop_recount(directory);
+}
+
+void ElementCounts::drop_void_recount(const ObjectEntry& entry, std::uint32_t first_missing) {
+  if (const Recount* const recount = recount_of(entry.cells);
+      recount != nullptr && recount->generation < first_missing && !mutant("counted_twice")) {
+    drop_recount(entry.cells.directory());
+  }
+}
+
+void ElementCounts::drop_recount(Directory& directory) {
+  if (auto recount = std::move(directory.notes.recount)) {
+    const std::size_t nodes = recount->uncounted.size();
+    table_.garbage().add(std::move(recount), nodes);
+  }
+}
+
+// ---------------------------------------------------------------- counting
+
+void ElementCounts::catch_up(const ObjectKey& object) {
+  if (const ObjectEntry* const entry = table_.objects().find(object);
+      entry != nullptr && recount_of(entry->cells) != nullptr) {
+    (void)count_anew(object);  // the command that needs the counts meets an error again
+  }
+}
+
+StoreResult<Counts> ElementCounts::count_anew(const ObjectKey& object) {
+  const auto counted =
+      table_.backfills().run(object, Backfill::Kind::counts, nullptr,
+                             [this](BackfillStep& step) { return count_some(step); });
+  if (!counted) {
+    return std::unexpected(counted.error());
+  }
+  return *table_.hold(object).cells.directory().counts;
+}
+
+void ElementCounts::finish(const ObjectKey& object, const Counts& counts) {
+  set(Generations::Edit(table_.generations(), table_.hold(object)).directory(), counts);
+}
+
+// Tries the cheapest source first: the cells in memory, a recount, the stored counts, all cells.
+StoreResult<bool> ElementCounts::count_some(BackfillStep& step) {
+  ObjectEntry& entry = table_.hold(step.object);
+  if (entry.cells.has_directory() && entry.cells.directory().counts) {
+    return true;
+  }
+  if (entry.cells.is_complete()) {
+    finish(step.object, count_cells(entry.cells));
+    return true;
+  }
+  const auto state = table_.loader().rows();
+  drop_void_recount(entry, table_.generations().first_missing_in(*state));
+  if (recount_of(entry.cells) == nullptr &&
+      !table_.generations().has_range_tombstone(step.object)) {
+    if (const auto begun = begin_at_row(entry, *state); !begun) {
+      return std::unexpected(begun.error());
+    }
+  }
+  Recount* const recount = recount_of(entry.cells);
+  for (RowLookups rows(*state, step.object);
+       recount != nullptr && (recount->cursor || !recount->uncounted.empty()); --step.cells) {
+    if (step.cells <= 0) {
+      return false;
+    }
+    if (const auto counted = count_next(entry, *recount, rows); !counted) {
+      return std::unexpected(counted.error());
+    }
+  }
+  const auto counts = recount != nullptr ? recount->counts : walk(step.object);
+  if (!counts) {
+    return std::unexpected(counts.error());
+  }
+  finish(step.object, *counts);
+  return true;
+}
+
+// Begins no recount if the stored counts have another version.
+StoreResult<void> ElementCounts::begin_at_row(ObjectEntry& entry, const Snapshot& state) {
+  const auto version = state.get(derived_version_key());
+  if (!version || *version != derived_version) {
+    return version ? StoreResult<void>() : std::unexpected(version.error());
+  }
+  const auto counts = stored_counts(state, encode_object_prefix(only_group, entry.object()));
+  if (!counts || !*counts) {
+    return counts ? StoreResult<void>() : std::unexpected(counts.error());
+  }
+  auto recount =
+      std::make_unique<Recount>(Recount{**counts, table_.generations().first_missing_in(state)});
+  if (!mutant("recount_skips_changes")) {
+    recount->cursor = CellName::first_at(CellKind::set_element);
+  }
+  Generations::Edit(table_.generations(), entry).directory().notes.recount = std::move(recount);
   return {};
 }
 
-// Counts the first change that is not counted yet, or gives up and forgets the counts.
-StoreResult<void> ElementCounts::count_next(ObjectEntry& entry, ObjectChanges& changes,
-                                            RowLookups& rows, bool disk_lacks_frozen) {
-  const bool is_live = changes.mark() == table_.live_.mark();
-  Cells::value_type& cell = *changes.cells[changes.counted];
-  const auto& [name, change] = cell;
-  if (!is_element(name.kind())) {
+StoreResult<void> ElementCounts::count_next(ObjectEntry& entry, Recount& recount,
+                                            RowLookups& rows) {
+  if (!recount.cursor) {
+    const auto first = recount.uncounted.begin();
+    auto counted = count_cell(entry, first->first, first->second, rows);
+    if (counted) {
+      recount.uncounted.erase(first);
+    }
+    return counted;
+  }
+  const Cells& cells = entry.cells;
+  const Generation& live = table_.generations().live();
+  const Marks missing = recount.generation == live.number() ? live.mark() : both_marks;
+  const auto at = cells.next_marked(cells.lower_bound(*recount.cursor), missing);
+  if (cells.is_end(at)) {
+    recount.cursor.reset();
     return {};
   }
-  Presence was = change.was;
-  Presence now = presence_of(change);
-  if (was == Presence::unknown || now == Presence::unknown) {
-    if (is_live && change.is_copy && disk_lacks_frozen) {  // a checkpoint is writing its base
-      entry.counts.reset();
-      return {};
-    }
-    table_.backfills_.note_lookup();
-    table_.warmups_.begin_if_cheaper(entry, 1);
-    auto below = stored_cell(rows, entry.key, name);
-    if (!below) {
-      return std::unexpected(below.error());
-    }
-    was = presence_of(*below);
-    CellDelta joined = change;
-    joined.join_onto(CellDelta::whole(std::move(*below)));
-    now = presence_of(joined);
-    if (is_live) {
-      cell.second.was = was;
-      table_.edit(entry, cell,
-                  [&](TableCell& whole) { static_cast<CellDelta&>(whole) = std::move(joined); });
-    }
+  const CellState state = cells.state(at);
+  const CellName name = cells.cell(at).name();
+  auto counted = count_cell(
+      entry, name, (state.marks & missing) == both_marks ? Presence::unknown : state.was, rows);
+  if (counted) {
+    recount.cursor = {name.kind(), name.place(), std::string(name.subkey()) + '\0'};
   }
-  StoreResult<Presence> twin = counted_twin(entry, cell);
-  if (*twin == Presence::unknown && is_live) {
-    twin = read_twin(entry, cell, rows);
+  return counted;
+}
+
+// Adds the difference between a cell as it is `counted` and as it is now.
+StoreResult<void> ElementCounts::count_cell(ObjectEntry& entry, const CellName& name,
+                                            Presence counted, RowLookups& rows) {
+  const auto stored = [&](const CellName& half) {
+    const auto row = rows.get(half);
+    return row ? table_.loader().take_row(entry, half, *row) : std::unexpected(row.error());
+  };
+  if (counted == Presence::unknown || entry.cells.find(name).state.is_partial) {
+    const auto base = stored(name);
+    if (!base) {
+      return std::unexpected(base.error());
+    }
+    counted = counted == Presence::unknown ? *base : counted;
   }
+  const Presence now = entry.cells.find(name).presence();
+  if (now == counted) {
+    return {};
+  }
+  const Presence known = counted_twin(entry.cells, name);
+  const auto twin = known == Presence::unknown ? stored(twin_of(name)) : known;
   if (!twin) {
     return std::unexpected(twin.error());
   }
-  count_known_change(entry, name.kind(), was, now, *twin);
+  recount_of(entry.cells)
+      ->counts.add(name.kind(), change_of(counted, now), *twin == Presence::present);
   return {};
 }
 
-// The other half of a live cell on disk; `unknown` if the counts have a newer version.
-// Requires that no range tombstone covers the object.
-StoreResult<Presence> ElementCounts::read_twin(ObjectEntry& entry, Cells::value_type& cell,
-                                               RowLookups& rows) {
-  const CellName name = twin_of(cell.first);
-  const auto twin = entry.cells.find(name);
-  if (twin != entry.cells.end()) {
-    const TableCell& other = twin->second;
-    const bool counts_as_stored = table_.live_.has(other) && other.index > cell.second.index &&
-                                  !other.is_copy && other.was == Presence::unknown;
-    if (!counts_as_stored) {
-      return Presence::unknown;
+StoreResult<Counts> ElementCounts::walk(const ObjectKey& object) {
+  StoreResult<Counts> counts;
+  const auto count = [&](const CellName& name, const CellValue& value) {
+    const auto twin = is_totals(name.kind()) && is_present(value)
+                          ? table_.cell(object, twin_of(name))
+                          : CellView();
+    if (!twin) {
+      counts = std::unexpected(twin.error());
+      return MemTable::Walk::stop;
     }
-  }
-  table_.backfills_.note_lookup();
-  const auto stored = stored_cell(rows, entry.key, name);
-  if (!stored) {
-    return std::unexpected(stored.error());
-  }
-  cell.second.twin_was = presence_of(*stored);
-  return presence_of(*stored);
-}
-
-// The stored counts at W plus the changes since. With `in_steps` these are only marked as
-// uncounted. nullopt: the stored rows have another version.
-StoreResult<std::optional<Counts>> ElementCounts::stored_counts(ObjectEntry& entry, bool in_steps) {
-  const ObjectKey& object = entry.key;
-  const auto snapshot = table_.rows();
-  const auto version = snapshot->get(derived_version_key());
-  if (!version) {
-    return std::unexpected(version.error());
-  }
-  if (*version != derived_version) {
-    return std::nullopt;
-  }
-  const auto row = replica::stored_counts(*snapshot, encode_object_prefix(only_group, object));
-  if (!row) {
-    return std::unexpected(row.error());
-  }
-  std::optional<Counts> counts = *row;
-  RowLookups lookups(*snapshot, object, nullptr);
-  const auto stored = [&](const CellName& name) { return stored_cell(lookups, object, name); };
-  // The checkpoint may be ingested before the main thread is told. Then the row already includes
-  // the frozen changes.
-  const bool in_row = table_.frozen_ != nullptr && snapshot->position() == table_.frozen_->position;
-  ObjectChanges* const frozen = in_row ? nullptr : table_.frozen(&entry);
-  ObjectChanges* const live = table_.live_.object(&entry);
-  if (in_steps) {
-    mark_all_counted(entry);
-    for (ObjectChanges* const changes : {frozen, live}) {
-      if (changes != nullptr) {
-        changes->counted = 0;
-      }
-    }
-    return counts;
-  }
-  const SortedCells below = frozen != nullptr ? SortedCells(*frozen) : SortedCells();
-  const auto add = [&](const SortedCells& cells, const ReadBase& base) -> StoreResult<void> {
-    const auto change = change_of(cells, base);
-    if (!change) {
-      return std::unexpected(change.error());
-    }
-    *counts += *change;
-    return {};
+    counts->add(name.kind(), is_present(value) ? 1 : 0, twin->state.is_visible);
+    return MemTable::Walk::on;
   };
-  if (counts && frozen != nullptr) {
-    if (auto added = add(below, stored); !added) {
-      return std::unexpected(added.error());
-    }
-  }
-  if (counts && live != nullptr) {
-    const auto before_live = [&](const CellName& name) -> StoreResult<CellValue> {
-      auto base = stored(name);
-      if (!base) {
-        return base;
-      }
-      const TableCell* const newer = below.find(name);
-      CellDelta joined(name.kind());
-      if (newer != nullptr) {
-        joined = *newer;
-      }
-      joined.join_onto(CellDelta::whole(std::move(*base)));
-      // It is read once.
-      if (const auto cell = entry.cells.find(name);
-          cell != entry.cells.end() && table_.live_.has(cell->second)) {
-        cell->second.was = presence_of(joined);
-        table_.join(entry, cell, joined.value());
-      }
-      if (const auto twin =
-              has_twin(name.kind()) ? entry.cells.find(twin_of(name)) : entry.cells.end();
-          twin != entry.cells.end() && table_.live_.has(twin->second)) {
-        twin->second.twin_was = presence_of(joined);
-      }
-      return joined.value();
-    };
-    if (auto added = add(SortedCells(*live), before_live); !added) {
-      return std::unexpected(added.error());
-    }
-  }
-  return counts;
-}
-
-StoreResult<Counts> ElementCounts::walk_counts(ObjectEntry& entry) {
-  Counts counts;
-  if (entry.complete) {
-    for (const auto& [name, cell] : entry.cells) {
-      if (is_present(cell.value())) {
-        count_present(name.kind(), counts,
-                      [&] { return presence_in(entry, twin_of(name)) == Presence::present; });
-      }
-    }
-    return counts;
-  }
-  StoreResult<void> fields_read;
   const auto walked =
-      table_.walk(entry.key, CellName::first_at(CellKind::set_element), CellKind{0xFF},
-                  [&](const CellName& name, const CellValue& value) {
-                    if (is_present(value)) {
-                      count_present(name.kind(), counts, [&] {
-                        const auto read = table_.read(entry, twin_of(name));
-                        if (!read) {
-                          fields_read = std::unexpected(read.error());
-                        }
-                        return read && is_present(**read);
-                      });
-                    }
-                    return fields_read ? MemTable::Walk::on : MemTable::Walk::stop;
-                  });
-  if (!walked || !fields_read) {
-    return std::unexpected(!walked ? walked.error() : fields_read.error());
-  }
-  return counts;
+      table_.for_each(object, CellName::first_at(CellKind::set_element), CellKind{0xFF}, count);
+  return walked ? counts : std::unexpected(walked.error());
 }
 
 }  // namespace starling::replica

@@ -1,10 +1,10 @@
 // The number of elements, fields and members of an object, without a walk (R4.1).
 #pragma once
 
-#include <optional>
+#include <cstdint>
 
 #include "server/replica/memtable/backfills.h"
-#include "server/replica/memtable/generation.h"
+#include "server/replica/memtable/object_entry.h"
 #include "server/replica/memtable/row_lookups.h"
 #include "storage/store.h"
 
@@ -12,46 +12,47 @@ namespace starling::replica {
 
 class MemTable;
 
-// Whether a cell has a value; `unknown` if only the disk can tell.
-[[nodiscard]] Presence presence_in(ObjectEntry& entry, const CellName& name);
-// The same for the other half of a hash field or member.
-[[nodiscard]] Presence presence_of_twin(ObjectEntry& entry, const CellName& name);
-// Notes that `entry.counts` includes all changes.
-void mark_all_counted(ObjectEntry& entry);
+// Requires that the cells are complete.
+[[nodiscard]] Counts count_cells(const Cells& cells);
 
-// A part of the memtable. It keeps `ObjectEntry::counts`. They are known of every object that was
-// loaded or counted once, and follow all changes. Runs on: main thread.
+// Keeps `Directory::counts`; an object without a directory has few slots to count.
+// An entry of a peer may change cells that are not in memory. Only the disk knows whether they had
+// a value, and the main thread does not wait for it (R4.2). The counts then become a `Recount`, and
+// the next command that needs them reads the base of each such cell once.
+// A part of the memtable. Runs on: main thread.
 class ElementCounts {
  public:
   explicit ElementCounts(MemTable& table) : table_(table) {}
 
-  // Makes `entry.counts` known and up to date.
-  [[nodiscard]] StoreResult<void> update(ObjectEntry& entry) {
-    return entry.counts && !has_uncounted(entry) ? StoreResult<void>() : count_anew(entry);
+  // May evict the entry.
+  [[nodiscard]] StoreResult<Counts> of(const ObjectEntry& entry) {
+    const Cells& cells = entry.cells;
+    if (cells.has_directory() ? cells.directory().counts.has_value() : cells.is_complete()) {
+      return cells.has_directory() ? *cells.directory().counts : count_cells(cells);
+    }
+    return count_anew(entry.object());
   }
-  // Follows the change of a dirty cell, which had a value `before` or had none.
-  void note_change(ObjectEntry& entry, const Cells::value_type& cell, Presence before);
-  // Follows the removal of a new element, whose cell leaves the live generation.
-  void note_removal(ObjectEntry& entry, const Cells::value_type& cell) const;
+  // Ends a recount now. A long command calls this after each part. Otherwise it would read all
+  // bases in its last turn.
+  void catch_up(const ObjectKey& object);
+
+  // These two require a directory, and an `Edit` of its entry.
+  void note_change(const Cells& cells, const CellName& name, Presence before, Presence now);
+  void set(Directory& directory, const std::optional<Counts>& counts);
+  // The disk has all generations before `first_missing`.
+  void drop_void_recount(const ObjectEntry& entry, std::uint32_t first_missing);
 
  private:
-  // Like `presence_of_twin`, but as `entry.counts` has it, which may lack the latest change.
-  // Requires `entry.counts`.
-  [[nodiscard]] Presence counted_twin(ObjectEntry& entry, const Cells::value_type& cell) const;
-  static void count_known_change(ObjectEntry& entry, CellKind kind, Presence before, Presence now,
-                                 Presence twin);
-  [[nodiscard]] StoreResult<CellValue> stored_cell(RowLookups& rows, const ObjectKey& object,
-                                                   const CellName& name) const;
-  StoreResult<void> count_rest(ObjectEntry& entry, BackfillStep& step);
-  StoreResult<void> count_next(ObjectEntry& entry, ObjectChanges& changes, RowLookups& rows,
-                               bool disk_lacks_frozen);
-  StoreResult<Presence> read_twin(ObjectEntry& entry, Cells::value_type& cell, RowLookups& rows);
-  [[nodiscard]] StoreResult<void> count_anew(ObjectEntry& entry);
-  [[nodiscard]] StoreResult<bool> count_some(ObjectEntry& entry, BackfillStep& step);
-  [[nodiscard]] bool has_stored_counts(const ObjectEntry& entry) const;
-  [[nodiscard]] StoreResult<void> count_from_row(ObjectEntry& entry);
-  StoreResult<std::optional<Counts>> stored_counts(ObjectEntry& entry, bool in_steps);
-  StoreResult<Counts> walk_counts(ObjectEntry& entry);
+  [[nodiscard]] StoreResult<Counts> count_anew(const ObjectKey& object);
+  [[nodiscard]] StoreResult<bool> count_some(BackfillStep& step);
+  [[nodiscard]] StoreResult<void> begin_at_row(ObjectEntry& entry, const Snapshot& state);
+  [[nodiscard]] StoreResult<void> count_next(ObjectEntry& entry, Recount& recount,
+                                             RowLookups& rows);
+  [[nodiscard]] StoreResult<void> count_cell(ObjectEntry& entry, const CellName& name,
+                                             Presence counted, RowLookups& rows);
+  [[nodiscard]] StoreResult<Counts> walk(const ObjectKey& object);
+  void finish(const ObjectKey& object, const Counts& counts);
+  void drop_recount(Directory& directory);
 
   MemTable& table_;
 };

@@ -171,13 +171,13 @@ std::optional<std::int64_t> FieldDeadlines::first_known(const ObjectKey& hash) {
 
 // A partial cell lacks the concurrent deadlines that are on disk. So it is looked up later
 // (scenario field_deadline_on_disk).
-void FieldDeadlines::note_change(const CellKey& key, const CellDelta& deadline) {
+void FieldDeadlines::note_change(const CellKey& key, const CellView& deadline) {
   Cached* const cached = find(key.object);
   if (cached == nullptr) {
     return;
   }
-  if (deadline.is_whole() || mutant("partial_field_deadline")) {
-    cached->index.set(key.cell.subkey(), end_of(deadline.value()));
+  if (!deadline.state.is_partial || mutant("partial_field_deadline")) {
+    cached->index.set(key.cell.subkey(), deadline_in(deadline, cells_.origins(), cells_.offsets()));
     account(*cached);
     return;
   }

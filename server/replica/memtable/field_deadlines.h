@@ -86,7 +86,7 @@ class FieldDeadlines : public CellIndexes<FieldDeadlineIndex> {
   // When the first field ends, as far as memory knows. Reads nothing.
   [[nodiscard]] std::optional<std::int64_t> first_known(const ObjectKey& hash);
   // Follows the change of the deadline of a field.
-  void note_change(const CellKey& key, const CellDelta& deadline);
+  void note_change(const CellKey& key, const CellView& deadline);
 
   // The most fields that `all_ended` has returned since the last call.
   [[nodiscard]] std::size_t take_most_hidden() { return std::exchange(most_hidden_, 0); }

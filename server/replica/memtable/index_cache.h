@@ -38,8 +38,8 @@ class IndexCache {
   }
 
   void drop(const ObjectKey& object) {
-    if (const auto found = indexes_.find(object); found != indexes_.end()) {
-      erase(found);
+    if (find(object) != nullptr) {
+      erase(indexes_.find(object));
     }
   }
   void drop_unless_pinned(const ObjectKey& object) {
@@ -67,8 +67,7 @@ class IndexCache {
     // The subkeys of changed cells that the index does not show yet. The code that applies changes
     // does not wait for the disk (R4.2), so the next reader looks them up.
     std::vector<std::string> pending;
-    std::size_t pending_on_disk = 0;  // so many of them were found to need the disk
-    std::size_t bytes = 0;            // its part of `bytes_`
+    std::size_t bytes = 0;  // its part of `bytes_`
     std::uint64_t last_use = 0;
     unsigned pins = 0;
   };

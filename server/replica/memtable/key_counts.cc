@@ -16,7 +16,7 @@ namespace {
 // So that their rows are read forward.
 std::vector<ObjectChanges*> in_place_order(std::vector<ObjectChanges*> objects) {
   std::ranges::sort(objects, {},
-                    [](const ObjectChanges* object) { return object->entry().key_hash; });
+                    [](const ObjectChanges* object) { return std::uint64_t{object->key_hash}; });
   return objects;
 }
 
@@ -24,30 +24,21 @@ std::vector<ObjectChanges*> in_place_order(std::vector<ObjectChanges*> objects) 
 
 // ---------------------------------------------------------------- around changes
 
-void KeyCounts::note_change(ObjectEntry& entry, const CellName& name) {
-  const Presence exists = exists_now(entry);
-  ObjectChanges& object = *live_.object(&entry);
-  // A change of an attribute does not tell whether an object on disk exists.
-  if (exists != object.exists && (exists != Presence::unknown || is_value(name.kind()))) {
-    live_.note_existence(object, object.existed, exists);
-  }
-}
-
 Presence KeyCounts::existed(const ObjectEntry& entry) const {
-  if (const Presence exists = exists_now(entry); exists != Presence::unknown) {
+  if (const Presence exists = entry.cells.existence(); exists != Presence::unknown) {
     return exists;
   }
-  const auto keys = live_.keys().find(entry.key.db);
-  if (keys != live_.keys().end() && keys->second.emptied) {
+  const auto keys = live_.keys.find(entry.db());
+  if (keys != live_.keys.end() && keys->second.emptied) {
     return Presence::absent;
   }
-  if (tombstones_.any_wide_over(entry.key.db)) {
+  if (tombstones_.any_wide_over(entry.db())) {
     return Presence::unknown;
   }
-  if (entry.counts && !entry.counts->zero() && !has_uncounted(entry)) {
+  if (entry.cells.has_directory() && !entry.cells.directory().counts.value_or(Counts()).zero()) {
     return Presence::present;
   }
-  const ObjectChanges* const older = frozen_changes(entry);
+  const ObjectChanges* const older = generations_.frozen_changes(entry);
   return older != nullptr ? older->exists : Presence::unknown;
 }
 
@@ -57,7 +48,7 @@ void KeyCounts::note_flush(const RangeTombstone& tombstone) {
     if (!tombstone.covers(any)) {
       continue;
     }
-    bool& emptied = live_.keys()[any.db].emptied;
+    bool& emptied = live_.keys[any.db].emptied;
     emptied = emptied || tombstone.everything;
     if (emptied) {
       keys_below_[any.db] = 0;
@@ -65,8 +56,8 @@ void KeyCounts::note_flush(const RangeTombstone& tombstone) {
       keys_below_.erase(any.db);
     }
   }
-  for (ObjectChanges& dirty : live_.objects()) {
-    if (tombstone.covers(dirty.key())) {
+  for (ObjectChanges& dirty : live_.objects) {
+    if (dirty.entry != nullptr && tombstone.covers({dirty.entry->db(), {}})) {
       forget_existence(dirty);
     }
   }
@@ -74,21 +65,20 @@ void KeyCounts::note_flush(const RangeTombstone& tombstone) {
 
 // The object may or may not have existed before the live generation.
 void KeyCounts::forget_existence(ObjectChanges& dirty) {
-  const bool emptied = live_.keys()[dirty.key().db].emptied;
+  dirty.is_blind = false;
+  const bool emptied = live_.keys[dirty.entry->db()].emptied;
   live_.note_existence(dirty, emptied ? Presence::absent : Presence::unknown,
-                       exists_now(dirty.entry()));
+                       dirty.entry->cells.existence());
 }
 
 // ---------------------------------------------------------------- checkpoints
 
 void KeyCounts::freeze() {
   for (auto below = keys_below_.begin(); below != keys_below_.end();) {
-    const Generation::KeyChange& keys = live_.keys()[below->first];
+    const Generation::KeyChange& keys = live_.keys[below->first];
     below->second += keys.sum;
-    const bool known =
-        keys.blind == 0 && std::ranges::none_of(keys.open, [](const ObjectChanges* object) {
-          return object->existence_is_open();
-        });
+    const bool known = std::ranges::none_of(
+        keys.open, [](const ObjectChanges* object) { return object->existence_is_open(); });
     below = known ? std::next(below) : keys_below_.erase(below);
   }
 }
@@ -97,17 +87,22 @@ void KeyCounts::freeze() {
 // generation again.
 void KeyCounts::unfreeze(const Generation& frozen) {
   keys_below_.clear();
-  for (const auto& [db, keys] : frozen.keys()) {
-    live_.keys()[db].emptied |= keys.emptied;
+  for (const auto& [db, keys] : frozen.keys) {
+    live_.keys[db].emptied |= keys.emptied;
   }
-  for (const auto& [db, keys] : live_.keys()) {
+  for (const auto& [db, keys] : live_.keys) {
     if (keys.emptied) {
       keys_below_[db] = 0;
     }
   }
-  for (ObjectChanges& dirty : live_.objects()) {
-    if (keys_below_.contains(dirty.key().db) || frozen.object(&dirty.entry()) != nullptr) {
+  for (ObjectChanges& dirty : live_.objects) {
+    if (dirty.entry != nullptr && keys_below_.contains(dirty.entry->db())) {
       forget_existence(dirty);
+    }
+  }
+  for (const ObjectChanges& dirty : frozen.objects) {
+    if (dirty.entry != nullptr) {
+      forget_existence(dirty.entry->changes());
     }
   }
 }
@@ -123,14 +118,14 @@ StoreResult<std::int64_t> KeyCounts::exact(std::uint8_t db) {
   if (auto settled = settle_existence(db); !settled) {
     return std::unexpected(settled.error());
   }
-  return keys_below_.at(db) + live_.keys()[db].sum;
+  return keys_below_.at(db) + live_.keys[db].sum;
 }
 
 StoreResult<KeyCounts::Estimate> KeyCounts::estimate(std::uint8_t db) {
   constexpr std::size_t sample = 256;
-  const Generation::KeyChange& keys = live_.keys()[db];
+  const Generation::KeyChange& keys = live_.keys[db];
   if (const auto below = keys_below_.find(db); below != keys_below_.end()) {
-    return Estimate{below->second + keys.sum, keys.unknown()};
+    return Estimate{below->second + keys.sum, keys.open.size()};
   }
   const auto below = count_keys_below(db, false);
   if (!below) {
@@ -139,12 +134,13 @@ StoreResult<KeyCounts::Estimate> KeyCounts::estimate(std::uint8_t db) {
   if (!*below) {
     return walk_keys(db, sample);
   }
-  const std::size_t frozen = frozen_ != nullptr ? frozen_->changes.keys()[db].unknown() : 0;
-  return Estimate{**below + keys.sum, keys.unknown() + frozen};
+  FrozenMemTable* const frozen = generations_.frozen();
+  const std::size_t older = frozen != nullptr ? frozen->changes.keys[db].open.size() : 0;
+  return Estimate{**below + keys.sum, keys.open.size() + older};
 }
 
 StoreResult<std::int64_t> KeyCounts::stored(std::uint8_t db) const {
-  const auto row = store_.get(key_count_key(db));
+  const auto row = table_.store().get(key_count_key(db));
   return row ? StoreResult<std::int64_t>(decode_key_count(*row)) : std::unexpected(row.error());
 }
 
@@ -164,7 +160,7 @@ StoreResult<void> KeyCounts::know_keys_below(std::uint8_t db) {
   if (!all) {
     return std::unexpected(all.error());
   }
-  keys_below_[db] = all->keys - live_.keys()[db].sum;
+  keys_below_[db] = all->keys - live_.keys[db].sum;
   return {};
 }
 
@@ -172,17 +168,18 @@ StoreResult<void> KeyCounts::know_keys_below(std::uint8_t db) {
 // `looks`: finds out which frozen objects have come or gone. Otherwise they count as before.
 // nullopt: only a walk can tell.
 StoreResult<std::optional<std::int64_t>> KeyCounts::count_keys_below(std::uint8_t db, bool looks) {
-  const auto snapshot = store_.snapshot();
+  const auto snapshot = table_.store().snapshot();
   const auto stored = keys_on_disk(*snapshot, db);
   if (!stored) {
     return std::unexpected(stored.error());
   }
   // The checkpoint may be ingested before the main thread is told. Then the row already includes
   // the frozen generation.
-  const bool is_frozen = frozen_ != nullptr && snapshot->position() != frozen_->position;
-  const bool emptied = is_frozen && frozen_->changes.keys()[db].emptied;
+  FrozenMemTable* const frozen = generations_.frozen();
+  const bool is_frozen = frozen != nullptr && snapshot->position() != frozen->position;
+  const bool emptied = is_frozen && frozen->changes.keys[db].emptied;
   const bool lost_some_keys = tombstones_.any_wide_over(db) ||
-                              (is_frozen && !emptied && frozen_->tombstones.any_wide_over(db));
+                              (is_frozen && !emptied && frozen->tombstones.any_wide_over(db));
   if (lost_some_keys || (!emptied && !*stored)) {
     return std::nullopt;
   }
@@ -190,25 +187,18 @@ StoreResult<std::optional<std::int64_t>> KeyCounts::count_keys_below(std::uint8_
   if (!is_frozen) {
     return count;
   }
-  const Generation::KeyChange& keys = frozen_->changes.keys()[db];
+  const Generation::KeyChange& keys = frozen->changes.keys[db];
   count += keys.sum;
   if (!looks) {
     return count;
   }
   // Nothing is noted in the frozen generation, because the checkpoint job reads it, too.
-  for (const PackedObject* string : frozen_->changes.blind_writes(db)) {
-    const auto existed = has_stored_text(*snapshot, string->object());
-    if (!existed) {
-      return std::unexpected(existed.error());
-    }
-    count += (string->is_visible ? 1 : 0) - (*existed ? 1 : 0);
-  }
   const auto rows = snapshot->scan(encode_key_hash(only_group, 0), meta_prefix);
   for (const ObjectChanges* open : in_place_order(keys.open)) {
     if (!open->existence_is_open()) {
       continue;
     }
-    const auto looked = existence_below(open->entry(), *rows);
+    const auto looked = existence_below(*open, *snapshot, *rows);
     if (!looked) {
       return std::unexpected(looked.error());
     }
@@ -253,10 +243,7 @@ StoreResult<KeyCounts::Estimate> KeyCounts::walk_keys(std::uint8_t db, std::size
 
 // For each dirty key whose existence is unknown, reads whether it existed and exists.
 StoreResult<void> KeyCounts::settle_existence(std::uint8_t db) {
-  if (auto settled = settle_blind_writes(db); !settled) {
-    return settled;
-  }
-  Generation::KeyChange& keys = live_.keys()[db];
+  Generation::KeyChange& keys = live_.keys[db];
   if (keys.open.empty()) {
     return {};
   }
@@ -264,13 +251,13 @@ StoreResult<void> KeyCounts::settle_existence(std::uint8_t db) {
   const bool is_known = below != keys_below_.end();
   // A walk is about to count all keys as they are now. The next checkpoint does so, too.
   const bool is_counted_now = !is_known && tombstones_.any_wide_over(db);
-  const auto snapshot = store_.snapshot();
+  const auto snapshot = table_.store().snapshot();
   const auto rows = snapshot->scan(encode_key_hash(only_group, 0), meta_prefix);
   for (ObjectChanges* dirty : in_place_order(keys.open)) {
     Presence existed = dirty->existed;
     Presence exists = dirty->exists;
     if (exists == Presence::unknown) {
-      const auto looked = table_.exists(dirty->key());
+      const auto looked = table_.exists(dirty->entry->object());
       if (!looked) {
         return std::unexpected(looked.error());
       }
@@ -281,7 +268,7 @@ StoreResult<void> KeyCounts::settle_existence(std::uint8_t db) {
     } else if (existed == Presence::unknown && is_known && below->second == 0) {
       existed = Presence::absent;
     } else if (existed == Presence::unknown) {
-      const auto looked = existence_below(dirty->entry(), *rows);
+      const auto looked = existence_below(*dirty, *snapshot, *rows);
       if (!looked) {
         return std::unexpected(looked.error());
       }
@@ -290,54 +277,46 @@ StoreResult<void> KeyCounts::settle_existence(std::uint8_t db) {
     live_.note_existence(*dirty, existed, exists);
   }
   for (ObjectChanges* dirty : keys.open) {
-    dirty->waits_for_look = false;
+    dirty->is_listed = false;
   }
   keys.open.clear();
   return {};
 }
 
-// No checkpoint has written these keys since, so any snapshot has their old rows.
-StoreResult<void> KeyCounts::settle_blind_writes(std::uint8_t db) {
-  const std::vector<PackedObject*> strings = live_.blind_writes(db);
-  const auto snapshot = strings.empty() ? nullptr : store_.snapshot();
-  for (PackedObject* string : strings) {
-    const auto existed = has_stored_text(*snapshot, string->object());
-    if (!existed) {
-      return std::unexpected(existed.error());
-    }
-    live_.note_existence(*string, presence(*existed));
-  }
-  return {};
-}
-
 // Whether the object exists on disk, and whether it existed before the live generation. Kills of a
 // whole database that came since are applied, too, because they leave no dirty cell.
-StoreResult<Existence> KeyCounts::existence_below(const ObjectEntry& entry,
+StoreResult<Existence> KeyCounts::existence_below(const ObjectChanges& dirty,
+                                                  const Snapshot& snapshot,
                                                   RowIterator& rows) const {
-  const ObjectKey& object = entry.key;
+  const ObjectEntry& entry = *dirty.entry;
+  const ObjectKey object = entry.object();
+  if (dirty.is_blind && dirty.exists != Presence::unknown) {
+    const auto has_text = has_stored_text(snapshot, object);
+    return has_text ? StoreResult<Existence>({*has_text, *has_text})
+                    : std::unexpected(has_text.error());
+  }
   const auto join = [&](const MergedCell& cell) -> StoreResult<std::optional<CellValue>> {
     const CellKind kind = cell.name->kind();
-    CellDelta joined(kind);
-    if (cell.change != nullptr) {
-      joined = *cell.change;
-    }
+    CellDelta joined = cell.change ? decode_delta(*cell.change, table_.origins()) : CellDelta(kind);
     if (!joined.is_whole()) {
-      auto base = cell.stored ? table_.decode(object, kind, *cell.stored) : empty_cell(kind);
+      auto base =
+          cell.stored ? table_.loader().decode(object, kind, *cell.stored) : empty_cell(kind);
       if (!base) {
         return std::unexpected(base.error());
       }
       joined.join_onto(CellDelta::whole(std::move(*base)));
     }
     const auto kill = [&](const VersionVector& killed) { joined.kill(killed); };
-    if (frozen_ != nullptr) {
-      frozen_->tombstones.for_each_over(object, kill);
+    if (const FrozenMemTable* const frozen = generations_.frozen()) {
+      frozen->tombstones.for_each_over(object, kill);
     }
     tombstones_.for_each_wide_over(object, kill);
     return joined.value();
   };
-  const ObjectChanges* frozen = frozen_changes(entry);
+  const ObjectChanges* frozen = generations_.frozen_changes(entry);
   return existence(encode_object_prefix(only_group, object),
-                   frozen != nullptr ? SortedCells(*frozen) : SortedCells(), rows, origins_, join);
+                   frozen != nullptr ? DirtyCells(frozen->cells) : DirtyCells(), rows,
+                   table_.origins(), join);
 }
 
 }  // namespace starling::replica

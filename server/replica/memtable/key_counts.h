@@ -4,11 +4,10 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
-#include <memory>
 #include <optional>
 
 #include "crdt/cell.h"
-#include "server/replica/memtable/generation.h"
+#include "server/replica/memtable/generations.h"
 #include "server/replica/memtable/range_tombstones.h"
 #include "storage/store.h"
 
@@ -28,15 +27,11 @@ struct Existence;  // merged_cells.h
 // A part of the memtable, which tells it of each change. Runs on: main thread.
 class KeyCounts {
  public:
-  // All arguments are members of `table`.
-  KeyCounts(MemTable& table, const Store& store, const OriginTable& origins, Generation& live,
-            const std::shared_ptr<FrozenMemTable>& frozen, const RangeTombstones& tombstones)
+  KeyCounts(MemTable& table, Generations& generations)
       : table_(table),
-        store_(store),
-        origins_(origins),
-        live_(live),
-        frozen_(frozen),
-        tombstones_(tombstones) {}
+        generations_(generations),
+        live_(generations.live()),
+        tombstones_(generations.tombstones()) {}
 
   // Includes expired keys that are not deleted yet.
   [[nodiscard]] StoreResult<std::int64_t> exact(std::uint8_t db);
@@ -55,31 +50,24 @@ class KeyCounts {
   // Whether the object existed before its first change in the live generation; `unknown` if only
   // the disk can tell.
   [[nodiscard]] Presence existed(const ObjectEntry& entry) const;
-  // Updates the existence of a dirty object after a change of this cell.
-  void note_change(ObjectEntry& entry, const CellName& name);
   void note_flush(const RangeTombstone& tombstone);
   // Call this before the live generation is frozen.
   void freeze();
   void unfreeze(const Generation& frozen);
 
  private:
-  [[nodiscard]] const ObjectChanges* frozen_changes(const ObjectEntry& entry) const {
-    return frozen_ ? frozen_->changes.object(&entry) : nullptr;
-  }
   void forget_existence(ObjectChanges& dirty);
   StoreResult<void> know_keys_below(std::uint8_t db);
   StoreResult<std::optional<std::int64_t>> count_keys_below(std::uint8_t db, bool looks);
   StoreResult<Estimate> walk_keys(std::uint8_t db, std::size_t most);
   StoreResult<void> settle_existence(std::uint8_t db);
-  StoreResult<void> settle_blind_writes(std::uint8_t db);
-  [[nodiscard]] StoreResult<Existence> existence_below(const ObjectEntry& entry,
+  [[nodiscard]] StoreResult<Existence> existence_below(const ObjectChanges& dirty,
+                                                       const Snapshot& snapshot,
                                                        RowIterator& rows) const;
 
   MemTable& table_;
-  const Store& store_;
-  const OriginTable& origins_;
+  const Generations& generations_;
   Generation& live_;
-  const std::shared_ptr<FrozenMemTable>& frozen_;  // null while no checkpoint runs
   const RangeTombstones& tombstones_;
   std::map<std::uint8_t, std::int64_t> keys_below_;  // before the live generation, if known
 };

@@ -4,25 +4,10 @@
 #include <utility>
 
 #include "crdt/deadline.h"
-#include "crdt/mutants.h"
 #include "server/replica/base/prefetch.h"
-#include "server/replica/base/row_keys.h"
+#include "server/replica/memtable/visibility.h"
 
 namespace starling::replica {
-namespace {
-
-StoreError damaged_cell(const ObjectKey& object, const std::string& why) {
-  return {StoreError::Code::corruption, "a stored cell of key \"" + std::string(object.key) +
-                                            "\" does not decode (" + why +
-                                            "); the disk is likely corrupt"};
-}
-
-// For a set of kinds that are no elements.
-constexpr std::uint64_t kind_bit(CellKind kind) {
-  return std::uint64_t{1} << (static_cast<unsigned>(kind) & 63u);
-}
-
-}  // namespace
 
 StoreError stopped() { return {StoreError::Code::stopped, "the read was cancelled"}; }
 
@@ -33,259 +18,118 @@ StoreError out_of_command_memory(std::size_t limit) {
               "raise the limit"};
 }
 
-StoreError damaged_row() {
-  return {StoreError::Code::corruption,
-          "a row of the state database has a corrupt key; the disk is likely corrupt"};
+// ---------------------------------------------------------------- entries
+
+ObjectEntry& MemTable::add(const ObjectKey& object) {
+  ObjectEntry& entry = objects_.add(object);
+  if (!filter_.may_hold(objects_.hash_of(object))) {
+    entry.cells = Cells::of_new_object();
+    entry.is_loaded = true;
+    entry.set_shape(StoredShape::absent());
+  }
+  return entry;
 }
 
-// ---------------------------------------------------------------- objects
+StoreResult<ObjectEntry*> MemTable::load_incomplete(const ObjectKey& object) {
+  if (is_nowhere(object)) {
+    return nullptr;
+  }
+  eviction_.before_disk_read();
+  ObjectEntry& entry = hold(object);
+  if (!entry.is_loaded) {
+    if (auto loaded = loader_.load(entry); !loaded) {
+      if (entry.marks == 0) {
+        generations_.drop(entry);
+      }
+      return std::unexpected(std::move(loaded).error());
+    }
+  }
+  entry.is_loaded = entry.is_used = true;
+  return &entry;
+}
+
+void MemTable::free_buffers() {
+  decoded_ = {};
+  writer_.free_buffer();
+}
 
 // Each step reads the memory that the step before has prefetched. All hints take a step before the
 // next one begins, so their cache misses overlap.
 void MemTable::prefetch(std::span<const PrefetchHint> asked) const {
-  struct Found {
-    const EntryHeader* kept;
-    std::uint32_t element;
-  };
-  SmallVector<Found, most_prefetched> found;
+  constexpr std::size_t entry_bytes = 48;  // with a usual key
+  constexpr std::size_t page_bytes = 256;  // all of a small page, or the slots of a full one
   asked = asked.first(std::min(asked.size(), most_prefetched));
   for (const PrefetchHint& one : asked) {
     objects_.prefetch(one.key_hash);
   }
-  std::uint64_t before = ~std::uint64_t{0};
-  const EntryHeader* kept = nullptr;
+  SmallVector<std::pair<const Cells*, std::uint32_t>, most_prefetched> found;
   for (const PrefetchHint& one : asked) {
-    const bool again = std::exchange(before, one.key_hash) == one.key_hash;
-    kept = again ? kept : objects_.at(one.key_hash);
-    if (kept == nullptr) {
-      if (!again) {
-        stored_.prefetch(one.key_hash);
-      }
+    if (const ObjectEntry* const entry = objects_.at(one.key_hash)) {
+      prefetch_bytes(entry, entry_bytes);
+      found.emplace_back(&entry->cells, one.element);
+    } else {
+      filter_.prefetch(one.key_hash);
+    }
+  }
+  for (const auto& [cells, element] : found) {
+    if (cells->address() != nullptr) {
+      prefetch_bytes(cells->address(), page_bytes);
+    }
+  }
+  SmallVector<std::pair<const Page*, std::uint64_t>, most_prefetched> elements;
+  for (const auto& [cells, element] : found) {
+    if (element == 0 || cells->page_count() < 2) {
       continue;
     }
-    if (!again) {
-      prefetch_bytes(kept, sizeof(ObjectEntry));  // or as many bytes of a packed one
-    }
-    if (!again || one.element != 0) {
-      found.push_back({kept, one.element});
-    }
-  }
-  SmallVector<Cells::Expected, most_prefetched> elements;
-  for (const Found& one : found) {
-    if (one.kept->packed) {
-      continue;
-    }
-    const auto& entry = *static_cast<const ObjectEntry*>(one.kept);
-    if (!entry.cells.has_pages()) {
-      for (const ObjectChanges* changes : entry.changes) {
-        if (changes != nullptr) {
-          prefetch_object(changes);
-        }
-      }
-    }
-    if (one.element != 0 || !entry.cells.has_pages()) {
-      elements.emplace_back(entry.cells, one.element);
+    const auto& leaves = cells->directory().leaves;
+    const std::uint64_t kind = leaves[leaves.size() / 2].last_key >> 32;
+    if (has_place(static_cast<CellKind>(kind))) {
+      const std::uint64_t order = kind << 32 | element;
+      const Page& page = cells->page(std::min(cells->page_of(order), leaves.size() - 1));
+      prefetch_bytes(&page, 2 * page_bytes);
+      elements.emplace_back(&page, order);
     }
   }
-  for (int step = 0; step < Cells::Expected::steps; ++step) {
-    for (Cells::Expected& element : elements) {
-      element.step();
-    }
+  for (const auto& [page, order] : elements) {
+    prefetch_line(page->address(std::min(page->lower_bound(order), page->size() - 1)));
   }
 }
 
-std::uint64_t MemTable::hash_of(const ObjectKey& object) const {
-  if (!object.key.is_short()) {
-    return hash_key(object);
-  }
-  if (object != last_hash_.first) {
-    last_hash_ = {object, hash_key(object)};
-  }
-  return last_hash_.second;
+// ---------------------------------------------------------------- cells
+
+StoreResult<CellView> MemTable::cell(ObjectEntry& entry, const CellName& name) {
+  const CellView found = entry.cells.find(name);
+  return found.state.is_partial ? loader_.look_up(entry, name) : found;
 }
 
-ObjectTable::Found MemTable::search(const ObjectKey& object) const {
-  const auto found = objects_.find(object, hash_of(object));
-  if (found.entry != nullptr || found.packed != nullptr) {
-    last_found_ = found;
+StoreResult<CellView> MemTable::cell(const ObjectKey& object, const CellName& name) {
+  const auto entry = load(object);
+  if (!entry) {
+    return std::unexpected(entry.error());
   }
-  return found;
+  return *entry != nullptr ? cell(**entry, name) : CellView{name.order()};
 }
-
-ObjectEntry& MemTable::hold(const ObjectKey& object) {
-  const auto [entry, packed] = find(object);
-  if (entry != nullptr) {
-    return *entry;
-  }
-  if (packed != nullptr) {
-    ObjectEntry& unpacked = unpack(*packed);
-    loaded_bytes_ += unpacked.bytes;
-    return unpacked;
-  }
-  const std::uint64_t key_hash = hash_of(object);
-  ObjectEntry& made = objects_.add(object, key_hash);
-  last_found_ = {.entry = &made};
-  clean_.push_back(made);
-  if (!stored_.may_hold(key_hash)) {
-    made.loaded = made.complete = true;  // the object is new
-    made.counts = Counts{};
-  }
-  return made;
-}
-
-void MemTable::release(ObjectEntry& entry) {
-  if (!entry.loaded && entry.cells.empty() && !entry.has_changes()) {
-    drop(entry);
-  }
-}
-
-void MemTable::drop(ObjectEntry& entry) {
-  cell_bytes_ -= entry.bytes;
-  const std::size_t nodes = entry.cells.size();
-  garbage_.add(std::move(entry.cells), nodes);
-  if (last_found_.entry == &entry) {
-    last_found_ = {};
-  }
-  objects_.erase(entry);
-}
-
-bool MemTable::came_and_went(const PackedObject& packed) const {
-  return where_is(packed) == Where::live && !packed.is_visible &&
-         packed.existed == Presence::absent && packed.stored_rows == 0;
-}
-
-void MemTable::drop_if_gone(EntryHeader& object) {
-  if (object.packed) {
-    auto& packed = static_cast<PackedObject&>(object);
-    if (packed.rows().empty() && came_and_went(packed)) {
-      last_found_ = {};
-      (void)objects_.take(packed).release();
-      retire(packed, Where::live);
-    }
-  }
-}
-
-std::optional<ObjectKey> MemTable::dirty_key(const EntryHeader& object) const {
-  if (object.packed) {
-    const auto& packed = static_cast<const PackedObject&>(object);
-    return where_is(packed) == Where::clean || came_and_went(packed)
-               ? std::nullopt
-               : std::optional(packed.object());
-  }
-  const auto& entry = static_cast<const ObjectEntry&>(object);
-  if (frozen(&entry) != nullptr) {
-    return entry.key;
-  }
-  const ObjectChanges* const live = live_.object(&entry);
-  // After a kill of the whole database, an object that did not exist may have visible rows on disk.
-  // So may one whose packed rows the running checkpoint deletes.
-  const bool came_and_went =
-      live != nullptr && live->existed == Presence::absent && live->exists == Presence::absent &&
-      !tombstones_.any_wide_over(entry.key.db) && !may_follow_frozen_rows(entry);
-  return live == nullptr || came_and_went ? std::nullopt : std::optional(entry.key);
-}
-
-// ---------------------------------------------------------------- reading
 
 StoreResult<const CellValue*> MemTable::read(const ObjectKey& object, const CellName& name) {
-  const auto found = find(object);
-  if (found.packed != nullptr && found.packed->is_read_in_place()) {
-    return &read(*found.packed, name);
+  const auto found = cell(object, name);
+  if (!found) {
+    return std::unexpected(found.error());
   }
-  if (nowhere(found, object)) {
+  if (found->is_empty()) {
     return &empty_cell(name.kind());
   }
-  const auto loaded = found.entry != nullptr ? load(*found.entry) : load(object);
-  if (!loaded) {
-    return std::unexpected(loaded.error());
-  }
-  return read(**loaded, name);
+  decode_value(*found, origins_, decoded_);
+  return &decoded_;
 }
 
-StoreResult<const CellValue*> MemTable::read(ObjectEntry& entry, const CellName& name) {
-  if (const auto cell = entry.cells.find(name); cell != entry.cells.end()) {
-    return whole(entry, cell);
-  }
-  if (entry.has_all(name.kind()) || entry.has_tail_from(name) || entry.is_warm(name)) {
-    return &empty_cell(name.kind());
-  }
-  backfills_.note_lookup();
-  warmups_.begin_if_cheaper(entry, 1);
-  auto value = base(entry.key, name);
-  if (!value) {
-    return std::unexpected(value.error());
-  }
-  // A cell of a large object is likely to be written next, or read again. A write that finds it
-  // here can keep the counts up to date. So memory may exceed its bound a little for that, until
-  // the end of the tick.
-  if (bytes() < limits_.memory_bytes + limits_.memory_bytes / 64) {
-    return &put_clean(entry, name, std::move(*value));
-  }
-  scratch_ = std::move(*value);
-  return &scratch_;
-}
-
-StoreResult<const CellValue*> MemTable::whole(ObjectEntry& entry, Cells::iterator cell,
-                                              std::optional<std::string_view> stored) {
-  const auto& [name, delta] = *cell;
-  const bool forgotten = mutant("frozen_forgotten") && is_frozen(delta);
-  if (delta.is_whole() && !forgotten) {
-    return &delta.value();
-  }
-  if (!stored) {
-    backfills_.note_lookup();
-  }
-  auto below = stored ? base_of(entry.key, name.kind(), *stored) : base(entry.key, name);
-  if (!below) {
-    return std::unexpected(below.error());
-  }
-  if (forgotten) {
-    scratch_ = std::move(*below);
-    return &scratch_;
-  }
-  join(entry, cell, std::move(*below));
-  return &cell->second.value();
-}
-
-void MemTable::join(ObjectEntry& entry, Cells::iterator cell, CellValue base) {
-  if (is_frozen(cell->second)) {
-    leave_to_checkpoint(entry, cell);
-  }
-  edit(entry, *cell,
-       [&](TableCell& partial) { partial.join_onto(CellDelta::whole(std::move(base))); });
-}
-
-const CellValue& MemTable::put_clean(ObjectEntry& entry, const CellName& name, CellValue value) {
-  const auto cell =
-      entry.cells.emplace(entry.cells.lower_bound(name), name, CellDelta::whole(std::move(value)));
-  const std::size_t size = cell_size(name, cell->second);
-  entry.bytes += size;
-  cell_bytes_ += size;
-  entry.shown += is_visible(name, cell->second) ? 1 : 0;
-  return cell->second.value();
-}
+// ---------------------------------------------------------------- keys
 
 StoreResult<Counts> MemTable::counts(const ObjectKey& object) {
-  const auto [entry, packed] = find(object);
-  if (packed != nullptr && packed->is_read_in_place()) {
-    return packed->counts();
+  const auto entry = load(object);
+  if (!entry) {
+    return std::unexpected(entry.error());
   }
-  const auto loaded = entry != nullptr ? load(*entry) : load(object);
-  if (!loaded) {
-    return std::unexpected(loaded.error());
-  }
-  if (const auto known = element_counts_.update(**loaded); !known) {
-    return std::unexpected(known.error());
-  }
-  return *(*loaded)->counts;
-}
-
-void MemTable::keep_counts(const ObjectKey& object) {
-  ObjectEntry* const entry = this->entry(object);
-  if (entry != nullptr && entry->counts && !has_range_tombstone(object)) {
-    // The command that needs the counts meets an error again.
-    (void)element_counts_.update(*entry);
-  }
+  return *entry != nullptr ? element_counts_.of(**entry) : Counts();
 }
 
 std::uint16_t MemTable::types_with_items(const Counts& counts) {
@@ -298,258 +142,133 @@ std::uint16_t MemTable::types_with_items(const Counts& counts) {
       bit(counts.stream_entries + counts.stream_states, ObjectType::stream));
 }
 
-// Adds the deadline and the types that have a single cell. `kinds`: the cells that may exist.
-StoreResult<void> MemTable::look_at_single_cells(ObjectEntry& entry, std::uint64_t kinds,
-                                                 Look& look) {
-  for (const CellKind kind :
-       {CellKind::string_register, CellKind::string_totals, CellKind::hyperloglog_root,
-        CellKind::bitmap_root, CellKind::mv_register, CellKind::flag, CellKind::deadline}) {
-    if ((kinds & kind_bit(kind)) == 0) {
+// Adds the deadline and the types that have a single cell. Returns true if elements follow.
+bool MemTable::look_at_single_cells(const Cells& cells, Look& look) const {
+  Cells::Position at;
+  cells.note_use(at);
+  while (!cells.is_end(at) && !is_element(cells.kind(at))) {
+    const CellKind kind = cells.kind(at);
+    if (kind == CellKind::field_deadline || is_chunk(kind)) {
+      if (kind == CellKind::field_deadline && cells.is_complete()) {
+        look.first_field_ends = never_expires;  // deleted fields may have left theirs
+      }
+      at = cells.last_kind() == kind ? cells.end() : cells.lower_bound(CellName::behind(kind));
       continue;
     }
-    const auto value = read(entry, {kind, {}});
-    if (!value) {
-      return std::unexpected(value.error());
-    }
-    if (kind == CellKind::deadline) {
-      const auto& cell = std::get<DottedCell>(**value);
-      look.has_deadline_cell = !cell.empty();
-      look.deadline = deadline_of(cell, offsets());
-      continue;
-    }
-    if (is_present(**value)) {
+    if (cells.state(at).is_visible) {
       look.types |= bit_of(object_type(kind));
     }
     if (kind == CellKind::string_totals) {
-      look.has_increments = !is_empty(**value);
+      look.has_increments = !cells.cell(at).is_empty();
+    } else if (kind == CellKind::deadline && !cells.cell(at).is_empty()) {
+      look.has_deadline_cell = true;
+      look.deadline = deadline_in(cells.cell(at), origins_, offsets());
     }
+    at = cells.next(at);
   }
-  return {};
+  return !cells.is_end(at);
 }
 
-// A complete object has only the kinds of cells that are in memory, so no other kind is read.
-// A hot collection is unpacked, because a command finds separate cells faster than it scans rows.
 StoreResult<MemTable::Look> MemTable::look(const ObjectKey& object) {
-  const auto found = find(object);
-  if (found.packed != nullptr &&
-      (found.packed->is_string() ||
-       (found.packed->is_plain && !hot_keys_.becomes_hot(hash_of(object))))) {
-    return look(*found.packed);
-  }
-  if (nowhere(found, object)) {
-    return Look{};
-  }
-  const auto loaded = found.entry != nullptr ? load(*found.entry) : load(object);
-  if (!loaded) {
-    return std::unexpected(loaded.error());
+  const auto loaded = load(object);
+  if (!loaded || *loaded == nullptr) {
+    return loaded ? StoreResult<Look>() : std::unexpected(loaded.error());
   }
   ObjectEntry& entry = **loaded;
-  std::uint64_t perhaps = entry.complete ? 0 : ~std::uint64_t{0};
-  bool items = !entry.complete;
-  auto cell = entry.cells.begin();
-  while (cell != entry.cells.end() && !is_element(cell.kind())) {
-    const CellKind kind = cell.kind();
-    if (entry.complete) {
-      perhaps |= kind_bit(kind);
-    } else if (cell->second.is_whole() && is_empty(cell->second.value())) {
-      perhaps &= ~kind_bit(kind);
-    }
-    if (kind == CellKind::field_deadline || kind == CellKind::hyperloglog_chunk ||
-        kind == CellKind::bitmap_chunk) {
-      cell = entry.cells.lower_bound(CellName::behind(kind));  // there may be many
-
-    } else {
-      ++cell;
+  const bool is_complete = entry.cells.is_complete();
+  if (!is_complete) {
+    for (const CellKind kind : {CellKind::deadline, CellKind::string_register,
+                                CellKind::string_totals, CellKind::hyperloglog_root,
+                                CellKind::bitmap_root, CellKind::mv_register, CellKind::flag}) {
+      if (const auto whole = cell(entry, {kind, {}}); !whole) {
+        return std::unexpected(whole.error());
+      }
     }
   }
-  items = items || cell != entry.cells.end();
   Look look;
-  if ((perhaps & ~kind_bit(CellKind::header)) != 0) {
-    if (const auto read = look_at_single_cells(entry, perhaps, look); !read) {
-      return std::unexpected(read.error());
+  bool has_cold_fields = false;
+  if (look_at_single_cells(entry.cells, look) || !is_complete) {
+    const auto counts = element_counts_.of(entry);
+    if (!counts) {
+      return std::unexpected(counts.error());
     }
+    look.types |= types_with_items(*counts);
+    look.list_elements = counts->list_elements;
+    has_cold_fields = !is_complete && counts->fields > 0;
   }
-  if (items) {
-    if (const auto known = element_counts_.update(entry); !known) {
-      return std::unexpected(known.error());
-    }
-    look.types |= types_with_items(*entry.counts);
-    look.list_elements = entry.counts->list_elements;
-    items = entry.counts->fields > 0;
-  }
-  // Deadlines may be left of deleted fields.
-  const bool entry_is_complete = entry.complete;
-  if (entry_is_complete ? (perhaps & kind_bit(CellKind::field_deadline)) != 0 : items) {
-    const auto first = field_deadlines_.first_end(object);
+  if (look.first_field_ends || has_cold_fields) {
+    const auto first = indexes_.field_deadlines.first_end(object);
     if (!first) {
       return std::unexpected(first.error());
     }
-    if (entry_is_complete || *first) {
-      look.first_field_ends = first->value_or(never_expires);
-    }
+    look.first_field_ends = *first ? *first : look.first_field_ends;
   }
   return look;
 }
 
-std::optional<std::string> MemTable::missing_rows(const ObjectKey& object) const {
-  const auto found = find(object);
-  if (found.packed != nullptr || (found.entry != nullptr && found.entry->loaded) ||
-      nowhere(found, object)) {
-    return std::nullopt;
+StoreResult<bool> MemTable::exists(const ObjectKey& object) {
+  if (const Presence known = in_memory(object).existence(); known != Presence::unknown) {
+    return known == Presence::present;
   }
-  return stored_.may_hold_beyond_text(hash_key(object))
-             ? encode_object_prefix(only_group, object)
-             : encode_cell_key(only_group, {object, {CellKind::string_register, {}}});
+  ExistsFinder finder;
+  const auto walked = CellWalk(*this, object, CellName::first_at(CellKind{0}), CellKind{0xFF})
+                          .run([&](const CellName& name, const CellValue& value) {
+                            return finder.see(name, value);
+                          });
+  return walked ? StoreResult<bool>(finder.exists()) : std::unexpected(walked.error());
 }
 
-const CellValue* MemTable::in_memory(const CellKey& key) {
-  ObjectEntry* const entry = this->entry(key.object);
-  if (entry == nullptr) {
-    return nullptr;
-  }
-  if (const auto cell = entry->cells.find(key.cell); cell != entry->cells.end()) {
-    return cell->second.is_whole() ? &cell->second.value() : nullptr;
-  }
-  return entry->has_all(key.cell.kind()) ? &empty_cell(key.cell.kind()) : nullptr;
-}
+// ---------------------------------------------------------------- walks
 
-const CellValue* MemTable::known_value(const ObjectKey& object, const CellName& name) {
-  ObjectEntry* const entry = this->entry(object);
-  if (entry == nullptr) {
-    return nullptr;
+StoreResult<void> MemTable::for_each(const ObjectKey& object, const CellName& first, CellKind last,
+                                     const Visit& visit, Yielder* turns) {
+  if (const auto loaded = load(object); !loaded) {
+    return std::unexpected(loaded.error());
   }
-  const CellKind kind = name.kind();
-  if (const auto cell = entry->cells.find(name); cell != entry->cells.end()) {
-    const bool is_known = is_totals(kind) ? cell->second.is_whole() : hides_its_row(cell->second);
-    return is_known ? &cell->second.value() : nullptr;
-  }
-  const bool has_no_totals = is_totals(kind) && has_twin(kind) && entry->counts &&
-                             entry->counts->totals_beside(twin_of(kind)) == 0;
-  return entry->has_all(kind) || has_no_totals ? &empty_cell(kind) : nullptr;
-}
-
-StoreResult<CellValue> MemTable::base(const ObjectKey& object, const CellName& name) const {
-  const std::string key = encode_cell_key(only_group, {object, name});
-  const auto bytes = waits_for_disk_ ? store_.get(key) : store_.cached_snapshot()->get(key);
-  if (!bytes) {
-    return std::unexpected(bytes.error());
-  }
-  return *bytes ? base_of(object, name.kind(), **bytes) : empty_cell(name.kind());
-}
-
-StoreResult<CellValue> MemTable::base_of(const ObjectKey& object, CellKind kind,
-                                         std::string_view stored) const {
-  auto value = decode(object, kind, stored);
-  if (value) {
-    apply_tombstones(object, *value);
-  }
-  return value;
-}
-
-StoreResult<CellValue> MemTable::decode(const ObjectKey& object, CellKind kind,
-                                        std::string_view stored) const {
-  auto value = decode_stored(kind, stored, origins_);
-  if (!value) {
-    StoreError damaged = damaged_cell(object, value.error());
-    store_.known_damage().note(encode_object_prefix(only_group, object), damaged.message);
-    return std::unexpected(std::move(damaged));
-  }
-  return std::move(*value);
-}
-
-bool MemTable::has_range_tombstone(const ObjectKey& object) const {
-  return tombstones_.cover(object) || (frozen_ != nullptr && frozen_->tombstones.cover(object));
-}
-
-void MemTable::apply_tombstones(const ObjectKey& object, CellValue& value) const {
-  auto* dotted = std::get_if<DottedCell>(&value);
-  if (dotted == nullptr) {
-    return;
-  }
-  const auto apply = [&](const VersionVector& killed) { dotted->kill(killed); };
-  tombstones_.for_each_over(object, apply);
-  if (frozen_ != nullptr && !mutant("marker_dropped_first")) {
-    frozen_->tombstones.for_each_over(object, apply);
-  }
-}
-
-// Reads the cells of the object from the disk; nullopt if it is too large to be loaded as a whole.
-StoreResult<std::optional<MemTable::StoredCells>> MemTable::stored_cells(
-    const ObjectEntry& entry) const {
-  const ObjectKey& object = entry.key;
-  StoredCells stored;
-  if (!stored_.may_hold_beyond_text(entry.key_hash)) {  // a search for one row is much faster
-    const CellName text(CellKind::string_register, {});
-    auto value = base(object, text);
-    if (!value) {
-      return std::unexpected(value.error());
+  CellWalk walk(*this, object, first, last);
+  for (std::int64_t cells = INT64_MAX;;) {
+    const auto is_done = walk.run(visit, cells, turns);
+    if (!is_done) {
+      return std::unexpected(is_done.error());
     }
-    stored.emplace_back(text, std::move(*value));
-    return stored;
-  }
-  const std::string from = encode_object_prefix(only_group, object);
-  const auto snapshot = this->rows();
-  const auto rows = snapshot->scan(from, prefix_end(from));
-  for (std::size_t bytes = 0; rows->valid(); rows->next()) {
-    bytes += rows->key().size() - from.size() + rows->value().size();
-    if (limits_.is_large(stored.size() + 1, bytes)) {
-      return std::nullopt;
+    if (*is_done) {
+      return {};
     }
-    auto key = decode_cell_key(rows->key());
-    if (!key) {
-      return std::unexpected(damaged_row());
-    }
-    auto value = base_of(object, key->cell.kind(), rows->value());
-    if (!value) {
-      return std::unexpected(value.error());
-    }
-    stored.emplace_back(std::move(key->cell), std::move(*value));
-  }
-  if (const auto status = rows->status(); !status) {
-    return std::unexpected(status.error());
-  }
-  return stored;
-}
-
-// Puts every stored cell of the object into memory, unless there are too many.
-StoreResult<ObjectEntry*> MemTable::load_stored(ObjectEntry& entry) {
-  auto stored = stored_cells(entry);
-  if (!stored) {
-    release(entry);
-    return std::unexpected(stored.error());
-  }
-  if (*stored) {
-    join_stored(entry, std::move(**stored));
-  }
-  entry.loaded = true;
-  loaded_bytes_ += ObjectTable::bytes_each + entry.bytes;
-  return &entry;
-}
-
-// A load never overwrites a cell that is in memory (mutant load_overwrites). Afterwards no cell of
-// the object is partial.
-void MemTable::join_stored(ObjectEntry& entry, StoredCells stored) {
-  for (auto& [name, value] : stored) {
-    const auto cell = entry.cells.find(name);
-    if (cell == entry.cells.end()) {
-      if (!is_empty(value)) {
-        (void)put_clean(entry, name, std::move(value));
-      }
-    } else if (!cell->second.is_whole()) {
-      join(entry, cell, std::move(value));
-    } else if (mutant("load_overwrites")) {
-      edit(entry, *cell, [&](TableCell& newer) {
-        static_cast<CellDelta&>(newer) = CellDelta::whole(std::move(value));
-      });
+    if (!turns->yield()) {
+      return std::unexpected(stopped());
     }
   }
-  for (auto cell = entry.cells.begin(); cell != entry.cells.end(); ++cell) {
-    if (!cell->second.is_whole()) {
-      join(entry, cell, empty_cell(cell->first.kind()));
-    }
+}
+
+StoreResult<bool> MemTable::for_each_within(const ObjectKey& object, const CellName& first,
+                                            CellKind last, const Visit& visit, std::int64_t most) {
+  if (const auto loaded = load(object); !loaded) {
+    return std::unexpected(loaded.error());
   }
-  entry.loaded = entry.complete = true;
-  entry.counts.reset();
+  return CellWalk(*this, object, first, last).run(visit, most, nullptr);
+}
+
+// The cursor also moves after an error, so that no cell is visited twice.
+StoreResult<bool> MemTable::for_next(BackfillStep& step, std::optional<CellCursor>& cursor,
+                                     const VisitCell& visit) {
+  if (!cursor) {
+    return true;
+  }
+  if (const auto loaded = load(step.object); !loaded) {
+    return std::unexpected(loaded.error());
+  }
+  CellWalk walk(*this, step.object, cursor->seen.value_or(CellName::first_at(cursor->kind)),
+                cursor->kind, cursor->seen.has_value());
+  const auto visit_all = [&](const CellName& name, const CellValue& value) {
+    visit(name, value);
+    return Walk::on;
+  };
+  auto is_done = walk.run(visit_all, step.cells, nullptr);
+  cursor->seen = walk.passed();
+  if (is_done.value_or(false)) {
+    cursor.reset();
+  }
+  return is_done;
 }
 
 }  // namespace starling::replica

@@ -9,7 +9,7 @@
 #include "crdt/cell.h"
 #include "crdt/cell_key.h"
 #include "server/replica/base/row_keys.h"
-#include "server/replica/memtable/generation.h"
+#include "server/replica/memtable/dirty_cells.h"
 #include "server/replica/memtable/memtable.h"
 #include "storage/store.h"
 
@@ -20,21 +20,21 @@ struct MergedCell {
   std::string row;                    // the key of its row
   std::optional<CellName> name;       // nullopt if this key does not decode
   std::optional<std::string> stored;  // the bytes of its row, if there is one
-  const TableCell* change = nullptr;
+  std::optional<CellView> change;
 };
 
 // Visits the cells of one object in the order of their names. `rows` must be at the first row of
 // the object, if it has any. It ends behind the last one, unless the visitor stops earlier. The
 // visitor returns a StoreResult<MemTable::Walk>.
 template <typename Visit>
-StoreResult<void> merge_cells(const std::string& prefix, const SortedCells& changes,
+StoreResult<void> merge_cells(const std::string& prefix, const DirtyCells& changes,
                               RowIterator& rows, const Visit& visit) {
   auto change = changes.begin();
   std::string changed_row = prefix;
-  const auto change_from = [&](SortedCells::const_iterator next) {
+  const auto change_from = [&](DirtyCells::Iterator next) {
     change = next;
     if (change != changes.end()) {
-      set_cell(changed_row, prefix, change->first);
+      set_cell(changed_row, prefix, (*change).name());
     }
   };
   change_from(change);
@@ -43,7 +43,7 @@ StoreResult<void> merge_cells(const std::string& prefix, const SortedCells& chan
     const bool is_stored = has_row() && (change == changes.end() || rows.key() <= changed_row);
     MergedCell cell;
     if (change != changes.end() && (!is_stored || rows.key() == changed_row)) {
-      cell = {changed_row, change->first, std::nullopt, &change->second};
+      cell = {changed_row, (*change).name(), std::nullopt, *change};
       change_from(++change);
     }
     if (is_stored) {
@@ -81,7 +81,7 @@ struct Existence {
 // `join` returns a StoreResult<std::optional<CellValue>>: the cell with its change; nullopt if its
 // row does not decode. Such a cell does not count.
 template <typename Join>
-StoreResult<Existence> existence(const std::string& prefix, const SortedCells& changes,
+StoreResult<Existence> existence(const std::string& prefix, const DirtyCells& changes,
                                  RowIterator& rows, const OriginTable& origins, const Join& join) {
   Existence found;
   rows.seek(prefix);

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 #include <bit>
-#include <cstdlib>
+#include <utility>
 
 #include "server/replica/base/prefetch.h"
 
@@ -20,27 +20,41 @@ std::size_t ObjectTable::next(const Shard& shard, std::size_t slot) {
   return slot + 1 == shard.slots.size() ? 0 : slot + 1;
 }
 
-ObjectTable::Found ObjectTable::find(const ObjectKey& key, std::uint64_t key_hash) const {
+ObjectEntry* ObjectTable::search(const ObjectKey& key) const {
+  const std::uint64_t key_hash = hash_key(key);
+  last_ = {key, key_hash, nullptr};
   const Shard& shard = shard_of(key_hash);
   if (shard.slots.empty()) {
-    return {};
+    return nullptr;
   }
   for (std::size_t i = home(shard, key_hash);; i = next(shard, i)) {
     const Slot& slot = shard.slots[i];
-    if (slot.is_free()) {
-      return {};
-    }
-    if (slot.key_hash() != key_hash) {
-      continue;
-    }
-    if (slot.header()->packed) {
-      if (auto* packed = static_cast<PackedObject*>(slot.header()); packed->is(key)) {
-        return {.packed = packed};
-      }
-    } else if (auto* entry = static_cast<ObjectEntry*>(slot.header()); entry->key == key) {
-      return {.entry = entry};
+    if (slot.is_free() || (slot.key_hash() == key_hash && slot.entry()->is(key))) {
+      return last_.entry = slot.entry();
     }
   }
+}
+
+ObjectEntry* ObjectTable::seek(Hand& hand) const {
+  constexpr std::size_t ahead = 8;
+  for (; hand.shard < shards_.size(); hand = {hand.shard + 1, 0}) {
+    const Shard& shard = shards_[hand.shard];
+    for (; shard.used > 0 && hand.slot < shard.slots.size(); ++hand.slot) {
+      if (hand.slot + ahead < shard.slots.size()) {
+        prefetch_line(shard.slots[hand.slot + ahead].entry());
+      }
+      if (ObjectEntry* const entry = shard.slots[hand.slot].entry()) {
+        return entry;
+      }
+    }
+  }
+  hand = {};
+  return nullptr;
+}
+
+const ObjectEntry* ObjectTable::draw(std::uint64_t random) const {
+  const std::vector<Slot>& slots = shards_[random / most_slots_ % shards_.size()].slots;
+  return random % most_slots_ < slots.size() ? slots[random % most_slots_].entry() : nullptr;
 }
 
 void ObjectTable::prefetch(std::uint64_t key_hash) const {
@@ -50,7 +64,7 @@ void ObjectTable::prefetch(std::uint64_t key_hash) const {
   }
 }
 
-const EntryHeader* ObjectTable::at(std::uint64_t key_hash) const {
+const ObjectEntry* ObjectTable::at(std::uint64_t key_hash) const {
   const Shard& shard = shard_of(key_hash);
   if (shard.slots.empty()) {
     return nullptr;
@@ -58,7 +72,7 @@ const EntryHeader* ObjectTable::at(std::uint64_t key_hash) const {
   for (std::size_t i = home(shard, key_hash);; i = next(shard, i)) {
     const Slot& slot = shard.slots[i];
     if (slot.is_free() || slot.key_hash() == key_hash) {
-      return slot.header();
+      return slot.entry();
     }
   }
 }
@@ -124,6 +138,7 @@ void ObjectTable::reserve_at(std::uint64_t key_hash, std::size_t objects) {
 void ObjectTable::resize(Shard& shard, std::size_t slots) {
   const std::vector<Slot> old = std::exchange(shard.slots, std::vector<Slot>(slots));
   shard.used = 0;
+  most_slots_ = std::max(most_slots_, slots);
   for (const Slot& slot : old) {
     if (!slot.is_free()) {
       put(shard, slot);
@@ -158,8 +173,8 @@ void ObjectTable::split(std::uint64_t key_hash) {
     return !slot.is_free() && &shard_of(slot.key_hash()) == &upper;
   };
   const auto moved = static_cast<std::size_t>(std::ranges::count_if(old, is_upper));
-  upper.slots.resize(old.size() * moved / used + 1);
-  lower.slots.resize(old.size() * (used - moved) / used + 1);
+  resize(upper, old.size() * moved / used + 1);
+  resize(lower, old.size() * (used - moved) / used + 1);
   for (const Slot& slot : old) {
     if (!slot.is_free()) {
       Shard& shard = shard_of(slot.key_hash());
@@ -172,13 +187,13 @@ void ObjectTable::split(std::uint64_t key_hash) {
 // An import brings keys in the order of their hashes, so they crowd one end of a shard, and each
 // one would probe past all earlier ones. Long probes therefore split a shard, too. Anybody may
 // choose keys whose hashes begin alike: their shard grows, and the directory stays small.
-void ObjectTable::insert(EntryHeader& header, std::uint64_t key_hash) {
+void ObjectTable::insert(ObjectEntry& entry, std::uint64_t key_hash) {
   constexpr std::size_t least_in_shard = 512;
   constexpr std::size_t longest_probe = 128;
   constexpr unsigned small_depth = 16;  // half a megabyte of directory
   Shard& shard = shard_of(key_hash);
   make_room(shard);
-  const std::size_t probes = put(shard, {key_hash, header});
+  const std::size_t probes = put(shard, {key_hash, entry});
   ++size_;
   const bool is_crowded = shard.used > least_in_shard && probes > longest_probe;
   if ((shard.used > most_in_shard || is_crowded) &&
@@ -187,71 +202,27 @@ void ObjectTable::insert(EntryHeader& header, std::uint64_t key_hash) {
   }
 }
 
-ObjectEntry& ObjectTable::add(const ObjectKey& key, std::uint64_t key_hash) {
-  // NOLINTNEXTLINE(cppcoreguidelines-owning-memory): the table owns it
-  auto* const entry = new ObjectEntry(key, key_hash);
-  insert(*entry, key_hash);
-  key_bytes_ += entry->key.key.heap_bytes();
-  return *entry;
-}
-
-PackedObject& ObjectTable::add(PackedObject::Ptr packed, std::uint64_t key_hash) {
-  insert(*packed, key_hash);
-  ++packed_;
-  return *packed.release();
-}
-
-std::size_t ObjectTable::index_of(const Shard& shard, const EntryHeader& header,
-                                  std::uint64_t key_hash) {
-  std::size_t i = home(shard, key_hash);
-  while (shard.slots[i].header() != &header) {
-    i = next(shard, i);
-  }
-  return i;
-}
-
-void ObjectTable::replace(const EntryHeader& old, EntryHeader& header, std::uint64_t key_hash) {
-  Shard& shard = shard_of(key_hash);
-  shard.slots[index_of(shard, old, key_hash)] = {key_hash, header};
-}
-
-PackedObject& ObjectTable::replace(ObjectEntry& entry, PackedObject::Ptr packed) {
-  replace(entry, *packed, entry.key_hash);
-  key_bytes_ -= entry.key.key.heap_bytes();
-  ++packed_;
-  delete &entry;  // NOLINT(cppcoreguidelines-owning-memory): the table owns it
-  return *packed.release();
-}
-
-PackedObject& ObjectTable::replace(PackedObject& old, PackedObject::Ptr packed,
-                                   std::uint64_t key_hash) {
-  replace(old, *packed, key_hash);
-  return *packed.release();
-}
-
-ObjectEntry& ObjectTable::replace(PackedObject& packed) {
-  const std::uint64_t key_hash = hash_key(packed.db(), packed.key());
-  // NOLINTNEXTLINE(cppcoreguidelines-owning-memory): the table owns it
-  auto* const entry = new ObjectEntry(packed.object(), key_hash);
-  replace(packed, *entry, key_hash);
-  key_bytes_ += entry->key.key.heap_bytes();
-  --packed_;
-  return *entry;
+ObjectEntry& ObjectTable::add(const ObjectKey& key) {
+  (void)find(key);
+  last_.entry = ObjectEntry::make(key).release();
+  insert(*last_.entry, last_.key_hash);
+  bytes_ += bytes_of(*last_.entry);
+  return *last_.entry;
 }
 
 void ObjectTable::erase(ObjectEntry& entry) {
-  Shard& shard = shard_of(entry.key_hash);
-  key_bytes_ -= entry.key.key.heap_bytes();
-  erase(shard, index_of(shard, entry, entry.key_hash));
-  delete &entry;  // NOLINT(cppcoreguidelines-owning-memory): the table owns it
-}
-
-PackedObject::Ptr ObjectTable::take(PackedObject& packed) {
-  const std::uint64_t key_hash = hash_key(packed.db(), packed.key());
+  const std::uint64_t key_hash = hash_key(entry.db(), entry.key());
   Shard& shard = shard_of(key_hash);
-  --packed_;
-  erase(shard, index_of(shard, packed, key_hash));
-  return PackedObject::Ptr(&packed);
+  std::size_t i = home(shard, key_hash);
+  while (shard.slots[i].entry() != &entry) {
+    i = next(shard, i);
+  }
+  erase(shard, i);
+  bytes_ -= bytes_of(entry);
+  if (last_.entry == &entry) {
+    last_.entry = nullptr;
+  }
+  ObjectEntry::Delete()(&entry);
 }
 
 // Moves later entries of the probe sequence into the hole (Knuth, TAOCP 3, 6.4, algorithm R).
@@ -271,17 +242,8 @@ void ObjectTable::erase(Shard& shard, std::size_t hole) {
 }
 
 ObjectTable::~ObjectTable() {
-  for (const Shard& shard : shards_) {
-    for (const Slot& slot : shard.slots) {
-      if (slot.is_free()) {
-        continue;
-      }
-      if (slot.header()->packed) {
-        PackedObject::Delete()(static_cast<PackedObject*>(slot.header()));
-      } else {
-        delete static_cast<ObjectEntry*>(slot.header());  // NOLINT(cppcoreguidelines-owning-memory)
-      }
-    }
+  for (Hand hand; ObjectEntry* const entry = seek(hand); ++hand.slot) {
+    ObjectEntry::Delete()(entry);
   }
 }
 

@@ -22,7 +22,7 @@ ObjectWalk::ObjectWalk(MemTable& memtable, std::uint64_t from_place)
     snapshot_ = std::move(cursor.snapshot);
     rows_ = std::move(cursor.rows);
   } else {
-    snapshot_ = memtable.store_.snapshot();
+    snapshot_ = memtable.store().snapshot();
     rows_ = snapshot_->scan(encode_key_hash(only_group, from_place), meta_prefix);
   }
   read_stored();
@@ -32,7 +32,7 @@ ObjectWalk::ObjectWalk(MemTable& memtable, std::uint64_t from_place)
 
 void ObjectWalk::suspend(std::uint64_t place) {
   object_ = nullptr;
-  if (rows_ != nullptr && status_ && !memtable_.freezing()) {
+  if (rows_ != nullptr && status_ && !memtable_.checkpoints().freezing()) {
     memtable_.scan_cursors().keep({place, std::move(snapshot_), std::move(rows_)});
   }
 }
@@ -40,21 +40,21 @@ void ObjectWalk::suspend(std::uint64_t place) {
 // Searches only up to the next stored object. The next dirty one may lie a million clean ones
 // ahead, and most walks end after a few objects.
 void ObjectWalk::read_dirty() {
-  const bool any = !memtable_.live_.empty() || memtable_.freezing();
+  Generations& generations = memtable_.generations();
+  const bool any = !generations.live().objects.empty() || generations.frozen() != nullptr;
   while (any && next_dirty_ == dirty_.size() && dirty_from_ >> key_hash_bits == 0 &&
          (!stored_ || dirty_from_ <= stored_place_)) {
     std::vector<ObjectTable::Slot> objects;
-    dirty_from_ = memtable_.objects_.list(dirty_from_, objects);
+    dirty_from_ = memtable_.objects().list(dirty_from_, objects);
     for (const ObjectTable::Slot& object : objects) {
-      prefetch_line(object.header());
+      prefetch_line(object.entry());
     }
     dirty_.clear();
     next_dirty_ = 0;
     for (const ObjectTable::Slot& object : objects) {
-      if (auto key = memtable_.dirty_key(*object.header())) {
-        dirty_.push_back({object.key_hash(), std::move(*key)});
-      } else {
-        memtable_.drop_if_gone(*object.header());
+      ObjectEntry& entry = *object.entry();
+      if ((entry.marks & generations.dirty_marks()) != 0 && !generations.drop_if_gone(entry)) {
+        dirty_.push_back({object.key_hash(), entry.object()});
       }
     }
     std::ranges::sort(dirty_, [](const Dirty& a, const Dirty& b) {
@@ -127,7 +127,7 @@ StoreResult<void> ObjectWalk::cells(const MemTable::Visit& visit) {
   if (stored_ && object_ == &*stored_) {
     return stored_cells(visit);
   }
-  return memtable_.walk(*object_, CellName::first_at(CellKind{0}), CellKind{0xFF}, visit);
+  return CellWalk(memtable_, *object_, CellName::first_at(CellKind{0}), CellKind{0xFF}).run(visit);
 }
 
 StoreResult<void> ObjectWalk::counters(const MemTable::Visit& visit) {
@@ -146,10 +146,11 @@ StoreResult<void> ObjectWalk::stored_cells(const MemTable::Visit& visit) {
     if (!key) {
       return std::unexpected(damaged_row());
     }
-    auto value = memtable_.base_of(key->object, key->cell.kind(), rows_->value());
+    auto value = memtable_.loader().decode(key->object, key->cell.kind(), rows_->value());
     if (!value) {
       return std::unexpected(value.error());
     }
+    memtable_.generations().apply_tombstones(key->object, *value);
     const MemTable::Walk walk = is_empty(*value) ? MemTable::Walk::on : visit(key->cell, *value);
     if (walk == MemTable::Walk::stop) {
       break;

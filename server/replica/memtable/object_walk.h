@@ -12,8 +12,8 @@
 
 namespace starling::replica {
 
-// Visits every object that is stored or dirty, and shows its cells as readers see them. The walk
-// loads nothing into memory: clean objects are read from their rows, only as far as the visitor
+// Visits every object that is stored or dirty, and shows its cells as readers see them. Clean
+// objects do not come into memory: they are read from their rows, only as far as the visitor
 // asks, and a seek skips the rest.
 // The walk may return an object that has no visible cell. Valid until the memtable changes.
 // Runs on: main thread.

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "crdt/mutants.h"
 #include "server/replica/memtable/memtable.h"
 
 namespace starling::replica {
@@ -97,13 +98,13 @@ StoreResult<void> PendingIndexes::look_up(const ObjectKey& stream, PendingIndex&
   return {};
 }
 
-void PendingIndexes::note_change(const CellKey& key, const CellValue* value) {
+void PendingIndexes::note_change(const CellKey& key, const CellView& cell) {
   Cached* const cached = find(key.object);
   if (cached == nullptr || !parse_pending_subkey(key.cell.subkey())) {
     return;
   }
-  if (value != nullptr) {
-    cached->index.set(key.cell.subkey(), *value);
+  if (!cell.state.is_partial || mutant("partial_pending_entry")) {
+    cached->index.set(key.cell.subkey(), decode_value(cell, cells_.origins()));
     weigh(*cached);
   } else {
     cached->pending.emplace_back(key.cell.subkey());

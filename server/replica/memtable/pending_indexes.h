@@ -65,9 +65,9 @@ class PendingIndexes : public CellIndexes<PendingIndex> {
   // The pointer is valid until the next change or eviction. With `turns`, the index is built in
   // turns.
   [[nodiscard]] StoreResult<const PendingIndex*> get(const ObjectKey& stream, Yielder* turns);
-  // Follows the change of a cell of the kind `stream_state`. `value` is null if the disk may have
-  // concurrent deliveries. The next reader then looks the cell up.
-  void note_change(const CellKey& key, const CellValue* value);
+  // Follows the change of a cell of the kind `stream_state`. A partial one lacks the concurrent
+  // deliveries on disk, so the next reader looks it up.
+  void note_change(const CellKey& key, const CellView& cell);
 
  private:
   [[nodiscard]] StoreResult<void> look_up(const ObjectKey& stream, PendingIndex& index,

@@ -34,9 +34,8 @@ std::optional<std::size_t> PositionIndexes::unread(const ObjectKey& object,
   const Cached* const cached = find(object);
   if (cached == nullptr) {
     // Removed elements count, too: a queue leaves them behind until the next checkpoint.
-    constexpr std::size_t few = 16;
-    const MemTable::Glance list = cells_.glance(object);
-    const bool is_short = list.is_packed || (list.complete && list.cells->size() <= few);
+    const Cells list = cells_.in_memory(object);
+    const bool is_short = list.is_complete() && list.size() <= cells_.limits().unindexed_cells();
     return is_short ? std::nullopt : std::optional(reach.left + reach.right);
   }
   const PositionIndex& index = cached->index;
@@ -91,17 +90,16 @@ StoreResult<void> PositionIndexes::read_on(const ObjectKey& object, PositionInde
   const CellName first =
       gap.after.empty() ? CellName::first_at(CellKind::list_element) : list_cell(gap.after + '\0');
   std::vector<std::string> positions;
-  // A command that reaches these elements will probably read them, too.
-  const auto walked =
-      cells_.for_each_and_cache(object, first, [&](const CellName& name, const CellValue& value) {
-        if (!gap.before.empty() && name.subkey() >= gap.before) {
-          return Walk::stop;
-        }
-        if (is_present(value)) {
-          positions.emplace_back(name.subkey());
-        }
-        return positions.size() < batch ? Walk::on : Walk::stop;
-      });
+  const auto walked = cells_.for_each(object, first, first.kind(),
+                                      [&](const CellName& name, const CellValue& value) {
+                                        if (!gap.before.empty() && name.subkey() >= gap.before) {
+                                          return Walk::stop;
+                                        }
+                                        if (is_present(value)) {
+                                          positions.emplace_back(name.subkey());
+                                        }
+                                        return positions.size() < batch ? Walk::on : Walk::stop;
+                                      });
   if (!walked) {
     return walked;
   }
@@ -121,14 +119,14 @@ StoreResult<void> PositionIndexes::read_on(const ObjectKey& object, PositionInde
 StoreResult<void> PositionIndexes::read_back(const ObjectKey& object, PositionIndex& index) {
   const PositionIndex::Gap gap = index.gap();
   std::vector<std::string> positions;
-  const auto rest = cells_.for_each_back(object, CellKind::list_element, gap.before, batch,
-                                         [&](const CellName& name, const CellValue&) {
-                                           if (name.subkey() <= gap.after) {
-                                             return Walk::stop;
-                                           }
-                                           positions.emplace_back(name.subkey());
-                                           return Walk::on;
-                                         });
+  const auto rest = walk_back(cells_, object, CellKind::list_element, gap.before, batch,
+                              [&](const CellName& name, const CellValue&) {
+                                if (name.subkey() <= gap.after) {
+                                  return Walk::stop;
+                                }
+                                positions.emplace_back(name.subkey());
+                                return Walk::on;
+                              });
   if (!rest) {
     return std::unexpected(rest.error());
   }

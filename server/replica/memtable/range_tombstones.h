@@ -23,7 +23,7 @@ struct RangeTombstone {
   ScopeLevel level = ScopeLevel::key;
   ObjectKey scope;  // only the parts that the level needs
   VersionVector killed;
-  bool everything = false;  // `killed` covers all that the disk has; kept only beyond one key
+  bool everything = false;  // `killed` covers all that the disk has
 
   [[nodiscard]] bool covers(const ObjectKey& object) const {
     switch (level) {
@@ -46,10 +46,9 @@ class RangeTombstones {
   // Joins the tombstone with an existing one of the same scope.
   void add(RangeTombstone tombstone) {
     if (tombstone.level == ScopeLevel::key) {
-      const auto [same, fresh] = of_keys_.try_emplace(tombstone.scope, tombstone.killed);
-      if (!fresh) {
-        same->second.join(tombstone.killed);
-      }
+      Kill& kill = of_keys_.try_emplace(tombstone.scope, Kill()).first->second;
+      kill.killed.join(tombstone.killed);
+      kill.everything = kill.everything || tombstone.everything;
       return;
     }
     const auto same = std::ranges::find_if(wide_, [&](const RangeTombstone& m) {
@@ -63,8 +62,8 @@ class RangeTombstones {
     }
   }
   void add(const RangeTombstones& others) {
-    for (const auto& [key, killed] : others.of_keys_) {
-      add({ScopeLevel::key, key, killed});
+    for (const auto& [key, kill] : others.of_keys_) {
+      add({ScopeLevel::key, key, kill.killed, kill.everything});
     }
     for (const RangeTombstone& tombstone : others.wide_) {
       add(tombstone);
@@ -75,7 +74,7 @@ class RangeTombstones {
   template <typename Visit>
   void for_each_over(const ObjectKey& object, const Visit& visit) const {
     if (const auto own = of_keys_.find(object); own != of_keys_.end()) {
-      visit(own->second);
+      visit(own->second.killed);
     }
     for_each_wide_over(object, visit);
   }
@@ -94,11 +93,13 @@ class RangeTombstones {
     return std::ranges::any_of(
         wide_, [&](const RangeTombstone& tombstone) { return tombstone.covers({db, {}}); });
   }
-  // True if a flush has killed every register that the disk has of this database.
-  [[nodiscard]] bool is_flushed(std::uint8_t db) const {
-    return std::ranges::any_of(wide_, [&](const RangeTombstone& tombstone) {
-      return tombstone.everything && tombstone.covers({db, {}});
-    });
+  // True if they have killed every register that the disk has of this object.
+  [[nodiscard]] bool kill_everything(const ObjectKey& object) const {
+    const auto own = of_keys_.find(object);
+    return (own != of_keys_.end() && own->second.everything) ||
+           std::ranges::any_of(wide_, [&](const RangeTombstone& tombstone) {
+             return tombstone.everything && tombstone.covers(object);
+           });
   }
   [[nodiscard]] bool any_wide() const { return !wide_.empty(); }
   [[nodiscard]] const auto& of_keys() const { return of_keys_; }
@@ -107,7 +108,11 @@ class RangeTombstones {
   [[nodiscard]] std::size_t size() const { return of_keys_.size() + wide_.size(); }
 
  private:
-  LinearHashMap<ObjectKey, VersionVector, ObjectKeyHash> of_keys_;
+  struct Kill {
+    VersionVector killed;
+    bool everything = false;
+  };
+  LinearHashMap<ObjectKey, Kill, ObjectKeyHash> of_keys_;
   std::vector<RangeTombstone> wide_;
 };
 

@@ -10,9 +10,6 @@ namespace starling::replica {
 StoreResult<std::optional<std::string>> RowLookups::get(const CellName& name) {
   constexpr int long_streak = 8;
   std::string key = encode_cell_key(only_group, {object_, name});
-  if (const auto cached = cache_ != nullptr ? cache_->get(key) : std::nullopt) {
-    return std::string(*cached);
-  }
   if (streak_ == 0 || key <= last_key_) {
     streak_ = 0;
     rows_.reset();

@@ -6,7 +6,6 @@
 #include <string>
 
 #include "crdt/cell_key.h"
-#include "server/replica/memtable/row_cache.h"
 #include "storage/store.h"
 
 namespace starling::replica {
@@ -16,9 +15,7 @@ namespace starling::replica {
 // Keeps references to its arguments. Runs on: main thread.
 class RowLookups {
  public:
-  // `cache` may be null. It must show the same checkpoint as `state`.
-  RowLookups(const Snapshot& state, const ObjectKey& object, RowCache* cache)
-      : state_(state), object_(object), cache_(cache) {}
+  RowLookups(const Snapshot& state, const ObjectKey& object) : state_(state), object_(object) {}
 
   // Like Snapshot::get.
   [[nodiscard]] StoreResult<std::optional<std::string>> get(const CellName& name);
@@ -28,7 +25,6 @@ class RowLookups {
 
   const Snapshot& state_;
   const ObjectKey& object_;
-  RowCache* cache_;
   std::string last_key_;
   int streak_ = 0;
   std::unique_ptr<RowIterator> rows_;  // at `last_key_`; null before the streak is long

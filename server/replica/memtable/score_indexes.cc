@@ -15,7 +15,7 @@ constexpr unsigned votes_for_index = 4;
 constexpr std::size_t memory_per_slot = 64U << 10U;
 constexpr std::size_t most_slots = 8192;
 
-void set_score(ScoreIndex& index, const std::string& member, const CellValue& base,
+void set_score(ScoreIndex& index, std::string_view member, const CellValue& base,
                const CellValue& increments) {
   const ScoreView view(std::get<DottedCell>(base), std::get<OriginTotals>(increments));
   if (view.exists() || !mutant("score_kept")) {
@@ -130,59 +130,42 @@ StoreResult<bool> ScoreIndexes::build(Cached& cached, BackfillStep& step) {
   return builder == nullptr;
 }
 
-// A changed cell may be partial, and its other half may be on disk. So its new score is looked up
-// later.
-void ScoreIndexes::note_change(const CellKey& key) {
+// If the new score depends on the disk, the next reader looks it up.
+void ScoreIndexes::note_change(const CellKey& key, const CellView& cell) {
   Cached* const cached = find(key.object);
   if (cached == nullptr || (cached->index.builder && mutant("backfill_misses_change"))) {
+    return;
+  }
+  const CellView twin = twin_in_memory(key.object, key.cell);
+  if (!cached->index.builder && !cell.state.is_partial && !twin.state.is_partial) {
+    const bool is_base = !is_totals(cell.kind());
+    set_score(cached->index.scores, key.cell.subkey(),
+              decode_value(is_base ? cell : twin, cells_.origins()),
+              decode_value(is_base ? twin : cell, cells_.origins()));
+    weigh(*cached);
     return;
   }
   // The two halves of a member arrive one after the other.
   if (cached->pending.empty() || cached->pending.back() != key.cell.subkey()) {
     cached->pending.emplace_back(key.cell.subkey());
   }
-  // The index is updated after so many changes, so that the next reader has little to do.
-  // A small set waits for fewer, because the pending names do not count as memory.
-  const std::size_t most_pending = std::clamp<std::size_t>(cached->index.size(), 16, 256);
-  if (cached->pending.size() < cached->pending_on_disk + most_pending || has_backfill(*cached)) {
-    return;
-  }
-  if (!cached->index.builder) {
-    catch_up_in_memory(key.object, *cached);
-  }
   if (is_far_behind(*cached)) {
     drop(key.object);
   }
 }
 
-bool ScoreIndexes::set_if_known(const ObjectKey& object, ScoreIndex& index,
-                                const std::string& member) {
-  const CellValue* base = cells_.known_value(object, {CellKind::scored_member, member});
-  const CellValue* increments = cells_.known_value(object, {CellKind::scored_totals, member});
-  if (base == nullptr || increments == nullptr) {
-    return false;
-  }
-  set_score(index, member, *base, *increments);
-  return true;
-}
-
-// Updates the index for the latest pending members, as far as memory has their cells.
-void ScoreIndexes::catch_up_in_memory(const ObjectKey& object, Cached& cached) {
-  auto& pending = cached.pending;
-  const auto latest = pending.begin() + static_cast<std::ptrdiff_t>(cached.pending_on_disk);
-  const auto is_set = [&](const std::string& member) {
-    return set_if_known(object, cached.index.scores, member);
-  };
-  pending.erase(std::remove_if(latest, pending.end(), is_set), pending.end());
-  cached.pending_on_disk = pending.size();
-  weigh(cached);
+// Nearly no member has increments, and the counts tell that also of the cells on disk.
+CellView ScoreIndexes::twin_in_memory(const ObjectKey& object, const CellName& name) const {
+  const Cells cells = cells_.in_memory(object);
+  const bool has_no_totals = name.kind() == CellKind::scored_member && cells.has_directory() &&
+                             cells.directory().counts &&
+                             cells.directory().counts->member_totals == 0;
+  return has_no_totals ? CellView{CellName::first_at(CellKind::scored_totals).order()}
+                       : cells.find(twin_of(name));
 }
 
 StoreResult<void> ScoreIndexes::look_up(const ObjectKey& object, ScoreIndexState& index,
                                         const std::string& member) {
-  if (set_if_known(object, index.scores, member)) {
-    return {};
-  }
   const auto read_base = cells_.read(object, {CellKind::scored_member, member});
   if (!read_base) {
     return std::unexpected(read_base.error());

@@ -44,7 +44,7 @@ class ScoreIndexes : public CellIndexes<ScoreIndexState> {
   // turns, and is pinned until the caller calls `unpin`.
   [[nodiscard]] StoreResult<ScoreIndex*> get(const ObjectKey& object, Yielder* turns = nullptr);
   // Follows the change of a cell of a sorted set.
-  void note_change(const CellKey& key);
+  void note_change(const CellKey& key, const CellView& cell);
 
  private:
   // Small sets compete for slots, which bounds the number of their indexes. A read of the holder is
@@ -56,9 +56,9 @@ class ScoreIndexes : public CellIndexes<ScoreIndexState> {
   [[nodiscard]] Slot& slot_of(const ObjectKey& object);
 
   StoreResult<bool> build(Cached& cached, BackfillStep& step);
-  // False if the score of the member depends on the disk.
-  bool set_if_known(const ObjectKey& object, ScoreIndex& index, const std::string& member);
-  void catch_up_in_memory(const ObjectKey& object, Cached& cached);
+  // The other half of a member; partial if only the disk knows it. A counter tombstone may be
+  // missing.
+  [[nodiscard]] CellView twin_in_memory(const ObjectKey& object, const CellName& name) const;
   [[nodiscard]] StoreResult<void> look_up(const ObjectKey& object, ScoreIndexState& index,
                                           const std::string& member) override;
 

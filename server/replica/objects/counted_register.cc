@@ -14,9 +14,7 @@ bool may_have(const Object& object, CellKind increments) {
 
 }  // namespace
 
-// An expired object shows nothing, although its cells are still there. The register is read last,
-// because a repeated search for the same cell is free, and the register is what a write changes
-// next.
+// An expired object shows nothing, although its cells are still there.
 CountedRegister::CountedRegister(const Object& object, CellKind base, CellKind increments,
                                  std::string_view name)
     : object_(object), name_(base, name), increments_kind_(increments) {
@@ -71,7 +69,7 @@ bool CountedRegister::assign_field(const Object& object, std::string_view name, 
   }
   object.clear_field_deadline(name);
   CellName cell(CellKind::hash_field, name);
-  const bool had_base = object.holds(ObjectType::hash) && !tx.dotted(object.key(), cell).empty();
+  const bool had_base = object.holds(ObjectType::hash) && tx.has(object.key(), cell);
   tx.assign({object.key(), std::move(cell)}, std::move(bytes),
             {.base = presence(had_base), .totals = Presence::absent});
   return had_base;
@@ -82,14 +80,19 @@ std::optional<std::string_view> CountedRegister::plain_text(const Object& object
   if (!object.holds(ObjectType::string) || object.is_bitmap()) {
     return std::nullopt;
   }
-  if (const auto text = tx.plain_text(object.key())) {
-    return text;
-  }
   if (object.has_increments() && tx.totals(object.key(), {CellKind::string_totals, {}}).exists()) {
     return std::nullopt;
   }
-  const Sibling* winner = tx.dotted(object.key(), {CellKind::string_register, {}}).winner();
-  return winner == nullptr ? std::nullopt : std::optional<std::string_view>(winner->bytes);
+  return tx.payload(object.key(), {CellKind::string_register, {}});
+}
+
+std::optional<std::string_view> CountedRegister::plain_field(const Object& object,
+                                                             std::string_view name) {
+  object.hide_if_ended(name);
+  if (!object.holds(ObjectType::hash) || may_have(object, CellKind::hash_totals)) {
+    return std::nullopt;
+  }
+  return object.transaction().payload(object.key(), {CellKind::hash_field, name});
 }
 
 void CountedRegister::erase() {

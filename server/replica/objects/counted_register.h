@@ -61,6 +61,9 @@ class CountedRegister {
   // The text of a plain string without increments, not copied; nullopt for other strings. Not
   // allowed after an `add` in the same command. Valid until the next read.
   [[nodiscard]] static std::optional<std::string_view> plain_text(const Object& object);
+  // The same for a field.
+  [[nodiscard]] static std::optional<std::string_view> plain_field(const Object& object,
+                                                                   std::string_view name);
   void add(const Total& delta) {
     Transaction& tx = object_.transaction();
     if (name_.kind() == CellKind::hash_field && !exists()) {

@@ -4,22 +4,21 @@
 #include <cstdint>
 #include <optional>
 
+#include "crdt/string.h"
 #include "server/replica/objects/counted_register.h"
 #include "server/replica/objects/object.h"
 
 namespace starling::replica {
 
-// Like CountedRegister::string, for commands that need only the integer. Nearly all counters are
-// packed objects in which all numbers are integers. Their value is read without a copy of the
-// cells.
+// Like CountedRegister::string, for commands that need only the integer. In nearly all counters
+// all numbers are integers. Their value is read without a copy of the cells.
 // Valid while the Object is.
 // Runs on: main thread, within one step.
 class Counter {
  public:
   explicit Counter(const Object& object)
       : object_(object),
-        count_(object.exists() && !object.is_bitmap() ? object.transaction().count(object.key())
-                                                      : std::nullopt) {
+        count_(object.exists() && !object.is_bitmap() ? plain_count(object) : std::nullopt) {
     if (count_ && (count_->value == INT64_MIN || count_->value == INT64_MAX)) {
       count_.reset();  // the exact sum may be out of range
     }
@@ -47,8 +46,26 @@ class Counter {
   }
 
  private:
+  struct Count {
+    std::int64_t value = 0;
+    PlainPart own;  // n is 0 if this origin has no part
+  };
+  [[nodiscard]] static std::optional<Count> plain_count(const Object& object) {
+    Transaction& tx = object.transaction();
+    const auto totals = tx.stored(object.key(), {CellKind::string_totals, {}});
+    const auto added =
+        totals ? plain_totals(*totals, tx.origin(), tx.memtable().origins()) : std::nullopt;
+    if (!added) {
+      return std::nullopt;
+    }
+    const auto text = tx.payload(object.key(), {CellKind::string_register, {}});
+    const auto base = text ? parse_integer(*text) : 0;
+    return base ? std::optional(Count{saturate(wrapping_add(*base, added->sum)), added->own})
+                : std::nullopt;
+  }
+
   const Object& object_;
-  std::optional<MemTable::Count> count_;
+  std::optional<Count> count_;
   std::optional<CountedRegister> value_;  // set if `count_` is not
 };
 

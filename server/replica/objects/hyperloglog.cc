@@ -91,7 +91,7 @@ HyperLogLog read_hyperloglog(const Object& object) {
 
 std::uint64_t count_hyperloglog(const Object& object) {
   Transaction& tx = object.transaction();
-  HyperLogLogEstimates& estimates = tx.memtable().estimates();
+  HyperLogLogEstimates& estimates = tx.memtable().indexes().estimates;
   const bool is_committed = object.holds(ObjectType::hyperloglog) && !tx.has_changed(object.key());
   if (const auto known = is_committed ? estimates.get(object.key()) : std::nullopt) {
     return *known;

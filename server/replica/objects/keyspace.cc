@@ -10,6 +10,13 @@
 namespace starling::replica {
 namespace {
 
+std::optional<ListedKey> listed(const ObjectKey& object, const VisibleType& shown) {
+  const ObjectType type = client_type(shown.type());
+  return type == ObjectType::none
+             ? std::nullopt
+             : std::optional(ListedKey{std::string(object.key), type, shown.deadline()});
+}
+
 constexpr std::uint64_t beyond = ~std::uint64_t{0};  // behind every key hash
 constexpr std::size_t max_strangers = 1000;          // keys of other databases in one page
 constexpr std::size_t max_hidden = 10'000;           // deleted and expired keys in one page
@@ -122,14 +129,6 @@ class KeyWalk {
     below_.next();
     note_error();
     return found;
-  }
-
-  [[nodiscard]] std::optional<ListedKey> listed(const ObjectKey& object,
-                                                const VisibleType& shown) const {
-    const ObjectType type = client_type(shown.type());
-    return type == ObjectType::none
-               ? std::nullopt
-               : std::optional(ListedKey{std::string(object.key), type, shown.deadline()});
   }
 
   Transaction& tx_;
@@ -275,6 +274,27 @@ std::optional<ListedKey> next_key(Transaction& transaction, std::uint8_t db, std
   return std::nullopt;
 }
 
+// Draws among the objects in memory. Returns nullopt if few of them are visible keys of `db`.
+std::optional<ListedKey> random_in_memory(Transaction& transaction, std::uint8_t db,
+                                          const std::function<std::uint64_t()>& random) {
+  constexpr int draws = 64;
+  for (int i = 0; i < draws && !transaction.error(); ++i) {
+    const ObjectEntry* const entry = transaction.memtable().objects().draw(random());
+    if (entry == nullptr || entry->db() != db) {
+      continue;
+    }
+    const ObjectKey object = entry->object();
+    VisibleType shown(transaction.now_ms(), transaction.memtable().offsets());
+    transaction.for_each(object, [&](const CellName& name, const CellValue& value) {
+      return shown.see(name, value);
+    });
+    if (auto key = listed(object, shown)) {
+      return key;
+    }
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
 std::optional<ListedKey> random_key(Transaction& transaction, std::uint8_t db,
@@ -287,6 +307,12 @@ std::optional<ListedKey> random_key(Transaction& transaction, std::uint8_t db,
   const auto count = static_cast<std::uint64_t>(patient_key_count(transaction, db));
   if (count == 0 || transaction.error()) {
     return std::nullopt;
+  }
+  if (transaction.empty() &&
+      std::cmp_equal(count, transaction.memtable().generations().keys_in_memory(db))) {
+    if (auto key = random_in_memory(transaction, db, random)) {
+      return key;
+    }
   }
   if (count <= few) {
     // Until there is a list of all these keys, the choice is among those that are known.

@@ -3,6 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "crdt/cell.h"
+#include "server/replica/memtable/list_ends.h"
+
 namespace starling::replica {
 namespace {
 
@@ -13,8 +16,10 @@ StoreError no_room() {
 
 }  // namespace
 
-std::optional<MemTable::Element> List::at_end(ListEnd end) const {
-  return tx_.empty() && !tx_.error() ? tx_.memtable().at_end(object_.key(), end) : std::nullopt;
+std::optional<CellView> List::near_end(ListEnd end, std::size_t number) const {
+  return tx_.error() || tx_.has_changed(object_.key())
+             ? std::nullopt
+             : element_near_end(tx_.memtable().in_memory(object_.key()), end, number);
 }
 
 std::string List::position(std::size_t number) const {
@@ -25,41 +30,28 @@ std::string List::position(std::size_t number) const {
   if (number == 0 || number == size - 1) {
     return std::string(last(number == 0 ? ListEnd::left : ListEnd::right));
   }
-  const bool from_left = number < size - number;  // the nearer end
-  return tx_.position(object_.key(), from_left ? ListEnd::left : ListEnd::right,
-                      from_left ? number : size - 1 - number);
+  const ListEnd end = number < size - number ? ListEnd::left : ListEnd::right;  // the nearer one
+  const std::size_t from_end = std::min(number, size - 1 - number);
+  const auto element = near_end(end, from_end);
+  return element ? std::string(element->subkey) : tx_.position(object_.key(), end, from_end);
 }
 
 Subkey List::last(ListEnd end) const {
   if (!object_.holds(ObjectType::list)) {
     return {};
   }
-  if (const auto element = at_end(end)) {
-    return element->position;
+  if (const auto element = near_end(end, 0)) {
+    return element->subkey;
   }
-  const bool left = end == ListEnd::left;
-  const ListReach reach = left ? ListReach{.left = 1} : ListReach{.right = 1};
-  std::string found;
-  // The list has so few elements that a walk is cheaper than an index.
-  if (!tx_.has_touched(object_.key()) && !tx_.memtable().positions().unread(object_.key(), reach)) {
-    tx_.for_each(object_.key(), CellName::first_at(CellKind::list_element), CellKind::list_element,
-                 [&](const CellName& name, const CellValue& value) {
-                   if (is_present(value)) {
-                     found = name.subkey();
-                   }
-                   return left && !found.empty() ? MemTable::Walk::stop : MemTable::Walk::on;
-                 });
-    return found;
-  }
-  found = tx_.position(object_.key(), end, 0);
+  const std::string found = tx_.position(object_.key(), end, 0);
   if (!found.empty() && tx_.empty()) {
-    tx_.memtable().note_end(object_.key(), end, found);
+    note_end(tx_.memtable().in_memory(object_.key()), CellKind::list_element, end, found);
   }
   return found;
 }
 
 std::string List::value(const std::string& position) const {
-  return std::string(list_value(tx_.dotted(object_.key(), {CellKind::list_element, position})));
+  return std::string(tx_.payload(object_.key(), {CellKind::list_element, position}).value_or(""));
 }
 
 void List::for_each(std::size_t first, std::size_t count, const Visit& visit) const {
@@ -135,10 +127,7 @@ std::vector<List::Element> List::elements(std::size_t first, std::size_t count) 
 std::vector<List::Element> List::ends(ListEnd end, std::size_t count) const {
   if (count == 1) {  // the usual case for queues
     std::vector<Element> one;
-    const auto element = at_end(end);
-    if (element && element->cell != nullptr) {
-      one.push_back({std::string(element->position), std::string(list_value(*element->cell))});
-    } else if (std::string position(last(end)); !position.empty()) {
+    if (std::string position(last(end)); !position.empty()) {
       std::string value = this->value(position);
       one.push_back({std::move(position), std::move(value)});
     }
@@ -234,8 +223,9 @@ void List::remove_from(std::string position, std::size_t count) {
 }
 
 bool List::pop(ListEnd end, const std::function<void(std::string_view value)>& see) {
-  const auto element = at_end(end);
-  if (!element) {
+  const auto element = near_end(end, 0);
+  const auto value = element ? only_payload(element->bytes) : std::nullopt;
+  if (!value) {
     const auto elements = ends(end, 1);
     if (!elements.empty()) {
       see(elements.front().value);
@@ -243,11 +233,9 @@ bool List::pop(ListEnd end, const std::function<void(std::string_view value)>& s
     }
     return !elements.empty();
   }
-  if (element->cell == nullptr) {
-    return false;
-  }
-  see(list_value(*element->cell));
-  tx_.remove(object_.cell(CellKind::list_element, element->position), {.base = Presence::present});
+  CellKey cell{object_.key(), element->name()};
+  see(*value);
+  tx_.remove(std::move(cell), {.base = Presence::present});
   object_.settle_list(1);
   return true;
 }

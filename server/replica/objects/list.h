@@ -62,7 +62,7 @@ class List {
 
  private:
   // The result of MemTable::at_end, if this transaction has written nothing yet.
-  [[nodiscard]] std::optional<MemTable::Element> at_end(ListEnd end) const;
+  [[nodiscard]] std::optional<CellView> near_end(ListEnd end, std::size_t number) const;
   // The position of the element at this end; empty if the list is empty.
   [[nodiscard]] Subkey last(ListEnd end) const;
   // Visits the last `count` elements backwards, until the visitor returns false.

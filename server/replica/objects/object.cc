@@ -28,7 +28,7 @@ Object::Object(Transaction& transaction, ObjectKey key, Fields fields)
 Object::Object(Transaction& transaction, ObjectKey key, NewText text)
     : tx_(transaction), key_(std::move(key)) {
   tx_.touch(key_);
-  if (!tx_.memtable().prefers_blind_write(key_, text.size) || tx_.has_changed(key_)) {
+  if (!tx_.memtable().writer().prefers_blind_write(key_, text.size) || tx_.has_changed(key_)) {
     look(Fields::named);
   }
 }

@@ -74,7 +74,7 @@ bool Object::may_hide_by_name(Fields fields) const {
 }
 
 bool Object::surely_has_live_field() const {
-  const auto outline = tx_.memtable().field_deadlines().outline(key_, tx_.now_ms());
+  const auto outline = tx_.memtable().indexes().field_deadlines.outline(key_, tx_.now_ms());
   if (!outline) {
     return false;  // the next read reports the error
   }
@@ -87,13 +87,14 @@ bool Object::surely_has_live_field() const {
 
 // The fields are deleted for this transaction, so that no command has to look at deadlines.
 void Object::hide_ended_fields() {
-  const auto ended = tx_.memtable().field_deadlines().all_ended(key_, tx_.now_ms());
+  const auto ended = tx_.memtable().indexes().field_deadlines.all_ended(key_, tx_.now_ms());
   tx_.hide([&] { remove_ended(ended, tx_.now_ms()); });
 }
 
 void Object::delete_ended_fields(std::int64_t through_ms) {
-  remove_ended(tx_.memtable().field_deadlines().some_ended(key_, through_ms, fields_per_expiry),
-               through_ms);
+  remove_ended(
+      tx_.memtable().indexes().field_deadlines.some_ended(key_, through_ms, fields_per_expiry),
+      through_ms);
 }
 
 void Object::remove_ended(const StoreResult<std::vector<std::string>>& fields,

@@ -2,13 +2,11 @@
 
 #include <utility>
 
-#include "crdt/aw_set.h"
-
 namespace starling::replica {
 namespace {
 
 bool contains(const Object& set, const CellName& element) {
-  return set.holds(ObjectType::set) && set_contains(set.transaction().dotted(set.key(), element));
+  return set.holds(ObjectType::set) && set.transaction().has(set.key(), element);
 }
 
 CellName name_of(std::string_view element) { return {CellKind::set_element, element}; }

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "server/replica/memtable/list_ends.h"
+
 namespace starling::replica {
 namespace {
 
@@ -92,7 +94,8 @@ Stream::Stream(Object& object)
       tx_(object.transaction()),
       begins_as_stored_(object.holds(ObjectType::stream) && !has_changed()) {
   const ListBounds* const bounds =
-      begins_as_stored_ ? tx_.memtable().bounds(object_.key(), CellKind::stream_entry) : nullptr;
+      begins_as_stored_ ? tx_.memtable().in_memory(object_.key()).bounds(CellKind::stream_entry)
+                        : nullptr;
   if (bounds != nullptr) {
     begin_ = bounds->first;
   }
@@ -104,13 +107,14 @@ std::optional<Stream::Last> Stream::last(const std::optional<StreamId>& behind) 
     return std::nullopt;
   }
   const bool has_changed = this->has_changed();
-  const ListBounds* const bounds = tx_.memtable().bounds(object_.key(), CellKind::stream_entry);
+  const ListBounds* const bounds =
+      tx_.memtable().in_memory(object_.key()).bounds(CellKind::stream_entry);
   std::string before;
   if (has_changed) {
     before = tx_.last_name(object_.key(), CellKind::stream_entry);
   }
   if (has_changed || (bounds != nullptr && bounds->last)) {
-    const std::string_view name = has_changed ? std::string_view(before) : *bounds->last;
+    const Subkey name = has_changed ? before : *bounds->last;
     if (name.empty() || (behind && stream_id(name) <= *behind)) {
       return std::nullopt;
     }
@@ -131,7 +135,8 @@ std::optional<Stream::Last> Stream::last(const std::optional<StreamId>& behind) 
                       });
   }
   if (!has_changed && !tx_.error()) {
-    tx_.memtable().note_end(object_.key(), ListEnd::right, subkey, CellKind::stream_entry);
+    note_end(tx_.memtable().in_memory(object_.key()), CellKind::stream_entry, ListEnd::right,
+             subkey);
   }
   return last;
 }
@@ -195,7 +200,7 @@ void Stream::for_each(const StreamId& first, const StreamId& last, const Visit& 
                  return goes_on ? MemTable::Walk::on : MemTable::Walk::stop;
                });
   if (!begin.empty() && begin != from && begins_as_stored_ && !tx_.error()) {
-    tx_.memtable().note_end(object_.key(), ListEnd::left, begin, CellKind::stream_entry);
+    note_end(tx_.memtable().in_memory(object_.key()), CellKind::stream_entry, ListEnd::left, begin);
   }
 }
 
@@ -216,8 +221,8 @@ void Stream::for_each_back(const StreamId& first, const StreamId& last, const Vi
                       return goes_on ? MemTable::Walk::on : MemTable::Walk::stop;
                     });
   if (unseen == 0 && !has_changed() && !tx_.error()) {
-    tx_.memtable().note_end(object_.key(), ListEnd::left, stream_subkey(id),
-                            CellKind::stream_entry);
+    note_end(tx_.memtable().in_memory(object_.key()), CellKind::stream_entry, ListEnd::left,
+             stream_subkey(id));
   }
 }
 

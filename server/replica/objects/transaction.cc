@@ -48,24 +48,22 @@ MemTable::Visit collect_counters(std::vector<CellName>& names) {
   };
 }
 
-const CellValue& Transaction::read(const ObjectKey& object, const CellName& name) {
+// The cell if this entry has changed it, or has failed. Otherwise null.
+const CellValue* Transaction::changed_cell(const ObjectKey& object, const CellName& name) {
   if (pending_.have(ops_, object, name)) {
     settle();
   }
   if (const Overlay::Object* const changed = overlay_.find(object)) {
     if (const auto cell = changed->cells.find(name); cell != changed->cells.end()) {
-      return cell->second;
+      return &cell->second;
     }
   }
-  if (!is_totals(name.kind()) && killed(object)) {
-    return empty_cell(name.kind());
-  }
-  return below(object, name);
+  return error_ || (!is_totals(name.kind()) && killed(object)) ? &empty_cell(name.kind()) : nullptr;
 }
 
-const CellValue& Transaction::below(const ObjectKey& object, const CellName& name) {
-  if (error_) {
-    return empty_cell(name.kind());
+const CellValue& Transaction::read(const ObjectKey& object, const CellName& name) {
+  if (const CellValue* const changed = changed_cell(object, name)) {
+    return *changed;
   }
   prepare_read(object);
   const auto value = memtable_.read(object, name);
@@ -76,14 +74,33 @@ const CellValue& Transaction::below(const ObjectKey& object, const CellName& nam
   return **value;
 }
 
-std::optional<std::string_view> Transaction::plain_text(const ObjectKey& object) {
-  touch(object);
-  return is_below(object) ? memtable_.plain_text(object) : std::nullopt;
+std::optional<std::string_view> Transaction::stored(const ObjectKey& object, const CellName& name) {
+  if (changed_cell(object, name) != nullptr) {
+    return std::nullopt;
+  }
+  prepare_read(object);
+  const auto cell = memtable_.cell(object, name);
+  if (!cell) {
+    error_ = cell.error();
+    return std::nullopt;
+  }
+  return cell->bytes;
 }
 
-std::optional<MemTable::Count> Transaction::count(const ObjectKey& object) {
-  touch(object);
-  return is_below(object) ? memtable_.count(object, origin_) : std::nullopt;
+bool Transaction::has(const ObjectKey& object, const CellName& name) {
+  const auto bytes = stored(object, name);
+  return bytes ? !bytes->empty() : !dotted(object, name).empty();
+}
+
+std::optional<std::string_view> Transaction::payload(const ObjectKey& object,
+                                                     const CellName& name) {
+  if (const auto bytes = stored(object, name)) {
+    if (const auto only = only_payload(*bytes); only || bytes->empty()) {
+      return only;
+    }
+  }
+  const Sibling* const winner = dotted(object, name).winner();
+  return winner == nullptr ? std::nullopt : std::optional(winner->bytes.view());
 }
 
 // Usually this entry has not changed the object, and the memtable has the answer.
@@ -125,8 +142,9 @@ MemTable::Look Transaction::look_at_changed(const ObjectKey& object) {
                look.first_field_ends = never_expires;
                return MemTable::Walk::stop;
              });
-    if (const auto first = look.first_field_ends ? memtable_.field_deadlines().first_end(object)
-                                                 : StoreResult<std::optional<std::int64_t>>();
+    if (const auto first = look.first_field_ends
+                               ? memtable_.indexes().field_deadlines.first_end(object)
+                               : StoreResult<std::optional<std::int64_t>>();
         !first) {
       fail(first.error());
     } else if (*first) {
@@ -140,7 +158,7 @@ std::optional<std::int64_t> Transaction::next_deadline(const ObjectKey& object) 
   const MemTable::Look seen = look(object);
   std::int64_t next = seen.deadline > now_ms_ ? *seen.deadline : never_expires;
   if (seen.first_field_ends) {
-    const auto field = memtable_.field_deadlines().first_end(object, now_ms_ + 1);
+    const auto field = memtable_.indexes().field_deadlines.first_end(object, now_ms_ + 1);
     if (!field) {
       fail(field.error());
     } else if (*field > now_ms_) {
@@ -329,18 +347,14 @@ std::vector<ObjectKey> Transaction::touched(std::uint8_t db) {
   return overlay_.keys(db);
 }
 
-std::optional<Counts> Transaction::counted(const PendingOps::Pending& pending) const {
+bool Transaction::count(const PendingOps::Pending& pending, Counts& sum) const {
   const auto& [key, change] = ops_[pending.op];
   const CellKind kind = key.cell.kind();
-  if (!is_element(kind)) {
-    return Counts{};
-  }
-  Item item;
-  item.kind = item_kind(kind);
-  item.base_was = pending.seen.base;
-  item.base_now = presence(std::holds_alternative<Assign>(change));
-  item.totals_was = item.totals_now = has_twin(kind) ? pending.seen.totals : Presence::absent;
-  return is_totals(kind) ? std::nullopt : item.change();
+  const Presence twin = has_twin(kind) ? pending.seen.totals : Presence::absent;
+  sum.add(kind, change_of(pending.seen.base, presence(std::holds_alternative<Assign>(change))),
+          twin == Presence::present);
+  return !is_element(kind) ||
+         (!is_totals(kind) && pending.seen.base != Presence::unknown && twin != Presence::unknown);
 }
 
 // The change of the counts by the pending ops. The overlay takes them over if they are many, or do
@@ -351,11 +365,7 @@ Counts Transaction::count_pending(const ObjectKey& object) {
   const auto around = pending_.around(ops_, object);
   bool known = around.size() <= most_counted;
   for (auto one = around.begin(); known && one != around.end(); ++one) {
-    if (ops_[one->op].key.object == object) {
-      const auto change = counted(*one);
-      known = change.has_value();
-      sum += change.value_or(Counts{});
-    }
+    known = ops_[one->op].key.object != object || count(*one, sum);
   }
   if (known) {
     return sum;
@@ -383,6 +393,10 @@ Counts Transaction::counts(const ObjectKey& object) {
 // Only an increment adds totals. So HSET need not count its earlier fields for each new one.
 bool Transaction::has_totals_beside(const ObjectKey& object, CellKind kind) {
   if (!has_increments_ && !error_ && !killed(object)) {
+    if (const Cells cells = memtable_.in_memory(object);
+        cells.page_count() == 1 && cells.is_complete() && cells.last_kind() <= kind) {
+      return false;
+    }
     if (const auto below = memtable_.counts(object); below && below->totals_beside(kind) == 0) {
       return false;
     }
@@ -398,17 +412,13 @@ void Transaction::put(const CellKey& key, CellValue value, Seen seen) {
         half = presence_of(read({key.object, {kind, key.cell.subkey()}}));
       }
     };
-    Item item;
-    item.kind = item_kind(key.cell.kind());
-    item.totals_touched = is_totals(key.cell.kind());
-    look(seen.base, item.kind);
-    if (has_twin(item.kind)) {
-      look(seen.totals, twin_of(item.kind));
+    const CellKind kind = key.cell.kind();
+    look(seen.base, item_kind(kind));
+    if (has_twin(kind)) {
+      look(seen.totals, twin_of(item_kind(kind)));
     }
-    item.base_was = item.base_now = seen.base;
-    item.totals_was = item.totals_now = seen.totals;
-    (item.totals_touched ? item.totals_now : item.base_now) = presence_of(value);
-    change = *item.change();
+    change.add(kind, change_of(is_totals(kind) ? seen.totals : seen.base, presence_of(value)),
+               (is_totals(kind) ? seen.base : seen.totals) == Presence::present);
   }
   Overlay::Object& object = overlay_[key.object];
   object.change += change;

@@ -178,11 +178,14 @@ class Transaction {
   // until the next call.
   [[nodiscard]] const CellValue& read(const ObjectKey& object, const CellName& name);
   [[nodiscard]] const CellValue& read(const CellKey& key) { return read(key.object, key.cell); }
-  // Like MemTable::plain_text. Also nullopt if this entry has changed the object.
-  [[nodiscard]] std::optional<std::string_view> plain_text(const ObjectKey& object);
-  // Like MemTable::count for the origin of this entry. Also nullopt if this entry has changed the
-  // object.
-  [[nodiscard]] std::optional<MemTable::Count> count(const ObjectKey& object);
+  // These three copy nothing from the memtable. Their views are valid until the next call.
+  // The bytes of a cell as on disk; nullopt if this entry has changed the cell.
+  [[nodiscard]] std::optional<std::string_view> stored(const ObjectKey& object,
+                                                       const CellName& name);
+  // Whether a dotted cell has a value, and the payload of its winner.
+  [[nodiscard]] bool has(const ObjectKey& object, const CellName& name);
+  [[nodiscard]] std::optional<std::string_view> payload(const ObjectKey& object,
+                                                        const CellName& name);
   // The types under a key, and its deadline.
   [[nodiscard]] MemTable::Look look(const ObjectKey& object);
   // The first deadline of the key or of its fields that is still to come.
@@ -333,7 +336,7 @@ class Transaction {
   // Called before each read that may load the object.
   void prepare_read(const ObjectKey& object) {
     if (walks_ == 0) {
-      memtable_.evict_before_load(object);
+      memtable_.eviction().before_load(object);
     }
   }
   // Stops a command whose ops have outgrown their entry. It runs again as a long command if it may.
@@ -369,7 +372,7 @@ class Transaction {
                                                    CellKind last, const MemTable::Visit& visit);
   void for_each_changed(const ObjectKey& object, Overlay::Object& overlay, const CellName& first,
                         CellKind last, const MemTable::Visit& visit);
-  const CellValue& below(const ObjectKey& object, const CellName& name);
+  [[nodiscard]] const CellValue* changed_cell(const ObjectKey& object, const CellName& name);
   [[nodiscard]] std::string last_stored(const ObjectKey& object, CellKind kind);
   [[nodiscard]] const ScoreChanges* score_changes(const ObjectKey& object,
                                                   const ScoreIndex& stored);
@@ -380,8 +383,6 @@ class Transaction {
   void for_each_stored(const ObjectKey& object, CellKind kind, const MemTable::Visit& visit);
   // Puts the new value of a cell into the overlay, and updates the counts of its object.
   void put(const CellKey& key, CellValue value, Seen seen);
-  // True if this entry has not changed the object, so that the memtable has its present value.
-  [[nodiscard]] bool is_below(const ObjectKey& object) { return !error_ && !has_changed(object); }
   template <typename What>
   void emit(CellKey&& key, What&& change);
   void emit_increment(CellKey&& key, const Total& delta, const TotalPart* own);
@@ -428,8 +429,8 @@ class Transaction {
   bool is_blocking_pop_ = false;
   std::optional<std::int64_t> expires_through_ms_;
   std::size_t bytes_ = 0;
-  // The change of the counts by a pending op; nullopt if `seen` does not tell enough.
-  [[nodiscard]] std::optional<Counts> counted(const PendingOps::Pending& pending) const;
+  // Adds the change of the counts by a pending op. Returns false if `seen` does not tell enough.
+  [[nodiscard]] bool count(const PendingOps::Pending& pending, Counts& sum) const;
   [[nodiscard]] Counts count_pending(const ObjectKey& object);
   PendingOps pending_;
   Overlay overlay_;

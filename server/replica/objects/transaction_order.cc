@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "crdt/sorted_set.h"
+#include "server/replica/memtable/list_ends.h"
 #include "server/replica/objects/transaction.h"
 
 namespace starling::replica {
@@ -77,21 +78,21 @@ void Transaction::by_score(const ObjectKey& object,
     use_few(ScoreIndex());
     return;
   }
-  if (!memtable_.scores().has(object)) {
+  if (!memtable_.indexes().scores.has(object)) {
     const auto counts = memtable_.counts(object);
     if (!counts) {
       error_ = counts.error();
     } else if (counts->members >= ScoreIndexes::few_members &&
-               !memtable_.scores().may_defer(object)) {
+               !memtable_.indexes().scores.may_defer(object)) {
       (void)spend(static_cast<std::size_t>(counts->members));
     }
-    if (error_ || !memtable_.scores().admit(object, counts->members)) {
+    if (error_ || !memtable_.indexes().scores.admit(object, counts->members)) {
       use_few(error_ ? ScoreIndex() : few_scores(object));
       return;
     }
   }
   Yielder* const in_turns = turns();
-  const auto lent = memtable_.scores().get(object, in_turns);
+  const auto lent = memtable_.indexes().scores.get(object, in_turns);
   if (!lent) {
     error_ = lent.error();
     use_few(ScoreIndex());
@@ -99,7 +100,7 @@ void Transaction::by_score(const ObjectKey& object,
   }
   use_few(**lent);
   if (in_turns != nullptr) {
-    memtable_.scores().unpin(object);
+    memtable_.indexes().scores.unpin(object);
   }
 }
 
@@ -128,24 +129,24 @@ std::string Transaction::position(const ObjectKey& object, ListEnd end, std::siz
   }
   ListReach reach;
   (end == ListEnd::left ? reach.left : reach.right) = number + 1 + changes.removed();
-  const auto unread = memtable_.positions().unread(object, reach);
+  const auto unread = memtable_.indexes().positions.unread(object, reach);
   if (!unread) {
     return changes.position(few_positions(object), end, number);
   }
   constexpr std::size_t bytes_each = 40;
   if (!index_fits(number * bytes_each) ||
-      (!memtable_.positions().may_defer(object) && !spend(*unread))) {
+      (!memtable_.indexes().positions.may_defer(object) && !spend(*unread))) {
     return {};
   }
   Yielder* const in_turns = turns();
-  const auto lent = memtable_.positions().get(object, reach, in_turns);
+  const auto lent = memtable_.indexes().positions.get(object, reach, in_turns);
   if (!lent) {
     error_ = lent.error();
     return {};
   }
   std::string found = changes.position(**lent, end, number);
   if (in_turns != nullptr) {
-    memtable_.positions().unpin(object);
+    memtable_.indexes().positions.unpin(object);
   }
   return found;
 }
@@ -153,10 +154,10 @@ std::string Transaction::position(const ObjectKey& object, ListEnd end, std::siz
 // ---------------------------------------------------------------- consumer groups
 
 const PendingIndex* Transaction::pending_index(const ObjectKey& stream) {
-  if (!is_below(stream)) {
+  if (error_ || has_changed(stream)) {
     return nullptr;
   }
-  PendingIndexes& indexes = memtable_.pending_entries();
+  PendingIndexes& indexes = memtable_.indexes().pending_entries;
   if (!indexes.has(stream)) {
     const auto cells = static_cast<std::size_t>(counts(stream).stream_states);
     if (!indexes.admits(cells) || (!indexes.may_defer(stream) && !spend(cells))) {
@@ -176,7 +177,7 @@ std::string Transaction::last_stored(const ObjectKey& object, CellKind kind) {
   if (killed(object)) {
     return {};
   }
-  if (const ListBounds* const bounds = memtable_.bounds(object, kind);
+  if (const ListBounds* const bounds = memtable_.in_memory(object).bounds(kind);
       bounds != nullptr && bounds->last) {
     return *bounds->last;
   }
@@ -185,13 +186,13 @@ std::string Transaction::last_stored(const ObjectKey& object, CellKind kind) {
   std::size_t batch = 4;
   constexpr std::size_t most = 256;
   while (next && last.empty() && step(batch)) {
-    auto read = memtable_.for_each_back(
-        object, kind, *next, batch, [&](const CellName& name, const CellValue& value) {
-          if (is_present(value)) {
-            last = name.subkey();
-          }
-          return last.empty() ? MemTable::Walk::on : MemTable::Walk::stop;
-        });
+    auto read = walk_back(memtable_, object, kind, *next, batch,
+                          [&](const CellName& name, const CellValue& value) {
+                            if (is_present(value)) {
+                              last = name.subkey();
+                            }
+                            return last.empty() ? MemTable::Walk::on : MemTable::Walk::stop;
+                          });
     if (!read) {
       error_ = read.error();
       return {};
@@ -200,7 +201,7 @@ std::string Transaction::last_stored(const ObjectKey& object, CellKind kind) {
     batch = std::min(batch * 4, most);
   }
   if (!error_) {
-    memtable_.note_end(object, ListEnd::right, last, kind);
+    note_end(memtable_.in_memory(object), kind, ListEnd::right, last);
   }
   return last;
 }
@@ -211,7 +212,7 @@ std::string Transaction::first_name(const ObjectKey& object, CellKind kind) {
   if (killed(object) || error_) {
     return {};
   }
-  const ListBounds* const bounds = memtable_.bounds(object, kind);
+  const ListBounds* const bounds = memtable_.in_memory(object).bounds(kind);
   std::string first = bounds != nullptr ? bounds->first : std::string();
   const auto walked =
       memtable_.for_each(object, {kind, first}, kind, [&](const CellName& name, const CellValue&) {
@@ -222,7 +223,7 @@ std::string Transaction::first_name(const ObjectKey& object, CellKind kind) {
     error_ = walked.error();
     return {};
   }
-  memtable_.note_end(object, ListEnd::left, first, kind);
+  note_end(memtable_.in_memory(object), kind, ListEnd::left, first);
   if (const Overlay::Object* const changed = overlay_.find(object)) {
     const auto own = changed->cells.lower_bound(CellName::first_at(kind));
     if (own != changed->cells.end() && own->first < CellName(kind, first)) {

@@ -157,8 +157,8 @@ void Transaction::for_each_back(const ObjectKey& object, CellKind kind, const st
     next.reset();
   }
   while (next && goes_on && step(batch)) {
-    auto read = memtable_.for_each_back(
-        object, kind, *next, batch, [&](const CellName& name, const CellValue& value) {
+    auto read = walk_back(
+        memtable_, object, kind, *next, batch, [&](const CellName& name, const CellValue& value) {
           show_mine_behind(&name);
           const bool is_mine = mine != cells.begin() && std::prev(mine)->first == name;
           if (goes_on && !is_mine) {

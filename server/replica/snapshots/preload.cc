@@ -4,7 +4,6 @@
 
 #include "crdt/mutants.h"
 #include "server/replica/checkpoint/preload_page.h"
-#include "server/replica/memtable/pack_cells.h"
 
 namespace starling::replica {
 
@@ -33,7 +32,7 @@ void Preload::run() {
   page.snapshot = store_.snapshot();
   page.cursor = walk_->cursor;
   page.limit = config_.preload_bytes;
-  page.object_cells = most_packed_cells(config_.whole_object_rows);
+  page.object_cells = std::min<std::size_t>(128, config_.whole_object_rows);
   walk_->checkpoint = checkpoints_.ingested();
   walk_->has_job = true;
   jobs_.add(std::move(page), [this, number = walk_number_](SnapshotJobDone done, Now) {
@@ -52,8 +51,8 @@ void Preload::take(SnapshotJobDone done) {
   if (checkpoints_.ingested() != walk_->checkpoint && !mutant("preload_of_old_state")) {
     return;  // memory may have forgotten a delete that the page lacks
   }
-  for (const PackedObject::Ptr& object : done.preload->objects) {
-    walk_->keys += group_.memtable().preload(*object, done.keys_stored.value_or(0)) ? 1 : 0;
+  for (const PreloadedObject& object : done.preload->objects) {
+    walk_->keys += group_.memtable().loader().preload(object, done.keys_stored.value_or(0)) ? 1 : 0;
   }
   walk_->cursor = std::move(done.next_cursor);
   if (walk_->cursor.empty()) {

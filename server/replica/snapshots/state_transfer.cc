@@ -380,7 +380,7 @@ void StateTransfer::take_rows(Now now) {
 
 bool StateTransfer::settled(const Effects& effects) {
   if (store_.state_position() >= transfer_->position || !group_.dirty()) {
-    return effects.checkpoint == nullptr && !group_.memtable().freezing();
+    return effects.checkpoint == nullptr && !group_.memtable().checkpoints().freezing();
   }
   if (!group_.checkpointing() && !checkpoints_.is_requested()) {
     checkpoints_.request();

@@ -35,7 +35,7 @@ StoreResult<void> Expiry::step(Group& group, const Rank& rank, const Time& time)
   }
   // Each command on a hash pays for all of its fields that have ended. Such commands would leave
   // expiry few steps, so it catches up at once, which takes about as long as one of them.
-  const std::size_t hidden = group.memtable().field_deadlines().take_most_hidden();
+  const std::size_t hidden = group.memtable().indexes().field_deadlines.take_most_hidden();
   steps_behind_ = std::max(steps_behind_, hidden / Object::fields_per_expiry);
   if (time.now.monotonic_us < due_us_ && hidden < Object::fields_per_expiry) {
     return {};
@@ -273,11 +273,11 @@ void Expiry::follow_up(Group& group, Findings findings, const Time& time) {
   // The checkpoint that drops the hint must also move the index row.
   if (has_key_rows(group.disk_format().key_rows()) && !mutant("renewed_key_untouched")) {
     for (const ObjectKey& key : findings.renewed) {
-      memtable.touch(key);
+      memtable.writer().touch(key);
     }
   }
   for (const ObjectKey& key : findings.hashes) {
-    if (const auto next = memtable.field_deadlines().first_end(key); next && *next) {
+    if (const auto next = memtable.indexes().field_deadlines.first_end(key); next && *next) {
       // Nothing has ended although the time has come: a concurrent deadline is later. Do not spin.
       const bool too_early = std::ranges::find(findings.changed, key) == findings.changed.end();
       constexpr std::int64_t pause_ms = 1000;

@@ -122,7 +122,7 @@ std::expected<Group::Executed, wire::Error> Group::execute(const wire::Request& 
                                                            std::int64_t expiry_ms,
                                                            std::string_view trace,
                                                            KeyGuard* guard) {
-  memtable_.evict();  // only here: references must stay valid within a request
+  memtable_.eviction().evict();  // only here: references must stay valid within a request
   Transaction transaction = begin_transaction(self_, unix_ms, expiry_ms);
   transaction.belongs_to(trace);
   transaction.set_guard(guard);
@@ -145,7 +145,7 @@ std::expected<Group::Executed, wire::Error> Group::execute(const wire::Request& 
 
 std::expected<void, wire::Error> Group::run(const CommandFn& work, std::uint64_t unix_ms,
                                             std::int64_t expiry_ms) {
-  memtable_.evict();
+  memtable_.eviction().evict();
   Transaction transaction = begin_transaction(self_, unix_ms, expiry_ms);
   work(transaction);
   if (const auto& error = transaction.error()) {

@@ -201,7 +201,9 @@ class Group {
   [[nodiscard]] std::size_t dirty_bytes() const;  // that the next checkpoint would write
   // True if dirty data has reached its limit. No more is written until a checkpoint is done (R5.2).
   [[nodiscard]] bool full() const;
-  [[nodiscard]] bool checkpointing() const { return memtable_.freezing() || memtable_.thawing(); }
+  [[nodiscard]] bool checkpointing() const {
+    return memtable_.checkpoints().freezing() || memtable_.checkpoints().thawing();
+  }
   // Freezes the dirty cells and returns the job that writes them. Call it at the end of a tick,
   // after `take_record`. Requires !checkpointing().
   // The job deletes counter tombstones whose resets `stable` covers (R9.2).

@@ -26,7 +26,7 @@ void prefetch_targets(RunReader reader, const MemTable& memtable) {
 }  // namespace
 
 Group::Admitted Group::admit(Run run, std::uint64_t unix_ms) {
-  memtable_.evict();
+  memtable_.eviction().evict();
   Admitted admitted = admit_one(std::move(run), unix_ms);
   // A run that has to queue pays for a step, so that the buffer empties faster than it fills.
   if (admitted.admission == Admission::applied || has_more_to_admit_) {

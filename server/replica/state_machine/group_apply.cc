@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "crdt/mutants.h"
+#include "server/replica/memtable/kills.h"
 #include "server/replica/state_machine/group.h"
 
 namespace starling::replica {
@@ -21,36 +22,8 @@ bool needs_format_2(const Op& op, bool is_own) {
           std::holds_alternative<Assign>(op.change));
 }
 
-// The memtable builds a small collection once for so many assignments. It unpacks one that gets all
-// of them, because they exceed its packed form.
-constexpr std::size_t most_assigned_together = 32;
-
-// The number of ops from the first one on that the memtable takes in one call: assignments to one
-// object, such as those of `HSET user name Ada city London` or `SET k v EX 60`, or else a single
-// op.
-std::size_t count_together(std::span<const Op> ops) {
-  const CellKey& first = ops.front().key;
-  const auto assigns = [](const Op& op) { return std::holds_alternative<Assign>(op.change); };
-  const auto follows = [&](const Op& op) {
-    return assigns(op) && op.key.object == first.object && is_plain_cell(op.key.cell);
-  };
-  if (!assigns(ops.front()) ||
-      (first.cell.kind() != CellKind::string_register && !is_plain_cell(first.cell))) {
-    return 1;
-  }
-  ops = ops.first(std::min(ops.size(), most_assigned_together));
-  return static_cast<std::size_t>(std::ranges::find_if_not(ops.subspan(1), follows) - ops.begin());
-}
-
 Dot dot_of(const Entry& entry, std::size_t i) {
   return entry.dot(mutant("entry_single_dot") ? 0 : i);
-}
-
-// Moves the bytes out of an op that assigns.
-Sibling take_value(Entry& entry, std::size_t i) {
-  Op& op = entry.ops[i];
-  return {dot_of(entry, i), has_payload(op.key.cell.kind()) ? entry.hlc : 0,
-          std::move(std::get<Assign>(op.change).bytes)};
 }
 
 }  // namespace
@@ -87,8 +60,11 @@ Sibling take_value(Entry& entry, std::size_t i) {
 [[gnu::always_inline]] inline void Group::apply_op(Entry& entry, std::size_t i,
                                                    const VersionVector& context, bool saw_all) {
   const Op& op = entry.ops[i];
-  if (std::holds_alternative<Assign>(op.change)) {
-    memtable_.assign(op.key, take_value(entry, i), context, saw_all);
+  Writer& writer = memtable_.writer();
+  if (const auto* assign = std::get_if<Assign>(&op.change)) {
+    const SiblingView value{dot_of(entry, i), has_payload(op.key.cell.kind()) ? entry.hlc : 0,
+                            assign->bytes};
+    writer.apply(op.key, RegisterOp{{context, saw_all}, &value});
   } else if (const auto* remove = std::get_if<Remove>(&op.change)) {
     VersionVector older;
     if (remove->context) {
@@ -96,49 +72,34 @@ Sibling take_value(Entry& entry, std::size_t i) {
       older.meet(*remove->context);  // an older context only makes the removal smaller (R3.1)
     }
     if (!mutant("remove_ignored") || entry.origin == self_) {
-      memtable_.kill(op.key, remove->context ? older : context, saw_all && !remove->context);
+      writer.apply(op.key,
+                   RegisterOp{{remove->context ? older : context, saw_all && !remove->context}});
     }
   } else if (const auto* increment = std::get_if<Increment>(&op.change)) {
-    memtable_.add(op.key, part_of(*increment, dot_of(entry, i)));
+    writer.apply(op.key, AddOp{part_of(*increment, dot_of(entry, i))});
   } else if (const auto* reset = std::get_if<Reset>(&op.change)) {
     for (const ObservedTotal& seen : reset->observed) {
-      memtable_.reset(op.key, seen, dot_of(entry, i));
+      writer.apply(op.key, ResetOp{seen, dot_of(entry, i)});
     }
   } else {
-    memtable_.kill_scope(std::get<Kill>(op.change).level, op.key.object, context,
-                         applied_.leq(context));
+    kill_scope(memtable_, std::get<Kill>(op.change).level, op.key.object,
+               {context, applied_.leq(context)});
   }
 }
 
 void Group::apply_ops(Entry& entry, bool saw_all) {
   const std::span<const Op> ops = entry.ops;
-  const CellKey& last = ops.back().key;
-  const bool has_one_key = ops.front().key.object == last.object;  // probably
-  if (has_one_key && is_element(last.cell.kind())) {
-    memtable_.expect_changes(last.object, ops.size());
-  }
+  const bool has_one_key = ops.front().key.object == ops.back().key.object;  // probably
   // The context grows with each op. Nobody reads the dependencies of a new own entry afterwards.
   VersionVector& context = &entry == &own_entry_ ? entry.deps : (op_context_ = entry.deps);
-  for (std::size_t first = 0, end = 0; first < ops.size(); first = end) {
-    end = first + count_together(ops.subspan(first));
-    memtable_.evict_before_load(ops[first].key.object);
-    for (std::size_t i = first; i < end; ++i) {
-      if (!has_one_key) {
-        memtable_.prefetch_at(i, ops, [](const Op& one) { return hash_key(one.key.object); });
-      }
-      announce(entry, ops[i]);
+  for (std::size_t i = 0; i < ops.size(); ++i) {
+    if (!has_one_key) {
+      memtable_.prefetch_at(i, ops, [](const Op& one) { return hash_key(one.key.object); });
     }
-    if (end - first == 1) {
-      apply_op(entry, first, context, saw_all);
-    } else {
-      SmallVector<Assignment, most_assigned_together> assignments;
-      for (std::size_t i = first; i < end; ++i) {
-        assignments.push_back({&ops[i].key, take_value(entry, i)});
-      }
-      memtable_.assign({assignments.data(), assignments.size()}, context, saw_all);
-    }
-    if (end < ops.size() && !mutant("entry_single_dot")) {
-      context.advance(entry.dot(end - 1));  // the next op has seen these
+    announce(entry, ops[i]);
+    apply_op(entry, i, context, saw_all);
+    if (i + 1 < ops.size() && !mutant("entry_single_dot")) {
+      context.advance(entry.dot(i));  // the next op has seen this one
     }
   }
 }
@@ -148,7 +109,7 @@ void Group::apply(Entry& entry) {
     apply_seal(entry);  // a seal is the only op of its entry
     return;
   }
-  if (memtable_.any_undecided()) {
+  if (memtable_.generations().any_undecided()) {
     note_conflicts_before(entry);
   }
   const bool may_meet = entry.origin != self_ && is_concurrent(entry);

@@ -35,12 +35,14 @@ void Group::synced(std::uint64_t position) {
   }
 }
 
-std::size_t Group::dirty_bytes() const { return memtable_.dirty_bytes() + answers_.live_bytes(); }
+std::size_t Group::dirty_bytes() const {
+  return memtable_.checkpoints().dirty_bytes() + answers_.live_bytes();
+}
 
-bool Group::full() const { return memtable_.full(answers_.bytes()); }
+bool Group::full() const { return memtable_.checkpoints().full(answers_.bytes()); }
 
 bool Group::dirty() const {
-  return memtable_.dirty() || log_end_ > store_.state_position() || underived_;
+  return memtable_.checkpoints().dirty() || log_end_ > store_.state_position() || underived_;
 }
 
 std::unique_ptr<CheckpointJob> Group::checkpoint(std::uint64_t unix_ms,
@@ -60,15 +62,16 @@ std::unique_ptr<CheckpointJob> Group::checkpoint(std::uint64_t unix_ms,
   meta->sort_bytes = limits_.sort_bytes;
   meta->log_first = store_.bounds().first;
   meta->now_hour = hour_of(hlc_at(unix_ms));
-  memtable_.dead_cells().note_stable(stable);
+  memtable_.checkpoints().note_stable(stable);
   frozen_position_ = log_end_;
   frozen_applied_ = applied_;
   return std::make_unique<CheckpointJob>(++checkpoint_number_, log_end_,
-                                         memtable_.freeze(log_end_, applied_), std::move(meta));
+                                         memtable_.checkpoints().freeze(log_end_, applied_),
+                                         std::move(meta));
 }
 
 void Group::checkpoint_done(const CheckpointDone& done) {
-  memtable_.checkpoint_done(!done.error);
+  memtable_.checkpoints().done(!done.error);
   conflicts_.rows_written(!done.error);
   for (const Conflict& conflict : done.conflicts) {
     conflicts_.note_stored(conflict);
@@ -87,7 +90,7 @@ void Group::checkpoint_done(const CheckpointDone& done) {
     underived_ = false;
   }
   answers_.checkpoint_done(!done.error, memtable_.garbage());
-  memtable_.evict();
+  memtable_.eviction().evict();
 }
 
 }  // namespace starling::replica

@@ -1,6 +1,5 @@
 // Finds the entries that may cause a conflict, and compares the cells that they write.
 #include <bit>
-#include <iterator>
 #include <span>
 #include <utility>
 #include <variant>
@@ -21,16 +20,10 @@ struct Kinds {
   bool several_types = false;  // some of them may be empty
 
   explicit Kinds(const Cells& cells) {
-    auto first = cells.begin();
-    while (first != cells.end() && !is_value(first->first.kind())) {
-      // A hash may have as many deadlines as fields.
-      first = first->first.kind() == CellKind::field_deadline
-                  ? cells.lower_bound(CellName::behind(CellKind::field_deadline))
-                  : std::next(first);
-    }
-    if (first != cells.end()) {
-      const CellKind last = cells.back().first.kind();
-      several_types = object_type(first->first.kind()) != object_type(last);
+    if (const auto first = cells.lower_bound(CellName::behind(CellKind::field_deadline));
+        !cells.is_end(first)) {
+      const CellKind last = cells.last_kind();
+      several_types = object_type(cells.kind(first)) != object_type(last);
       increments = several_types || is_totals(last);
     }
   }
@@ -38,13 +31,9 @@ struct Kinds {
 
 // True if the write is the only live value of its cell, so that no other write has lost. That is
 // the case for nearly every write.
-bool stands_alone(const Cells& cells, const CellName& name) {
-  const auto cell = cells.find(name);
-  if (cell == cells.end() || !cell->second.is_whole()) {
-    return false;
-  }
-  const auto* dotted = std::get_if<DottedCell>(&cell->second.value());
-  return dotted != nullptr && dotted->siblings().size() < 2;
+bool stands_alone(const CellView& cell, const OriginTable& origins) {
+  return cell.is_empty() || only_sibling(cell.kind(), cell.bytes, origins) ||
+         mutant("warm_conflict_silent");
 }
 
 bool is_register(CellKind kind) {
@@ -53,16 +42,13 @@ bool is_register(CellKind kind) {
          kind == CellKind::stream_entry;
 }
 
-// The fields in memory that have live increments.
-std::vector<CellName> incremented_fields(const MemTable::Glance& glance) {
+// The fields in memory that may have live increments.
+std::vector<CellName> incremented_fields(const Cells& cells) {
   std::vector<CellName> fields;
-  if (glance.cells == nullptr) {
-    return fields;
-  }
-  for (auto cell = glance.cells->lower_bound(CellName::first_at(CellKind::hash_totals));
-       cell != glance.cells->end() && cell->first.kind() == CellKind::hash_totals; ++cell) {
-    if (is_present(cell->second.value())) {
-      fields.push_back(twin_of(cell->first));
+  for (auto at = cells.lower_bound(CellName::first_at(CellKind::hash_totals));
+       !cells.is_end(at) && cells.kind(at) == CellKind::hash_totals; at = cells.next(at)) {
+    if (const CellView cell = cells.cell(at); cell.presence() != Presence::absent) {
+      fields.push_back(twin_of(cell.name()));
     }
   }
   return fields;
@@ -90,7 +76,7 @@ void Group::note_conflicts_of(const Entry& entry) {
     if (const auto* kill = std::get_if<Kill>(&op.change)) {
       if (kill->level == ScopeLevel::key && !mutant("kill_hides_silently")) {
         look_for_conflicts({op.key.object, {CellKind::string_register, {}}});
-        for (CellName& field : incremented_fields(memtable_.glance(op.key.object))) {
+        for (CellName& field : incremented_fields(memtable_.in_memory(op.key.object))) {
           look_for_conflicts({op.key.object, std::move(field)});
         }
       }
@@ -110,15 +96,15 @@ void Group::note_conflicts_before(const Entry& entry) {
   for (const Op& op : entry.ops) {
     const auto* kill = std::get_if<Kill>(&op.change);
     if (kill == nullptr) {
-      if (memtable_.is_undecided(op.key.object)) {
+      if (memtable_.generations().is_undecided(op.key.object)) {
         note_undecided(op.key);
       }
     } else if (kill->level == ScopeLevel::key) {
       note_undecided(op.key.object);
     } else if (!mutant("flush_decides_nothing")) {
       const bool one = kill->level == ScopeLevel::database;
-      for (const ObjectKey& object :
-           memtable_.undecided(one ? std::optional(op.key.object.db) : std::nullopt)) {
+      for (const ObjectKey& object : memtable_.generations().undecided(
+               one ? std::optional(op.key.object.db) : std::nullopt)) {
         note_undecided(object);
       }
     }
@@ -126,7 +112,7 @@ void Group::note_conflicts_before(const Entry& entry) {
 }
 
 void Group::note_undecided(const ObjectKey& object) {
-  for (const CellName& name : memtable_.undecided(object)) {
+  for (const CellName& name : memtable_.generations().undecided(object)) {
     note_undecided(CellKey{object, name});
   }
 }
@@ -146,23 +132,18 @@ void Group::look_for_conflicts(const CellKey& key) {
   const ConflictFinder::Note note = [this](Conflict line) { conflicts_.note(std::move(line)); };
   const ConflictFinder finder(streams_, note);
   static const OriginTotals no_increments;
-  const MemTable::Glance glance = memtable_.glance(key.object);
-  if (glance.is_packed) {
-    if (!memtable_.plain_text(key.object) && !mutant("packed_conflict_silent")) {
-      compare_what_is_read(key, std::popcount(memtable_.look(key.object)->types) > 1);
+  const Cells cells = memtable_.in_memory(key.object);
+  const CellView cell = cells.find(key.cell);
+  if (!cells.is_complete()) {
+    memtable_.generations().leave_undecided(key.object);
+    if (is_register(key.cell.kind()) && !cell.state.is_partial && !stands_alone(cell, origins_)) {
+      finder.compare(key.object, key.cell, std::get<DottedCell>(decode_value(cell, origins_)),
+                     no_increments);
     }
     return;
   }
-  if (!glance.complete) {
-    memtable_.leave_undecided(key.object);
-    const CellValue* base = is_register(key.cell.kind()) ? memtable_.in_memory(key) : nullptr;
-    if (base != nullptr) {
-      finder.compare(key.object, key.cell, std::get<DottedCell>(*base), no_increments);
-    }
-    return;
-  }
-  const Kinds kinds(*glance.cells);
-  if (!kinds.increments && !kinds.several_types && stands_alone(*glance.cells, key.cell)) {
+  const Kinds kinds(cells);
+  if (!kinds.increments && !kinds.several_types && stands_alone(cell, origins_)) {
     return;
   }
   compare_what_is_read(key, kinds.several_types);
@@ -171,7 +152,7 @@ void Group::look_for_conflicts(const CellKey& key) {
 void Group::note_conflicts_in(const std::vector<CellKey>& cells) {
   for (const CellKey& key : cells) {
     compare_what_is_read(key, true);
-    memtable_.evict();
+    memtable_.eviction().evict();
   }
 }
 

@@ -13,7 +13,7 @@ StoreResult<void> Group::recover(std::uint64_t unix_ms) {
   if (auto restored = restore_checkpoint(unix_ms); !restored) {
     return restored;
   }
-  memtable_.note_stored_ops(applied_);
+  memtable_.generations().note_stored_ops(applied_);
   if (auto restored = restore_conflicts(); !restored) {
     return restored;
   }
@@ -32,7 +32,7 @@ StoreResult<void> Group::recover(std::uint64_t unix_ms) {
     }
   }
   recovering_ = false;
-  replay_left_undecided_ = memtable_.any_undecided();
+  replay_left_undecided_ = memtable_.generations().any_undecided();
   conflicts_.forget_counts();
   entries_from_peers_ = 0;
   unsynced_.clear();
@@ -46,7 +46,7 @@ StoreResult<void> Group::restore_checkpoint(std::uint64_t unix_ms) {
     return std::unexpected(stored.error());
   }
   if (!*stored) {
-    memtable_.begin_empty();
+    memtable_.filter().begin_empty();
     return {};
   }
   auto row = CheckpointRow::decode(**stored);
@@ -105,7 +105,7 @@ StoreResult<void> Group::replay(std::uint64_t position, std::uint64_t unix_ms) {
   record_ = Record{};  // the record is on disk already
   log_.add(position, *record);
   log_end_ = position;
-  memtable_.evict();
+  memtable_.eviction().evict();
   return {};
 }
 

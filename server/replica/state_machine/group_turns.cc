@@ -45,7 +45,7 @@ class Group::RunInTurns final : public LongRun {
     if (auto part = group_.write(transaction); !part) {
       refusal_ = std::move(part.error());
     } else if (!written.empty()) {
-      group_.memtable_.keep_counts(written.back());
+      group_.memtable_.element_counts().catch_up(written.back());
     }
     if (refusal_ || !yield()) {
       transaction.fail(stopped());
@@ -69,7 +69,7 @@ class Group::RunInTurns final : public LongRun {
  private:
   std::optional<Now> go_on(std::optional<Now> now) {
     if (now) {
-      group_.memtable_.evict();
+      group_.memtable_.eviction().evict();
       transaction_->be_alone(group_.alone_);
       const std::int64_t expiry_ms = mutant("time_passes_in_turns")
                                          ? group_.deadline_clocks_.now_ms(*now)

@@ -57,7 +57,7 @@ class BatchTurns final : public LongRun {
 
  private:
   std::optional<Now> evict(std::optional<Now> now) {
-    transaction_.memtable().evict();
+    transaction_.memtable().eviction().evict();
     return now;
   }
 
@@ -99,7 +99,7 @@ void Batches::open(Now now) {
   const Origin& origin = leadership.instance.origin;
   const DeadlineClocks& clocks = group_.deadline_clocks();
   const std::int64_t now_ms = clocks.now_ms(now);
-  group_.memtable().evict();
+  group_.memtable().eviction().evict();
   open_ = std::make_unique<OpenBatch>(
       group_.begin_transaction(origin, group_.stamp_ms(now), now_ms),
       Dot{origin, group_.applied().at(origin)}, group_.strong().settings_dot(),

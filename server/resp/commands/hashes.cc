@@ -23,6 +23,10 @@ std::optional<Object> hash_at(Call& call, std::string_view key) {
 }
 
 void reply_field(const Call& call, const Object& object, std::string_view name) {
+  if (const auto plain = CountedRegister::plain_field(object, name)) {
+    call.reply.bulk(*plain);
+    return;
+  }
   const auto text = CountedRegister::field(object, name).text();
   text ? call.reply.bulk(*text) : call.reply.nil();
 }

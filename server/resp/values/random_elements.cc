@@ -44,11 +44,11 @@ std::optional<std::string> Chooser::pick_in_memory() {
       (totals_kind(type_) && tx.has_totals_beside(object_.key(), kind))) {
     return std::nullopt;
   }
-  const MemTable::Glance glance = tx.memtable().glance(object_.key());
-  for (int draws = 0; glance.complete && draws < max_draws; ++draws) {
-    const auto* const cell = glance.cells->draw(call_.server.backend().random());
-    if (cell != nullptr && cell->first.kind() == kind && is_present(cell->second.value())) {
-      return std::string(cell->first.subkey());
+  const replica::Cells cells = tx.memtable().in_memory(object_.key());
+  for (int draws = 0; cells.is_complete() && draws < max_draws; ++draws) {
+    const auto cell = cells.draw(call_.server.backend().random());
+    if (cell && cell->kind() == kind && cell->state.is_visible) {
+      return std::string(cell->subkey);
     }
   }
   return std::nullopt;

@@ -1,5 +1,7 @@
 #include "server/resp/values/stream_replies.h"
 
+#include <algorithm>
+
 #include "server/resp/server.h"
 
 namespace starling::resp {
@@ -23,9 +25,14 @@ EntryList::EntryList(const Call& call, std::uint64_t most)
 
 bool EntryList::add(const StreamId& id, const DottedCell& cell) {
   const std::size_t before = bytes_.size();
-  for (const StreamEntry& entry : stream_entries(cell)) {
+  const auto add_entry = [&](const StreamEntry& entry) {
     reply_entry(writer_, id, entry);
     ++entries_;
+  };
+  if (cell.siblings().size() == 1) {
+    add_entry(decode_stream_entry(cell.siblings().front().bytes));
+  } else {
+    std::ranges::for_each(stream_entries(cell), add_entry);
   }
   return tx_.charge(bytes_.size() - before) && ++ids_ != most_;
 }

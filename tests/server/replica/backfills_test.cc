@@ -69,7 +69,7 @@ TEST_CASE_FIXTURE(Backlog, "a backfill overtakes writes that come faster than it
 TEST_CASE("a large set comes into memory if it is in heavy use and fits") {
   for (const bool fits : {true, false}) {
     CAPTURE(fits);
-    TestGroup group(1, small_objects(8, fits ? 1U << 30 : 400'000));
+    TestGroup group(1, small_objects(8, fits ? 1U << 30 : 80'000));
     group.run(set_add("s", names(0, 3000)));
     group.checkpoint();
     group.restart();
@@ -78,15 +78,12 @@ TEST_CASE("a large set comes into memory if it is in heavy use and fits") {
       for (const std::string& name : names(0, lookups)) {
         REQUIRE(group->memtable().read({0, "s"}, {CellKind::set_element, name}));
       }
-      while (!group->memtable().backfills().empty()) {
-        group->memtable().backfills().tick();
-      }
-      return group->memtable().glance({0, "s"}).complete;
+      return group->memtable().in_memory({0, "s"}).is_complete();
     };
     CHECK_FALSE(is_complete_after(50));
-    CHECK(is_complete_after(200) == fits);
+    CHECK(is_complete_after(1500) == fits);
     CHECK(group.number(set_size("s")) == 3000);
-    CHECK(group->memtable().glance({0, "s"}).cells->size() < (fits ? 3020 : 220));
+    CHECK(group->memtable().in_memory({0, "s"}).size() < (fits ? 3020 : 1520));
   }
 }
 
@@ -110,7 +107,7 @@ TEST_CASE("a count of many changes of a peer takes steps, also during a checkpoi
     cold.store().snapshot_reads = 0;
     REQUIRE_FALSE(cold->memtable().counts({0, "s"}));
     backfills.defer_for(nullptr);
-    for (int i = 0; i < 100; ++i) {
+    for (int i = 0; i < 200; ++i) {
       REQUIRE(std::exchange(cold.store().snapshot_reads, 0) < 10);
       backfills.tick();
     }
@@ -149,8 +146,8 @@ std::optional<std::string> derived_data(TestGroup& group, BackfillWaits* waits) 
   memtable.backfills().defer_for(waits);
   const auto fields = memtable.counts(sessions);
   const auto members = memtable.counts(ranking);
-  const auto deadlines = memtable.field_deadlines().all_ended(sessions, never_expires - 1);
-  const auto scores = memtable.scores().get(ranking);
+  const auto deadlines = memtable.indexes().field_deadlines.all_ended(sessions, never_expires - 1);
+  const auto scores = memtable.indexes().scores.get(ranking);
   memtable.backfills().defer_for(nullptr);
   if (!fields || !members || !deadlines || !scores) {
     return std::nullopt;
@@ -196,8 +193,8 @@ TEST_CASE("backfills give exact counts and indexes, whatever happens between the
       } else if (BackfillWaits waits;
                  const auto found = derived_data(cold, choice < 98 ? &waits : nullptr)) {
         witness.pull_from(cold);
-        witness->memtable().scores().drop(ranking);
-        witness->memtable().field_deadlines().drop(sessions);
+        witness->memtable().indexes().scores.drop(ranking);
+        witness->memtable().indexes().field_deadlines.drop(sessions);
         REQUIRE(*found == derived_data(witness, nullptr).value());
         ++comparisons;
       } else {

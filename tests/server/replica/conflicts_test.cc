@@ -336,7 +336,7 @@ TEST_CASE("what the checkpoint job found is kept even if its file did not become
   Cold cold;
   cold.meet({set("k", "of a")}, {set("k", "of b")});
   cold.b.failed_checkpoint();
-  CHECK(cold.b->memtable().any_undecided());
+  CHECK(cold.b->memtable().generations().any_undecided());
   cold.b.checkpoint();
   CHECK(lines(cold.b).size() == 1);
   cold.b.restart();

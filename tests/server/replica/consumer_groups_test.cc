@@ -278,7 +278,7 @@ TEST_CASE("the index of pending entries follows concurrent claims, XACK, kills a
       } else if (choice < 85) {
         a.restart();
       } else {
-        with_index += a->memtable().pending_entries().has(shared_stream) ? 1 : 0;
+        with_index += a->memtable().indexes().pending_entries.has(shared_stream) ? 1 : 0;
         on_group(a, check_consumers_against_walk);
       }
     }
@@ -302,7 +302,7 @@ TEST_CASE("a consumer does not pass over the pending entries of others, if memor
       CHECK(pending_of(group, "many", {11, 0}, {20, 0}).size() == 10);
       CHECK(pending_of(group, "many", {11, 0}, {510, 0}).size() == 499);
     });
-    REQUIRE(a->memtable().pending_entries().has(shared_stream) == has_room);
+    REQUIRE(a->memtable().indexes().pending_entries.has(shared_stream) == has_room);
     a.work([&](Transaction& tx) {
       tx.limit_steps(has_room ? 30 : 4000);
       Object object(tx, shared_stream);

@@ -52,8 +52,8 @@ std::optional<std::int64_t> add(Transaction& transaction, const std::string& key
   return before;
 }
 
-// Three nodes. `packed_` keeps strings in encoded form. The second one decodes them always, because
-// it has writes that the others have not seen (decision 0046). Entries of the third one conflict
+// Three nodes. The first reads its counters in place. The second has the same ones, and decodes
+// them. Entries of the third one conflict
 // with those of the first.
 class CounterHistory {
  public:
@@ -62,8 +62,8 @@ class CounterHistory {
   void go(int steps) {
     for (int i = 0; i < steps; ++i) {
       step();
-      in_cells_.run(set("mine", std::to_string(i)));
-      in_cells_.pull_from(packed_);
+      second_.run(set("mine", std::to_string(i)));
+      second_.pull_from(first_);
       if (below(3) == 0) {
         compare();
       }
@@ -81,13 +81,13 @@ class CounterHistory {
     const std::string key = "k" + std::to_string(below(key_names));
     switch (below(64)) {
       case 0:
-        packed_.run(set(key, values[static_cast<std::size_t>(below(values.size()))]));
+        first_.run(set(key, values[static_cast<std::size_t>(below(values.size()))]));
         break;
       case 1:
-        packed_.run(del(key));
+        first_.run(del(key));
         break;
       case 2:
-        packed_.work([&](Transaction& transaction) {
+        first_.work([&](Transaction& transaction) {
           Object object(transaction, {0, key});
           if (object.exists()) {
             object.expire_at(transaction.now_ms() + below(20));
@@ -95,7 +95,7 @@ class CounterHistory {
         });
         break;
       case 3:
-        packed_.work([&](Transaction& transaction) {
+        first_.work([&](Transaction& transaction) {
           const Object object(transaction, {0, key});
           if (object.exists()) {
             CountedRegister::string(object).add(Total::of_real(0.25));
@@ -105,10 +105,10 @@ class CounterHistory {
       case 4:
       case 5:
       case 6:
-        packed_.step_checkpoint([this] { return below(4) == 0; });
+        first_.step_checkpoint([this] { return below(4) == 0; });
         break;
       case 7:
-        packed_.restart();
+        first_.restart();
         break;
       case 8:
         (void)other_.execute({below(3) == 0
@@ -116,10 +116,10 @@ class CounterHistory {
                                   : incr(key, below(1000))});  // refused if the value is no integer
         break;
       case 9:
-        packed_.pull_from(other_);
+        first_.pull_from(other_);
         break;
       case 10:
-        other_.pull_from(packed_);
+        other_.pull_from(first_);
         break;
       default:
         count(key, below(2) == 0 ? 1 : below(100'000) - 50'000);
@@ -128,17 +128,22 @@ class CounterHistory {
 
   // Compares the answer and the log entry with those that follow from the cells.
   void count(const std::string& key, std::int64_t delta) {
-    const Origin self = packed_->self();
-    Transaction of_cells(in_cells_->memtable(), self, packed_->streams().at(self).n + 1, 0,
-                         static_cast<std::int64_t>(packed_.now_ms));
+    const Origin self = first_->self();
+    Transaction of_cells(second_->memtable(), self, first_->streams().at(self).n + 1, 0,
+                         static_cast<std::int64_t>(first_.now_ms));
     const auto expected = add(of_cells, key, delta, CountedRegister::string);
-    read_in_place_ += packed_->memtable().count({0, key}, self) ? 1 : 0;
-    packed_.work([&](Transaction& transaction) {
+    read_in_place_ +=
+        plain_totals(
+            first_->memtable().in_memory({0, key}).find({CellKind::string_totals, {}}).stored(),
+            self, first_->memtable().origins())
+            ? 1
+            : 0;
+    first_.work([&](Transaction& transaction) {
       const auto counter = [](const Object& object) { return Counter(object); };
       CHECK(add(transaction, key, delta, counter) == expected);
     });
     if (expected) {
-      CHECK(std::ranges::equal(last_ops(packed_), of_cells.ops()));
+      CHECK(std::ranges::equal(last_ops(first_), of_cells.ops()));
     }
   }
 
@@ -146,20 +151,21 @@ class CounterHistory {
     for (int i = 0; i < key_names; ++i) {
       const ObjectKey key{0, "k" + std::to_string(i)};
       CAPTURE(key.key);
-      for (const CellKind kind : replica::string_kinds) {
-        const auto packed = packed_->memtable().read(key, {kind, {}});
-        const auto in_cells = in_cells_->memtable().read(key, {kind, {}});
-        REQUIRE(packed);
-        REQUIRE(in_cells);
-        CHECK(**packed == **in_cells);
+      for (const CellKind kind :
+           {CellKind::deadline, CellKind::string_register, CellKind::string_totals}) {
+        const auto first = first_->memtable().read(key, {kind, {}});
+        const auto second = second_->memtable().read(key, {kind, {}});
+        REQUIRE(first);
+        REQUIRE(second);
+        CHECK(**first == **second);
       }
     }
   }
 
   static constexpr int key_names = 4;
   std::mt19937 random_;
-  TestGroup packed_{1};
-  TestGroup in_cells_{2};
+  TestGroup first_{1};
+  TestGroup second_{2};
   TestGroup other_{3};
   int read_in_place_ = 0;
 };

@@ -274,7 +274,7 @@ TEST_CASE("a string with a deadline stays sound beside the concurrent deadline o
   a.work([&](Transaction& transaction) { Object(transaction, {0, "k"}).expire_at(at); });
   a.pull_from(b);
   a.checkpoint();
-  a->memtable().thaw(SIZE_MAX);
+  a->memtable().checkpoints().thaw(SIZE_MAX);
   CHECK(a.text(get("k")) == "text");
   a.run(set("k", "next"));
   CHECK(a.text(get("k")) == "next");
@@ -299,7 +299,7 @@ TEST_CASE("the indexes of field deadlines count as memory, and the least recentl
   constexpr std::uint64_t memory = 200'000;
   TestGroup group(1, small_objects(8, memory));
   const auto now = static_cast<std::int64_t>(group.now_ms);
-  replica::FieldDeadlines& indexes = group->memtable().field_deadlines();
+  replica::FieldDeadlines& indexes = group->memtable().indexes().field_deadlines;
   const std::vector<std::string> keys = names(0, 20);
   for (const std::string& key : keys) {
     for (const std::string& field : names(0, 100)) {
@@ -311,7 +311,7 @@ TEST_CASE("the indexes of field deadlines count as memory, and the least recentl
     }
     group.checkpoint();
     CHECK(group.number(hash_size(keys.front())) == 100);
-    group->memtable().evict();
+    group->memtable().eviction().evict();
     CHECK(group->memtable().bytes() <= memory);
     CHECK(indexes.has({0, key}));
   }
@@ -335,7 +335,7 @@ TEST_CASE("a hash with more deadlines than its index may keep hides each field i
     group.run(hash_set("h", {std::to_string(field), "v"}));
     expire(field, begin + 100 * static_cast<std::uint64_t>(field / 10));  // ten at a time
   }
-  CHECK(group->memtable().field_deadlines().bytes() < 2'000);
+  CHECK(group->memtable().indexes().field_deadlines.bytes() < 2'000);
   expire(fields - 1, begin - 100);
   for (std::int64_t left = fields - 1; left >= 0; left -= 10) {
     group.now_ms = begin - 100 + 10 * static_cast<std::uint64_t>(fields - 1 - left);
@@ -353,10 +353,10 @@ TEST_CASE("many fields that end together do not make each step read all deadline
     });
   }
   group.checkpoint();
-  replica::FieldDeadlines& indexes = group->memtable().field_deadlines();
+  replica::FieldDeadlines& indexes = group->memtable().indexes().field_deadlines;
   CHECK(indexes.some_ended({0, "h"}, end, 500)->size() == 69);
   CHECK(indexes.all_ended({0, "h"}, end)->size() == 1000);
-  group->memtable().evict();
+  group->memtable().eviction().evict();
   group.store().scans = 0;
   CHECK(indexes.some_ended({0, "h"}, end, 500)->size() == 500);
   CHECK(group.store().scans == 0);

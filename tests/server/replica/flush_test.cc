@@ -51,7 +51,7 @@ TEST_CASE("a flush takes away what it sees, hot or cold, and nothing of other da
     CHECK(a.text(get("sum")) == "1");
     CHECK(counted(a) == 1);
     a.checkpoint();
-    CHECK(a->memtable().tombstones().empty());
+    CHECK(a->memtable().generations().tombstones().empty());
     CHECK(counted(a) == 1);
     CHECK(key_count_rows(a.store()) == stored_keys(a.store()));
     a.work([&](Transaction& transaction) { replica::kill_group(transaction); });

@@ -69,22 +69,20 @@ TEST_CASE("tables count what they take, before a checkpoint and after it") {
     VersionVector seen;
     const std::size_t before = taken;
     MemTable memtable(store, origins, {});
-    memtable.begin_empty();
+    memtable.filter().begin_empty();
     for (std::uint64_t n = 1; n <= many; ++n) {
       const std::string name = "name of twenty " + std::to_string(10'000 + n);
       const CellKey key = kind == CellKind::string_register ? CellKey{{0, name}, {kind, {}}}
                                                             : CellKey{{0, "one key"}, {kind, name}};
-      Sibling value{{here, n}, n, {}};
-      if (has_payload(kind)) {
-        value.bytes = std::string(kind == CellKind::scored_member ? 8 : 64, 'x');
-      }
-      memtable.assign(key, std::move(value), seen, true);
+      const std::string bytes(kind == CellKind::scored_member ? 8 : 64, 'x');
+      const SiblingView value{{here, n}, n, bytes};
+      memtable.writer().apply(key, replica::RegisterOp{{seen, true}, &value});
       seen.advance({here, n});
     }
     check_count(memtable, before);
-    (void)memtable.freeze(1, {});
-    memtable.checkpoint_done(true);
-    (void)memtable.thaw(SIZE_MAX);
+    (void)memtable.checkpoints().freeze(1, {});
+    memtable.checkpoints().done(true);
+    (void)memtable.checkpoints().thaw(SIZE_MAX);
     (void)memtable.garbage().take();
     check_count(memtable, before);
   }

@@ -58,12 +58,12 @@ TEST_CASE("a change of a cold cell waits as an operand, and every read joins it 
   CHECK(b.text(get("k")) == "theirs");
 }
 
-TEST_CASE("one eviction is enough for many objects of which each has one new field") {
+TEST_CASE("eviction takes the clean cells of many objects of which each has one new field") {
   constexpr std::uint64_t memory = 256u << 10;
   constexpr int many = 300;
   TestGroup a(1, small_objects(4096, memory));
   List fields;
-  for (int i = 0; i < 30; ++i) {  // too many for the packed form
+  for (int i = 0; i < 30; ++i) {
     fields.insert(fields.end(), {"f" + std::to_string(i), "1"});
   }
   for (int i = 0; i < many; ++i) {
@@ -76,9 +76,10 @@ TEST_CASE("one eviction is enough for many objects of which each has one new fie
   }
   for (int i = 0; i < many; ++i) {
     REQUIRE(a->memtable().counts({0, "h" + std::to_string(i)}));  // reads the old fields again
+    REQUIRE(a->memtable().bytes() < memory + memory / 8);
   }
-  REQUIRE(a->memtable().bytes() > 2 * memory);
-  a->memtable().evict();
+  CHECK(a->memtable().eviction().evicted_bytes() > memory / 2);
+  a->memtable().eviction().evict();
   CHECK(a->memtable().bytes() <= memory);
   CHECK(a.number(hash_size("h7")) == 31);
 }
@@ -103,7 +104,7 @@ TEST_CASE("what a read has joined with a frozen change stays in memory until tha
     for (int i = 0; i < 60; ++i) {
       CHECK(b.text(hash_get("h", "f" + std::to_string(i))) == (i == 5 ? "theirs" : text));
     }
-    b->memtable().evict();
+    b->memtable().eviction().evict();
   }
   b.write();
   b.told();
@@ -152,7 +153,7 @@ TEST_CASE("an object in memory is killed in place, without a marker") {
   a.run(set_add("s", names(0, 5)));
   a.checkpoint();
   a.run(del("s"));
-  CHECK(a->memtable().tombstones().empty());
+  CHECK(a->memtable().generations().tombstones().empty());
   CHECK(a.list(set_members("s")).empty());
   a.checkpoint();
   CHECK(stored_rows(a, "s") == 0);
@@ -166,7 +167,7 @@ TEST_CASE("a marker hides what is cold, and ends when the checkpoint has swept i
   a.store().reads = 0;
   a.run(del("s"));
   CHECK(a.store().reads < 20);
-  CHECK(a->memtable().tombstones().size() == 1);
+  CHECK(a->memtable().generations().tombstones().size() == 1);
   CHECK(a.list(set_members("s")).empty());
   CHECK(stored_rows(a, "s") == 101);
   a.run(set_add("s", {"reborn"}));
@@ -175,7 +176,7 @@ TEST_CASE("a marker hides what is cold, and ends when the checkpoint has swept i
   a.write();
   CHECK(a.list(set_members("s")) == List{"reborn"});
   a.told();
-  CHECK(a->memtable().tombstones().empty());
+  CHECK(a->memtable().generations().tombstones().empty());
   CHECK(a.list(set_members("s")) == List{"reborn"});
   CHECK(stored_rows(a, "s") == 2);  // the element and the header
 }
@@ -192,12 +193,12 @@ TEST_CASE("there is one marker for each key, however many, and each is found by 
       a.run(del("s" + std::to_string(i)));
     }
   }
-  CHECK(a->memtable().tombstones().size() == 25);
+  CHECK(a->memtable().generations().tombstones().size() == 25);
   for (int i = 0; i < 50; ++i) {
     CHECK(a.number(set_size("s" + std::to_string(i))) == (i % 2 == 0 ? 0 : 10));
   }
   a.checkpoint();
-  CHECK(a->memtable().tombstones().empty());
+  CHECK(a->memtable().generations().tombstones().empty());
   CHECK(stored_rows(a, "s2") == 0);
   CHECK(stored_rows(a, "s3") == 11);
 }
@@ -215,13 +216,13 @@ TEST_CASE("a failed checkpoint goes back, under what was written since") {
   a.write();
   a.told();
   a.store().fail_checkpoints = false;
-  CHECK(a->memtable().dirty());
+  CHECK(a->memtable().checkpoints().dirty());
   CHECK(a.text(get("old")) == "1");
   CHECK(a.text(get("k")) == "2");
   a.checkpoint();
   a.restart();
   // Everything is in the state, and nothing is left to replay.
-  CHECK(a->memtable().dirty_bytes() == 0);
+  CHECK(a->memtable().checkpoints().dirty_bytes() == 0);
   CHECK(a.text(get("old")) == "1");
   CHECK(a.text(get("k")) == "2");
   CHECK(a.list(set_members("s")) == List{"theirs"});
@@ -234,7 +235,7 @@ TEST_CASE("a failed checkpoint keeps its markers") {
   a.restart();
   a.run(del("s"));
   CHECK(a.failed_checkpoint().error);
-  CHECK(a->memtable().tombstones().size() == 1);
+  CHECK(a->memtable().generations().tombstones().size() == 1);
   CHECK(a.list(set_members("s")).empty());
   a.checkpoint();
   CHECK(stored_rows(a, "s") == 0);
@@ -246,14 +247,14 @@ TEST_CASE("only clean cells leave memory") {
   for (int i = 0; i < 100; ++i) {
     a.run(set("k" + std::to_string(i), std::string(1000, 'x')));
   }
-  a->memtable().evict();
-  CHECK(a->memtable().dirty_bytes() > memory);
+  a->memtable().eviction().evict();
+  CHECK(a->memtable().checkpoints().dirty_bytes() > memory);
   CHECK(a.text(get("k0")).size() == 1000);
   a.checkpoint();
   CHECK(a->memtable().bytes() <= memory);
   for (int i = 0; i < 100; ++i) {
     CHECK(a.text(get("k" + std::to_string(i))).size() == 1000);
-    a->memtable().evict();
+    a->memtable().eviction().evict();
     CHECK(a->memtable().bytes() <= memory);
   }
 }
@@ -300,7 +301,7 @@ TEST_CASE("reads are what was written, through any freeze, failure, eviction and
           }
           break;
         case 2:
-          a->memtable().evict();
+          a->memtable().eviction().evict();
           break;
         case 3:
           a.run(del(key));
@@ -332,7 +333,7 @@ TEST_CASE("reads are what was written, through any freeze, failure, eviction and
 }
 
 // Strings and counters have several forms in memory, depending on the last write or checkpoint.
-TEST_CASE("reads of a string are what was written, whether it is packed or not") {
+TEST_CASE("reads of a string are what was written, whatever its size") {
   for (std::uint32_t seed = 1; seed <= cases(60u); ++seed) {
     CAPTURE(seed);
     std::mt19937 random(seed);
@@ -348,10 +349,10 @@ TEST_CASE("reads of a string are what was written, whether it is packed or not")
           a.step_checkpoint([&] { return below(3) == 0; });
           break;
         case 1:
-          a->memtable().thaw(static_cast<std::size_t>(below(20)));
+          a->memtable().checkpoints().thaw(static_cast<std::size_t>(below(20)));
           break;
         case 2:
-          a->memtable().evict();
+          a->memtable().eviction().evict();
           break;
         case 3:
           a.run(del(key));
@@ -409,41 +410,72 @@ TEST_CASE("a string that is on disk takes little memory, and is read as it lies 
     a.run(set(key(i), std::string(64, 'x')));
   }
   a.checkpoint();
-  a->memtable().thaw(SIZE_MAX);
-  const std::size_t packed = a->memtable().bytes();
-  CHECK(packed < many * 200);
+  a->memtable().checkpoints().thaw(SIZE_MAX);
+  const std::size_t clean = a->memtable().bytes();
+  CHECK(clean < many * 200);
   a.store().reads = 0;
   for (int i = 0; i < many; ++i) {
     CHECK(a.text(get(key(i))) == std::string(64, 'x'));
   }
   CHECK(a.store().reads == 0);
-  CHECK(a->memtable().bytes() == packed);
+  CHECK(a->memtable().bytes() == clean);
 }
 
-TEST_CASE("a small collection is packed once a checkpoint has written it, and is as it was") {
+TEST_CASE("a set takes little memory before and after its checkpoint, and needs no disk") {
   TestGroup a(1);
   constexpr int sets = 100;
   for (int i = 0; i < sets; ++i) {
-    a.run(set_add("s" + std::to_string(i), names(0, 50)));
-    a.run(set_add("s" + std::to_string(i), names(50, 100)));
+    a.run(set_add("s" + std::to_string(i), names(0, 100)));
   }
   const std::size_t dirty = a->memtable().bytes();
+  CHECK(dirty < sets * 100 * 25);
   a.checkpoint();
-  a->memtable().thaw(SIZE_MAX);
-  CHECK(a->memtable().bytes() < dirty / 4);
-  a.store().reads = 0;
+  a->memtable().checkpoints().thaw(SIZE_MAX);
+  CHECK(a->memtable().bytes() < dirty);
+  a.store().reads = a.store().scans = 0;
   for (int i = 0; i < sets; ++i) {
-    CHECK(a.number(set_size("s" + std::to_string(i))) == 100);
+    CHECK(a.list(set_members("s" + std::to_string(i))).size() == 100);
   }
-  CHECK(a.store().reads == 0);
+  CHECK(a.store().reads + a.store().scans == 0);
+}
 
-  // One cell of a hundred was written: to pack them all would cost more than the write.
-  a.run(set_add("s7", {"one more"}));
-  const std::size_t unpacked = a->memtable().bytes();
-  a.checkpoint();
-  a->memtable().thaw(SIZE_MAX);
-  CHECK(a->memtable().bytes() > unpacked / 2);
-  CHECK(a.number(set_size("s7")) == 101);
+TEST_CASE("a walk reads its rows once if they fit, and stays within memory if they do not") {
+  for (const std::uint64_t memory : {1u << 30, 100'000u}) {
+    CAPTURE(memory);
+    TestGroup a(1, small_objects(200, memory));
+    a.run(set_add("s", names(0, 20'000)));
+    a.checkpoint();
+    a.restart();
+    for (int round = 0; round < 2; ++round) {
+      a.store().scanned_rows = 0;
+      std::size_t cells = 0;
+      std::size_t most_bytes = 0;
+      REQUIRE(a->memtable().for_each({0, "s"}, CellName::first_at(CellKind::set_element),
+                                     CellKind::set_element, [&](const CellName&, const CellValue&) {
+                                       ++cells;
+                                       most_bytes = std::max(most_bytes, a->memtable().bytes());
+                                       return replica::MemTable::Walk::on;
+                                     }));
+      CHECK(cells == 20'000);
+      CHECK(most_bytes < memory + memory / 5);
+    }
+    CHECK((a.store().scanned_rows == 0) == (memory > 100'000));
+  }
+}
+
+TEST_CASE("a key in use stays in memory while a large set passes through it") {
+  TestGroup a(1, small_objects(500, 100'000));
+  a.run(set("hot", "v"));
+  std::uint64_t misses = 0;
+  for (int i = 0; i < 20'000; i += 100) {
+    a.run(set_add("s", names(i, i + 100)));
+    a.checkpoint();
+    a.store().reads = 0;
+    REQUIRE(a.text(get("hot")) == "v");
+    misses += a.store().reads;
+  }
+  CHECK(a->memtable().eviction().evicted_bytes() > 200'000);
+  CHECK(misses < 20);
 }
 
 TEST_CASE("what is left of deleted counters is on the disk and not in memory") {
@@ -465,7 +497,7 @@ TEST_CASE("what is left of deleted counters is on the disk and not in memory") {
   b.pull_from(a);
   for (TestGroup* group : {&a, &b}) {
     group->checkpoint();
-    (*group)->memtable().thaw(SIZE_MAX);
+    (*group)->memtable().checkpoints().thaw(SIZE_MAX);
     CHECK((*group)->memtable().bytes() < many * 20);
     group->pull_from(away);
     CHECK(group->text(get("n7")) == "2");
@@ -473,16 +505,16 @@ TEST_CASE("what is left of deleted counters is on the disk and not in memory") {
   }
 }
 
-TEST_CASE("a small object that eviction has packed is as it was") {
+TEST_CASE("a small object comes back from eviction as it was") {
   TestGroup a(1, small_objects(1000, 60'000));
   for (int i = 0; i < 40; ++i) {
     a.run(hash_set("h" + std::to_string(i), {"a", "1", "b", std::to_string(i)}));
     a.run(hash_incr("h" + std::to_string(i), "b", 1000));
   }
   a.checkpoint();
-  a->memtable().thaw(SIZE_MAX);
-  a->memtable().evict();  // the cells were used lately
-  a->memtable().evict();
+  a->memtable().checkpoints().thaw(SIZE_MAX);
+  a->memtable().eviction().evict();  // the cells were used lately
+  a->memtable().eviction().evict();
   a.store().reads = 0;
   for (int i = 39; i >= 0; --i) {
     CHECK(a.text(hash_get("h" + std::to_string(i), "b")) == std::to_string(1000 + i));
@@ -559,7 +591,7 @@ TEST_CASE("reads of small collections take neither memory nor the disk") {
   a.run(hash_set("h", {"a", "1", "b", "2"}));
   a.run(set_add("s", {"x", "y", "z"}));
   a.checkpoint();
-  a->memtable().thaw(SIZE_MAX);
+  a->memtable().checkpoints().thaw(SIZE_MAX);
   const std::size_t bytes = a->memtable().bytes();
   a.store().reads = 0;
   CHECK(a.text(hash_get("h", "b")) == "2");

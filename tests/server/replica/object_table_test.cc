@@ -1,7 +1,5 @@
 #include "server/replica/memtable/object_table.h"
 
-#include <array>
-#include <bit>
 #include <map>
 #include <random>
 #include <string>
@@ -23,11 +21,11 @@ TEST_CASE("what the table has of an object is found until it is erased, and stay
   for (int step = 0; step < 200'000; ++step) {
     const std::uint64_t i = random() % 40'000;
     const ObjectKey key = key_of(i);
-    ObjectEntry* const found = table.find(key, hash_key(key)).entry;
+    ObjectEntry* const found = table.find(key);
     const auto known = model.find(i);
     REQUIRE(found == (known == model.end() ? nullptr : known->second));
     if (found == nullptr) {
-      model[i] = &table.add(key, hash_key(key));
+      model[i] = &table.add(key);
     } else if (random() % 2 == 0) {
       table.erase(*found);
       model.erase(i);
@@ -35,8 +33,8 @@ TEST_CASE("what the table has of an object is found until it is erased, and stay
   }
   CHECK(table.size() == model.size());
   for (const auto& [i, entry] : model) {
-    CHECK(entry->key == key_of(i));
-    CHECK(table.find(key_of(i), hash_key(key_of(i))).entry == entry);
+    CHECK(entry->object() == key_of(i));
+    CHECK(table.find(key_of(i)) == entry);
   }
   while (!model.empty()) {
     table.erase(*model.begin()->second);
@@ -47,14 +45,15 @@ TEST_CASE("what the table has of an object is found until it is erased, and stay
 
 TEST_CASE("objects whose places are equal are told apart by their keys") {
   ObjectTable table;
-  ObjectEntry& a = table.add({0, "a"}, 42);
-  ObjectEntry& b = table.add({0, "b"}, 42);
-  CHECK(table.find({0, "a"}, 42).entry == &a);
-  CHECK(table.find({0, "b"}, 42).entry == &b);
-  CHECK(table.find({1, "a"}, 42).entry == nullptr);
+  REQUIRE(hash_key(0, "k36693547") == hash_key(0, "k2855857"));
+  ObjectEntry& a = table.add({0, "k36693547"});
+  ObjectEntry& b = table.add({0, "k2855857"});
+  CHECK(table.find({0, "k36693547"}) == &a);
+  CHECK(table.find({0, "k2855857"}) == &b);
+  CHECK(table.find({1, "k36693547"}) == nullptr);
   table.erase(a);
-  CHECK(table.find({0, "a"}, 42).entry == nullptr);
-  CHECK(table.find({0, "b"}, 42).entry == &b);
+  CHECK(table.find({0, "k36693547"}) == nullptr);
+  CHECK(table.find({0, "k2855857"}) == &b);
 }
 
 TEST_CASE("objects are listed by key hash, each once, from any key hash on") {
@@ -64,15 +63,14 @@ TEST_CASE("objects are listed by key hash, each once, from any key hash on") {
   for (const std::size_t size : {0u, 1u, 5u, 300u, 9'000u, 60'000u}) {
     CAPTURE(size);
     while (model.size() < size) {
-      // Some hashes begin alike, and some are neighbours.
-      const std::uint64_t any = random() >> (64 - key_hash_bits);
-      const std::uint64_t key_hash = random() % 4 == 0 ? any % 5'000 : any;
-      if (!model.contains(key_hash)) {
-        model[key_hash] = &table.add({0, std::to_string(key_hash)}, key_hash);
+      // Some hashes begin alike.
+      const ObjectKey key = key_of(random());
+      if (model.size() % 4 != 0 || hash_key(key) >> (key_hash_bits - 6) == 0) {
+        model[hash_key(key)] = &table.add(key);
       }
     }
     for (const std::uint64_t from :
-         {std::uint64_t{0}, std::uint64_t{2'500}, std::uint64_t{1} << 46}) {
+         {std::uint64_t{0}, std::uint64_t{1} << 40, std::uint64_t{1} << 46}) {
       std::vector<std::uint64_t> listed;
       for (std::uint64_t at = from; at >> key_hash_bits == 0;) {
         std::vector<ObjectTable::Slot> objects;
@@ -92,98 +90,37 @@ TEST_CASE("objects are listed by key hash, each once, from any key hash on") {
   }
 }
 
-TEST_CASE("a packed object takes the place of an entry, and gives it back") {
-  std::mt19937_64 random(5);
+TEST_CASE("a round of the hand and a round of draws meet each entry once") {
   ObjectTable table;
-  std::map<std::uint64_t, std::string> packed;  // the rows of each
-  std::map<std::uint64_t, ObjectEntry*> entry;
-  for (int step = 0; step < 100'000; ++step) {
-    const std::uint64_t i = random() % 5'000;
-    const ObjectKey key = key_of(i);
-    const ObjectTable::Found found = table.find(key, hash_key(key));
-    REQUIRE((found.entry != nullptr) == entry.contains(i));
-    REQUIRE((found.packed != nullptr) == packed.contains(i));
-    if (found.entry == nullptr && found.packed == nullptr) {
-      entry[i] = &table.add(key, hash_key(key));
-    } else if (random() % 4 == 0) {
-      found.entry != nullptr ? table.erase(*found.entry) : (void)table.take(*found.packed);
-      entry.erase(i);
-      packed.erase(i);
-    } else if (found.entry != nullptr) {
-      const std::string cell = std::to_string(step);
-      CHECK(
-          table
-              .replace(*found.entry, PackedObject::make(key, StringCells{std::string_view(), cell}))
-              .object() == key);
-      packed[i] = std::to_string(step);
-      entry.erase(i);
-    } else {
-      CHECK(found.packed->cell(CellKind::string_register) == packed.at(i));
-      CHECK(found.packed->cell(CellKind::deadline).empty());
-      ObjectEntry& now = table.replace(*found.packed);
-      const PackedObject::Ptr rows(found.packed);
-      CHECK(now.key == key);
-      entry[i] = &now;
-      packed.erase(i);
+  std::map<const ObjectEntry*, int> once;
+  for (std::uint64_t i = 0; i < 10'000; ++i) {
+    once[&table.add(key_of(i))] = 1;
+  }
+  std::map<const ObjectEntry*, int> met;
+  for (ObjectTable::Hand hand; const ObjectEntry* const entry = table.seek(hand); ++hand.slot) {
+    ++met[entry];
+  }
+  CHECK(met == once);
+  met.clear();
+  for (std::uint64_t i = 0; met.size() < once.size() && i < 100'000; ++i) {
+    if (const ObjectEntry* const entry = table.draw(i)) {
+      ++met[entry];
     }
   }
-  CHECK(table.size() == entry.size() + packed.size());
-  CHECK(entry.size() > 100);
-  CHECK(packed.size() > 100);
+  CHECK(met == once);
 }
 
-TEST_CASE("a packed object has its rows in their order") {
-  std::string rows;
-  PackedObject::put_row(rows, {CellKind::deadline, {}, "soon"});
-  PackedObject::put_row(rows, {CellKind::hash_field, "name", std::string(300, 'x')});
-  PackedObject::put_row(rows, {CellKind::hash_field, std::string("\0", 1), "1"});
-  PackedObject::put_row(rows, {CellKind::hash_field, "removed", {}});
-  const auto packed = PackedObject::make({7, "key"}, rows);
-  CHECK(packed->object() == ObjectKey{7, "key"});
-  CHECK(packed->is({7, "key"}));
-  CHECK_FALSE(packed->is({6, "key"}));
-  std::vector<std::string> seen;
-  packed->for_each([&](const PackedObject::Row& row) {
-    seen.push_back(std::string(row.subkey) + "=" + std::string(row.cell));
-  });
-  CHECK(seen ==
-        std::vector<std::string>{"=soon", "name=" + std::string(300, 'x'), std::string("\0=1", 3)});
-}
-
-TEST_CASE("a packed string has each of its cells, whichever there are") {
-  const std::array<std::string, 3> all{"soon", std::string(64, 'x'), "7"};
-  for (unsigned some = 0; some < 8; ++some) {
-    CAPTURE(some);
-    StringCells cells;
-    for (std::size_t i = 0; i < cells.size(); ++i) {
-      cells[i] = (some >> i & 1u) != 0 ? std::string_view(all[i]) : std::string_view();
-    }
-    // With a key of this size, each allocation has a few bytes to spare.
-    const auto packed = PackedObject::make({7, "a hit counter"}, cells);
-    CHECK(packed->key() == "a hit counter");
-    CHECK(packed->is_string());
-    CHECK(packed->string_rows() == some);
-    CHECK(packed->cells() == cells);
-    std::vector<std::string_view> seen;
-    packed->for_each([&](const PackedObject::Row& row) {
-      CHECK(row.cell == packed->cell(row.kind));
-      seen.push_back(row.cell);
-    });
-    CHECK(seen.size() == static_cast<std::size_t>(std::popcount(some)));
-
-    StringCells others = cells;
-    const std::string other(64, 'y');
-    others[1] = !cells[1].empty() ? std::string_view(other) : std::string_view();
-    CHECK(packed->rewrite(others));
-    CHECK(packed->cells() == others);
-    // The object gets a little longer, so the objects behind it must move.
-    StringCells longer = packed->cells();
-    longer[0] = cells[0].empty() ? "now" : "later";
-    CHECK(packed->rewrite(longer));
-    CHECK(packed->cells() == StringCells{longer[0], others[1], others[2]});
-    longer = packed->cells();
-    longer[0] = other;
-    CHECK_FALSE(packed->rewrite(longer));
+TEST_CASE("an entry keeps the shape of its rows, or else does not know their time") {
+  const auto entry = ObjectEntry::make({7, std::string(max_key_size, 'k')});
+  CHECK(entry->key().size() == max_key_size);
+  for (const std::int64_t time :
+       {std::int64_t{1'800'000'000'000}, never_expires, StoredShape::unknown_ms}) {
+    entry->set_shape({StoredShape::Form::key_row, time});
+    CHECK(entry->shape() == StoredShape{StoredShape::Form::key_row, time});
+  }
+  for (const std::int64_t time : {std::int64_t{-5}, never_expires - 1}) {
+    entry->set_shape({StoredShape::Form::cell_rows, time});
+    CHECK(entry->shape() == StoredShape{StoredShape::Form::cell_rows});
   }
 }
 

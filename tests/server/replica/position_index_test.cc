@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "crdt/list.h"
+#include "server/replica/memtable/kills.h"
 #include "tests/server/replica/test_group.h"
 #include "tests/server/replica/test_yielder.h"
 
@@ -127,36 +128,39 @@ class ListedTables {
   const Origin here{1, 1};
   const ObjectKey object{0, "l"};
   MemTable& memtable() { return memtable_; }
-  // Switches errors for reads of rows that are not in memory. A scan still finds its first
-  // `near_rows` rows.
-  void fail_reads(bool fail, std::size_t near_rows = 0) {
-    store_.set_far(fail, near_rows);
-    memtable_.wait_for_disk(!fail);
+  // Requires that all are clean.
+  void evict_cells() { memtable_.generations().drop(memtable_.hold(object)); }
+  // Switches errors for reads of rows that are not in memory.
+  void fail_reads(bool fail) {
+    store_.set_far(fail);
+    memtable_.loader().wait_for_disk(!fail);
   }
 
   void assign(const ObjectKey& list, int i) {
     const Dot dot{here, ++n_};
-    memtable_.assign({list, {CellKind::list_element, position_name(i)}}, {dot, n_, "new"}, seen_,
-                     true);
+    const SiblingView value{dot, n_, "new"};
+    memtable_.writer().apply({list, {CellKind::list_element, position_name(i)}},
+                             replica::RegisterOp{{seen_, true}, &value});
     seen_.advance(dot);
   }
   void change(int i, bool present) {
     if (present) {
       assign(object, i);
     } else {
-      memtable_.kill({object, {CellKind::list_element, position_name(i)}}, seen_, true);
+      memtable_.writer().apply({object, {CellKind::list_element, position_name(i)}},
+                               replica::RegisterOp{{seen_}});
     }
     present ? (void)list_.insert(position_name(i)) : (void)list_.erase(position_name(i));
   }
   void kill_all() {
-    memtable_.kill_scope(ScopeLevel::key, object, seen_, true);
+    kill_scope(memtable_, ScopeLevel::key, object, {seen_, true});
     list_.clear();
   }
   // The first `left` and the last `right` elements must have the right positions.
   void check(std::size_t left, std::size_t right) {
     CAPTURE(left);
     CAPTURE(right);
-    const auto index = memtable_.positions().get(object, {left, right});
+    const auto index = memtable_.indexes().positions.get(object, {left, right});
     REQUIRE(index);
     const std::vector<std::string> all(list_.begin(), list_.end());
     for (std::size_t i = 0; i < std::min(left, all.size()); ++i) {
@@ -169,7 +173,7 @@ class ListedTables {
     }
   }
   [[nodiscard]] std::size_t known() {
-    const auto index = memtable_.positions().get(object, {});
+    const auto index = memtable_.indexes().positions.get(object, {});
     REQUIRE(index);
     return (*index)->size();
   }
@@ -198,7 +202,7 @@ TEST_CASE("the ends of a large list are known without reading it") {
 TEST_CASE("a walk ends where rows are missing, though memory has cells behind them") {
   ListedTables l(20, {.whole_object_rows = 8});
   REQUIRE(l.memtable().read(l.object, {CellKind::list_element, position_name(15)}));
-  l.fail_reads(true, 10);
+  l.fail_reads(true);
   std::vector<std::string> seen;
   const auto walked =
       l.memtable().for_each(l.object, CellName::first_at(CellKind::list_element),
@@ -208,7 +212,7 @@ TEST_CASE("a walk ends where rows are missing, though memory has cells behind th
                             });
   REQUIRE(!walked);
   CHECK(walked.error().code == StoreError::Code::would_block);
-  CHECK(seen.size() == 10);
+  CHECK(seen.size() == 8);  // those of the load
 }
 
 TEST_CASE("ends are kept up with what others write, also to cells that nobody has read") {
@@ -245,13 +249,13 @@ TEST_CASE("a queue that is long gone leaves its end at hand") {
 }
 
 TEST_CASE("an index of positions is counted as memory, and goes when that is short") {
-  ListedTables l(0, {.memory_bytes = 768u << 10});
+  ListedTables l(0, {.memory_bytes = 256u << 10});
   for (int i = 0; i < 6000; ++i) {
     l.change(i, true);
   }
   l.check(6000, 0);
   const std::size_t with = l.memtable().bytes();
-  l.memtable().evict();
+  l.memtable().eviction().evict();
   CHECK(l.memtable().bytes() + 6000 * 20 < with);
   l.check(6000, 1);
 }
@@ -266,7 +270,7 @@ TEST_CASE("with an index goes what was counted of it, neither more nor less") {
     for (int i = 0; i < 3000; ++i) {
       l.assign(other, i);
     }
-    REQUIRE(l.memtable().positions().get(other, {3000, 0}));
+    REQUIRE(l.memtable().indexes().positions.get(other, {3000, 0}));
     work(l);
     l.kill_all();
     return l.memtable().bytes();
@@ -274,7 +278,7 @@ TEST_CASE("with an index goes what was counted of it, neither more nor less") {
   const std::size_t quiet = left_by([](ListedTables& l) { l.check(3000, 0); });
   const std::size_t undone = left_by([](ListedTables& l) {
     l.check(3000, 0);
-    const auto index = l.memtable().positions().get(l.object, {});
+    const auto index = l.memtable().indexes().positions.get(l.object, {});
     for (const bool present : {true, false}) {
       for (int i = 3000; i < 3100; ++i) {
         (*index)->put(position_name(i), present);
@@ -287,8 +291,8 @@ TEST_CASE("with an index goes what was counted of it, neither more nor less") {
       l.check(3000, 0);
       return true;
     });
-    REQUIRE(l.memtable().positions().get(l.object, {3000, 0}, &other));
-    l.memtable().positions().unpin(l.object);
+    REQUIRE(l.memtable().indexes().positions.get(l.object, {3000, 0}, &other));
+    l.memtable().indexes().positions.unpin(l.object);
   });
   CHECK(by_two == quiet);
 }
@@ -296,30 +300,32 @@ TEST_CASE("with an index goes what was counted of it, neither more nor less") {
 TEST_CASE("an index stays with who reads a list in turns, though another one is stopped") {
   ListedTables l(5000, {.whole_object_rows = 8});
   TestTurns patient([] { return true; });
-  REQUIRE(l.memtable().positions().get(l.object, {1000, 0}, &patient));
+  REQUIRE(l.memtable().indexes().positions.get(l.object, {1000, 0}, &patient));
   const std::size_t known = l.known();
   CHECK(known >= 1000);
 
   TestTurns gone([] { return false; });  // like a client that has disconnected
-  CHECK_FALSE(l.memtable().positions().get(l.object, {5000, 0}, &gone));
+  CHECK_FALSE(l.memtable().indexes().positions.get(l.object, {5000, 0}, &gone));
   CHECK(l.known() >= known);
 
+  l.evict_cells();
   l.fail_reads(true);
-  CHECK_FALSE(l.memtable().positions().get(l.object, {5000, 0}));
-  CHECK_FALSE(l.memtable().positions().get(l.object, {0, 5000}));
+  CHECK_FALSE(l.memtable().indexes().positions.get(l.object, {5000, 0}));
+  CHECK_FALSE(l.memtable().indexes().positions.get(l.object, {0, 5000}));
   CHECK(l.known() >= known);
   l.fail_reads(false);
   l.check(5000, 5000);
-  l.memtable().positions().unpin(l.object);
+  l.memtable().indexes().positions.unpin(l.object);
 }
 
 TEST_CASE("an index of positions outlives a read that fails, and misses nothing") {
   ListedTables l(3000, {.whole_object_rows = 8});
   l.check(600, 600);
+  l.evict_cells();
   l.change(500, false);
-  l.change(1500, false);  // its cell was never read
+  l.change(1500, false);
   l.fail_reads(true);
-  CHECK_FALSE(l.memtable().positions().get(l.object, {}));
+  CHECK_FALSE(l.memtable().indexes().positions.get(l.object, {}));
   l.fail_reads(false);
   l.check(600, 600);
 }

@@ -43,7 +43,7 @@ TEST_CASE("after a preload, only large objects need the disk") {
   a.run(hash_set("hash", {"f", "1"}));
   a.run(set_add("set", names(0, 127)));
   a.run(set_add("large set", names(0, 128)));
-  a.run(set("long text", std::string(5000, 'x')));
+  a.run(set("long text", std::string(20'000, 'x')));
   a.run(incr("deleted"));
   a.run(del("deleted"));
   a.checkpoint();
@@ -57,7 +57,7 @@ TEST_CASE("after a preload, only large objects need the disk") {
   CHECK(a.run(set_size("set")) == Result(std::int64_t{127}));
   CHECK(a.disk_reads() == before);
   CHECK(a.run(set_size("large set")) == Result(std::int64_t{128}));
-  CHECK(a.text("a", get("long text")).size() == 5000);
+  CHECK(a.text("a", get("long text")).size() == 20'000);
   CHECK(a.disk_reads() >= before + 2);
 }
 

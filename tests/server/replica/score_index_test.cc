@@ -10,6 +10,7 @@
 
 #include "crdt/aw_set.h"
 #include "crdt/sorted_set.h"
+#include "server/replica/memtable/kills.h"
 #include "tests/server/replica/test_group.h"
 #include "tests/server/replica/test_yielder.h"
 
@@ -105,16 +106,20 @@ class OrderedTables {
   const ObjectKey object{0, "z"};
 
   MemTable& memtable() { return memtable_; }
+  // Requires that all are clean.
+  void evict_cells() { memtable_.generations().drop(memtable_.hold(object)); }
   // Switches errors for reads of rows that are not in memory.
   void fail_reads(bool fail) {
     store_.set_far(fail);
-    memtable_.wait_for_disk(!fail);
+    memtable_.loader().wait_for_disk(!fail);
   }
 
   void assign(const std::string& member, double score) {
     const Dot dot{here, ++n_};
-    memtable_.assign({object, {CellKind::scored_member, member}},
-                     {dot, n_, encode_score({.value = score})}, seen_, true);
+    const auto bytes = encode_score({.value = score});
+    const SiblingView value{dot, n_, bytes};
+    memtable_.writer().apply({object, {CellKind::scored_member, member}},
+                             replica::RegisterOp{{seen_, true}, &value});
     seen_.advance(dot);
   }
   void add(const std::string& member, double delta) {
@@ -122,7 +127,7 @@ class OrderedTables {
     part.origin = here;
     part.life = part.n = ++n_;
     part.total = Total::of_real(delta);
-    memtable_.add({object, {CellKind::scored_totals, member}}, part);
+    memtable_.writer().apply({object, {CellKind::scored_totals, member}}, replica::AddOp{part});
     seen_.advance({here, n_});
   }
   // Writes members to disk, like a checkpoint.
@@ -144,12 +149,13 @@ class OrderedTables {
     REQUIRE((*writer)->ingest());
   }
   void kill(const std::string& member) {
-    memtable_.kill({object, {CellKind::scored_member, member}}, seen_, true);
+    memtable_.writer().apply({object, {CellKind::scored_member, member}},
+                             replica::RegisterOp{{seen_, true}});
   }
-  void kill_all() { memtable_.kill_scope(ScopeLevel::key, object, seen_, true); }
+  void kill_all() { kill_scope(memtable_, ScopeLevel::key, object, {seen_, true}); }
 
   Order order() {
-    const auto index = memtable_.scores().get(object);
+    const auto index = memtable_.indexes().scores.get(object);
     REQUIRE(index);
     return order_of(**index);
   }
@@ -182,7 +188,7 @@ TEST_CASE("tables keep an index up with what others write") {
   CHECK(z.order().size() == 302);
   CHECK(z.order().back() == std::pair<double, std::string>(999, "m99"));
   z.kill_all();
-  CHECK_FALSE(z.memtable().scores().has(z.object));
+  CHECK_FALSE(z.memtable().indexes().scores.has(z.object));
   CHECK(z.order() == Order{{0.5, "b"}, {7, "c"}});
 }
 
@@ -195,7 +201,7 @@ TEST_CASE("changes to cold members are followed when the order is asked for") {
   }
   z.add("m900", 0.5);
   z.kill("m901");
-  CHECK(z.memtable().scores().has(z.object));
+  CHECK(z.memtable().indexes().scores.has(z.object));
   const Order order = z.order();
   CHECK(order.size() == 999);
   CHECK(order.front() == std::pair<double, std::string>(700, "m700"));
@@ -207,11 +213,12 @@ TEST_CASE("an index outlives a read that fails, and misses nothing") {
   OrderedTables z({.whole_object_rows = 8});
   z.store_members(1000);
   CHECK(z.order().size() == 1000);
+  z.evict_cells();
   z.add("m2", 5000);
   z.kill("m1");
   z.fail_reads(true);
-  CHECK_FALSE(z.memtable().scores().get(z.object));
-  CHECK(z.memtable().scores().has(z.object));
+  CHECK_FALSE(z.memtable().indexes().scores.get(z.object));
+  CHECK(z.memtable().indexes().scores.has(z.object));
   z.fail_reads(false);
   const Order order = z.order();
   CHECK(order.size() == 999);
@@ -223,10 +230,11 @@ TEST_CASE("an index that has fallen far behind is made anew") {
   OrderedTables z({.whole_object_rows = 8});
   z.store_members(100);
   CHECK(z.order().size() == 100);
+  z.evict_cells();
   for (int i = 0; i < 20'000; ++i) {
-    z.assign("new" + std::to_string(i), i);
+    z.add("new" + std::to_string(i), i);
   }
-  CHECK_FALSE(z.memtable().scores().has(z.object));
+  CHECK_FALSE(z.memtable().indexes().scores.has(z.object));
   CHECK(z.order().size() == 20'100);
 }
 
@@ -238,38 +246,38 @@ TEST_CASE("an index stays until the last who reads it in turns has done") {
     z.assign("m" + std::to_string(i), i);
   }
   TestTurns yielder([] { return true; });
-  const auto index = z.memtable().scores().get(z.object, &yielder);
+  const auto index = z.memtable().indexes().scores.get(z.object, &yielder);
   REQUIRE(index);
-  REQUIRE(z.memtable().scores().get(z.object, &yielder));
-  z.memtable().scores().unpin(z.object);
-  z.memtable().evict();
-  CHECK(z.memtable().scores().has(z.object));
+  REQUIRE(z.memtable().indexes().scores.get(z.object, &yielder));
+  z.memtable().indexes().scores.unpin(z.object);
+  z.memtable().eviction().evict();
+  CHECK(z.memtable().indexes().scores.has(z.object));
   CHECK(order_of(**index).size() == 2000);
-  z.memtable().scores().unpin(z.object);
-  z.memtable().evict();
-  CHECK_FALSE(z.memtable().scores().has(z.object));
+  z.memtable().indexes().scores.unpin(z.object);
+  z.memtable().eviction().evict();
+  CHECK_FALSE(z.memtable().indexes().scores.has(z.object));
 }
 
 TEST_CASE("an index is counted as memory, and goes when that is short") {
-  OrderedTables z({.memory_bytes = 1u << 20});
+  OrderedTables z({.memory_bytes = 1u << 19});
   for (int i = 0; i < 6000; ++i) {
     z.assign("m" + std::to_string(i), i);
   }
   CHECK(z.order().size() == 6000);
-  z.memtable().evict();
-  CHECK_FALSE(z.memtable().scores().has(z.object));
+  z.memtable().eviction().evict();
+  CHECK_FALSE(z.memtable().indexes().scores.has(z.object));
   const std::size_t cells = z.memtable().bytes();
   CHECK(z.order().size() == 6000);
   CHECK(z.memtable().bytes() > cells + 6000 * 80);
-  z.memtable().evict();
-  CHECK_FALSE(z.memtable().scores().has(z.object));
+  z.memtable().eviction().evict();
+  CHECK_FALSE(z.memtable().indexes().scores.has(z.object));
   CHECK(z.memtable().bytes() <= cells + 1000);
   CHECK(z.order().size() == 6000);  // the index is built again
 }
 
 TEST_CASE("a small set keeps its index only while it is read more than its rivals") {
   OrderedTables z({.memory_bytes = 64u << 10});  // one slot
-  replica::ScoreIndexes& indexes = z.memtable().scores();
+  replica::ScoreIndexes& indexes = z.memtable().indexes().scores;
   int members = 10;
   SUBCASE("it stays small") {}
   SUBCASE("it grows") { members = 100; }
@@ -295,7 +303,7 @@ TEST_CASE("nearly all of a thousand small sets that are read in turn get an inde
   for (int round = 0; round < 5; ++round) {
     admitted = 0;
     for (const std::string& key : names(0, 1000)) {
-      admitted += z.memtable().scores().admit({0, key}, 10) ? 1 : 0;
+      admitted += z.memtable().indexes().scores.admit({0, key}, 10) ? 1 : 0;
     }
   }
   CHECK(admitted >= 990);

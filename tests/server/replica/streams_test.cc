@@ -169,9 +169,6 @@ TEST_CASE("a long trim leaves no rows that the next command has to count") {
     CHECK(Stream(object).trim({.length = 1, .least = {}}) == 999);
   };
   REQUIRE(group->run_cooperatively(trim, {}, turns));
-  // The row cache may answer the lookups, so the store alone does not show that they are done.
-  const CellKey removed{a_stream, {CellKind::stream_entry, stream_subkey({990, 0})}};
-  CHECK(group->memtable().in_memory(removed) != nullptr);
   group.store().snapshot_reads = group.store().scanned_rows = 0;
   CHECK(group->memtable().counts(a_stream)->stream_entries == 1);
   CHECK(group.store().snapshot_reads + group.store().scanned_rows < 5);
@@ -180,13 +177,16 @@ TEST_CASE("a long trim leaves no rows that the next command has to count") {
 TEST_CASE("reads of missing entries leave no cells that each walk has to pass") {
   TestGroup group(1, small_objects(8));
   store_thousand_entries(group);
-  const CellKey missing{a_stream, {CellKind::stream_entry, stream_subkey({5, 5})}};
+  const CellKey missing{a_stream, {CellKind::stream_entry, stream_subkey({500, 5})}};
+  const auto has_cell = [&] {
+    const replica::Cells cells = group->memtable().in_memory(a_stream);
+    return cells.is_at(cells.lower_bound(missing.cell), missing.cell);
+  };
   REQUIRE(group->memtable().read(missing));
-  REQUIRE(group->memtable().in_memory(missing) != nullptr);
+  REQUIRE(has_cell());
   remove_entries(group, 6, 6);  // this empty cell hides a row, so it must stay
   const std::string before = shown(group);
-  group->memtable().drop_dead_cells();
-  CHECK(group->memtable().in_memory(missing) == nullptr);
+  CHECK_FALSE(has_cell());
   CHECK(shown(group) == before);
 }
 
@@ -204,8 +204,7 @@ class StreamAndModel {
         group_.step_checkpoint([&] { return random_() % 4 == 0; });
         return;
       case 3:
-        group_->memtable().evict();
-        group_->memtable().drop_dead_cells();
+        group_->memtable().eviction().evict();
         return;
       case 4:
         if (random_() % 8 == 0) {
@@ -326,34 +325,23 @@ TEST_CASE("a stream reads the same in both directions whatever layers its entrie
   }
 }
 
-// A stream is read at its end.
-TEST_CASE("of a long stream only the last entries stay in memory once they are on disk") {
-  TestGroup a(1, small_objects(8));  // so 32 entries stay
-  const auto in_memory = [&] {
-    int entries = 0;
-    for (std::uint64_t i = 1; i < 1300; ++i) {
-      const CellName name{CellKind::stream_entry, stream_subkey({i, 1})};
-      entries += a->memtable().in_memory({a_stream, name}) != nullptr ? 1 : 0;
+TEST_CASE("a stream stays in memory until eviction needs the room") {
+  constexpr std::uint64_t memory = 100'000;
+  TestGroup a(1, small_objects(64, memory));
+  for (std::uint64_t i = 1; i <= 4000; ++i) {
+    add(a, {i, 1}, "v");
+    if (i % 200 == 0) {
+      a.checkpoint();
+      CHECK((i > 1000 || a->memtable().in_memory(a_stream).is_complete()));
+      CHECK(a->memtable().bytes() <= memory);
     }
-    return entries;
-  };
-  const auto add_some = [&](std::uint64_t from, std::uint64_t to) {
-    for (std::uint64_t i = from; i < to; ++i) {
-      add(a, {i, 1}, "v");
-    }
-    CHECK(in_memory() >= static_cast<int>(to - from));
-    a.checkpoint();
-    a->memtable().thaw(SIZE_MAX);
-  };
-  add_some(1, 1000);
-  CHECK(in_memory() == 32);
-  add_some(1000, 1300);
-  CHECK(in_memory() == 32);
-  CHECK(a->memtable().counts(a_stream)->stream_entries == 1299);
+  }
+  CHECK_FALSE(a->memtable().in_memory(a_stream).is_complete());
+  CHECK(a->memtable().counts(a_stream)->stream_entries == 4000);
 }
 
 TEST_CASE("the tail of a long stream is read without the disk, also after a restart") {
-  TestGroup a(1, small_objects(8));  // so 32 entries stay
+  TestGroup a(1, small_objects(8));
   const auto count_from = [&](std::uint64_t first) {
     int entries = 0;
     a.work([&](Transaction& tx) {
@@ -370,11 +358,11 @@ TEST_CASE("the tail of a long stream is read without the disk, also after a rest
       add(a, {i, 1}, "v");
     }
     a.checkpoint();
-    a->memtable().thaw(SIZE_MAX);
-    CHECK(count_from(end - 31) == 32);
+    a->memtable().checkpoints().thaw(SIZE_MAX);
+    CHECK(count_from(end - 99) == 100);
     CHECK(a.store().scanned_rows == 0);
-    CHECK(count_from(end - 32) == 33);
-    CHECK(a.store().scanned_rows > 0);
+    CHECK(count_from(1) == end);
+    CHECK((a.store().scanned_rows > 0) == (end == 200));
     a.restart();
   }
 }

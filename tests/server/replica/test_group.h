@@ -30,7 +30,8 @@ inline Group::Limits small_objects(std::size_t rows, std::uint64_t memory_bytes 
   return {.memtable = {.memory_bytes = memory_bytes,
                        .whole_object_rows = rows,
                        .wholesale_cells = rows,
-                       .backfill_cells = 1 + rows / 4}};
+                       .backfill_cells = 1 + rows / 4,
+                       .page_cells = std::min<std::size_t>(2 + rows / 4, 128)}};
 }
 
 // Even nodes have key rows, so that a test with several groups compares the formats.
@@ -120,7 +121,7 @@ class TestGroup {
   // -- checkpoints --
 
   void freeze() {
-    REQUIRE(!group_->memtable().freezing());
+    REQUIRE(!group_->memtable().checkpoints().freezing());
     job_ = group_->checkpoint(now_ms);
   }
   // Runs the job. The group does not know it until `told`.
@@ -133,8 +134,7 @@ class TestGroup {
   }
   void told() {
     group_->checkpoint_done(*done_);
-    (void)group_->memtable().thaw(3);  // the rest moves when it is read, or at the next freeze
-    group_->memtable().packer().run(300);
+    (void)group_->memtable().checkpoints().thaw(3);  // the rest follows at the next freeze
     done_.reset();
   }
   CheckpointDone checkpoint() {

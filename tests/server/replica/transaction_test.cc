@@ -56,7 +56,7 @@ TEST_CASE("later reads see earlier writes; nobody else sees any of them") {
   CHECK_FALSE(is_visible(transaction, text));
   transaction.assign(element("x"), "");
   CHECK(elements(transaction) == List{"x"});
-  CHECK_FALSE(a->memtable().dirty());
+  CHECK_FALSE(a->memtable().checkpoints().dirty());
   CHECK(a.number(exists("k")) == 0);
 }
 

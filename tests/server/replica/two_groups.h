@@ -47,7 +47,7 @@ class TwoGroups {
         }
         return true;
       case 4:
-        at->memtable().evict();
+        at->memtable().eviction().evict();
         return true;
       default:
         return false;
@@ -70,7 +70,7 @@ class TwoGroups {
   void step_checkpoint(TestGroup& at) {
     if (at.written()) {
       at.told();
-      if (at->memtable().freezing()) {
+      if (at->memtable().checkpoints().freezing()) {
         FAIL("the checkpoint did not end");
       }
     } else if (at.writing()) {

@@ -23,7 +23,7 @@ struct TwoWriters {
   TestGroup b;
 };
 
-TEST_CASE_FIXTURE(TwoWriters, "strings stay packed beside concurrent writes") {
+TEST_CASE_FIXTURE(TwoWriters, "strings stay whole in memory beside concurrent writes") {
   b.run(set("both", "of b"));
   b.run(set("spared", "of b"));
   b.run(incr("n", 2));
@@ -31,7 +31,7 @@ TEST_CASE_FIXTURE(TwoWriters, "strings stay packed beside concurrent writes") {
   a.run(del("spared"));
   deliver();
   for (const char* key : {"text", "both", "spared", "n"}) {
-    CHECK(b->memtable().glance({0, key}).is_packed);
+    CHECK(b->memtable().in_memory({0, key}).is_complete());
   }
   a.pull_from(b);
   CHECK(b.text(get("both")) == a.text(get("both")));
@@ -73,7 +73,7 @@ TEST_CASE("a text replaces the one on disk without a read only if its writer had
       b.checkpoint();
     }
   }
-  REQUIRE(b->memtable().missing_rows({0, "k"}));
+  REQUIRE(b->memtable().loader().missing_rows({0, "k"}));
   bool has_seen = false;
   SUBCASE("it has not") {}
   SUBCASE("it has") {
@@ -82,7 +82,7 @@ TEST_CASE("a text replaces the one on disk without a read only if its writer had
   }
   a.run(set("k", "new"));
   two.deliver();
-  CHECK(b->memtable().glance({0, "k"}).is_packed == has_seen);
+  CHECK(b->memtable().in_memory({0, "k"}).is_complete() == has_seen);
   CHECK(b.text(get("k")) == (has_seen ? "new" : "old"));  // the clock of b is ahead
 }
 

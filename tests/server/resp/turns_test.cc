@@ -225,7 +225,7 @@ TEST_SUITE("resp: commands that take long") {
 
   TEST_CASE("who writes much rests while checkpoints are behind, and nobody else waits for them") {
     replica::Config config;
-    config.checkpoint_bytes = 4096;
+    config.checkpoint_bytes = 512;
     LargeSet large(config);
     large.server.backend.hold_checkpoints = true;
     large.begin("SUNIONSTORE copy large none");

@@ -212,7 +212,7 @@ void writes_during_backfill(Stage& stage) {
 }
 
 // The page has both values of each field when the delete of the later one arrives.
-void loser_in_packed_page(Stage& stage) {
+void loser_in_large_hash(Stage& stage) {
   const NodeIndex loser = stage.node();
   const NodeIndex winner = stage.node();
   const NodeIndex deleter = stage.node();
@@ -261,9 +261,9 @@ void scan_across_checkpoint(Stage& stage) {
 }
 
 constexpr std::array rows_of_keys = {
-    Scenario{"loser_in_packed_page",
+    Scenario{"loser_in_large_hash",
              "a value that has lost in a large hash shows again when the winner is deleted",
-             loser_in_packed_page},
+             loser_in_large_hash},
     Scenario{"string_beside_hyperloglog",
              "GET shows the HyperLogLog if it is newer than the string", string_beside_hyperloglog},
     Scenario{"pfadd_large",

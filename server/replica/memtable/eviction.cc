@@ -1,0 +1,171 @@
+#include "server/replica/memtable/eviction.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "crdt/mutants.h"
+#include "server/replica/memtable/memtable.h"
+
+namespace starling::replica {
+namespace {
+
+// A gap costs reads of the disk, so a few clean cells stay with the dirty ones of their page.
+bool is_worth_evicting(const Page& page) {
+  if (page.tally().marks() == 0) {
+    return true;
+  }
+  std::size_t clean = 0;
+  std::size_t dirty = 0;
+  for (std::size_t i = 0; i < page.size(); ++i) {
+    (page.state(i).marks == 0 ? clean : dirty) += Generation::bytes_of(page.cell(i));
+  }
+  return clean > dirty / 4;
+}
+
+}  // namespace
+
+// Indexes go first, but only if they use more than half of the memory. To build one again costs
+// more than to read a few cells.
+void Eviction::evict() {
+  loaded_bytes_ = 0;
+  const std::size_t before = table_.bytes();
+  if (before <= bound_) {
+    return;
+  }
+  Indexes& indexes = table_.indexes();
+  indexes.evict(bound_ / 2);
+  evicted_bytes_ += before - table_.bytes();
+  evict_cells();
+  if (const std::size_t now = table_.bytes(); now > bound_) {
+    indexes.evict(indexes.bytes() - std::min(now - bound_, indexes.bytes()));
+  }
+}
+
+void Eviction::before_disk_read() {
+  if (has_loaded_much()) {
+    loaded_bytes_ = 0;
+    evict_cells();
+  }
+}
+
+void Eviction::evict_unless_loaded(const ObjectKey& object) {
+  if (table_.loader().missing_rows(object)) {
+    evict();
+    (void)table_.garbage().take();  // the tick may be far from its end
+  }
+}
+
+// Frees a little more than it has to, so that most commands find room. If nearly all is dirty, the
+// search is in vain. So its length depends on the growth since the last one.
+void Eviction::evict_cells() {
+  constexpr int most_spared = 32;  // in a row
+  constexpr int most_rounds = 3;
+  constexpr std::size_t least_visits = 16;
+  constexpr std::size_t bytes_per_visit = 16;
+  const std::size_t before = table_.bytes();
+  if (before <= bound_) {
+    return;
+  }
+  const std::size_t growth = before - std::clamp(stuck_at_bytes_, bound_, before);
+  const std::size_t most_in_vain = least_visits + growth / bytes_per_visit;
+  int ahead = 16;
+  const auto goes_on = [&] {
+    const std::size_t bytes = table_.bytes();
+    return bytes > bound_ || (ahead-- > 0 && bytes > bound_ - bound_ / 128);
+  };
+  int spared = 0;
+  int rounds = 0;
+  for (std::size_t in_vain = 0; in_vain < most_in_vain && rounds < most_rounds && goes_on();) {
+    ObjectEntry* const entry = table_.objects().seek(hand_);
+    if (entry == nullptr) {
+      ++rounds;
+    } else if (const Outcome outcome = visit(*entry, spared < most_spared);
+               outcome == Outcome::evicted) {
+      in_vain = spared = rounds = 0;
+    } else if (outcome == Outcome::spared) {
+      ++spared;
+    } else if (table_.checkpoints().thawing()) {
+      table_.checkpoints().thaw(most_spared);
+      rounds = 0;
+    } else {
+      ++in_vain;
+    }
+  }
+  stuck_at_bytes_ = table_.bytes();
+  evicted_bytes_ += before - std::min(before, stuck_at_bytes_);
+}
+
+void Eviction::to_next_object() {
+  ++hand_.slot;
+  page_ = 0;
+}
+
+// A small object comes back with one read, so it leaves as a whole.
+Eviction::Outcome Eviction::visit(ObjectEntry& entry, bool may_spare) {
+  const Cells& cells = entry.cells;
+  const bool is_large =
+      cells.has_directory() && cells.size() > 0 &&
+      (!cells.is_complete() || table_.limits().is_large(cells.size(), cells.bytes()));
+  if (page_ == 0) {
+    const bool was_used = entry.is_used;
+    entry.is_used = false;
+    if (was_used && may_spare && !is_large) {
+      to_next_object();
+      return Outcome::spared;
+    }
+    if (entry.marks == 0 && !(was_used && is_large)) {
+      table_.generations().drop(entry);
+      return Outcome::evicted;
+    }
+  }
+  Outcome outcome = Outcome::dirty;
+  if (page_ < cells.page_count()) {
+    if (is_large && std::exchange(cells.directory().leaves[page_].is_used, false) && may_spare) {
+      outcome = Outcome::spared;
+      ++page_;
+    } else {
+      outcome = visit_page(entry);
+    }
+  }
+  if (outcome == Outcome::evicted && !is_large) {
+    entry.is_loaded = false;
+  }
+  if (page_ >= cells.page_count()) {
+    to_next_object();
+  }
+  return outcome;
+}
+
+// Evicts the clean cells of the page under the hand, and moves the hand.
+Eviction::Outcome Eviction::visit_page(ObjectEntry& entry) {
+  Generations& generations = table_.generations();
+  const Cells& cells = entry.cells;
+  const Page& page = cells.page(page_);
+  const bool has_copy =
+      entry.has_copy && !(cells.has_directory() && cells.directory().leaves[page_].is_shared);
+  const bool is_in_checkpoint =
+      generations.is_frozen(entry) && !has_copy &&
+      (cells.page_count() == 1 || (page.tally().marks() & ~generations.live().mark()) != 0);
+  if (is_in_checkpoint || !is_worth_evicting(page)) {
+    ++page_;
+    return Outcome::dirty;
+  }
+  Generations::Edit edit(generations, entry);
+  const Marks dirty = mutant("frozen_forgotten") ? generations.live().mark() : both_marks;
+  Cells::Position at{page_, 0};
+  for (std::size_t left = page.size(); left > 0; --left) {
+    const CellState state = cells.state(at);
+    if ((state.marks & dirty) != 0) {
+      at = cells.next(at);
+      continue;
+    }
+    at = edit.evict(at);
+    if (state.is_outside && table_.bytes() <= bound_) {
+      break;  // a page may point to hundreds of megabytes
+    }
+  }
+  page_ = at.page + (at.slot > 0 ? 1 : 0);
+  return Outcome::evicted;
+}
+
+}  // namespace starling::replica

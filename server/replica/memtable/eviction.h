@@ -1,0 +1,57 @@
+// Keeps the memtable within its bound (R5.3).
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+
+#include "server/replica/memtable/object_table.h"
+
+namespace starling::replica {
+
+class MemTable;
+
+// Evicts clean cells only. A hand goes round the object table, and through the pages of each large
+// object. Everything that was used since its last pass gets a second chance (CLOCK; Corbató 1968).
+// A part of the memtable. Runs on: main thread.
+class Eviction {
+ public:
+  Eviction(MemTable& table, std::size_t bound) : table_(table), bound_(bound) {}
+
+  // Drops cells and indexes until the memtable is within its bound. Call this between commands.
+  void evict();
+  // A command may read any amount from the disk, so these evict within it once it has read much.
+  // The first leaves the indexes alone. The second does nothing if `next` is loaded, so that the
+  // index of the object that a command works on stays.
+  void before_disk_read();
+  void before_load(const ObjectKey& next) {
+    if (has_loaded_much()) [[unlikely]] {
+      evict_unless_loaded(next);
+    }
+  }
+  void note_load(std::size_t bytes) { loaded_bytes_ += bytes; }
+  // A checkpoint has ended.
+  void note_clean_cells() { stuck_at_bytes_ = 0; }
+
+  // The bytes that all evictions together have freed.
+  [[nodiscard]] std::uint64_t evicted_bytes() const { return evicted_bytes_; }
+
+ private:
+  enum class Outcome : std::uint8_t { evicted, spared, dirty };
+
+  [[nodiscard]] bool has_loaded_much() const { return loaded_bytes_ > bound_ / 16; }
+  void evict_unless_loaded(const ObjectKey& object);
+  void evict_cells();
+  [[nodiscard]] Outcome visit(ObjectEntry& entry, bool may_spare);
+  [[nodiscard]] Outcome visit_page(ObjectEntry& entry);
+  void to_next_object();
+
+  MemTable& table_;
+  std::size_t bound_;
+  ObjectTable::Hand hand_;
+  std::size_t page_ = 0;            // of the object under the hand
+  std::size_t loaded_bytes_ = 0;    // since the last eviction
+  std::size_t stuck_at_bytes_ = 0;  // the last eviction has left so many
+  std::uint64_t evicted_bytes_ = 0;
+};
+
+}  // namespace starling::replica
