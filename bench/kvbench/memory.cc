@@ -31,7 +31,7 @@ struct MemoryOptions {
 enum class Read : std::uint8_t {
   none,
   by_rank,  // right after the load; a kvd then has an index by score
-  // These read all data after a pause, so that a kvd unpacks it.
+  // These read all data after a pause.
   members,
   list,
   sorted_sets,
@@ -112,7 +112,7 @@ void rewrite_files(const Server& server) {
   server.settle();
 }
 
-// A read that finds nothing unpacks nothing, and would give a figure that is too good.
+// A read that finds nothing loads nothing, and would give a figure that is too good.
 void read_some(RespConnection& connection, const std::vector<std::string_view>& words) {
   const resp::Reply reply = connection.must(words);
   if (reply.parts.empty() || reply.parts.front().kind == resp::Reply::Kind::nil) {

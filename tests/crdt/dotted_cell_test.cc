@@ -48,24 +48,21 @@ TEST_CASE("a kill drops exactly what its context covers") {
   CHECK(cell.empty());
 }
 
-TEST_CASE("a replacement is a kill and an assign, whatever the cell has and the writer has seen") {
+TEST_CASE("set leaves one sibling, whatever the cell had") {
   const std::vector<std::vector<Sibling>> cells{{},
                                                 {{{a, 2}, 11, "old"}},
                                                 {{{b, 5}, 11, "old"}},
                                                 {{{a, 2}, 11, "old"}, {{b, 5}, 9, "other"}}};
   for (const auto& siblings : cells) {
     for (const std::string bytes : {"", "new", "longer than the old bytes"}) {
-      for (const VersionVector& context : {seen(a, 2), seen(b, 4), seen(b, 5)}) {
-        DottedCell expected;
-        for (const Sibling& sibling : siblings) {
-          expected.assign(sibling);
-        }
-        DottedCell cell = expected;
-        expected.kill(context);
-        expected.assign({{a, 3}, 12, bytes});
-        cell.replace({{a, 3}, 12, bytes}, context);
-        CHECK(cell == expected);
+      DottedCell cell;
+      for (const Sibling& sibling : siblings) {
+        cell.assign(sibling);
       }
+      cell.set({{a, 3}, 12, bytes});
+      DottedCell expected;
+      expected.assign({{a, 3}, 12, bytes});
+      CHECK(cell == expected);
     }
   }
 }

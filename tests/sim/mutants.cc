@@ -37,7 +37,7 @@ constexpr std::array all = {
     Mutant{"score_kept", "the score index keeps a removed member", "removed_from_the_index", 0},
     Mutant{"list_line_torn", "pushes of one node in a row do not stay together",
            "LPUSH, RPUSH, LINSERT ‖ the same", 0},
-    Mutant{"popped_kept", "the position index keeps a removed element", "LPOP ‖ LPOP", 0},
+    Mutant{"popped_kept", "the position index keeps a removed element", "pop_beside_index", 0},
     Mutant{"bitmap_latest_chunk", "of concurrent chunks of a bitmap only the latest is read",
            "SETBIT ‖ SETBIT", 0},
     Mutant{"bitmap_latest_root", "a bitmap has the size that its latest writer saw",

@@ -123,12 +123,12 @@ class Seed {
     for (std::size_t i = 0; i < count; ++i) {
       replica::Config config = random_config(i, count, random_);
       config.sync = sync;
-      config.memory_bytes = small_memory ? random_.between(4u << 10, 64u << 10) : 16u << 20;
+      config.memory_bytes = small_memory ? random_.between(4u << 10, 24u << 10) : 16u << 20;
       config.wholesale_cells = random_.between(0, 8);
       config.whole_object_rows = large_objects ? bounds_.between(2, 12) : 4096;
       config.thawed_per_tick = random_.between(1, 20);
       config.backfill_cells = 1 + config.thawed_per_tick / 6;
-      config.page_cells = 2 + config.thawed_per_tick % 3;
+      config.page_cells = config.thawed_per_tick % 5 == 0 ? 128 : 2 + config.thawed_per_tick % 3;
       config.filter_rows = config.thawed_per_tick;
       config.preloads = config.thawed_per_tick % 3 == 0;
       config.preload_bytes = 20 * config.thawed_per_tick;

@@ -1,6 +1,7 @@
 #include "server/replica/memtable/cell_walk.h"
 
 #include <algorithm>
+#include <memory>
 #include <utility>
 #include <vector>
 
@@ -74,7 +75,9 @@ CellWalk::Stop CellWalk::run_in_memory(const WalkVisitor& visit, std::int64_t& c
 WalkOn CellWalk::visit_cell(ObjectEntry& entry, Cells::Position at, const WalkVisitor& visit) {
   const CellView cell = entry.cells.cell(at);
   entry.cells.note_use(at);
-  name_ = cell.name();
+  // A move would wait for the bytes that were just copied (store forwarding).
+  std::destroy_at(&name_);
+  std::construct_at(&name_, cell.kind(), cell.place(), cell.subkey);
   is_behind_ = has_moved_ = true;
   decode_value(cell, table_.origins(), value_);
   if (cell.presence() == Presence::present) {
@@ -169,10 +172,13 @@ StoreResult<std::optional<std::string>> walk_back(MemTable& table, const ObjectK
   if (!entry || *entry == nullptr) {
     return entry ? StoreResult<std::optional<std::string>>() : std::unexpected(entry.error());
   }
-  const CellName end = before.empty() ? CellName::behind(kind) : CellName(kind, before);
-  // Many removed elements may lie before the first one, in memory and as tombstones of the state.
+  CellName end = before.empty() ? CellName::behind(kind) : CellName(kind, before);
+  // Many removed elements may lie outside of the bounds, in memory and as tombstones of the state.
   const ListBounds* const bounds = (*entry)->cells.bounds(kind);
   const CellName begin(kind, bounds != nullptr ? bounds->first : std::string_view());
+  if (bounds != nullptr && bounds->last) {
+    end = std::min(end, CellName(kind, *bounds->last + '\0'));
+  }
   if (end <= begin) {
     return std::nullopt;
   }

@@ -36,7 +36,7 @@ std::size_t Cells::page_of(std::uint64_t key) const {
 }
 
 // A comparison of subkeys reads a page. Lists and streams are used at their ends, so these come
-// first.
+// first. A queue is used next to its removed elements, where the last search has ended.
 std::size_t Cells::page_of(std::uint64_t key, std::string_view subkey) const {
   const auto& leaves = directory().leaves;
   const auto lies_before = [&](std::size_t i) {
@@ -47,8 +47,14 @@ std::size_t Cells::page_of(std::uint64_t key, std::string_view subkey) const {
   if (first == end || !lies_before(first)) {
     return first;
   }
-  const bool is_at_end = first + 2 < end && lies_before(end - 2);
-  return first_not(is_at_end ? end - 1 : first + 1, end, lies_before);
+  if (first + 2 >= end || lies_before(end - 2)) {
+    return lies_before(end - 1) ? end : end - 1;
+  }
+  std::uint32_t& inner = directory().notes.inner_page;
+  if (inner <= first || inner >= end || !lies_before(inner - 1) || lies_before(inner)) {
+    inner = static_cast<std::uint32_t>(first_not(first + 1, end, lies_before));
+  }
+  return inner;
 }
 
 Cells::Found Cells::seek(const CellName& name) const {

@@ -59,6 +59,7 @@ struct Directory {
     std::unique_ptr<Recount> recount;    // only without `counts`
     std::unique_ptr<ListBounds> bounds;  // null until a command needs them
     std::uint32_t lookups = 0;           // of single elements on disk
+    std::uint32_t inner_page = 0;        // the last one that a search has found far from both ends
   };
 
   Directory() = default;

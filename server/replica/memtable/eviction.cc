@@ -22,6 +22,17 @@ bool is_worth_evicting(const Page& page) {
   return clean > dirty / 4;
 }
 
+// Moves `at` over pages that were used since the last pass. Returns false if there is none.
+bool spare_used_pages(const Cells& cells, Cells::Position& at) {
+  constexpr std::size_t most = 1024;
+  const std::size_t first = at.page;
+  while (!cells.is_end(at) && at.page - first < most &&
+         std::exchange(cells.directory().leaves[at.page].is_used, false)) {
+    ++at.page;
+  }
+  return at.page > first;
+}
+
 }  // namespace
 
 // Indexes go first, but only if they use more than half of the memory. To build one again costs
@@ -95,9 +106,13 @@ void Eviction::evict_cells() {
   evicted_bytes_ += before - std::min(before, stuck_at_bytes_);
 }
 
-void Eviction::to_next_object() {
-  ++hand_.slot;
-  page_ = 0;
+void Eviction::move_hand(const Cells& cells, Cells::Position to) {
+  if (cells.is_end(to)) {
+    ++hand_.slot;
+    next_cell_.reset();
+  } else {
+    next_cell_ = cells.cell(to).name();
+  }
 }
 
 // A small object comes back with one read, so it leaves as a whole.
@@ -106,11 +121,11 @@ Eviction::Outcome Eviction::visit(ObjectEntry& entry, bool may_spare) {
   const bool is_large =
       cells.has_directory() && cells.size() > 0 &&
       (!cells.is_complete() || table_.limits().is_large(cells.size(), cells.bytes()));
-  if (page_ == 0) {
+  if (!next_cell_) {
     const bool was_used = entry.is_used;
     entry.is_used = false;
     if (was_used && may_spare && !is_large) {
-      to_next_object();
+      move_hand(cells, cells.end());
       return Outcome::spared;
     }
     if (entry.marks == 0 && !(was_used && is_large)) {
@@ -118,41 +133,36 @@ Eviction::Outcome Eviction::visit(ObjectEntry& entry, bool may_spare) {
       return Outcome::evicted;
     }
   }
+  Cells::Position at{next_cell_ ? cells.lower_bound(*next_cell_).page : 0, 0};
   Outcome outcome = Outcome::dirty;
-  if (page_ < cells.page_count()) {
-    if (is_large && std::exchange(cells.directory().leaves[page_].is_used, false) && may_spare) {
-      outcome = Outcome::spared;
-      ++page_;
-    } else {
-      outcome = visit_page(entry);
-    }
+  if (is_large && may_spare && spare_used_pages(cells, at)) {
+    outcome = Outcome::spared;
+  } else if (!cells.is_end(at)) {
+    outcome = visit_page(entry, at);
   }
   if (outcome == Outcome::evicted && !is_large) {
     entry.is_loaded = false;
   }
-  if (page_ >= cells.page_count()) {
-    to_next_object();
-  }
+  move_hand(cells, at);
   return outcome;
 }
 
-// Evicts the clean cells of the page under the hand, and moves the hand.
-Eviction::Outcome Eviction::visit_page(ObjectEntry& entry) {
+// Evicts the clean cells of the page that begins at `at`, and moves `at` behind them.
+Eviction::Outcome Eviction::visit_page(ObjectEntry& entry, Cells::Position& at) {
   Generations& generations = table_.generations();
   const Cells& cells = entry.cells;
-  const Page& page = cells.page(page_);
+  const Page& page = cells.page(at.page);
   const bool has_copy =
-      entry.has_copy && !(cells.has_directory() && cells.directory().leaves[page_].is_shared);
+      entry.has_copy && !(cells.has_directory() && cells.directory().leaves[at.page].is_shared);
   const bool is_in_checkpoint =
-      generations.is_frozen(entry) && !has_copy &&
+      generations.is_frozen(entry) && !has_copy && !mutant("frozen_forgotten") &&
       (cells.page_count() == 1 || (page.tally().marks() & ~generations.live().mark()) != 0);
   if (is_in_checkpoint || !is_worth_evicting(page)) {
-    ++page_;
+    ++at.page;
     return Outcome::dirty;
   }
   Generations::Edit edit(generations, entry);
   const Marks dirty = mutant("frozen_forgotten") ? generations.live().mark() : both_marks;
-  Cells::Position at{page_, 0};
   for (std::size_t left = page.size(); left > 0; --left) {
     const CellState state = cells.state(at);
     if ((state.marks & dirty) != 0) {
@@ -164,7 +174,6 @@ Eviction::Outcome Eviction::visit_page(ObjectEntry& entry) {
       break;  // a page may point to hundreds of megabytes
     }
   }
-  page_ = at.page + (at.slot > 0 ? 1 : 0);
   return Outcome::evicted;
 }
 

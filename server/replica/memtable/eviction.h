@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 
 #include "server/replica/memtable/object_table.h"
 
@@ -42,13 +43,14 @@ class Eviction {
   void evict_unless_loaded(const ObjectKey& object);
   void evict_cells();
   [[nodiscard]] Outcome visit(ObjectEntry& entry, bool may_spare);
-  [[nodiscard]] Outcome visit_page(ObjectEntry& entry);
-  void to_next_object();
+  [[nodiscard]] Outcome visit_page(ObjectEntry& entry, Cells::Position& at);
+  void move_hand(const Cells& cells, Cells::Position to);
 
   MemTable& table_;
   std::size_t bound_;
   ObjectTable::Hand hand_;
-  std::size_t page_ = 0;            // of the object under the hand
+  // Within the object under the hand. A page number would fall back as reads insert pages.
+  std::optional<CellName> next_cell_;
   std::size_t loaded_bytes_ = 0;    // since the last eviction
   std::size_t stuck_at_bytes_ = 0;  // the last eviction has left so many
   std::uint64_t evicted_bytes_ = 0;

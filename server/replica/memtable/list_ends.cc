@@ -42,7 +42,7 @@ std::optional<CellView> element_near_end(const Cells& cells, ListEnd end, std::s
     if (!cells.state(at).is_visible) {
       continue;
     }
-    if (seen == 0 && passed >= many_removed) {
+    if (seen == 0 && passed >= (bounds != nullptr ? 4 : many_removed)) {
       note_end(cells, kind, end, cells.cell(at).subkey);
     }
     if (seen++ == number) {

@@ -87,8 +87,10 @@ StoreResult<bool> PositionIndexes::extend(PositionIndex& index, const ListReach&
 // reads have succeeded.
 StoreResult<void> PositionIndexes::read_on(const ObjectKey& object, PositionIndex& index) {
   const PositionIndex::Gap gap = index.gap();
-  const CellName first =
-      gap.after.empty() ? CellName::first_at(CellKind::list_element) : list_cell(gap.after + '\0');
+  // Pops near an end need no index, and may have left many removed elements.
+  const ListBounds* const bounds = cells_.in_memory(object).bounds(CellKind::list_element);
+  const CellName first = list_cell(
+      std::max(gap.after.empty() ? "" : gap.after + '\0', bounds != nullptr ? bounds->first : ""));
   std::vector<std::string> positions;
   const auto walked = cells_.for_each(object, first, first.kind(),
                                       [&](const CellName& name, const CellValue& value) {

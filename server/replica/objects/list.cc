@@ -16,10 +16,15 @@ StoreError no_room() {
 
 }  // namespace
 
+// A queue on disk goes through its index, which reads hundreds of elements for one wait.
 std::optional<CellView> List::near_end(ListEnd end, std::size_t number) const {
-  return tx_.error() || tx_.has_changed(object_.key())
-             ? std::nullopt
-             : element_near_end(tx_.memtable().in_memory(object_.key()), end, number);
+  if (tx_.error() || tx_.has_changed(object_.key())) {
+    return std::nullopt;
+  }
+  const Cells cells = tx_.memtable().in_memory(object_.key());
+  const bool uses_index =
+      !cells.is_complete() && tx_.memtable().indexes().positions.has(object_.key());
+  return uses_index ? std::nullopt : element_near_end(cells, end, number);
 }
 
 std::string List::position(std::size_t number) const {

@@ -248,6 +248,21 @@ void bitcount(Call& call) {
   call.reply.integer(count);
 }
 
+std::optional<std::int64_t> first_bit(const Object& object, const BitRange& range, bool value) {
+  const Bits bits = range.read(object);
+  const std::uint64_t nothing = value ? 0 : ~std::uint64_t{0};
+  for (std::int64_t i = range.first; i < range.end;) {
+    if (range.has_word_at(i, bits) && bits.word(i) == nothing) {
+      i += 64;
+    } else if (bits.at(static_cast<std::uint64_t>(i)) == value) {
+      return range.base * 8 + i;
+    } else {
+      ++i;
+    }
+  }
+  return std::nullopt;
+}
+
 void bitpos(Call& call) {
   const auto wanted = call.integer(2);
   if (!wanted) {
@@ -269,16 +284,17 @@ void bitpos(Call& call) {
   if (!range) {
     return;
   }
-  const Bits bits = range->read(*object);
-  const std::uint64_t nothing = *wanted == 1 ? 0 : ~std::uint64_t{0};
-  for (std::int64_t i = range->first; i < range->end;) {
-    if (range->has_word_at(i, bits) && bits.word(i) == nothing) {
-      i += 64;
-    } else if (bits.at(static_cast<std::uint64_t>(i)) == (*wanted == 1)) {
-      call.reply.integer(range->base * 8 + i);
+  // A bitmap is read in growing parts, because the bit is often near the start.
+  constexpr std::int64_t least_bits = 1024;
+  for (std::int64_t done = 0; done < range->end && !call.tx->error();) {
+    const std::int64_t end = std::min(range->end, 2 * done + least_bits);
+    BitRange part = *range;
+    part.base += done / 8;
+    part.first = std::max<std::int64_t>(range->first - done, 0);
+    part.end = end - std::exchange(done, end);
+    if (const auto found = first_bit(*object, part, *wanted == 1)) {
+      call.reply.integer(*found);
       return;
-    } else {
-      ++i;
     }
   }
   // Without a given end the string counts as continued with zeros.

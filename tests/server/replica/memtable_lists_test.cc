@@ -183,5 +183,18 @@ TEST_CASE("what is pushed and popped between two checkpoints leaves nothing in m
   CHECK(pop_words(b, ListEnd::right, 9) == std::vector<std::string>(3, "again"));
 }
 
+TEST_CASE("a queue on disk passes its popped elements once, even if its index is evicted") {
+  constexpr int elements = 50'000;
+  TestGroup a(1);
+  push_words(a, ListEnd::right, std::vector<std::string>(elements, "job"));
+  a.checkpoint();
+  a.restart();
+  for (int i = 0; i < elements; ++i) {
+    REQUIRE(pop_words(a, ListEnd::left, 1).size() == 1);
+    a->memtable().indexes().drop(a_list);
+  }
+  CHECK_FALSE(a->memtable().checkpoints().has_slow_walks());
+}
+
 }  // namespace
 }  // namespace starling::test

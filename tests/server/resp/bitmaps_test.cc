@@ -176,5 +176,15 @@ TEST_CASE("strings are combined bit by bit") {
   CHECK(redis.ask("EXISTS d") == "0");
 }
 
+TEST_CASE("BITPOS finds a bit on either side of the parts in which it reads") {
+  TestServer redis;
+  for (const std::string bit : {"100000", "7168", "3072", "3071", "1032", "1024", "1023", "11"}) {
+    redis.ask("SETBIT b " + bit + " 1");
+    CHECK(redis.ask("BITPOS b 1") == bit);
+    CHECK(redis.ask("BITPOS b 1 11 -1 BIT") == bit);
+  }
+  CHECK(redis.ask("BITPOS b 1 7169 99999 BIT") == "-1");
+}
+
 }  // namespace
 }  // namespace starling::test

@@ -235,7 +235,10 @@ void hidden_at_once(Stage& stage) {
 // The HSET of n1 removes only the deadline that it has seen. It reaches n0 while the other one is
 // on disk there, and n0 once took the field for one without a deadline.
 void field_deadline_on_disk(Stage& stage) {
-  const NodeIndex n0 = stage.node([](replica::Config& config) { config.whole_object_rows = 2; });
+  const NodeIndex n0 = stage.node([](replica::Config& config) {
+    config.whole_object_rows = 2;
+    config.memory_bytes = 32'000;
+  });
   const NodeIndex n1 = stage.node();
   stage.settle();
   (void)stage.redis(n0, "HSET h f old a 1 b 2 c 3");
@@ -249,6 +252,7 @@ void field_deadline_on_disk(Stage& stage) {
   stage.start(n0);
   stage.run(second);
   stage.expect_redis(n0, "HLEN h", wire::Result(std::int64_t{4}));
+  stage.flood_memory(n0);
   stage.heal();
   stage.settle();
   for (const NodeIndex node : {n0, n1}) {

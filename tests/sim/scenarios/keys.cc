@@ -142,6 +142,19 @@ void group_behind_the_tail(Stage& stage) {
   }
 }
 
+// The element lies so far from both ends that the list gets an index.
+void pop_beside_index(Stage& stage) {
+  const NodeIndex node = stage.node();
+  std::string line = "RPUSH l";
+  for (int i = 0; i < 300; ++i) {
+    line += " e" + std::to_string(i);
+  }
+  (void)stage.redis(node, line);
+  stage.expect_redis(node, "LINDEX l 140", std::string("e140"));
+  (void)stage.redis(node, "LPOP l");
+  stage.expect_redis(node, "LINDEX l 140", std::string("e141"));
+}
+
 // The oracle checks each answer.
 void walk_across_checkpoint(Stage& stage) {
   const NodeIndex node = stage.node([](replica::Config& config) { config.whole_object_rows = 2; });
@@ -160,7 +173,10 @@ void walk_across_checkpoint(Stage& stage) {
 // Both nodes deliver the entries. The XACK of n1 has not seen the delivery of n0, which is on disk
 // there. The oracle checks each answer.
 void pending_entry_on_disk(Stage& stage) {
-  const NodeIndex n0 = stage.node([](replica::Config& config) { config.whole_object_rows = 2; });
+  const NodeIndex n0 = stage.node([](replica::Config& config) {
+    config.whole_object_rows = 2;
+    config.memory_bytes = 32'000;
+  });
   const NodeIndex n1 = stage.node();
   stage.settle();
   for (const char* const line :
@@ -178,6 +194,7 @@ void pending_entry_on_disk(Stage& stage) {
   stage.start(n0);
   stage.run(second);
   (void)stage.redis(n0, "XPENDING s g");
+  stage.flood_memory(n0);
   stage.heal();
   stage.settle();
   (void)stage.redis(n0, "XPENDING s g");
@@ -281,6 +298,7 @@ constexpr std::array rows_of_keys = {
     Scenario{"flushdb_spares_others", "FLUSHDB deletes one database only", flushdb_spares_others},
     Scenario{"group_behind_the_tail",
              "a consumer group also gets the entries that have left memory", group_behind_the_tail},
+    Scenario{"pop_beside_index", "the numbers of list elements follow a pop", pop_beside_index},
     Scenario{"walk_across_checkpoint",
              "removed members of a large set stay removed after a checkpoint",
              walk_across_checkpoint},

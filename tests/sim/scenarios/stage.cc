@@ -100,6 +100,13 @@ void Stage::fill(NodeIndex node, std::size_t entries) {
 // A digest needs a snapshot, which begins with a checkpoint.
 void Stage::checkpoint(NodeIndex node) { (void)ask(node, {CommandCode::status, 0, "", {}, 1}); }
 
+void Stage::flood_memory(NodeIndex node) {
+  for (int i = 0; i < 25; ++i) {
+    set(node, "flood" + std::to_string(i), std::string(4000, 'x'));
+    checkpoint(node);
+  }
+}
+
 void Stage::forget(NodeIndex by, NodeIndex whom) {
   const Result result = ask(by, {CommandCode::forget, 0, "", {cluster_.name(whom)}, 0});
   expect(result == Result(wire::Ok{}), "R8.2",

@@ -47,6 +47,7 @@ class Stage {
   void set(NodeIndex node, const std::string& key, const std::string& value);
   void fill(NodeIndex node, std::size_t entries);  // makes `entries` writes
   void checkpoint(NodeIndex node);                 // runs a whole checkpoint
+  void flood_memory(NodeIndex node);  // writes 100 KB of other keys, which evict the clean cells
   void forget(NodeIndex by, NodeIndex whom);
   void salvage(NodeIndex from, NodeIndex to);  // all writes that only `from` has
 

@@ -322,7 +322,7 @@ void replaced_beside_long_write(Stage& stage) {
   stage.cluster().in_turns =
       InTurns{.long_cells = 2, .ops_per_part = 3, .longest_pause_us = 100 * ms};
   const NodeIndex n0 = stage.node();
-  const NodeIndex n1 = stage.node([](replica::Config& config) { config.memory_bytes = 32'000; });
+  const NodeIndex n1 = stage.node([](replica::Config& config) { config.memory_bytes = 8'000; });
   stage.set(n0, "k", "v");
   stage.settle();
   stage.isolate(n1);

@@ -73,7 +73,7 @@ void adds_to_what_was_deleted(Stage& stage) {
 
 // The same with a field, whose tombstone a read meets in memory.
 void adds_to_a_deleted_field(Stage& stage) {
-  const NodeIndex n0 = stage.node();
+  const NodeIndex n0 = stage.node([](replica::Config& config) { config.page_cells = 2; });
   const NodeIndex n1 = stage.node();
   stage.settle();
   stage.expect_redis(n1, "HINCRBY h n 5", std::int64_t{5});
