@@ -129,12 +129,6 @@ class CellDelta {
   static CellDelta whole(CellValue value) { return CellDelta(std::move(value)); }
   // The inverse of `value` and `killed`.
   static CellDelta partial(CellValue value, const VersionVector& killed);
-  // A whole cell that is empty.
-  static CellDelta empty(CellKind kind) {
-    CellDelta delta(kind);
-    delta.whole_ = true;
-    return delta;
-  }
 
   [[nodiscard]] bool is_whole() const { return whole_; }
   [[nodiscard]] const CellValue& value() const { return value_; }
@@ -153,16 +147,11 @@ class CellDelta {
 
  private:
   explicit CellDelta(CellValue&& value) : value_(std::move(value)), whole_(true) {}
-  friend std::size_t heap_size(const CellDelta& cell);
   void remember_killed(const VersionVector& context);
 
   std::unique_ptr<VersionVector> killed_;  // K of a partial class D delta; null if empty
   [[no_unique_address]] CellValue value_;  // `whole_` uses its tail padding
   bool whole_ = false;
 };
-
-[[nodiscard]] inline std::size_t heap_size(const CellDelta& cell) {
-  return heap_size(cell.value_) + (cell.killed_ ? allocated(sizeof(VersionVector)) : 0);
-}
 
 }  // namespace starling

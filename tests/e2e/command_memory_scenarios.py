@@ -137,8 +137,8 @@ def scenario_commands_on_cold_values(lab):
     return f"{len(lines)} commands"
 
 
-def scenario_script_on_many_packed_sets(lab):
-    """a script that writes to many packed sets does not keep all of them unpacked"""
+def scenario_script_on_many_small_sets(lab):
+    """a script that writes to many small sets stays within the bound"""
     node = lab.node("a", "--memory", f"{MEMORY_MIB}MiB")
     members = [b"%d" % i for i in range(100)]
     with speaks(node) as client:

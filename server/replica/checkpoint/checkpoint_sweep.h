@@ -9,6 +9,7 @@
 #include "crdt/cell.h"
 #include "server/replica/checkpoint/checkpoint_cells.h"
 #include "server/replica/checkpoint/derived_rows.h"
+#include "server/replica/checkpoint/jobs.h"
 #include "server/replica/checkpoint/stored_base.h"
 #include "server/replica/checkpoint/tombstone_gc.h"
 #include "server/replica/memtable/dirty_cells.h"

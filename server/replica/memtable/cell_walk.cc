@@ -39,6 +39,7 @@ CellWalk::Stop CellWalk::run_in_memory(const WalkVisitor& visit, std::int64_t& c
     return Stop::end;
   }
   ObjectEntry& entry = table_.hold(object_);
+  entry.is_used = true;
   const Cells all = entry.cells;
   const std::uint64_t version = table_.pages().version();
   auto [at, is_at_name] = all.seek(name_);

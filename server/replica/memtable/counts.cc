@@ -17,18 +17,6 @@ Counts& Counts::operator+=(const Counts& other) {
   return *this;
 }
 
-Counts& Counts::operator-=(const Counts& other) {
-  elements -= other.elements;
-  fields -= other.fields;
-  field_totals -= other.field_totals;
-  members -= other.members;
-  member_totals -= other.member_totals;
-  list_elements -= other.list_elements;
-  stream_entries -= other.stream_entries;
-  stream_states -= other.stream_states;
-  return *this;
-}
-
 std::int64_t Counts::of(ObjectType type) const {
   switch (type) {
     case ObjectType::set:

@@ -55,7 +55,6 @@ struct Counts {
   // half of each field or member is visible.
   void add(CellKind kind, std::int64_t cells, bool beside_twin);
   Counts& operator+=(const Counts& other);
-  Counts& operator-=(const Counts& other);
   friend bool operator==(const Counts&, const Counts&) = default;
 };
 

@@ -56,13 +56,14 @@ void Eviction::before_disk_read() {
   if (has_loaded_much()) {
     loaded_bytes_ = 0;
     evict_cells();
+    (void)table_.garbage().take();  // the tick may be far from its end
   }
 }
 
 void Eviction::evict_unless_loaded(const ObjectKey& object) {
   if (table_.loader().missing_rows(object)) {
     evict();
-    (void)table_.garbage().take();  // the tick may be far from its end
+    (void)table_.garbage().take();
   }
 }
 

@@ -245,14 +245,14 @@ bool List::pop(ListEnd end, const std::function<void(std::string_view value)>& s
   return true;
 }
 
-void List::take_in(ListEnd end, Element element) {
+void List::take_in(ListEnd end, const Element& element) {
   object_.create(ObjectType::list);
   const auto position = moved_list_position(element.position, end, last(end));
   if (!position) {
     tx_.fail(no_room());
     return;
   }
-  add(*position, std::move(element.value));
+  add(*position, element.value);
 }
 
 }  // namespace starling::replica

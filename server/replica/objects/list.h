@@ -58,7 +58,7 @@ class List {
   // Shows the element at this end to `see`, then removes it. Returns false if the list is empty.
   bool pop(ListEnd end, const std::function<void(std::string_view value)>& see);
   // Adds an element to this end that was removed from this list or from another one.
-  void take_in(ListEnd end, Element element);
+  void take_in(ListEnd end, const Element& element);
 
  private:
   // The result of MemTable::at_end, if this transaction has written nothing yet.

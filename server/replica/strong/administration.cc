@@ -259,7 +259,7 @@ std::string Administration::obstacle() const {
   if (std::string problem = missing_member(); !problem.empty()) {
     return problem;
   }
-  const std::string agreeing =
+  std::string agreeing =
       "the members are agreeing on the last writes of a process that has ended, which takes about "
       "15 seconds";
   const VersionVector& applied = group_.applied();
