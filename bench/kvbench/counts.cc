@@ -36,8 +36,8 @@ struct Tolerance {
 constexpr std::array tolerances{Tolerance{"rows", 1.02, 0.01}, Tolerance{"log_bytes", 1.02, 1},
                                 Tolerance{"instructions", 1.15, 300}};
 
-// A kvd under callgrind. Compactions do not count, because RocksDB decides when they run. Nor does
-// INFO, which polls for the end of a checkpoint.
+// A kvd under callgrind. Compactions do not count, because RocksDB decides when they run. Nor do
+// the return of freed memory, and INFO, which polls for the end of a checkpoint.
 class ProfiledNode {
  public:
   explicit ProfiledNode(const Context& context)
@@ -64,6 +64,7 @@ class ProfiledNode {
                        "--callgrind-out-file=" + (directory_ / "out").string(),
                        "--toggle-collect=rocksdb::DBImpl::BackgroundCallCompaction*",
                        "--toggle-collect=*::info(starling::resp::Call&)",
+                       "--toggle-collect=starling::HeapSweep::run_for*",
                        "--collect-atstart=yes",
                        pipes_flag_,
                        nursery_.kvd()};
@@ -114,10 +115,24 @@ void run_to_checkpoint(const Server& server, std::uint64_t count, const NextComm
   server.checkpoint(std::chrono::minutes(2));
 }
 
+// A slow node serves the metrics that it has published before.
+std::string metrics_after_checkpoint(const Server& server) {
+  constexpr int tries = 100;
+  const std::string info = RespConnection::open(server.port()).must({"INFO", "persistence"}).text;
+  for (int i = 0; i < tries; ++i) {
+    std::string page = server.metrics();
+    if (info.contains(
+            fmt::format("rdb_saves:{}\r", metric_in(page, "starling_checkpoints_total")))) {
+      return page;
+    }
+  }
+  throw Failure("the metrics of kvd do not show its last checkpoint");
+}
+
 Json count_pattern(const CountOptions& options, const Workload& pattern, ProfiledNode& node) {
   const Server& server = node.server();
   const auto written = [&] {
-    const std::string page = server.metrics();
+    const std::string page = metrics_after_checkpoint(server);
     return std::pair(metric_in(page, "starling_checkpoint_rows_total"),
                      metric_in(page, "starling_log_bytes_total"));
   };

@@ -545,7 +545,11 @@ void Server::checkpoint(std::chrono::milliseconds timeout) const {
     RespConnection connection = RespConnection::open(port_);
     connection.must({"BGSAVE"});
     const auto end = SteadyClock::now() + timeout;
-    while (!connection.must({"INFO", "persistence"}).text.contains("changes_since_last_save:0\r")) {
+    const auto has_ended = [&] {
+      const std::string info = connection.must({"INFO", "persistence"}).text;
+      return info.contains("changes_since_last_save:0\r") && info.contains("bgsave_in_progress:0");
+    };
+    while (!has_ended()) {
       if (SteadyClock::now() > end) {
         throw Failure(options_.name + " has not finished its checkpoint: " + last_words(),
                       "name a faster disk with --dir");

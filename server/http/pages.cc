@@ -308,7 +308,8 @@ void write_shell_metrics(MetricsText& text, const ShellCounters& c) {
       .sample(c.checkpoint_bytes);
   text.counter("starling_checkpoint_cells_total", "Key rows and cell rows of checkpoints.")
       .sample(c.checkpoint_cells);
-  text.counter("starling_checkpoint_rows_total", "Rows written or deleted by checkpoints.")
+  text.counter("starling_checkpoint_rows_total",
+               "Rows written or deleted by checkpoints, without the log index.")
       .sample(c.checkpoint_rows);
   text.counter("starling_trace_spans_sent_total", "Spans that the collector of traces has taken.")
       .sample(c.trace_spans_sent);

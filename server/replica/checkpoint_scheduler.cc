@@ -14,7 +14,7 @@ constexpr std::uint64_t last_retry_us = 16'000'000;
 constexpr std::uint64_t report_again_us = 3'600'000'000;
 // Deletes free the disk only after a checkpoint.
 constexpr std::chrono::milliseconds age_on_full_disk{5'000};
-// A checkpoint makes data smaller in memory, so a load that has ended gets one soon.
+// A checkpoint frees memory and shortens the next start, so a load that has ended gets one soon.
 constexpr std::uint64_t end_of_load_us = 3'000'000;
 constexpr std::uint64_t load_share = 16;  // of the bytes that begin a checkpoint at once
 
