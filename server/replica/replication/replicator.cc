@@ -347,6 +347,13 @@ Hlc Replicator::horizon(Now now) {
   return least;
 }
 
+void Replicator::tell_new_clocks(ConnectionId to, Now now) {
+  if (const auto link = links_.find(to);
+      link != links_.end() && link->second.told_clocks != group_.deadline_clocks().revision()) {
+    say_heartbeat(link->second, ready_, now);
+  }
+}
+
 void Replicator::say_heartbeat(Link& link, bool ready, Now now) {
   link.last_heartbeat_us = now.monotonic_us;
   link.told_clocks = group_.deadline_clocks().revision();

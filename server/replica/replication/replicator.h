@@ -245,6 +245,9 @@ class Replicator {
   };
   [[nodiscard]] std::vector<StateQuestion> take_state_questions();
   void answer_state(ConnectionId to, wire::StateRows slice);
+  // Call this before the peer gets data of other processes. It needs their clocks for the
+  // deadlines.
+  void tell_new_clocks(ConnectionId to, Now now);
 
   // -- published messages --
   [[nodiscard]] Channels& channels() { return channels_; }

@@ -226,11 +226,7 @@ void Replicator::on(Link& link, const wire::Pull& message, Now now) {
     say(link.connection, wire::PullNack{message.origin, upto});
     return;
   }
-  // The entries may have deadlines of processes whose clocks differ. The peer needs these clocks
-  // first.
-  if (link.told_clocks != group_.deadline_clocks().revision()) {
-    say_heartbeat(link, ready_, now);
-  }
+  tell_new_clocks(link.connection, now);
   std::vector<Run> runs = join_runs(std::move(found->runs));
   for (Run& run : runs) {
     link.sent_bytes += run.entries.size();

@@ -168,6 +168,7 @@ void SnapshotSender::send(const Replicator::StateQuestion& question,
     lent->second.has_sent_all = done.next_cursor.empty();
   }
   bytes_sent_ += done.rows.size() + done.symbols.size();
+  replicator_.tell_new_clocks(question.from, now);
   replicator_.answer_state(question.from, {.cut = id,
                                            .after = question.pull.after,
                                            .about = std::move(done.about),
