@@ -12,6 +12,7 @@
 
 #include "bench/kvbench/application_workloads.h"
 #include "bench/kvbench/failure.h"
+#include "bench/kvbench/resp.h"
 #include "bench/kvbench/subcommands.h"
 
 namespace starling::bench {

@@ -3,6 +3,7 @@
 import os
 import random
 import shutil
+import time
 
 from harness import check, check_contains, check_equal, eventually
 from resp_scenarios import speaks
@@ -82,7 +83,10 @@ def scenario_rewrite_without_room(lab):
     fill(a)
     eventually(lambda: a.metrics()["starling_log_bytes"] == 0, "the log is empty")
     with open(disk / "other", "wb") as other:
-        os.posix_fallocate(other.fileno(), 0, shutil.disk_usage(disk).free - 20 * MIB)
+        # The node may still delete log segments, and reads the free space only ten times a second.
+        while (excess := shutil.disk_usage(disk).free - 20 * MIB) > 0:
+            os.posix_fallocate(other.fileno(), os.fstat(other.fileno()).st_size, excess)
+            time.sleep(0.5)
     check_equal(rewrite(a), ("err", 1, 1), "the rewrite without room")
     check_contains(a.log(), "the disk is too full; free space and try again", "the log")
     (disk / "other").unlink()
