@@ -58,9 +58,9 @@ namespace {
 
 // SETBIT may leave a text like "01". INCR refuses it, but it is a float, so concurrent increments
 // add to it.
-std::optional<std::int64_t> base_of(const Oracle::Number& number) {
-  std::string text = number.winner.value_or("0");
-  while (number.incremented && text.size() > 1 && text[0] == '0' && text[1] != '-') {
+std::optional<std::int64_t> base_of(const std::optional<std::string>& winner, bool incremented) {
+  std::string text = winner.value_or("0");
+  while (incremented && text.size() > 1 && text[0] == '0' && text[1] != '-') {
     text.erase(0, 1);
   }
   return as_integer(text);
@@ -72,17 +72,17 @@ std::optional<std::string> Oracle::Number::text() const {
   if (!incremented) {
     return winner;
   }
-  const auto base = base_of(*this);
+  const auto base = base_of(winner, incremented);
   return base ? std::to_string(clamped(*base + sum)) : *winner;
 }
 
 std::optional<std::int64_t> Oracle::Number::integer() const {
-  const auto base = base_of(*this);
+  const auto base = base_of(winner, incremented);
   return base ? std::optional(clamped(*base + sum)) : std::nullopt;
 }
 
 std::int64_t Oracle::Number::integer_after(std::int64_t delta) const {
-  const auto base = base_of(*this);
+  const auto base = base_of(winner, incremented);
   return clamped(base.value_or(0) + sum + delta);
 }
 
