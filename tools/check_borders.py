@@ -27,10 +27,10 @@ RESP_ROOMS = {
     "table": ["command_rows/", "commands/families.h", "call.h"],
     "values": ["call.h", "server.h", "session/session.h"],
 }
-OUTSIDE_RESP = ["crdt/", "wire/rdb/", "wire/resp/", "wire/text/", "wire/trace_context.h", "server/replica/",
+OUTSIDE_RESP = ["crdt/", "wire/rdb/", "wire/resp/", "wire/shard/", "wire/text/", "wire/trace_context.h", "server/replica/",
                 "server/scripts/", "server/strong/"]
 OUTSIDE_THE_CORE = ["crdt/", "storage/store.h", "storage/state_files.h", "storage/key_row.h", "wire/messages.h",
-                    "wire/restore.h", "wire/text/", "server/strong/"]
+                    "wire/fields.h", "wire/restore.h", "wire/shard/", "wire/text/", "server/strong/"]
 # The parts of a replica that its snapshot jobs and admin commands may use.
 REPLICA_PARTS = [*(f"{room}/" for room in CORE_ROOMS), "checkpoint_scheduler.h", "effects.h", "pending_effects.h", "readiness.h",
                  "replica.h", "seal_check.h", "state_damage.h"]
@@ -92,7 +92,7 @@ BORDERS = [
      OUTSIDE_THE_CORE + [f"server/replica/{part}" for part in ("replication/", "state_machine/", "base/", "objects/key_guard.h")]),
     *layers("server/replica/", CORE_ROOMS, OUTSIDE_THE_CORE),
     *layers("server/replica/", {"snapshots": [], "admin": []}, OUTSIDE_THE_CORE + [f"server/replica/{part}" for part in REPLICA_PARTS]),
-    ("server/strong/", ["crdt/", "wire/messages.h", "server/strong/"]),
+    ("server/strong/", ["crdt/", "wire/fields.h", "wire/messages.h", "server/strong/"]),
     ("server/scripts/libraries/", ["wire/text/", "server/scripts/libraries/", "server/scripts/lua/"]),
     ("server/scripts/lua/", ["server/scripts/lua/"]),
     ("server/replica/", [*OUTSIDE_THE_CORE, "server/replica/"]),

@@ -44,6 +44,8 @@ starling_library(starling_wire
     peer_codec.cc
     plain_text.cc
     resp/reply_parser.cc
+    shard/routes.cc
+    shard/slots.cc
     ${generated}
   DEPS starling_messages lib::capnp)
 target_include_directories(starling_wire PRIVATE ${generated_dir})

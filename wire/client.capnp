@@ -46,6 +46,7 @@ struct Request {
   commands @4 :List(Command);
   # All writes of the request form one entry: atomic, isolated here, visible at once everywhere.
   trace @5 :Trace;        # absent: the request belongs to no trace that the client knows
+  shard @6 :UInt64;       # the id of the shard that gave the token; 0: unknown
 }
 
 struct Trace {
@@ -133,6 +134,9 @@ struct CommandCode {
   const raiseFormat :UInt16 = 102;  # -> ok: this node has disk format 4, and all members will follow
   const strong :UInt16 = 110;    # args = "voters", names…; number 1: accept the loss of the majority -> ok
                                  # args = "add" | "remove", database ("" for all), prefix -> integer: 1 if changed
+  const shardRoutes :UInt16 = 120;  # -> bytes: the shards and their members
+  const shard :UInt16 = 121;     # args = "init", name, slots ("" for all) | "split", name, new name, slots, members…
+                                 # | "assign", name | "forget", name -> ok
 }
 
 struct Response {
@@ -140,6 +144,7 @@ struct Response {
   token @1 :Data;             # the client joins it into the token of the session
   repeated @2 :Bool;          # the request was applied before; the results are those of the first time
   results @3 :List(Result);   # one for each command; a refused request has a single error
+  shard @4 :UInt64;           # the id of the shard of the token; 0: the cluster has no shards
 }
 
 struct Result {
@@ -173,6 +178,11 @@ struct ErrorReason {
   const rulePending :UInt16 = 10;         # the rule of a strong key is not in force yet
   const noQuorum :UInt16 = 11;            # no leader of strong keys has run the request
   const outcomeUnknown :UInt16 = 12;      # the leader of strong keys may have applied the request
+  const moved :UInt16 = 13;               # another shard owns a key
+  const crossSlot :UInt16 = 14;           # the keys of a request have several slots
+  const noSlots :UInt16 = 15;             # the node has no slots yet, or no shard owns a key
+  const foreignToken :UInt16 = 16;        # the session token is that of another shard
+  const splitting :UInt16 = 17;           # the request has to wait for the end of a split
 }
 
 struct ErrorCode {

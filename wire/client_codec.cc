@@ -42,6 +42,11 @@ STARLING_REASON(mixed_keys, MIXED_KEYS);
 STARLING_REASON(rule_pending, RULE_PENDING);
 STARLING_REASON(no_quorum, NO_QUORUM);
 STARLING_REASON(outcome_unknown, OUTCOME_UNKNOWN);
+STARLING_REASON(moved, MOVED);
+STARLING_REASON(cross_slot, CROSS_SLOT);
+STARLING_REASON(no_slots, NO_SLOTS);
+STARLING_REASON(foreign_token, FOREIGN_TOKEN);
+STARLING_REASON(splitting, SPLITTING);
 #undef STARLING_REASON
 
 // ---------------------------------------------------------------- writing
@@ -152,6 +157,7 @@ struct ClientEncoder {
       out.setId(request.id);
       out.setDeadlineMs(request.deadline_ms);
       put_vector(request.token, [&](auto bytes) { out.setToken(bytes); });
+      out.setShard(request.shard);
       if (request.op_id) {
         auto op_id = out.initOpId();
         op_id.setSession(request.op_id->session);
@@ -180,6 +186,7 @@ struct ClientEncoder {
       out.setId(response.id);
       put_vector(response.token, [&](auto bytes) { out.setToken(bytes); });
       out.setRepeated(response.repeated);
+      out.setShard(response.shard);
       auto results = out.initResults(list_size(response.results.size()));
       for (kj::uint i = 0; i < results.size(); ++i) {
         std::visit(ResultWriter{results[i]}, response.results[i]);
@@ -192,7 +199,8 @@ struct ClientEncoder {
     return {response.id,
             response.token,
             response.repeated,
-            {Error{ErrorCode::too_large, "the reply does not fit into one frame; ask for less"}}};
+            {Error{ErrorCode::too_large, "the reply does not fit into one frame; ask for less"}},
+            response.shard};
   }
 };
 
@@ -243,6 +251,7 @@ class ClientDecoder {
     out.id = in.getId();
     out.deadline_ms = in.getDeadlineMs();
     out.token = checker_.vector(in.getToken());
+    out.shard = in.getShard();
     if (in.hasOpId()) {
       const auto op_id = in.getOpId();
       out.op_id = OpId{op_id.getSession(), op_id.getSequence()};
@@ -281,6 +290,7 @@ class ClientDecoder {
     out.id = in.getId();
     out.token = checker_.vector(in.getToken());
     out.repeated = in.getRepeated();
+    out.shard = in.getShard();
     const auto results = in.getResults();
     const kj::uint size = checker_.count(results.size(), max_commands);
     out.results.resize(size);
@@ -375,6 +385,8 @@ bool is_known(CommandCode code) {
     STARLING_COMMAND(repair, REPAIR);
     STARLING_COMMAND(raise_format, RAISE_FORMAT);
     STARLING_COMMAND(strong, STRONG);
+    STARLING_COMMAND(shard_routes, SHARD_ROUTES);
+    STARLING_COMMAND(shard, SHARD);
 #undef STARLING_COMMAND
   }
   return false;

@@ -23,7 +23,7 @@ namespace starling::wire {
 // (docs/internals/peer-protocol.md, "Versions").
 inline constexpr std::uint32_t protocol_version = 1;
 // The features that this program knows: 1 adds the data of format 2 (storage/store.h), 2 marks the
-// entries of blocking pops, 3 adds strong keys, and 4 adds disk format 4.
+// entries of blocking pops, 3 adds strong keys, and 4 adds disk format 4 and shards.
 inline constexpr std::uint32_t format_2_feature = 1;
 inline constexpr std::uint32_t marked_pops_feature = 2;
 inline constexpr std::uint32_t strong_feature = 3;
@@ -73,6 +73,15 @@ enum class KeyRows : std::uint8_t {
 };
 [[nodiscard]] constexpr bool has_key_rows(KeyRows state) { return state >= KeyRows::on; }
 
+// The shard of a node, which decides with which nodes it replicates (R11.2).
+struct ShardTag {
+  std::uint64_t id = 0;     // 0: none
+  std::uint64_t half = 0;   // the id that a split is going to give it; 0: none
+  std::uint32_t epoch = 0;  // of the claim
+  bool is_new = false;      // it has no shard and no keys, and takes the shard that it joins
+  friend bool operator==(const ShardTag&, const ShardTag&) = default;
+};
+
 // The first message of both sides of a peer connection. Its V counts for this connection, even if
 // an earlier V of that peer was larger.
 struct Hello {
@@ -97,6 +106,7 @@ struct Hello {
   std::vector<std::uint64_t> predecessors{};  // node ids (R8.3)
   KeyRows key_rows = KeyRows::off;
   bool lacks_raft = false;  // it was built without strong keys
+  ShardTag shard{};
   friend bool operator==(const Hello&, const Hello&) = default;
 };
 
@@ -156,6 +166,7 @@ struct Heartbeat {
   std::vector<std::uint64_t> linked{};  // the nodes to which the sender is connected
   std::uint64_t open_write_us = 0;      // age of the oldest command that may still write; 0: none
   KeyRows key_rows = KeyRows::off;
+  ShardTag shard{};
   friend bool operator==(const Heartbeat&, const Heartbeat&) = default;
 };
 
@@ -260,6 +271,12 @@ struct Strong {
   friend bool operator==(const Strong&, const Strong&) = default;
 };
 
+// A message of a guest link, encoded (server/replica/shards/guest_messages.h).
+struct Guest {
+  std::string bytes;
+  friend bool operator==(const Guest&, const Guest&) = default;
+};
+
 // The last message before the sender closes the connection for good.
 struct Goodbye {
   enum class Reason : std::uint8_t {
@@ -280,9 +297,9 @@ struct Goodbye {
 
 inline constexpr std::size_t goodbye_reasons = 9;
 
-using PeerMessage =
-    std::variant<Hello, Push, Pull, PullNack, Ack, Heartbeat, MemberFacts, DigestRequest,
-                 DigestReply, Goodbye, StatePull, StateRows, Interest, Messages, Closed, Strong>;
+using PeerMessage = std::variant<Hello, Push, Pull, PullNack, Ack, Heartbeat, MemberFacts,
+                                 DigestRequest, DigestReply, Goodbye, StatePull, StateRows,
+                                 Interest, Messages, Closed, Strong, Guest>;
 
 // ---------------------------------------------------------------- clients
 
@@ -359,6 +376,10 @@ enum class CommandCode : std::uint16_t {
   // args = "voters", names…; number 1: accept the loss of the majority -> ok
   // args = "add" | "remove", database ("" for all), prefix -> integer: 1 if the rules have changed
   strong = 110,
+  shard_routes = 120,  // -> bytes: shard::Routes; there are none without shards
+  // args = "init", name, slots ("" for all) | "split", name, new name, slots, members… |
+  // "assign", name | "forget", name -> ok
+  shard = 121,
 };
 
 [[nodiscard]] constexpr bool is_write(CommandCode code) {
@@ -414,6 +435,7 @@ struct Request {
   std::optional<OpId> op_id;      // a node that has applied this id does not apply it again
   std::vector<Command> commands;
   std::optional<Trace> trace{};  // empty: none that the client knows
+  std::uint64_t shard = 0;       // the id of the shard that gave the token; 0: unknown
   friend bool operator==(const Request&, const Request&) = default;
 };
 
@@ -448,6 +470,11 @@ enum class ErrorReason : std::uint16_t {
   rule_pending = 10,          // the rule of a strong key is not in force yet
   no_quorum = 11,             // no leader of strong keys has run the request
   outcome_unknown = 12,       // the leader of strong keys may have applied the request
+  moved = 13,                 // another shard owns a key
+  cross_slot = 14,            // the keys of a request have several slots
+  no_slots = 15,              // the node has no slots yet, or no shard owns a key
+  foreign_token = 16,         // the session token is that of another shard
+  splitting = 17,             // the request has to wait for the end of a split
 };
 
 struct Error {
@@ -470,6 +497,7 @@ struct Response {
   VersionVector token;    // the client joins it into the token of the session
   bool repeated = false;  // the request was applied before; the results are those of the first time
   std::vector<Result> results;  // one for each command; a refused request has a single Error
+  std::uint64_t shard = 0;      // the id of the shard of the token; 0: the cluster has no shards
   friend bool operator==(const Response&, const Response&) = default;
 };
 

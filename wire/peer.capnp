@@ -40,6 +40,10 @@ struct PeerMessage {
     strong @18 :Data;
     # About strong keys; only between nodes of feature level 3. Its parts are also logged, and have
     # the same encoding everywhere (server/strong/codec.cc).
+
+    guest @19 :Data;
+    # The first message of a guest link between shards, and its heartbeats
+    # (server/replica/shards/guest_messages.h).
   }
 }
 
@@ -106,6 +110,14 @@ struct Hello {
   predecessors @18 :List(UInt64);  # nodes of the clusters whose backups were restored into this one
   keyRows @19 :UInt8;  # disk format 4: 0 off, 1 undecided, 2 on, 3 required of all members
   lacksRaft @20 :Bool;  # built without strong keys, whatever its feature level
+  shard @21 :ShardTag;  # absent: all zero
+}
+
+struct ShardTag {
+  id @0 :UInt64;     # 0: the node has no shard
+  half @1 :UInt64;   # the id that a split is going to give it; 0: none
+  epoch @2 :UInt32;  # of the claim
+  isNew @3 :Bool;    # it has no shard and no keys, and takes the shard that it joins
 }
 
 struct Pull {
@@ -146,6 +158,7 @@ struct Heartbeat {
   linked @13 :List(UInt64);  # the nodes to which the sender is connected
   openWriteUs @14 :UInt64;  # the age of the oldest command that may still write; 0: none runs
   keyRows @15 :UInt8;  # as in Hello
+  shard @16 :ShardTag;
 }
 
 struct MemberFacts {

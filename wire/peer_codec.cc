@@ -73,6 +73,20 @@ void put_predecessors(auto out, const std::vector<std::uint64_t>& nodes) {
   }
 }
 
+void put_shard(auto out, const ShardTag& tag) {
+  if (tag != ShardTag()) {
+    auto to = out.initShard();
+    to.setId(tag.id);
+    to.setHalf(tag.half);
+    to.setEpoch(tag.epoch);
+    to.setIsNew(tag.is_new);
+  }
+}
+
+ShardTag shard_of(schema::ShardTag::Reader in) {
+  return {in.getId(), in.getHalf(), in.getEpoch(), in.getIsNew()};
+}
+
 // An unknown number must not upgrade a directory.
 KeyRows key_rows_of(std::uint8_t number) {
   return number <= std::to_underlying(KeyRows::required) ? KeyRows{number} : KeyRows::off;
@@ -83,6 +97,7 @@ void put(schema::Hello::Builder out, const Hello& hello) {
   out.setFeatureLevel(hello.feature_level);
   out.setKeyRows(std::to_underlying(hello.key_rows));
   out.setLacksRaft(hello.lacks_raft);
+  put_shard(out, hello.shard);
   out.setCluster(as_text(hello.cluster));
   out.setNode(hello.node);
   out.setName(as_text(hello.name));
@@ -140,11 +155,11 @@ struct PeerEncoder {
 
   std::string operator()(const Hello& hello) const {
     const std::size_t words =
-        capnp::sizeInWords<schema::Hello>() + 2 * capnp::sizeInWords<schema::Origin>() +
-        words_of(hello.cluster) + words_of(hello.name) + words_of(hello.resp_address) +
-        words_of(hello.applied) + words_of(hello.durable) + words_of(hello.floor) +
-        words_of(hello.stable) + words_of_members(hello.members) + words_of_clocks(hello.clocks) +
-        hello.predecessors.size() + 1 +
+        capnp::sizeInWords<schema::Hello>() + capnp::sizeInWords<schema::ShardTag>() +
+        2 * capnp::sizeInWords<schema::Origin>() + words_of(hello.cluster) + words_of(hello.name) +
+        words_of(hello.resp_address) + words_of(hello.applied) + words_of(hello.durable) +
+        words_of(hello.floor) + words_of(hello.stable) + words_of_members(hello.members) +
+        words_of_clocks(hello.clocks) + hello.predecessors.size() + 1 +
         hello.hashes.size() * capnp::sizeInWords<schema::StreamHash>();
     return build_frame<Root>(words, [&](auto root) { put(root.initHello(), hello); });
   }
@@ -200,7 +215,8 @@ struct PeerEncoder {
   }
 
   std::string operator()(const Heartbeat& beat) const {
-    const std::size_t words = capnp::sizeInWords<schema::Heartbeat>() + words_of(beat.applied) +
+    const std::size_t words = capnp::sizeInWords<schema::Heartbeat>() +
+                              capnp::sizeInWords<schema::ShardTag>() + words_of(beat.applied) +
                               words_of(beat.durable) + words_of(beat.stable) +
                               words_of_clocks(beat.clocks) + beat.linked.size();
     return build_frame<Root>(words, [&](auto root) {
@@ -208,6 +224,7 @@ struct PeerEncoder {
       put_vector(beat.applied, [&](auto bytes) { out.setApplied(bytes); });
       put_vector(beat.durable, [&](auto bytes) { out.setDurable(bytes); });
       out.setHlc(beat.hlc);
+      put_shard(out, beat.shard);
       out.setKeyRows(std::to_underlying(beat.key_rows));
       out.setClockMs(beat.clock_ms);
       put_vector(beat.stable, [&](auto bytes) { out.setStable(bytes); });
@@ -344,6 +361,11 @@ struct PeerEncoder {
                              [&](auto root) { root.setStrong(as_data(strong.bytes)); });
   }
 
+  std::string operator()(const Guest& guest) const {
+    return build_frame<Root>(words_of(guest.bytes),
+                             [&](auto root) { root.setGuest(as_data(guest.bytes)); });
+  }
+
   std::string operator()(const Goodbye& goodbye) const {
     const std::string detail = make_plain_text(goodbye.detail, max_sentence_size);
     const std::size_t words = capnp::sizeInWords<schema::Goodbye>() + words_of(detail);
@@ -399,6 +421,8 @@ class PeerDecoder {
         return closed(in.getClosed());
       case schema::PeerMessage::STRONG:
         return Strong{checker_.bytes(in.getStrong())};
+      case schema::PeerMessage::GUEST:
+        return Guest{checker_.bytes(in.getGuest())};
     }
     checker_.fail(CodecError::unknown_message);
     return {};
@@ -457,6 +481,7 @@ class PeerDecoder {
     out.protocol = in.getProtocol();
     out.feature_level = in.getFeatureLevel();
     out.key_rows = key_rows_of(in.getKeyRows());
+    out.shard = shard_of(in.getShard());
     out.lacks_raft = in.getLacksRaft();
     out.cluster = checker_.text(in.getCluster(), max_name_size);
     out.node = in.getNode();
@@ -507,6 +532,7 @@ class PeerDecoder {
     out.clock_ms = in.getClockMs();
     out.key_rows = key_rows_of(in.getKeyRows());
     out.stable = checker_.vector(in.getStable());
+    out.shard = shard_of(in.getShard());
     out.ops_per_second = in.getOpsPerSecond();
     out.members_hash = in.getMembersHash();
     out.ready = in.getReady();

@@ -82,6 +82,11 @@ SAME(mixed_keys);
 SAME(rule_pending);
 SAME(no_quorum);
 SAME(outcome_unknown);
+SAME(moved);
+SAME(cross_slot);
+SAME(no_slots);
+SAME(foreign_token);
+SAME(splitting);
 #undef SAME
 
 struct ToValue {

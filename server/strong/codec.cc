@@ -1,158 +1,69 @@
 #include "server/strong/codec.h"
 
 #include <algorithm>
-#include <concepts>
-#include <memory>
 #include <tuple>
-#include <type_traits>
 #include <utility>
 
-#include "crdt/varint.h"
+#include "wire/fields.h"
 
 namespace starling::strong {
 namespace {
 
-constexpr std::uint8_t codec_version = 1;
+using wire::Is;
 
-template <typename T, typename Wanted>
-concept Is = std::same_as<std::remove_const_t<T>, Wanted>;
+struct StrongFields {
+  static auto of(Is<Origin> auto& x) { return std::tie(x.node, x.epoch, x.nonce); }
+  static auto of(Is<Dot> auto& x) { return std::tie(x.origin, x.n); }
+  static auto of(Is<OpId> auto& x) { return std::tie(x.session, x.sequence); }
 
-// ---------------------------------------------------------------- the fields, in their order
-
-auto fields(Is<Origin> auto& x) { return std::tie(x.node, x.epoch, x.nonce); }
-auto fields(Is<Dot> auto& x) { return std::tie(x.origin, x.n); }
-auto fields(Is<OpId> auto& x) { return std::tie(x.session, x.sequence); }
-
-auto fields(Is<Batch> auto& x) { return std::tie(x.base, x.last, x.dependencies, x.entry); }
-auto fields(Is<RaftEntry> auto& x) { return std::tie(x.term, x.batch); }
-auto fields(Is<LogPoint> auto& x) { return std::tie(x.index, x.term); }
-auto fields(Is<RaftSnapshot> auto& x) { return std::tie(x.end, x.last_dot); }
-auto fields(Is<VoteRequest> auto& x) { return std::tie(x.last, x.is_pre_vote, x.is_handover); }
-auto fields(Is<VoteReply> auto& x) { return std::tie(x.granted, x.is_pre_vote); }
-auto fields(Is<Append> auto& x) { return std::tie(x.previous, x.commit_index, x.entry); }
-auto fields(Is<AppendReply> auto& x) { return std::tie(x.rejected, x.last_index); }
-auto fields(Is<Handover> auto& x) { return std::tie(x.last); }
-auto fields(Is<RaftMessage> auto& x) { return std::tie(x.instance, x.term, x.body); }
-auto fields(Is<RaftWrite> auto& x) {
-  return std::tie(x.term, x.voted_for, x.snapshot, x.first_index, x.entries);
-}
-auto fields(Is<RaftRecord> auto& x) { return std::tie(x.instance, x.is_whole, x.write); }
-
-auto fields(Is<wire::Command> auto& x) { return std::tie(x.code, x.db, x.key, x.args, x.number); }
-auto fields(Is<wire::Request> auto& x) { return std::tie(x.op_id, x.commands); }
-auto fields(Is<wire::Error> auto& x) { return std::tie(x.code, x.message, x.reason); }
-auto fields(Is<wire::Nil> auto&) { return std::tie(); }
-auto fields(Is<wire::Ok> auto&) { return std::tie(); }
-
-auto fields(Is<Leadership> auto& x) { return std::tie(x.instance, x.term); }
-auto fields(Is<Announcement> auto& x) { return std::tie(x.leadership, x.commit_us, x.is_stalled); }
-auto fields(Is<Confirmation> auto& x) {
-  return std::tie(x.settings, x.applied, x.members_hash, x.abstains);
-}
-auto fields(Is<RedisRequest> auto& x) {
-  return std::tie(x.user, x.db, x.speaks_resp3, x.is_watching, x.is_transaction, x.commands);
-}
-auto fields(Is<Call> auto& x) {
-  return std::tie(x.number, x.leadership, x.seen, x.client, x.may_write, x.body);
-}
-auto fields(Is<RedisReply> auto& x) { return std::tie(x.bytes, x.took_us); }
-auto fields(Is<Answer> auto& x) { return std::tie(x.outcome, x.replies, x.results, x.repeated); }
-auto fields(Is<CallAnswer> auto& x) { return std::tie(x.number, x.after, x.answer); }
-auto fields(Is<Receipt> auto& x) { return std::tie(x.process, x.number, x.answer); }
-auto fields(Is<RetryAnswer> auto& x) { return std::tie(x.id, x.outcome); }
-auto fields(Is<Mark> auto& x) {
-  return std::tie(x.leadership, x.time_ms, x.receipts, x.retry_answers);
-}
-auto fields(Is<Rule> auto& x) { return std::tie(x.db, x.prefix, x.is_pending); }
-auto fields(Is<Settings> auto& x) { return std::tie(x.instance, x.voters, x.rules); }
-
-// ---------------------------------------------------------------- values
-
-template <typename T>
-concept Number = std::integral<T> || std::is_enum_v<T>;
-
-struct FieldWriter {
-  template <typename T>
-  void put(const T& value) {
-    if constexpr (Number<T>) {
-      put_varint(out, static_cast<std::uint64_t>(value));
-    } else {
-      std::apply([this](const auto&... field) { (this->put(field), ...); }, fields(value));
-    }
+  static auto of(Is<Batch> auto& x) { return std::tie(x.base, x.last, x.dependencies, x.entry); }
+  static auto of(Is<RaftEntry> auto& x) { return std::tie(x.term, x.batch); }
+  static auto of(Is<LogPoint> auto& x) { return std::tie(x.index, x.term); }
+  static auto of(Is<RaftSnapshot> auto& x) { return std::tie(x.end, x.last_dot); }
+  static auto of(Is<VoteRequest> auto& x) { return std::tie(x.last, x.is_pre_vote, x.is_handover); }
+  static auto of(Is<VoteReply> auto& x) { return std::tie(x.granted, x.is_pre_vote); }
+  static auto of(Is<Append> auto& x) { return std::tie(x.previous, x.commit_index, x.entry); }
+  static auto of(Is<AppendReply> auto& x) { return std::tie(x.rejected, x.last_index); }
+  static auto of(Is<Handover> auto& x) { return std::tie(x.last); }
+  static auto of(Is<RaftMessage> auto& x) { return std::tie(x.instance, x.term, x.body); }
+  static auto of(Is<RaftWrite> auto& x) {
+    return std::tie(x.term, x.voted_for, x.snapshot, x.first_index, x.entries);
   }
-  void put(const std::string& bytes) { put_bytes(out, bytes); }
-  void put(const VersionVector& vector) { put_version_vector(out, vector); }
-  void put(const std::shared_ptr<const Batch>& batch) { put_if_any(batch); }
-  template <typename T>
-  void put(const std::optional<T>& value) {
-    put_if_any(value);
-  }
-  template <typename T>
-  void put(const std::vector<T>& values) {
-    put(values.size());
-    for (const T& value : values) {
-      put(value);
-    }
-  }
-  template <typename... Ts>
-  void put(const std::variant<Ts...>& value) {
-    put(value.index());
-    std::visit([this](const auto& one) { this->put(one); }, value);
-  }
-  void put_if_any(const auto& value) {
-    put(static_cast<bool>(value));
-    if (value) {
-      put(*value);
-    }
-  }
+  static auto of(Is<RaftRecord> auto& x) { return std::tie(x.instance, x.is_whole, x.write); }
 
-  std::string out;
-};
+  static auto of(Is<wire::Command> auto& x) {
+    return std::tie(x.code, x.db, x.key, x.args, x.number);
+  }
+  static auto of(Is<wire::Request> auto& x) { return std::tie(x.op_id, x.commands); }
+  static auto of(Is<wire::Error> auto& x) { return std::tie(x.code, x.message, x.reason); }
+  static auto of(Is<wire::Nil> auto&) { return std::tie(); }
+  static auto of(Is<wire::Ok> auto&) { return std::tie(); }
 
-struct FieldReader {
-  template <typename T>
-  void get(T& value) {
-    if constexpr (Number<T>) {
-      const std::uint64_t number = in.varint();
-      value = static_cast<T>(number);
-      if (static_cast<std::uint64_t>(value) != number) {
-        in.fail();
-      }
-    } else {
-      std::apply([this](auto&... field) { (this->get(field), ...); }, fields(value));
-    }
+  static auto of(Is<Leadership> auto& x) { return std::tie(x.instance, x.term); }
+  static auto of(Is<Announcement> auto& x) {
+    return std::tie(x.leadership, x.commit_us, x.is_stalled);
   }
-  void get(std::string& bytes) { bytes = in.bytes(); }
-  void get(VersionVector& vector) { vector = read_version_vector(in); }
-  void get(std::shared_ptr<const Batch>& batch) {
-    std::optional<Batch> value;
-    get(value);
-    batch = value ? std::make_shared<const Batch>(std::move(*value)) : nullptr;
+  static auto of(Is<Confirmation> auto& x) {
+    return std::tie(x.settings, x.applied, x.members_hash, x.abstains);
   }
-  template <typename T>
-  void get(std::optional<T>& value) {
-    bool is_there = false;
-    get(is_there);
-    if (is_there) {
-      get(value.emplace());
-    }
+  static auto of(Is<RedisRequest> auto& x) {
+    return std::tie(x.user, x.db, x.speaks_resp3, x.is_watching, x.is_transaction, x.commands);
   }
-  template <typename T>
-  void get(std::vector<T>& values) {
-    for (std::uint64_t left = in.count(); left > 0 && in.ok(); --left) {
-      get(values.emplace_back());
-    }
+  static auto of(Is<Call> auto& x) {
+    return std::tie(x.number, x.leadership, x.seen, x.client, x.may_write, x.body);
   }
-  template <typename... Ts>
-  void get(std::variant<Ts...>& value) {
-    const std::uint64_t index = in.varint();
-    std::uint64_t place = 0;
-    if (!((place++ == index && (get(value.template emplace<Ts>()), true)) || ...)) {
-      in.fail();
-    }
+  static auto of(Is<RedisReply> auto& x) { return std::tie(x.bytes, x.took_us); }
+  static auto of(Is<Answer> auto& x) {
+    return std::tie(x.outcome, x.replies, x.results, x.repeated);
   }
-
-  ByteReader in;
+  static auto of(Is<CallAnswer> auto& x) { return std::tie(x.number, x.after, x.answer); }
+  static auto of(Is<Receipt> auto& x) { return std::tie(x.process, x.number, x.answer); }
+  static auto of(Is<RetryAnswer> auto& x) { return std::tie(x.id, x.outcome); }
+  static auto of(Is<Mark> auto& x) {
+    return std::tie(x.leadership, x.time_ms, x.receipts, x.retry_answers);
+  }
+  static auto of(Is<Rule> auto& x) { return std::tie(x.db, x.prefix, x.is_pending); }
+  static auto of(Is<Settings> auto& x) { return std::tie(x.instance, x.voters, x.rules); }
 };
 
 // libraft asserts that the voters are distinct and not 0.
@@ -167,21 +78,13 @@ bool is_usable(const auto&) { return true; }
 
 template <typename Value>
 std::string encode(const Value& value) {
-  FieldWriter writer;
-  writer.put(codec_version);
-  writer.put(value);
-  return std::move(writer.out);
+  return wire::encode_fields<StrongFields>(value);
 }
 
 template <typename Value>
 std::optional<Value> decode(std::string_view bytes) {
-  FieldReader reader{ByteReader(bytes)};
-  Value value;
-  if (reader.in.u8() != codec_version) {
-    return std::nullopt;
-  }
-  reader.get(value);
-  return reader.in.complete() && is_usable(value) ? std::optional(std::move(value)) : std::nullopt;
+  auto value = wire::decode_fields<StrongFields, Value>(bytes);
+  return value && is_usable(*value) ? std::move(value) : std::nullopt;
 }
 
 template std::string encode(const Message&);

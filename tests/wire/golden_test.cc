@@ -113,6 +113,7 @@ std::vector<std::pair<std::string, PeerMessage>> peer_messages() {
                         .promised = true,
                         .asks = true}},
       {"strong", Strong{"bytes of strong::Message"}},
+      {"guest", Guest{"bytes of a GuestMessage"}},
   };
 }
 
@@ -195,7 +196,7 @@ void check(const Messages& messages) {
 // A message that was sent once must be readable for ever. STARLING_PRINT_GOLDEN=1 prints the lines
 // for new messages, and for messages with a new field. In the second case the old line stays, too.
 TEST_CASE("messages of version 1 are read and written as ever") {
-  constexpr std::size_t others = 16;  // lines of the next tests
+  constexpr std::size_t others = 24;  // lines of the next tests
   CHECK(std::size(golden) ==
         std::variant_size_v<PeerMessage> + std::variant_size_v<ClientMessage> + others);
   check(peer_messages());
@@ -219,6 +220,30 @@ TEST_CASE("the reason of an error keeps its position") {
   auto response = std::get<Response>(client_messages().back().second);
   std::get<Error>(response.results.back()).reason = ErrorReason::op_id_reused;
   check(std::vector<std::pair<std::string, ClientMessage>>{{"response with a reason", response}});
+}
+
+TEST_CASE("the fields of shards keep their positions, and earlier messages have none") {
+  const ShardTag tag{.id = 0x51, .half = 0x52, .epoch = 3, .is_new = true};
+  Hello hello;
+  Heartbeat heartbeat;
+  hello.shard = heartbeat.shard = tag;
+  check(std::vector<std::pair<std::string, PeerMessage>>{{"hello of a shard", hello},
+                                                         {"heartbeat of a shard", heartbeat}});
+  Request request;
+  Response response;
+  request.shard = response.shard = tag.id;
+  check(std::vector<std::pair<std::string, ClientMessage>>{{"request to a shard", request},
+                                                           {"response of a shard", response}});
+  const auto check_earlier = [](const auto& messages, const std::string& name) {
+    const auto& message =
+        std::ranges::find(messages, name, [](const auto& one) { return one.first; })->second;
+    CHECK(decode(message, unhex(kept_as(name + ", before shards")).substr(frame_header_size)) ==
+          message);
+  };
+  check_earlier(peer_messages(), "hello");
+  check_earlier(peer_messages(), "heartbeat");
+  check_earlier(client_messages(), "request");
+  check_earlier(client_messages(), "response");
 }
 
 TEST_CASE("a message from before it got a field is read without it") {

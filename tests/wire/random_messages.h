@@ -175,6 +175,7 @@ class RandomMessages {
     return {list(5, [&] { return wire::Message{bytes(), bytes(), maybe()}; }), number()};
   }
   wire::Strong fill(const wire::Strong&) { return {bytes()}; }
+  wire::Guest fill(const wire::Guest&) { return {bytes()}; }
   wire::Closed fill(const wire::Closed&) {
     return {number(),
             static_cast<std::uint32_t>(number()),

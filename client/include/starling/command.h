@@ -63,6 +63,8 @@ enum class CommandCode : std::uint16_t {
   repair = 101,
   raise_format = 102,  // -> ok: the cluster moves to disk format 4
   strong = 110,
+  shard_routes = 120,
+  shard = 121,
 };
 
 struct Command {

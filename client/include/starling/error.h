@@ -46,6 +46,11 @@ enum class ErrorReason : std::uint16_t {
   rule_pending = 10,          // the rule of a strong key is not in force yet
   no_quorum = 11,             // no leader of strong keys has run the request
   outcome_unknown = 12,       // the leader of strong keys may have applied the request
+  moved = 13,                 // another shard owns a key
+  cross_slot = 14,            // the keys of a request have several slots
+  no_slots = 15,              // the node has no slots yet, or no shard owns a key
+  foreign_token = 16,         // the session token is that of another shard
+  splitting = 17,             // the request has to wait for the end of a split
   // From this library.
   tls_unsupported = 100,  // a TLS connection to a plaintext port
   tls_failed = 101,       // a certificate is unreadable or was rejected, or the handshake failed

@@ -94,11 +94,14 @@ NeededPermission permission_for(CommandCode code) {
     case CommandCode::repair:
     case CommandCode::raise_format:
     case CommandCode::strong:
+    case CommandCode::shard:
       return {"replicaof"};
     case CommandCode::taken:
     case CommandCode::salvage:
     case CommandCode::adopt:
       return {"replicaof", KeyUse{.reads = true, .writes = true}};
+    case CommandCode::shard_routes:
+      return {"hello"};  // every user may run it
     case CommandCode::redis:
     case CommandCode::redis_read:
       break;  // its words name the command

@@ -114,6 +114,10 @@ const char* name_of(wire::CommandCode code) {
       return "repair";
     case raise_format:
       return "raise-format";
+    case shard_routes:
+      return "shard-routes";
+    case shard:
+      return "shard";
     case partition:
       return "partition";
     case heal:
