@@ -1,4 +1,5 @@
-// The keys for the data of the cluster itself: scripts, functions, users and strong keys.
+// The keys for the data of the cluster itself: scripts, functions, users, strong keys and the
+// shard.
 #pragma once
 
 #include <cstdint>
@@ -14,15 +15,17 @@ inline constexpr std::string_view functions_key = "functions";
 inline constexpr std::string_view users_key = "users";
 inline constexpr std::string_view strong_settings_key = "starling.strong.settings";
 inline constexpr std::string_view strong_mark_key = "starling.strong.mark";
+inline constexpr std::string_view shard_key = "starling.shard";
 
 // These belong to one cluster: a backup leaves them out.
-[[nodiscard]] constexpr bool is_internal_of_strong(std::uint8_t db, std::string_view key) {
-  return db == internal_db && (key == strong_settings_key || key == strong_mark_key);
+[[nodiscard]] constexpr bool is_cluster_state(std::uint8_t db, std::string_view key) {
+  return db == internal_db &&
+         (key == strong_settings_key || key == strong_mark_key || key == shard_key);
 }
 
 [[nodiscard]] constexpr bool is_internal(std::uint8_t db, std::string_view key) {
   return db == internal_db && (key == scripts_key || key == functions_key || key == users_key ||
-                               is_internal_of_strong(db, key));
+                               is_cluster_state(db, key));
 }
 
 // A program that knows only disk format 1 would take these for ordinary hashes.

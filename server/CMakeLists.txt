@@ -122,11 +122,11 @@ starling_library(starling_replica
     replica/replication/replicator_hello.cc
     replica/replication/replicator_links.cc
     replica/replication/replicator_members.cc
-    replica/replication/replicator_messages.cc
     replica/replication/replicator_predecessors.cc
     replica/replication/replicator_pull.cc
     replica/replication/replicator_push.cc
     replica/replication/replicator_seals.cc
+    replica/replication/replicator_shards.cc
     replica/replication/salvage.cc
     replica/replication/seal_promises.cc
     replica/replication/sealed_origins.cc
@@ -139,12 +139,15 @@ starling_library(starling_replica
     replica/state_machine/group_conflicts.cc
     replica/state_machine/group_events.cc
     replica/state_machine/group_recovery.cc
+    replica/state_machine/group_shards.cc
     replica/state_machine/group_turns.cc
     replica/state_machine/hold_buffer.cc
     replica/state_machine/key_locks.cc
     replica/state_machine/log_index.cc
     replica/state_machine/record.cc
     replica/state_machine/retry_answers.cc
+    replica/state_machine/shard_settings.cc
+    replica/state_machine/shard_state.cc
     replica/state_machine/strong_state.cc
     replica/state_machine/tracked_keys.cc
     replica/state_machine/watched_keys.cc
@@ -183,7 +186,14 @@ starling_library(starling_replica
     replica/strong/voter_log.cc
     replica/traced_writes.cc
     replica/waiting_requests.cc
-  DEPS starling_crdt starling_storage starling_strong starling_messages starling_text lib::boost_unordered lib::zstd)
+    replica/shards/guest_links.cc
+    replica/shards/guest_messages.cc
+    replica/shards/shard_commands.cc
+    replica/shards/shards.cc
+    replica/shards/slot_map.cc
+    replica/shards/split.cc
+    replica/shards/sweep.cc
+  DEPS starling_crdt starling_storage starling_strong starling_wire starling_text lib::boost_unordered lib::zstd)
 # In a unity build g++ uses up its budget for inlining, and then calls even the constructor of a string_view.
 target_compile_options(starling_replica PRIVATE $<$<CXX_COMPILER_ID:GNU>:--param=inline-unit-growth=120>)
 
@@ -294,6 +304,7 @@ starling_library(starling_resp
     resp/session/native_commands.cc
     resp/session/permissions.cc
     resp/session/queue_turn.cc
+    resp/session/redirection.cc
     resp/session/request_state.cc
     resp/session/rows_ahead.cc
     resp/session/session.cc
@@ -328,6 +339,7 @@ starling_library(starling_resp
     resp/values/stream_replies.cc
     resp/call.cc
     resp/cluster_nodes.cc
+    resp/cluster_watch.cc
     resp/key_sampler.cc
     resp/latency_histogram.cc
     resp/latency_monitor.cc
@@ -358,7 +370,7 @@ starling_library(starling_config
     config/text_file.cc
     config/url.cc
     config/address.cc
-  DEPS starling_file starling_messages starling_tls lib::cli11 lib::toml)
+  DEPS starling_file starling_wire starling_tls lib::cli11 lib::toml)
 
 # The shell: sockets, disks, clocks and threads.
 starling_library(starling_node

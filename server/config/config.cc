@@ -14,6 +14,7 @@
 #include "crdt/string.h"
 #include "server/config/config_file.h"
 #include "server/resp/slow_log.h"
+#include "wire/shard/routes.h"
 
 namespace starling {
 namespace {
@@ -130,8 +131,8 @@ class Reader {
   std::optional<std::string> problem_;
 };
 
-void read_join(Reader& reader, std::vector<std::string>& join) {
-  const auto text = reader.find_value("--join");
+void read_peers(Reader& reader, const char* flag, std::vector<std::string>& peers) {
+  const auto text = reader.find_value(flag);
   if (!text) {
     return;
   }
@@ -140,21 +141,43 @@ void read_join(Reader& reader, std::vector<std::string>& join) {
     const std::string_view one = rest.substr(0, comma);
     const auto parsed = net::parse_address(one);
     if (!parsed) {
-      reader.complain("--join", one, parsed.error() + "; several are separated by commas");
+      reader.complain(flag, one, parsed.error() + "; several are separated by commas");
       return;
     }
     if (parsed->port == 0) {
-      reader.complain("--join", one, "has port 0; allowed: 1 to 65535");
+      reader.complain(flag, one, "has port 0; allowed: 1 to 65535");
       return;
     }
-    join.push_back(net::to_string(*parsed));
+    peers.push_back(net::to_string(*parsed));
     if (comma == std::string_view::npos) {
       break;
     }
     rest.remove_prefix(comma + 1);
   }
-  if (join.size() > max_join) {
-    reader.complain("--join", *text, "names too many members; allowed: 1 to 64");
+  if (peers.size() > max_join) {
+    reader.complain(flag, *text, "names too many members; allowed: 1 to 64");
+  }
+}
+
+void read_shard(Reader& reader, Config& config) {
+  read_peers(reader, "--meet", config.meet);
+  const auto name = reader.find_value("--shard");
+  if (const auto text = reader.find_value("--slots")) {
+    if (auto slots = shard::Slots::parse(*text); !slots) {
+      reader.complain("--slots", *text, "is invalid: " + slots.error());
+    } else if (!name) {
+      reader.complain("--slots", *text, "needs --shard, the name of the new shard");
+    } else {
+      config.slots = std::move(*slots);
+    }
+  }
+  if (name) {
+    config.shard = *name;
+    if (const std::string problem = shard::name_problem(*name); !problem.empty()) {
+      reader.complain("--shard", *name, "is invalid: " + problem);
+    }
+  } else if (!config.meet.empty() && config.join.empty()) {
+    reader.complain("--meet", config.meet.front(), "connects shards, and needs --shard or --join");
   }
 }
 
@@ -292,6 +315,9 @@ void check_ports(Reader& reader, const Config& config) {
     reader.complain("--advertise", net::to_string(*config.advertise),
                     "is not an address that other nodes can dial");
   }
+  if (!config.peer && !config.shard.empty()) {
+    reader.complain("--shard", config.shard, "needs a peer port; --peer is off");
+  }
   if (!config.peer && !config.join.empty()) {
     reader.complain("--join", config.join.front(), "needs a peer port; --peer is off");
   }
@@ -400,7 +426,8 @@ std::expected<Config, std::string> configure(GivenValues given, const Host& host
   reader.address("--advertise", config.advertise, false);
   reader.address("--advertise-client", config.advertise_client, false);
   reader.address("--advertise-resp", config.advertise_resp, false);
-  read_join(reader, config.join);
+  read_peers(reader, "--join", config.join);
+  read_shard(reader, config);
   read_tls(reader, config.tls);
   read_traces(reader, config);
   if (const auto mode = reader.find_value("--sync")) {

@@ -49,6 +49,9 @@ struct Config {
   std::optional<net::Address> advertise_client;  // the address that clients are told
   std::optional<net::Address> advertise_resp;    // the address that Redis clients are told
   std::vector<std::string> join;
+  std::string shard;
+  shard::Slots slots;
+  std::vector<std::string> meet;
   std::optional<TlsConfig> tls;
   std::optional<http::Url> traces;    // the collector; empty: no traces
   std::uint64_t trace_one_in = 1;     // of the requests without a trace; 0: none begins one

@@ -14,6 +14,8 @@
 namespace starling {
 namespace {
 
+bool takes_list(const Flag& flag) { return flag.name == "--join" || flag.name == "--meet"; }
+
 std::string unknown_key(const std::string& name) {
   std::vector<std::string> keys;
   for (const Flag& flag : flags()) {
@@ -40,7 +42,7 @@ std::optional<std::string> flag_text(const Flag& flag, const toml::node& value) 
     return std::to_string(number->get());
   }
   const auto* list = value.as_array();
-  if (list == nullptr || flag.name != "--join") {
+  if (list == nullptr || !takes_list(flag)) {
     return std::nullopt;
   }
   std::string joined;
@@ -56,15 +58,15 @@ std::optional<std::string> flag_text(const Flag& flag, const toml::node& value) 
 
 // `join = []` means the same as a file without the key.
 bool is_empty_join(const Flag& flag, const toml::node& value) {
-  return flag.name == "--join" && value.is_array() && value.as_array()->empty();
+  return takes_list(flag) && value.is_array() && value.as_array()->empty();
 }
 
 std::string wanted(const Flag& flag) {
   if (flag.value.empty()) {
     return "wants true or false";
   }
-  return flag.name == "--join" ? "wants a list of addresses such as [\"db1.example:7002\"]"
-                               : "wants a text in quotes or a whole number";
+  return takes_list(flag) ? "wants a list of addresses such as [\"db1.example:7002\"]"
+                          : "wants a text in quotes or a whole number";
 }
 
 }  // namespace

@@ -274,9 +274,11 @@ void ClientSession::audit(const wire::Request& request) {
     return;
   }
   for (const wire::Command& command : request.commands) {
-    if (command.code == wire::CommandCode::forget) {
+    if (command.code == wire::CommandCode::forget || command.code == wire::CommandCode::shard) {
       constexpr std::size_t longest = 1024;
-      std::string action = command.number == 1 ? "request to forget --force" : "request to forget";
+      std::string action = command.code == wire::CommandCode::shard ? "request to shard"
+                           : command.number == 1                    ? "request to forget --force"
+                                                                    : "request to forget";
       for (const std::string& name : command.args) {
         action.append(" ").append(name);
       }

@@ -108,7 +108,8 @@ class PeerListener::Session final : public ConnectionHandler {
 
   // The core checks the content of a hello and answers errors with a Goodbye.
   void greeted(const wire::PeerMessage& message) {
-    if (std::holds_alternative<wire::Hello>(message)) {
+    if (std::holds_alternative<wire::Hello>(message) ||
+        std::holds_alternative<wire::Guest>(message)) {
       state_ = State::open;
       reader_.set_max_body(wire::max_frame_body);
     }

@@ -389,7 +389,7 @@ void RespListener::flush() {
 void RespListener::sweep() {
   run_batch();
   bury();
-  server_.look_at_members();
+  server_.cluster_watch().look();
   for (RespConnection* connection : all()) {
     connection->sweep();  // a removed connection stays in the graveyard
   }

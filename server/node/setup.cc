@@ -110,6 +110,9 @@ replica::Config replica_config(const Config& config, const Sockets& sockets,
     out.resp_address = advertised_address(config, *sockets.resp, config.advertise_resp);
   }
   out.join = config.join;
+  out.shard = config.shard;
+  out.slots = config.slots;
+  out.meet = config.meet;
   out.memory_bytes = table_memory(config.memory_bytes, cache_bytes);
   out.preloads = config.preloads;
   out.max_value_bytes = config.max_value_bytes;

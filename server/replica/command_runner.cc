@@ -141,10 +141,14 @@ bool CommandRunner::awaits_batch(const Replica::ExecOptions& demand) const {
 }
 
 void CommandRunner::set_guard(std::optional<KeyGuard>& guard, Replica::Keys keys) const {
-  if (runs_in_batch(keys) ||
-      (keys == Replica::Keys::ordinary && group_.strong().rules() != nullptr &&
-       !mutant("strong_keys_unguarded"))) [[unlikely]] {
-    guard.emplace(*group_.strong().settings(), runs_in_batch(keys));
+  const ServedSlots* const served = group_.shard().served();
+  const strong::Settings* const strong = runs_in_batch(keys) ? group_.strong().settings()
+                                         : mutant("strong_keys_unguarded")
+                                             ? nullptr
+                                             : group_.strong().rules();
+  if (keys != Replica::Keys::any && (served != nullptr || strong != nullptr)) [[unlikely]] {
+    guard.emplace(KeyGuard::Rules{served, strong, runs_in_batch(keys),
+                                  strong != nullptr && group_.has_lost_voters()});
   }
 }
 

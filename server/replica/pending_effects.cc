@@ -9,6 +9,7 @@ void PendingEffects::reply(RequestId id, std::uint64_t request, std::vector<wire
   wire::Response response;
   response.id = request;
   response.token = group_.applied();
+  response.shard = group_.shard().id();
   response.repeated = repeated;
   response.results = std::move(results);
   for (const wire::Result& result : response.results) {

@@ -26,6 +26,10 @@ struct Problem {
     replication_stalled,
     no_quorum,
     rule_pending,
+    no_slots,
+    slot_map,
+    shard_unreachable,
+    shards_differ,
   };
 
   Code code = Code::expelled;
@@ -49,8 +53,12 @@ struct Problem {
                              "certificate",
                              "replication_stalled",
                              "no_quorum",
-                             "rule_pending"};
-  static_assert(names.size() == static_cast<std::size_t>(Problem::Code::rule_pending) + 1);
+                             "rule_pending",
+                             "no_slots",
+                             "slot_map",
+                             "shard_unreachable",
+                             "shards_differ"};
+  static_assert(names.size() == static_cast<std::size_t>(Problem::Code::shards_differ) + 1);
   return names[static_cast<std::size_t>(code)];
 }
 

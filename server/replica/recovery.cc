@@ -96,7 +96,7 @@ StoreResult<void> check_internal_keys(Group& group) {
 // Each is nullopt if it was never stored (facts.h).
 struct StoredFacts {
   std::optional<std::string> cluster, node, origin, members, features, joined, promises, ends,
-      fence, clocks, damage, predecessors;
+      fence, clocks, damage, predecessors, shard;
 };
 
 StoreResult<StoredFacts> read_facts(const Store& store) {
@@ -112,6 +112,7 @@ StoreResult<StoredFacts> read_facts(const Store& store) {
                                     {fact_fence, &facts.fence},
                                     {fact_clocks, &facts.clocks},
                                     {fact_damage, &facts.damage},
+                                    {fact_shard, &facts.shard},
                                     {fact_predecessors, &facts.predecessors}}) {
     auto stored = store.get_fact(name);
     if (!stored) {
@@ -179,7 +180,7 @@ Replicator::Known known_in(const StoredFacts& facts) {
 }  // namespace
 
 StoreResult<RecoveredNode> recover_node(Store& store, const Config& config, Now now) {
-  const auto facts = read_facts(store);
+  auto facts = read_facts(store);
   if (!facts) {
     return std::unexpected(facts.error());
   }
@@ -194,6 +195,12 @@ StoreResult<RecoveredNode> recover_node(Store& store, const Config& config, Now 
           is_new ? DiskFormat::create(store, config.join.empty()) : DiskFormat::recover(store);
       !stored) {
     return std::unexpected(stored.error());
+  }
+  if (!facts->cluster && !config.shard.empty()) {
+    facts->shard = ShardState::fact_without_claim();
+    if (auto put = store.put_fact(fact_shard, *facts->shard); !put) {
+      return std::unexpected(put.error());
+    }
   }
   const bool damaged = facts->damage && !facts->damage->empty();
   if (damaged) {
@@ -210,6 +217,7 @@ StoreResult<RecoveredNode> recover_node(Store& store, const Config& config, Now 
       .ends = SealedOrigins::decode(facts->ends.value_or("")).value_or(SealedOrigins()),
       .damaged = damaged};
   Group& group = *found.group;
+  group.shard().recover(*node, facts->shard.value_or(""));
   group.deadline_clocks().recover(facts->clocks.value_or(""), now);
   if (auto recovered = group.recover(now.unix_ms); !recovered) {
     return std::unexpected(recovered.error());

@@ -46,7 +46,8 @@ Replica::Impl::Impl(Store& store, Config config, RecoveredNode recovered)
       runner_(*group_, batches_, readiness_, checkpoints_, pending_),
       waiting_(config_.most_waiting()),
       strong_({config_, *group_, replicator_, pending_, strong_links_, consensus_, batches_,
-               runner_, expiry_}) {
+               runner_, expiry_}),
+      shards_(store_, config_, *group_, replicator_, readiness_, pending_) {
   group_->be_alone(is_alone());
   group_->set_feature_rules(*replicator_.new_feature_rules());
 }
@@ -71,6 +72,7 @@ Effects Replica::Impl::end_tick(Now now) {
   checkpoints_.note_memory();
   replicator_.follow_members(transfer_.is_under_way(), now);
   expire(now);
+  shards_.run(effects, now);
   if (!transfer_.is_under_way()) {
     replicator_.seal_ended(now);
   }
@@ -119,6 +121,7 @@ Effects Replica::Impl::end_tick(Now now) {
   for (const DigestRound& round : digests_.take_finished(now)) {
     pending_.reply(round.client, round.client_request, {wire::Result(status(now, &round))});
   }
+  shards_.collect(effects, now);
   replicator_.collect(effects, readiness_.joined() && !readiness_.stopping() && !damage_.is_noted(),
                       now);
   // Set this before messages of this tick leave: until then no other node has seen an entry that
@@ -212,7 +215,8 @@ void Replica::Impl::collect_facts(Effects& effects) {
   if (replicator_.features_changed()) {
     effects.facts.push_back({std::string(fact_features), encode_features(replicator_.features())});
   }
-  if (store_.has_room(0) && replicator_.members_changed()) {
+  // Facts are written before the record, and the list must not lose a half before `part` is safe.
+  if (store_.has_room(0) && group_->has_synced_shard() && replicator_.members_changed()) {
     effects.facts.push_back({std::string(fact_members), replicator_.members().encode()});
   }
   if (store_.has_room(0) && replicator_.predecessors_changed()) {
@@ -362,6 +366,8 @@ const StrongState& Replica::strong_state() const { return impl_->group().strong(
 Forwarder& Replica::forwarder() { return impl_->strong().forwarder(); }
 CallQueue& Replica::strong_calls() { return impl_->strong().calls(); }
 Batches& Replica::batches() { return impl_->batches(); }
+const ShardState& Replica::shard_state() const { return impl_->group().shard(); }
+Shards& Replica::shards() { return impl_->shards(); }
 std::uint64_t Replica::rank(const ObjectKey& key) const { return impl_->rank(key); }
 std::uint64_t Replica::live_members() const { return impl_->live_members(); }
 std::uint32_t Replica::feature_level(std::uint64_t node) const {

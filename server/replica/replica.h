@@ -24,6 +24,7 @@
 #include "server/replica/problem.h"
 #include "server/replica/replication/channels.h"
 #include "server/replica/replication/peer_view.h"
+#include "server/replica/shards/shard_view.h"
 #include "server/replica/state_machine/blocked_keys.h"
 #include "server/replica/state_machine/key_locks.h"
 #include "server/replica/state_machine/keyspace_events.h"
@@ -84,6 +85,7 @@ struct View {
   };
   std::optional<StateSync> state_sync;
   std::optional<StrongView> strong;  // empty if the cluster has no voters
+  std::optional<ShardView> shard;    // empty if it has no shards
   Channels::Counts messages;         // published between nodes
   std::uint64_t state_syncs = 0;     // completed by this process
   std::uint64_t state_bytes_sent = 0;
@@ -98,6 +100,8 @@ class RedisCommands;
 class Batches;
 class CallQueue;
 class Forwarder;
+class Shards;
+class ShardState;
 class StrongState;
 
 // One replicated state machine (R1.1). It uses no socket, clock, thread, file or global. The caller
@@ -191,6 +195,8 @@ class Replica {
   [[nodiscard]] Forwarder& forwarder();
   [[nodiscard]] CallQueue& strong_calls();
   [[nodiscard]] Batches& batches();
+  [[nodiscard]] const ShardState& shard_state() const;
+  [[nodiscard]] Shards& shards();
   // See MemTable::missing_rows.
   [[nodiscard]] std::optional<std::string> missing_rows(const ObjectKey& key) const;
   // The place of this node in an order of the live members that depends on the key. The first

@@ -22,6 +22,7 @@
 #include "server/replica/replication/replicator.h"
 #include "server/replica/replication/sealed_origins.h"
 #include "server/replica/seal_check.h"
+#include "server/replica/shards/shards.h"
 #include "server/replica/snapshots/digest_rounds.h"
 #include "server/replica/snapshots/file_backups.h"
 #include "server/replica/snapshots/filter_walk.h"
@@ -48,7 +49,15 @@ class Replica::Impl {
 
   void step(Input&& input, Now now) {
     pending_.want_tick();
-    std::visit([&](auto& one) { on(std::move(one), now); }, input);
+    const auto pass_on = [&](auto& one) {
+      if constexpr (requires { shards_.guests().take(one, now); }) {
+        if (shards_.guests().take(one, now)) {
+          return;
+        }
+      }
+      on(std::move(one), now);
+    };
+    std::visit(pass_on, input);
     traced_writes_.look(now);
   }
 
@@ -73,6 +82,7 @@ class Replica::Impl {
   [[nodiscard]] Group& group() { return *group_; }
   [[nodiscard]] Channels& channels() { return replicator_.channels(); }
   [[nodiscard]] StrongKeys& strong() { return strong_; }
+  [[nodiscard]] Shards& shards() { return shards_; }
   [[nodiscard]] Batches& batches() { return batches_; }
   [[nodiscard]] std::uint64_t node() const { return node_; }
   [[nodiscard]] std::uint64_t rank(const ObjectKey& key) const;
@@ -164,6 +174,7 @@ class Replica::Impl {
   void note_state_transfer(View& view) const;
   void note_storage(View& view) const;
   void note_peers(View& view) const;
+  void note_shard(View& view) const;
   void note_stalls(View& view) const;
   [[nodiscard]] std::string status(Now now, const DigestRound* round) const;
 
@@ -198,6 +209,7 @@ class Replica::Impl {
   Expiry expiry_;
   LockWait expiry_wait_;
   StrongKeys strong_;
+  Shards shards_;
   std::uint64_t lock_releases_ = 0;  // at the last tick
   std::uint64_t commands_ = 0;
   std::size_t dirty_bytes_ = 0;  // at the end of the last tick

@@ -21,6 +21,7 @@ bool is_special(const wire::Command& command) { return command.code >= CommandCo
 bool works_while_not_ready(CommandCode code, bool is_refused_for_good) {
   using enum CommandCode;
   return code == status || code == partition || code == heal || code == forget ||
+         code == shard_routes ||
          (is_refused_for_good && (code == export_ || code == backup || code == salvage));
 }
 
@@ -149,7 +150,13 @@ wire::Result Replica::Impl::answer_at_once(const wire::Command& command, Now now
       return status(now, nullptr);
     case CommandCode::why:
     case CommandCode::explain:
-      return explain_key(explainer(), command);
+      return group_->shard().serves({command.db, command.key})
+                 ? explain_key(explainer(), command)
+                 : group_->shard().served()->refusal({command.db, command.key});
+    case CommandCode::shard_routes:
+      return shard::encode_routes(shards_.routes());
+    case CommandCode::shard:
+      return shards_.administer(command, now);
     case CommandCode::conflicts:
       return journal_json(group_->conflicts(), conflict_query(command), explainer().names());
     case CommandCode::repair:
@@ -199,10 +206,14 @@ wire::Result Replica::Impl::cut_or_heal(const wire::Command& command) {
   for (const std::string& name : command.args) {
     const std::size_t before = nodes.size();
     // A node that has lost its disk has the name of the member that it was before.
-    for (const wire::Member& member : replicator_.members().all()) {
+    const auto add = [&](const auto& member) {
       if (member.name == name && member.node != node_) {
         nodes.push_back(member.node);
       }
+    };
+    std::ranges::for_each(replicator_.members().all(), add);
+    for (const shard::Route& route : shards_.routes()) {
+      std::ranges::for_each(route.members, add);
     }
     if (nodes.size() == before) {
       return wire::Error{wire::ErrorCode::bad_request,

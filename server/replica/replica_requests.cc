@@ -17,7 +17,7 @@ bool may_reach_internal_key(const wire::Command& command) {
   if (command.code == redis || command.code == redis_read) {
     return command.db == internal_db;
   }
-  return command.code == restore ? is_internal_of_strong(command.db, command.key)
+  return command.code == restore ? is_cluster_state(command.db, command.key)
                                  : is_internal(command.db, command.key);
 }
 
@@ -25,6 +25,10 @@ bool may_reach_internal_key(const wire::Command& command) {
 
 void Replica::Impl::on(ClientRequest request, Now now) {
   commands_ += request.request.commands.size();
+  if (auto refusal = shards_.localize(request.request.token, request.request.shard)) {
+    pending_.refuse(request, std::move(*refusal));
+    return;
+  }
   if (!request.request.token.leq(group_->applied()) && !mutant("token_ignored")) {
     // The session has seen entries that this node lacks. Wait for them until the client's deadline.
     if (request.request.deadline_ms == 0) {
@@ -55,7 +59,7 @@ void Replica::Impl::serve(ClientRequest request, Now now) {
     pending_.refuse(
         request,
         {wire::ErrorCode::bad_request,
-         "the keys scripts, functions, users and starling.strong.* of database 255 "
+         "the keys scripts, functions, users, starling.shard and starling.strong.* of database 255 "
          "belong to the cluster, and Redis commands cannot run there; use another database"});
     return;
   }

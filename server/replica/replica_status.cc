@@ -142,6 +142,28 @@ void write_progress(JsonWriter& json, const View& view) {
   json.key("ops").value(ops);
 }
 
+void write_shard(JsonWriter& json, const ShardView& shard) {
+  json.begin_object();
+  json.key("id").value(to_hex(shard.claim.id));
+  json.key("name").value(shard.claim.name);
+  json.key("slots").value(shard.claim.slots.text());
+  json.key("epoch").value(shard.claim.epoch());
+  json.key("problems").begin_array();
+  for (const Problem& problem : shard.problems) {
+    json.value(problem.text);
+  }
+  json.end_array();
+  if (shard.split) {
+    json.key("split").begin_object();
+    json.key("step").value(shard.split->step);
+    json.key("other").value(shard.split->other);
+    json.key("waits_for").value(shard.split->waits_for);
+    json.key("permille").value(shard.split->permille);
+    json.end_object();
+  }
+  json.end_object();
+}
+
 void write_peer(JsonWriter& json, const PeerView& peer, const wire::Member* member) {
   json.key("name").value(peer.name);
   json.key("node").value(std::to_string(peer.node));
@@ -231,6 +253,7 @@ View Replica::Impl::view(Now now) const {
     view.degraded.push_back({Problem::Code::certificate, warning, warning});
   }
   note_stalls(view);
+  note_shard(view);
   view.strong = strong_.view(now);
   if (view.strong) {
     std::ranges::move(view.strong->problems(), std::back_inserter(view.degraded));
@@ -408,6 +431,18 @@ void Replica::Impl::note_stalls(View& view) const {
   }
 }
 
+void Replica::Impl::note_shard(View& view) const {
+  view.shard = shards_.view();
+  if (!view.shard) {
+    return;
+  }
+  view.serves_reads = view.serves_reads && !view.shard->claim.slots.empty();
+  view.ready = view.ready && view.serves_reads;
+  for (const Problem& problem : view.shard->problems) {
+    (problem.code == Problem::Code::no_slots ? view.not_ready : view.degraded).push_back(problem);
+  }
+}
+
 std::string Replica::Impl::status(Now now, const DigestRound* round) const {
   const View view = this->view(now);
   const wire::DigestReply* const own = digest_in(round, node_);
@@ -442,6 +477,9 @@ std::string Replica::Impl::status(Now now, const DigestRound* round) const {
   }
   if (view.strong) {
     view.strong->write(json.key("strong"));
+  }
+  if (view.shard) {
+    write_shard(json.key("shard"), *view.shard);
   }
   json.key("predecessors").begin_array();
   for (const std::uint64_t node : replicator_.predecessors()) {

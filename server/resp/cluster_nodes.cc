@@ -2,30 +2,17 @@
 
 #include <algorithm>
 #include <charconv>
-#include <cstdio>
 #include <tuple>
 #include <utility>
 
+#include "server/replica/shards/shards.h"
 #include "server/resp/server.h"
 #include "server/resp/session/session.h"
+#include "wire/text/hex.h"
 
 namespace starling::resp {
-namespace {
 
-std::string id_of(std::uint64_t node) {
-  std::string id(41, '0');
-  (void)std::snprintf(id.data(), id.size(), "%016llx%024d", static_cast<unsigned long long>(node),
-                      0);
-  id.pop_back();  // the terminating zero
-  return id;
-}
-
-ClusterNode node_at(std::uint64_t node, std::string_view address, bool is_asked) {
-  const auto [host, port] = split_address(address);
-  return {id_of(node), std::string(host), port, is_asked};
-}
-
-}  // namespace
+std::string cluster_id(std::uint64_t id) { return to_hex(id) + std::string(24, '0'); }
 
 HostAndPort split_address(std::string_view address) {
   const std::size_t colon = address.rfind(':');
@@ -53,44 +40,64 @@ unsigned shared_parts(std::string_view one, std::string_view other) {
   return shared;
 }
 
+std::vector<ClusterNode> nodes_of(const shard::Route& route, Server& server,
+                                  const Session& session) {
+  const std::uint64_t self = server.backend().replica().node();
+  const std::string& told = server.options().told_address;
+  const std::string_view client = split_address(session.remote()).host;
+  std::vector<shard::Member> members = route.members;
+  std::ranges::sort(members, std::less<>(), [&](const shard::Member& one) {
+    const auto near = static_cast<int>(shared_parts(split_address(one.resp_address).host, client));
+    return std::tuple(!one.is_ready, -near, std::string_view(one.name), one.node);
+  });
+  std::vector<ClusterNode> nodes;
+  for (const shard::Member& member : members) {
+    const bool is_asked = member.node == self;
+    if (!is_asked && (member.resp_address.empty() || (!member.is_ready && !nodes.empty()))) {
+      continue;
+    }
+    const bool has_own_address = !is_asked || session.proxy() != nullptr;
+    const auto [host, port] = split_address(has_own_address ? member.resp_address
+                                            : told.empty()  ? session.local()
+                                                            : told);
+    ClusterNode node{cluster_id(member.node), std::string(host), port, is_asked, member.is_ready};
+    const auto same = std::ranges::find_if(nodes, [&](const ClusterNode& other) {
+      return other.host == node.host && other.port == node.port;
+    });
+    if (same == nodes.end()) {
+      nodes.push_back(std::move(node));
+    } else if (is_asked) {
+      same->id = node.id;
+      same->is_asked = true;
+    }
+  }
+  return nodes;
+}
+
 std::vector<ClusterNode> cluster_nodes(Server& server, const Session& session) {
   Backend& backend = server.backend();
   const replica::View view = backend.replica().view(backend.now());
-  const std::string& told = server.options().told_address;
-  const std::string_view client = split_address(session.remote()).host;
-  struct Candidate {
-    ClusterNode node;
-    bool serves;
-    int near;
-    std::string name;
-  };
-  std::vector<Candidate> candidates;
-  const auto add = [&](ClusterNode node, bool serves, std::string_view advertised,
-                       std::string name) {
-    const auto has_its_address = [&](const Candidate& one) {
-      return one.node.host == node.host && one.node.port == node.port;
-    };
-    if (std::ranges::any_of(candidates, has_its_address)) {
-      return;
-    }
-    const auto near = static_cast<int>(shared_parts(split_address(advertised).host, client));
-    candidates.push_back({std::move(node), serves, near, std::move(name)});
-  };
-  add(node_at(view.node, told.empty() ? session.local() : told, true), view.ready,
-      server.options().member_address, backend.facts().name);
+  shard::Route route{
+      {}, {{view.node, backend.facts().name, "", "", server.options().member_address, view.ready}}};
   for (const replica::PeerView& peer : view.peers) {
-    if (peer.connected && peer.ready && !peer.resp_address.empty()) {
-      add(node_at(peer.node, peer.resp_address, false), true, peer.resp_address, peer.name);
+    if (peer.connected && peer.ready) {
+      route.members.push_back({peer.node, peer.name, "", "", peer.resp_address, true});
     }
   }
-  std::ranges::sort(candidates, std::less<>(), [](const Candidate& one) {
-    return std::tuple(!one.serves, -one.near, one.name, one.node.id);
-  });
-  std::vector<ClusterNode> nodes;
-  for (Candidate& one : candidates) {
-    nodes.push_back(std::move(one.node));
+  return nodes_of(route, server, session);
+}
+
+std::vector<ClusterShard> cluster_shards(Server& server, const Session& session) {
+  if (server.shard().served() == nullptr) {
+    return {{{server.shard().id(), "", shard::Slots::all()}, cluster_nodes(server, session)}};
   }
-  return nodes;
+  std::vector<ClusterShard> shards;
+  for (const shard::Route& route : server.backend().replica().shards().routes()) {
+    if (auto nodes = nodes_of(route, server, session); !nodes.empty()) {
+      shards.push_back({route.claim, std::move(nodes)});
+    }
+  }
+  return shards;
 }
 
 }  // namespace starling::resp

@@ -1,5 +1,5 @@
-// The nodes as clients for Redis Cluster see them: one shard, in which the nearest node is the
-// master and all others are replicas.
+// The nodes as clients for Redis Cluster see them. In each shard the nearest member is the master,
+// and all others are replicas. A cluster without shards is one shard with all slots.
 //
 // Several clients never go from a dead master to a replica. They would go on if the other nodes
 // were masters of a slot each, but that answer costs more than it gains:
@@ -15,6 +15,8 @@
 #include <string_view>
 #include <vector>
 
+#include "wire/shard/routes.h"
+
 namespace starling::resp {
 
 class Server;
@@ -25,13 +27,26 @@ struct ClusterNode {
   std::string host;
   std::uint16_t port = 0;
   bool is_asked = false;  // the node that answers
+  bool is_ready = false;
 };
 
-// The nodes that serve clients and that this node is connected to. The first one is the nearest to
-// the client: it shares the most leading parts of its address with the client. Of equally near
+struct ClusterShard {
+  shard::Claim claim;
+  std::vector<ClusterNode> nodes;  // never empty; the first one is the master
+};
+
+// The members that serve clients and that this node is connected to. The first one is the nearest
+// to the client: it shares the most leading parts of its address with the client. Of equally near
 // nodes the one with the least name comes first. So connected nodes give a client the same master.
 // Nodes that share an address, as behind a proxy, are named once. Never empty.
 [[nodiscard]] std::vector<ClusterNode> cluster_nodes(Server& server, const Session& session);
+// The same for one shard. If none of its members is ready, one that is not: many clients refuse to
+// start unless every slot has a node. Empty if no member has a RESP listener.
+[[nodiscard]] std::vector<ClusterNode> nodes_of(const shard::Route& route, Server& server,
+                                                const Session& session);
+[[nodiscard]] std::vector<ClusterShard> cluster_shards(Server& server, const Session& session);
+// 40 digits, as Redis has them.
+[[nodiscard]] std::string cluster_id(std::uint64_t id);
 
 // How many leading parts two addresses share: 3 for 10.1.2.3 and 10.1.2.9. Equal ones share all.
 [[nodiscard]] unsigned shared_parts(std::string_view one, std::string_view other);

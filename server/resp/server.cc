@@ -41,22 +41,6 @@ std::vector<Session*> Server::take_sessions_to_flush() {
 
 void Server::schedule_flush(Session& session) { to_flush_.push_back(&session); }
 
-void Server::look_at_members() {
-  if (!options_.as_cluster) {
-    return;
-  }
-  std::vector<std::uint64_t> members;
-  for (const replica::PeerView& peer : backend_.replica().view(backend_.now()).peers) {
-    if (peer.connected && peer.ready) {
-      members.push_back(peer.node);
-    }
-  }
-  if (members != members_) {
-    members_ = std::move(members);
-    ++member_changes_;
-  }
-}
-
 void Server::poll(Session& session) {
   (session.is_long_blocked() ? long_blocked_ : waiting_).push_back(&session);
 }
@@ -92,6 +76,7 @@ void Server::wake_long_blocked() {
 void Server::resume() {
   users_.refresh();
   users_.logins().go_on();
+  cluster_watch_.follow_slots();
   proxies_.drop_stale();
   waiters_.serve_all();
   wake_long_blocked();

@@ -9,8 +9,10 @@
 #include <utility>
 #include <vector>
 
+#include "server/replica/state_machine/shard_state.h"
 #include "server/resp/access/users.h"
 #include "server/resp/backend.h"
+#include "server/resp/cluster_watch.h"
 #include "server/resp/events/client_tracking.h"
 #include "server/resp/events/key_events.h"
 #include "server/resp/events/monitors.h"
@@ -55,7 +57,7 @@ struct Options {
   std::size_t max_push_bytes = 64u << 20;  // of one tick (PushBudget)
   scripts::Interpreter::Limits lua = {};
   bool allow_debug = false;           // DEBUG is for tests
-  bool as_cluster = false;            // answers as a Redis Cluster of one shard
+  bool as_cluster = false;            // answers as a Redis Cluster even without shards
   std::string member_address;         // under which the members name this node to clients
   std::string told_address;           // for clients; empty: the address that they have used
   std::size_t max_long_commands = 4;  // at a time; more of them wait
@@ -102,6 +104,12 @@ class Server {
   }
   [[nodiscard]] const Registry& registry() const { return registry_; }
   [[nodiscard]] RequestParser::Limits parser_limits() const;
+  [[nodiscard]] const replica::ShardState& shard() const {
+    return backend_.replica().shard_state();
+  }
+  [[nodiscard]] bool is_cluster() const {
+    return options_.as_cluster || shard().is_redis_cluster();
+  }
 
   // -- connections: a session enters in its constructor and leaves in its destructor --
   void enter(Session& session);
@@ -116,10 +124,6 @@ class Server {
   // Tries to resume the blocked sessions.
   void resume();
   void poll(Session& session);  // `resume` tries it again
-  // Notices members that have come or gone. Called once a second, and by READONLY.
-  void look_at_members();
-  // How often the connected members have changed. Always 0 unless `as_cluster` is set.
-  [[nodiscard]] std::uint64_t member_changes() const { return member_changes_; }
   // The event for which the session is blocked has happened. The session may be gone.
   void wake(std::uint64_t session);
 
@@ -127,6 +131,7 @@ class Server {
   [[nodiscard]] std::size_t& long_commands() { return long_commands_; }
 
   [[nodiscard]] Pause& pause() { return pause_; }
+  [[nodiscard]] ClusterWatch& cluster_watch() { return cluster_watch_; }
   [[nodiscard]] LoadShedder& load_shedder() { return load_shedder_; }
   [[nodiscard]] PushBudget& push_budget() { return push_budget_; }
   [[nodiscard]] PubSub& pubsub() { return pubsub_; }
@@ -177,8 +182,7 @@ class Server {
   std::vector<Session*> waiting_;
   std::vector<Session*> long_blocked_;  // polled less often (Session::is_long_blocked)
   std::uint64_t next_round_us_ = 0;
-  std::vector<std::uint64_t> members_;  // that are connected and serve clients
-  std::uint64_t member_changes_ = 0;
+  ClusterWatch cluster_watch_{*this};
   std::uint64_t last_id_ = 0;
   std::size_t long_commands_ = 0;
   Proxies proxies_{*this};  // last, because its sessions use the other members

@@ -160,7 +160,7 @@ std::vector<std::pair<std::string, std::string>> settings(Server& server) {
   const AccessTools* const tools = server.options().access_tools;
   add("aclfile", tools == nullptr ? "" : tools->users_file());
   add("appendonly", "yes");
-  add("cluster-enabled", server.options().as_cluster ? "yes" : "no");
+  add("cluster-enabled", server.is_cluster() ? "yes" : "no");
   add("databases", std::to_string(server.options().databases));
   add("maxclients", std::to_string(server.options().max_clients));
   add("maxmemory", std::to_string(facts.memory_limit));

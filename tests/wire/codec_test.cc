@@ -102,12 +102,13 @@ TEST_CASE("one message has one encoding") {
 }
 
 TEST_CASE("the example in docs/internals/client-protocol.md is what we send") {
-  const std::vector<std::uint8_t> documented = {0x80, 0, 0, 0, 0xb1, 0xcc, 0x1d, 0x7a,  //
-                                                0,    0, 0, 0, 0x0f, 0,    0,    0,     //
+  const std::vector<std::uint8_t> documented = {0x88, 0, 0, 0, 0xa7, 0xc7, 0xb0, 0x4d,  //
+                                                0,    0, 0, 0, 0x10, 0,    0,    0,     //
                                                 0,    0, 0, 0, 1,    0,    1,    0,     //
                                                 2,    0, 0, 0, 0,    0,    0,    0,     //
-                                                0,    0, 0, 0, 2,    0,    4,    0,     //
+                                                0,    0, 0, 0, 3,    0,    4,    0,     //
                                                 1,    0, 0, 0, 0,    0,    0,    0,     //
+                                                0,    0, 0, 0, 0,    0,    0,    0,     //
                                                 0,    0, 0, 0, 0,    0,    0,    0,     //
                                                 0,    0, 0, 0, 0,    0,    0,    0,     //
                                                 0,    0, 0, 0, 0,    0,    0,    0,     //
@@ -118,7 +119,7 @@ TEST_CASE("the example in docs/internals/client-protocol.md is what we send") {
                                                 0,    0, 0, 0, 0,    0,    0,    0,     //
                                                 5,    0, 0, 0, 0x0a, 0,    0,    0,     //
                                                 0,    0, 0, 0, 0,    0,    0,    0,     //
-                                                'k',  0, 0, 0, 0,    0,    0,    0};
+                                                0x6b, 0, 0, 0, 0,    0,    0,    0};
   const std::string sent =
       encode(ClientMessage{Request{1, 0, {}, std::nullopt, {{CommandCode::get, 0, "k", {}, 0}}}});
   CHECK(std::vector<std::uint8_t>(sent.begin(), sent.end()) == documented);

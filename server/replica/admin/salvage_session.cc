@@ -115,6 +115,9 @@ std::vector<std::string> SalvageSession::skipped() const {
 std::optional<wire::Error> adopt_salvaged(const std::vector<std::string>& runs, Group& group,
                                           const Replicator& replicator, const Readiness& readiness,
                                           Now now) {
+  if (group.shard().plan() != nullptr) {
+    return splitting_error("a salvage");
+  }
   for (const std::string& bytes : runs) {
     ByteReader in(bytes);
     Run run = read_run(in);

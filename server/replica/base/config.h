@@ -9,6 +9,8 @@
 #include <string>
 #include <vector>
 
+#include "wire/shard/slots.h"
+
 namespace starling::replica {
 
 enum class SyncMode : std::uint8_t { os, everysec, always };
@@ -34,6 +36,11 @@ struct Config : RunningSettings {
   std::string client_address;  // the address for clients
   std::string resp_address;    // the address for Redis clients; empty: none
   std::vector<std::string> join;
+  // A new directory with a `shard` serves no keys without a claim. Without `join`, it claims
+  // `slots`.
+  std::string shard;
+  shard::Slots slots;
+  std::vector<std::string> meet;            // peer addresses of other shards
   std::uint64_t memory_bytes = 256u << 20;  // limit of the memtable (--memory)
   bool preloads = false;  // reads small objects into memory after a start (decision 0060)
   // Limits on the work of one step. Tests set smaller values.

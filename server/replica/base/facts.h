@@ -17,6 +17,8 @@ inline constexpr std::string_view fact_clocks = "clocks";  // how clocks of proc
 inline constexpr std::string_view fact_joined = "joined";  // V that this node had to reach to serve
 inline constexpr std::string_view fact_predecessors = "predecessors";  // node ids (R8.3)
 inline constexpr std::string_view fact_format = "format";              // see DiskFormat
+inline constexpr std::string_view fact_shard = "shard";                // its id and epoch (R11.2)
+inline constexpr std::string_view fact_slot_map = "slots";             // see SlotMap
 // Describes the damage of the state; empty if there is none.
 inline constexpr std::string_view fact_damage = "damage";
 

@@ -208,8 +208,7 @@ std::optional<BackupPage::Inside> BackupPage::write_object(const SnapshotRow& fi
     }
   }
   const ObjectType type = whole.shown().type();
-  if (type == ObjectType::none || done_.error ||
-      is_internal_of_strong(object.db, object.key.view())) {
+  if (type == ObjectType::none || done_.error || is_cluster_state(object.db, object.key.view())) {
     return std::nullopt;
   }
   if (!from && !is_internal(object.db, object.key.view())) {

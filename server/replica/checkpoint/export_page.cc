@@ -34,7 +34,8 @@ class ExportPage {
       // An object that began on an earlier page is written to its end, even if it has expired
       // since.
       const ObjectType type = continues ? lines.shown().stored_type() : lines.shown().type();
-      if (is_internal(object.db, object.key.view())) {
+      if (is_internal(object.db, object.key.view()) ||
+          (params_.slots && !params_.slots->has_key(object.key.view()))) {
         continue;
       }
       const auto elements = large ? kind_of_elements(type) : std::nullopt;

@@ -20,6 +20,7 @@
 #include "server/replica/conflicts/conflict_journal.h"
 #include "storage/store.h"
 #include "wire/messages.h"
+#include "wire/shard/slots.h"
 
 namespace starling::replica {
 
@@ -124,6 +125,7 @@ class SnapshotJob {
     std::uint8_t db = 0;
     std::shared_ptr<const Snapshot> snapshot;  // null: take a new snapshot
     std::string prefix;                        // scan: only user keys with this prefix
+    std::optional<shard::Slots> slots;         // scan, export: only keys of these slots
     std::string cursor;  // where the previous page ended; empty: the beginning
     // scan: keys; export, backup, rows, verify, preload: bytes; digest, keys: rows, 0 = all
     std::uint64_t limit = 0;

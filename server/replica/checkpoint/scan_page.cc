@@ -60,7 +60,8 @@ std::string scan_page(const SnapshotJob::Params& params, SnapshotReader& reader,
       return prefix;
     }
     if (object->db != params.db || !object->key.starts_with(params.prefix) ||
-        is_internal(object->db, object->key)) {
+        is_internal(object->db, object->key) ||
+        (params.slots && !params.slots->has_key(object->key))) {
       skip_object(reader, prefix);
     } else if (std::string key(object->key);
                is_object_visible(reader, prefix, params) &&

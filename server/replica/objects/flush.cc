@@ -157,4 +157,36 @@ void kill_all_databases_but(Transaction& transaction, std::uint8_t spared) {
   }
 }
 
+std::optional<CellName> delete_part(Transaction& transaction, const ObjectKey& key,
+                                    const std::optional<CellName>& from, bool expired) {
+  constexpr std::size_t counters_per_part = 512;  // each may need two reads of the disk
+  constexpr std::size_t bytes_per_part = 256u << 10;
+  std::optional<CellName> next;
+  std::vector<CellName> counters;
+  std::size_t seen = 0;
+  std::size_t bytes = 0;
+  transaction.for_each(key, from.value_or(CellName::first_at(CellKind{0})), CellKind{0xFF},
+                       [&](const CellName& name, const CellValue& value) {
+                         if (!is_totals(name.kind())) {
+                           return MemTable::Walk::next_kind;
+                         }
+                         if (++seen > counters_per_part || bytes > bytes_per_part) {
+                           next = name;
+                           return MemTable::Walk::stop;
+                         }
+                         if (is_present(value)) {
+                           counters.push_back(name);
+                           bytes += name.subkey().size();
+                         }
+                         return MemTable::Walk::on;
+                       });
+  for (const CellName& name : counters) {
+    transaction.reset({key, name});
+  }
+  if (!next) {
+    transaction.kill(key, expired, CellName::first_at(CellKind{0xFF}));
+  }
+  return next;
+}
+
 }  // namespace starling::replica

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 
 #include "server/replica/objects/transaction.h"
 
@@ -16,5 +17,12 @@ namespace starling::replica {
 void kill_database(Transaction& transaction, std::uint8_t db);
 void kill_group(Transaction& transaction);
 void kill_all_databases_but(Transaction& transaction, std::uint8_t spared);
+
+// Counters are reset by name, so the delete of a collection with many of them takes several
+// entries. Writes the ops of one, and returns the `from` of the next; nullopt if the key is
+// deleted.
+[[nodiscard]] std::optional<CellName> delete_part(Transaction& transaction, const ObjectKey& key,
+                                                  const std::optional<CellName>& from,
+                                                  bool expired);
 
 }  // namespace starling::replica

@@ -1,6 +1,7 @@
 #include "server/replica/objects/key_guard.h"
 
 #include <string>
+#include <utility>
 
 #include "crdt/internal_db.h"
 #include "crdt/mutants.h"
@@ -18,12 +19,52 @@ std::string key_for_people(const ObjectKey& key) {
          std::to_string(key.db);
 }
 
+wire::Error splitting_error(std::string_view change) {
+  return {wire::ErrorCode::busy,
+          std::string(change) +
+              " is refused until the halves of this shard have parted; see `kvctl shard status`",
+          wire::ErrorReason::splitting};
+}
+
+wire::Error ServedSlots::refusal(const ObjectKey& key) const {
+  if (slots.empty()) {
+    return {wire::ErrorCode::not_ready, "this node serves no slots yet; see `kvctl status`",
+            wire::ErrorReason::no_slots};
+  }
+  return {wire::ErrorCode::refused,
+          "slot " + std::to_string(resp::key_slot(key.key.view())) + " of the key " +
+              key_for_people(key) + " belongs to another shard; nothing was written",
+          wire::ErrorReason::moved};
+}
+
+bool KeyGuard::serves(const ObjectKey& key) const {
+  return rules_.served == nullptr || rules_.served->has(key) || mutant("foreign_rows_visible");
+}
+
+bool KeyGuard::object(std::optional<wire::Error> error) {
+  has_objected_ = true;
+  error_ = std::move(error);
+  return false;
+}
+
 bool KeyGuard::allows(const ObjectKey& key) {
-  return key.db == internal_db || allows(key, settings_.rule_of(key));
+  if (!serves(key)) {
+    return object(rules_.served->refusal(key));
+  }
+  return rules_.strong == nullptr || key.db == internal_db ||
+         allows(key, rules_.strong->rule_of(key));
 }
 
 bool KeyGuard::allows_flush(std::optional<std::uint8_t> db) {
-  const strong::Rule* const rule = settings_.rule_within(db);
+  if (const ServedSlots* served = rules_.served; served != nullptr &&
+                                                 (served->has_plan || served->slots.empty()) &&
+                                                 !mutant("flush_in_split")) {
+    return object(served->has_plan ? splitting_error("a flush") : served->refusal({}));
+  }
+  if (rules_.strong == nullptr) {
+    return true;
+  }
+  const strong::Rule* const rule = rules_.strong->rule_within(db);
   const std::string prefix = rule != nullptr ? rule->prefix : "";
   return allows({db.value_or(rule != nullptr ? rule->db.value_or(0) : 0), prefix + "*"}, rule);
 }
@@ -34,22 +75,30 @@ bool KeyGuard::allows(const ObjectKey& key, const strong::Rule* rule) {
     first = key;
   }
   if (first_strong_ && first_ordinary_ && !allows_both_) {
-    error_ = {wire::ErrorCode::bad_request,
-              "this request uses the strong key " + key_for_people(*first_strong_) +
-                  " and the ordinary key " + key_for_people(*first_ordinary_) +
-                  "; nothing was written. Use separate requests, or add a rule for both",
-              wire::ErrorReason::mixed_keys};
-  } else if (is_in_batch_ && is_strong_key && rule->is_pending && !mutant("pending_rule_serves")) {
-    error_ = {wire::ErrorCode::busy,
-              "the key " + key_for_people(key) +
-                  " becomes strong as soon as every member has confirmed its rule; retry, or see "
-                  "`kvctl strong status`",
-              wire::ErrorReason::rule_pending};
-  } else if (is_strong_key == is_in_batch_ || (allows_both_ && !is_strong_key)) {
-    return true;
+    return object(
+        wire::Error{wire::ErrorCode::bad_request,
+                    "this request uses the strong key " + key_for_people(*first_strong_) +
+                        " and the ordinary key " + key_for_people(*first_ordinary_) +
+                        "; nothing was written. Use separate requests, or add a rule for both",
+                    wire::ErrorReason::mixed_keys});
   }
-  has_objected_ = true;
-  return false;
+  if (rules_.is_in_batch && is_strong_key && rule->is_pending && !mutant("pending_rule_serves")) {
+    return object(wire::Error{
+        wire::ErrorCode::busy,
+        "the key " + key_for_people(key) +
+            " becomes strong as soon as every member has confirmed its rule; retry, or see "
+            "`kvctl strong status`",
+        wire::ErrorReason::rule_pending});
+  }
+  if (is_strong_key && rules_.has_lost_voters) {
+    return object(wire::Error{wire::ErrorCode::busy,
+                              "the strong key " + key_for_people(key) +
+                                  " pauses until its new shard has voters; retry, or see `kvctl "
+                                  "shard status`",
+                              wire::ErrorReason::rule_pending});
+  }
+  return is_strong_key == rules_.is_in_batch || (allows_both_ && !is_strong_key) ||
+         object(std::nullopt);
 }
 
 }  // namespace starling::replica

@@ -10,9 +10,11 @@
 namespace starling::replica {
 namespace {
 
-std::optional<ListedKey> listed(const ObjectKey& object, const VisibleType& shown) {
+std::optional<ListedKey> listed(const Transaction& transaction, const ObjectKey& object,
+                                const VisibleType& shown) {
   const ObjectType type = client_type(shown.type());
-  return type == ObjectType::none
+  const KeyGuard* const guard = transaction.guard();
+  return type == ObjectType::none || (guard != nullptr && !guard->serves(object))
              ? std::nullopt
              : std::optional(ListedKey{std::string(object.key), type, shown.deadline()});
 }
@@ -103,7 +105,7 @@ class KeyWalk {
     if (!has_cells && !is_touched && !tx_.error()) {
       lists_.forget(db_, {place, object.key});
     }
-    return listed(object, shown);
+    return listed(tx_, object, shown);
   }
 
   std::optional<ListedKey> take_below() {
@@ -124,7 +126,7 @@ class KeyWalk {
         tx_.fail(seen.error());
         return found;
       }
-      found = listed(object, shown);
+      found = listed(tx_, object, shown);
     }
     below_.next();
     note_error();
@@ -288,7 +290,7 @@ std::optional<ListedKey> random_in_memory(Transaction& transaction, std::uint8_t
     transaction.for_each(object, [&](const CellName& name, const CellValue& value) {
       return shown.see(name, value);
     });
-    if (auto key = listed(object, shown)) {
+    if (auto key = listed(transaction, object, shown)) {
       return key;
     }
   }

@@ -6,6 +6,7 @@
 #include <xxhash.h>
 
 #include "crdt/cell_key.h"
+#include "crdt/mutants.h"
 
 namespace starling::replica {
 
@@ -81,11 +82,23 @@ std::vector<wire::Message> PeerSubscription::take(std::uint64_t now_us) {
       break;
     }
     sent_ += bytes;
+    ++taken_;
     waiting_bytes_ -= bytes;
     taken.push_back(std::move(waiting_.front().message));
     waiting_.pop_front();
   }
   return taken;
+}
+
+wire::Messages MessageReceiver::receive(wire::Messages messages) {
+  std::uint64_t number = messages.first;
+  std::erase_if(messages.messages, [&](const wire::Message& one) {
+    bytes_ += wire::weight(one);
+    const bool is_known = number <= last_number_ && !mutant("messages_repeated");
+    last_number_ = std::max(last_number_, number++);
+    return is_known;
+  });
+  return messages;
 }
 
 // ---------------------------------------------------------------- the listener's side
@@ -124,7 +137,7 @@ std::uint64_t Channels::listeners_elsewhere(std::string_view channel, bool is_sh
   const std::uint64_t hash = channel_hash(channel, is_shard);
   std::uint64_t sum = 0;
   for (const auto& [peer, subscription] : subscriptions_) {
-    sum += subscription.listeners(hash);
+    sum += subscription.carries(is_shard) ? subscription.listeners(hash) : 0;
   }
   return sum;
 }
@@ -135,8 +148,11 @@ void Channels::publish(std::string_view channel, std::string_view text, bool to_
   }
   Recent recent{{std::string(channel), std::string(text), to_shard}, channel_number(channel), {}};
   for (auto& [peer, subscription] : subscriptions_) {
+    if (!subscription.carries(to_shard)) {
+      continue;
+    }
     if (subscription.wants(recent.number)) {
-      ++(subscription.offer(recent.message) ? counts_.sent : counts_.dropped);
+      offer(subscription, recent.message);
     } else {
       recent.missed.push_back(peer);
     }
@@ -154,6 +170,11 @@ std::uint64_t Channels::delay_us(std::string_view channel, std::uint64_t now_us)
     }
   }
   return longest;
+}
+
+void Channels::offer(PeerSubscription& subscription, const wire::Message& message) {
+  ++(subscription.offer(message) ? counts_.sent : counts_.dropped);
+  may_wait_ = true;
 }
 
 void Channels::keep_recent(Recent recent) {
@@ -193,7 +214,7 @@ void Channels::interest(Connection peer, const wire::Interest& interest) {
   }
   for (Recent& recent : recent_) {
     if (subscription->second.wants(recent.number) && std::erase(recent.missed, peer) > 0) {
-      ++(subscription->second.offer(recent.message) ? counts_.sent : counts_.dropped);
+      offer(subscription->second, recent.message);
     }
   }
 }
@@ -253,15 +274,25 @@ std::optional<wire::Interest> Channels::take_changes() {
   return interest;
 }
 
-bool Channels::any_waits() const {
-  return std::ranges::any_of(subscriptions_,
-                             [](const auto& subscription) { return subscription.second.waits(); });
+void Channels::send_changes(std::vector<Send>& sends) {
+  if (const auto interest = take_changes()) {
+    for (const auto& [peer, subscription] : subscriptions_) {
+      sends.push_back({peer, *interest});
+    }
+  }
 }
 
-std::vector<wire::Message> Channels::take_for(Connection peer, std::uint64_t now_us) {
-  const auto subscription = subscriptions_.find(peer);
-  return subscription == subscriptions_.end() ? std::vector<wire::Message>{}
-                                              : subscription->second.take(now_us);
+void Channels::send_messages(std::vector<Send>& sends, std::uint64_t now_us) {
+  if (!std::exchange(may_wait_, false)) {
+    return;
+  }
+  for (auto& [peer, subscription] : subscriptions_) {
+    const std::uint64_t first = subscription.taken() + 1;
+    if (auto messages = subscription.take(now_us); !messages.empty()) {
+      sends.push_back({peer, wire::Messages{std::move(messages), first}});
+    }
+    may_wait_ = may_wait_ || subscription.waits();
+  }
 }
 
 }  // namespace starling::replica

@@ -14,12 +14,16 @@
 #include <unordered_map>
 #include <vector>
 
+#include "server/replica/replication/peer_effects.h"
 #include "wire/messages.h"
 
 namespace starling::replica {
 
 // The number by which nodes name a channel in their interest. Several channels may share a number.
 [[nodiscard]] std::uint16_t channel_number(std::string_view channel);
+
+// The messages that a connection carries. Shard channels stay within their shard.
+enum class Reach : std::uint8_t { nothing, global_channels, all_channels };
 
 // The interest of one connected peer, and the published messages that wait for it.
 // Each message is sent at most once, in the order of publishing. Messages share the connection with
@@ -34,6 +38,10 @@ class PeerSubscription {
   // A peer that leaves a message in the queue for so long delays no publisher.
   static constexpr std::uint64_t patience_us = 1'000'000;
 
+  void set_reach(Reach reach) { reach_ = reach; }
+  [[nodiscard]] bool carries(bool is_shard) const {
+    return reach_ >= (is_shard ? Reach::all_channels : Reach::global_channels);
+  }
   void hear(const wire::Interest& interest);
   // The number of the peer's clients that subscribe to this channel.
   [[nodiscard]] std::uint32_t listeners(std::uint64_t channel) const;
@@ -47,6 +55,7 @@ class PeerSubscription {
   [[nodiscard]] std::uint64_t delay_us(std::uint64_t now_us) const;
   // The messages that may be sent at the end of this tick.
   [[nodiscard]] std::vector<wire::Message> take(std::uint64_t now_us);
+  [[nodiscard]] std::uint64_t taken() const { return taken_; }  // messages so far
   [[nodiscard]] bool waits() const { return !waiting_.empty(); }
 
  private:
@@ -55,12 +64,32 @@ class PeerSubscription {
     std::uint64_t since_us = 0;  // the end of its tick; 0 until then
   };
 
+  Reach reach_ = Reach::all_channels;
   std::bitset<wire::channel_numbers> numbers_;
   bool everything_ = false;
   std::unordered_map<std::uint64_t, std::uint32_t> listeners_;
   std::deque<Waiting> waiting_;
   std::size_t waiting_bytes_ = 0;
+  std::uint64_t taken_ = 0;
   std::uint64_t sent_ = 0;
+  std::uint64_t acknowledged_ = 0;
+};
+
+// Counts the messages that arrive on one connection. An Ack costs more than a small message, so the
+// last bytes stay unacknowledged until more come.
+class MessageReceiver {
+ public:
+  // Leaves out messages that arrive twice or too late.
+  [[nodiscard]] wire::Messages receive(wire::Messages messages);
+  [[nodiscard]] bool is_ack_due() const {
+    return bytes_ > acknowledged_ + PeerSubscription::most_unacknowledged;
+  }
+  // Returns Ack::message_bytes.
+  [[nodiscard]] std::uint64_t acknowledge() { return acknowledged_ = bytes_; }
+
+ private:
+  std::uint64_t last_number_ = 0;
+  std::uint64_t bytes_ = 0;
   std::uint64_t acknowledged_ = 0;
 };
 
@@ -90,7 +119,10 @@ class Channels {
 
   // -- the replicator's side --
   using Connection = std::uint64_t;
-  void connected(Connection peer) { subscriptions_[peer]; }
+  // Also changes the reach of a known connection.
+  void connected(Connection peer, Reach reach = Reach::all_channels) {
+    subscriptions_[peer].set_reach(reach);
+  }
   void lost(Connection peer) { subscriptions_.erase(peer); }
   // Also sends the peer the messages of the last moments that it would have got if its interest
   // had been known: its client has the answer of SUBSCRIBE already.
@@ -99,12 +131,14 @@ class Channels {
   void forget_recent(std::uint64_t now_us);
   void acknowledged(Connection peer, std::uint64_t bytes);
   void heard(wire::Messages messages);
-  // `own_interest` is the complete interest of this node, for a new connection. `take_changes` is
-  // the difference since its last call.
+  // The complete interest of this node, for a new connection.
   [[nodiscard]] std::optional<wire::Interest> own_interest() const;
+  // The difference since the last call.
   [[nodiscard]] std::optional<wire::Interest> take_changes();
-  [[nodiscard]] bool any_waits() const;  // messages wait for some peer
-  [[nodiscard]] std::vector<wire::Message> take_for(Connection peer, std::uint64_t now_us);
+  [[nodiscard]] bool any_waits() const { return may_wait_; }  // messages wait for some peer
+  // These append the messages of this tick for members and guests.
+  void send_changes(std::vector<Send>& sends);
+  void send_messages(std::vector<Send>& sends, std::uint64_t now_us);
 
   // -- figures, since the start --
   struct Counts {
@@ -128,6 +162,7 @@ class Channels {
   static constexpr std::size_t most_recent = 4096;
   static constexpr std::size_t most_recent_bytes = 4u << 20;
 
+  void offer(PeerSubscription& subscription, const wire::Message& message);
   void keep_recent(Recent recent);
 
   // The number of subscriptions for each channel number.
@@ -140,6 +175,7 @@ class Channels {
   std::deque<Recent> recent_;
   std::size_t recent_bytes_ = 0;
   std::map<Connection, PeerSubscription> subscriptions_;
+  bool may_wait_ = false;  // spares most ticks a look at hundreds of guests
   std::vector<wire::Message> heard_;
   std::size_t heard_bytes_ = 0;
   Counts counts_;

@@ -34,6 +34,11 @@ bool Members::merge(const wire::Member& member) {
   return true;
 }
 
+void Members::erase(std::uint64_t node) {
+  std::erase_if(members_, [&](const wire::Member& member) { return member.node == node; });
+  hash_ = roll_hash(0, encode());
+}
+
 const wire::Member* Members::find(std::uint64_t node) const {
   const auto at = std::ranges::lower_bound(members_, node, {}, &wire::Member::node);
   return at == members_.end() || at->node != node ? nullptr : &*at;

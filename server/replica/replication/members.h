@@ -26,6 +26,8 @@ class Members {
 
   // Adds or updates the facts of a node. Returns true if the list changed.
   bool merge(const wire::Member& member);
+  // For the other half of a split, whose facts must not be merged again.
+  void erase(std::uint64_t node);
   [[nodiscard]] const wire::Member* find(std::uint64_t node) const;
   [[nodiscard]] bool has_left(std::uint64_t node) const {
     const wire::Member* member = find(node);

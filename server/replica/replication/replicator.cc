@@ -72,6 +72,7 @@ void Replicator::event(Severity severity, std::string text) {
 }
 
 void Replicator::received(PeerReceived&& input, Now now) {
+  follow_shard(now);
   const auto it = links_.find(input.connection);
   if (it == links_.end()) {
     return;
@@ -131,7 +132,9 @@ void Replicator::received(PeerReceived&& input, Now now) {
     channels_.interest(link.connection, *interest);
     wants_tick_ = wants_tick_ || channels_.any_waits();
   } else if (auto* messages = std::get_if<wire::Messages>(&input.message)) {
-    on(link, *messages);
+    channels_.heard(link.messages.receive(std::move(*messages)));
+    link.ack_due = link.ack_due || link.messages.is_ack_due();
+    wants_tick_ = true;  // the next tick passes them to the listener
   } else if (auto* strong = std::get_if<wire::Strong>(&input.message)) {
     strong_.push_back({link.connection, link.origin, std::move(strong->bytes)});
     wants_tick_ = true;
@@ -181,14 +184,15 @@ void Replicator::note_vectors(Link& link, const VersionVector& applied,
 std::size_t Replicator::members_with(const VersionVector& upto) const {
   std::size_t members = 0;
   for (const auto& [id, link] : links_) {
-    members += link.greeted && upto.leq(link.applied) ? 1 : 0;
+    members += link.greeted && is_in_our_half(link) && upto.leq(link.applied) ? 1 : 0;
   }
   return members;
 }
 
 std::size_t Replicator::members_synced(const VersionVector& upto) const {
-  return static_cast<std::size_t>(std::ranges::count_if(
-      links_, [&](const auto& one) { return one.second.greeted && upto.leq(one.second.durable); }));
+  return static_cast<std::size_t>(std::ranges::count_if(links_, [&](const auto& one) {
+    return one.second.greeted && is_in_our_half(one.second) && upto.leq(one.second.durable);
+  }));
 }
 
 std::uint64_t Replicator::round_trip_us() const {
@@ -286,6 +290,7 @@ void Replicator::on(Link& link, const wire::Heartbeat& message, Now now) {
   link.outbound_stall.update(group_.applied(), message.applied, sent_us);
   note_vectors(link, message.applied, message.durable);
   link.ready = message.ready;
+  link.shard = message.shard;
   note_key_rows(link, message.key_rows);
   consider_join_goal(message.ready, message.applied);
   if (message.ready) {
@@ -364,6 +369,7 @@ void Replicator::say_heartbeat(Link& link, bool ready, Now now) {
   heartbeat.clock_ms = now.unix_ms;
   heartbeat.members_hash = members_.hash();
   heartbeat.ready = ready;
+  heartbeat.shard = link.told_shard = group_.shard_tag();
   heartbeat.key_rows = link.told_key_rows = group_.disk_format().key_rows();
   heartbeat.deadline_clock_ms = static_cast<std::uint64_t>(group_.deadline_clocks().now_ms(now));
   heartbeat.clocks = group_.deadline_clocks().to_tell(now);
@@ -407,7 +413,7 @@ void Replicator::send_due(Now now, bool ready) {
       ack.applied = group_.applied();
       ack.durable = mutant("ack_volatile") ? group_.applied() : group_.durable();
       ack.received_bytes = link.received_bytes;
-      ack.message_bytes = link.message_bytes_acknowledged = link.message_bytes;
+      ack.message_bytes = link.messages.acknowledge();
       ack.credit_bytes = link.granted = credit;
       say(connection, std::move(ack));
     } else if (link.late_ack_us) {
@@ -423,7 +429,8 @@ void Replicator::send_due(Now now, bool ready) {
     // new format, because it decides whether this node gets files.
     const std::uint64_t period = now.monotonic_us / interval_us;
     if (period > link.last_heartbeat_us / interval_us || links_.size() < link.told_linked ||
-        link.told_key_rows != group_.disk_format().key_rows()) {
+        link.told_key_rows != group_.disk_format().key_rows() ||
+        link.told_shard.id != group_.shard().id()) {
       say_heartbeat(link, ready, now);
     }
     due((period + 1) * interval_us);
@@ -432,6 +439,7 @@ void Replicator::send_due(Now now, bool ready) {
 
 void Replicator::collect(PeerEffects& effects, bool ready, Now now) {
   ready_ = ready;
+  follow_shard(now);
   begun_us_ = std::min(begun_us_, now.monotonic_us);
   next_due_us_ = now.monotonic_us + second_us;
   full_ = group_.full() || group_.peers_paused();
@@ -441,9 +449,11 @@ void Replicator::collect(PeerEffects& effects, bool ready, Now now) {
     }
     due(look_around_us_);
     drop_predecessors(now);
-    tell_interest();
+    // A peer's client that reads a write and then publishes reaches a client that has subscribed
+    // before that write. And a subscriber that is told of a write can nearly always read it.
+    channels_.send_changes(sends_);
     push_all(now);
-    send_messages(now);
+    channels_.send_messages(sends_, now.monotonic_us);
     channels_.forget_recent(now.monotonic_us);
     pull_missing(now);
     send_due(now, ready);

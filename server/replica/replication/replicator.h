@@ -34,6 +34,9 @@ namespace starling::replica {
 
 // A running process that has lost its connections dials again within this time.
 inline constexpr std::uint64_t redial_us = 10'000'000;
+// The delay before the next attempt to connect. It doubles with every failure, up to a limit.
+// Jitter keeps nodes from dialling in step.
+[[nodiscard]] std::uint64_t dial_backoff_us(std::uint64_t failures, std::uint64_t random);
 
 // One connection to a peer. Nothing in it survives the connection: the next one begins with a new
 // Hello.
@@ -53,6 +56,8 @@ struct Link {
   bool has_strong_keys = false;  // its program
   wire::KeyRows key_rows = wire::KeyRows::off;
   wire::KeyRows told_key_rows = wire::KeyRows::off;  // ours, in the last heartbeat
+  wire::ShardTag shard;
+  wire::ShardTag told_shard;
   std::vector<std::uint64_t> linked;  // the nodes to which the peer is connected, as last reported
   std::size_t told_linked = 0;        // the number of ours in the last heartbeat
   VersionVector applied;              // V of the peer, as last reported
@@ -94,11 +99,7 @@ struct Link {
   bool ack_due = false;
   std::optional<std::uint64_t> late_ack_us;  // when to acknowledge pushes whose Ack may wait
 
-  // Published messages: the number sent, the number received, and the bytes received.
-  std::uint64_t messages_sent = 0;
-  std::uint64_t messages_heard = 0;
-  std::uint64_t message_bytes = 0;
-  std::uint64_t message_bytes_acknowledged = 0;
+  MessageReceiver messages;  // published ones
 
   struct SealQuestion {
     std::uint64_t asked_us = 0;
@@ -127,7 +128,7 @@ template <typename Message>
 // cursor and no queue (R6.1, I8).
 // Files: replicator_links.cc has the connections, _hello.cc their first and last message, _push.cc
 // the outgoing and _pull.cc the incoming entries, _members.cc the member list, _seals.cc the ended
-// origins, _predecessors.cc the clusters of restored backups, _messages.cc the published messages.
+// origins, _predecessors.cc the clusters of restored backups, _shards.cc the border of the shard.
 // replicator.cc has the parts that they share. Runs on: main thread.
 class Replicator {
  public:
@@ -192,7 +193,8 @@ class Replicator {
   [[nodiscard]] std::string forget(const std::vector<std::string>& names, bool force);
   // The reason why the other members refuse this node for good. Empty if they do not.
   [[nodiscard]] const std::string& refused_for_good() const { return fence_; }
-  void refuse_for_good(const std::string& why);
+  void refuse_for_good(const std::string& why,
+                       const std::string& rescue = "`kvctl salvage MEMBER` gives them to a member");
   [[nodiscard]] bool fence_changed();  // since the last call: persist refused_for_good()
 
   // -- predecessors: nodes of other clusters whose backups were restored into this one (R8.3) --
@@ -210,6 +212,8 @@ class Replicator {
   void seal_ended(Now now);
   // True if the origin is sealed, or if this node has promised to accept no more entries of it.
   [[nodiscard]] bool has_ended(const Origin& origin) const;
+  // A sentence if writes of an ended process or a former member may still arrive; otherwise empty.
+  [[nodiscard]] std::string missing_seals() const;
   [[nodiscard]] const SealPromises& promises() const { return promises_; }
   [[nodiscard]] bool promises_changed();  // since the last call: persist them before any send
 
@@ -266,6 +270,19 @@ class Replicator {
   void push_strong(const Run& run);
   [[nodiscard]] bool is_open(ConnectionId connection) const { return links_.contains(connection); }
 
+  // -- shards --
+  // After `part`, drops the links to the other half and its members. Call it before any send.
+  void follow_shard(Now now) {
+    if (shard_revision_ != group_.shard().revision()) {
+      drop_other_shards(now);
+    }
+  }
+  [[nodiscard]] bool all_members_have_parted() const;
+  // A problem for people if a half of the plan has no members but these; otherwise empty.
+  [[nodiscard]] std::string would_empty_half(const std::vector<wire::Member>& away) const;
+  // Gives up an accepted connection that has not sent a Hello. False if there is none.
+  [[nodiscard]] bool release(ConnectionId connection);
+
   // -- features --
   // The rules for the present members. nullopt if they are as in the last call.
   [[nodiscard]] std::optional<FeatureRules> new_feature_rules();
@@ -276,6 +293,10 @@ class Replicator {
 
   // -- queries --
   [[nodiscard]] const Members& members() const { return members_; }
+  [[nodiscard]] std::expected<std::uint64_t, std::string> ready_member_named(
+      const std::string& name) const;
+  // True at one of the connected members, which does the work that is needed only once.
+  [[nodiscard]] bool is_first_ready_member() const;
   [[nodiscard]] bool members_changed();  // since the last call: persist them
   [[nodiscard]] std::vector<const Link*> links() const;
   [[nodiscard]] const Link* link_to(std::uint64_t node) const;       // null: not connected
@@ -351,6 +372,7 @@ class Replicator {
 
   void say(ConnectionId connection, wire::PeerMessage message);
   void end(Link& link, wire::Goodbye::Reason reason, std::string detail, Now now);
+  void disconnect(const Link& link, Now now);  // without a Goodbye
   void rest(const std::string& dialed, Now now);
   void dial_later(const Link& link, Now now);
   void event(Severity severity, std::string text);
@@ -383,10 +405,13 @@ class Replicator {
   void on(Link& link, const wire::Heartbeat& message, Now now);
   void on(Link& link, const wire::MemberFacts& message, Now now);
   void on(Link& link, const wire::Goodbye& message, Now now);
-  void on(Link& link, wire::Messages& message);
   void on(Link& link, const wire::Closed& message, Now now);
 
   [[nodiscard]] bool acceptable(Link& link, const wire::Hello& hello, Now now);
+  [[nodiscard]] bool admits_shard(Link& link, const wire::Hello& hello, Now now);
+  void drop_other_shards(Now now);
+  [[nodiscard]] bool has_our_members(const Link& link) const;
+  [[nodiscard]] bool is_in_our_half(const Link& link) const;
   bool refuses_as_outdated(Link& link, const std::string& name, std::uint32_t level,
                            bool has_strong_keys, Now now);
   // Ends the link if one of the two clusters was restored from a backup of the other.
@@ -420,8 +445,6 @@ class Replicator {
   static void note_blocked(Link& link, Now now);
   [[nodiscard]] std::vector<Run> runs_behind(const Link& link) const;
   [[nodiscard]] bool lacks_earlier_origin(const Link& link) const;
-  void tell_interest();
-  void send_messages(Now now);
   void send_due(Now now, bool ready);
   [[nodiscard]] std::uint64_t credit_for(const Link& link) const;
   [[nodiscard]] bool is_linked(std::uint64_t node) const { return link_to(node) != nullptr; }
@@ -454,6 +477,7 @@ class Replicator {
   [[nodiscard]] std::vector<Link*> beyond_logs(const std::set<Origin>& offered);
 
   [[nodiscard]] std::uint32_t ended_epoch() const;
+  [[nodiscard]] NodeIds unsealed_former_members() const;
   [[nodiscard]] bool all_members_are_linked() const;
   [[nodiscard]] wire::Closed closed(std::uint64_t node, std::uint32_t epoch, bool asks) const;
   void ask_to_close(Link& link, const wire::Closed& question, Now now);
@@ -489,7 +513,6 @@ class Replicator {
   [[nodiscard]] static std::uint64_t missing_ops(const VersionVector& from,
                                                  const VersionVector& in);
   void due(std::uint64_t at_us) { next_due_us_ = std::min(next_due_us_, at_us); }
-  [[nodiscard]] std::uint64_t backoff_us(std::uint64_t failures);
   [[nodiscard]] std::uint64_t random();
 
   Group& group_;
@@ -515,7 +538,8 @@ class Replicator {
   NodeIds predecessors_;  // sorted; none of them is in `members_`
   bool predecessors_changed_ = false;
   bool told_full_ = false;
-  Links links_;  // a greeted link never goes to a node that is cut
+  std::uint64_t shard_revision_ = 0;  // at the last `follow_shard`
+  Links links_;                       // a greeted link never goes to a node that is cut
   std::map<std::string, DialState> dials_;
   std::set<std::string> own_addresses_;               // addresses that led to this node itself
   std::map<std::string, std::string> join_problems_;  // address of --join -> its problem

@@ -41,6 +41,7 @@ wire::Hello Replicator::hello(Now now) const {
   hello.lacks_raft = !strong::has_raft;
   hello.key_rows = group_.disk_format().key_rows();
   hello.cluster = config_.cluster;
+  hello.shard = group_.shard_tag();
   hello.node = node_;
   hello.name = config_.name;
   hello.origin = group_.self();
@@ -87,7 +88,8 @@ bool Replicator::acceptable(Link& link, const wire::Hello& hello, Now now) {
     end(link, Reason::self, "this is yourself", now);
     return false;
   }
-  if (refuses_as_restored(link, hello.name, {hello.members, hello.predecessors}, now)) {
+  if (!admits_shard(link, hello, now) ||
+      refuses_as_restored(link, hello.name, {hello.members, hello.predecessors}, now)) {
     return false;
   }
   if (hello.node == node_) {
@@ -169,10 +171,13 @@ void Replicator::on(Link& link, const wire::Hello& message, Now now) {
   link.name = message.name;
   link.origin = message.origin;
   link.ready = message.ready;
+  link.shard = message.shard;
   link.floor = message.floor;
   link.resp_address = message.resp_address;
   note_clocks(link, {message.clock_ms, steady_clock_ms(message), message.clocks, 0}, now);
-  learn(message.members);
+  if (has_our_members(link)) {
+    learn(message.members);
+  }
   add_predecessors(message.predecessors);
   note_features(link, message.feature_level);
   link.has_strong_keys = knows_strong_keys(message);
@@ -293,11 +298,10 @@ void Replicator::drop_duplicates(Link& link, Now now) {
   }
 }
 
-void Replicator::refuse_for_good(const std::string& why) {
-  fence_ =
-      "the other members refuse this node for good: " + why +
-      ". The writes that only this node has can be saved: `kvctl salvage MEMBER` gives them to "
-      "a member. Then start with an empty directory and --join";
+void Replicator::refuse_for_good(const std::string& why, const std::string& rescue) {
+  fence_ = "the other members refuse this node for good: " + why +
+           ". The writes that only this node has can be saved: " + rescue +
+           ". Then start with an empty directory and --join";
   fence_changed_ = wants_tick_ = true;
   for (auto it = links_.begin(); it != links_.end();) {
     closes_.push_back({it->first});

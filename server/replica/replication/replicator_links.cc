@@ -15,12 +15,10 @@ constexpr const char* is_no_peer_port =
 
 }  // namespace
 
-// The delay before the next attempt to connect. It doubles with every failure, up to a limit.
-// Jitter keeps nodes from dialling in step.
-std::uint64_t Replicator::backoff_us(std::uint64_t failures) {
+std::uint64_t dial_backoff_us(std::uint64_t failures, std::uint64_t random) {
   const std::uint64_t delay =
       std::min(dial_delay_max_us, dial_delay_us << std::min<std::uint64_t>(failures, 6));
-  return delay / 2 + random() % delay;
+  return delay / 2 + random % delay;
 }
 
 void Replicator::end(Link& link, wire::Goodbye::Reason reason, std::string detail, Now now) {
@@ -46,11 +44,12 @@ void Replicator::dial_later(const Link& link, Now now) {
   if (!link.dialed.empty()) {
     DialState& dial = dials_[link.dialed];
     dial.failures = now.monotonic_us > link.opened_us + second_us ? 0 : dial.failures + 1;
-    dial.next_us = now.monotonic_us + backoff_us(dial.failures);
+    dial.next_us = now.monotonic_us + dial_backoff_us(dial.failures, random());
   }
 }
 
 void Replicator::connected(const PeerConnected& input, Now now) {
+  follow_shard(now);
   look_around_us_ = 0;
   std::string dialed;
   for (auto& [address, state] : dials_) {
@@ -71,6 +70,7 @@ void Replicator::connected(const PeerConnected& input, Now now) {
   link.outbound = input.dial.has_value();
   link.dialed = std::move(dialed);
   link.opened_us = link.last_heard_us = now.monotonic_us;
+  link.told_shard = group_.shard_tag();
   say(link.connection, hello(now));
 }
 
@@ -80,7 +80,7 @@ void Replicator::dial_failed(const DialFailed& input, Now now) {
     if (state.dial == input.dial) {
       state.dial = 0;
       ++state.failures;
-      state.next_us = now.monotonic_us + backoff_us(state.failures);
+      state.next_us = now.monotonic_us + dial_backoff_us(state.failures, random());
       state.why = input.why;
       note_join_problem(address, input.why.empty() ? "it is unreachable" : input.why);
     }

@@ -11,7 +11,8 @@
 namespace starling::replica {
 
 void Replicator::on(Link& link, const wire::MemberFacts& message, Now now) {
-  if (!refuses_as_restored(link, link.name, message, now)) {
+  if ((has_our_members(link) || mutant("other_half_forgotten")) &&
+      !refuses_as_restored(link, link.name, message, now)) {
     learn(message.members);
     add_predecessors(message.predecessors);
   }
@@ -21,6 +22,9 @@ void Replicator::learn(const std::vector<wire::Member>& facts) {
   for (const wire::Member& member : facts) {
     if (member.node == node_ && member.state == wire::MemberState::left) {
       continue;  // this node was forgotten: a Goodbye will tell it
+    }
+    if (group_.shard().has_departed(member.node)) {
+      continue;
     }
     if (member.node != node_) {
       tell_if_full(member);
@@ -183,6 +187,32 @@ std::expected<std::vector<wire::Member>, std::string> Replicator::away_with_name
   return away;
 }
 
+std::expected<std::uint64_t, std::string> Replicator::ready_member_named(
+    const std::string& name) const {
+  NodeIds found;
+  for (const wire::Member& member : members_.all()) {
+    const Link* const link = link_to(member.node);
+    if (member.name == name && (member.node == node_ || (link != nullptr && link->ready))) {
+      found.push_back(member.node);
+    }
+  }
+  if (found.size() != 1) {
+    return std::unexpected((found.empty() ? "no connected and ready member is called \""
+                                          : "several members are called \"") +
+                           name + "\"; `kvctl status` lists them");
+  }
+  return found.front();
+}
+
+// Only ready members count, because a new member may wait for that very work (seed 636).
+bool Replicator::is_first_ready_member() const {
+  return ready_ && std::ranges::none_of(links_, [&](const auto& one) {
+           const Link& link = one.second;
+           return link.ready && link.node < node_ && members_.find(link.node) != nullptr &&
+                  !members_.has_left(link.node);
+         });
+}
+
 const Link* Replicator::link_that_hears(std::uint64_t node) const {
   for (const auto& [connection, link] : links_) {
     if (std::ranges::find(link.linked, node) != link.linked.end() &&
@@ -225,6 +255,9 @@ std::string Replicator::forget(const std::vector<std::string>& names, bool force
       return member.name +
              " is a voter of strong keys; name other voters first with `kvctl strong voters`";
     }
+  }
+  if (std::string problem = would_empty_half(away); !problem.empty()) {
+    return problem;
   }
   if (std::string problem = misses_most(); !problem.empty() && !force) {
     return problem;
@@ -291,7 +324,9 @@ void Replicator::forget_long_away(Now now) {
       }
     }
   }
-  if (away.size() * 2 >= active) {
+  // An absent half of a split may be the only one that takes the writes of its slots (R11.5).
+  if (away.size() * 2 >= active ||
+      (group_.shard().plan() != nullptr && !mutant("split_forgets_members"))) {
     return;
   }
   for (const std::uint64_t node : away) {

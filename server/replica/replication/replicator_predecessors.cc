@@ -27,8 +27,9 @@ NodeIds writers_in(const VersionVector& vector) {
 }  // namespace
 
 bool Replicator::has_member_among(const NodeIds& nodes) const {
-  return std::ranges::any_of(nodes,
-                             [&](std::uint64_t node) { return members_.find(node) != nullptr; });
+  return std::ranges::any_of(nodes, [&](std::uint64_t node) {
+    return members_.find(node) != nullptr || group_.shard().has_departed(node);
+  });
 }
 
 NodeIds Replicator::predecessors_of(const VersionVector& cut, const NodeIds& inherited) const {

@@ -31,6 +31,41 @@ bool Replicator::all_members_are_linked() const {
   });
 }
 
+NodeIds Replicator::unsealed_former_members() const {
+  NodeIds nodes;
+  const auto add = [&](std::uint64_t node) {
+    if (group_.applied().sealed_epoch(node) < all_epochs && std::ranges::count(nodes, node) == 0) {
+      nodes.push_back(node);
+    }
+  };
+  for (const wire::Member& member : members_.all()) {
+    if (member.state == wire::MemberState::left) {
+      add(member.node);
+    }
+  }
+  std::ranges::for_each(group_.shard().departed(), add);
+  return nodes;
+}
+
+std::string Replicator::missing_seals() const {
+  const strong::Settings* const strong = group_.strong().settings();
+  const auto may_go_on = [&](const VersionVector::Component& writes) {
+    const Origin& origin = writes.origin;
+    if (is_strong(origin) && strong != nullptr) {
+      return origin.epoch == strong->instance.origin.epoch &&
+             (group_.shard().plan() != nullptr || !group_.has_lost_voters());
+    }
+    const Link* const link = link_to(origin.node);
+    return origin == group_.self() || (link != nullptr && link->origin == origin) ||
+           is_salvaged_name(origin);
+  };
+  return unsealed_former_members().empty() &&
+                 std::ranges::all_of(group_.applied().components(), may_go_on)
+             ? ""
+             : "the members are agreeing on the last writes of a process that has ended or left, "
+               "which takes about 15 seconds";
+}
+
 // The last op that this node has of each of these origins, and whether it has promised.
 wire::Closed Replicator::closed(std::uint64_t node, std::uint32_t epoch, bool asks) const {
   const auto* promise = promises_.find(node);
@@ -62,23 +97,14 @@ void Replicator::seal_ended(Now now) {
   if (const std::uint32_t epoch = ended_epoch(); epoch > 0) {
     seal(node_, epoch, now);
   }
-  // Only ready members count, because a new member may wait for this very seal before it is ready
-  // (seed 636).
-  const auto first = std::ranges::find_if(members_.all(), [&](const wire::Member& member) {
-    return member.state == wire::MemberState::active &&
-           (member.node == node_ || std::ranges::any_of(links_, [&](const auto& one) {
-              return one.second.node == member.node && one.second.ready;
-            }));
-  });
-  for (const wire::Member& member : members_.all()) {
-    if (first->node == node_ && member.state == wire::MemberState::left &&
-        group_.applied().sealed_epoch(member.node) < all_epochs) {
-      seal(member.node, all_epochs, now);
-    }
+  if (!is_first_ready_member()) {
+    return;
   }
-  // An origin S ends when an operator accepts the loss of its voters (R10.8).
-  if (const strong::Settings* settings = group_.strong().settings();
-      settings != nullptr && first->node == node_) {
+  for (const std::uint64_t node : unsealed_former_members()) {
+    seal(node, all_epochs, now);
+  }
+  // An origin S ends when an operator accepts the loss of its voters (R10.8), or by a split.
+  if (const strong::Settings* settings = group_.strong().settings()) {
     const std::uint32_t epoch = settings->instance.origin.epoch;
     if (epoch > std::max(salvaged_epoch, group_.applied().sealed_epoch(strong_node)) + 1) {
       seal(strong_node, epoch - 1, now);
@@ -89,7 +115,8 @@ void Replicator::seal_ended(Now now) {
 // First, all members report their entries of these origins, and confirm that none of the processes
 // is alive as far as they know. Then all members promise. Then this node writes the seal.
 void Replicator::seal(std::uint64_t node, std::uint32_t epoch, Now now) {
-  if (!all_members_are_linked()) {
+  // A member that has not parted would pass its promise on to the other half of a split.
+  if (mutant("seal_before_all_parted") ? !all_members_are_linked() : !all_members_have_parted()) {
     return;
   }
   constexpr std::uint64_t soon_us = 3 * second_us;  // how long a report without a promise counts
@@ -153,7 +180,7 @@ bool Replicator::may_live(const Link& asker, const wire::Closed& question, Now n
     return true;  // the asker would take the answer for that of both processes
   }
   if (question.epoch == all_epochs && !members_.has_left(question.node) &&
-      !is_long_away(question.node, now)) {
+      !group_.shard().has_departed(question.node) && !is_long_away(question.node, now)) {
     return true;  // a member is forgotten only if all others miss it
   }
   return now.monotonic_us < asker.opened_us + redial_us ||

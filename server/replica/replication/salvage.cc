@@ -144,7 +144,7 @@ std::expected<void, EntryError> Salvage::take(const Run& run,
 
 bool Salvage::skips(const Op& op) {
   const ObjectKey& key = op.key.object;
-  if (is_internal_of_strong(key.db, key.key.view())) {
+  if (is_cluster_state(key.db, key.key.view())) {
     return true;
   }
   if (!there_.strong || there_.strong->rule_of(op) == nullptr || mutant("salvage_takes_strong")) {

@@ -118,6 +118,7 @@ std::string_view SnapshotPages::go_on(const wire::Command& command, SnapshotJob:
   pin->second.used_us = now.monotonic_us;
   job.snapshot = pin->second.snapshot;
   job.keys = pin->second.keys;
+  job.slots = pin->second.slots;
   page.damaged_reads = pin->second.damaged_reads;
   job.cursor = in.rest();
   if (job.kind == SnapshotJobKind::backup) {
@@ -142,6 +143,14 @@ void SnapshotPages::read(const ClientRequest& request, const wire::Command& comm
   SnapshotJob::Params job;
   job.now_ms = group_.deadline_clocks().now_ms(now);
   job.clocks = group_.deadline_clocks().shared_offsets();
+  if (const ServedSlots* served = group_.shard().served()) {
+    if (served->slots.empty() &&
+        (command.code == wire::CommandCode::scan || command.code == wire::CommandCode::export_)) {
+      pending_.refuse(request, served->refusal({}));
+      return;
+    }
+    job.slots = served->slots;
+  }
   std::string_view problem = read_options(command, job);
   if (problem.empty() && !argument(command, 0).empty()) {
     problem = go_on(command, job, page, now);
@@ -152,6 +161,7 @@ void SnapshotPages::read(const ClientRequest& request, const wire::Command& comm
   }
   page.cut_ms = job.now_ms;
   page.end = job.end;
+  page.slots = job.slots;
   page.kind = job.kind;
   page.bucket = job.bucket;
   jobs_.add(std::move(job),
@@ -169,8 +179,13 @@ void SnapshotPages::answer(const Page& page, SnapshotJobDone done, Now now) {
   if (!cursor.empty() && page.kind != SnapshotJobKind::scan) {
     std::string pinned;
     put_be(pinned, ++last_pin_);
-    pinned_[last_pin_] = {std::move(done.snapshot), now.monotonic_us, page.damaged_reads,
-                          std::move(done.keys),     page.cut_ms,      page.end};
+    pinned_[last_pin_] = {std::move(done.snapshot),
+                          now.monotonic_us,
+                          page.damaged_reads,
+                          std::move(done.keys),
+                          page.cut_ms,
+                          page.end,
+                          page.slots};
     cursor = pinned + cursor;
   } else if (page.kind == SnapshotJobKind::verify && !page.bucket &&
              store_.known_damage().all().reads == page.damaged_reads) {

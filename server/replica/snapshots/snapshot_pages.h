@@ -40,9 +40,10 @@ class SnapshotPages {
     std::shared_ptr<const Snapshot> snapshot;
     std::uint64_t used_us = 0;
     std::uint64_t damaged_reads = 0;
-    KeyTally keys;            // of the pages so far
-    std::int64_t cut_ms = 0;  // a backup leaves out what had expired by then
-    std::string end;          // of the part that a backup reads
+    KeyTally keys;                      // of the pages so far
+    std::int64_t cut_ms = 0;            // a backup leaves out what had expired by then
+    std::string end;                    // of the part that a backup reads
+    std::optional<shard::Slots> slots;  // as at the first page
   };
   struct Page {
     RequestId client = 0;
@@ -52,6 +53,7 @@ class SnapshotPages {
     std::uint64_t damaged_reads = 0;      // when the verification began
     std::int64_t cut_ms = 0;
     std::string end;
+    std::optional<shard::Slots> slots;  // as at the first page
   };
   [[nodiscard]] std::string_view go_on(const wire::Command& command, SnapshotJob::Params& job,
                                        Page& page, Now now);

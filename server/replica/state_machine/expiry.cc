@@ -5,6 +5,7 @@
 
 #include "crdt/deadline.h"
 #include "crdt/mutants.h"
+#include "server/replica/objects/flush.h"
 #include "server/replica/objects/object.h"
 
 namespace starling::replica {
@@ -14,8 +15,6 @@ namespace {
 // and leave two thirds of the time of the main thread for other work.
 constexpr std::size_t keys_per_step = 200;
 constexpr std::size_t cells_per_step = 4096;
-constexpr std::size_t counters_per_part = 512;  // each may need two reads of the disk
-constexpr std::size_t bytes_per_step = 256u << 10;
 constexpr std::size_t max_turns = 30'000;  // further due keys wait in the index
 constexpr std::uint64_t rank_us = 300'000;
 constexpr std::uint64_t step_us = 2'000;
@@ -291,9 +290,8 @@ void Expiry::follow_up(Group& group, Findings findings, const Time& time) {
   }
 }
 
-// Deletes the next part of a large collection. Counters are reset by name, so a collection with
-// many counters takes more than one entry. Clients never see a part of it: the key stays expired
-// until the last entry, which also deletes the deadline.
+// Clients never see a part of a large collection: the key stays expired until the last entry, which
+// also deletes the deadline.
 StoreResult<void> Expiry::expire_part(Group& group, const Time& time) {
   auto& [key, row_ms, from, is_locked] = *large_;
   if (const auto* rules = group.strong().rules();
@@ -313,31 +311,8 @@ StoreResult<void> Expiry::expire_part(Group& group, const Time& time) {
         if (!Object(transaction, key, Object::Fields::named_reads).expired()) {
           return;  // a client has written the key again
         }
-        std::vector<CellName> counters;
-        std::size_t seen = 0;
-        std::size_t bytes = 0;
-        transaction.for_each(key, from, CellKind{0xFF},
-                             [&](const CellName& name, const CellValue& value) {
-                               if (!is_totals(name.kind())) {
-                                 return MemTable::Walk::next_kind;
-                               }
-                               if (++seen > counters_per_part || bytes > bytes_per_step) {
-                                 next = name;
-                                 return MemTable::Walk::stop;
-                               }
-                               if (is_present(value)) {
-                                 counters.push_back(name);
-                                 bytes += name.subkey().size();
-                               }
-                               return MemTable::Walk::on;
-                             });
-        for (const CellName& name : counters) {
-          transaction.reset({key, name});
-        }
-        if (!next) {
-          transaction.kill(key, true, CellName::first_at(CellKind{0xFF}));
-          erased = true;
-        }
+        next = delete_part(transaction, key, from, /*expired=*/true);
+        erased = !next;
       },
       group.stamp_ms(time.now), time.now_ms);
   if (!ran) {

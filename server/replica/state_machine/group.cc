@@ -190,6 +190,11 @@ std::expected<void, wire::Error> Group::write(Transaction& transaction,
         wire::ErrorCode::busy, "the key " + key_for_people(op->key.object) + " has become strong",
         wire::ErrorReason::rule_pending});
   }
+  if (shard_.plan() != nullptr) [[unlikely]] {
+    if (auto refusal = shard_.refusal_of(transaction.ops())) {
+      return std::unexpected(std::move(*refusal));
+    }
+  }
   if (!mutant("clock_stands")) {
     clock_.reach(transaction.hlc());
   }

@@ -30,6 +30,7 @@
 #include "server/replica/state_machine/open_writes.h"
 #include "server/replica/state_machine/record.h"
 #include "server/replica/state_machine/retry_answers.h"
+#include "server/replica/state_machine/shard_state.h"
 #include "server/replica/state_machine/stream_arrivals.h"
 #include "server/replica/state_machine/strong_state.h"
 #include "server/replica/state_machine/tracked_keys.h"
@@ -110,6 +111,18 @@ class Group {
     std::uint32_t before = 0;  // the node was already sealed up to this epoch
   };
   [[nodiscard]] std::vector<Ended> take_ended() { return std::exchange(ended_, {}); }
+
+  // -- shards (group_shards.cc) --
+  [[nodiscard]] ShardState& shard() { return shard_; }
+  [[nodiscard]] const ShardState& shard() const { return shard_; }
+  [[nodiscard]] wire::ShardTag shard_tag() const { return shard_.tag(applied_); }
+  [[nodiscard]] bool has_synced_shard() const { return shard_.dots().leq(durable_); }
+  [[nodiscard]] std::expected<void, wire::Error> write_shard(const ShardSettings& settings,
+                                                             Now now);
+  // True while a batch that was begun without knowing the plan of a split may still be committed.
+  [[nodiscard]] bool plan_awaits_batch() const;
+  // True from the plan of a split until the half that moves has voters of its own (R11.8).
+  [[nodiscard]] bool has_lost_voters() const;
 
   // -- the gate --
   enum class Admission : std::uint8_t {
@@ -275,6 +288,7 @@ class Group {
   // The first op that writes a strong key; null if there is none.
   [[nodiscard]] const Op* first_strong_op(std::span<const Op> ops, bool counts_pending) const;
   void read_strong_state(Hlc hlc);
+  void read_shard_state();
   void apply_seal(const Entry& entry);
   void drop_sealed();
   // Reports the changes of an entry to KeyspaceEvents, before it is applied. Returns the keys that
@@ -342,7 +356,8 @@ class Group {
   BlockedKeys blocked_keys_;
   StreamArrivals stream_arrivals_;
   GroupStarts group_starts_;
-  KeyspaceEvents changes_;
+  ShardState shard_;
+  KeyspaceEvents changes_{shard_};
   KeyLocks locks_;
   OpenWrites open_writes_;
   StrongState strong_;

@@ -128,8 +128,8 @@ void Group::apply(Entry& entry) {
   }
   applied_.advance({entry.origin, entry.last()});
   if (const ObjectKey& last = entry.ops.back().key.object;
-      is_internal_of_strong(last.db, last.key.view())) [[unlikely]] {
-    read_strong_state(entry.hlc);
+      is_cluster_state(last.db, last.key.view())) [[unlikely]] {
+    last.key.view() == shard_key ? read_shard_state() : read_strong_state(entry.hlc);
   }
 }
 
@@ -146,7 +146,10 @@ void Group::read_strong_state(Hlc hlc) {
 const Op* Group::first_strong_op(std::span<const Op> ops, bool counts_pending) const {
   const auto found = std::ranges::find_if(ops, [&](const Op& op) {
     const strong::Rule* const rule = strong_.rules()->rule_of(op);
-    return rule != nullptr && (counts_pending || !rule->is_pending);
+    const auto* const kill = std::get_if<Kill>(&op.change);
+    const bool is_flush = kill != nullptr && kill->level != ScopeLevel::key;
+    return rule != nullptr && (counts_pending || !rule->is_pending) &&
+           (is_flush || !shard_.has_given_away(op.key.object));
   });
   return found == ops.end() ? nullptr : &*found;
 }
@@ -186,7 +189,8 @@ void Group::track(const Entry& entry, const Op& op) {
   }
   if (kill != nullptr && kill->level != ScopeLevel::key) {
     tracked_keys_.wrote_everything();
-  } else if (key.db != internal_db && tracked_keys_.wants(key) && !changes_nothing(entry, op)) {
+  } else if (key.db != internal_db && tracked_keys_.wants(key) && shard_.serves(key) &&
+             !changes_nothing(entry, op)) {
     tracked_keys_.wrote(key);
   }
 }

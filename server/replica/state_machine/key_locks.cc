@@ -2,6 +2,7 @@
 
 #include <variant>
 
+#include "crdt/internal_db.h"
 #include "crdt/mutants.h"
 
 namespace starling::replica {
@@ -9,8 +10,11 @@ namespace starling::replica {
 bool KeyLocks::allow(const Entry& entry) const {
   return !any() || mutant("locks_ignored") || std::ranges::none_of(entry.ops, [&](const Op& op) {
     const auto* kill = std::get_if<Kill>(&op.change);
-    return (kill != nullptr && kill->level != ScopeLevel::key) ||
-           !allows(op.key.object.db, op.key.object.key, Use::write);
+    const auto& [db, key] = op.key.object;
+    const bool may_move_keys =
+        db == internal_db && key.view() == shard_key && !mutant("plan_passes_long_command");
+    return (kill != nullptr && kill->level != ScopeLevel::key) || may_move_keys ||
+           !allows(db, key, Use::write);
   });
 }
 

@@ -11,6 +11,7 @@
 #include "crdt/deadline.h"
 #include "crdt/entry.h"
 #include "crdt/internal_db.h"
+#include "server/replica/state_machine/shard_state.h"
 
 namespace starling::replica {
 
@@ -27,6 +28,9 @@ class KeyspaceEvents {
   };
   // Events until the next `take`; further events are dropped. The largest entry fits.
   static constexpr std::size_t most = 2 * max_ops_per_entry;
+
+  // Keys of other shards have no events. `shard` must outlive this object.
+  explicit KeyspaceEvents(const ShardState& shard) : shard_(shard) {}
 
   void watch(bool wanted) {
     wanted_ = wanted;
@@ -47,11 +51,12 @@ class KeyspaceEvents {
 
  private:
   void add(Changed changed) {
-    if (wanted_ && changed_.size() < most) {
+    if (wanted_ && changed_.size() < most && shard_.serves(changed.key)) {
       changed_.push_back(std::move(changed));
     }
   }
 
+  const ShardState& shard_;
   bool wanted_ = false;
   std::vector<Changed> changed_;
 };

@@ -59,20 +59,14 @@ std::expected<Administration::Voters, wire::Error> Administration::voters_named(
   }
   Voters voters;
   for (const std::string& name : names) {
-    const std::size_t before = voters.size();
-    for (const wire::Member& member : replicator_.members().all()) {
-      const Link* const link = replicator_.link_to(member.node);
-      if (member.name == name &&
-          (member.node == group_.self().node || (link != nullptr && link->ready))) {
-        voters.push_back(member.node);
-      }
+    const auto node = replicator_.ready_member_named(name);
+    if (!node) {
+      return std::unexpected(not_yet_possible(node.error()));
     }
-    if (voters.size() != before + 1) {
-      return std::unexpected(
-          not_yet_possible((voters.size() == before ? "no connected and ready member is called \""
-                                                    : "several members are called \"") +
-                           name + "\"; `kvctl status` lists them"));
+    if (const SplitPlan* plan = group_.shard().plan(); plan != nullptr && !plan->stays.has(*node)) {
+      return std::unexpected(splitting_error("a voter outside of " + plan->stays.claim.name));
     }
+    voters.push_back(*node);
   }
   std::ranges::sort(voters);
   if (std::ranges::adjacent_find(voters) != voters.end()) {
@@ -121,6 +115,9 @@ std::optional<wire::Result> Administration::run_here(const wire::Command& comman
   if (group_.strong().settings() != nullptr) {
     return accept_loss(std::move(*voters), now);
   }
+  if (group_.shard().plan() != nullptr) {
+    return splitting_error("the choice of the first voters");
+  }
   if (std::string problem = missing_member(); !problem.empty()) {
     return not_yet_possible(std::move(problem));
   }
@@ -146,6 +143,25 @@ wire::Result Administration::begin_origin(strong::Settings settings, Now now) {
       },
       group_.stamp_ms(now), group_.deadline_clocks().now_ms(now));
   return written ? wire::Result(wire::Ok{}) : written.error();
+}
+
+// The new shard gets as many voters as its parent has, if it has enough members.
+void Administration::follow_split(Now now) {
+  if (!group_.has_lost_voters() || group_.shard().plan() != nullptr ||
+      !replicator_.is_first_ready_member() || !replicator_.all_members_have_parted() ||
+      !group_.has_room(0)) {
+    return;
+  }
+  strong::Settings settings = *group_.strong().settings();
+  Voters voters;
+  for (const wire::Member& member : replicator_.members().all()) {
+    if (member.state == wire::MemberState::active && voters.size() < settings.voters.size()) {
+      voters.push_back(member.node);
+    }
+  }
+  voters.resize((voters.size() - 1) | 1);
+  settings.voters = std::move(voters);
+  (void)begin_origin(std::move(settings), now);  // the next tick tries again
 }
 
 wire::Result Administration::accept_loss(Voters voters, Now now) {
@@ -216,6 +232,9 @@ wire::Result Administration::change_rules(const wire::Command& command) {
   if (adds == (known != settings.rules.end())) {
     return std::int64_t{0};
   }
+  if (group_.shard().plan() != nullptr) {
+    return splitting_error("a change of the rules");
+  }
   if (!adds) {
     settings.rules.erase(known);
   } else if (std::string problem = missing_member(); !problem.empty()) {
@@ -256,27 +275,8 @@ void Administration::receive(std::uint64_t from, strong::Confirmation confirmati
 }
 
 std::string Administration::obstacle() const {
-  if (std::string problem = missing_member(); !problem.empty()) {
-    return problem;
-  }
-  std::string agreeing =
-      "the members are agreeing on the last writes of a process that has ended, which takes about "
-      "15 seconds";
-  const VersionVector& applied = group_.applied();
-  for (const wire::Member& member : replicator_.members().all()) {
-    if (member.state == wire::MemberState::left && applied.sealed_epoch(member.node) < UINT32_MAX) {
-      return agreeing;
-    }
-  }
-  const std::uint32_t strong_epoch = group_.strong().settings()->instance.origin.epoch;
-  for (const auto& [origin, n] : applied.components()) {
-    const Link* const link = replicator_.link_to(origin.node);
-    if (origin != group_.self() && (link == nullptr || link->origin != origin) &&
-        !is_salvaged_name(origin) && !(is_strong(origin) && origin.epoch == strong_epoch)) {
-      return agreeing;
-    }
-  }
-  return {};
+  const std::string problem = missing_member();
+  return problem.empty() ? replicator_.missing_seals() : problem;
 }
 
 bool Administration::is_confirmed() const {

@@ -25,6 +25,8 @@ class Administration {
   [[nodiscard]] std::optional<wire::Result> run_here(const wire::Command& command, Now now);
   // Within a batch.
   [[nodiscard]] wire::Result run_as_leader(const wire::Command& command);
+  // Names voters for the half of a split that has none (R11.8). Call it in each tick.
+  void follow_split(Now now);
 
   // -- pending rules --
   // nullopt if the leader needs none from this node now.

@@ -120,6 +120,7 @@ std::expected<void, wire::Error> Batches::run(const CommandFn& work, Now now, Yi
   }
   const std::size_t retry_answers = open_->mark.retry_answers.size();
   const std::size_t mark_bytes = open_->mark_bytes;
+  const std::size_t ops = transaction.op_count();
   is_running_ = true;
   work(transaction);
   is_running_ = false;
@@ -130,6 +131,10 @@ std::expected<void, wire::Error> Batches::run(const CommandFn& work, Now now, Yi
     transaction.fail({StoreError::Code::too_large,
                       "the request would write more than 60 MiB or a million cells of strong keys "
                       "at once; split it"});
+  }
+  if (auto refusal = group_.shard().refusal_of(
+          transaction.ops().subspan(std::min(ops, transaction.op_count())))) {
+    transaction.fail({StoreError::Code::stopped, std::move(refusal->message)});
   }
   if (const auto error = transaction.end_request()) {
     open_->mark.retry_answers.resize(retry_answers);

@@ -86,6 +86,7 @@ void StrongKeys::run(Effects& effects, Now now) {
     return;
   }
   now_ = now;
+  administration_.follow_split(now);
   consensus_.follow_settings(now);
   has_led_ = leads();
   receive(now);
@@ -151,7 +152,7 @@ void StrongKeys::send_heartbeats(Effects& effects, Now now) {
       confirmation && forwarder_.leader()) {
     links_.send(forwarder_.leader()->connection, std::move(*confirmation));
   }
-  effects.sync_soon = !group_.durable().covers(group_.strong().settings_dot());
+  effects.sync_soon = effects.sync_soon || !group_.durable().covers(group_.strong().settings_dot());
 }
 
 // Its heartbeats would keep the others from electing a leader that works.
@@ -176,7 +177,7 @@ void StrongKeys::run_own_requests(Now now) {
   }
   administration_.act_on_confirmations(now);
   // Callers of the last leader wait for the first mark of this one.
-  if (group_.strong().mark().leadership != consensus_.leadership() ||
+  if (group_.strong().mark().leadership != consensus_.leadership() || group_.plan_awaits_batch() ||
       now.monotonic_us >= batches_.opened_us() + idle_mark_us) {
     (void)batches_.run([](Transaction&) {}, now);
   }

@@ -31,7 +31,7 @@ inline constexpr CommandInfo cluster_subcommands[] = {
      "The nodes, one line each", ReplyShape::text, {},
      ""},
     {"cluster|shards", 2, stale, 0, 0, 0, Group::cluster, "7.0.0",
-     "The nodes and slots of the only shard", ReplyShape::array, {},
+     "The nodes and slots of each shard", ReplyShape::array, {},
      ""},
     {"cluster|slots", 2, stale, 0, 0, 0, Group::cluster, "3.0.0",
      "All slots and the nodes that serve them, the nearest first", ReplyShape::array, {},
@@ -40,10 +40,10 @@ inline constexpr CommandInfo cluster_subcommands[] = {
 
 inline constexpr CommandInfo cluster_rows[] = {
     {"cluster", -2, no_flags, 0, 0, 0, Group::cluster, "3.0.0",
-     "This cluster as clients for Redis Cluster see it (kvd --redis-cluster)", ReplyShape::mixed, cluster_subcommands,
+     "This cluster as clients for Redis Cluster see it (kvd --shard or --redis-cluster)", ReplyShape::mixed, cluster_subcommands,
      "subcommand ..."},
     {"asking", 1, fast, 0, 0, 0, Group::cluster, "3.0.0",
-     "Accepted, because every node has every key", ReplyShape::ok, {},
+     "Accepted, but never needed: no reply is ASK", ReplyShape::ok, {},
      ""},
     {"readonly", 1, loading | stale | fast, 0, 0, 0, Group::cluster, "3.0.0",
      "Accepted from clients that take this node for a replica", ReplyShape::ok, {},

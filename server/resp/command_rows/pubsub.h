@@ -46,7 +46,7 @@ inline constexpr CommandInfo pubsub_rows[] = {
      "Sends a message to the subscribers of a channel", ReplyShape::integer, {},
      "channel message"},
     {"ssubscribe", -2, pubsub | noscript | loading | stale, 1, -1, 1, Group::pubsub, "7.0.0",
-     "Subscribes to shard channels, which are a second set of channels here", ReplyShape::push, {},
+     "Subscribes to shard channels, whose messages stay within their shard", ReplyShape::push, {},
      "shardchannel [shardchannel ...]"},
     {"sunsubscribe", -1, pubsub | noscript | loading | stale, 1, -1, 1, Group::pubsub, "7.0.0",
      "Unsubscribes from shard channels, or from all", ReplyShape::push, {},

@@ -1,9 +1,11 @@
-// Redis Cluster for clients that speak to nothing else (kvd --redis-cluster): one shard with all
-// slots. Every node has all keys and takes writes, so no command is ever sent to another node.
+// The commands by which clients for Redis Cluster find the shards and their nodes.
+#include <algorithm>
 #include <array>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "server/resp/cluster_nodes.h"
@@ -16,11 +18,11 @@
 namespace starling::resp {
 namespace {
 
-constexpr std::int64_t last_slot = slot_count_of_cluster - 1;
+using shard::last_slot;
 
-// Without the flag, answers as a Redis without cluster mode.
+// Without shards and --redis-cluster, answers as a Redis without cluster mode.
 bool is_cluster(const Call& call) {
-  if (!call.server.options().as_cluster) {
+  if (!call.server.is_cluster()) {
     call.reply.error("ERR This instance has cluster support disabled");
     return false;
   }
@@ -35,80 +37,119 @@ void in_cluster(Call& call) {
 }
 
 void reply_slots(Call& call) {
-  const auto nodes = cluster_nodes(call.server, call.session);
-  call.reply.array(1);
-  call.reply.array(2 + nodes.size());
-  call.reply.integer(0);
-  call.reply.integer(last_slot);
-  for (const ClusterNode& node : nodes) {
-    call.reply.array(4);
-    call.reply.bulk(node.host);
-    call.reply.integer(node.port);
-    call.reply.bulk(node.id);
-    call.reply.map(0);  // no other addresses
+  const auto shards = cluster_shards(call.server, call.session);
+  std::map<std::pair<shard::Slot, shard::Slot>, const ClusterShard*> owners;
+  for (const ClusterShard& shard : shards) {
+    for (const auto& [first, last] : shard.claim.slots.ranges()) {
+      owners[{first, last}] = &shard;
+    }
   }
+  call.reply.array(owners.size());
+  for (const auto& [range, owner] : owners) {
+    call.reply.array(2 + owner->nodes.size());
+    call.reply.integer(range.first);
+    call.reply.integer(range.second);
+    for (const ClusterNode& node : owner->nodes) {
+      call.reply.array(4);
+      call.reply.bulk(node.host);
+      call.reply.integer(node.port);
+      call.reply.bulk(node.id);
+      call.reply.map(0);  // no other addresses
+    }
+  }
+}
+
+void reply_node_of_shard(ReplyWriter& reply, const ClusterNode& node, bool is_master) {
+  reply.map(7);
+  reply.bulk("id");
+  reply.bulk(node.id);
+  reply.bulk("port");
+  reply.integer(node.port);
+  reply.bulk("ip");
+  reply.bulk(node.host);
+  reply.bulk("endpoint");
+  reply.bulk(node.host);
+  reply.bulk("role");
+  reply.bulk(is_master ? "master" : "replica");
+  reply.bulk("replication-offset");
+  reply.integer(0);
+  reply.bulk("health");
+  reply.bulk(node.is_ready || node.is_asked ? "online" : "fail");
 }
 
 void reply_shards(Call& call) {
-  const auto nodes = cluster_nodes(call.server, call.session);
-  call.reply.array(1);
-  call.reply.map(2);
-  call.reply.bulk("slots");
-  call.reply.array(2);
-  call.reply.integer(0);
-  call.reply.integer(last_slot);
-  call.reply.bulk("nodes");
-  call.reply.array(nodes.size());
-  for (const ClusterNode& node : nodes) {
-    call.reply.map(7);
-    call.reply.bulk("id");
-    call.reply.bulk(node.id);
-    call.reply.bulk("port");
-    call.reply.integer(node.port);
-    call.reply.bulk("ip");
-    call.reply.bulk(node.host);
-    call.reply.bulk("endpoint");
-    call.reply.bulk(node.host);
-    call.reply.bulk("role");
-    call.reply.bulk(&node == &nodes.front() ? "master" : "replica");
-    call.reply.bulk("replication-offset");
-    call.reply.integer(0);
-    call.reply.bulk("health");
-    call.reply.bulk("online");
+  const auto shards = cluster_shards(call.server, call.session);
+  call.reply.array(shards.size());
+  for (const auto& [claim, nodes] : shards) {
+    call.reply.map(2);
+    call.reply.bulk("slots");
+    call.reply.array(2 * claim.slots.ranges().size());
+    for (const auto& [first, last] : claim.slots.ranges()) {
+      call.reply.integer(first);
+      call.reply.integer(last);
+    }
+    call.reply.bulk("nodes");
+    call.reply.array(nodes.size());
+    for (const ClusterNode& node : nodes) {
+      reply_node_of_shard(call.reply, node, &node == &nodes.front());
+    }
   }
 }
 
+// "ID 10.0.0.1:6379@6379 myself,master - 0 0 1 connected 0-8191"
+std::string node_line(const ClusterShard& shard, const ClusterNode& node) {
+  const bool is_master = &node == &shard.nodes.front();
+  const bool is_up = node.is_ready || node.is_asked;
+  const std::string port = std::to_string(node.port);
+  std::string slots = is_master ? " " + shard.claim.slots.text() : "";
+  std::ranges::replace(slots, ',', ' ');
+  std::string line = node.id + " " + node.host + ":" + port + "@" + port + " ";
+  line += node.is_asked ? "myself," : "";
+  line += !is_master ? "slave " + shard.nodes.front().id : is_up ? "master -" : "master,fail -";
+  return line + " 0 0 " + std::to_string(shard.claim.epoch()) +
+         (is_up ? " connected" : " disconnected") + slots;
+}
+
 void reply_nodes(Call& call) {
-  const auto nodes = cluster_nodes(call.server, call.session);
   std::string lines;
-  for (const ClusterNode& node : nodes) {
-    const bool is_master = &node == &nodes.front();
-    const std::string port = std::to_string(node.port);
-    lines += node.id + " " + node.host + ":" + port + "@" + port + " ";
-    lines += node.is_asked ? "myself," : "";
-    lines += is_master ? "master -" : "slave " + nodes.front().id;
-    lines += " 0 0 1 connected";
-    lines += is_master ? " 0-" + std::to_string(last_slot) + "\n" : "\n";
+  for (const ClusterShard& shard : cluster_shards(call.server, call.session)) {
+    for (const ClusterNode& node : shard.nodes) {
+      lines += node_line(shard, node) + "\n";
+    }
   }
   call.reply.verbatim(lines);
 }
 
+// As with cluster-require-full-coverage no: a dead shard does not change the state.
 void reply_cluster_info(Call& call) {
   Backend& backend = call.server.backend();
   const bool ready = backend.replica().view(backend.now()).ready;
+  const auto shards = cluster_shards(call.server, call.session);
+  std::size_t assigned = 0;
+  std::size_t failed = 0;
+  std::size_t known_nodes = 0;
+  std::uint32_t epoch = 1;
+  std::uint32_t own_epoch = 1;
+  for (const auto& [claim, nodes] : shards) {
+    assigned += claim.slots.size();
+    failed += nodes.front().is_ready || nodes.front().is_asked ? 0 : claim.slots.size();
+    known_nodes += nodes.size();
+    epoch = std::max(epoch, claim.epoch());
+    own_epoch = std::ranges::any_of(nodes, &ClusterNode::is_asked) ? claim.epoch() : own_epoch;
+  }
   std::string lines;
   const auto line = [&](std::string_view name, std::string_view value) {
     lines.append(name).append(":").append(value).append("\r\n");
   };
   line("cluster_state", ready ? "ok" : "fail");
-  line("cluster_slots_assigned", std::to_string(slot_count_of_cluster));
-  line("cluster_slots_ok", std::to_string(slot_count_of_cluster));
+  line("cluster_slots_assigned", std::to_string(assigned));
+  line("cluster_slots_ok", std::to_string(assigned - failed));
   line("cluster_slots_pfail", "0");
-  line("cluster_slots_fail", "0");
-  line("cluster_known_nodes", std::to_string(cluster_nodes(call.server, call.session).size()));
-  line("cluster_size", "1");
-  line("cluster_current_epoch", "1");
-  line("cluster_my_epoch", "1");
+  line("cluster_slots_fail", std::to_string(failed));
+  line("cluster_known_nodes", std::to_string(known_nodes));
+  line("cluster_size", std::to_string(shards.size()));
+  line("cluster_current_epoch", std::to_string(epoch));
+  line("cluster_my_epoch", std::to_string(own_epoch));
   line("cluster_stats_messages_sent", "0");
   line("cluster_stats_messages_received", "0");
   line("total_cluster_links_buffer_limit_exceeded", "0");
@@ -116,11 +157,7 @@ void reply_cluster_info(Call& call) {
 }
 
 void reply_cluster_id(Call& call) {
-  for (const ClusterNode& node : cluster_nodes(call.server, call.session)) {
-    if (node.is_asked) {
-      call.reply.bulk(node.id);
-    }
-  }
+  call.reply.bulk(cluster_id(call.server.backend().replica().node()));
 }
 
 void reply_key_slot(Call& call) { call.reply.integer(key_slot(call[2])); }
@@ -163,8 +200,9 @@ void list_keys_in_slot(Call& call) {
 
 // The client takes this node for a replica, which it may read. Nothing else changes.
 void take_for_replica(Call& call) {
-  call.server.look_at_members();  // a member that goes before the next sweep must count as a change
-  call.session.client.known_member_changes = call.server.member_changes();
+  // A member that goes before the next sweep must count as a change.
+  call.server.cluster_watch().look();
+  call.session.client.known_member_changes = call.server.cluster_watch().member_changes();
   call.reply.ok();
 }
 

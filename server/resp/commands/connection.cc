@@ -112,7 +112,7 @@ void describe_server(Call& call) {
   call.reply.bulk("id");
   call.reply.integer(static_cast<std::int64_t>(call.session.id()));
   call.reply.bulk("mode");
-  call.reply.bulk(call.server.options().as_cluster ? "cluster" : "standalone");
+  call.reply.bulk(call.server.is_cluster() ? "cluster" : "standalone");
   call.reply.bulk("role");
   call.reply.bulk("master");  // every node takes writes
   call.reply.bulk("modules");

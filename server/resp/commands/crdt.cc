@@ -7,6 +7,7 @@
 
 #include "crdt/stream.h"
 #include "server/replica/objects/lost_values.h"
+#include "server/replica/shards/shards.h"
 #include "server/resp/commands/families.h"
 #include "server/resp/protocol/json_reply.h"
 #include "server/resp/session/session.h"
@@ -146,15 +147,20 @@ void session(Call& call) {
     return;
   }
   if (call.size() == 1) {
-    call.reply.bulk(token_text(applied));
+    call.reply.bulk(token_text({applied, call.server.shard().id()}));
     return;
   }
-  const auto wanted = parse_token(call[1]);
+  auto wanted = parse_token(call[1]);
   if (!wanted) {
     call.reply.error("ERR this is no session token: SESSION without an argument gives one");
     return;
   }
-  if (wanted->leq(applied)) {
+  if (const auto error =
+          call.server.backend().replica().shards().localize(wanted->seen, wanted->shard)) {
+    call.reply.error("ERR " + error->message);
+    return;
+  }
+  if (wanted->seen.leq(applied)) {
     call.reply.ok();
     return;
   }

@@ -74,7 +74,7 @@ void zeros(Report& out, std::initializer_list<std::string_view> names) {
 void server_section(Report& out) {
   out.title("Server");
   out.line("redis_version", compatible_redis_version);
-  out.line("redis_mode", out.server.options().as_cluster ? "cluster" : "standalone");
+  out.line("redis_mode", out.server.is_cluster() ? "cluster" : "standalone");
   out.line("starling_version", out.facts.version);
   out.line("node_name", out.facts.name);
   out.line("os", out.facts.system);
@@ -339,7 +339,7 @@ void errorstats_section(Report& out) {
 
 void cluster_section(Report& out) {
   out.title("Cluster");
-  out.line("cluster_enabled", out.server.options().as_cluster ? 1 : 0);
+  out.line("cluster_enabled", out.server.is_cluster() ? 1 : 0);
 }
 
 // Figures that Redis does not have.

@@ -20,8 +20,8 @@ class Session;
 inline constexpr std::size_t max_channel_bytes =
     4096;  // each name is matched against every pattern
 
-// Two separate sets of channel names. Sharded channels come from Redis Cluster; here every node has
-// all of them.
+// Two separate sets of channel names. The messages of a shard channel stay within the shard
+// that owns its slot.
 enum class Space : std::uint8_t { channel, shard };
 
 // A message reaches the clients that are subscribed at that moment, on all connected nodes, at most

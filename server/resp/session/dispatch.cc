@@ -2,15 +2,13 @@
 
 #include <algorithm>
 #include <string>
-#include <utility>
 
-#include "server/resp/cluster_nodes.h"
 #include "server/resp/session/permissions.h"
+#include "server/resp/session/redirection.h"
 #include "server/resp/session/session.h"
 #include "server/resp/table/command_keys.h"
 #include "server/resp/table/refusals.h"
 #include "server/resp/table/request_problems.h"
-#include "wire/resp/key_slot.h"
 
 namespace starling::resp {
 namespace {
@@ -150,23 +148,17 @@ bool passes_busy_script(Session& session, const CommandInfo& info) {
   return false;
 }
 
-// Some clients for Redis Cluster refresh their list of nodes only after MOVED, and would wait for a
-// dead node for ever. So each READONLY connection is redirected once after a member has changed.
 bool passes_redirection(Session& session, const CommandInfo& info, Args args) {
-  auto& known = session.client.known_member_changes;
-  if (!known || session.multi().is_open() || !takes_keys(info)) {
+  if (!session.client.known_member_changes && session.server().shard().served() == nullptr) {
     return true;
   }
-  Server& server = session.server();
-  if (std::exchange(known, server.member_changes()) == server.member_changes()) {
-    return true;
+  const std::string error = redirection_of(session, info, args);
+  if (!error.empty()) {
+    count_rejected(session, info);
+    session.reply().error(error);
+    info.name == "exec" ? session.multi().reset() : session.multi().abort();
   }
-  const ClusterNode nearest = cluster_nodes(server, session).front();
-  const auto keys = key_positions(*server.registry().find(args[0])->info, args);
-  const std::uint16_t slot = keys.empty() ? 0 : key_slot(args[keys.front()]);
-  session.reply().error("MOVED " + std::to_string(slot) + " " + nearest.host + ":" +
-                        std::to_string(nearest.port));
-  return false;
+  return error.empty();
 }
 
 // Never sheds a transaction, because a part of it would be wrong, or a muted client, which would

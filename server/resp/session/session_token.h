@@ -1,6 +1,7 @@
 // Session tokens as text, so that a client can continue its session at another node.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -9,8 +10,13 @@
 
 namespace starling::resp {
 
-// The token of the native client (client/src/convert.h) in hexadecimal digits.
-[[nodiscard]] std::string token_text(const VersionVector& seen);
-[[nodiscard]] std::optional<VersionVector> parse_token(std::string_view text);
+struct SessionToken {
+  VersionVector seen;
+  std::uint64_t shard = 0;  // 0: the cluster has no shards
+};
+
+// The version vector in hex, and with shards "@" and the id in hex.
+[[nodiscard]] std::string token_text(const SessionToken& token);
+[[nodiscard]] std::optional<SessionToken> parse_token(std::string_view text);
 
 }  // namespace starling::resp

@@ -29,13 +29,16 @@ constexpr auto refusals = std::to_array<Refusal>({
      "cluster|set-config-epoch cluster|saveconfig cluster|count-failure-reports cluster|links "
      "cluster|slot-stats cluster|migration cluster|syncslots cluster|flushslot "
      "cluster|migrateslots cluster|getslotmigrations cluster|cancelslotmigrations trimslots ",
-     "every node has all slots and takes writes, so there is nothing to assign or to fail over"},
+     "every member of a shard takes writes, so nothing fails over; kvd --slots and kvctl shard "
+     "split assign slots"},
     {" cluster|replicas cluster|slaves ",
      "every node takes writes, so none is a replica of another; CLUSTER NODES lists them"},
-    {" cluster|myshardid ", "all nodes are one shard, which CLUSTER SHARDS describes"},
-    {" cluster|meet ", "start kvd with --join to make a node a member"},
+    {" cluster|myshardid ", "CLUSTER SHARDS and kvctl shard status describe the shards"},
+    {" cluster|meet ",
+     "start kvd with --join to make a node a member, or with --meet for a new shard"},
     {" cluster|forget cluster|reset ", "use kvctl forget for a member that will not return"},
-    {" clusterscan ", "every node has all keys, so SCAN at any node finds them"},
+    {" clusterscan ",
+     "every node has all keys of its shard, so run SCAN at one node of each shard"},
     {" client|capa client|import-source ",
      "no node redirects a client to another, and kvctl import needs no special mode"},
     {" commandlog ", "SLOWLOG has the slow commands"},

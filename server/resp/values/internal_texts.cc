@@ -71,11 +71,12 @@ std::vector<std::pair<std::string, std::string>> InternalTexts::all() const {
 
 void flush_users_keys(replica::Transaction& transaction) {
   transaction.touch_database(std::nullopt);
-  const std::int64_t texts = std::ranges::count_if(
-      std::array{scripts_key, functions_key, users_key, strong_settings_key, strong_mark_key},
-      [&](std::string_view key) {
-        return replica::Object(transaction, {internal_db, key}).exists();
-      });
+  const std::int64_t texts =
+      std::ranges::count_if(std::array{scripts_key, functions_key, users_key, strong_settings_key,
+                                       strong_mark_key, shard_key},
+                            [&](std::string_view key) {
+                              return replica::Object(transaction, {internal_db, key}).exists();
+                            });
   // Scripts and users may be stored between the turns of a long command.
   if (texts == 0 && !transaction.is_long()) {
     replica::kill_group(transaction);

@@ -185,7 +185,7 @@ TEST_CASE("a token names what its node had applied, and comes back as it was") {
   const std::string token = redis.ask("SESSION");
   const auto seen = resp::parse_token(token.substr(1, token.size() - 2));
   REQUIRE(seen);
-  CHECK(*seen == redis.backend.replica().applied());
+  CHECK(seen->seen == redis.backend.replica().applied());
   CHECK(redis.ask("SESSION " + token.substr(1, token.size() - 2)) == "OK");
 }
 
@@ -193,7 +193,7 @@ TEST_CASE("a node that is behind a token waits for it, but not for ever") {
   TestServer redis;
   VersionVector ahead = redis.backend.replica().applied();
   ahead.advance({Origin{4711, 1}, 1});
-  redis.session.received(request({"SESSION", resp::token_text(ahead)}) + request({"PING"}));
+  redis.session.received(request({"SESSION", resp::token_text({ahead})}) + request({"PING"}));
   CHECK(redis.session.output().empty());
   redis.backend.pass_ms(4999);
   redis.server.resume();

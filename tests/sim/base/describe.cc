@@ -8,10 +8,10 @@
 namespace starling::sim {
 namespace {
 
-constexpr std::array message_names = {"Hello",       "Push",      "Pull",        "PullNack",
-                                      "Ack",         "Heartbeat", "MemberFacts", "DigestRequest",
-                                      "DigestReply", "Goodbye",   "StatePull",   "StateRows",
-                                      "Interest",    "Messages",  "Closed",      "Strong"};
+constexpr std::array message_names = {
+    "Hello",       "Push",          "Pull",        "PullNack", "Ack",       "Heartbeat",
+    "MemberFacts", "DigestRequest", "DigestReply", "Goodbye",  "StatePull", "StateRows",
+    "Interest",    "Messages",      "Closed",      "Strong",   "Guest"};
 
 std::string short_text(const std::string& text) {
   constexpr std::size_t longest = 40;

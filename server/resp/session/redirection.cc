@@ -1,0 +1,93 @@
+#include "server/resp/session/redirection.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "server/replica/shards/shards.h"
+#include "server/resp/cluster_nodes.h"
+#include "server/resp/session/session.h"
+#include "server/resp/table/command_keys.h"
+
+namespace starling::resp {
+namespace {
+
+struct RequestSlot {
+  std::optional<shard::Slot> first;
+  bool has_several = false;
+
+  void add(std::string_view key) {
+    const shard::Slot slot = key_slot(key);
+    first = first.value_or(slot);
+    has_several = has_several || first != slot;
+  }
+  void add(const CommandInfo& info, Args args) {
+    const auto place = static_cast<std::size_t>(info.first_key);
+    if (place > 0 && info.last_key == info.first_key && !info.has(flag::movablekeys) &&
+        place < args.size()) {
+      add(args[place]);  // without an allocation
+      return;
+    }
+    for (const std::size_t key : key_positions(info, args)) {
+      add(args[key]);
+    }
+  }
+};
+
+std::string moved_to(shard::Slot slot, const ClusterNode& node) {
+  return "MOVED " + std::to_string(slot) + " " + node.host + ":" + std::to_string(node.port);
+}
+
+std::string redirection_to_owner(Session& session, shard::Slot slot) {
+  Server& server = session.server();
+  const shard::Route* const owner = route_of(server.backend().replica().shards().routes(), slot);
+  if (owner == nullptr) {
+    return "CLUSTERDOWN Hash slot not served: this node knows no shard that owns slot " +
+           std::to_string(slot) + "; see `kvctl shard status`";
+  }
+  const auto nodes = nodes_of(*owner, server, session);
+  if (nodes.empty() || !nodes.front().is_ready) {
+    return "CLUSTERDOWN no ready member of shard " + owner->claim.name + ", which owns slot " +
+           std::to_string(slot) + ", is reachable; other slots are served";
+  }
+  return moved_to(slot, nodes.front());
+}
+
+// Some clients refresh their list of nodes only after MOVED, and would wait for a dead node for
+// ever. So each READONLY connection is redirected once after a member has changed.
+bool needs_new_members(Session& session) {
+  auto& known = session.client.known_member_changes;
+  const std::uint64_t changes = session.server().cluster_watch().member_changes();
+  return known && !session.multi().is_open() && std::exchange(known, changes) != changes;
+}
+
+}  // namespace
+
+std::string redirection_of(Session& session, const CommandInfo& info, Args args) {
+  RequestSlot slot;
+  if (info.name == "exec") {
+    for (const QueuedCommand& queued : session.multi().commands()) {
+      slot.add(*queued.command->info, views(queued.args));
+    }
+  } else {
+    slot.add(info, args);
+  }
+  if (!slot.first) {
+    return {};
+  }
+  const replica::ServedSlots* const served = session.server().shard().served();
+  if (served == nullptr) {
+    return needs_new_members(session)
+               ? moved_to(*slot.first, cluster_nodes(session.server(), session).front())
+               : "";
+  }
+  // Also within one shard, because a later split would break the application.
+  if (slot.has_several) {
+    return "CROSSSLOT Keys in request don't hash to the same slot";
+  }
+  return !served->slots.contains(*slot.first) || needs_new_members(session)
+             ? redirection_to_owner(session, *slot.first)
+             : "";
+}
+
+}  // namespace starling::resp
