@@ -46,6 +46,7 @@ starling_test(test_wire LABEL unit
     wire/golden_test.cc
     wire/hostile_test.cc
     wire/reply_parser_test.cc
+    wire/slots_test.cc
     wire/text_test.cc
     wire/trace_context_test.cc
   DEPS starling_wire starling_file starling_text starling_trace_context)

@@ -397,7 +397,8 @@ void Replica::Impl::note_peers(View& view) const {
     }
   }
   // A node whose first start had no --join serves at once, also if a later start has it.
-  if (readiness_.joined() && replicator_.members().all().size() == 1 && !config_.join.empty()) {
+  if (readiness_.joined() && replicator_.members().all().size() == 1 && !config_.join.empty() &&
+      group_->shard().departed().empty()) {
     view.degraded.push_back(
         {Problem::Code::joining, not_joined(replicator_) + "; this node serves only its own data"});
   }

@@ -68,6 +68,10 @@ starling_library(starling_simulator
     world/talk.cc
     base/trace.cc
     workers.cc
+    many_shards.cc
+    split_seed.cc
+    scenarios/shards.cc
+    scenarios/splits.cc
   DEPS starling_replica starling_resp starling_strong starling_wire starling_storage)
 set_source_files_properties(scenarios/semantics_table.cc PROPERTIES
   COMPILE_DEFINITIONS STARLING_SEMANTICS="${PROJECT_SOURCE_DIR}/tests/semantics.txt")
@@ -112,9 +116,11 @@ endif()
 add_test(NAME sim_seeds COMMAND sim --seeds 50 --jobs 1)
 add_test(NAME sim_determinism COMMAND sim --seeds 5 --seed 7000 --jobs 1 --determinism)
 add_test(NAME sim_strong COMMAND sim --strong --seeds 10 --seed 5 --jobs 1 --determinism)
+add_test(NAME sim_splits COMMAND sim --splits --seeds 20 --jobs 1 --determinism)
+add_test(NAME sim_shards COMMAND sim --shards 10)
 add_test(NAME sim_scenarios COMMAND sim --scenarios)
-set_tests_properties(sim_seeds sim_determinism sim_strong sim_scenarios PROPERTIES LABELS "sim;core" TIMEOUT 300)
-starling_test_target(sim_seeds sim_determinism sim_strong sim_scenarios NEEDS sim)
+set_tests_properties(sim_seeds sim_determinism sim_strong sim_splits sim_shards sim_scenarios PROPERTIES LABELS "sim;core" TIMEOUT 300)
+starling_test_target(sim_seeds sim_determinism sim_strong sim_splits sim_shards sim_scenarios NEEDS sim)
 if(TARGET kvd AND CMAKE_BUILD_TYPE STREQUAL "Release")
   add_test(NAME sim_no_mutants COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/no_mutants.py ${PROJECT_SOURCE_DIR} $<TARGET_FILE:kvd>)
   set_tests_properties(sim_no_mutants PROPERTIES LABELS "sim;core")

@@ -292,7 +292,9 @@ class Seed {
 }  // namespace
 
 SeedResult run_seed(const Cluster::Options& options) {
-  return options.has_strong_keys ? run_strong_seed(options) : Seed(options).run();
+  return options.kind == SeedKind::strong_keys ? run_strong_seed(options)
+         : options.kind == SeedKind::splits    ? run_split_seed(options)
+                                               : Seed(options).run();
 }
 
 }  // namespace starling::sim

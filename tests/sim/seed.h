@@ -26,5 +26,6 @@ struct SeedResult {
 
 [[nodiscard]] SeedResult run_seed(const Cluster::Options& options);
 [[nodiscard]] SeedResult run_strong_seed(const Cluster::Options& options);
+[[nodiscard]] SeedResult run_split_seed(const Cluster::Options& options);
 
 }  // namespace starling::sim

@@ -30,7 +30,7 @@ void run_part(const SeedsPlan& plan, std::uint64_t part, std::FILE* out) {
   Coverage coverage;
   std::optional<std::string> complaint;
   for (std::uint64_t i = part; i < plan.count && !complaint; i += plan.jobs) {
-    const Cluster::Options options{plan.first + i, plan.twice, plan.has_strong_keys};
+    const Cluster::Options options{plan.first + i, plan.twice, plan.kind};
     const auto seed = std::to_string(options.seed);
     std::fprintf(out, "begin %s\n", seed.c_str());
     std::fflush(out);  // after a crash the parent process knows the seed

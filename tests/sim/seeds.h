@@ -6,6 +6,7 @@
 #include <string>
 
 #include "tests/sim/checkers/coverage.h"
+#include "tests/sim/world/cluster.h"
 
 namespace starling::sim {
 
@@ -14,7 +15,7 @@ struct SeedsPlan {
   std::uint64_t count = 200;
   std::uint64_t jobs = 1;
   bool twice = false;  // runs each seed twice; the traces must be equal
-  bool has_strong_keys = false;
+  SeedKind kind = SeedKind::ordinary;
 };
 
 struct SeedsReport {

@@ -13,6 +13,7 @@
 
 #include "crdt/mutants.h"
 #include "tests/sim/checkers/linearizability.h"
+#include "tests/sim/many_shards.h"
 #include "tests/sim/mutants.h"
 #include "tests/sim/scenarios/scenarios.h"
 #include "tests/sim/seed.h"
@@ -29,6 +30,7 @@ struct Arguments {
   bool scenarios = false;
   bool mutants = false;
   bool checks_history = false;
+  std::uint64_t shards = 0;
   std::string mutant;
   std::string scenario;
 };
@@ -44,6 +46,8 @@ int usage() {
       "  --coverage        print how often each thing happened; fail if something was rare\n"
       "  --strong          seeds with strong keys, whose history must be linearizable\n"
       "  --history         check such a history of real nodes, from the standard input\n"
+      "  --splits          seeds that split a shard, with faults at its steps\n"
+      "  --shards N        measure the slot map and the idle traffic of N shards of 3 members\n"
       "  --scenarios       run the directed schedules instead of seeds\n"
       "  --scenario NAME   run one of them\n"
       "  --mutants         sim_mutants only: every planted mistake must be found\n"
@@ -77,7 +81,11 @@ bool parse(int argc, char** argv, Arguments& arguments) {
     } else if (flag == "--determinism") {
       arguments.plan.twice = true;
     } else if (flag == "--strong") {
-      arguments.plan.has_strong_keys = true;
+      arguments.plan.kind = SeedKind::strong_keys;
+    } else if (flag == "--splits") {
+      arguments.plan.kind = SeedKind::splits;
+    } else if (flag == "--shards") {
+      fine = number(arguments.shards) && arguments.shards <= 1000;
     } else if (flag == "--history") {
       arguments.checks_history = true;
     } else if (flag == "--coverage") {
@@ -118,7 +126,7 @@ void print_failure(std::uint64_t seed, const SeedsPlan& plan, const std::string&
     std::printf("seed %llu fails: %s\n", static_cast<unsigned long long>(seed), complaint.c_str());
     return;
   }
-  const SeedResult result = run_seed({seed, true, plan.has_strong_keys});
+  const SeedResult result = run_seed({seed, true, plan.kind});
   const std::size_t skipped = result.trace.size() - std::min(result.trace.size(), last_lines);
   print_lines(result.trace, skipped);
   std::printf("(%zu lines before these: --seeds 1 --seed %llu --trace)\n", skipped,
@@ -148,7 +156,7 @@ bool print_coverage(const Coverage& coverage, std::uint64_t seeds) {
 int simulate(const Arguments& arguments) {
   const auto begin = std::chrono::steady_clock::now();
   if (arguments.trace) {
-    print_lines(run_seed({arguments.plan.first, true, arguments.plan.has_strong_keys}).trace);
+    print_lines(run_seed({arguments.plan.first, true, arguments.plan.kind}).trace);
   }
   const SeedsReport report = run_seeds(arguments.plan);
   if (!report.complaints.empty()) {
@@ -216,6 +224,9 @@ int main(int argc, char** argv) try {
   }
   if (arguments.checks_history) {
     return check_history();
+  }
+  if (arguments.shards > 0) {
+    return measure_many_shards(arguments.shards) ? 0 : 1;
   }
 #ifndef STARLING_MUTANTS
   if (arguments.mutants || !arguments.mutant.empty()) {

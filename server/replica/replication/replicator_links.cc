@@ -263,7 +263,8 @@ void Replicator::dial_missing(Now now) {
     });
     const bool linked =
         std::ranges::any_of(links_, [&](const auto& l) { return l.second.dialed == address; });
-    if (!known && !linked && !cut_all_) {
+    const bool may_be_other_half = !group_.shard().departed().empty();
+    if (!known && !linked && !cut_all_ && !may_be_other_half) {
       wanted.insert(address);
     }
   }

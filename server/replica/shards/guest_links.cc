@@ -156,8 +156,9 @@ void GuestLinks::on(Guest& guest, MapCopy entries, Now) {
 // A member gets published messages over its other link, behind the entries.
 void GuestLinks::set_reach(const Guest& guest) {
   const wire::ShardTag& theirs = guest.hello->tag;
-  const bool may_be_member =
-      theirs.id == 0 || own_->tag.id == 0 || is_same_shard(own_->tag, theirs);
+  const bool may_be_member = theirs.id == 0 || own_->tag.id == 0 ||
+                             is_same_shard(own_->tag, theirs) ||
+                             replicator_.link_to(guest.hello->sender.node) != nullptr;
   replicator_.channels().connected(guest.connection,
                                    may_be_member ? Reach::nothing : Reach::global_channels);
 }
@@ -234,9 +235,11 @@ void GuestLinks::poll(GuestHello hello, Now now) {
     if (now.monotonic_us >= guest.heard_us + timeout_us ||
         (guest.hello && replicator_.is_cut(guest.hello->sender.node))) {
       drop(guest, "it is silent; name the --peer address of a node that has a shard", now);
-    } else if (has_changed && guest.hello) {
+    } else if (guest.hello) {
       set_reach(guest);
-      say(guest, *own_);
+      if (has_changed) {
+        say(guest, *own_);
+      }
     }
   }
   dial_missing(now);

@@ -138,7 +138,12 @@ void Shards::found_by_flags(Now now) {
   if (group_.shard().awaits_claim() && !config_.slots.empty() &&
       (config_.join.empty() || mutant("joiner_founds_shard"))) {
     const auto founded = commands_.found(config_.shard, config_.slots, now);
-    founding_problem_ = founded ? "" : founded.error().message;
+    const std::string problem = founded ? "" : founded.error().message;
+    if (std::exchange(founding_problem_, problem) != problem && !founded) {
+      // Nodes may start in any order, so the wait for --meet is no error.
+      pending_.report(guests_.meet_problem().empty() ? Severity::error : Severity::info,
+                      "this node serves no slots: " + problem);
+    }
   }
 }
 

@@ -10,12 +10,15 @@ namespace starling::replica {
 
 void Split::poll(Now now) {
   const ShardSettings* const settings = group_.shard().settings();
+  const std::optional<SplitProgress> before = std::exchange(progress_, std::nullopt);
   if (settings != nullptr && settings->plan) {
     progress_ = follow_plan(*settings->plan, now);
   } else if (settings != nullptr && needs_sweep(*settings)) {
     progress_ = follow_parting(*settings);
-  } else {
-    progress_.reset();
+  }
+  if (progress_ && (!before || before->step != progress_->step)) {
+    pending_.report(Severity::info, "the split from shard " + progress_->other +
+                                        " is at the step " + std::string(progress_->step));
   }
   const bool may_sweep = progress_ && (progress_->step == "sweep" || mutant("sweep_before_part"));
   if (!may_sweep || !replicator_.is_first_ready_member()) {

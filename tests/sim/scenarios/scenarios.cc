@@ -525,6 +525,8 @@ std::span<const Scenario> scenarios() {
     std::ranges::copy(scenarios_of_voters(), std::back_inserter(list));
     std::ranges::copy(scenarios_of_strong_requests(), std::back_inserter(list));
     std::ranges::copy(scenarios_of_strong_members(), std::back_inserter(list));
+    std::ranges::copy(scenarios_of_shards(), std::back_inserter(list));
+    std::ranges::copy(scenarios_of_splits(), std::back_inserter(list));
     std::ranges::copy(scenarios_of_semantics(), std::back_inserter(list));
     return list;
   }();

@@ -25,6 +25,8 @@
 
 namespace starling::sim {
 
+enum class SeedKind : std::uint8_t { ordinary, strong_keys, splits };
+
 struct NodeClock {
   std::int64_t skew_ms = 0;
   double rate = 1.0;
@@ -37,7 +39,7 @@ class Cluster final : private Endpoints {
   struct Options {
     std::uint64_t seed = 1;
     bool keep_lines = false;  // keeps the trace in memory
-    bool has_strong_keys = false;
+    SeedKind kind = SeedKind::ordinary;
   };
   explicit Cluster(const Options& options);
   Cluster(const Cluster&) = delete;
