@@ -6,11 +6,14 @@ starling_library(starling_client
     src/client.cc
     src/command.cc
     src/convert.cc
+    src/dispatcher.cc
     src/endpoints.cc
     src/engine.cc
     src/engine_connection.cc
     src/redis_reply.cc
     src/router.cc
+    src/routing.cc
+    src/session_tokens.cc
   DEPS starling_wire starling_tls starling_crdt lib::asio)
 target_include_directories(starling_client PUBLIC
   $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include> $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)

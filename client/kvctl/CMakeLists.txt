@@ -70,6 +70,7 @@ starling_library(starling_cli
     base/output.cc
     base/password.cc
     base/session.cc
+    base/shards.cc
     base/status_view.cc
     base/terminal.cc
     base/trace.cc
@@ -93,6 +94,9 @@ starling_library(starling_cli
     commands/parse.cc
     commands/redis_command.cc
     commands/requests.cc
+    commands/run_command.cc
+    commands/salvage_command.cc
+    commands/shard_command.cc
     commands/shell.cc
     commands/strong_advice.cc
     commands/strong_command.cc

@@ -5,18 +5,18 @@
 #include <asio/use_awaitable.hpp>
 #include <starling/async_client.h>
 
-#include "client/src/router.h"
+#include "client/src/dispatcher.h"
 
 namespace starling {
 namespace {
 
-// The pointer to the router is weak to avoid a cycle: its engine owns the handler, and the handler
-// owns this coroutine. A context may be destroyed before either has ended.
-asio::awaitable<Result<Reply>> execute_on(std::weak_ptr<Router> router,
+// The pointer to the dispatcher is weak to avoid a cycle: its engine owns the handler, and the
+// handler owns this coroutine. A context may be destroyed before either has ended.
+asio::awaitable<Result<Reply>> execute_on(std::weak_ptr<Dispatcher> dispatcher,
                                           std::vector<Command> commands, CallOptions options) {
   asio::use_awaitable_t<> token;
   co_return co_await asio::async_initiate<asio::use_awaitable_t<>, void(Result<Reply>)>(
-      [](auto handler, const std::weak_ptr<Router>& on, std::vector<Command> todo,
+      [](auto handler, const std::weak_ptr<Dispatcher>& on, std::vector<Command> todo,
          CallOptions how) {
         // Keep the caller's io_context running until the answer arrives.
         auto executor = asio::prefer(asio::get_associated_executor(handler),
@@ -38,12 +38,12 @@ asio::awaitable<Result<Reply>> execute_on(std::weak_ptr<Router> router,
                         });
                       });
       },
-      token, std::move(router), std::move(commands), options);
+      token, std::move(dispatcher), std::move(commands), options);
 }
 
-asio::awaitable<Result<BatchReply>> run_on(std::weak_ptr<Router> router,
+asio::awaitable<Result<BatchReply>> run_on(std::weak_ptr<Dispatcher> dispatcher,
                                            std::vector<Command> commands, CallOptions options) {
-  auto reply = co_await execute_on(std::move(router), std::move(commands), options);
+  auto reply = co_await execute_on(std::move(dispatcher), std::move(commands), options);
   if (!reply) {
     co_return std::unexpected(std::move(reply.error()));
   }
@@ -53,25 +53,27 @@ asio::awaitable<Result<BatchReply>> run_on(std::weak_ptr<Router> router,
 }  // namespace
 
 AsyncClient::AsyncClient(const asio::any_io_executor& executor, Options options)
-    : router_(Router::start(executor, std::move(options))) {}
+    : dispatcher_(Dispatcher::start(executor, std::move(options))) {}
 
-AsyncClient::~AsyncClient() { router_->close(); }
+AsyncClient::~AsyncClient() { dispatcher_->close(); }
 
 asio::awaitable<Result<Reply>> AsyncClient::execute(std::vector<Command> commands,
                                                     CallOptions options) {
-  return execute_on(router_, std::move(commands), options);
+  return execute_on(dispatcher_, std::move(commands), options);
 }
 
 asio::awaitable<Result<BatchReply>> AsyncClient::run(const Batch& batch, CallOptions options) {
-  return run_on(router_, batch.commands(), options);
+  return run_on(dispatcher_, batch.commands(), options);
 }
 
-std::string AsyncClient::token() const { return router_->token(); }
+std::string AsyncClient::token() const { return dispatcher_->token(); }
 
-Result<void> AsyncClient::join_token(std::string_view token) { return router_->join_token(token); }
+Result<void> AsyncClient::join_token(std::string_view token) {
+  return dispatcher_->join_token(token);
+}
 
-std::string AsyncClient::connected_to() const { return router_->connected_to(); }
+std::string AsyncClient::connected_to() const { return dispatcher_->connected_to(); }
 
-ClientStatus AsyncClient::status() const { return router_->status(); }
+ClientStatus AsyncClient::status() const { return dispatcher_->status(); }
 
 }  // namespace starling

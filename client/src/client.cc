@@ -8,15 +8,15 @@
 #include <asio/io_context.hpp>
 #include <starling/client.h>
 
-#include "client/src/router.h"
+#include "client/src/dispatcher.h"
 
 namespace starling {
 
-// The router and its thread. The thread blocks all signals and leaves them to the program.
+// The dispatcher and its thread. The thread blocks all signals and leaves them to the program.
 struct Client::Thread {
   explicit Thread(Options options)
       : work(asio::make_work_guard(context)),
-        router(Router::start(context.get_executor(), std::move(options))) {
+        dispatcher(Dispatcher::start(context.get_executor(), std::move(options))) {
     sigset_t all;
     sigset_t before;
     sigfillset(&all);
@@ -25,7 +25,7 @@ struct Client::Thread {
     pthread_sigmask(SIG_SETMASK, &before, nullptr);
   }
   ~Thread() {
-    router->close();
+    dispatcher->close();
     work.reset();
     thread.join();
   }
@@ -38,7 +38,7 @@ struct Client::Thread {
   const pid_t process = ::getpid();
   asio::io_context context{1};
   asio::executor_work_guard<asio::io_context::executor_type> work;
-  std::shared_ptr<Router> router;
+  std::shared_ptr<Dispatcher> dispatcher;
   std::thread thread;
 };
 
@@ -61,10 +61,10 @@ std::future<Result<Reply>> Client::start(std::vector<Command> commands,
         ErrorCode::closed, "the client was made before fork(); make a new one in the child"}));
     return future;
   }
-  thread_->router->submit(std::move(commands), options,
-                          [promise = std::move(promise)](Result<Reply> result) mutable {
-                            promise.set_value(std::move(result));
-                          });
+  thread_->dispatcher->submit(std::move(commands), options,
+                              [promise = std::move(promise)](Result<Reply> result) mutable {
+                                promise.set_value(std::move(result));
+                              });
   return future;
 }
 
@@ -80,14 +80,14 @@ Result<BatchReply> Client::run(const Batch& batch, const CallOptions& options) {
   return BatchReply(std::move(*reply));
 }
 
-std::string Client::token() const { return thread_->router->token(); }
+std::string Client::token() const { return thread_->dispatcher->token(); }
 
 Result<void> Client::join_token(std::string_view token) {
-  return thread_->router->join_token(token);
+  return thread_->dispatcher->join_token(token);
 }
 
-std::string Client::connected_to() const { return thread_->router->connected_to(); }
+std::string Client::connected_to() const { return thread_->dispatcher->connected_to(); }
 
-ClientStatus Client::status() const { return thread_->router->status(); }
+ClientStatus Client::status() const { return thread_->dispatcher->status(); }
 
 }  // namespace starling

@@ -3,9 +3,6 @@
 #include <tuple>
 #include <utility>
 
-#include "crdt/entry.h"
-#include "crdt/varint.h"
-
 namespace starling {
 namespace {
 
@@ -159,21 +156,6 @@ Error from_wire(wire::Error error) {
                         "; call command() instead of query()";
   }
   return converted;
-}
-
-std::string encode_token(const VersionVector& token) {
-  std::string bytes;
-  put_version_vector(bytes, token);
-  return bytes;
-}
-
-std::optional<VersionVector> decode_token(std::string_view bytes) {
-  if (bytes.empty()) {
-    return VersionVector{};
-  }
-  ByteReader in(bytes);
-  VersionVector token = read_version_vector(in);
-  return in.complete() ? std::optional(std::move(token)) : std::nullopt;
 }
 
 }  // namespace starling

@@ -46,15 +46,6 @@ std::uint32_t milliseconds_until(std::chrono::steady_clock::time_point when) {
 
 }  // namespace
 
-EngineSession::EngineSession(const Options& options)
-    : has_valid_token(decode_token(options.token).has_value()),
-      endpoints(options.endpoints.empty() ? std::vector{"127.0.0.1:" + std::string(default_port)}
-                                          : options.endpoints) {
-  if (auto given = decode_token(options.token)) {
-    token = std::move(*given);
-  }
-}
-
 std::shared_ptr<Engine> Engine::start(const Strand& strand, Options options,
                                       std::shared_ptr<EngineSession> session, std::size_t first) {
   std::shared_ptr<Engine> engine(new Engine(strand, std::move(options), std::move(session), first));
@@ -67,6 +58,7 @@ Engine::Engine(const Strand& strand, Options options, std::shared_ptr<EngineSess
                std::size_t first)
     : options_(std::move(options)),
       session_(std::move(session)),
+      client_(*session_->client),
       endpoints_(session_->endpoints),
       strand_(strand),
       resolver_(strand_),
@@ -168,8 +160,8 @@ void Engine::send(Call& call) {
   request.deadline_ms = std::max(
       1u, endpoints_.size() > 1 ? std::min(left / 2, 1'000u) : left - std::min(left / 10, 50u));
   {
-    const std::lock_guard lock(session_->mutex);
-    request.token = session_->token;
+    const std::lock_guard lock(client_.mutex);
+    client_.tokens.attach(request, session_->shard);
   }
   wire::ClientMessage message(std::move(request));
   output_ += wire::encode(message);
@@ -183,11 +175,11 @@ void Engine::send(Call& call) {
 
 void Engine::count_attempt(Call& call) {
   if (!std::exchange(call.was_sent, true)) {
-    ++session_->requests;
+    ++client_.requests;
     session_->retry_budget.request();
     return;
   }
-  ++session_->retries;
+  ++client_.retries;
   if (!std::exchange(call.retry_is_paid, false)) {
     session_->retry_budget.charge(call.sent_at);
   }
@@ -218,14 +210,28 @@ void Engine::flush() {
       });
 }
 
-void Engine::answered(wire::Response response) {
-  {
-    const std::lock_guard lock(session_->mutex);
-    session_->token.join(response.token);
-    session_->peer_name = node_name_;
+void Engine::note_token(const wire::Response& response, const Call* call) {
+  // A node that waits for its claim names no shard yet, and other shards never cover its vector.
+  const auto* error =
+      response.results.empty() ? nullptr : std::get_if<wire::Error>(&response.results.front());
+  const bool may_lack_claim =
+      (error != nullptr && error->reason == wire::ErrorReason::no_slots) ||
+      (call != nullptr && call->request.commands.front().code == wire::CommandCode::shard_routes);
+  const std::lock_guard lock(client_.mutex);
+  client_.peer_name = node_name_;
+  if (response.shard != 0 || !may_lack_claim) {
+    client_.tokens.join(response.shard, response.token);
   }
+  if (response.shard != session_->shard &&
+      !client_.tokens.descends(session_->shard, response.shard)) {
+    session_->shard = response.shard;
+  }
+}
+
+void Engine::answered(wire::Response response) {
   const auto call = calls_.find(response.id);
   const bool wanted = call != calls_.end() && call->second.sent;
+  note_token(response, wanted ? &call->second : nullptr);
   if (wanted) {
     latency_ += (last_heard_ - call->second.sent_at - latency_) / 8;
   }
@@ -268,17 +274,10 @@ std::vector<Engine::Call> Engine::release() {
   std::vector<Call> released;
   for (auto next = calls_.begin(); next != calls_.end();) {
     const auto here = next++;
-    Call& call = here->second;
-    if (call.home || (call.sent && call.writes)) {
-      continue;
+    const Call& call = here->second;
+    if (!call.home && !(call.sent && call.writes)) {
+      released.push_back(take(here));
     }
-    alarms_.erase({call.deadline, here->first});
-    queued_bytes_ -= call.bytes;
-    in_flight_ -= call.sent ? 1 : 0;
-    call.sent = false;
-    call.delayed = false;
-    released.push_back(std::move(call));
-    calls_.erase(here);
   }
   return released;
 }
@@ -303,6 +302,11 @@ void Engine::rejected(Calls::iterator call, Error error, bool repeated) {
   const bool is_outcome = rejected.home == node_ && is_of_commands(error.code);
   error.maybe_applied = error.maybe_applied || (repeated && rejected.writes) ||
                         (rejected.home.has_value() && !is_outcome);
+  if (session_->redirect &&
+      (error.reason == ErrorReason::moved || error.reason == ErrorReason::foreign_token)) {
+    session_->redirect(take(call), std::move(error));
+    return;
+  }
   finish(call, std::unexpected(std::move(error)));
 }
 
@@ -348,14 +352,19 @@ void Engine::fail(Calls::iterator call, Error error) {
 }
 
 void Engine::finish(Calls::iterator call, Result<Reply> result) {
-  Call done = std::move(call->second);
-  alarms_.erase({done.deadline, call->first});
+  take(call).handler(std::move(result));
+}
+
+Engine::Call Engine::take(Calls::iterator call) {
+  Call taken = std::move(call->second);
+  alarms_.erase({taken.deadline, call->first});
   calls_.erase(call);
-  queued_bytes_ -= done.bytes;
-  if (done.sent) {
+  queued_bytes_ -= taken.bytes;
+  if (std::exchange(taken.sent, false)) {
     --in_flight_;
   }
-  done.handler(std::move(result));
+  taken.delayed = false;
+  return taken;
 }
 
 // ---------------------------------------------------------------- time

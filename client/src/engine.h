@@ -25,6 +25,7 @@
 #include <starling/options.h>
 
 #include "client/src/endpoints.h"
+#include "client/src/session_tokens.h"
 #include "wire/frame.h"
 #include "wire/messages.h"
 #include "wire/tls/channel.h"
@@ -36,23 +37,21 @@ inline constexpr std::string_view default_port = "7001";  // of an address that 
 // Between two rounds of failed attempts.
 inline constexpr std::chrono::seconds longest_round_pause{2};
 
-// The engines of a client have this in common. Only the members below `mutex` and the counters are
-// used by other threads.
-struct EngineSession {
-  explicit EngineSession(const Options& options);
+// False for an address that a node can listen on but no client can connect to, such as 0.0.0.0.
+[[nodiscard]] bool is_callable(const std::string& address);
 
-  const bool has_valid_token;  // false if Options::token is corrupt
-  Endpoints endpoints;
-  RetryBudget retry_budget;
+// All engines of a client have this in common. Any thread may use it.
+struct ClientState {
   std::atomic<std::uint64_t> requests = 0;
   std::atomic<std::uint64_t> retries = 0;
   std::atomic<std::uint64_t> probes = 0;
 
-  std::mutex mutex;
-  VersionVector token;
+  std::mutex mutex;  // for the members below
+  SessionTokens tokens;
   std::string peer_name;
-  std::vector<EndpointStatus> status;  // a copy of that of `endpoints`
 };
+
+struct EngineSession;
 
 // The engine keeps a connection while there are calls. It sends the calls in the order of
 // submission and matches the answers by id. When the connection breaks:
@@ -84,6 +83,9 @@ class Engine : public std::enable_shared_from_this<Engine> {
     bool retry_is_paid = false;         // the retry budget covers the next attempt
     std::optional<std::uint64_t> home;  // the node that may have applied the write
     std::optional<Error> refusal;       // the latest one of a node that asked for a retry
+    std::optional<shard::Slot> slot;    // of its keys, if a node has named it
+    unsigned redirections = 0;
+    bool is_internal = false;  // the library asks this very shard
   };
 
   // `first`: the index of the endpoint to begin with.
@@ -97,6 +99,7 @@ class Engine : public std::enable_shared_from_this<Engine> {
   // keeps writes that its node may have applied, until they are answered.
   [[nodiscard]] std::vector<Call> release();
   [[nodiscard]] bool is_idle() const { return calls_.empty(); }
+  [[nodiscard]] bool is_failing() const { return failures_ > 0; }
   // True while the engine waits for the node that may have applied a write, and another node could
   // serve other calls.
   [[nodiscard]] bool delays_calls(Clock::time_point now) const;
@@ -139,12 +142,14 @@ class Engine : public std::enable_shared_from_this<Engine> {
   void count_attempt(Call& call);
   void flush();
   void answered(wire::Response response);
+  void note_token(const wire::Response& response, const Call* call);
   void serves();
   [[nodiscard]] std::size_t window() const { return static_cast<std::size_t>(window_); }
   void rejected(Calls::iterator call, Error error, bool repeated);
   void refused(Calls::iterator call, Error error);
   void fail(Calls::iterator call, Error error);
   void finish(Calls::iterator call, Result<Reply> result);
+  [[nodiscard]] Call take(Calls::iterator call);
   void set_alarm(Clock::time_point when, Id id);
   void alarm();
   void expired(Calls::iterator call);
@@ -154,6 +159,7 @@ class Engine : public std::enable_shared_from_this<Engine> {
 
   const Options options_;
   std::shared_ptr<EngineSession> session_;
+  ClientState& client_;
   Endpoints& endpoints_;
   Strand strand_;
   asio::ip::tcp::resolver resolver_;
@@ -214,6 +220,17 @@ class Engine : public std::enable_shared_from_this<Engine> {
   std::set<std::pair<Clock::time_point, Id>> alarms_;
   std::optional<Clock::time_point> armed_;
   Clock::duration latency_{};  // moving average
+};
+
+// The engines of a router have this in common. Strand: that of the router.
+struct EngineSession {
+  std::shared_ptr<ClientState> client;
+  Endpoints endpoints;
+  shard::ShardId shard = 0;  // whose token the requests carry
+  // Takes over a call that has reached the wrong shard. Empty: the call fails.
+  std::function<void(Engine::Call, Error)> redirect{};
+  RetryBudget retry_budget{};
+  std::map<std::uint64_t, std::string> addresses{};  // at which nodes have answered, by node id
 };
 
 }  // namespace starling

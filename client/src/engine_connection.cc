@@ -38,12 +38,6 @@ HostAndPort split_address(const std::string& address) {
   return parts;
 }
 
-// False for an address that a node can listen on but no client can connect to, such as 0.0.0.0.
-bool callable(const std::string& address) {
-  const HostAndPort parts = split_address(address);
-  return !parts.host.empty() && parts.host != "0.0.0.0" && parts.host != "::" && parts.port != "0";
-}
-
 // The error that a node sends instead of its hello when it rejects a client.
 std::optional<Error> refusal_in(const wire::ClientMessage& message) {
   const auto* response = std::get_if<wire::Response>(&message);
@@ -64,6 +58,11 @@ Error tls_setup_error(const std::string& why) {
 }
 
 }  // namespace
+
+bool is_callable(const std::string& address) {
+  const HostAndPort parts = split_address(address);
+  return !parts.host.empty() && parts.host != "0.0.0.0" && parts.host != "::" && parts.port != "0";
+}
 
 asio::awaitable<void> Engine::run() {
   while (!closed_) {
@@ -268,15 +267,16 @@ std::optional<Error> Engine::greeted(const wire::ServerHello& hello) {
   }
   node_ = hello.node;
   node_name_ = hello.name;
+  session_->addresses[node_] = endpoints_.address(current_);
   connected_ = true;
   last_heard_ = Clock::now();
   {
-    const std::lock_guard lock(session_->mutex);
-    session_->peer_name = hello.name;
+    const std::lock_guard lock(client_.mutex);
+    client_.peer_name = hello.name;
   }
   if (options_.learn_endpoints) {
     for (const std::string& member : hello.client_addresses) {
-      if (callable(member)) {
+      if (is_callable(member)) {
         endpoints_.add(member);
       }
     }
@@ -435,8 +435,8 @@ Engine::Clock::duration Engine::backoff(Clock::duration cap) {
 }
 
 bool Engine::has_logged_in() const {
-  const std::lock_guard lock(session_->mutex);
-  return !session_->peer_name.empty();
+  const std::lock_guard lock(client_.mutex);
+  return !client_.peer_name.empty();
 }
 
 void Engine::next_endpoint() { current_ = endpoints_.next(current_); }

@@ -1,15 +1,13 @@
-// Sends the calls of a client to one node, and moves the client away from a slow one.
+// Sends calls to one of several nodes with the same data, and moves the client away from a slow
+// one.
 #pragma once
 
 #include <chrono>
 #include <cstddef>
 #include <memory>
 #include <optional>
-#include <string>
-#include <string_view>
 #include <vector>
 
-#include <asio/any_io_executor.hpp>
 #include <asio/steady_timer.hpp>
 #include <asio/strand.hpp>
 #include <starling/command.h>
@@ -25,18 +23,20 @@ namespace starling {
 // the difference is large, a new engine takes over at the other node. The old engine only waits for
 // the answers to writes that its node may have applied. The same happens when such writes wait for
 // a node that has failed, and other calls would wait with them.
-// Strand: its own. Every public function may be called from any thread.
+// Strand: that of the client, for all functions but `status`.
 class Router : public std::enable_shared_from_this<Router> {
  public:
-  static std::shared_ptr<Router> start(const asio::any_io_executor& executor, Options options);
+  Router(const Engine::Strand& strand, Options options, EngineSession session);
 
-  void submit(std::vector<Command> commands, const CallOptions& options, Engine::Handler handler);
+  void accept(Engine::Call call);
   void close();
+  [[nodiscard]] std::vector<Engine::Call> release() { return engine_->release(); }
 
-  [[nodiscard]] std::string token() const;
-  Result<void> join_token(std::string_view bytes);
-  [[nodiscard]] std::string connected_to() const;
-  [[nodiscard]] ClientStatus status() const;
+  [[nodiscard]] bool is_idle() const { return engine_->is_idle() && leaving_.empty(); }
+  [[nodiscard]] bool is_failing() const { return engine_->is_failing(); }
+  [[nodiscard]] EngineSession& session() { return *session_; }
+  // Requires ClientState::mutex.
+  [[nodiscard]] const std::vector<EndpointStatus>& status() const { return status_; }
 
  private:
   using Clock = Engine::Clock;
@@ -55,9 +55,6 @@ class Router : public std::enable_shared_from_this<Router> {
     std::shared_ptr<Probe> there;
   };
 
-  Router(const asio::any_io_executor& executor, Options options);
-
-  void accept(Engine::Call call);
   void watch();
   void look(Clock::time_point now);
   void compare(Clock::time_point now);
@@ -78,6 +75,7 @@ class Router : public std::enable_shared_from_this<Router> {
   Clock::time_point next_comparison_;
   Clock::duration comparison_pause_;
   Clock::duration usual_latency_{};  // when the last comparison found nothing better
+  std::vector<EndpointStatus> status_;
   bool watching_ = false;
   bool closed_ = false;
 };

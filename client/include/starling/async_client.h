@@ -16,7 +16,7 @@
 
 namespace starling {
 
-class Router;
+class Dispatcher;
 
 // The client runs on the given executor, on a strand of its own. An awaited call resumes on the
 // executor of the awaiting coroutine. A call ends at its deadline at the latest; Asio's
@@ -62,7 +62,7 @@ class AsyncClient : public Verbs<AsyncClient> {
     co_return Decoder<T>::decode_value(std::move(reply->values.front()));
   }
 
-  std::shared_ptr<Router> router_;
+  std::shared_ptr<Dispatcher> dispatcher_;
 };
 
 }  // namespace starling

@@ -19,8 +19,8 @@
 namespace starling {
 
 // A session with a cluster. The client uses one node at a time and fails over to another one. It
-// pipelines the calls of all threads, and the calls of start(), on one connection.
-// Guarantees:
+// pipelines the calls of all threads, and the calls of start(), on one connection. With shards,
+// this holds for each shard. Guarantees:
 //   - A call sees all earlier writes and reads of this client, on every node. Each request carries
 //     a session token for that.
 //   - A node applies a write once, even if the client sends it again.

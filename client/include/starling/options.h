@@ -74,6 +74,11 @@ struct Options {
   std::string password{};
 
   std::optional<Trace> trace{};  // of all calls
+
+  // In a cluster with shards, a call goes to the owner of its keys, also without learn_endpoints.
+  // With false all calls go to `endpoints`: a batch may have any keys of their shard, a scan covers
+  // only that shard, and other keys fail with ErrorReason::moved.
+  bool route_to_shards = true;
 };
 
 // Options of a single call. An empty field takes its value from Options.

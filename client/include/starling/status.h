@@ -24,6 +24,7 @@ struct EndpointStatus {
   std::uint64_t openings = 0;            // how often it has opened
   std::chrono::microseconds latency{0};  // of the last probe, connection included; 0: none yet
   bool is_current = false;               // the client sends its requests there
+  std::string shard{};  // its name; empty for Options::endpoints and their fellow members
 };
 
 struct ClientStatus {

@@ -14,6 +14,8 @@
 
 #include <starling/client.h>
 
+#include "wire/shard/routes.h"
+
 namespace starling::cli {
 
 // docs/reference/kvctl.md documents these codes, and scripts depend on them.
@@ -39,7 +41,8 @@ struct Globals {
   std::optional<Tls> tls;
   std::string user;  // empty: no login
   std::string password;
-  std::optional<Trace> trace;  // --trace
+  std::optional<Trace> trace;         // --trace
+  std::optional<shard::Claim> shard;  // the shard of `nodes`; if set, no request leaves them
 
   [[nodiscard]] std::chrono::milliseconds timeout_or(std::chrono::milliseconds usual) const {
     return timeout.value_or(usual);
@@ -76,12 +79,15 @@ class Session {
   Client& client();
   // True if a Starling node has answered the handshake.
   [[nodiscard]] bool greeted() const { return client_ && !client_->connected_to().empty(); }
+  // Those that the session reaches.
+  [[nodiscard]] const shard::Slots& slots() const;
   // For messages, for example "127.0.0.1:7001".
   [[nodiscard]] std::string where() const;
 
   // The port for Redis clients, as the node has named it last. After AUTH the user may lack the
   // right to ask for it.
   std::string redis_address;
+  std::string shard_name;  // from the same answer; empty if the node has all slots
 
  private:
   Globals globals_;
@@ -105,6 +111,14 @@ struct OptionSpec {
 // The form in which the answer of a data command is printed.
 enum class Show : std::uint8_t { value, done, number, yes_no, on_off, list, fields, type };
 
+// The part of a cluster with shards that a command covers.
+enum class Scope : std::uint8_t {
+  fixed,    // its keys, or the addressed node; --all-shards is refused
+  node,     // the addressed node; --all-shards repeats the command at a member of each shard
+  shard,    // the same, but without --all-shards a note says that other shards are left out
+  cluster,  // the command itself reaches all shards
+};
+
 struct CommandSpec {
   std::string_view name;
   std::string_view group;
@@ -122,6 +136,7 @@ struct CommandSpec {
   bool hidden = false;
   bool takes_all = false;           // options behind its name are arguments, too
   bool takes_options_once = false;  // otherwise the last value of an option counts
+  Scope scope = Scope::fixed;
 };
 
 }  // namespace starling::cli

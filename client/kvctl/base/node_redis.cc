@@ -3,7 +3,8 @@
 #include <chrono>
 
 #include <fmt/format.h>
-#include <nlohmann/json.hpp>
+
+#include "client/kvctl/base/status_view.h"
 
 namespace starling::cli {
 namespace {
@@ -21,19 +22,27 @@ Failure database_beyond_redis(std::uint8_t db) {
 
 std::expected<migration::RedisConnection, Failure> open_node_redis(
     Session& session, std::optional<std::chrono::milliseconds> timeout) {
-  using namespace std::chrono_literals;
   const Globals& globals = session.globals();
   if (globals.db > last_redis_db) {
     return std::unexpected(database_beyond_redis(globals.db));
   }
   const auto status = session.client().call<std::string>({.code = CommandCode::status});
   if (status) {
-    const auto document = nlohmann::json::parse(*status, nullptr, false);
-    session.redis_address = document.is_object() ? document.value("redis", std::string()) : "";
+    const StatusView view = parse_status(*status).value_or(StatusView());
+    session.redis_address = view.redis;
+    session.shard_name =
+        view.shard && view.shard->slots != shard::Slots::all() ? view.shard->name : "";
   } else if (status.error().code != ErrorCode::refused || session.redis_address.empty()) {
     return std::unexpected(describe(status.error(), "redis", session.where(), session.greeted()));
   }
-  const std::string& address = session.redis_address;
+  return open_redis_at(session, session.redis_address, timeout);
+}
+
+std::expected<migration::RedisConnection, Failure> open_redis_at(
+    const Session& session, const std::string& address,
+    std::optional<std::chrono::milliseconds> timeout) {
+  using namespace std::chrono_literals;
+  const Globals& globals = session.globals();
   const auto failed = [&](std::string what, std::string advice) {
     return std::unexpected(Failure{.exit = exit_cannot_connect,
                                    .code = "connection",

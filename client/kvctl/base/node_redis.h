@@ -18,6 +18,11 @@ namespace starling::cli {
 [[nodiscard]] std::expected<migration::RedisConnection, Failure> open_node_redis(
     Session& session, std::optional<std::chrono::milliseconds> timeout = std::nullopt);
 
+// The same at an address that a node has named.
+[[nodiscard]] std::expected<migration::RedisConnection, Failure> open_redis_at(
+    const Session& session, const std::string& address,
+    std::optional<std::chrono::milliseconds> timeout = std::nullopt);
+
 // The first word in capitals, whatever the locale is.
 [[nodiscard]] std::string redis_name(const std::vector<std::string>& words);
 
@@ -25,6 +30,7 @@ namespace starling::cli {
 struct ShellState {
   bool in_transaction = false;  // a MULTI has begun, and has named the trace of --trace
   bool catches_ctrl_c = false;  // Ctrl-C closes the connection instead of ending kvctl
+  int redirections = 0;         // MOVED replies that the command has followed
 };
 
 // True for a command such as SUBSCRIBE or MONITOR, whose messages have no end.

@@ -155,7 +155,7 @@ Failure describe(const Error& error, std::string_view command, const std::string
   Hint known = greeted ? hint(error.code) : hint_before_greeting(error);
   if (error.reason == ErrorReason::node_expelled ||
       error.reason == ErrorReason::salvage_unavailable ||
-      (error.reason >= ErrorReason::mixed_keys && error.reason <= ErrorReason::outcome_unknown)) {
+      (error.reason >= ErrorReason::mixed_keys && error.reason <= ErrorReason::splitting)) {
     known = {};  // the message has the remedy
   }
   Failure failure{.exit = exit_code(error.code),

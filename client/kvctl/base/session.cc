@@ -26,7 +26,8 @@ Options Session::client_options() const {
           .tls = globals_.tls,
           .user = globals_.user,
           .password = globals_.password,
-          .trace = globals_.trace};
+          .trace = globals_.trace,
+          .route_to_shards = !globals_.shard};
 }
 
 Client& Session::client() {
@@ -40,6 +41,11 @@ void Session::log_in(std::string user, std::string password) {
   globals_.user = std::move(user);
   globals_.password = std::move(password);
   client_.reset();
+}
+
+const shard::Slots& Session::slots() const {
+  static const shard::Slots all = shard::Slots::all();
+  return globals_.shard ? globals_.shard->slots : all;
 }
 
 std::string Session::where() const { return fmt::format("{}", fmt::join(globals_.nodes, ", ")); }

@@ -1,6 +1,7 @@
 #include "client/kvctl/base/status_view.h"
 
 #include <algorithm>
+#include <cstdlib>
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
@@ -80,6 +81,19 @@ StrongView parse_strong(const Json& object) {
   return strong;
 }
 
+ShardView parse_shard(const Json& object) {
+  ShardView view;
+  view.id = std::strtoull(text(object, "id").c_str(), nullptr, 16);
+  view.name = text(object, "name");
+  view.slots = shard::Slots::parse(text(object, "slots")).value_or(shard::Slots());
+  add_texts(object, "problems", view.problems);
+  if (const auto split = object.find("split"); split != object.end()) {
+    view.split = {text(*split, "step"), text(*split, "other"), text(*split, "waits_for"),
+                  number(*split, "permille", 0)};
+  }
+  return view;
+}
+
 std::string quoted_for_shell(std::string_view word) {
   constexpr std::string_view plain =
       "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.:/@-";
@@ -101,6 +115,17 @@ std::string StrongRule::options() const {
                               : database + (db ? " " : "") + "--prefix " + quoted_for_shell(prefix);
 }
 
+std::string SplitView::text() const {
+  return fmt::format("split with {}: {}{}{}", other, step,
+                     permille > 0 ? fmt::format(", {}%", permille / 10) : "",
+                     waits_for.empty() ? "" : "; waiting: " + waits_for);
+}
+
+std::string ShardView::text() const {
+  return fmt::format("shard {}, {}{}", name, slots.empty() ? "no slots" : "slots " + slots.text(),
+                     split ? "; " + split->text() : "");
+}
+
 std::string leader_line(const StrongView& strong) {
   return strong.leader.empty()
              ? styled(Style::bad, "none, so strong keys are unavailable at this node")
@@ -118,6 +143,7 @@ std::expected<StatusView, std::string> parse_status(std::string_view json) {
   view.cluster = text(document, "cluster");
   view.name = text(document, "name");
   view.node = text(document, "node");
+  view.redis = text(document, "redis");
   view.ready = truth(document, "ready");
   view.ready_for_writes =
       document.contains("ready_for_writes") ? truth(document, "ready_for_writes") : view.ready;
@@ -132,6 +158,9 @@ std::expected<StatusView, std::string> parse_status(std::string_view json) {
   if (const auto strong = document.find("strong");
       strong != document.end() && strong->is_object()) {
     view.strong = parse_strong(*strong);
+  }
+  if (const auto shard = document.find("shard"); shard != document.end()) {
+    view.shard = parse_shard(*shard);
   }
   bool equal = true;
   if (const auto members = document.find("members");

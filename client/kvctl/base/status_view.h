@@ -10,6 +10,8 @@
 #include <utility>
 #include <vector>
 
+#include "wire/shard/routes.h"
+
 namespace starling::cli {
 
 struct MemberView {
@@ -51,10 +53,30 @@ struct StrongView {
 // For a terminal: "b, term 3, commits take 1.2 ms".
 [[nodiscard]] std::string leader_line(const StrongView& strong);
 
+struct SplitView {
+  std::string step;       // collect, spread, part, seal or sweep
+  std::string other;      // the name of the other half
+  std::string waits_for;  // may be empty
+  std::int64_t permille = 0;
+
+  [[nodiscard]] std::string text() const;  // "split with s3: sweep, 40%"
+};
+
+struct ShardView {
+  shard::ShardId id = 0;
+  std::string name;
+  shard::Slots slots;  // that the node serves
+  std::vector<std::string> problems;
+  std::optional<SplitView> split;
+
+  [[nodiscard]] std::string text() const;  // "shard s1, slots 0-8191"
+};
+
 struct StatusView {
   std::string cluster;
   std::string name;
   std::string node;
+  std::string redis;  // the address for Redis clients
   bool ready = false;
   bool ready_for_writes = false;  // as /readyz: false on a full disk, too
   bool converged = false;
@@ -70,6 +92,7 @@ struct StatusView {
   std::vector<MemberView> members;
   std::vector<std::string> predecessors;  // node ids
   std::optional<StrongView> strong;       // empty if the cluster has no voters
+  std::optional<ShardView> shard;
 };
 
 [[nodiscard]] std::expected<StatusView, std::string> parse_status(std::string_view json);

@@ -13,7 +13,8 @@ std::vector<CommandSpec> cluster_commands() {
        .options = {{"--no-digest", "", "skip the digests, which read all data"}},
        .details = "",
        .examples = "kvctl status\nkvctl status -o json",
-       .run = run_status},
+       .run = run_status,
+       .scope = Scope::node},
       {.name = "doctor",
        .group = "Cluster",
        .summary = "diagnose a node and suggest fixes",
@@ -23,7 +24,8 @@ std::vector<CommandSpec> cluster_commands() {
                   "finds keys that should be strong. Run it "
                   "on the machine of the node. Exit code 6 if there is a warning.",
        .examples = "kvctl doctor",
-       .run = run_doctor},
+       .run = run_doctor,
+       .scope = Scope::node},
       {.name = "top",
        .group = "Cluster",
        .summary = "watch members, links, rates and conflicts",
@@ -44,7 +46,8 @@ std::vector<CommandSpec> cluster_commands() {
                   "members are listed. Exit code 6 if the others have not converged after "
                   "--timeout (10s), with the names of those that lag.",
        .examples = "kvctl wait converged --all --timeout 30s",
-       .run = run_wait},
+       .run = run_wait,
+       .scope = Scope::shard},
       {.name = "strong",
        .group = "Cluster",
        .summary = "make keys linearizable, for locks, IDs and job queues",
@@ -65,6 +68,33 @@ std::vector<CommandSpec> cluster_commands() {
        .examples = "kvctl strong voters a b c\nkvctl strong add --prefix bull:\n"
                    "kvctl strong add --db 1\nkvctl strong status",
        .run = run_strong,
+       .takes_options_once = true,
+       .scope = Scope::shard},
+      {.name = "shard",
+       .group = "Cluster",
+       .summary = "list, create and split shards",
+       .positionals = {{.name = "ACTION",
+                        .kind = ArgKind::word,
+                        .words = "status init split assign forget"},
+                       {.name = "SHARD", .optional = true}},
+       .options =
+           {{"--slots", "RANGES", "for init and split: the slots of the new shard, as in 0-99,200"},
+            {"--new", "NAME", "for split: the name of the new shard"},
+            {"--members", "A,B,C", "for split: the members of SHARD that form the new shard"},
+            {"--yes", "", "for the first split: confirm that all clients speak Redis Cluster"},
+            {"--no-wait", "", "for split: return when it has begun"},
+            {"--wait", "", "for init: wait for nodes that are not up yet, for --timeout (300s)"}},
+       .details =
+           "`status` lists the shards, and exits with 6 if it shows a warning. `init` makes the "
+           "addressed cluster a shard with all slots; --slots is for new nodes that were started "
+           "with --shard and --join. `split` shows its progress until both halves have deleted "
+           "each other's keys. A split cannot be cancelled: it continues after Ctrl-C or "
+           "--timeout, and the same command shows it again. `assign` puts the addressed node, "
+           "which has joined during a split, into a half. `forget` frees the slots of a shard that "
+           "is lost for good. See docs/operate/shards.md.",
+       .examples = "kvctl shard status\nkvctl shard init s1\n"
+                   "kvctl shard split s1 --new s2 --slots 8192-16383 --members d,e,f",
+       .run = run_shard,
        .takes_options_once = true},
       {.name = "why",
        .group = "Cluster",
@@ -92,7 +122,8 @@ std::vector<CommandSpec> cluster_commands() {
                   "--conflict-lines), with the first 64 bytes of each value; `kvctl lost` prints "
                   "whole values. With KEY only what happened to that key.",
        .examples = "kvctl conflicts\nkvctl conflicts greeting --limit 5 -o json",
-       .run = run_conflicts},
+       .run = run_conflicts,
+       .scope = Scope::shard},
       {.name = "lost",
        .group = "Cluster",
        .summary = "print the whole values of a key that lost a conflict",
@@ -156,7 +187,8 @@ std::vector<CommandSpec> cluster_commands() {
                   "has writes that no other node has; `kvctl status` there reports this. Sends "
                   "these writes to MEMBER: the name of a member that is not refused, or its client "
                   "address. They merge with concurrent writes by the rules of "
-                  "docs/reference/merge-rules.md. It is safe to run twice.",
+                  "docs/reference/merge-rules.md. If the shard has been split since, they go to "
+                  "both halves. It is safe to run twice.",
        .examples = "kvctl -n 127.0.0.1:7101 salvage 127.0.0.1:7001",
        .run = run_salvage},
       {.name = "verify",
@@ -168,7 +200,8 @@ std::vector<CommandSpec> cluster_commands() {
                   "to, while they serve. Lists keys whose rows are corrupt or missing, and keys "
                   "that stay different. Exit code 0 if there are none, else 6.",
        .examples = "kvctl verify\nkvctl verify --rate 10",
-       .run = run_verify},
+       .run = run_verify,
+       .scope = Scope::shard},
       {.name = "repair",
        .group = "Cluster",
        .summary = "replace the state of the addressed node by that of another member",
@@ -198,7 +231,8 @@ std::vector<CommandSpec> cluster_commands() {
        .options = {},
        .details = "For health checks of containers and scripts.",
        .examples = "kvctl health || echo not yet",
-       .run = run_health},
+       .run = run_health,
+       .scope = Scope::node},
 
       {.name = "cert",
        .group = "Cluster",

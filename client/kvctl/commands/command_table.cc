@@ -9,14 +9,15 @@
 namespace starling::cli {
 namespace {
 
-const std::array<OptionSpec, 12>& globals() {
-  static const std::array<OptionSpec, 12> table{{
+const std::array<OptionSpec, 13>& globals() {
+  static const std::array<OptionSpec, 13> table{{
       {"-n,--node", "ADDR[,ADDR]",
        "node to talk to, host:port (127.0.0.1:7001, or $KVCTL_NODE); "
        "the next one if it does not answer"},
       {"-o,--output", "text|json", "output format; json prints one document per line"},
       {"-t,--timeout", "TIME", "timeout, such as 10s or 500ms (5s)"},
       {"--db", "N", "database 0 to 255 (0)"},
+      {"--all-shards", "", "run the command for every shard, and fail if one is missed"},
       {"--tls-ca", "FILE", "ca.crt of the cluster; turns TLS on ($KVCTL_TLS_CA)"},
       {"--tls-cert", "FILE", "client certificate for mutual TLS ($KVCTL_TLS_CERT)"},
       {"--tls-key", "FILE", "its private key ($KVCTL_TLS_KEY)"},
@@ -47,11 +48,6 @@ const std::vector<CommandSpec>& table() {
 }
 
 }  // namespace
-
-int run_command(Session& session, const Invocation& call) {
-  return call.command->run != nullptr ? call.command->run(session, call)
-                                      : run_data_command(session, call);
-}
 
 std::span<const CommandSpec> command_table() { return table(); }
 std::span<const OptionSpec> global_options() { return globals(); }

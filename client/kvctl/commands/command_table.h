@@ -45,6 +45,7 @@ int run_lost(Session& session, const Invocation& call);
 int run_promote(Session& session, const Invocation& call);
 int run_verify(Session& session, const Invocation& call);
 int run_strong(Session& session, const Invocation& call);
+int run_shard(Session& session, const Invocation& call);
 int run_repair(Session& session, const Invocation& call);
 int run_health(Session& session, const Invocation& call);
 int run_cert(Session& session, const Invocation& call);

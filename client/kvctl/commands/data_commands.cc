@@ -12,6 +12,7 @@
 #include "client/kvctl/base/json.h"
 #include "client/kvctl/base/key_page.h"
 #include "client/kvctl/base/output.h"
+#include "client/kvctl/base/shards.h"
 #include "client/kvctl/base/terminal.h"
 #include "client/kvctl/commands/command_table.h"
 #include "wire/text/editor_text.h"
@@ -30,6 +31,25 @@ Value sum_of(const std::vector<Value>& values) {
     sum += number == nullptr ? 0 : *number;
   }
   return sum;
+}
+
+// The keys of a `del` may have several slots, and are then deleted one by one.
+Result<Reply> execute_across_slots(Client& client, const std::vector<Command>& commands) {
+  auto reply = client.execute(commands);
+  if (reply || reply.error().reason != ErrorReason::cross_slot) {
+    return reply;
+  }
+  Reply all;
+  for (const Command& command : commands) {
+    auto one = client.execute({command});
+    if (!one) {
+      one.error().message +=
+          all.values.empty() ? "" : fmt::format("; the keys before \"{}\" are done", command.key);
+      return one;
+    }
+    all.values.push_back(std::move(one->values.front()));
+  }
+  return all;
 }
 
 struct BatchLine {
@@ -205,7 +225,7 @@ int run_data_command(Session& session, const Invocation& call) {
     return fail(globals, usage_failure(fmt::format("{}: {}", command.name, commands.error()),
                                        fmt::format("kvctl help {}", command.name)));
   }
-  const auto reply = session.client().execute(std::move(*commands));
+  const auto reply = execute_across_slots(session.client(), *commands);
   if (!reply) {
     // Programs that read JSON know the error for another type.
     const bool other_type =
@@ -268,7 +288,10 @@ int run_batch(Session& session, const Invocation& call) {
                           .cause = {},
                           .advice = "nothing was sent; `kvctl help batch` shows the form"});
   }
-  const auto reply = session.client().execute(std::move(batch->commands));
+  // A client that has heard of shards refuses several slots even if this node owns them all.
+  const auto routes = batch->commands.size() > 1 ? ask_routes(session.client()) : shard::Routes();
+  const auto reply = routes ? session.client().execute(std::move(batch->commands))
+                            : std::unexpected(routes.error());
   if (!reply) {
     Failure failure = describe(reply.error(), "batch", session.where(), session.greeted());
     if (!reply.error().maybe_applied) {

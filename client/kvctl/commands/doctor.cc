@@ -11,6 +11,7 @@
 #include "client/kvctl/base/json.h"
 #include "client/kvctl/base/node_redis.h"
 #include "client/kvctl/base/output.h"
+#include "client/kvctl/base/shards.h"
 #include "client/kvctl/base/status_view.h"
 #include "client/kvctl/base/terminal.h"
 #include "client/kvctl/commands/command_table.h"
@@ -75,6 +76,9 @@ class Examination {
     }
     for (const std::string& reason : view.reasons) {
       trouble(reason);
+    }
+    if (view.shard && !view.shard->slots.empty()) {
+      fine(view.shard->text());
     }
     is_disk_full_ = view.disk_full;
   }
@@ -288,9 +292,10 @@ class Examination {
 
 int run_doctor(Session& session, const Invocation&) {
   const Globals& globals = session.globals();
-  const auto findings = Examination(session).run();
+  Session node = direct_session(globals);
+  const auto findings = Examination(node).run();
   if (!findings) {
-    return fail(globals, session, "doctor", findings.error());
+    return fail(globals, node, "doctor", findings.error());
   }
   bool is_fine = true;
   nlohmann::ordered_json all = nlohmann::ordered_json::array();

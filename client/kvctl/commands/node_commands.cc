@@ -1,4 +1,4 @@
-// Commands about a node or the cluster: status, wait, forget, salvage, partition, heal, health,
+// Commands about a node or the cluster: status, wait, forget, partition, heal, health,
 // raise-format.
 #include <algorithm>
 #include <cstdio>
@@ -67,6 +67,9 @@ void print_status(const StatusView& view, bool wants_digests) {
     print_line(
         "digest  not ready in time, so equal versions are not proved to be equal data; --timeout "
         "waits longer");
+  }
+  if (view.shard) {
+    print_line(escaped(view.shard->text()));
   }
   if (view.disk_format > 0) {
     print_line(format_line(view));
@@ -348,72 +351,6 @@ int run_raise_format(Session& session, const Invocation& call) {
 int run_forget(Session& session, const Invocation& call) {
   return change_links(session, call, CommandCode::forget, "permanently removed",
                       call.has("--force") ? 1 : 0);
-}
-
-// The address for clients of the member with this name. Other text is an address already.
-Result<std::string> address_of(Session& session, const std::string& member) {
-  if (member.contains(':')) {
-    return member;
-  }
-  const auto answer = ask(session, {.code = CommandCode::status});
-  if (!answer) {
-    return answer;
-  }
-  if (const auto view = parse_status(*answer)) {
-    for (const MemberView& known : view->members) {
-      if (known.name == member && !known.client.empty()) {
-        return known.client;
-      }
-    }
-  }
-  return member;
-}
-
-// Works in pages, so that neither side has to keep everything in memory.
-int run_salvage(Session& session, const Invocation& call) {
-  const Globals& globals = session.globals();
-  const auto address = address_of(session, call.args.front());
-  if (!address) {
-    return fail(globals, session, "salvage", address.error());
-  }
-  Globals of_member = globals;
-  of_member.nodes = {*address};
-  Session member(std::move(of_member));
-  const auto coverage = ask(member, {.code = CommandCode::taken});
-  if (!coverage) {
-    return fail(globals, member, "salvage", coverage.error());
-  }
-  std::uint64_t bytes = 0;
-  for (std::vector<std::string> args{*coverage};; args.clear()) {
-    const auto page = session.client().call<std::vector<std::string>>(
-        {.code = CommandCode::salvage, .db = 0, .key = {}, .args = args, .number = 0});
-    if (!page) {
-      return fail(globals, session, "salvage", page.error());
-    }
-    if (page->empty()) {
-      break;
-    }
-    for (const std::string& run : *page) {
-      bytes += run.size();
-    }
-    const auto adopted = member.client().execute(
-        {{.code = CommandCode::adopt, .db = 0, .key = {}, .args = *page, .number = 0}});
-    if (!adopted) {
-      return fail(globals, member, "salvage", adopted.error());
-    }
-  }
-  // An older node takes this for a request of the next page, which is empty.
-  for (const std::string& key :
-       session.client()
-           .call<std::vector<std::string>>({.code = CommandCode::salvage, .number = 1})
-           .value_or(std::vector<std::string>())) {
-    print_note(globals, "salvage", "left out, because only the leader writes strong keys: " + key);
-  }
-  print_line(globals.json ? Json{{"bytes", bytes}}.dump()
-             : bytes == 0 ? std::string("there is nothing that only this node has")
-                          : fmt::format("{} has taken {} bytes of entries that only this node had",
-                                        member.where(), bytes));
-  return exit_ok;
 }
 
 int run_partition(Session& session, const Invocation& call) {

@@ -4,6 +4,7 @@
 #include <atomic>
 #include <chrono>
 #include <csignal>
+#include <optional>
 #include <string_view>
 #include <sys/socket.h>
 #include <utility>
@@ -13,14 +14,18 @@
 #include "client/kvctl/base/json.h"
 #include "client/kvctl/base/node_redis.h"
 #include "client/kvctl/base/output.h"
+#include "client/kvctl/base/shards.h"
 #include "client/kvctl/base/terminal.h"
 #include "client/kvctl/commands/command_table.h"
+#include "client/kvctl/redis/redis_cluster.h"
 #include "client/kvctl/redis/words.h"
 
 namespace starling::cli {
 namespace {
 
 using migration::RedisReply;
+
+constexpr std::chrono::milliseconds no_timeout{0};
 
 // While it lives, Ctrl-C shuts a socket down, which ends the wait for a reply. A signal handler can
 // reach only static data, so there is one guard at a time.
@@ -197,6 +202,27 @@ std::size_t replies_to(const std::vector<std::string>& words) {
   return redis_name(words).ends_with("UNSUBSCRIBE") && words.size() > 2 ? words.size() - 1 : 1;
 }
 
+// The address in "MOVED 3999 127.0.0.1:6381", if the command may follow it. A transaction is bound
+// to its connection, and --all-shards would repeat the command at the owner.
+std::optional<std::string> redirection_in(const RedisReply& reply, const Session& session,
+                                          ShellState& shell) {
+  constexpr int max_redirections = 5;
+  if (!reply.is_error("MOVED") || shell.in_transaction || session.globals().shard ||
+      ++shell.redirections > max_redirections) {
+    return std::nullopt;
+  }
+  const auto redirect = migration::redirect_of(reply, session.redis_address);
+  return redirect ? std::optional(redirect->address) : std::nullopt;
+}
+
+// True for a command that people expect to reach all data or all users.
+bool covers_one_shard(const std::vector<std::string>& words) {
+  using migration::is_word;
+  return is_word(words.front(), "DBSIZE", "FLUSHALL", "FLUSHDB", "KEYS", "SCAN") ||
+         (is_word(words.front(), "ACL", "FUNCTION", "SCRIPT") && words.size() > 1 &&
+          is_word(words[1], "SETUSER", "DELUSER", "LOAD", "DELETE", "FLUSH", "RESTORE"));
+}
+
 void name_trace(migration::RedisConnection& redis, const Trace& trace) {
   const auto named = trace.baggage.empty()
                          ? redis.call({"CLIENT", "TRACEPARENT", trace.traceparent})
@@ -204,6 +230,37 @@ void name_trace(migration::RedisConnection& redis, const Trace& trace) {
   if (!named && !redis.is_broken()) {
     fmt::print(stderr, "kvctl: redis: the trace does not have this command: {}\n",
                escaped(named.error().message));
+  }
+}
+
+int print_messages_of(std::expected<migration::RedisConnection, Failure> redis,
+                      const Session& session, const std::vector<std::string>& words,
+                      ShellState shell) {
+  if (!redis) {
+    return fail(session.globals(), redis.error());
+  }
+  const CtrlCGuard ctrl_c(shell.catches_ctrl_c, redis->descriptor());
+  redis->ask({words.begin(), words.end()});
+  while (true) {
+    const auto message = redis->read();
+    if (ctrl_c.was_pressed()) {
+      print_line("");
+      return exit_ok;
+    }
+    if (!message) {
+      return fail(session.globals(),
+                  connection_failure(session, *redis, message.error().message, {}));
+    }
+    if (const auto owner = redirection_in(*message, session, shell)) {
+      return print_messages_of(open_redis_at(session, *owner, no_timeout), session, words, shell);
+    }
+    if (message->is_error()) {
+      return fail(session.globals(), reply_failure(*message));
+    }
+    show_reply(session.globals(), words, *message);
+    if (!flush_output()) {
+      return exit_ok;
+    }
   }
 }
 
@@ -229,30 +286,7 @@ bool has_endless_reply(const std::vector<std::string>& words) {
 }
 
 int print_messages(Session& session, const std::vector<std::string>& words, ShellState shell) {
-  auto redis = open_node_redis(session, std::chrono::milliseconds(0));
-  if (!redis) {
-    return fail(session.globals(), redis.error());
-  }
-  const CtrlCGuard ctrl_c(shell.catches_ctrl_c, redis->descriptor());
-  redis->ask({words.begin(), words.end()});
-  while (true) {
-    const auto message = redis->read();
-    if (ctrl_c.was_pressed()) {
-      print_line("");
-      return exit_ok;
-    }
-    if (!message) {
-      return fail(session.globals(),
-                  connection_failure(session, *redis, message.error().message, {}));
-    }
-    if (message->is_error()) {
-      return fail(session.globals(), reply_failure(*message));
-    }
-    show_reply(session.globals(), words, *message);
-    if (!flush_output()) {
-      return exit_ok;
-    }
-  }
+  return print_messages_of(open_node_redis(session, no_timeout), session, words, shell);
 }
 
 RedisOutcome ask_redis(const Session& session, migration::RedisConnection& redis,
@@ -287,10 +321,19 @@ RedisOutcome ask_redis(const Session& session, migration::RedisConnection& redis
                                    session, redis, reply.error().message,
                                    "check whether the node runs; a write may have taken effect"))};
   }
+  if (const auto address = redirection_in(*reply, session, shell);
+      address && redis_name(words) != "WATCH") {
+    auto owner = open_redis_at(session, *address);
+    return owner ? ask_redis(session, *owner, words, shell)
+                 : RedisOutcome{.exit = fail(globals, owner.error())};
+  }
   if (reply->is_error()) {
     return {.exit = fail(globals, reply_failure(*reply)), .reply = std::move(*reply)};
   }
   show_reply(globals, words, *reply);
+  if (!globals.shard && !session.shard_name.empty() && covers_one_shard(words)) {
+    note_single_shard(globals, "redis", session.shard_name);
+  }
   return {.exit = reply->kind == RedisReply::Kind::nil ? exit_not_found : exit_for_parts(*reply),
           .reply = std::move(*reply)};
 }

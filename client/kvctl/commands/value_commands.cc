@@ -81,7 +81,8 @@ std::vector<CommandSpec> value_commands() {
                   "MONITOR run until Ctrl-C.",
        .examples = "kvctl redis LPUSH jobs one two\nkvctl --db 3 redis INFO keyspace",
        .run = run_redis,
-       .takes_all = true},
+       .takes_all = true,
+       .scope = Scope::node},
       {.name = "shell",
        .group = "Values",
        .summary = "start an interactive shell for kvctl and Redis commands",
@@ -101,7 +102,8 @@ std::vector<CommandSpec> value_commands() {
        .options = {{"--limit", "N", "stop after N keys"}},
        .details = "Reads a snapshot of the node, page by page, in no particular order.",
        .examples = "kvctl scan user: --limit 20",
-       .run = run_scan},
+       .run = run_scan,
+       .scope = Scope::cluster},
 
       // ---- sets
       {.name = "set-add",

@@ -1,0 +1,98 @@
+// Sends each call of a client to the shard that owns its keys.
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <asio/any_io_executor.hpp>
+#include <asio/steady_timer.hpp>
+
+#include "client/src/router.h"
+#include "client/src/routing.h"
+
+namespace starling {
+
+// All calls go to Options::endpoints until an answer or a token names a shard. The dispatcher then
+// asks for the routes, and keeps a Router for each shard that it uses. No call waits for a shard
+// that it was not sent to.
+// Strand: its own. Every public function may be called from any thread.
+class Dispatcher : public std::enable_shared_from_this<Dispatcher> {
+ public:
+  static std::shared_ptr<Dispatcher> start(const asio::any_io_executor& executor, Options options);
+
+  void submit(std::vector<Command> commands, const CallOptions& options, Engine::Handler handler);
+  void close();
+
+  [[nodiscard]] std::string token() const;
+  Result<void> join_token(std::string_view bytes);
+  [[nodiscard]] std::string connected_to() const;
+  [[nodiscard]] ClientStatus status() const;
+
+ private:
+  using Clock = Engine::Clock;
+  using Call = Engine::Call;
+
+  // The nodes of one shard, or those of Options::endpoints.
+  struct Target {
+    std::string shard_name;
+    std::shared_ptr<Router> router;
+    // These wait for the routes. Later calls queue behind them, so a pipeline keeps its order.
+    std::vector<Call> held;
+    std::size_t held_bytes = 0;
+    bool awaits_routes = false;
+  };
+  using TargetPtr = std::shared_ptr<Target>;
+  using Then = std::move_only_function<void(Dispatcher&, Result<Reply>)>;
+
+  Dispatcher(const asio::any_io_executor& executor, Options options);
+
+  // A call.
+  void dispatch(Call call);
+  [[nodiscard]] Result<TargetPtr> target_of(const Call& call);
+  [[nodiscard]] Result<TargetPtr> owner_of(shard::Slot slot);
+  [[nodiscard]] TargetPtr make_target(const shard::Claim& claim, Options options);
+  void redirect(const TargetPtr& from, Call call, Error error);
+  void hold(const TargetPtr& target, Call call);
+  void ask_for_held(const TargetPtr& target);
+  void schedule_tick();
+  void tick();
+  [[nodiscard]] std::vector<TargetPtr> targets() const;
+
+  // The routes.
+  [[nodiscard]] Call new_call(const CallOptions& options) const;
+  void ask(Target& target, Call call, Then then);
+  void ask_routes(Target& target, const CallOptions& options, Then then);
+  void refresh_if_due(Target& used, Clock::time_point now);
+  void adopt(const shard::Routes& told);
+  [[nodiscard]] bool update_endpoints(shard::ShardId id, Target& target);
+  [[nodiscard]] std::size_t unknown_shards() const;
+  [[nodiscard]] bool is_routing() const;
+
+  // A scan.
+  [[nodiscard]] bool is_scan(const Call& call) const;
+  void scan(const TargetPtr& target, Call call);
+  void confirm_page(Target& target, Call call, ScanPosition position, Reply page);
+
+  const Options options_;
+  Engine::Strand strand_;
+  asio::steady_timer tick_timer_;
+  std::shared_ptr<ClientState> state_ = std::make_shared<ClientState>();
+  const bool has_valid_token_;  // false if Options::token is corrupt
+
+  TargetPtr seed_;                              // Options::endpoints
+  std::map<shard::ShardId, TargetPtr> shards_;  // changes need ClientState::mutex
+  std::vector<TargetPtr> retired_;              // they wait for answers to writes
+  shard::Routes routes_;
+  std::size_t explained_shards_ = 0;  // `unknown_shards` at the time of `routes_`
+  Clock::time_point refreshed_at_;
+  std::size_t refreshes_ = 0;
+  bool is_ticking_ = false;
+  bool closed_ = false;
+};
+
+}  // namespace starling

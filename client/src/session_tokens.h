@@ -1,0 +1,37 @@
+// The writes that a session has seen: one version vector for each shard.
+#pragma once
+
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "wire/messages.h"
+#include "wire/shard/routes.h"
+
+namespace starling {
+
+// The id 0 stands for a cluster without shards. See "Shards" in docs/internals/client-protocol.md.
+class SessionTokens {
+ public:
+  void join(shard::ShardId shard, const VersionVector& seen);
+  // Joins the result of `encode`. False for other bytes, which change nothing.
+  [[nodiscard]] bool join(std::string_view bytes);
+  [[nodiscard]] std::string encode() const;
+
+  // Sets the token of a request to this shard, with the vectors of the shards that it comes from.
+  void attach(wire::Request& request, shard::ShardId shard) const;
+
+  void learn_ancestors(const shard::Routes& routes);
+  [[nodiscard]] bool descends(shard::ShardId shard, shard::ShardId from) const;
+  // Grows with each id that the known routes do not explain.
+  [[nodiscard]] std::size_t unknown_shards() const { return unknown_shards_; }
+
+ private:
+  VersionVector unsharded_;
+  std::map<shard::ShardId, VersionVector> seen_;
+  std::map<shard::ShardId, std::vector<shard::ShardId>> ancestors_;
+  std::size_t unknown_shards_ = 0;
+};
+
+}  // namespace starling
