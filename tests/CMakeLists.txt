@@ -329,6 +329,7 @@ add_test(NAME e2e_redis_clients COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run
   lock_scenarios lua_application_scenarios celery_scenarios rq_scenarios
   follow_scenarios follow_resume_scenarios redis_cluster_scenarios import_scenarios import_loss_scenarios source_scenarios
   current_server_scenarios other_source_scenarios switch_scenarios)
+add_test(NAME e2e_shard_transfers COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run shard_transfer_scenarios)
 add_test(NAME e2e_failover COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run failover_scenarios)
 add_test(NAME e2e_strong COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run strong_scenarios strong_procedure_scenarios)
 add_test(NAME e2e_strong_libraries COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run strong_library_scenarios)
@@ -340,6 +341,8 @@ add_test(NAME e2e_bench_scripts COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run -j 4
 set_tests_properties(e2e_cluster e2e_doors e2e_operation e2e_faults e2e_disk e2e_dataset e2e_redis_clients e2e_failover e2e_tls e2e_bench
   e2e_bench_scripts e2e_strong e2e_strong_libraries e2e_strong_faults PROPERTIES LABELS e2e TIMEOUT 1500 SKIP_RETURN_CODE 77
   ENVIRONMENT STARLING_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+set_tests_properties(e2e_shard_transfers PROPERTIES LABELS e2e TIMEOUT 1500 ENVIRONMENT STARLING_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+starling_test_target(e2e_shard_transfers NEEDS kvd kvctl)
 set_tests_properties(e2e_faults_tls PROPERTIES LABELS e2e TIMEOUT 1500 SKIP_RETURN_CODE 77
   ENVIRONMENT "STARLING_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY};STARLING_TLS=1")
 # Clients of the failover scenarios have a mount namespace. Its copy of a loop disk would outlive the power cut of that disk.

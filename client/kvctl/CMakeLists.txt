@@ -54,15 +54,19 @@ starling_library(starling_backup_files
 starling_library(starling_cli
   SOURCES
     backup/backup_command.cc
+    backup/backup_run.cc
     backup/cluster_data.cc
     backup/concurrent_values.cc
     backup/conversion.cc
     backup/file_copy.cc
+    backup/manifest.cc
     backup/node_queries.cc
     backup/record_loader.cc
     backup/restore_command.cc
     backup/restore_report.cc
+    backup/restore_source.cc
     backup/snapshot_copy.cc
+    backup/verification.cc
     base/input.cc
     base/json.cc
     base/line_editor.cc
@@ -87,6 +91,7 @@ starling_library(starling_cli
     commands/explain_commands.cc
     commands/help.cc
     commands/learning_commands.cc
+    commands/local_cluster.cc
     commands/lost_commands.cc
     commands/member_check.cc
     commands/member_comparison.cc
@@ -115,6 +120,7 @@ starling_library(starling_cli
     follow/command_writer.cc
     follow/follow.cc
     follow/follow_notes.cc
+    follow/follow_report.cc
     follow/followed_server.cc
     follow/key_refetcher.cc
     follow/key_sample.cc
@@ -136,6 +142,7 @@ starling_library(starling_cli
     import/text/ndjson.cc
     import/text/record_shape.cc
     import/text/table_records.cc
+    load/cluster_loader.cc
     load/function_libraries.cc
     load/import_journal.cc
     load/import_messages.cc

@@ -143,7 +143,7 @@ ClientStatus Dispatcher::status() const {
   ClientStatus status{seed_->router->status(), state_->requests, state_->retries, state_->probes};
   for (const auto& [id, target] : shards_) {
     for (const EndpointStatus& endpoint : target->router->status()) {
-      status.endpoints.emplace_back(endpoint).shard = target->shard_name;
+      status.endpoints.emplace_back(endpoint).shard = target->router->session().shard_name;
     }
   }
   return status;
@@ -212,12 +212,11 @@ Result<Dispatcher::TargetPtr> Dispatcher::owner_of(shard::Slot slot) {
 // A target owns its router, so the pointers back are weak. Both live while the router has calls.
 Dispatcher::TargetPtr Dispatcher::make_target(const shard::Claim& claim, Options options) {
   auto target = std::make_shared<Target>();
-  EngineSession session{state_, Endpoints(options.endpoints), claim.id};
+  EngineSession session{state_, Endpoints(options.endpoints), claim.id, claim.name};
   session.redirect = [self = weak_from_this(), from = std::weak_ptr(target)](Call call,
                                                                              Error error) {
     self.lock()->redirect(from.lock(), std::move(call), std::move(error));
   };
-  target->shard_name = claim.name;
   target->router = std::make_shared<Router>(strand_, std::move(options), std::move(session));
   return target;
 }

@@ -39,7 +39,6 @@ class Dispatcher : public std::enable_shared_from_this<Dispatcher> {
 
   // The nodes of one shard, or those of Options::endpoints.
   struct Target {
-    std::string shard_name;
     std::shared_ptr<Router> router;
     // These wait for the routes. Later calls queue behind them, so a pipeline keeps its order.
     std::vector<Call> held;

@@ -352,6 +352,12 @@ void Engine::fail(Calls::iterator call, Error error) {
 }
 
 void Engine::finish(Calls::iterator call, Result<Reply> result) {
+  if (!result && result.error().code == ErrorCode::unreachable && !session_->shard_name.empty()) {
+    Error& error = result.error();
+    error.message.insert(0, "shard " + session_->shard_name + ": ");
+    error.reason =
+        error.reason == ErrorReason::none ? ErrorReason::shard_unreachable : error.reason;
+  }
   take(call).handler(std::move(result));
 }
 

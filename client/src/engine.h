@@ -227,6 +227,7 @@ struct EngineSession {
   std::shared_ptr<ClientState> client;
   Endpoints endpoints;
   shard::ShardId shard = 0;  // whose token the requests carry
+  std::string shard_name{};  // empty for Options::endpoints
   // Takes over a call that has reached the wrong shard. Empty: the call fails.
   std::function<void(Engine::Call, Error)> redirect{};
   RetryBudget retry_budget{};

@@ -4,6 +4,7 @@
 #include <array>
 #include <charconv>
 #include <iterator>
+#include <tuple>
 #include <utility>
 
 #include "client/src/engine.h"
@@ -128,7 +129,7 @@ std::vector<std::string> endpoints_of(const shard::Route& route, const Options& 
     return place(member) != options.endpoints.end();
   };
   std::ranges::stable_sort(members, {}, [&](const shard::Member& member) {
-    return std::pair(place(member), !member.is_ready);
+    return std::tuple(place(member), !member.is_ready, std::string_view(member.name));
   });
   const bool takes_others = options.learn_endpoints || std::ranges::none_of(members, is_named);
   std::vector<std::string> addresses;

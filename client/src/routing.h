@@ -25,8 +25,9 @@ namespace starling {
 
 // A node that lags or has just started takes back nothing that the client knows.
 [[nodiscard]] shard::Routes merge_routes(const shard::Routes& known, const shard::Routes& told);
-// Members that Options::endpoints names come first, then the ready ones. `reached` has addresses
-// that are known to work, by node id; they may differ from the advertised ones.
+// Members that Options::endpoints names come first, then the ready ones by name, as in MOVED.
+// `reached` has addresses that are known to work, by node id; they may differ from the advertised
+// ones.
 [[nodiscard]] std::vector<std::string> endpoints_of(
     const shard::Route& route, const Options& options,
     const std::map<std::uint64_t, std::string>& reached);

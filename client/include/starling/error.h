@@ -52,8 +52,9 @@ enum class ErrorReason : std::uint16_t {
   foreign_token = 16,         // the session token is that of another shard
   splitting = 17,             // the request has to wait for the end of a split
   // From this library.
-  tls_unsupported = 100,  // a TLS connection to a plaintext port
-  tls_failed = 101,       // a certificate is unreadable or was rejected, or the handshake failed
+  tls_unsupported = 100,    // a TLS connection to a plaintext port
+  tls_failed = 101,         // a certificate is unreadable or was rejected, or the handshake failed
+  shard_unreachable = 102,  // no member of the shard that owns the key could be reached
 };
 
 struct Error {

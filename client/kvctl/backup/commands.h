@@ -6,6 +6,7 @@
 namespace starling::backup {
 
 int run_backup(cli::Session& session, const cli::Invocation& call);
+int verify_backups(const cli::Globals& globals, const cli::Invocation& call);
 int run_restore(cli::Session& session, const cli::Invocation& call);
 
 }  // namespace starling::backup

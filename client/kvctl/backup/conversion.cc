@@ -32,6 +32,7 @@ class Conversion {
     index.time_ms = original.time_ms;
     index.cut = original.cut;
     index.predecessors = original.predecessors;
+    index.slots = original.slots;
     const auto sent = send_files();
     const auto done = sent ? receive_blocks(records) : sent;
     if (!done) {

@@ -22,19 +22,6 @@
 namespace starling::backup {
 namespace {
 
-constexpr std::string_view ending = ".backup";
-
-// The time in a name that `new_name` gives: 2030-01-31T12-00-00Z.backup or …Z_001.backup.
-std::optional<std::int64_t> unix_ms_in_name(const std::string& name) {
-  std::tm time{};
-  const char* const behind = ::strptime(name.c_str(), "%Y-%m-%dT%H-%M-%SZ", &time);
-  std::string_view rest = behind == nullptr ? "" : behind;
-  if (rest.starts_with('_') && rest.find_first_not_of("0123456789", 1) == 4) {
-    rest.remove_prefix(4);
-  }
-  return rest == ending ? std::optional(std::int64_t{::timegm(&time)} * 1000) : std::nullopt;
-}
-
 ListedBackup listed(const std::filesystem::path& path) {
   const auto file = BackupFile::open(path);
   ListedBackup backup{
@@ -92,7 +79,17 @@ FileResult<void> check_one_cluster(const std::string& directory,
 
 }  // namespace
 
-std::string new_name(const std::string& directory, std::int64_t unix_ms) {
+std::optional<std::int64_t> unix_ms_in_name(const std::string& name, std::string_view ending) {
+  std::tm time{};
+  const char* const behind = ::strptime(name.c_str(), "%Y-%m-%dT%H-%M-%SZ", &time);
+  std::string_view rest = behind == nullptr ? "" : behind;
+  if (rest.starts_with('_') && rest.find_first_not_of("0123456789", 1) == 4) {
+    rest.remove_prefix(4);
+  }
+  return rest == ending ? std::optional(std::int64_t{::timegm(&time)} * 1000) : std::nullopt;
+}
+
+std::string new_name(const std::string& directory, std::int64_t unix_ms, std::string_view ending) {
   const std::chrono::sys_time<std::chrono::seconds> time{std::chrono::seconds(unix_ms / 1000)};
   const std::string stem = fmt::format("{:%FT%H-%M-%S}", fmt::gmtime(time));
   std::error_code ignored;
@@ -113,7 +110,7 @@ std::vector<ListedBackup> backups_in(const std::string& directory) {
   for (std::filesystem::directory_iterator entry(directory, error), end; !error && entry != end;
        entry.increment(error)) {
     const std::string name = entry->path().filename();
-    if (name.ends_with(ending) && !name.starts_with('.')) {
+    if (name.ends_with(backup_ending) && !name.starts_with('.')) {
       found.push_back(listed(entry->path()));
     }
   }
@@ -176,7 +173,8 @@ std::expected<DirectoryLock, std::string> DirectoryLock::take(const std::string&
   for (std::filesystem::directory_iterator entry(directory, error), end; !error && entry != end;
        entry.increment(error)) {
     const std::string name = entry->path().filename();
-    if (name.starts_with('.') && name.ends_with(std::string(ending).append(partial_ending))) {
+    if (name.starts_with('.') &&
+        name.ends_with(std::string(backup_ending).append(partial_ending))) {
       remove_if_abandoned(entry->path());
     }
   }

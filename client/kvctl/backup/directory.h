@@ -5,14 +5,21 @@
 #include <expected>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "client/kvctl/backup/backup_file.h"
 
 namespace starling::backup {
 
-// A name that does not exist yet: "2026-12-21T05-10-00Z.backup".
-[[nodiscard]] std::string new_name(const std::string& directory, std::int64_t unix_ms);
+inline constexpr std::string_view backup_ending = ".backup";
+
+// A name that does not exist yet: "2026-12-21T05-10-00Z.backup", or "…Z_001.backup".
+[[nodiscard]] std::string new_name(const std::string& directory, std::int64_t unix_ms,
+                                   std::string_view ending = backup_ending);
+// The time in such a name.
+[[nodiscard]] std::optional<std::int64_t> unix_ms_in_name(const std::string& name,
+                                                          std::string_view ending = backup_ending);
 
 // A file of a directory whose name ends with ".backup".
 struct ListedBackup {

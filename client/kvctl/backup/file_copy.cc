@@ -32,6 +32,7 @@ class FileCopy {
         pace_(options.mib_per_second << 20) {
     backup_.index().cluster = options.node.cluster;
     backup_.index().predecessors = options.node.predecessors;
+    backup_.index().slots = options.node.slots;
     backup_.index().node = options.node.name;
   }
 

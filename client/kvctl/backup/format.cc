@@ -186,8 +186,11 @@ std::string encode_index(const Index& index) {
     }
     put_bytes(facts, index.context);
   }
-  if (!index.predecessors.empty()) {
+  if (!index.predecessors.empty() || !index.slots.empty()) {
     put_bytes(facts, index.predecessors);
+  }
+  if (!index.slots.empty()) {
+    put_bytes(facts, index.slots);
   }
   std::string out;
   put_bytes(out, facts);
@@ -222,6 +225,9 @@ std::optional<Index> decode_index(std::string_view section, Content content) {
   }
   if (!facts.at_end()) {
     index.predecessors = facts.bytes();
+  }
+  if (!facts.at_end()) {
+    index.slots = facts.bytes();
   }
   while (facts.ok() && in.ok() && !in.at_end()) {
     IndexEntry& entry = index.blocks.emplace_back();

@@ -87,6 +87,7 @@ struct Index {
   std::vector<StateFile> files{};  // empty in a backup of records
   std::string context{};           // kvd needs it to read the files
   std::string predecessors{};      // of the cluster (R8.3): node ids, u64 each
+  std::string slots{};             // of the shard, as in "0-8191"; empty: all
 
   [[nodiscard]] Content content() const {
     return files.empty() ? Content::records : Content::files;

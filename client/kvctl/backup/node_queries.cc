@@ -51,6 +51,9 @@ Result<NodeFacts> ask_facts(NodeQueries& node) {
   for (const std::string& id : view.predecessors) {
     put_be(facts.predecessors, std::uint64_t{std::strtoull(id.c_str(), nullptr, 10)});
   }
+  if (view.shard && view.shard->slots != shard::Slots::all()) {
+    facts.slots = view.shard->slots.text();
+  }
   return facts;
 }
 

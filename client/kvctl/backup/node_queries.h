@@ -59,6 +59,7 @@ struct NodeFacts {
   // The least number of operations that the node lacks while it takes no writes; else 0.
   std::int64_t stuck_ops = 0;
   std::string predecessors{};  // as in Index
+  std::string slots{};         // likewise
 };
 // Fails only if no node answers.
 [[nodiscard]] Result<NodeFacts> ask_facts(NodeQueries& node);

@@ -49,6 +49,19 @@ wire::RecordComparison comparison_in(const Value& answer) {
 
 }  // namespace
 
+std::expected<cli::Shards, cli::Failure> RecordLoader::find_shards(cli::Session& session) {
+  RecordLoader loader(session, {});
+  const auto answer = loader.node_.ask({{.code = CommandCode::shard_routes}});
+  auto shards = answer || !loader.node_.is_unanswered(answer.error())
+                    ? cli::all_shards(session, loader.client_)
+                    : std::unexpected(answer.error());
+  if (!shards) {
+    return std::unexpected(
+        failure_of(shards.error(), "restore", session, loader.node_.is_greeted()));
+  }
+  return std::move(*shards);
+}
+
 RecordLoader::RecordLoader(cli::Session& session, OnKey on_key)
     : session_(session),
       on_key_(std::move(on_key)),

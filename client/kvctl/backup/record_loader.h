@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <expected>
 #include <functional>
 #include <future>
 #include <optional>
@@ -16,6 +17,7 @@
 #include "client/kvctl/backup/node_queries.h"
 #include "client/kvctl/base/command.h"
 #include "client/kvctl/base/output.h"
+#include "client/kvctl/base/shards.h"
 #include "crdt/object_record.h"
 
 namespace starling::backup {
@@ -48,6 +50,9 @@ struct KeyOutcome {
 class RecordLoader {
  public:
   using OnKey = std::function<void(const KeyOutcome&)>;
+
+  // Waits for a node as long as a loader does.
+  [[nodiscard]] static std::expected<cli::Shards, cli::Failure> find_shards(cli::Session& session);
 
   // `on_key` does not hear of scripts, functions and users.
   RecordLoader(cli::Session& session, OnKey on_key);

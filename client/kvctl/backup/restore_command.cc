@@ -1,6 +1,8 @@
 // kvctl restore
-#include <cstddef>
-#include <numeric>
+#include <algorithm>
+#include <deque>
+#include <filesystem>
+#include <functional>
 #include <optional>
 #include <ranges>
 #include <set>
@@ -16,14 +18,13 @@
 #include "client/kvctl/backup/concurrent_values.h"
 #include "client/kvctl/backup/conversion.h"
 #include "client/kvctl/backup/directory.h"
-#include "client/kvctl/backup/reading.h"
+#include "client/kvctl/backup/manifest.h"
 #include "client/kvctl/backup/record_loader.h"
 #include "client/kvctl/backup/restore_report.h"
+#include "client/kvctl/backup/restore_source.h"
 #include "client/kvctl/backup/snapshot_copy.h"
-#include "client/kvctl/base/terminal.h"
-#include "client/kvctl/follow/follow_notes.h"
+#include "client/kvctl/base/shards.h"
 #include "wire/restore.h"
-#include "wire/text/glob.h"
 
 namespace starling::backup {
 namespace {
@@ -36,64 +37,37 @@ ObjectRecord without_ttls(ObjectRecord record) {
   return record;
 }
 
+// Restores into one shard, from the backups that have some of its slots. Stores references.
 class RestoreRun {
  public:
-  RestoreRun(cli::Session& session, const cli::Invocation& call, const Backup& backup)
+  RestoreRun(cli::Session& session, const cli::Invocation& call,
+             std::vector<const RestoreSource*> sources, RestoreReport& report)
       : session_(session),
-        backup_(backup),
+        sources_(std::move(sources)),
         only_counts_(call.has("--dry-run")),
         wants_default_user_(call.has("--default-user")),
         replaces_(call.has("--replace")),
         ignores_ttl_(call.has("--ignore-ttl")),
         flags_(only_counts_ ? wire::restore_dry_run : 0),
-        report_(session.globals(), only_counts_, replaces_),
+        report_(report),
         concurrent_(session),
-        loader_(session, [this](const KeyOutcome& key) { on_key(key); }) {
-    if (call.has("--keys")) {
-      pattern_ = call.option("--keys");
-      glob_ = Glob(*pattern_);
+        loader_(session, [this](const KeyOutcome& key) { on_key(key); }) {}
+
+  std::optional<cli::Failure> restore_keys() {
+    std::optional<cli::Failure> failure;
+    for (const auto step : {&RestoreRun::check_cluster, &RestoreRun::begin,
+                            &RestoreRun::plan_replacements, &RestoreRun::send_keys}) {
+      failure = failure ? failure : (this->*step)();
     }
-    if (call.has("--db")) {
-      db_ = session.globals().db;
-    }
+    return failure;
   }
 
-  int run() {
-    // Everything is read once before anything is written: a corrupt backup changes nothing.
-    if (const auto checked = check(); !checked) {
-      return fail(session_.globals(), failure_of(checked.error(), "restore"));
-    }
-    if ((pattern_ || db_) && wanted_ == 0) {
-      return fail(session_.globals(),
-                  {.exit = cli::exit_not_found,
-                   .code = "not_found",
-                   .what = fmt::format("restore: the backup has no key{}{}",
-                                       pattern_ ? " like " + *pattern_ : "",
-                                       db_ ? fmt::format(" in database {}", *db_) : ""),
-                   .where = backup_.file().path(),
-                   .cause = {},
-                   .advice = pattern_ ? "`*` matches any text: 'user:*'" : ""});
-    }
-    for (const auto step :
-         {&RestoreRun::check_cluster, &RestoreRun::begin, &RestoreRun::plan_replacements,
-          &RestoreRun::send_keys, &RestoreRun::send_cluster_data}) {
-      if (const auto failure = (this->*step)()) {
-        return fail(session_.globals(), *failure);
-      }
-    }
-    report_.finish(backup_.file().path(), changes_);
-    return cli::exit_ok;
+  std::optional<cli::Failure> restore_cluster_data() {
+    report_.add(changes_);
+    return send_cluster_data();
   }
 
  private:
-  [[nodiscard]] bool is_wanted(const ObjectRecord& record) const {
-    // An old place would make `import --follow` repeat changes that the keys have already.
-    if ((db_ && record.db != *db_) || cli::is_follow_note(record.db, record.key)) {
-      return false;
-    }
-    return !pattern_ || (!is_internal(record.db, record.key) && glob_.matches(record.key));
-  }
-
   void note(std::string_view sentence) const {
     cli::print_note(session_.globals(), "restore", sentence);
   }
@@ -109,8 +83,12 @@ class RestoreRun {
                       "over a newer value that only the other side has",
                       facts->name, facts->unreachable_members));
     }
-    auto changes =
-        ClusterData(session_, loader_.node(), wants_default_user_).compare(cluster_records_);
+    std::vector<std::string> records;
+    for (const RestoreSource* source : sources_) {
+      records.insert(records.end(), source->cluster_records().begin(),
+                     source->cluster_records().end());
+    }
+    auto changes = ClusterData(session_, loader_.node(), wants_default_user_).compare(records);
     if (!changes) {
       cli::Failure failure =
           failure_of(changes.error(), "restore", session_, loader_.node().is_greeted());
@@ -126,10 +104,18 @@ class RestoreRun {
   // The node learns whose backup this is before the first write, so that even an interrupted
   // restore keeps the nodes of that cluster out (R8.3).
   std::optional<cli::Failure> begin() {
-    const auto is_foreign = loader_.node().ask_for<std::int64_t>(
-        {.code = CommandCode::begin_restore,
-         .args = {backup_.index().cut, backup_.index().predecessors},
-         .number = flags_});
+    std::optional<cli::Failure> failure;
+    for (const RestoreSource* source : sources_) {
+      failure = failure ? failure : announce(source->index());
+    }
+    return failure;
+  }
+
+  std::optional<cli::Failure> announce(const Index& index) {
+    const auto is_foreign =
+        loader_.node().ask_for<std::int64_t>({.code = CommandCode::begin_restore,
+                                              .args = {index.cut, index.predecessors},
+                                              .number = flags_});
     if (!is_foreign && (is_foreign.error().code != ErrorCode::unsupported || replaces_)) {
       return failure_of(is_foreign.error(), "restore", session_, loader_.node().is_greeted());
     }
@@ -142,8 +128,7 @@ class RestoreRun {
     }
     flags_ |= wire::restore_compares;
     if (*is_foreign != 0) {
-      note(fmt::format("the backup is of another cluster, whose nodes this one {}",
-                       only_counts_ ? "would refuse" : "refuses from now on"));
+      report_.note_other_cluster();
     }
     return std::nullopt;
   }
@@ -165,8 +150,15 @@ class RestoreRun {
   }
 
   std::optional<cli::Failure> send_keys() {
-    const auto sent = send();
-    return sent ? loader_.finish() : std::optional(failure_of(sent.error(), "restore"));
+    for (const RestoreSource* source : sources_) {
+      const auto sent =
+          source->read(session_.slots(), only_counts_ || is_planning_ ? "compares" : "restores",
+                       std::bind_front(&RestoreRun::add, this));
+      if (!sent) {
+        return failure_of(sent.error(), "restore");
+      }
+    }
+    return loader_.finish();
   }
 
   bool add(const ObjectRecord& record, std::string_view bytes) {
@@ -213,102 +205,25 @@ class RestoreRun {
     return loader_.finish();
   }
 
-  void count(const ObjectRecord& record, std::string_view bytes) {
-    if (is_wanted(record)) {
-      ++wanted_;
-      if (is_internal(record.db, record.key)) {
-        cluster_records_.emplace_back(bytes);
-      }
-    }
-  }
-
-  // Also finds the blocks that continue with the last key of the block before.
-  FileResult<void> check() {
-    const std::vector<IndexEntry>& blocks = backup_.index().blocks;
-    cli::Progress progress(backup_.index().keys(), cli::Progress::Unit::keys);
-    std::uint64_t keys = 0;
-    std::string last;
-    for (std::size_t i = 0; i < blocks.size(); ++i) {
-      const std::string before = last;
-      bool is_first = true;
-      const auto read =
-          read_block(backup_, blocks[i], [&](const ObjectRecord& record, std::string_view bytes) {
-            count(record, bytes);
-            last.assign(1, static_cast<char>(record.db)).append(record.key);
-            if (std::exchange(is_first, false) && last != before) {
-              begins_.push_back(i);
-            }
-            return true;
-          });
-      if (!read) {
-        return std::unexpected(read.error());
-      }
-      keys += blocks[i].head.keys;
-      progress.show(keys, keys, "checks");
-    }
-    return {};
-  }
-
-  // Blocks are in the order of key hashes. Keys that come in this order fill one place of the
-  // node's table of objects after the other, and take it ten times as long. So the blocks are taken
-  // from everywhere in turn, and each time a quarter of their keys. The parts of a key stay in
-  // order.
-  FileResult<void> send() {
-    constexpr std::uint64_t passes = 4;
-    const std::vector<IndexEntry>& blocks = backup_.index().blocks;
-    const std::size_t count = begins_.size();
-    std::size_t step = count * 618 / 1000 + 1;  // the golden ratio spreads them evenly
-    while (std::gcd(step, count) > 1) {
-      ++step;
-    }
-    cli::Progress progress(backup_.index().keys(), cli::Progress::Unit::keys);
-    std::uint64_t keys = 0;
-    for (std::size_t i = 0; i < count * passes; ++i) {
-      const std::uint64_t pass = i / count;
-      const std::size_t unit = i % count * step % count;
-      const std::size_t end = unit + 1 == count ? blocks.size() : begins_[unit + 1];
-      for (std::size_t block = begins_[unit]; block < end; ++block) {
-        const auto resumes = read_block(
-            backup_, blocks[block], [&](const ObjectRecord& record, std::string_view bytes) {
-              return hash_key(record.db, record.key) % passes != pass ||
-                     is_internal(record.db, record.key) || !is_wanted(record) || add(record, bytes);
-            });
-        if (!resumes || !*resumes) {
-          return resumes ? FileResult<void>() : std::unexpected(resumes.error());
-        }
-        keys += blocks[block].head.keys;
-        progress.show(keys / passes, keys / passes,
-                      only_counts_ || is_planning_ ? "compares" : "restores");
-      }
-    }
-    return {};
-  }
-
   cli::Session& session_;
-  const Backup& backup_;
+  std::vector<const RestoreSource*> sources_;
   bool only_counts_;
   bool wants_default_user_;
   bool replaces_;
   bool ignores_ttl_;
   std::int64_t flags_;  // of the command `restore`
-  std::optional<std::string> pattern_;
-  Glob glob_{"*"};                   // of `pattern_`
-  std::optional<std::uint8_t> db_;   // --db; otherwise all
-  std::vector<std::size_t> begins_;  // the blocks that begin with another key than the last one
-  std::uint64_t wanted_ = 0;         // records
-  std::vector<std::string> cluster_records_;  // the wanted ones of database 255
   ClusterChanges changes_;
   bool is_planning_ = false;
   std::set<ObjectKey> to_replace_;
-  RestoreReport report_;
+  RestoreReport& report_;
   ConcurrentValues concurrent_;
   RecordLoader loader_;
 };
 
 // A timer may have made the newest backup of a node that had lost its data.
-void warn_of_richer_backup(const cli::Globals& globals, const std::string& directory,
-                           const Index& newest) {
-  const std::vector<ListedBackup> backups = backups_in(directory);
+void warn_of_richer_backup(const cli::Globals& globals, const BackupFile& file) {
+  const Index& newest = file.index();
+  const auto backups = backups_in(std::filesystem::path(file.path()).parent_path());
   for (const ListedBackup& backup : backups | std::views::reverse) {
     if (backup.is_of(newest.cluster) && backup.index->predecessors == newest.predecessors &&
         !newest.covers(*backup.index)) {
@@ -319,6 +234,99 @@ void warn_of_richer_backup(const cli::Globals& globals, const std::string& direc
       return;
     }
   }
+}
+
+struct RestoreSources {
+  std::string file;  // a backup or a manifest
+  std::vector<RestoreSource> backups;
+};
+
+FileResult<RestoreSources> open_sources(const cli::Globals& globals, const cli::Invocation& call) {
+  RestoreFilter filter;
+  if (call.has("--keys")) {
+    filter.keys.emplace(call.option("--keys"));
+  }
+  if (call.has("--db")) {
+    filter.db = globals.db;
+  }
+  RestoreSources sources{manifest_if_newest(call.args.front()), {}};
+  if (sources.file != call.args.front()) {
+    cli::print_note(globals, "restore", "using the newest manifest, " + sources.file);
+  }
+  const auto paths =
+      is_manifest(sources.file) ? read_manifest(sources.file) : std::vector{sources.file};
+  if (!paths) {
+    return std::unexpected(paths.error());
+  }
+  for (const std::string& path : *paths) {
+    auto backup = Backup::open(path);
+    if (!backup) {
+      return std::unexpected(backup.error());
+    }
+    if (backup->file().path() != path) {
+      sources.file = backup->file().path();
+      cli::print_note(globals, "restore",
+                      fmt::format("using the newest backup, {}, as of {}", sources.file,
+                                  backup->index().time_text()));
+    }
+    if (sources.file != call.args.front()) {
+      warn_of_richer_backup(globals, backup->file());
+    }
+    auto records = with_records(std::move(*backup), cli::find_kvd(call));
+    auto source = records ? RestoreSource::open(std::move(*records), filter)
+                          : std::unexpected(records.error());
+    if (!source) {
+      return std::unexpected(source.error());
+    }
+    sources.backups.push_back(std::move(*source));
+  }
+  return sources;
+}
+
+std::optional<cli::Failure> no_key_chosen(const cli::Invocation& call, std::uint8_t db,
+                                          const RestoreSources& sources) {
+  const bool has_pattern = call.has("--keys");
+  if ((!has_pattern && !call.has("--db")) ||
+      !std::ranges::all_of(sources.backups, &RestoreSource::is_empty)) {
+    return std::nullopt;
+  }
+  return cli::Failure{
+      .exit = cli::exit_not_found,
+      .code = "not_found",
+      .what = fmt::format("restore: the backup has no key{}{}",
+                          has_pattern ? " like " + call.option("--keys") : "",
+                          call.has("--db") ? fmt::format(" in database {}", db) : ""),
+      .where = sources.file,
+      .cause = {},
+      .advice = has_pattern ? "`*` matches any text: 'user:*'" : ""};
+}
+
+// The users of the first shard come back only when all shards have their keys, so a run that has
+// failed can be repeated with the same login.
+std::optional<cli::Failure> restore_shards(cli::Shards& shards, const cli::Invocation& call,
+                                           const RestoreSources& sources, RestoreReport& report) {
+  std::deque<RestoreRun> runs;
+  for (cli::Shard& shard : shards) {
+    std::vector<const RestoreSource*> overlapping;
+    for (const RestoreSource& source : sources.backups) {
+      if (!(source.slots() & shard.session.slots()).empty()) {
+        overlapping.push_back(&source);
+      }
+    }
+    if (overlapping.empty()) {
+      continue;
+    }
+    if (auto failure =
+            runs.emplace_back(shard.session, call, std::move(overlapping), report).restore_keys()) {
+      return failure;
+    }
+  }
+  for (RestoreRun& run : runs) {
+    if (auto failure = run.restore_cluster_data()) {
+      return failure;
+    }
+  }
+  return std::nullopt;
 }
 
 }  // namespace
@@ -333,19 +341,26 @@ int run_restore(cli::Session& session, const cli::Invocation& call) {
             "restore: --default-user cannot be used with --keys and --db, which restore no users",
             "kvctl help restore"));
   }
-  auto backup = Backup::open(call.args.front());
-  if (!backup) {
-    return fail(session.globals(), failure_of(backup.error(), "restore"));
+  const cli::Globals& globals = session.globals();
+  const auto sources = open_sources(globals, call);
+  if (!sources) {
+    return fail(globals, failure_of(sources.error(), "restore"));
   }
-  if (backup->file().path() != call.args.front()) {
-    cli::print_note(session.globals(), "restore",
-                    fmt::format("using the newest backup, {}, as of {}", backup->file().path(),
-                                backup->index().time_text()));
-    warn_of_richer_backup(session.globals(), call.args.front(), backup->index());
+  if (const auto failure = no_key_chosen(call, globals.db, *sources)) {
+    return fail(globals, *failure);
   }
-  const auto records = with_records(std::move(*backup), cli::find_kvd(call));
-  return records ? RestoreRun(session, call, *records).run()
-                 : fail(session.globals(), failure_of(records.error(), "restore"));
+  if (const std::string& slots = sources->backups.front().index().slots;
+      sources->backups.size() == 1 && !slots.empty()) {
+    cli::print_note(globals, "restore", "this backup is of one shard, with the slots " + slots);
+  }
+  auto shards = RecordLoader::find_shards(session);
+  RestoreReport report(globals, call.has("--dry-run"), call.has("--replace"));
+  if (const auto failure =
+          shards ? restore_shards(*shards, call, *sources, report) : shards.error()) {
+    return fail(globals, *failure);
+  }
+  report.finish(sources->file);
+  return cli::exit_ok;
 }
 
 }  // namespace starling::backup

@@ -1,5 +1,6 @@
 #include "client/kvctl/backup/restore_report.h"
 
+#include <algorithm>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -62,6 +63,26 @@ void RestoreReport::add(const KeyOutcome& key) {
   }
 }
 
+void RestoreReport::add(const ClusterChanges& changes) {
+  changes_.scripts.insert(changes.scripts.begin(), changes.scripts.end());
+  changes_.libraries.insert(changes.libraries.begin(), changes.libraries.end());
+  changes_.users.insert(changes.users.begin(), changes.users.end());
+  changes_.needs_login = changes_.needs_login || changes.needs_login;
+  for (const std::string& warning : changes.warnings) {
+    if (std::ranges::count(changes_.warnings, warning) == 0) {
+      changes_.warnings.push_back(warning);
+    }
+  }
+}
+
+void RestoreReport::note_other_cluster() {
+  if (!std::exchange(is_of_other_cluster_, true)) {
+    cli::print_note(globals_, "restore",
+                    fmt::format("the backup is of another cluster, whose nodes this one {}",
+                                is_dry_run_ ? "would refuse" : "refuses from now on"));
+  }
+}
+
 void RestoreReport::print_key(const KeyOutcome& key) const {
   cli::print_line(globals_.json
                       ? fmt::format(R"({{"db":{},"key":{}}})", key.db, cli::json_bytes(key.key))
@@ -83,28 +104,28 @@ void RestoreReport::add_difference(const KeyOutcome& key) {
   }
 }
 
-void RestoreReport::finish(const std::string& file, const ClusterChanges& changes) const {
+void RestoreReport::finish(const std::string& file) const {
   cli::flush_output();
-  print_cluster_changes(changes);
-  globals_.json ? print_json(file, changes) : print_summary();
+  print_cluster_changes();
+  globals_.json ? print_json(file) : print_summary();
 }
 
-void RestoreReport::print_cluster_changes(const ClusterChanges& changes) const {
+void RestoreReport::print_cluster_changes() const {
   const auto note = [&](std::string_view text) { cli::print_note(globals_, "restore", text); };
-  for (const std::string& warning : changes.warnings) {
+  for (const std::string& warning : changes_.warnings) {
     note("warning: " + warning);
   }
   const std::string_view verb = is_dry_run_ ? "would be restored" : "were restored";
-  if (!changes.scripts.empty()) {
-    note(fmt::format("scripts that {}: {}", verb, changes.scripts.size()));
+  if (!changes_.scripts.empty()) {
+    note(fmt::format("scripts that {}: {}", verb, changes_.scripts.size()));
   }
-  if (!changes.libraries.empty()) {
-    note(fmt::format("libraries that {}: {}", verb, fmt::join(changes.libraries, ", ")));
+  if (!changes_.libraries.empty()) {
+    note(fmt::format("libraries that {}: {}", verb, fmt::join(changes_.libraries, ", ")));
   }
-  if (!changes.users.empty()) {
-    note(fmt::format("users that {}: {}", verb, fmt::join(changes.users, ", ")));
+  if (!changes_.users.empty()) {
+    note(fmt::format("users that {}: {}", verb, fmt::join(changes_.users, ", ")));
   }
-  if (changes.needs_login) {
+  if (changes_.needs_login) {
     note(fmt::format(
         "warning: {} a login, because the default user of the backup has a password or is off",
         is_dry_run_ ? "after the restore every client would need"
@@ -113,7 +134,7 @@ void RestoreReport::print_cluster_changes(const ClusterChanges& changes) const {
 }
 
 // The differences may be millions, which would take too much memory as values of the JSON library.
-void RestoreReport::print_json(const std::string& file, const ClusterChanges& changes) const {
+void RestoreReport::print_json(const std::string& file) const {
   std::string summary =
       cli::json_line(nlohmann::ordered_json{{"restored", restored_},
                                             {"elements", elements_},
@@ -124,10 +145,10 @@ void RestoreReport::print_json(const std::string& file, const ClusterChanges& ch
                                             {"other_type", other_type_},
                                             {"cut_short", cut_short_},
                                             {"file", file},
-                                            {"scripts", changes.scripts.size()},
-                                            {"libraries", changes.libraries},
-                                            {"users", changes.users},
-                                            {"needs_login", changes.needs_login}});
+                                            {"scripts", changes_.scripts.size()},
+                                            {"libraries", changes_.libraries},
+                                            {"users", changes_.users},
+                                            {"needs_login", changes_.needs_login}});
   summary.pop_back();
   cli::print_line(fmt::format(R"({},"differences":[{}]}})", summary, differences_));
 }

@@ -16,18 +16,22 @@ class RestoreReport {
       : globals_(globals), is_dry_run_(is_dry_run), replaces_(replaces) {}
 
   void add(const KeyOutcome& key);
-  void finish(const std::string& file, const ClusterChanges& changes) const;
+  void add(const ClusterChanges& changes);
+  void note_other_cluster();
+  void finish(const std::string& file) const;
 
  private:
   void print_key(const KeyOutcome& key) const;
   void add_difference(const KeyOutcome& key);
-  void print_cluster_changes(const ClusterChanges& changes) const;
-  void print_json(const std::string& file, const ClusterChanges& changes) const;
+  void print_cluster_changes() const;
+  void print_json(const std::string& file) const;
   void print_summary() const;
 
   const cli::Globals& globals_;
   bool is_dry_run_;
   bool replaces_;
+  bool is_of_other_cluster_ = false;
+  ClusterChanges changes_;  // of all shards, without records
   // Each key counts once, but it may be both restored and different.
   std::uint64_t restored_ = 0;
   std::uint64_t replaced_ = 0;

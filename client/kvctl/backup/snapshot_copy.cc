@@ -35,6 +35,7 @@ class SnapshotCopy {
   std::expected<Index, cli::Failure> run() {
     index_.cluster = options_.node.cluster;
     index_.predecessors = options_.node.predecessors;
+    index_.slots = options_.node.slots;
     index_.node = options_.node.name;
     KnownBlocks nothing(nullptr);
     Part opening{.known = std::move(nothing)};

@@ -157,6 +157,9 @@ Failure describe(const Error& error, std::string_view command, const std::string
       error.reason == ErrorReason::salvage_unavailable ||
       (error.reason >= ErrorReason::mixed_keys && error.reason <= ErrorReason::splitting)) {
     known = {};  // the message has the remedy
+  } else if (error.reason == ErrorReason::shard_unreachable) {
+    known = {"the shard of this key is down, or partitioned from here",
+             "start one of its members; `kvctl shard status` lists them"};
   }
   Failure failure{.exit = exit_code(error.code),
                   .code = std::string(name(error.code)),

@@ -23,6 +23,7 @@ std::vector<std::string> client_addresses(std::vector<shard::Member> members,
     return std::ranges::count(members, address, &shard::Member::client_address) == 0;
   });
   if (named.empty()) {
+    std::ranges::sort(members, {}, &shard::Member::name);
     std::ranges::stable_partition(members, &shard::Member::is_ready);
     for (shard::Member& member : members) {
       if (!member.client_address.empty()) {

@@ -17,6 +17,7 @@ std::vector<CommandSpec> backup_commands() {
                    {"--keep", "N",
                     "keep only this cluster's newest N dated backups in DIR, and those that they "
                     "depend on"},
+                   {"--this-shard", "", "save only the shard of the addressed node"},
                    {"--rate", "MIB", "limit reads to this many MiB per second"},
                    {"--kvd", "PATH",
                     "for verify: the program that reads a backup of --files; default: the kvd "
@@ -25,13 +26,15 @@ std::vector<CommandSpec> backup_commands() {
            "Reads a snapshot of the node while writes continue: all databases with TTLs, consumer "
            "groups, scripts, functions and users. Backups in a directory are incremental, one file "
            "each. The file gets its name once it is complete, and replaces only an earlier backup. "
+           "With shards, DIR gets a folder for each, and a manifest once all are saved. "
            "`backup verify DIR|FILE` reads everything that a restore would read, and reports where "
            "it is corrupt. Exit code 0 if it is valid.",
        .examples = "kvctl backup /var/backups/starling --keep 30\n"
                    "kvctl backup /var/backups/starling --files --keep 7\n"
                    "kvctl backup before-upgrade.backup\n"
                    "kvctl backup verify /var/backups/starling",
-       .run = backup::run_backup},
+       .run = backup::run_backup,
+       .scope = Scope::cluster},
       {.name = "restore",
        .group = "In bulk",
        .summary = "restore missing data from a backup",
@@ -51,13 +54,15 @@ std::vector<CommandSpec> backup_commands() {
                   "that still differ from the backup are reported, and only --replace overwrites "
                   "them. A second run changes nothing, and an interrupted run can be resumed. For "
                   "a directory, the newest backup is used. --db 3 restores only database 3. "
+                  "Each key goes to the shard that owns its slot now. "
                   "Verifies the whole backup before it writes anything. After restoring another "
                   "cluster's backup, this cluster refuses the nodes of that cluster.",
        .examples = "kvctl restore /var/backups/starling --dry-run\n"
                    "kvctl restore /var/backups/starling --keys 'cart:*'\n"
                    "kvctl restore before-upgrade.backup",
        .run = backup::run_restore,
-       .takes_options_once = true},
+       .takes_options_once = true,
+       .scope = Scope::cluster},
   };
 }
 

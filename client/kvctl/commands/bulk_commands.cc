@@ -76,7 +76,8 @@ std::vector<CommandSpec> bulk_commands() {
                    "kvctl import people.csv --key 'user:{id}'\n"
                    "kvctl export | kvctl -n other:7001 import -\n"
                    "kvctl import words.ndjson --session words-2024 --journal words.done",
-       .run = run_import},
+       .run = run_import,
+       .scope = Scope::cluster},
       {.name = "export",
        .group = "In bulk",
        .summary = "write everything as NDJSON, or into a Redis",
@@ -96,7 +97,8 @@ std::vector<CommandSpec> bulk_commands() {
            "not with --to-redis. URL is that of `import --from-redis`, with TLS, too.",
        .examples = "kvctl export backup.ndjson\nkvctl export | gzip > backup.ndjson.gz\n"
                    "kvctl export --to-redis 127.0.0.1:6379",
-       .run = run_export},
+       .run = run_export,
+       .scope = Scope::cluster},
   };
 }
 

@@ -1,18 +1,9 @@
 // kvctl demo: starts three nodes on this machine, cuts the network between them, and heals it.
+// With --shards it starts a cluster of shards, and leaves it to the user.
 #include <algorithm>
-#include <array>
-#include <atomic>
-#include <csignal>
 #include <cstdio>
-#include <cstdlib>
-#include <cstring>
-#include <fcntl.h>
-#include <filesystem>
-#include <fstream>
 #include <functional>
-#include <mutex>
 #include <string_view>
-#include <sys/wait.h>
 #include <thread>
 #include <unistd.h>
 #include <utility>
@@ -20,13 +11,14 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "client/kvctl/base/input.h"
 #include "client/kvctl/base/json.h"
 #include "client/kvctl/base/output.h"
+#include "client/kvctl/base/shards.h"
 #include "client/kvctl/base/status_view.h"
 #include "client/kvctl/base/terminal.h"
-#include "client/kvctl/commands/certificate_files.h"
 #include "client/kvctl/commands/command_table.h"
-#include "client/kvctl/os/child_process.h"
+#include "client/kvctl/commands/local_cluster.h"
 
 namespace starling::cli {
 namespace {
@@ -34,211 +26,17 @@ namespace {
 using namespace std::chrono_literals;
 using Clock = std::chrono::steady_clock;
 
-struct DemoNode {
-  std::string name;
-  pid_t process = -1;
-  std::string client;
-  std::string peer;
-  std::string resp;
-};
-
-// Returns a field of a `ready` line: "127.0.0.1:7001" for the name "client" in
-// "... client=127.0.0.1:7001 ...".
-std::string field(std::string_view line, std::string_view name) {
-  const std::string mark = fmt::format(" {}=", name);
-  const auto at = line.find(mark);
-  if (at == std::string_view::npos) {
-    return {};
-  }
-  const std::string_view value = line.substr(at + mark.size());
-  return std::string(value.substr(0, value.find(' ')));
-}
-
-// Owns the child processes and their directory. The destructor removes both, and so does a signal
-// that ends the program.
-class DemoCluster {
- public:
-  DemoCluster() = default;
-  ~DemoCluster() { clear(); }
-  DemoCluster(const DemoCluster&) = delete;
-  DemoCluster& operator=(const DemoCluster&) = delete;
-
-  std::expected<void, std::string> open() {
-    std::string path = (std::filesystem::temp_directory_path() / "kvctl-demo-XXXXXX").string();
-    if (mkdtemp(path.data()) == nullptr) {
-      return std::unexpected("cannot make a directory like " + path);
-    }
-    directory_ = path;
-    return {};
-  }
-
-  // Nodes that are started from now on speak TLS.
-  std::expected<void, std::string> make_certificates() {
-    const std::filesystem::path certificates = directory_ / "certs";
-    if (auto made = write_ca(certificates, "demo", std::chrono::days(1)); !made) {
-      return made;
-    }
-    if (auto made = write_certificate(certificates,
-                                      {.name = "node",
-                                       .names = names_of_node(certificates, "node", "demo", {}),
-                                       .life = std::chrono::days(1)});
-        !made) {
-      return made;
-    }
-    const std::filesystem::path own = certificates / "node";
-    tls_ = Tls{.authority = own / "ca.crt", .certificate = own / "tls.crt", .key = own / "tls.key"};
-    return {};
-  }
-  [[nodiscard]] const std::optional<Tls>& tls() const { return tls_; }
-
-  // Starts a kvd process and does not wait until it is ready.
-  std::expected<void, std::string> spawn(const std::string& program, DemoNode& node,
-                                         const std::string& join) {
-    const auto data = directory_ / node.name;
-    std::filesystem::create_directory(data);
-    std::vector<std::string> args{
-        program,       "--data",   data.string(), "--name", node.name,     "--cluster",
-        "demo",        "--client", "127.0.0.1:0", "--peer", "127.0.0.1:0", "--resp",
-        "127.0.0.1:0", "--http",   "off",         "--sync", "os",          "--allow-faults"};
-    if (!join.empty()) {
-      args.insert(args.end(), {"--join", join});
-    }
-    if (tls_) {
-      args.insert(args.end(), {"--tls-ca", tls_->authority, "--tls-cert", tls_->certificate,
-                               "--tls-key", tls_->key});
-    }
-    constexpr int writing = O_WRONLY | O_CREAT | O_CLOEXEC;
-    const std::array streams{::open("/dev/null", O_RDONLY | O_CLOEXEC),
-                             ::open(output_file(node).c_str(), writing, 0600),
-                             ::open(log_file(node).c_str(), writing, 0600)};
-    const auto process = spawn_process(std::move(args), streams, ChildLifetime::tied_to_parent);
-    std::ranges::for_each(streams, ::close);
-    if (!process) {
-      return std::unexpected(
-          fmt::format("cannot start {}: {}", program, std::strerror(process.error())));
-    }
-    node.process = *process;
-    processes_[count_] = *process;
-    ++count_;
-    return {};
-  }
-
-  // Waits for the `ready` line of a node.
-  std::expected<void, std::string> await(DemoNode& node, std::chrono::milliseconds timeout) {
-    const auto end = Clock::now() + timeout;
-    while (Clock::now() < end) {
-      std::ifstream in(output_file(node));
-      std::string line;
-      while (std::getline(in, line)) {
-        if (line.starts_with("ready ") && !in.eof()) {
-          node.client = field(line, "client");
-          node.peer = field(line, "peer");
-          node.resp = field(line, "resp");
-          return {};
-        }
-      }
-      if (waitpid(node.process, nullptr, WNOHANG) == node.process) {
-        return std::unexpected(
-            fmt::format("node {} exited at startup: {}", node.name, exit_message(node)));
-      }
-      std::this_thread::sleep_for(2ms);
-    }
-    return std::unexpected(
-        fmt::format("node {} did not become ready: {}", node.name, exit_message(node)));
-  }
-
-  void clear() {
-    const std::lock_guard lock(mutex_);
-    clear_locked();
-  }
-
-  // Called by the signal thread. The program ends here even if the main thread is in the destructor
-  // at the same time: the destructor waits for the lock.
-  [[noreturn]] void clear_and_exit(std::string_view exit_message, int code) {
-    const std::lock_guard lock(mutex_);
-    clear_locked();
-    (void)!write(STDERR_FILENO, exit_message.data(), exit_message.size());
-    _exit(code);
-  }
-
- private:
-  void clear_locked() {
-    if (std::exchange(cleared_, true)) {
-      return;
-    }
-    for (const pid_t process : running()) {
-      kill(process, SIGTERM);
-    }
-    const auto end = Clock::now() + 2s;
-    for (const pid_t process : running()) {
-      while (waitpid(process, nullptr, WNOHANG) == 0) {
-        if (Clock::now() > end) {
-          kill(process, SIGKILL);
-          waitpid(process, nullptr, 0);
-          break;
-        }
-        std::this_thread::sleep_for(2ms);
-      }
-    }
-    std::error_code ignored;
-    if (!directory_.empty()) {
-      std::filesystem::remove_all(directory_, ignored);
-    }
-  }
-
-  [[nodiscard]] std::span<const pid_t> running() const {
-    return {processes_.data(), count_.load()};
-  }
-  [[nodiscard]] std::string output_file(const DemoNode& node) const {
-    return directory_ / (node.name + ".out");
-  }
-  [[nodiscard]] std::string log_file(const DemoNode& node) const {
-    return directory_ / (node.name + ".log");
-  }
-  [[nodiscard]] std::string exit_message(const DemoNode& node) const {
-    std::ifstream in(log_file(node));
-    std::string line;
-    std::string last = "its log is empty";
-    while (std::getline(in, line)) {
-      last = line.empty() ? last : line;
-    }
-    return last;
-  }
-
-  std::filesystem::path directory_;
-  std::optional<Tls> tls_;
-  std::array<pid_t, 8> processes_{};  // also read by the signal thread
-  std::atomic<std::size_t> count_ = 0;
-  std::mutex mutex_;  // guards cleared_: only one thread cleans up
-  bool cleared_ = false;
-};
-
-// After this call SIGINT, SIGTERM and SIGHUP first clear the nursery and then end the program.
-void clear_on_signals(DemoCluster& nursery) {
-  sigset_t signals;
-  sigemptyset(&signals);
-  for (const int signal : {SIGINT, SIGTERM, SIGHUP}) {
-    sigaddset(&signals, signal);
-  }
-  pthread_sigmask(SIG_BLOCK, &signals, nullptr);
-  std::thread([signals, &nursery] {
-    int signal = 0;
-    sigwait(&signals, &signal);
-    nursery.clear_and_exit("\nkvctl: stopped; nodes and data are removed\n", 128 + signal);
-  }).detach();
-}
-
 // The steps of the demo on a running cluster.
 class Tour {
  public:
-  Tour(std::vector<DemoNode>& nodes, bool auto_run, const std::optional<Tls>& tls)
-      : nodes_(nodes), auto_(auto_run), tls_(tls) {
-    for (const DemoNode& node : nodes_) {
+  Tour(std::vector<LocalNode>& nodes, bool auto_run, const LocalCluster& cluster)
+      : nodes_(nodes), auto_(auto_run), cluster_(cluster) {
+    for (const LocalNode& node : nodes_) {
       clients_.push_back(std::make_unique<Client>(Options{.endpoints = {node.client},
                                                           .learn_endpoints = false,
                                                           .retry_for = 0s,
                                                           .name = "kvctl demo",
-                                                          .tls = tls}));
+                                                          .tls = cluster.tls()}));
     }
   }
 
@@ -324,19 +122,10 @@ class Tour {
         return false;
       }
     }
-    for (const DemoNode& node : nodes_) {
-      const bool redis = !node.resp.empty() && node.resp != "off";
-      say(fmt::format(
-          "   {:>5}  kvctl -n {}{}", node.name, node.client,
-          redis ? "   redis-cli -p " + node.resp.substr(node.resp.rfind(':') + 1) : ""));
+    for (const LocalNode& node : nodes_) {
+      say(fmt::format("   {:>5}  {}", node.name, node.commands("redis-cli")));
     }
-    if (tls_) {
-      say(
-          fmt::format("   In another shell, kvctl needs KVCTL_TLS_CA={}\n"
-                      "   KVCTL_TLS_CERT={} KVCTL_TLS_KEY={},\n"
-                      "   and redis-cli --tls --cacert --cert --key with these files.",
-                      tls_->authority, tls_->certificate, tls_->key));
-    }
+    cluster_.print_tls_advice();
     pause();
     return true;
   }
@@ -524,13 +313,80 @@ class Tour {
     return true;
   }
 
-  std::vector<DemoNode>& nodes_;
+  std::vector<LocalNode>& nodes_;
   bool auto_;
-  std::optional<Tls> tls_;
+  const LocalCluster& cluster_;
   int step_ = 0;
   std::string error_;
   std::vector<std::unique_ptr<Client>> clients_;
 };
+
+LocalCluster::Done run_tour(LocalCluster& cluster, bool is_auto) {
+  std::vector<LocalNode> nodes{{"north"}, {"east"}, {"south"}};
+  if (auto started = cluster.start(nodes, {}); !started) {
+    return started;
+  }
+  const bool is_interactive = isatty(STDIN_FILENO) == 1 && stdout_is_terminal();
+  Tour tour(nodes, is_auto || !is_interactive, cluster);
+  return tour.run() ? LocalCluster::Done() : std::unexpected(tour.error());
+}
+
+// Waits until the node knows the ready members of all shards.
+LocalCluster::Done await_slot_map(const LocalNode& node, std::size_t nodes,
+                                  const std::optional<Tls>& tls) {
+  Client client(Options{
+      .endpoints = {node.client}, .learn_endpoints = false, .tls = tls, .route_to_shards = false});
+  for (const auto end = Clock::now() + 30s; Clock::now() < end; std::this_thread::sleep_for(20ms)) {
+    std::int64_t ready = 0;
+    for (const shard::Route& route : ask_routes(client).value_or(shard::Routes())) {
+      ready += std::ranges::count_if(route.members, &shard::Member::is_ready);
+    }
+    if (std::cmp_equal(ready, nodes)) {
+      return {};
+    }
+  }
+  return std::unexpected(fmt::format("node {} has not found all shards", node.name));
+}
+
+// The shards s1, s2, … have equal shares of the slots. Their members are s1a, s1b, …
+LocalCluster::Done run_shards(LocalCluster& cluster, std::size_t shards, std::size_t members,
+                              bool is_auto) {
+  std::vector<LocalNode> nodes;
+  std::string listing;
+  for (std::size_t i = 0; i < shards; ++i) {
+    const std::string name = fmt::format("s{}", i + 1);
+    const std::string slots = fmt::format("{}-{}", resp::slot_count_of_cluster * i / shards,
+                                          resp::slot_count_of_cluster * (i + 1) / shards - 1);
+    std::vector<std::string> flags{"--shard", name, "--slots", slots};
+    if (i > 0) {
+      flags.insert(flags.end(), {"--meet", nodes.front().peer});
+    }
+    for (std::size_t member = 0; member < members; ++member) {
+      nodes.push_back({name + static_cast<char>('a' + member)});
+    }
+    const auto of_shard = std::span(nodes).last(members);
+    if (auto started = cluster.start(of_shard, flags); !started) {
+      return started;
+    }
+    listing += fmt::format("{}  slots {}\n", styled(Style::bold, name), slots);
+    for (const LocalNode& node : of_shard) {
+      listing += fmt::format("   {}  {}\n", node.name, node.commands("redis-cli -c"));
+    }
+  }
+  for (const LocalNode& node : nodes) {
+    if (auto known = await_slot_map(node, nodes.size(), cluster.tls()); !known) {
+      return known;
+    }
+  }
+  print(listing);
+  cluster.print_tls_advice();
+  if (!is_auto) {
+    print_line("The nodes run until Ctrl-C; try the commands above in another terminal.");
+    flush_output();
+    ::pause();  // LocalCluster takes the signal, and ends the program
+  }
+  return {};
+}
 
 }  // namespace
 
@@ -544,44 +400,34 @@ int run_demo(Session& session, const Invocation& call) {
                           .cause = {},
                           .advice = std::move(advice)});
   };
+  const auto shards =
+      static_cast<std::size_t>(parse_count(call.option("--shards", "1")).value_or(0));
+  const auto members =
+      static_cast<std::size_t>(parse_count(call.option("--members", "1")).value_or(0));
+  if (shards < 1 || shards > 64 || members < 1 || members > 9) {
+    return fail(globals, usage_failure("demo: --shards requires a number from 1 to 64, and "
+                                       "--members one from 1 to 9",
+                                       "kvctl help demo"));
+  }
   const std::string kvd = find_kvd(call);
   if (access(kvd.c_str(), X_OK) != 0) {
     return sorry("there is no server program at " + kvd, "kvctl demo --kvd PATH/OF/kvd");
   }
-  DemoCluster nursery;
-  clear_on_signals(nursery);
-  if (const auto opened = nursery.open(); !opened) {
+  LocalCluster cluster(kvd);
+  if (const auto opened = cluster.open(); !opened) {
     return sorry(opened.error(), "check that TMPDIR is writable");
   }
-  if (call.has("--tls")) {
-    if (const auto made = nursery.make_certificates(); !made) {
-      return sorry(made.error(), "");
-    }
+  if (const auto made = call.has("--tls") ? cluster.make_certificates() : LocalCluster::Done();
+      !made) {
+    return sorry(made.error(), "");
   }
-  std::vector<DemoNode> nodes(3);
-  nodes[0].name = "north";
-  nodes[1].name = "east";
-  nodes[2].name = "south";
-  for (std::size_t at = 0; at < nodes.size(); ++at) {
-    auto started = nursery.spawn(kvd, nodes[at], at == 0 ? "" : nodes[0].peer);
-    if (started && at == 0) {
-      started = nursery.await(nodes[at], 10s);  // later nodes join through this one
-    }
-    if (!started) {
-      return sorry(started.error(), "");
-    }
+  const auto done = call.has("--shards") || call.has("--members")
+                        ? run_shards(cluster, shards, members, call.has("--auto"))
+                        : run_tour(cluster, call.has("--auto"));
+  if (!done) {
+    return sorry(done.error(), "the nodes are removed; run it again, or report a bug");
   }
-  for (std::size_t at = 1; at < nodes.size(); ++at) {
-    if (const auto ready = nursery.await(nodes[at], 10s); !ready) {
-      return sorry(ready.error(), "");
-    }
-  }
-  const bool interactive = isatty(STDIN_FILENO) == 1 && stdout_is_terminal();
-  Tour tour(nodes, call.has("--auto") || !interactive, nursery.tls());
-  if (!tour.run()) {
-    return sorry(tour.error(), "the nodes are removed; run it again, or report a bug");
-  }
-  nursery.clear();
+  cluster.clear();
   print_line("Nodes and data are removed. Next: `kvctl help`, or docs/guide/quickstart.md.");
   return exit_ok;
 }

@@ -7,15 +7,17 @@ std::vector<CommandSpec> learning_commands() {
   return {
       {.name = "demo",
        .group = "Learning",
-       .summary = "run a guided demo with three local nodes",
+       .summary = "run a guided demo, or a local cluster of shards",
        .positionals = {},
        .options = {{"--auto", "", "run without prompts"},
+                   {"--shards", "N", "start N shards instead, which run until Ctrl-C"},
+                   {"--members", "M", "the members of each shard; default: 1"},
                    {"--tls", "", "use TLS, with generated certificates"},
                    {"--kvd", "FILE", "the server program (the kvd beside kvctl)"}},
        .details = "Writes, partitions a node, writes a counter and tries a lock on both sides, "
                   "heals the partition, and "
                   "explains the result. Nodes and data are removed afterwards, also after Ctrl-C.",
-       .examples = "kvctl demo\nkvctl demo --auto",
+       .examples = "kvctl demo\nkvctl demo --auto\nkvctl demo --shards 3 --members 2",
        .run = run_demo},
       {.name = "help",
        .group = "Learning",

@@ -74,10 +74,10 @@ int run_command(Session& session, const Invocation& call) {
     return scope != Scope::fixed
                ? run_at_all_shards(session, call)
                : fail(session.globals(),
-                      usage_failure(
-                          fmt::format("{}: --all-shards does not apply to this command",
-                                      command.name),
-                          "leave it out; a command with a key finds the shard of the key"));
+                      usage_failure(fmt::format("{}: --all-shards does not apply to this command",
+                                                command.name),
+                                    has_key ? "leave it out: kvctl finds the shard of the key"
+                                            : "leave it out"));
   }
   const int exit =
       command.run != nullptr ? command.run(session, call) : run_data_command(session, call);

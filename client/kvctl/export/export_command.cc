@@ -2,6 +2,7 @@
 
 #include <cerrno>
 #include <cstring>
+#include <utility>
 
 #include <fmt/format.h>
 
@@ -57,15 +58,19 @@ int run_export(Session& session, const Invocation& call) {
   Progress progress(0);
   std::uint64_t bytes = 0;
   std::uint64_t lines = 0;
-  ExportPages pages(session);
+  auto shards = all_shards(session);
+  if (!shards) {
+    return fail(globals, session, "export", shards.error());
+  }
+  ExportPages pages(*shards);
+  bool is_first = true;
   do {
-    const bool is_first = !pages.has_more();
     auto page = pages.next();
     if (!page) {
       progress.clear();
-      return fail(globals, session, "export", page.error());
+      return fail(globals, pages.session(), "export", page.error());
     }
-    if (is_first) {
+    if (std::exchange(is_first, false)) {
       file.begin();
     }
     if (call.has("--db")) {

@@ -19,16 +19,25 @@ Command page_command(const std::string& cursor, std::int64_t since_ms, std::int6
 
 }  // namespace
 
-ExportPages::ExportPages(Session& session)
-    : client_(session.client()),
-      options_{.deadline = session.globals().timeout_or(page_timeout)},
+ExportPages::ExportPages(Shards& shards)
+    : shards_(shards),
+      options_{.deadline = shards.front().session.globals().timeout_or(page_timeout)},
       keeper_([this](const std::stop_token& stop) { keep_snapshot(stop); }) {}
 
 Result<std::vector<std::string>> ExportPages::next(std::int64_t since_ms) {
   constexpr std::int64_t page_bytes = 1 << 20;
-  auto page = client_.call<Page>(page_command(cursor_, since_ms, page_bytes), options_);
+  if (std::exchange(has_begun_, true) && cursor_.empty()) {
+    const std::scoped_lock lock(mutex_);
+    ++shard_;
+  }
+  auto page = session().client().call<Page>(page_command(cursor_, since_ms, page_bytes), options_);
   if (!page) {
     return std::unexpected(std::move(page.error()));
+  }
+  // The first page fixes the snapshot and its slots.
+  if (const auto unchanged = cursor_.empty() ? check_unchanged(shards_[shard_]) : Result<void>();
+      !unchanged) {
+    return std::unexpected(unchanged.error());
   }
   std::erase_if(page->items, [](const std::string& line) {
     return line.starts_with(R"({"db":254,"key":"follow )");
@@ -44,7 +53,7 @@ void ExportPages::keep_snapshot(const std::stop_token& stop) {
   std::unique_lock lock(mutex_);
   while (!stopped.wait_for(lock, stop, interval, [&] { return stop.stop_requested(); })) {
     if (!cursor_.empty()) {
-      (void)client_.start({page_command(cursor_, 0, 1)});
+      (void)session().client().start({page_command(cursor_, 0, 1)});
     }
   }
 }

@@ -1,4 +1,4 @@
-// Reads the lines of an export from a node, page by page.
+// Reads the lines of an export from one node of each shard, page by page.
 #pragma once
 
 #include <cstdint>
@@ -8,7 +8,7 @@
 #include <thread>
 #include <vector>
 
-#include "client/kvctl/base/command.h"
+#include "client/kvctl/base/shards.h"
 
 namespace starling::cli {
 
@@ -16,20 +16,24 @@ namespace starling::cli {
 // longer for one page, so a thread asks for a line now and then, and drops the answer.
 class ExportPages {
  public:
-  explicit ExportPages(Session& session);
+  explicit ExportPages(Shards& shards);
 
   // Returns the next lines of NDJSON, about 1 MiB. The notes of imports are left out. Times to
   // live count from `since_ms` (Unix time); without it from the moment at which the node reads.
   [[nodiscard]] Result<std::vector<std::string>> next(std::int64_t since_ms = 0);
-  // True after a page that is not the last one.
-  [[nodiscard]] bool has_more() const { return !cursor_.empty(); }
+  // After a page: true unless it was the last one.
+  [[nodiscard]] bool has_more() const { return !cursor_.empty() || shard_ + 1 < shards_.size(); }
+  // The node of the last page.
+  [[nodiscard]] Session& session() { return shards_[shard_].session; }
 
  private:
   void keep_snapshot(const std::stop_token& stop);
 
-  Client& client_;
+  Shards& shards_;
   CallOptions options_;
-  std::mutex mutex_;  // for changes of `cursor_`, which the thread reads
+  std::mutex mutex_;  // for changes of `shard_` and `cursor_`, which the thread reads
+  std::size_t shard_ = 0;
+  bool has_begun_ = false;
   std::string cursor_;
   std::jthread keeper_;
 };

@@ -27,16 +27,17 @@ namespace {
 // Asks the node for the consumer groups of streams, through its port for Redis clients.
 class StreamStates {
  public:
-  explicit StreamStates(Session& session) : session_(session) {}
+  explicit StreamStates(Shards& shards) : shards_(shards) {}
 
   migration::RedisResult<std::vector<std::vector<std::string>>> of(std::uint8_t db,
                                                                    const std::string& key) {
-    if (!node_redis_) {
-      auto opened = open_node_redis(session_);
+    if (const std::size_t owner = owner_index(shards_, key); !node_redis_ || owner != shard_) {
+      auto opened = open_node_redis(shards_[owner].session);
       if (!opened) {
         return std::unexpected(opened.error().what);
       }
       node_redis_.emplace(std::move(*opened));
+      shard_ = owner;
     }
     if (const auto selected = node_redis_->call({"SELECT", std::to_string(db)}); !selected) {
       return std::unexpected(selected.error());
@@ -63,7 +64,8 @@ class StreamStates {
   [[nodiscard]] const migration::LeftOut& refusals() const { return refusals_; }
 
  private:
-  Session& session_;
+  Shards& shards_;
+  std::size_t shard_ = 0;  // of the connection
   std::optional<migration::RedisConnection> node_redis_;
   migration::LeftOut refusals_;
 };
@@ -102,17 +104,21 @@ int export_to_redis(Session& session, const Invocation& call) {
   if (!target) {
     return broken(target.error());
   }
-  StreamStates streams(session);
+  auto shards = all_shards(session);
+  if (!shards) {
+    return fail(globals, session, "export", shards.error());
+  }
+  ExportPages pages(*shards);
+  StreamStates streams(*shards);
   target->set_stream_state(
       [&](std::uint8_t db, const std::string& key) { return streams.of(db, key); });
   Progress progress(0, Progress::Unit::keys);
-  ExportPages pages(session);
   do {
     const std::int64_t asked_at_ms = unix_ms();
     const auto page = pages.next(asked_at_ms);
     if (!page) {
       progress.clear();
-      return fail(globals, session, "export", page.error());
+      return fail(globals, pages.session(), "export", page.error());
     }
     // Wait for the page before only now: the Redis applied it while we read the next one.
     auto written = target->settle();
@@ -133,7 +139,9 @@ int export_to_redis(Session& session, const Invocation& call) {
     progress.show(target->keys(), target->keys());
   } while (pages.has_more());
   auto settled = target->finish();
-  settled = settled ? export_libraries(session, *target) : settled;
+  for (Shard& shard : *shards) {
+    settled = settled ? export_libraries(shard.session, *target) : settled;
+  }
   progress.clear();
   if (!settled) {
     return broken(settled.error());

@@ -20,6 +20,15 @@ constexpr std::uint32_t databases_of_redis = 16;
 // Example: `DEL a mine` becomes `DEL a "mine\x01(absent at the source)"`.
 constexpr std::string_view absent_key_suffix = "\x01(absent at the source)";
 
+// A number behind the suffix keeps the key in its shard.
+std::string absent_key(const std::string& key, const Selection& selection) {
+  std::string name = fmt::format("{}{}", key, absent_key_suffix);
+  for (unsigned number = 0; !selection.has_slot_of(name); ++number) {
+    name = fmt::format("{}{}{}", key, absent_key_suffix, number);
+  }
+  return name;
+}
+
 // The name of a change whose result only the source can tell. Empty for other changes.
 std::string name_if_opaque(const std::vector<std::string>& args) {
   if (migration::is_word(args.front(), "LMOVEM", "KEYDB.HRENAME", "KEYDB.MVCCRESTORE")) {
@@ -170,7 +179,7 @@ void ChangeTranslator::claim_keys(migration::Args& args, const Uses& uses) {
     const std::uint8_t target = *context_.target_of(use.db, key);
     if ((use.kind == KeyUse::Kind::reads || use.kind == KeyUse::Kind::removes) &&
         context_.options.replaces && !keys_.imported.contains(target, key)) {
-      key.append(absent_key_suffix);
+      key = absent_key(key, context_.selection);
     } else {
       writer_.claim(target, key);
       keys_.ahead.erase(target, key);

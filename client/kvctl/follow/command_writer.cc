@@ -10,7 +10,7 @@ namespace starling::cli {
 void CommandWriter::record(migration::RedisPart& part) {
   const Selection& selection = context_.selection;
   const auto target = selection.wants(part.db) ? selection.target(part.db) : std::nullopt;
-  if (target && part.first) {
+  if (target && part.first && selection.has_slot_of(part.key)) {
     imported_.add(*target, part.key);
   }
   if (target && selection.wants(part.db, part.key)) {

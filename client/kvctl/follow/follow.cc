@@ -1,13 +1,13 @@
 #include "client/kvctl/follow/follow.h"
 
 #include <algorithm>
+#include <atomic>
 #include <chrono>
 #include <csignal>
 #include <expected>
 #include <map>
 #include <memory>
 #include <optional>
-#include <set>
 #include <string>
 #include <thread>
 #include <utility>
@@ -16,9 +16,8 @@
 #include <fmt/format.h>
 
 #include "client/kvctl/base/output.h"
-#include "client/kvctl/base/terminal.h"
+#include "client/kvctl/follow/follow_report.h"
 #include "client/kvctl/follow/followed_server.h"
-#include "client/kvctl/load/import_messages.h"
 
 namespace starling::cli {
 namespace {
@@ -27,15 +26,15 @@ using migration::ClusterMap;
 using namespace std::chrono_literals;
 using Clock = std::chrono::steady_clock;
 
-volatile std::sig_atomic_t stop_asked = 0;
+std::atomic<bool> stop_asked = false;  // by a signal, or by a follower that has failed
 
 // The first signal ends the import in good order, the second one at once.
 class StopSignals {
  public:
   StopSignals() {
-    stop_asked = 0;
+    stop_asked = false;
     struct sigaction action{};
-    action.sa_handler = [](int) { stop_asked = 1; };
+    action.sa_handler = [](int) { stop_asked = true; };
     action.sa_flags = static_cast<int>(SA_RESETHAND | SA_RESTART);
     (void)sigaction(SIGINT, &action, &interrupt_);
     (void)sigaction(SIGTERM, &action, &terminate_);
@@ -52,26 +51,26 @@ class StopSignals {
   struct sigaction terminate_{};
 };
 
+// Follows the servers for the keys of one shard, the only one of `options`.
 class Follower {
  public:
   using Ended = FollowedServer::Ended;
 
-  Follower(Session& session, const Invocation& call, const ImportOptions& options,
-           const migration::RedisServer& server, std::optional<migration::RedisCluster>& cluster)
+  Follower(const Invocation& call, const ImportOptions& options,
+           const migration::RedisServer& server, std::optional<migration::RedisCluster> cluster,
+           FollowReport& report, std::size_t shard)
       : server_(server),
-        cluster_(cluster),
+        cluster_(std::move(cluster)),
         is_fresh_(call.has("--fresh")),
         until_caught_up_(call.has("--until-caught-up")),
-        lease_(session, options.selection.name()),
-        context_{.session = session,
+        report_(report),
+        shard_(shard),
+        lease_(options.shards->front().session, options.selection.name()),
+        context_{.session = options.shards->front().session,
                  .options = options,
-                 .notify =
-                     [this](const std::string& what) {
-                       progress_.clear();
-                       print_import_note(what);
-                     },
-                 .is_stopped = [] { return stop_asked != 0; },
-                 .copied = [this](std::uint64_t keys) { progress_.show(keys, keys, "full copy"); },
+                 .notify = [this](const std::string& what) { report_.notify(shard_, what); },
+                 .is_stopped = [] { return stop_asked.load(); },
+                 .copied = [this](std::uint64_t keys) { report_.show_copy(shard_, keys); },
                  .apply_earlier_changes =
                      [this](const std::string& name) {
                        for (const auto& one : servers_) {
@@ -82,7 +81,7 @@ class Follower {
                      },
                  .lease = lease_} {}
 
-  int run() {
+  void run() {
     Ended ended = begin();
     while (!ended && !is_done()) {
       ended = round();
@@ -98,8 +97,12 @@ class Follower {
     for (const auto& server : servers_) {
       ended = ended ? ended : server->save();
     }
-    progress_.clear();
-    return ended ? fail(context_.session.globals(), *ended) : summary();
+    FollowState last = ended ? FollowState() : state();
+    last.left_out.add(unread_);
+    report_.end(shard_, std::move(last), ended);
+    if (ended) {
+      stop_asked = true;
+    }
   }
 
  private:
@@ -143,8 +146,9 @@ class Follower {
       ended = ended ? ended : server->load(false);
     }
     if (!ended) {
-      context_.notify(keys() == 0 ? "following the changes"
-                                  : fmt::format("copied {} keys; following the changes", keys()));
+      const std::uint64_t keys = state().keys;
+      context_.notify(keys == 0 ? "following the changes"
+                                : fmt::format("copied {} keys; following the changes", keys));
     }
     return ended;
   }
@@ -159,7 +163,7 @@ class Follower {
         return std::nullopt;
       }
       const std::string problem = "a master of the cluster does not answer: " + map.error().message;
-      if (map.error().is_about_access() || stop_asked != 0 || Clock::now() > end) {
+      if (map.error().is_about_access() || stop_asked || Clock::now() > end) {
         return import_failure("import: " + problem,
                               "`redis-cli --cluster check` lists the masters; run the same command "
                               "again when all of them accept this user");
@@ -198,9 +202,7 @@ class Follower {
     }
     context_.notify((*found)->address() + " has no slots any more");
     Ended ended = (*found)->retire();
-    retired_.keys += (*found)->keys();
-    retired_.left_out.add((*found)->left_out());
-    retired_changes_ += (*found)->changes();
+    add_counts(retired_, **found);
     servers_.erase(found);
     has_goal_ = false;
     return ended;
@@ -237,47 +239,26 @@ class Follower {
 
   // Asks the servers how far they are, for the progress and for the end.
   Ended watch() {
-    const bool ends = (until_caught_up_ || stop_asked != 0) && !has_goal_;
+    const bool ends = (until_caught_up_ || stop_asked) && !has_goal_;
     const auto now = Clock::now();
     if (now - looked_ < (ends ? 50ms : 1s)) {
       return std::nullopt;
     }
     looked_ = now;
-    std::uint64_t behind = 0;
     bool has_goals = true;
     for (const auto& server : servers_) {
       has_goals = (ends ? server->set_goal() : server->look()) && has_goals;
       if (ends && server->is_unresponsive()) {
         return server->incomplete();
       }
-      behind += server->bytes_behind();
     }
     has_goal_ = has_goal_ || (ends && has_goals);
-    const migration::LeftOut losses = left_out();
-    if (auto failure = strict_failure(context_.options, losses)) {
+    FollowState current = state();
+    if (auto failure = strict_failure(context_.options, current.left_out)) {
       return failure;
     }
-    report_new_kinds(losses);
-    if (is_caught_up() && !std::exchange(caught_up_, true)) {
-      context_.notify(fmt::format(
-          "caught up{}; stop the writers of the old server, and then this command with Ctrl-C",
-          losses.empty() ? "" : ", except for the data listed above"));
-    }
-    progress_.show(changes(), changes(),
-                   !is_connected() ? "changes; no connection"
-                   : behind == 0   ? "changes; up to date"
-                                   : "changes; " + human_bytes(behind) + " behind");
+    report_.show_changes(shard_, std::move(current));
     return cluster_ ? watch_cluster() : std::nullopt;
-  }
-
-  // The operator has to know of a loss before the switch. The summary has the numbers.
-  void report_new_kinds(const migration::LeftOut& losses) {
-    for (const auto& [what, kind] : losses.kinds()) {
-      if (reported_kinds_.insert(what).second) {
-        context_.notify("warning: leaving out: " + what +
-                        (kind.examples.empty() ? "" : ": \"" + kind.examples.front() + '"'));
-      }
-    }
   }
 
   // After a signal nobody waits for a server that sends nothing more, or for the retries of a lost
@@ -288,7 +269,7 @@ class Follower {
       received += server->received();
     }
     const auto now = Clock::now();
-    if (stop_asked == 0 || std::exchange(received_, received) != received) {
+    if (!stop_asked || std::exchange(received_, received) != received) {
       silent_since_ = now;
       return std::nullopt;
     }
@@ -399,7 +380,7 @@ class Follower {
   // The server whose changes this master writes; nullptr: a master that we do not follow yet. A
   // replica that was promoted knows the stream of its old master, another new master does not.
   [[nodiscard]] migration::RedisResult<FollowedServer*> server_of(const std::string& master,
-                                                                  const ClusterMap& map) const {
+                                                                  const ClusterMap& map) {
     const auto find = [&](const auto& is_it) {
       const auto found = std::ranges::find_if(servers_, is_it);
       return found == servers_.end() ? nullptr : found->get();
@@ -426,9 +407,6 @@ class Follower {
     return std::ranges::any_of(servers_, [&](const auto& one) { return one->name() == master; });
   }
 
-  [[nodiscard]] bool is_connected() const {
-    return std::ranges::all_of(servers_, [](const auto& server) { return server->is_connected(); });
-  }
   [[nodiscard]] bool is_caught_up() const {
     return std::ranges::all_of(servers_, [](const auto& server) { return server->is_caught_up(); });
   }
@@ -436,79 +414,66 @@ class Follower {
     return has_goal_ &&
            std::ranges::all_of(servers_, [](const auto& server) { return server->is_done(); });
   }
-  [[nodiscard]] std::uint64_t keys() const {
-    std::uint64_t keys = retired_.keys;
+  [[nodiscard]] FollowState state() const {
+    FollowState state = retired_;
+    state.is_caught_up = is_caught_up();
     for (const auto& server : servers_) {
-      keys += server->keys();
+      add_counts(state, *server);
+      state.bytes_behind += server->bytes_behind();
+      state.is_connected = state.is_connected && server->is_connected();
+      state.misses_keys = state.misses_keys || !server->missing().empty();
     }
-    return keys;
+    return state;
   }
-  [[nodiscard]] std::uint64_t changes() const {
-    std::uint64_t changes = retired_changes_;
-    for (const auto& server : servers_) {
-      changes += server->changes();
-    }
-    return changes;
-  }
-
-  [[nodiscard]] migration::LeftOut left_out() const {
-    migration::LeftOut all = retired_.left_out;
-    for (const auto& server : servers_) {
-      all.add(server->left_out());
-    }
-    return all;
-  }
-
-  int summary() {
-    migration::LeftOut left_out = this->left_out();
-    left_out.add(unread_);
-    if (const auto failure = strict_failure(context_.options, left_out)) {
-      return fail(context_.session.globals(), *failure);
-    }
-    const bool is_missing = std::ranges::any_of(
-        servers_, [](const auto& server) { return !server->missing().empty(); });
-    if (!context_.session.globals().json) {
-      fmt::print(stderr, "followed {} changes; {}\n", changes(),
-                 is_missing ? "but some keys of the source are not here"
-                 : left_out.empty()
-                     ? "all that the source had is here"
-                     : "all that the source had is here, except for the data listed below");
-    }
-    return report(context_.session.globals(), {.keys = keys(), .left_out = std::move(left_out)});
+  static void add_counts(FollowState& state, const FollowedServer& server) {
+    state.keys += server.keys();
+    state.changes += server.changes();
+    state.left_out.add(server.left_out());
   }
 
   const migration::RedisServer& server_;
-  std::optional<migration::RedisCluster>& cluster_;
+  std::optional<migration::RedisCluster> cluster_;
   bool is_fresh_;
   bool until_caught_up_;
-  Progress progress_{0, Progress::Unit::keys};
+  FollowReport& report_;
+  std::size_t shard_;
   FollowLease lease_;
   FollowContext context_;
-  ClusterMap map_;          // with the names of the servers
-  ClusterMap watched_map_;  // as `watch_cluster` saw it last
-  Summary retired_;         // of the masters that are followed no more
-  std::uint64_t retired_changes_ = 0;
+  ClusterMap map_;             // with the names of the servers
+  ClusterMap watched_map_;     // as `watch_cluster` saw it last
+  FollowState retired_;        // of the masters that are followed no more
   migration::LeftOut unread_;  // by the last `settle_slots`
   std::string returned_;       // a master that has failed before, and has other slots now
   std::vector<std::unique_ptr<FollowedServer>> servers_;
-  std::set<std::string> reported_kinds_;  // of data that is left out
   Clock::time_point looked_{};
   std::uint64_t received_ = 0;        // bytes of all servers
   Clock::time_point silent_since_{};  // after a signal
   std::uint64_t looks_at_rest_ = 0;   // in a row, at which no slot has moved
   bool has_goal_ = false;
-  bool caught_up_ = false;
   bool is_idle_ = false;
   bool waits_for_slots_ = false;
 };
 
 }  // namespace
 
-int follow_redis(Session& session, const Invocation& call, const ImportOptions& options,
+// The shards have resume points of their own, so each is a replica of its own, on its own thread.
+int follow_redis(const Globals& globals, const Invocation& call, const ImportOptions& options,
                  const migration::RedisServer& server,
-                 std::optional<migration::RedisCluster>& cluster) {
+                 const std::optional<migration::RedisCluster>& cluster) {
   const StopSignals signals;
-  return Follower(session, call, options, server, cluster).run();
+  FollowReport report(globals, options);
+  std::vector<std::jthread> followers;
+  for (const Shard& shard : *options.shards) {
+    followers.emplace_back([&, index = followers.size()] {
+      const ImportOptions own{options.selection.within(shard.session.slots()), options.loader,
+                              std::make_shared<Shards>(single_shard(shard.session))};
+      Follower(call, own, server, cluster ? std::optional(cluster->unconnected()) : std::nullopt,
+               report, index)
+          .run();
+    });
+  }
+  followers.clear();
+  return report.finish();
 }
 
 }  // namespace starling::cli

@@ -11,8 +11,8 @@ namespace starling::cli {
 
 // Returns the exit code. Ends when everything that the server, or all masters of the cluster, have
 // written until Ctrl-C is on the node, or until now with --until-caught-up.
-int follow_redis(Session& session, const Invocation& call, const ImportOptions& options,
+int follow_redis(const Globals& globals, const Invocation& call, const ImportOptions& options,
                  const migration::RedisServer& server,
-                 std::optional<migration::RedisCluster>& cluster);
+                 const std::optional<migration::RedisCluster>& cluster);
 
 }  // namespace starling::cli

@@ -104,7 +104,7 @@ FollowLease::~FollowLease() {
 }
 
 std::string FollowLease::key_of(const std::string& stream) const {
-  return fmt::format("{}{} {}", lease_mark, stream, choice_);
+  return fmt::format("{}{}{} {}", lease_mark, stream, hash_tag_of(session_), choice_);
 }
 
 std::expected<void, Failure> FollowLease::take(const std::string& stream) {
@@ -184,7 +184,7 @@ std::expected<OtherRuns, Failure> erase_resume_points(Session& session, const St
   };
   const auto is_one = [&](std::string_view text) {
     return std::ranges::any_of(streams.ids, [&](const std::string& stream) {
-      return !stream.empty() && text.starts_with(stream + " ");
+      return !stream.empty() && text.substr(0, text.find_first_of(" {")) == stream;
     });
   };
   OtherRuns others;
@@ -224,7 +224,7 @@ std::expected<OtherRuns, Failure> erase_resume_points(Session& session, const St
         // No active run gets a fence: if it has a lease, this function fails before it writes.
         const auto mark = is_one(**value) ? ResumeState::parse(**value) : std::nullopt;
         if (mark && mark->is_of_other_run(id_of_this_run())) {
-          writes.push_back(set_fence(mark->run));
+          writes.push_back(set_fence(session, mark->run));
         }
       }
     }
@@ -254,22 +254,26 @@ void warn_of_absent_members(Session& session) {
   }
 }
 
-std::optional<Failure> prepare_to_replace(Session& session, const ImportOptions& options,
-                                          std::vector<std::string> streams) {
+std::optional<Failure> prepare_to_replace(const ImportOptions& options,
+                                          const std::vector<std::string>& streams) {
   if (options.loader.is_dry) {
     return std::nullopt;
   }
-  const auto others = erase_resume_points(session, {.ids = std::move(streams), .may_be_any = true},
-                                          options.selection);
-  if (!others) {
-    return others.error();
+  OtherRuns all;
+  for (Shard& shard : *options.shards) {
+    const auto others =
+        erase_resume_points(shard.session, {.ids = streams, .may_be_any = true}, options.selection);
+    if (!others) {
+      return others.error();
+    }
+    warn_of_absent_members(shard.session);
+    all = {all.places + others->places, all.is_one_running || others->is_one_running};
   }
-  warn_of_absent_members(session);
-  if (others->is_one_running) {
+  if (all.is_one_running) {
     print_import_note(
         "warning: another import follows a server now. If that server has these keys, too, end "
         "that import and run it again with --fresh");
-  } else if (others->places > 0) {
+  } else if (all.places > 0) {
     print_import_note("the next import of these keys with --follow begins with a full copy");
   }
   return std::nullopt;

@@ -4,7 +4,8 @@
 //   follow 127.0.0.1:6379 user:*         -> 8371b4fb1155b71f… 4711 0   where the next run begins
 //   follow now 8371b4fb1155b71f… user:*  -> host pid:[4026531836] 1234   an import follows now
 //
-// run_fence.h has a third kind.
+// run_fence.h has a third kind. Each shard has its own notes, with a hash tag behind the address or
+// the id.
 #pragma once
 
 #include <chrono>
@@ -92,8 +93,7 @@ struct OtherRuns {
 void warn_of_absent_members(Session& session);
 
 // Calls both functions above for an import without --follow, unless it is a dry run.
-[[nodiscard]] std::optional<Failure> prepare_to_replace(Session& session,
-                                                        const ImportOptions& options,
-                                                        std::vector<std::string> streams);
+[[nodiscard]] std::optional<Failure> prepare_to_replace(const ImportOptions& options,
+                                                        const std::vector<std::string>& streams);
 
 }  // namespace starling::cli

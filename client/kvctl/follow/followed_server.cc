@@ -10,7 +10,6 @@
 
 #include "client/kvctl/base/terminal.h"
 #include "client/kvctl/load/import_messages.h"
-#include "client/kvctl/load/key_loader.h"
 #include "client/kvctl/redis/redis_source.h"
 #include "client/kvctl/redis/replication/plain_changes.h"
 
@@ -71,7 +70,8 @@ FollowedServer::FollowedServer(FollowContext& context, migration::RedisServer se
                {.retry_for = context.options.loader.retry_for,
                 .is_strict = context.options.loader.is_strict,
                 .is_stopped = context.is_stopped,
-                .resume_key = fmt::format("follow {} {}", name_, context.options.selection.name()),
+                .resume_key = fmt::format("follow {}{} {}", name_, hash_tag_of(context.session),
+                                          context.options.selection.name()),
                 .filter = [this](std::uint32_t db,
                                  migration::Args& args) -> std::vector<migration::KeyName> {
                   if (!context_.holders) {
@@ -267,7 +267,7 @@ Applied FollowedServer::load_copy(bool is_late) {
   warn_of_absent_members(context_.session);
   KeyLoader::Options options = context_.options.loader;
   options.is_stopped = context_.is_stopped;
-  KeyLoader loader(context_.session, options);
+  ClusterLoader loader(*context_.options.shards, options);
   Intake intake(context_.options.selection, loader);
   const std::int64_t now_ms = unix_ms();
   const auto loaded = read_copy(is_late, [&](RedisPart part) {
@@ -387,7 +387,8 @@ Applied FollowedServer::intercept(migration::Args& args, std::uint64_t end) {
 void FollowedServer::take_message(const migration::Args& message) {
   if (context_.options.selection.wants(applier_.db(), message[1])) {
     messages_.add(message);
-  } else if (!std::exchange(has_skipped_messages_, true)) {
+  } else if (context_.options.selection.has_slot_of(message[1]) &&
+             !std::exchange(has_skipped_messages_, true)) {
     context_.notify(
         fmt::format("warning: PUBLISH is not passed on for channels that --keys or --db exclude, "
                     "such as \"{}\"",

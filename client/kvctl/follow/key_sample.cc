@@ -24,7 +24,9 @@ void KeySample::take(migration::RedisConnection& redis, const Selection& selecti
     }
     constexpr std::size_t max_keys = 100;  // of each database
     for (std::size_t i = 0; i < page->parts[1].parts.size() && i < max_keys; ++i) {
-      keys_.push_back({db, page->parts[1].parts[i].text});
+      if (const std::string& key = page->parts[1].parts[i].text; selection.has_slot_of(key)) {
+        keys_.push_back({db, key});
+      }
     }
   }
 }

@@ -28,7 +28,7 @@ Result<std::optional<ResumeState>> ResumeStore::load() {
        found && *found && (*found)->is_of_other_run(id_of_this_run()) && (*found)->run != fenced;
        found = read()) {
     fenced = (*found)->run;
-    if (const auto set = context_.client.execute({set_fence(fenced)}); !set) {
+    if (const auto set = context_.client.execute({set_fence(context_.session, fenced)}); !set) {
       return std::unexpected(set.error());
     }
   }
@@ -71,7 +71,7 @@ void ResumeStore::append_to(std::vector<Command>& batch, const ResumePoint& at, 
   if (!is_enabled()) {
     return;
   }
-  batch.push_back(check_own_fence());
+  batch.push_back(check_own_fence(context_.session));
   batch.push_back({.code = CommandCode::set,
                    .db = follow_notes_db,
                    .key = key(),
@@ -84,7 +84,7 @@ void ResumeStore::append_to(std::vector<Command>& batch, const ResumePoint& at, 
 
 Applied ResumeStore::write_fenced(std::vector<Command> commands) {
   if (is_enabled()) {
-    commands.push_back(check_own_fence());
+    commands.push_back(check_own_fence(context_.session));
   }
   const auto reply = check_fence(context_.client.execute(std::move(commands)));
   return reply ? Applied() : failure(reply.error());
@@ -95,7 +95,7 @@ Result<Reply> ResumeStore::check_fence(Result<Reply> reply) {
   if (reply || reply.error().code != ErrorCode::wrong_type || !is_enabled()) {
     return reply;
   }
-  auto checked = context_.client.execute({check_own_fence()});
+  auto checked = context_.client.execute({check_own_fence(context_.session)});
   if (checked) {
     return reply;
   }

@@ -2,6 +2,7 @@
 
 #include <chrono>
 
+#include "client/kvctl/base/shards.h"
 #include "client/kvctl/follow/follow_notes.h"
 #include "client/kvctl/follow/redis_batches.h"
 #include "client/kvctl/os/random_id.h"
@@ -11,7 +12,9 @@ namespace {
 
 constexpr std::string_view fence_prefix = "follow fence ";
 
-std::string fence_key(const std::string& run) { return std::string(fence_prefix) + run; }
+std::string fence_key(const Session& session, const std::string& run) {
+  return std::string(fence_prefix) + run + hash_tag_of(session);
+}
 
 }  // namespace
 
@@ -22,14 +25,17 @@ const std::string& id_of_this_run() {
 
 bool is_fence_key(std::string_view key) { return key.starts_with(fence_prefix); }
 
-Command set_fence(const std::string& run) {
+Command set_fence(const Session& session, const std::string& run) {
   const std::string ms = std::to_string(std::chrono::milliseconds(follow_notes_time).count());
-  return redis_args(CommandCode::redis, follow_notes_db, {"SET", fence_key(run), "", "PX", ms});
+  return redis_args(CommandCode::redis, follow_notes_db,
+                    {"SET", fence_key(session, run), "", "PX", ms});
 }
 
 // The size of a missing set is 0, and a string has none.
-Command check_own_fence() {
-  return {.code = CommandCode::set_size, .db = follow_notes_db, .key = fence_key(id_of_this_run())};
+Command check_own_fence(const Session& session) {
+  return {.code = CommandCode::set_size,
+          .db = follow_notes_db,
+          .key = fence_key(session, id_of_this_run())};
 }
 
 }  // namespace starling::cli

@@ -15,14 +15,16 @@
 
 #include <starling/client.h>
 
+#include "client/kvctl/base/command.h"
+
 namespace starling::cli {
 
 // A random id for this process.
 [[nodiscard]] const std::string& id_of_this_run();
 
 [[nodiscard]] bool is_fence_key(std::string_view key);
-[[nodiscard]] Command set_fence(const std::string& run);
+[[nodiscard]] Command set_fence(const Session& session, const std::string& run);
 // Fails with `wrong_type` if this run has a fence.
-[[nodiscard]] Command check_own_fence();
+[[nodiscard]] Command check_own_fence(const Session& session);
 
 }  // namespace starling::cli

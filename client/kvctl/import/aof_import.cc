@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <deque>
 #include <expected>
 #include <filesystem>
 #include <utility>
@@ -15,7 +16,6 @@
 #include "client/kvctl/follow/follow_notes.h"
 #include "client/kvctl/import/aof_manifest.h"
 #include "client/kvctl/load/import_options.h"
-#include "client/kvctl/load/key_loader.h"
 #include "client/kvctl/redis/replication/command_parser.h"
 #include "client/kvctl/redis/replication/rdb_reader.h"
 #include "client/kvctl/redis/replication/whole_transactions.h"
@@ -27,25 +27,40 @@ namespace fs = std::filesystem;
 using migration::RedisPart;
 
 // The deadlines of an append-only file are among its commands.
-std::expected<ImportOptions, Failure> append_only_options(const Invocation& call) {
+std::expected<ImportOptions, Failure> append_only_options(Session& session,
+                                                          const Invocation& call) {
   if (call.has("--ignore-ttl")) {
     return std::unexpected(import_usage("import: --ignore-ttl cannot be used with this file"));
   }
-  return import_options(call);
+  return import_options(session, call);
 }
+
+// Applies the changes of one shard.
+struct AofTarget {
+  AofTarget(Session& session, const ImportOptions& options)
+      : selection(options.selection.within(session.slots())),
+        applier(session, selection,
+                {.retry_for = options.loader.retry_for,
+                 .is_strict = options.loader.is_strict,
+                 .is_dry = options.loader.is_dry,
+                 .replaces = true}) {}
+
+  Selection selection;
+  ChangeApplier applier;
+  migration::WholeTransactions changes;
+};
 
 class AofImport {
  public:
-  AofImport(Session& session, const ImportOptions& options)
+  explicit AofImport(const ImportOptions& options)
       : options_(options),
-        loader_(session, options.loader),
+        loader_(*options.shards, options.loader),
         intake_(options.selection, loader_),
-        applier_(session, options.selection,
-                 {.retry_for = options.loader.retry_for,
-                  .is_strict = options.loader.is_strict,
-                  .is_dry = options.loader.is_dry,
-                  .replaces = true}),
-        pace_(options.loader.keys_a_second) {}
+        pace_(options.loader.keys_a_second) {
+    for (Shard& shard : *options.shards) {
+      targets_.emplace_back(shard.session, options);
+    }
+  }
 
   // A dump at the beginning, if there is one, and then commands. A crash of the server cuts off
   // only its last file.
@@ -68,7 +83,7 @@ class AofImport {
            .is_wanted = options_.selection.filter()},
           [&](RedisPart part) {
             progress.show(source.position(), loader_.keys());
-            applier_.record(part);
+            targets_[owner_index(*options_.shards, part.key)].applier.record(part);
             return intake_.take(std::move(part));
           });
       if (auto failure = loader_.finish()) {
@@ -78,57 +93,83 @@ class AofImport {
         return wrong(dump.error());
       }
       left_out_.add(dump->left_out);
-      applier_.libraries().load(dump->libraries);
+      left_out_.add(load_libraries(options_, dump->libraries));
       parser.feed(dump->unread);
     }
     const auto damage = load_commands(source, parser, progress, is_last);
-    if (const auto done = applier_.drain(); !done) {
-      return done.error();
+    for (AofTarget& target : targets_) {
+      target.changes = {};
+      if (const auto done = target.applier.drain(); !done) {
+        return done.error();
+      }
     }
     return damage ? std::optional(wrong(*damage)) : std::nullopt;
   }
 
   // Restores the TTLs even after a failure, and prints the result.
-  int finish(const Globals& globals, const std::optional<Failure>& failure) {
-    const auto expired = applier_.restore_ttls();
-    if (failure || !expired) {
-      return fail(globals, failure ? *failure : expired.error());
+  int finish(const Globals& globals, std::optional<Failure> failure) {
+    std::uint64_t expired = 0;
+    for (AofTarget& target : targets_) {
+      const auto of_shard = target.applier.restore_ttls();
+      failure = failure || of_shard ? failure : of_shard.error();
+      expired += of_shard.value_or(0);
+      left_out_.add(target.applier.left_out());
     }
-    if (*expired > 0) {
-      left_out_.note(expired_key, "", *expired);
+    if (failure) {
+      return fail(globals, *failure);
     }
-    const std::uint64_t named = loader_.keys() - loader_.refused_keys() + applier_.new_keys();
+    if (expired > 0) {
+      left_out_.note(expired_key, "", expired);
+    }
     left_out_.add(intake_.left_out());
     left_out_.add(loader_.left_out());
-    left_out_.add(applier_.left_out());
     if (!globals.json) {
-      fmt::print(stderr, "repeated {} changes\n", applier_.changes());
+      fmt::print(stderr, "repeated {} changes\n", applied_changes());
     }
-    return report(
-        globals, options_,
-        {.done = options_.loader.is_dry ? "would import" : "imported",
-         .keys = applier_.keys().count_imported().value_or(named - std::min(named, *expired)),
-         .left_out = left_out_});
+    return report(globals, options_,
+                  {.done = options_.loader.is_dry ? "would import" : "imported",
+                   .keys = imported_keys(expired),
+                   .left_out = left_out_});
   }
 
  private:
+  [[nodiscard]] std::uint64_t applied_changes() const {
+    std::uint64_t changes = 0;
+    for (const AofTarget& target : targets_) {
+      changes += target.applier.changes();
+    }
+    return changes;
+  }
+
+  // Counted by the nodes, or else estimated.
+  [[nodiscard]] std::uint64_t imported_keys(std::uint64_t expired) const {
+    std::uint64_t named = loader_.keys() - loader_.refused_keys();
+    std::optional<std::uint64_t> counted = 0;
+    for (const AofTarget& target : targets_) {
+      named += target.applier.new_keys();
+      const auto of_shard = counted ? target.applier.keys().count_imported() : std::nullopt;
+      counted = of_shard ? std::optional(*counted + *of_shard) : std::nullopt;
+    }
+    return counted.value_or(named - std::min(named, expired));
+  }
+
   // Returns the corruption that ends the file too early. Also ends if the applier has failed.
   std::optional<std::string> load_commands(ByteSource& source, migration::CommandParser& parser,
                                            Progress& progress, bool may_be_cut) {
-    migration::WholeTransactions changes;
+    const migration::WholeTransactions& changes = targets_.front().changes;
     std::vector<char> buffer(256u << 10);
     std::size_t got = 0;
     do {
       auto words = parser.next();
       for (; words && *words; words = parser.next()) {
-        if (!take(std::move(**words), changes)) {
+        if (!take(std::move(**words))) {
           return std::nullopt;
         }
       }
       if (!words) {
         return fmt::format("at byte {} of the commands: {}", parser.position(), words.error());
       }
-      progress.show(source.position(), applier_.changes());
+      progress.show(source.position(), applied_changes());
       got = source.read(buffer.data(), buffer.size());
       parser.feed({buffer.data(), got});
     } while (got > 0);
@@ -146,17 +187,20 @@ class AofImport {
     return std::nullopt;
   }
 
-  Applied take(migration::Args words, migration::WholeTransactions& changes) {
-    pace_.wait(loader_.keys() + applier_.changes());
-    changes.add(std::move(words), changes_, changes_ + 1);
-    ++changes_;
-    return applier_.apply(changes);
+  bool take(migration::Args words) {
+    pace_.wait(loader_.keys() + applied_changes());
+    const std::uint64_t before = changes_++;
+    return std::ranges::all_of(targets_, [&](AofTarget& target) {
+      const bool is_last = &target == &targets_.back();
+      target.changes.add(is_last ? std::exchange(words, {}) : words, before, changes_);
+      return target.applier.apply(target.changes).has_value();
+    });
   }
 
   const ImportOptions& options_;
-  KeyLoader loader_;
+  ClusterLoader loader_;
   Intake intake_;
-  ChangeApplier applier_;
+  std::deque<AofTarget> targets_;
   Pace pace_;
   std::uint64_t changes_ = 0;
   migration::LeftOut left_out_;
@@ -172,20 +216,20 @@ bool is_append_only_file(std::string_view first_bytes) {
 
 int import_append_only_file(Session& session, const Invocation& call, const std::string& path,
                             ByteSource source) {
-  const auto options = append_only_options(call);
+  const auto options = append_only_options(session, call);
   if (!options) {
     return fail(session.globals(), options.error());
   }
-  if (const auto failure = prepare_to_replace(session, *options, {})) {
+  if (const auto failure = prepare_to_replace(*options, {})) {
     return fail(session.globals(), *failure);
   }
-  AofImport import(session, *options);
+  AofImport import(*options);
   return import.finish(session.globals(), import.load(path, source));
 }
 
 int import_append_only_folder(Session& session, const Invocation& call, const std::string& path) {
   const Globals& globals = session.globals();
-  const auto options = append_only_options(call);
+  const auto options = append_only_options(session, call);
   if (!options) {
     return fail(globals, options.error());
   }
@@ -203,8 +247,8 @@ int import_append_only_folder(Session& session, const Invocation& call, const st
     }
     sources.push_back(std::move(*source));
   }
-  AofImport import(session, *options);
-  std::optional<Failure> failure = prepare_to_replace(session, *options, {});
+  AofImport import(*options);
+  std::optional<Failure> failure = prepare_to_replace(*options, {});
   for (std::size_t i = 0; i < sources.size() && !failure; ++i) {
     failure = import.load((*files)[i], sources[i], i + 1 == sources.size());
   }

@@ -12,7 +12,6 @@
 #include "client/kvctl/load/import_journal.h"
 #include "client/kvctl/load/import_messages.h"
 #include "client/kvctl/load/import_options.h"
-#include "client/kvctl/load/key_loader.h"
 #include "client/kvctl/redis/replication/rdb_reader.h"
 #include "wire/text/hex.h"
 
@@ -43,7 +42,7 @@ struct DumpJournal {
 std::expected<migration::RdbSummary, std::string> load_keys(ByteSource& source,
                                                             const ImportOptions& options,
                                                             const DumpJournal& at,
-                                                            KeyLoader& loader, Intake& intake) {
+                                                            ClusterLoader& loader, Intake& intake) {
   Progress progress(source.size());
   std::uint64_t keys = 0;  // expired ones count, too, so that a later run counts the same
   std::uint64_t expired = 0;
@@ -70,11 +69,11 @@ std::expected<migration::RdbSummary, std::string> load_keys(ByteSource& source,
   return loaded;
 }
 
-std::expected<Summary, Failure> load_dump(Session& session, const Invocation& call,
-                                          const ImportOptions& options, ByteSource& source,
+std::expected<Summary, Failure> load_dump(const Invocation& call, const ImportOptions& options,
+                                          ByteSource& source,
                                           const migration::RdbSummary& checked) {
   const std::string name = fmt::format("dump-{}-{:x}", checked.bytes, checked.checksum);
-  ImportJournal journal(call.option("--journal"), journal_setting(session, call, options) + name);
+  ImportJournal journal(call.option("--journal"), journal_setting(call, options) + name);
   if (!journal.good()) {
     return std::unexpected(journal_failure(call));
   }
@@ -82,7 +81,7 @@ std::expected<Summary, Failure> load_dump(Session& session, const Invocation& ca
   if (done > 0) {
     print_journal_note();
   }
-  KeyLoader loader(session, options.loader);
+  ClusterLoader loader(*options.shards, options.loader);
   Intake intake(options.selection, loader);
   const auto loaded = load_keys(source, options, {journal, name, done}, loader, intake);
   const auto failure = loader.finish();
@@ -95,10 +94,8 @@ std::expected<Summary, Failure> load_dump(Session& session, const Invocation& ca
                        "the file has changed while it was read; run again"));
   }
   journal.end();
-  FunctionLibraries libraries(session, options.selection, options.loader.is_dry);
-  libraries.load(loaded->libraries);
   LeftOut left_out = loaded->left_out;
-  left_out.add(libraries.left_out());
+  left_out.add(load_libraries(options, loaded->libraries));
   left_out.add(intake.left_out());
   left_out.add(loader.left_out());
   if (journal.refused_earlier() > 0) {
@@ -115,7 +112,7 @@ std::expected<Summary, Failure> load_dump(Session& session, const Invocation& ca
 int import_dump_of_redis(Session& session, const Invocation& call, const std::string& path,
                          ByteSource source) {
   const Globals& globals = session.globals();
-  const auto options = import_options(call);
+  const auto options = import_options(session, call);
   if (!options) {
     return fail(globals, options.error());
   }
@@ -143,10 +140,10 @@ int import_dump_of_redis(Session& session, const Invocation& call, const std::st
                                                     checked ? again.error() : checked.error()),
                                         "nothing was loaded; `redis-check-rdb` tells more"));
   }
-  if (const auto failure = prepare_to_replace(session, *options, {checked->stream})) {
+  if (const auto failure = prepare_to_replace(*options, {checked->stream})) {
     return fail(globals, *failure);
   }
-  const auto summary = load_dump(session, call, *options, source, *checked);
+  const auto summary = load_dump(call, *options, source, *checked);
   return summary ? report(globals, *options, *summary) : fail(globals, summary.error());
 }
 

@@ -286,7 +286,7 @@ int run_import(Session& session, const Invocation& call) {
   if (const auto problem = problem_of_text(path, *source)) {
     return fail(globals, *problem);
   }
-  auto options = line_import_options(call);
+  auto options = line_import_options(session, call);
   if (!options) {
     return fail(globals, options.error());
   }

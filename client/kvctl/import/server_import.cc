@@ -20,7 +20,6 @@
 #include "client/kvctl/load/import_journal.h"
 #include "client/kvctl/load/import_messages.h"
 #include "client/kvctl/load/import_options.h"
-#include "client/kvctl/load/key_loader.h"
 #include "client/kvctl/redis/live_source.h"
 #include "client/kvctl/redis/replication/replica.h"
 #include "wire/text/hex.h"
@@ -128,15 +127,9 @@ Failure source_failure(const Invocation& call, const migration::RedisServer& ser
 // Copies the keys of a server, or of its cluster, once.
 class ServerImport {
  public:
-  ServerImport(Session& session, const Invocation& call, ImportOptions& options,
-               const migration::RedisServer& server, RedisConnection& redis,
-               std::optional<migration::RedisCluster>& cluster)
-      : session_(session),
-        call_(call),
-        options_(options),
-        server_(server),
-        redis_(redis),
-        cluster_(cluster) {}
+  ServerImport(const Invocation& call, ImportOptions& options, const migration::RedisServer& server,
+               RedisConnection& redis, std::optional<migration::RedisCluster>& cluster)
+      : call_(call), options_(options), server_(server), redis_(redis), cluster_(cluster) {}
 
   std::expected<Summary, Failure> run() {
     const auto expected_keys = keys_there();
@@ -147,12 +140,12 @@ class ServerImport {
     if (!streams) {
       return std::unexpected(source_failure(call_, server_, streams.error()));
     }
-    if (const auto failure = prepare_to_replace(session_, options_, *streams)) {
+    if (const auto failure = prepare_to_replace(options_, *streams)) {
       return std::unexpected(*failure);
     }
     const auto map = cluster_ ? cluster_->map() : migration::ClusterMap();
-    ImportJournal journal(call_.option("--journal"), journal_setting(session_, call_, options_) +
-                                                         (map ? map->fingerprint : ""));
+    ImportJournal journal(call_.option("--journal"),
+                          journal_setting(call_, options_) + (map ? map->fingerprint : ""));
     if (!journal.good()) {
       return std::unexpected(journal_failure(call_));
     }
@@ -178,10 +171,19 @@ class ServerImport {
     return migration::count_keys(server_, cluster_, wants_db(), redis_timeout);
   }
 
+  LeftOut copy_libraries() {
+    const auto libraries = ask_libraries(redis_);
+    if (libraries) {
+      return load_libraries(options_, *libraries);
+    }
+    LeftOut left_out;
+    left_out.note("function libraries of the source: " + libraries.error().message, "");
+    return left_out;
+  }
+
   std::expected<Summary, Failure> copy(ImportJournal& journal, std::uint64_t expected_keys) {
-    FunctionLibraries libraries(session_, options_.selection, options_.loader.is_dry);
-    libraries.copy(redis_);
-    KeyLoader loader(session_, options_.loader);
+    const LeftOut of_libraries = copy_libraries();
+    ClusterLoader loader(*options_.shards, options_.loader);
     Intake intake(options_.selection, loader);
     const bool takes_all = options_.selection.pattern().empty();
     Progress progress(takes_all ? expected_keys : 0, Progress::Unit::keys);
@@ -194,7 +196,7 @@ class ServerImport {
     }
     journal.end();
     LeftOut left_out = source.left_out();
-    left_out.add(libraries.left_out());
+    left_out.add(of_libraries);
     left_out.add(intake.left_out());
     left_out.add(loader.left_out());
     if (resumes_ && journal.refused_earlier() > 0) {
@@ -210,8 +212,8 @@ class ServerImport {
                    .left_out = std::move(left_out)};
   }
 
-  migration::LiveSource::Options reading(ImportJournal& journal, KeyLoader& loader, Intake& intake,
-                                         Progress& progress) {
+  migration::LiveSource::Options reading(ImportJournal& journal, ClusterLoader& loader,
+                                         Intake& intake, Progress& progress) {
     const auto take = [&](RedisPart part) {
       progress.show(loader.keys(), loader.keys());
       return intake.take(std::move(part));
@@ -245,7 +247,6 @@ class ServerImport {
             .notify = notify};
   }
 
-  Session& session_;
   const Invocation& call_;
   ImportOptions& options_;
   const migration::RedisServer& server_;
@@ -258,7 +259,7 @@ class ServerImport {
 
 int import_from_redis(Session& session, const Invocation& call) {
   const Globals& globals = session.globals();
-  auto options = import_options(call);
+  auto options = import_options(session, call);
   const auto server = redis_server(call, "--from-redis");
   if (!options || !server) {
     return fail(globals, options ? server.error() : options.error());
@@ -271,8 +272,10 @@ int import_from_redis(Session& session, const Invocation& call) {
   if (!redis) {
     return fail(globals, source_failure(call, *server, redis.error()));
   }
-  if (const auto failure = unfit_source(session, *redis, server->url.address())) {
-    return fail(globals, *failure);
+  for (Shard& shard : *options->shards) {
+    if (const auto failure = unfit_source(shard.session, *redis, server->url.address())) {
+      return fail(globals, *failure);
+    }
   }
   auto cluster = migration::RedisCluster::find(*redis, *server, redis_timeout);
   if (!cluster) {
@@ -287,13 +290,13 @@ int import_from_redis(Session& session, const Invocation& call) {
     }
     const auto refusal = refusal_to_follow(*redis);
     return refusal ? fail(globals, *refusal)
-                   : follow_redis(session, call, *options, *server, *cluster);
+                   : follow_redis(globals, call, *options, *server, *cluster);
   }
   if (options->loader.is_dry) {
     report_source_settings(*redis);
   }
   warn_of_member_ttls(*redis);
-  const auto summary = ServerImport(session, call, *options, *server, *redis, *cluster).run();
+  const auto summary = ServerImport(call, *options, *server, *redis, *cluster).run();
   return summary ? report(globals, *options, *summary) : fail(globals, summary.error());
 }
 

@@ -49,12 +49,17 @@ void FunctionLibraries::load(const std::vector<std::string>& libraries) {
   }
 }
 
-void FunctionLibraries::copy(migration::RedisConnection& redis) {
-  if (const auto libraries = ask_libraries(redis)) {
-    load(*libraries);
-  } else {
-    left_out_.note("function libraries of the source: " + libraries.error().message, "");
+migration::LeftOut load_libraries(const ImportOptions& options,
+                                  const std::vector<std::string>& libraries) {
+  migration::LeftOut left_out;
+  for (Shard& shard : *options.shards) {
+    FunctionLibraries of_shard(shard.session, options.selection, options.loader.is_dry);
+    of_shard.load(libraries);
+    if (left_out.empty()) {  // else a library would count once for each shard
+      left_out = of_shard.left_out();
+    }
   }
+  return left_out;
 }
 
 void FunctionLibraries::apply(const migration::Args& words) {

@@ -27,8 +27,6 @@ class FunctionLibraries {
       : session_(session), is_wanted_(selection.pattern().empty()), is_dry_(is_dry) {}
 
   void load(const std::vector<std::string>& libraries);  // the code of each
-  // Copies all libraries of a running server.
-  void copy(migration::RedisConnection& redis);
   // Repeats a FUNCTION LOAD, DELETE, FLUSH or RESTORE. Repeating it twice does no harm.
   void apply(const migration::Args& words);
 
@@ -43,6 +41,10 @@ class FunctionLibraries {
   std::optional<migration::RedisConnection> node_redis_;
   migration::LeftOut left_out_;
 };
+
+// Loads the libraries into every shard.
+[[nodiscard]] migration::LeftOut load_libraries(const ImportOptions& options,
+                                                const std::vector<std::string>& libraries);
 
 // The code of each library of a server; none if the server is older than Redis 7.
 [[nodiscard]] migration::RedisResult<std::vector<std::string>> ask_libraries(

@@ -58,13 +58,15 @@ StatusView status_of_node(Session& session) {
   return parse_status(status.value_or("")).value_or(StatusView());
 }
 
-std::string journal_setting(Session& session, const Invocation& call,
-                            const ImportOptions& options) {
+std::string journal_setting(const Invocation& call, const ImportOptions& options) {
   if (!call.has("--journal")) {
     return {};
   }
-  return fmt::format("{} {} {}", options.selection.name(), options.loader.ignore_ttl,
-                     options.loader.is_dry ? "no node" : status_of_node(session).node);
+  std::string setting = fmt::format("{} {}", options.selection.name(), options.loader.ignore_ttl);
+  for (Shard& shard : *options.shards) {
+    setting += " " + (options.loader.is_dry ? "no node" : status_of_node(shard.session).node);
+  }
+  return setting;
 }
 
 std::int64_t unix_ms() {
@@ -109,7 +111,7 @@ std::optional<Failure> unused_option(const Invocation& call, ImportSource source
   return std::nullopt;
 }
 
-std::expected<ImportOptions, Failure> import_options(const Invocation& call) {
+std::expected<ImportOptions, Failure> import_options(Session& session, const Invocation& call) {
   ImportOptions options;
   Selection::Databases databases;
   if (const std::string db = call.option("--db"); db.contains(':')) {
@@ -137,6 +139,12 @@ std::expected<ImportOptions, Failure> import_options(const Invocation& call) {
     }
     options.loader.retry_for = *time;
   }
+  // The first batch reports a node that does not answer, or is refused by the wrong shard.
+  auto shards = options.loader.is_dry ? single_shard(session) : all_shards(session);
+  if (!shards && shards.error().reason == ErrorReason::no_slots) {
+    return std::unexpected(describe(shards.error(), "import", session.where()));
+  }
+  options.shards = std::make_shared<Shards>(shards ? std::move(*shards) : single_shard(session));
   return options;
 }
 

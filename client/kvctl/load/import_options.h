@@ -4,12 +4,13 @@
 #include <chrono>
 #include <cstdint>
 #include <expected>
+#include <memory>
 #include <optional>
 #include <string>
 
 #include "client/kvctl/base/command.h"
 #include "client/kvctl/base/status_view.h"
-#include "client/kvctl/load/key_loader.h"
+#include "client/kvctl/load/cluster_loader.h"
 #include "client/kvctl/load/selection.h"
 #include "client/kvctl/redis/redis_connection.h"
 #include "client/kvctl/redis/redis_part.h"
@@ -19,22 +20,23 @@ namespace starling::cli {
 struct ImportOptions {
   Selection selection;
   KeyLoader::Options loader;
+  std::shared_ptr<Shards> shards;  // that get the keys
 };
 
 // The status of the addressed node; empty if it does not answer, or the user may not see it.
 [[nodiscard]] StatusView status_of_node(Session& session);
 // The setting of a journal. Another node, or this one with a new directory, may lack the earlier
 // keys.
-[[nodiscard]] std::string journal_setting(Session& session, const Invocation& call,
-                                          const ImportOptions& options);
+[[nodiscard]] std::string journal_setting(const Invocation& call, const ImportOptions& options);
 
 enum class ImportSource : std::uint8_t { server, followed, dump, commands, text };
 // The failure for an option that an import from this source would not use. `commands` is an
 // append-only file, and `text` has lines of an export, JSON or a table.
 [[nodiscard]] std::optional<Failure> unused_option(const Invocation& call, ImportSource source);
 
-// The error is about the usage.
-[[nodiscard]] std::expected<ImportOptions, Failure> import_options(const Invocation& call);
+// Asks the node for the shards, unless it is a dry run.
+[[nodiscard]] std::expected<ImportOptions, Failure> import_options(Session& session,
+                                                                   const Invocation& call);
 [[nodiscard]] std::expected<migration::RedisServer, Failure> redis_server(const Invocation& call,
                                                                           std::string_view option);
 
@@ -47,7 +49,8 @@ inline constexpr std::chrono::milliseconds redis_timeout{60'000};  // for one re
 // Puts the parts of wanted keys into the loader.
 class Intake {
  public:
-  Intake(const Selection& selection, KeyLoader& loader) : selection_(selection), loader_(loader) {}
+  Intake(const Selection& selection, ClusterLoader& loader)
+      : selection_(selection), loader_(loader) {}
 
   // False if the loader has failed.
   bool take(migration::RedisPart part);
@@ -55,7 +58,7 @@ class Intake {
 
  private:
   const Selection& selection_;
-  KeyLoader& loader_;
+  ClusterLoader& loader_;
   migration::LeftOut left_out_;
 };
 

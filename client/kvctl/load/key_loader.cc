@@ -155,14 +155,13 @@ void note_usual_limits(const std::string& key, const Command& command,
   }
 }
 
-KeyLoader::KeyLoader(Session& session, const Options& options)
+KeyLoader::KeyLoader(Session& session, const Options& options, std::function<void()> pace)
     : session_(session),
       options_(options),
       client_(retrying_client(session, options.retry_for)),
-      pace_(options.keys_a_second) {}
+      pace_(std::move(pace)) {}
 
 bool KeyLoader::add(RedisPart part) {
-  keys_ += part.first ? 1 : 0;
   if (options_.is_dry) {
     note_usual_limits(part.key, part.items, left_out_);
     return true;
@@ -259,7 +258,7 @@ void KeyLoader::send() {
   if (failure_) {
     return;
   }
-  pace_.wait(keys_);
+  pace_();
   names_.insert(batch.names.begin(), batch.names.end());
   PackedCommands copy(batch.commands, batch.bytes);
   batch_.commands.reserve(batch.commands.size());

@@ -19,7 +19,6 @@
 #include "client/kvctl/base/command.h"
 #include "client/kvctl/base/output.h"
 #include "client/kvctl/load/packed_commands.h"
-#include "client/kvctl/os/pace.h"
 #include "client/kvctl/redis/redis_part.h"
 
 namespace starling::cli {
@@ -62,7 +61,8 @@ class KeyLoader {
     std::uint64_t keys_a_second = 0;     // at most; 0: as many as possible
     std::function<bool()> is_stopped{};  // by a signal; may be empty
   };
-  KeyLoader(Session& session, const Options& options);
+  // `pace` is called before each batch, and waits if the import is too fast.
+  KeyLoader(Session& session, const Options& options, std::function<void()> pace);
 
   // False if the loader has failed. All later calls fail, too.
   bool add(migration::RedisPart part);
@@ -71,7 +71,6 @@ class KeyLoader {
   // Waits until everything is loaded. The loader can be used again afterwards.
   [[nodiscard]] std::optional<Failure> finish();
 
-  [[nodiscard]] std::uint64_t keys() const { return keys_; }  // keys added, perhaps in part
   [[nodiscard]] std::uint64_t refused_keys() const { return refused_.size(); }
   [[nodiscard]] const migration::LeftOut& left_out() const { return left_out_; }
 
@@ -103,7 +102,6 @@ class KeyLoader {
   Session& session_;
   Options options_;
   Client client_;
-  std::uint64_t keys_ = 0;
   std::unordered_set<std::uint64_t> refused_;  // hashes of keys
   migration::LeftOut left_out_;
   std::string reason_;               // why the node refused the last request
@@ -111,7 +109,7 @@ class KeyLoader {
   Batch batch_;
   std::deque<UnderWay> under_way_;
   boost::unordered_flat_set<std::uint64_t> names_;  // of all unanswered batches
-  Pace pace_;
+  std::function<void()> pace_;
   std::optional<Failure> failure_;
 };
 

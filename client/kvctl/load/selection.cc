@@ -60,6 +60,14 @@ Selection Selection::of_name(std::string_view name) {
           parse_databases(name.substr(blank + 1)).value_or(Databases())};
 }
 
+Selection Selection::within(shard::Slots slots) const {
+  Selection part = *this;
+  if (slots != shard::Slots::all()) {
+    part.slots_ = std::move(slots);
+  }
+  return part;
+}
+
 bool Selection::wants(std::uint32_t db, const std::string& key) const {
   return wants(db) && matches(key);
 }

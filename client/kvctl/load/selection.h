@@ -9,6 +9,7 @@
 #include <string_view>
 #include <utility>
 
+#include "wire/shard/slots.h"
 #include "wire/text/glob.h"
 
 namespace starling::cli {
@@ -29,8 +30,16 @@ class Selection {
   [[nodiscard]] std::string name() const;
   [[nodiscard]] static Selection of_name(std::string_view name);
 
+  // The part that goes to one shard. It has the same name.
+  [[nodiscard]] Selection within(shard::Slots slots) const;
+  [[nodiscard]] bool has_slot_of(std::string_view key) const {
+    return !slots_ || slots_->has_key(key);
+  }
+
   [[nodiscard]] const std::string& pattern() const { return pattern_; }
-  [[nodiscard]] bool matches(std::string_view key) const { return glob_.matches(key); }
+  [[nodiscard]] bool matches(std::string_view key) const {
+    return glob_.matches(key) && has_slot_of(key);
+  }
   [[nodiscard]] bool wants(std::uint32_t db) const {
     return databases_.empty() || databases_.contains(db);
   }
@@ -49,7 +58,8 @@ class Selection {
 
   std::string pattern_;  // --keys; empty: all
   Glob glob_{"*"};
-  Databases databases_;  // --db 3:0; empty: all, to the same number
+  Databases databases_;                // --db 3:0; empty: all, to the same number
+  std::optional<shard::Slots> slots_;  // nullopt: all
 };
 
 }  // namespace starling::cli

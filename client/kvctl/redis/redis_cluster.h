@@ -46,6 +46,12 @@ class RedisCluster {
   [[nodiscard]] RedisResult<RedisConnection*> node(const std::string& address);
   void drop(const std::string& address) { nodes_.erase(address); }
   [[nodiscard]] RedisServer server_at(const std::string& address) const;
+  // The same cluster, for another thread.
+  [[nodiscard]] RedisCluster unconnected() const {
+    RedisCluster copy(server_, timeout_);
+    copy.known_ = known_;
+    return copy;
+  }
 
  private:
   RedisCluster(RedisServer server, std::chrono::milliseconds timeout)

@@ -47,9 +47,10 @@ struct Remark {
   std::string_view names;    // with spaces between them
   std::string_view why;
 };
-constexpr std::string_view no_cluster = "nodes meet by `--join`; all of them hold all keys";
+constexpr std::string_view no_cluster =
+    "nodes meet by `--join` and `--meet`, and `kvctl shard` moves slots";
 constexpr std::string_view as_cluster =
-    "one shard of all nodes, with `kvd --redis-cluster`; otherwise as a Redis without cluster mode";
+    "with shards or `kvd --redis-cluster`; otherwise as a Redis without cluster mode";
 constexpr std::string_view no_dumps =
     "there are no dump files; the log is always written, and nodes replicate by a protocol of "
     "their own";
@@ -105,7 +106,7 @@ constexpr Remark remarks[] = {
     {"differs", "subscribe psubscribe",
      "names up to 4096 bytes, patterns up to 1024, 16 MiB for each connection"},
     {"differs", "ssubscribe sunsubscribe",
-     "shard channels are a second set of channels; every node has all of them"},
+     "the messages of a shard channel reach all members of its shard"},
     // connections
     {"differs", "auth hello", "no login within `MULTI`"},
     {"differs", "acl|getuser acl|list",

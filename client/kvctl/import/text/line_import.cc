@@ -70,8 +70,11 @@ class Import {
         source_(source),
         journal_(std::move(journal)),
         progress_(source.size()),
-        client_(client_options()),
-        pace_(options_.common.loader.keys_a_second) {}
+        pace_(options_.common.loader.keys_a_second) {
+    for (const Shard& shard : shards()) {
+      clients_.emplace_back(client_options(shard.session));
+    }
+  }
 
   int run() {
     Record record;
@@ -100,6 +103,13 @@ class Import {
   }
 
  private:
+  // The lines of a batch that go to one shard, in one atomic request.
+  struct Part {
+    std::vector<Command> commands;
+    // The number of each line, and the number of commands up to its end.
+    std::vector<std::pair<std::uint64_t, std::size_t>> ends;
+    std::future<Result<Reply>> reply;
+  };
   struct Batch {
     std::uint64_t first = 0;
     std::uint64_t last = 0;
@@ -107,19 +117,14 @@ class Import {
     std::uint64_t bytes = 0;
     std::uint64_t hash = 0;  // hash of the lines
     OperationId operation{};
-    std::vector<Command> commands;
-    // The number of each line, and the number of commands up to its end.
-    std::vector<std::pair<std::uint64_t, std::size_t>> ends;
-    std::vector<std::pair<std::string, CommandCode>>
-        touches;  // the keys that it changes, filled when it is sent
-  };
-  struct InFlight {
-    Batch batch;
-    std::future<Result<Reply>> reply;
+    std::map<std::size_t, Part> parts;                         // by the index of the shard
+    std::vector<std::pair<std::string, CommandCode>> touches;  // the keys that it changes
   };
 
-  Options client_options() const {
-    Options options = retrying_client(session_, options_.common.loader.retry_for);
+  [[nodiscard]] const Shards& shards() const { return *options_.common.shards; }
+
+  [[nodiscard]] Options client_options(const Session& session) const {
+    Options options = retrying_client(session, options_.common.loader.retry_for);
     options.queue_bytes = (batches_in_flight + 2) * (options_.batch_bytes + longest_line);
     return options;
   }
@@ -195,9 +200,15 @@ class Import {
     batch_.last = record.line;
     ++batch_.lines;
     batch_.bytes += line.size();
-    std::move(parsed->commands.begin(), parsed->commands.end(),
-              std::back_inserter(batch_.commands));
-    batch_.ends.emplace_back(record.line, batch_.commands.size());
+    Part& part =
+        batch_
+            .parts[parsed->commands.empty() ? 0
+                                            : owner_index(shards(), parsed->commands.front().key)];
+    for (Command& command : parsed->commands) {
+      batch_.touches.emplace_back(name_of(command), command.code);
+      part.commands.push_back(std::move(command));
+    }
+    part.ends.emplace_back(record.line, part.commands.size());
     if (batch_.lines >= options_.batch_lines) {
       send();
     }
@@ -220,20 +231,21 @@ class Import {
     lines_sent_ += batch.lines;
     if (options_.common.loader.is_dry) {
       lines_ += batch.lines;
-      for (const Command& command : batch.commands) {
+      for (const Command& command : batch.parts[0].commands) {
         note_usual_limits(command.key, command, left_out_);
       }
       return;
     }
     pace_.wait(lines_sent_);
-    for (const Command& command : batch.commands) {
-      ++touched_[name_of(command)][command.code];
-      batch.touches.emplace_back(name_of(command), command.code);
+    for (const auto& [name, code] : batch.touches) {
+      ++touched_[name][code];
     }
-    auto reply =
-        client_.start(options_.common.loader.is_strict ? std::move(batch.commands) : batch.commands,
-                      {.operation = batch.operation});
-    in_flight_.push_back({std::move(batch), std::move(reply)});
+    for (auto& [shard, part] : batch.parts) {
+      part.reply = clients_[shard].start(
+          options_.common.loader.is_strict ? std::move(part.commands) : part.commands,
+          {.operation = batch.operation});
+    }
+    in_flight_.push_back(std::move(batch));
   }
 
   static std::string example(std::uint64_t line, const std::string& key) {
@@ -248,20 +260,23 @@ class Import {
   // while others are unanswered only if their order does not matter: additions commute, and all
   // other commands are assumed not to.
   [[nodiscard]] bool commutes_with_all(const Batch& batch) const {
-    return std::ranges::none_of(batch.commands, [this](const Command& command) {
-      const auto found = touched_.find(name_of(command));
-      const bool adds = command.code == CommandCode::incr || command.code == CommandCode::set_add;
+    return std::ranges::none_of(batch.touches, [this](const auto& touch) {
+      const auto& [name, code] = touch;
+      const auto found = touched_.find(name);
+      const bool adds = code == CommandCode::incr || code == CommandCode::set_add;
       return found != touched_.end() &&
-             !(adds && found->second.size() == 1 && found->second.contains(command.code));
+             !(adds && found->second.size() == 1 && found->second.contains(code));
     });
   }
 
-  // Waits for the answer to the oldest batch.
+  // Waits for the answers to the oldest batch.
   void settle() {
-    InFlight oldest = std::move(in_flight_.front());
+    Batch batch = std::move(in_flight_.front());
     in_flight_.pop_front();
-    const auto reply = oldest.reply.get();
-    const Batch& batch = oldest.batch;
+    bool is_loaded = true;
+    for (auto& [shard, part] : batch.parts) {
+      is_loaded = settle_part(batch, shard, part) && is_loaded;
+    }
     for (const auto& [name, code] : batch.touches) {
       const auto found = touched_.find(name);
       if (--found->second[code] == 0) {
@@ -271,47 +286,65 @@ class Import {
         touched_.erase(found);
       }
     }
-    if (!reply && is_about_data(reply.error()) && !options_.common.loader.is_strict) {
-      load_apart(batch);
-      return;
+    if (is_loaded) {
+      note_loaded(batch);
     }
-    if (!reply) {
-      Failure failure = describe(reply.error(), "import", session_.where());
-      failure.what =
-          fmt::format("import: lines {} to {}: {}", batch.first, batch.last, reply.error().message);
-      failure.where = fmt::format("{}, {}:{}", session_.where(), options_.path, batch.first);
-      const bool has_begun = options_.may_run_again || lines_ > 0;
-      if (reply.error().maybe_applied || (has_begun && !is_about_data(reply.error()) &&
-                                          reply.error().code != ErrorCode::refused)) {
-        failure.advice = resume_advice(batch);
-      } else if (reply.error().reason == ErrorReason::op_id_reused) {  // by `use_up_id`
-        failure.advice = "an earlier run has loaded these lines one by one; run without --strict";
-      }
-      stop(std::move(failure));
-      return;
+  }
+
+  // False after a failure.
+  bool settle_part(const Batch& batch, std::size_t shard, Part& part) {
+    const auto reply = part.reply.get();
+    if (reply) {
+      lines_ += part.ends.size();
+      ++batches_;
+      repeated_ += reply->repeated ? part.ends.size() : 0;
+      return true;
     }
-    lines_ += batch.lines;
-    ++batches_;
-    repeated_ += reply->repeated ? batch.lines : 0;
-    note_loaded(batch);
+    // The halves of a shard remember its op ids, but each now gets only some of the lines.
+    const bool is_reused = reply.error().reason == ErrorReason::op_id_reused;
+    const bool may_be_split = is_reused && shards()[shard].route.claim.epoch() > 1;
+    if (is_about_data(reply.error()) && !options_.common.loader.is_strict && !may_be_split) {
+      return load_apart(batch, shard, part);
+    }
+    const std::string where = shards()[shard].session.where();
+    Failure failure = describe(reply.error(), "import", where);
+    failure.what =
+        fmt::format("import: lines {} to {}: {}", batch.first, batch.last, reply.error().message);
+    failure.where = fmt::format("{}, {}:{}", where, options_.path, batch.first);
+    const bool has_begun = options_.may_run_again || lines_ > 0;
+    if (reply.error().maybe_applied ||
+        (has_begun && !is_about_data(reply.error()) && reply.error().code != ErrorCode::refused)) {
+      failure.advice = resume_advice(batch);
+    } else if (may_be_split) {
+      failure.advice =
+          "an earlier run has loaded these lines, perhaps before a split; import only the lines "
+          "that its --journal lacks, with another --session";
+    } else if (is_reused) {  // by `use_up_id`
+      failure.advice = "an earlier run has loaded these lines one by one; run without --strict";
+    }
+    stop(std::move(failure));
+    return false;
   }
 
   // The node refuses a line of the batch because of its data, and so the whole batch. Sends each
   // line alone, and leaves out those that are refused.
-  void load_apart(const Batch& batch) {
-    use_up_id(batch);
+  bool load_apart(const Batch& batch, std::size_t shard, const Part& part) {
+    if (options_.may_run_again && part.ends.size() > 1) {
+      use_up_id(batch, shard);
+    }
+    const std::string where = shards()[shard].session.where();
     const std::uint64_t session = mix(options_.session ^ mix(batch.hash));
     std::size_t begin = 0;
     std::uint64_t sent = 0;
-    for (const auto& [line, end] : batch.ends) {
+    for (const auto& [line, end] : part.ends) {
       const std::vector<Command> commands(
-          batch.commands.begin() + static_cast<std::ptrdiff_t>(begin),
-          batch.commands.begin() + static_cast<std::ptrdiff_t>(end));
+          part.commands.begin() + static_cast<std::ptrdiff_t>(begin),
+          part.commands.begin() + static_cast<std::ptrdiff_t>(end));
       begin = end;
       const OperationId operation{.session = session + sent / batches_per_session,
                                   .sequence = mix(line)};
       ++sent;
-      const auto reply = client_.execute(commands, {.operation = operation});
+      const auto reply = clients_[shard].execute(commands, {.operation = operation});
       if (reply) {
         ++lines_;
         ++batches_;
@@ -321,28 +354,26 @@ class Import {
         left_out_.note("refused by the node: " + reply.error().message,
                        example(line, commands.front().key));
       } else {
-        Failure failure = describe(reply.error(), "import", session_.where());
+        Failure failure = describe(reply.error(), "import", where);
         failure.what = fmt::format("import: line {}: {}", line, reply.error().message);
-        failure.where = fmt::format("{}, {}:{}", session_.where(), options_.path, line);
+        failure.where = fmt::format("{}, {}:{}", where, options_.path, line);
         stop(std::move(failure));
-        return;
+        return false;
       }
     }
-    note_loaded(batch);
+    return true;
   }
 
   // A later run must not apply the batch as a whole, even if the node would take it then. So its id
   // goes to a smaller request. The node then refuses the batch, and that run sends single lines,
   // too.
-  void use_up_id(const Batch& batch) {
-    if (!options_.may_run_again || batch.lines == 1) {
-      return;
-    }
-    const auto reply = client_.execute({{.code = CommandCode::redis,
-                                         .db = follow_notes_db,
-                                         .key = {},
-                                         .args = {"SET", "import split a batch", "", "PX", "1"}}},
-                                       {.operation = batch.operation});
+  void use_up_id(const Batch& batch, std::size_t shard) {
+    const std::string key = "import split a batch" + hash_tag_of(shards()[shard].session);
+    const auto reply = clients_[shard].execute({{.code = CommandCode::redis,
+                                                 .db = follow_notes_db,
+                                                 .key = {},
+                                                 .args = {"SET", key, "", "PX", "1"}}},
+                                               {.operation = batch.operation});
     if (!reply && !std::exchange(has_warned_, true)) {
       print_import_note(fmt::format(
           "warning: a second run with this --session may count the lines beside a refused one "
@@ -412,7 +443,7 @@ class Import {
   const ByteSource& source_;
   JournalFile journal_;
   Progress progress_;
-  Client client_;
+  std::deque<Client> clients_;  // of the shards
   std::uint64_t batches_sent_ = 0;
   std::uint64_t lines_ = 0;
   std::uint64_t lines_sent_ = 0;
@@ -424,7 +455,7 @@ class Import {
   bool has_warned_ = false;    // by `use_up_id`
   migration::LeftOut left_out_;
   Batch batch_;
-  std::deque<InFlight> in_flight_;
+  std::deque<Batch> in_flight_;
   // For each key, the commands in unanswered batches and their number.
   std::unordered_map<std::string, std::map<CommandCode, std::uint64_t>> touched_;
   std::optional<Failure> failure_;
@@ -432,9 +463,10 @@ class Import {
 
 }  // namespace
 
-std::expected<LineImportOptions, Failure> line_import_options(const Invocation& call) {
+std::expected<LineImportOptions, Failure> line_import_options(Session& session,
+                                                              const Invocation& call) {
   LineImportOptions options{.path = call.args.front()};
-  auto common = import_options(call);
+  auto common = import_options(session, call);
   if (!common) {
     return std::unexpected(std::move(common.error()));
   }

@@ -27,7 +27,8 @@ struct LineImportOptions {
   std::string likely = "the line is not in the form that `kvctl export` writes";
 };
 
-[[nodiscard]] std::expected<LineImportOptions, Failure> line_import_options(const Invocation& call);
+[[nodiscard]] std::expected<LineImportOptions, Failure> line_import_options(Session& session,
+                                                                            const Invocation& call);
 
 // Returns the exit code. `source` is where the records come from; it tells the progress.
 int import_records(Session& session, LineImportOptions options, const NextRecord& next,

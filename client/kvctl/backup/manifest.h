@@ -1,0 +1,30 @@
+// The manifest names one backup of each shard ("Manifest" in docs/internals/backup-format.md).
+#pragma once
+
+#include <cstddef>
+#include <string>
+#include <vector>
+
+#include "client/kvctl/backup/backup_file.h"
+#include "wire/shard/slots.h"
+
+namespace starling::backup {
+
+// The slots for which a backup counts. It may have rows of other slots, which a split has left.
+[[nodiscard]] FileResult<shard::Slots> slots_of(const BackupFile& file);
+
+[[nodiscard]] bool is_manifest(const std::string& path);  // by its name
+// The dated manifests, the newest last.
+[[nodiscard]] std::vector<std::string> manifests_in(const std::string& directory);
+// Returns its path. Each of `backups` lies in a folder of `directory`.
+[[nodiscard]] FileResult<std::string> write_manifest(const std::string& directory,
+                                                     const std::vector<std::string>& backups);
+// The paths of its backups. Fails unless they cover every slot once.
+[[nodiscard]] FileResult<std::vector<std::string>> read_manifest(const std::string& path);
+// Keeps `fresh` and the newest others, `keep` in all, but none whose backups are deleted.
+void delete_old_manifests(const std::string& fresh, std::size_t keep);
+
+// `path`, unless it is a directory whose newest backup is a manifest.
+[[nodiscard]] std::string manifest_if_newest(const std::string& path);
+
+}  // namespace starling::backup

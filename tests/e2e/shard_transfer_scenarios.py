@@ -1,0 +1,213 @@
+"""Backups, imports and exports of a cluster with shards, and the command that starts a local one."""
+
+import json
+import re
+import signal
+import subprocess
+
+from follow_scenarios import Follower, Writer, source
+from harness import BIN, check, check_contains, check_equal, count_up, eventually, need_redis_py, read_ndjson, run_kvctl
+from redis_contents import Door, check_same, contents
+from servers import Redis
+from shards import ShardedCluster, ask, key_in
+
+LIBRARY = "#!lua name=answers\nredis.register_function('answer', function() return 42 end)"
+
+
+def commands_of_all_types(count):
+    for i in range(count):
+        yield ["SET", f"text:{i}", i, "PXAT", 4_000_000_020_000]
+        yield ["INCRBY", f"counter:{i}", i]
+        yield ["RPUSH", f"list:{i}", "a", "b", "a"]
+        yield ["HSET", f"hash:{i}", "field", i]
+        yield ["ZADD", f"scores:{i}", i, "member"]
+        yield ["XADD", f"stream:{i}", "1-1", "field", i]
+        yield ["XGROUP", "CREATE", f"stream:{i}", "group", "0"]
+
+
+def fill(cluster, count=40):
+    for shard in cluster.shards:
+        Door(shard.nodes[0].doors["resp"]).run(*commands_of_all_types(count))  # foreign keys get MOVED
+    cluster.nodes[0].ok("--all-shards", "redis", "FUNCTION", "LOAD", LIBRARY)
+
+
+def contents_of(cluster):
+    for shard in cluster.shards:
+        check_equal(ask(shard.nodes[0], "FCALL", "answer", 0), 42, f"the function at {shard.name}")
+    return contents(*(shard.nodes[0].doors["resp"] for shard in cluster.shards))
+
+
+def last_json(text):
+    return json.loads(text.splitlines()[-1])
+
+
+def scenario_restore_into_other_layouts(lab):
+    """a backup of three shards is restored into two shards and into a plain node, and that of the plain node into shards"""
+    three, backups = ShardedCluster(lab, 3), lab.path / "backups"
+    fill(three)
+    three.nodes[0].ok("--all-shards", "redis", "ACL", "SETUSER", "app", "on", ">secret", "~*", "+@all")
+    expected = contents_of(three)
+    check_equal(len(expected), 6 * 40 + 1, "keys and libraries")
+    check_equal(last_json(three.nodes[1].ok("backup", backups, "-o", "json"))["shards"], 3, "shards in the manifest")
+    check_equal(run_kvctl("backup", "verify", backups).stdout.count("valid"), 3, "verified files")
+
+    two = ShardedCluster(lab, 2, prefix="two-")
+    summary = last_json(two.nodes[1].ok("restore", backups, "-o", "json"))
+    check_equal((summary["restored"], summary["users"]), (240, ["app"]), "the summary")
+    check_same(contents_of(two), expected, "two shards")
+    for node in two.nodes:
+        check(b"app" in ask(node, "ACL", "USERS"), f"{node.name} lacks the user")
+    check_equal(last_json(two.nodes[0].ok("restore", backups, "-o", "json"))["unchanged"], 240, "keys of a second restore")
+
+    plain = lab.node("plain")
+    plain.ok("restore", backups)
+    check_same(contents(plain.doors["resp"]), expected, "a node without shards")
+    plain.ok("backup", lab.path / "plain.backup")
+    three.nodes[0].ok("--all-shards", "redis", "FLUSHALL")
+    three.nodes[0].ok("restore", lab.path / "plain.backup")
+    check_same(contents_of(three), expected, "shards, from a plain backup")
+
+
+def scenario_manifests_are_complete(lab):
+    """a dead shard leaves no manifest and prunes nothing; an incomplete manifest restores nothing; a file needs --this-shard"""
+    cluster, backups = ShardedCluster(lab, 2), lab.path / "backups"
+    first, second = cluster.nodes
+    fill(cluster, 10)
+    for _ in range(3):
+        first.ok("backup", backups, "--keep", "2", "--full")
+    manifests = sorted(backups.glob("*.manifest"))
+    check_equal((len(manifests), len(list(backups.glob("*/*.backup")))), (2, 4), "manifests and backups after --keep 2")
+
+    check_contains(first.fails(2, "backup", lab.path / "one.backup"), "--this-shard", "a file for two shards")
+    first.ok("backup", lab.path / "one.backup", "--this-shard")
+    check_contains(second.kvctl("restore", lab.path / "one.backup").stderr, "with the slots 0-8191", "a restore of one shard")
+
+    second.kill()
+    check_contains(first.fails(4, "backup", backups, "--keep", "1", "--full"), "shard s2 is not saved", "a dead shard")
+    check_equal(sorted(backups.glob("*.manifest")), manifests, "manifests after the failure")
+    check_equal(run_kvctl("backup", "verify", backups).returncode, 0, "verification after the failure")
+
+    plain = lab.node("plain")
+    head, of_first, of_second = manifests[-1].read_text().splitlines()
+    for lines, problem in (([of_first], "no backup of the slots 8192-16383"), ([of_first, of_first, of_second], "two backups of the slots"),
+                           ([of_first, "../" + of_second], "corrupt in line 3")):
+        manifests[-1].write_text("\n".join([head, *lines]) + "\n")
+        check_contains(plain.fails(1, "restore", backups), problem, "a restore")
+        check_equal(run_kvctl("backup", "verify", backups).returncode, 1, f"verification with {problem}")
+    check_equal(plain.export(), {}, "keys after the refused restores")
+
+
+def scenario_foreign_rows_are_not_restored(lab):
+    """backups during a split hold rows of the other half, and each counts only for the slots of its own"""
+    a = lab.node("a", "--shard", "s1", "--slots", "0-16383")
+    b, c = (lab.node(name, join=[a]) for name in "bc")
+    eventually(lambda: count_up(a) == 2, "a sees its members")
+    stays, moves = key_in(range(8192)), key_in(range(8192, 16384))
+    ask(a, "MSET", stays, "old", moves, "old")
+    a.wait_converged()
+    c.kill()  # so the split stays at its first step
+    a.ok("shard", "split", "s1", "--new", "s2", "--slots", "8192-16383", "--members", "b", "--yes", "--no-wait")
+    eventually(lambda: b.status()["shard"]["slots"] == "8192-16383", "b has the plan")
+    for content in ([], ["--files"]):
+        a.ok("backup", lab.path / f"backups{len(content)}", *content)
+    for number, folder in enumerate(("backups0", "backups1")):
+        plain = lab.node(f"plain{number}")
+        plain.ok("restore", lab.path / folder / "s1")
+        check_equal(set(plain.export()), {(0, stays)}, f"keys of the first half in {folder}")
+        plain.ok("restore", lab.path / folder)
+        check_equal(set(plain.export()), {(0, stays), (0, moves)}, f"keys of both halves in {folder}")
+
+
+def scenario_every_kind_of_import(lab):
+    """a server, a dump, an append-only file and an export reach the owners of their keys, and an export reads all shards"""
+    cluster = ShardedCluster(lab, 3)
+    node = cluster.nodes[2]
+    with Redis("--appendonly", "yes", "--appendfsync", "always") as redis, Redis() as empty:
+        Door(redis.address).ok(*commands_of_all_types(40), ["FUNCTION", "LOAD", LIBRARY], "MSET a 1 b 2 c 3", "DEL a b missing",
+                               "SADD {s}1 x", "SUNIONSTORE {s}2 {s}1 {s}3", "SAVE")
+        expected = contents(redis.address)
+        for arguments in (["--from-redis", redis.address], [f"{redis.directory}/dump.rdb", "--journal", lab.path / "journal"],
+                          [f"{redis.directory}/appendonlydir"]):
+            node.ok("--all-shards", "redis", "FLUSHALL")
+            node.ok("--all-shards", "redis", "FUNCTION", "FLUSH")
+            summary = json.loads(node.ok("import", *arguments, "-o", "json"))
+            check_equal((summary["keys"], summary["left_out"]), (len(expected) - 1, {}), f"the summary of {arguments}")
+            check_same(contents_of(cluster), expected, f"after {arguments}")
+        node.ok("export", "--to-redis", empty.address)
+        check_same(contents(empty.address), expected, "exported to a Redis")
+    exported = node.ok("export") + "\n"
+    check_equal(len(read_ndjson(exported.splitlines())), len(expected) - 1, "exported keys")
+    before = node.export()
+    node.ok("--all-shards", "redis", "FLUSHALL")
+    for repeated in (0, exported.count("\n")):
+        summary = json.loads(node.ok("import", "-", "--session", "once", "--batch-lines", "50", "-o", "json", stdin=exported))
+        check_equal(summary["repeated_lines"], repeated, "lines that had counted before")
+        check_equal(node.export(), before, "after an import of the export")
+
+
+def scenario_import_of_a_redis_cluster(lab):
+    """three masters of a Redis Cluster move into two shards, by a copy and with --follow"""
+    need_redis_py()
+    from redis_cluster import RedisCluster
+
+    cluster = ShardedCluster(lab, 2)
+    with RedisCluster() as redis:
+        masters = [node.address for node in redis.nodes]
+        for address in masters:
+            Door(address).run(*commands_of_all_types(20), ["FUNCTION", "LOAD", LIBRARY])
+        cluster.nodes[0].ok("import", "--from-redis", redis.address)
+        check_same(contents_of(cluster), contents(*masters), "after the copy")
+        follower = Follower(lab, cluster.nodes[0], redis.address)
+        follower.await_line("caught up")
+        for address in masters:
+            Door(address).run(*commands_of_all_types(30))
+        follower.finish()
+        check_same(contents_of(cluster), contents(*masters), "after following")
+
+
+def scenario_follow_under_load(lab):
+    """--follow of one busy Redis into three shards, with changes across shards and a kill: each change counts once"""
+    cluster = ShardedCluster(lab, 3)
+    with source() as redis:
+        Door(redis.address).ok(["FUNCTION", "LOAD", LIBRARY], *(["SET", shard.key(), 1] for shard in cluster.shards))
+        writer = Writer(redis.address)
+        writer.start()
+        try:
+            follower = Follower(lab, cluster.nodes[0], redis.address)
+            for shard in cluster.shards:
+                follower.await_line(f"shard {shard.name}: copied")
+            before = writer.writes
+            eventually(lambda: writer.writes > before + 1000, "the source takes writes")
+            follower.process.kill()
+            follower.process.wait()
+            follower = Follower(lab, cluster.nodes[1], redis.address)
+            follower.await_line("resuming")
+        finally:
+            writer.stop()
+        follower.await_line("caught up")
+        subscriber = Door(cluster.nodes[2].doors["resp"])
+        subscriber.ok("SUBSCRIBE news")
+        Door(redis.address).ok("PUBLISH news first", "PUBLISH news second")
+        check_equal([subscriber.read()[-1] for _ in range(2)], [b"first", b"second"], "messages, each once")
+        follower.finish()
+        check_same(contents_of(cluster), contents(redis.address), "after following")
+
+
+def scenario_local_cluster(lab):
+    """kvctl demo --shards starts shards that serve until Ctrl-C, and leaves nothing behind"""
+    demo = subprocess.Popen([BIN / "kvctl", "demo", "--shards", "3", "--members", "2"], stdout=subprocess.PIPE, text=True,
+                            stderr=subprocess.DEVNULL, env={"TMPDIR": str(lab.path)})
+    with demo:
+        try:
+            listing = ""
+            while "Ctrl-C" not in listing and (line := demo.stdout.readline()):
+                listing += line
+            addresses = re.findall(r"kvctl -n (\S+)", listing)
+            check_equal(len(addresses), 6, f"nodes in {listing}")
+            status = json.loads(run_kvctl("-n", addresses[-1], "shard", "status", "-o", "json").stdout)
+            check_equal([(shard["slots"], len(shard["members"])) for shard in status["shards"]],
+                        [("0-5460", 2), ("5461-10921", 2), ("10922-16383", 2)], "the shards")
+        finally:
+            demo.send_signal(signal.SIGINT)
+    check_equal((demo.returncode, list(lab.path.iterdir())), (130, []), "exit code and files after Ctrl-C")
+    check_equal(run_kvctl("demo", "--shards", "0").returncode, 2, "exit code without a shard")
