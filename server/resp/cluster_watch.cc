@@ -32,7 +32,7 @@ void end_moved_subscriptions(Session& session, const shard::Slots& served) {
 // Each shard salts a password in its own way, so only their number can be compared.
 std::uint64_t digest_of_users(const Users& users) {
   std::uint64_t hash = 0;
-  for (const auto& [name, shared] : users.all()) {
+  for (const auto& [name, shared] : users.stored()) {
     User user = *shared;
     const std::size_t passwords = std::exchange(user.passwords, {}).size();
     hash = roll_hash(hash + passwords, name + " " + user.describe());

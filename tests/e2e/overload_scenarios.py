@@ -78,7 +78,8 @@ def scenario_overload(lab):
     crowd = Crowd(node)
     try:
         # The first refusals free the node, so the backlog of a few other clients may stop growing. They are served in full.
-        eventually(lambda: 2 * sum(b"-TRYAGAIN" in data for data in crowd.received.values()) > len(crowd.sockets), "most clients get refusals")
+        eventually(lambda: 2 * sum(b"-TRYAGAIN" in data for data in crowd.received.values()) > len(crowd.sockets),
+                   "most clients get refusals")
         check_equal(type(one.ask(b"BITCOUNT", b"big")), int, "the reply to a client that waits for it")
         check_equal(one.ask(b"PING"), (b"+", b"PONG"), "PING")
         check_equal(one.ask(b"EVAL", b"return redis.call('SET', KEYS[1], 'v')", b"1", b"k"), (b"+", b"OK"), "EVAL")

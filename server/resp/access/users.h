@@ -37,6 +37,8 @@ class Users {
   [[nodiscard]] std::uint64_t generation() const { return generation_; }
 
   [[nodiscard]] const ByName& all() const { return users_; }
+  // Without the overrides of this node.
+  [[nodiscard]] const ByName& stored() const { return stored_; }
   [[nodiscard]] Shared find(std::string_view name) const;  // null if there is none
   [[nodiscard]] const Shared& default_user() const { return default_; }
   // True if connections need no login.
