@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""Runs every fault of cluster_faults.py and strong_faults.py several times on three real nodes, and prints a table for each.
+"""Runs every fault of cluster_faults.py, strong_faults.py and split_faults.py several times on real nodes, and prints a table for each.
 
-  tests/e2e/torture.py [--runs 10] [--keys ordinary|strong] [--fault TEXT] [--seed N]
+  tests/e2e/torture.py [--runs 10] [--keys ordinary|strong|split] [--fault TEXT] [--seed N]
 
 `./dev torture` builds what it needs first
 """
@@ -17,6 +17,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "support"))
 
 import cluster_faults  # noqa: E402
 import harness  # noqa: E402
+import split_faults  # noqa: E402
 import strong_faults  # noqa: E402
 
 STRONG_ROUNDS = 3  # faults in one run
@@ -48,9 +49,11 @@ def strong_cells(runs):
 
 ORDINARY_COLUMNS = ["Fault", "Runs", "Answered writes", "Lost, diverged or resurrected"]
 STRONG_COLUMNS = ["Fault, with strong keys", "Runs", "Answered", "Unknown", "Refused", "Locks granted", "First answer after a kill", "Violations"]
+SPLIT_COLUMNS = ["Fault, at each step of a split", "Runs", "Answered writes", "Lost, doubled or in the wrong shard"]
 TABLES = {
     "ordinary": (cluster_faults.FAULTS, cluster_faults.run, ORDINARY_COLUMNS, ordinary_cells),
     "strong": (strong_faults.FAULTS, run_strong, STRONG_COLUMNS, strong_cells),
+    "split": (split_faults.FAULTS, split_faults.run, SPLIT_COLUMNS, ordinary_cells),
 }
 
 
@@ -77,7 +80,7 @@ def print_table(keys, faults, seeds):
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--runs", type=int, default=10, help="of each fault (default: %(default)s)")
-    parser.add_argument("--keys", choices=TABLES, help="only the faults with these keys")
+    parser.add_argument("--keys", choices=TABLES, help="only the faults with these keys, or those during a split")
     parser.add_argument("--fault", default="", metavar="TEXT", help="only those whose name contains it")
     parser.add_argument("--seed", type=int, default=random.SystemRandom().randrange(1 << 30))
     options = parser.parse_args()
