@@ -27,6 +27,12 @@ def ask(node: Node, command: str) -> str:
     return subprocess.check_output(["redis-cli", "-p", port_of(node), *command.split()], text=True).strip()
 
 
+def cpu_us_after_checkpoint(node: Node) -> float:
+    ask(node, "BGSAVE")
+    eventually(lambda: "changes_since_last_save:0" in ask(node, "INFO persistence"), "the checkpoint has ended", 120, 0.05)
+    return cpu_us(node.process.pid)
+
+
 def load_command(node: Node, count: int, command: str, pipeline: int, keys: int, clients: int = 1) -> list[str]:
     """`#` in the command is a random number below `keys`."""
     count += -count % pipeline  # with a partial pipeline, redis-benchmark may take its own end for a lost connection

@@ -11,9 +11,9 @@ import statistics
 import subprocess
 from typing import NamedTuple
 
-from redis_tools import ask, cpu_us, load, load_command
+from redis_tools import cpu_us_after_checkpoint, load, load_command
 
-from harness import Lab, Node, eventually  # redis_tools has added its folder to the path
+from harness import Lab, Node  # redis_tools has added its folder to the path
 
 
 class Workload(NamedTuple):
@@ -45,12 +45,6 @@ WORKLOADS = {
     "SORT": Workload("SORT key", "LPUSH key #", keys=100, cost=20),
     "SCAN": Workload("SCAN 0 COUNT 100", f"SET key:# {VALUE}", cost=100),
 }
-
-
-def cpu_us_after_checkpoint(node: Node) -> float:
-    ask(node, "BGSAVE")
-    eventually(lambda: "changes_since_last_save:0" in ask(node, "INFO persistence"), "the checkpoint has ended", 120, 0.05)
-    return cpu_us(node.process.pid)
 
 
 def cpu_us_per_command(node: Node, workload: Workload, commands: int) -> float:

@@ -18,6 +18,7 @@ ARGUMENTS = {
     "migration": "2000",
     "pauses": "--events trim",
     "scan": "--keys 2000 --pairs 1",
+    "shards": "--shards 1 2 --members 2 --keys 2000 --rounds 1",
     "two_builds": "{kvd} {kvd} --workloads SET --commands 2000 --keys 1000 --pairs 1",
 }
 OTHERS = {"redis_tools", "small_memory"}  # a module, and the program of memory_scenarios
