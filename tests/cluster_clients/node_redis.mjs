@@ -1,6 +1,5 @@
 // The same as phpredis.php with createCluster of redis. usage: node node_redis.mjs PORT HOST
 import { createInterface } from 'node:readline';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { createCluster } from 'redis';
 
 const [port, host] = process.argv.slice(2);
@@ -11,7 +10,7 @@ const cluster = createCluster({
 cluster.on('error', () => {}).on('node-error', () => {});
 await cluster.connect();
 for await (const line of createInterface({ input: process.stdin })) {
-  while (!(await cluster.sAdd('lines', line).then(() => true, () => false))) await sleep(10);
-  console.log(line);
+  const words = line.split(' ');
+  console.log(await cluster.sendCommand(words[1], false, words).then(JSON.stringify, (error) => `error: ${error.message}`));
 }
 cluster.destroy();

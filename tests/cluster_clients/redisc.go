@@ -3,9 +3,11 @@ package main
 
 import (
 	"bufio"
+	"encoding/json"
 	"fmt"
 	"net"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/gomodule/redigo/redis"
@@ -21,12 +23,19 @@ func main() {
 		},
 	}
 	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
-		for isDone := false; !isDone; time.Sleep(time.Millisecond) {
-			connection := cluster.Get()
-			_, err := connection.Do("SADD", "lines", lines.Text())
-			connection.Close()
-			isDone = err == nil
+		if reply, err := send(&cluster, strings.Fields(lines.Text())); err != nil {
+			fmt.Println("error:", err)
+		} else {
+			json.NewEncoder(os.Stdout).Encode(reply)
 		}
-		fmt.Println(lines.Text())
 	}
+}
+
+func send(cluster *redisc.Cluster, words []string) (interface{}, error) {
+	connection, err := redisc.RetryConn(cluster.Get(), 5, 10*time.Millisecond) // follows MOVED
+	if err != nil {
+		return nil, err
+	}
+	defer connection.Close()
+	return connection.Do(words[0], redis.Args{}.AddFlat(words[1:])...)
 }

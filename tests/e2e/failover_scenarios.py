@@ -17,8 +17,8 @@ import time
 from certificates import Authority
 from deploy_scenarios import container_of, manifests
 from harness import (
-    PATIENCE, ROOT, Failed, Skip, check, check_contains, check_equal, check_in_time, count_up, eventually, free_address, need_program,
-    need_redis_py, need_root,
+    BIN, PATIENCE, ROOT, Failed, Skip, check, check_contains, check_equal, check_in_time, count_up, eventually, free_address,
+    need_program, need_redis_py, need_root,
 )  # fmt: skip
 from node_client_scenarios import installed
 from resp_client import OK, Closed, Connection
@@ -57,9 +57,15 @@ class Client:
         self.process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
         self.acknowledged, self.times = [], []
         self.stopped = False
-        self.threads = [threading.Thread(target=self.write), threading.Thread(target=self.read)]
+        self.threads = []
+
+    def start(self, *tasks):
+        self.threads = [threading.Thread(target=task) for task in tasks]
         for thread in self.threads:
             thread.start()
+
+    def add_lines(self):
+        self.start(self.write, self.read)
 
     def write(self):
         with contextlib.suppress(BrokenPipeError):
@@ -93,6 +99,8 @@ class Client:
     def close(self):
         """Ends the input, and then the program, unless it does so itself."""
         self.stopped = True
+        if not self.threads:
+            self.process.kill()
         with contextlib.suppress(subprocess.TimeoutExpired):
             self.process.wait(PATIENCE)
         self.process.kill()
@@ -101,6 +109,38 @@ class Client:
             thread.join()
         self.process.stdout.close()
         self.process.stderr.close()
+
+
+class ClusterClient(Client):
+    """A program of tests/cluster_clients, which answers each command with a line."""
+
+    def __init__(self, command, name):
+        super().__init__(command, name)
+        self.errors = []
+
+    def ask(self, command):
+        print(command, file=self.process.stdin, flush=True)
+        return next((line.strip() for line in self.process.stdout if not line.startswith("-> Redirected")), "error: the program has ended")
+
+    def add_lines(self):
+        self.repeat(lambda number: f"SADD lines {self.name}-{number}")
+
+    def repeat(self, command_of):
+        """Sends one command after the other, each until it succeeds. Its last word then counts as acknowledged."""
+        def send():
+            with contextlib.suppress(BrokenPipeError):
+                while not self.stopped:
+                    command = command_of(len(self.acknowledged))
+                    if (reply := self.ask(command)).startswith("error"):
+                        self.errors.append(reply)
+                        time.sleep(0.01)
+                    else:
+                        self.acknowledged.append(command.split()[-1])
+                        self.times.append(time.monotonic())
+                    time.sleep(0.002)
+                self.process.stdin.close()
+
+        self.start(send)
 
 
 def clients_of(lab, programs=PROGRAMS):
@@ -135,7 +175,7 @@ def go_client(name):
         package = {"redigo": "gomodule/redigo", "redisc": "mna/redisc"}[name]
         if not os.path.exists(f"{GO_PACKAGES}/src/github.com/{package}"):
             raise Skip(f"the Go package {name} is not installed (Debian package golang-github-{package.replace('/', '-')}-dev)")
-        environment = {**os.environ, "GO111MODULE": "off", "GOPATH": GO_PACKAGES, "GOCACHE": str(lab.path / "go")}
+        environment = {**os.environ, "GO111MODULE": "off", "GOPATH": GO_PACKAGES, "GOCACHE": str(BIN.parent / "go-cache")}
         subprocess.run(["go", "build", "-o", lab.path / name, programs / f"{name}.go"], env=environment, check=True, timeout=300)
         return [lab.path / name]
 
@@ -172,8 +212,11 @@ def lose_nodes(lab, nodes, way, port, hosts, prefix=(), programs=PROGRAMS):
     that the page promises, and every node must have all acknowledged lines at the end."""
     commands, remarks = clients_of(lab, programs), []
     after_kill, after_hang = promised(way)
-    clients = {name: Client([*prefix, *command, port, *hosts], name) for name, command in commands.items()}
+    kind = Client if programs == PROGRAMS else ClusterClient
+    clients = {name: kind([*prefix, *command, port, *hosts], name) for name, command in commands.items()}
     try:
+        for client in clients.values():
+            client.add_lines()
         for client in clients.values():
             client.goes_on()
         # A client leaves for good if the node takes a second to answer.
