@@ -1,4 +1,4 @@
-# Installs the configuration file and the service of systemd, with the paths of this installation.
+# Installs the configuration file and the units of systemd, with the paths of this installation.
 set(prefix "${CMAKE_INSTALL_PREFIX}")
 if(prefix STREQUAL "/usr")  # a package of the distribution
   set(etc /etc)
@@ -13,8 +13,10 @@ if(EXISTS "$ENV{DESTDIR}${etc}/starling/kvd.toml")
 else()
   file(INSTALL DESTINATION "${etc}/starling" TYPE FILE FILES "${packaging}/kvd.toml")
 endif()
-file(READ "${packaging}/kvd.service" unit)
-string(REPLACE "/usr/bin/kvd" "${prefix}/bin/kvd" unit "${unit}")
-string(REPLACE "/etc/starling" "${etc}/starling" unit "${unit}")
-file(WRITE "${scratch}/kvd.service" "${unit}")
-file(INSTALL DESTINATION "${units}" TYPE FILE FILES "${scratch}/kvd.service")
+foreach(name kvd.service kvd@.service)
+  file(READ "${packaging}/${name}" unit)
+  string(REPLACE "/usr/bin/kvd" "${prefix}/bin/kvd" unit "${unit}")
+  string(REPLACE "/etc/starling" "${etc}/starling" unit "${unit}")
+  file(WRITE "${scratch}/${name}" "${unit}")
+  file(INSTALL DESTINATION "${units}" TYPE FILE FILES "${scratch}/${name}")
+endforeach()

@@ -6,7 +6,7 @@ import shutil
 import subprocess
 import tarfile
 
-from harness import BIN, ROOT, Skip, check, check_equal, need_program, need_root
+from harness import BIN, ROOT, Skip, check, check_contains, check_equal, need_program, need_root
 from servers import Redis
 
 TOOLS = {"sh": "dash", "mawk": "mawk", "tar": "tar", "gzip": "gzip", "id": "coreutils", "install": "coreutils", "useradd": "passwd"}
@@ -66,6 +66,8 @@ def scenario_tarball(lab):
     inside(commands)
     unit = dict(re.findall(r"^(\w+)=(.*)", (root / "usr/local/lib/systemd/system/kvd.service").read_text(), re.MULTILINE))
     inside(f"{unit['ExecStart']} --check-config; kvctl --version", user=f"{unit['User']}:{unit['Group']}")
+    template = (root / "usr/local/lib/systemd/system/kvd@.service").read_text()
+    check_contains(template, "ExecStart=/usr/local/bin/kvd --config /etc/starling/shards/%i.toml", "the unit for shards")
 
     configuration, kvd = root / "etc/starling/kvd.toml", root / "usr/local/bin/kvd"
     configuration.write_text('name = "mine"\n')
