@@ -319,7 +319,7 @@ add_test(NAME e2e_doors COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run
 add_test(NAME e2e_operation COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run
   recovery_scenarios procedure_scenarios setup_procedure_scenarios
   deploy_scenarios monitoring_scenarios page_scenarios backup_scenarios file_backup_scenarios operator_scenarios dev_scenarios
-  runner_scenarios tarball_scenarios)
+  runner_scenarios tarball_scenarios systemd_scenarios)
 add_test(NAME e2e_disk COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run disk_scenarios damage_scenarios file_copy_scenarios power_scenarios memory_scenarios
   command_memory_scenarios preload_scenarios rewrite_scenarios upgrade_scenarios)
 add_test(NAME e2e_dataset COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run dataset_scenarios)
@@ -328,9 +328,9 @@ add_test(NAME e2e_redis_clients COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run
   redis_py_scenarios redis_tools_scenarios node_client_scenarios migration_scenarios example_scenarios tutorial_scenarios
   lock_scenarios lua_application_scenarios celery_scenarios rq_scenarios
   follow_scenarios follow_resume_scenarios redis_cluster_scenarios import_scenarios import_loss_scenarios source_scenarios
-  current_server_scenarios other_source_scenarios switch_scenarios)
+  current_server_scenarios other_source_scenarios switch_scenarios shard_client_scenarios)
 add_test(NAME e2e_shard_transfers COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run shard_transfer_scenarios)
-add_test(NAME e2e_failover COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run failover_scenarios)
+add_test(NAME e2e_failover COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run failover_scenarios helm_scenarios)
 add_test(NAME e2e_strong COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run strong_scenarios strong_procedure_scenarios)
 add_test(NAME e2e_strong_libraries COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run strong_library_scenarios)
 add_test(NAME e2e_strong_faults COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run strong_fault_scenarios)

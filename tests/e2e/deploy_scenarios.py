@@ -105,10 +105,10 @@ def scenario_manifests(lab):
 
 
 def scenario_only_tests_are_insecure(lab):
-    """--insecure stands in docker/ and deploy/ only in the overlay for tests, and in the image's command for tests"""
+    """--insecure stands in docker/ and deploy/ only in the overlay, the image's command and the chart's value for tests"""
     files = [path for folder in ("docker", "deploy") for path in (ROOT / folder).rglob("*") if path.is_file() and path.suffix != ".md"]
     insecure = {path if path.parent.name == "docker" else path.parent for path in files if "--insecure" in path.read_text(errors="replace")}
-    check_equal(insecure, {TEST_OVERLAY, ROOT / "docker" / "Dockerfile"}, "places with --insecure")
+    check_equal(insecure, {TEST_OVERLAY, ROOT / "docker" / "Dockerfile", ROOT / "deploy/helm/templates"}, "places with --insecure")
 
 
 def scenario_overlay_for_tests(lab):

@@ -2,11 +2,14 @@
 
 import collections
 import contextlib
+import itertools
 import re
 import subprocess
 
 from failover_scenarios import CLUSTER_PROGRAMS, ClusterClient, clients_of, proxy
-from harness import HANG_TIMEOUT, Failed, check, check_contains, check_equal, count_up, eventually, free_address, need_program
+from harness import (
+    HANG_TIMEOUT, Failed, check, check_contains, check_equal, check_in_time, count_up, eventually, free_address, need_program,
+)  # fmt: skip
 from redis_tools_scenarios import cli_ok, port_of
 from shards import SLOTS, ShardedCluster, ask, error_of, key_in, problems_of
 
@@ -76,10 +79,14 @@ def scenario_two_splits(lab):
         go_on(clients)
         a.ok("shard", "split", "s2", "--new", "s3", "--slots", "8192-9999,15000-16383", "--members", c.name)  # the clients' node moves
         go_on(clients)
-    check_equal({client.name: client.errors[:3] for client in clients if client.errors}, {}, "errors")
     counts = collections.Counter(key for client in clients for key in client.acknowledged)
     a.wait_converged()
     stored = [(key.decode(), int(ask(node, "GET", key))) for node in (b, c, d) for key in ask(node, "KEYS", "*")]
+    errors = {client.name: client.errors[:3] for client in clients if client.errors}
+    if errors or sorted(stored) != sorted(counts.items()):
+        pause = max(later - sooner for client in clients for sooner, later in itertools.pairwise(client.times))
+        check_in_time(pause < 1, f"a client has timed out after a second, and sent its command again: {errors}")
+    check_equal(errors, {}, "errors")
     check_equal(sorted(stored), sorted(counts.items()), "the counters")
     check_tools([a, c, d])
     return f"{counts.total()} increments"
