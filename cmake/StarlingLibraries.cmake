@@ -90,6 +90,13 @@ function(starling_find_libraries)
   _starling_import(zlib "zlib 1.2" HEADER zlib.h ARCHIVES z)
   _starling_import(zstd "zstd 1.5" HEADER zstd.h ARCHIVES zstd)
 
+  if(chart_js IN_LIST wanted)
+    find_file(STARLING_CHART_JS chart.min.js PATHS ${CMAKE_PREFIX_PATH} ${CMAKE_SYSTEM_PREFIX_PATH} PATH_SUFFIXES share/javascript/chart.js)
+    if(NOT STARLING_CHART_JS)
+      string(APPEND missing "  Chart.js 3.9: no file share/javascript/chart.js/chart.min.js; STARLING_CHART_JS may name it\n")
+    endif()
+  endif()
+
   foreach(program ${arg_PROGRAMS})
     find_program(STARLING_${program}_PROGRAM ${program})
     if(NOT STARLING_${program}_PROGRAM)

@@ -158,6 +158,7 @@ starling_library(starling_replica
     replica/admin/explain_cells.cc
     replica/snapshots/file_backups.cc
     replica/snapshots/filter_walk.cc
+    replica/snapshots/last_backup.cc
     replica/log_truncation.cc
     replica/pending_effects.cc
     replica/snapshots/preload.cc
@@ -372,11 +373,21 @@ starling_library(starling_config
     config/address.cc
   DEPS starling_file starling_wire starling_tls lib::cli11 lib::toml)
 
+# The web page becomes a part of the program.
+set(web_files api.js charts.js cluster.js conflicts.js digests.js dom.js faults.js figures.js format.js index.html
+  keys.js main.js map.js members.js permissions.js shards.js slowlog.js state.js style.css)
+list(TRANSFORM web_files PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/http/web/)
+list(APPEND web_files ${STARLING_CHART_JS})
+add_custom_command(OUTPUT web_files.cc DEPENDS ${web_files} ${PROJECT_SOURCE_DIR}/cmake/StarlingWebFiles.cmake VERBATIM
+  COMMAND ${CMAKE_COMMAND} -D OUTPUT=web_files.cc -D "FILES=${web_files}" -P ${PROJECT_SOURCE_DIR}/cmake/StarlingWebFiles.cmake)
+starling_library(starling_web SOURCES ${CMAKE_CURRENT_BINARY_DIR}/web_files.cc)
+
 # The shell: sockets, disks, clocks and threads.
 starling_library(starling_node
   SOURCES
     http/admin_query.cc
     http/admin_server.cc
+    http/cluster_json.cc
     http/daemons.cc
     http/deadlines.cc
     http/http_tls.cc
@@ -384,6 +395,7 @@ starling_library(starling_node
     http/page_server.cc
     http/pages.cc
     http/request.cc
+    http/routes.cc
     http/tls_detector.cc
     net/acceptor.cc
     net/asio_loop.cc
@@ -407,7 +419,9 @@ starling_library(starling_node
     node/listeners.cc
     node/live_config.cc
     node/load_sampler.cc
+    node/meters.cc
     node/node.cc
+    node/page_data.cc
     node/redis_backend.cc
     node/resources.cc
     node/setup.cc
@@ -426,6 +440,8 @@ starling_library(starling_node
     security/tls_files.cc
     security/user_files.cc
     telemetry/fault_log.cc
+    telemetry/history.cc
+    telemetry/lag_meter.cc
     telemetry/log.cc
     telemetry/metrics.cc
     telemetry/node_status.cc
@@ -434,13 +450,7 @@ starling_library(starling_node
     traces/node_traces.cc
     traces/otlp.cc
     traces/tracer.cc
-  DEPS starling_config starling_replica starling_resp starling_turns starling_rocksdb starling_tls starling_wire lib::asio lib::curl lib::fmt lib::spdlog lib::microhttpd)
-# The page for people becomes a part of the program.
-set(overview_page ${PROJECT_BINARY_DIR}/generated/server/http/overview_page.h)
-file(READ http/overview.html STARLING_OVERVIEW)
-configure_file(http/overview_page.h.in ${overview_page} @ONLY)
-set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/http/overview.html)
-target_include_directories(starling_node PRIVATE ${PROJECT_BINARY_DIR}/generated)
+  DEPS starling_config starling_replica starling_resp starling_turns starling_rocksdb starling_tls starling_web starling_wire lib::asio lib::curl lib::fmt lib::spdlog lib::microhttpd)
 target_include_directories(starling_node SYSTEM PRIVATE ${STARLING_mimalloc_INCLUDE})  # only kvd links the library
 if(STARLING_SANITIZE STREQUAL "thread")  # as in client/CMakeLists.txt
   target_compile_options(starling_node PUBLIC $<$<CXX_COMPILER_ID:GNU>:-Wno-tsan>)

@@ -243,6 +243,8 @@ starling_test(test_node LABEL unit
     server/net/read_coalescing_test.cc
     server/runtime/host_test.cc
     server/http/http_test.cc
+    server/telemetry/history_test.cc
+    server/telemetry/lag_meter_test.cc
     server/telemetry/metrics_test.cc
     server/node/node_test.cc
     server/net/resp_listener_test.cc
@@ -336,7 +338,7 @@ add_test(NAME e2e_strong_libraries COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run s
 add_test(NAME e2e_strong_faults COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run strong_fault_scenarios)
 add_test(NAME e2e_shards COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run -j 4  # a split mostly waits for seals
   split_scenarios shard_procedure_scenarios shard_scenarios)
-add_test(NAME e2e_tls COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run tls_scenarios pki_scenarios user_scenarios)
+add_test(NAME e2e_tls COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run tls_scenarios pki_scenarios user_scenarios page_access_scenarios)
 # Checks the form of kvbench's output, not its figures.
 add_test(NAME e2e_bench COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run bench_scenarios)
 add_test(NAME e2e_bench_scripts COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run -j 4 bench_script_scenarios)  # they mostly sleep

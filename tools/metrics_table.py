@@ -18,7 +18,7 @@ BEGIN, END = "<!-- metrics: made by tools/metrics_table.py -->\n", "<!-- end of 
 
 def metrics(source: str) -> list[tuple[str, ...]]:
     """Name, type, labels and meaning of each metric. Its labels stand between its name and the next metric."""
-    found = list(re.finditer(rf"\.(gauge|counter)\(\s*{TEXT},\s*{TEXT}\)", source))
+    found = list(re.finditer(rf"\.(gauge|counter|histogram)\(\s*{TEXT},\s*{TEXT}\)", source))
     rows = []
     for one, following in zip(found, [*found[1:], None], strict=True):
         kind, name, meaning = one.groups()

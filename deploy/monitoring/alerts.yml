@@ -39,6 +39,46 @@ groups:
         annotations:
           summary: '{{ $labels.peer }} is {{ $value }} operations behind {{ $labels.instance }}'
           description: 'They are connected, so one of them or the network between them is too slow for the writes.'
+      - alert: StarlingStaleReads
+        expr: starling_replication_lag_seconds > 30
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} lacks writes from {{ $value | humanizeDuration }} ago'
+          description: 'A connected member has them, so its clients read old values. Its page /health names a stall; otherwise it is too slow.'
+      - alert: StarlingSlowCommands
+        expr: >
+          histogram_quantile(0.99, sum by (instance, le) (rate(starling_command_duration_seconds_bucket[5m]))) > 0.1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: 'One of 100 commands at {{ $labels.instance }} takes more than {{ $value | humanizeDuration }}'
+          description: 'The slow log on its web page, or SLOWLOG GET, names them.'
+      - alert: StarlingHitRateDropped
+        expr: >  # to half of that of the last day, with more than ten reads a second
+          rate(starling_keyspace_hits_total[15m])
+            / (rate(starling_keyspace_hits_total[15m]) + rate(starling_keyspace_misses_total[15m]) > 10)
+          < 0.5 * rate(starling_keyspace_hits_total[1d])
+            / (rate(starling_keyspace_hits_total[1d]) + rate(starling_keyspace_misses_total[1d]))
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Reads at {{ $labels.instance }} find only {{ $value | humanizePercentage }} of their keys'
+          description: 'Keys were deleted or evicted, have expired, or the application asks for other ones.'
+      - alert: StarlingKeysDropped
+        expr: sum by (instance) (starling_keys) < 0.5 * (sum by (instance) (starling_keys offset 15m) > 10000)
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} has lost more than half of its keys within 15 minutes'
+          description: 'The log names a flush and its user. A split of a shard and many equal TTLs have the same effect.'
+      # One backup serves for all members of a cluster or shard. A cluster that never had one has no such metric, and no alert.
+      - alert: StarlingBackupTooOld
+        expr: min by (cluster, shard) (starling_last_backup_age_seconds * on (job, instance) group_left (cluster) starling_info) > 26 * 3600
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The last backup of {{ $labels.cluster }} {{ $labels.shard }} is {{ $value | humanizeDuration }} old'
+          description: 'Check the job that runs `kvctl backup`. The rule expects one a day.'
       - alert: StarlingDiskNearlyFull
         expr: starling_disk_free_bytes / starling_disk_size_bytes < 0.1
         for: 5m

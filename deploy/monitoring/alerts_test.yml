@@ -83,3 +83,42 @@ tests:
         eval_time: 1h
         exp_samples:
           - {labels: '{alertname="StarlingDataDamaged",instance="bad"}', value: 1}
+  - name: lag, latency, hit rate and keys
+    interval: 1m
+    input_series:
+      - {series: 'starling_replication_lag_seconds{instance="good"}', values: '0x119 40'}
+      - {series: 'starling_replication_lag_seconds{instance="bad"}', values: '0+60x120'}
+      - {series: 'starling_command_duration_seconds_bucket{instance="good",command="get",le="0.065536"}', values: '0+999x120'}
+      - {series: 'starling_command_duration_seconds_bucket{instance="good",command="get",le="0.262144"}', values: '0+1000x120'}
+      - {series: 'starling_command_duration_seconds_bucket{instance="good",command="get",le="+Inf"}', values: '0+1000x120'}
+      - {series: 'starling_command_duration_seconds_bucket{instance="bad",command="get",le="0.065536"}', values: '0+900x120'}
+      - {series: 'starling_command_duration_seconds_bucket{instance="bad",command="get",le="0.262144"}', values: '0+1000x120'}
+      - {series: 'starling_command_duration_seconds_bucket{instance="bad",command="get",le="+Inf"}', values: '0+1000x120'}
+      - {series: 'starling_keyspace_hits_total{instance="good"}', values: '0+100x120'}  # low, as always
+      - {series: 'starling_keyspace_misses_total{instance="good"}', values: '0+900x120'}
+      - {series: 'starling_keyspace_hits_total{instance="bad"}', values: '0+1000x80 80000x39'}
+      - {series: 'starling_keyspace_misses_total{instance="bad"}', values: '0x80 1000+1000x39'}
+      - {series: 'starling_keys{instance="good",db="0"}', values: '100x110 0x9'}  # few
+      - {series: 'starling_keys{instance="bad",db="0"}', values: '50000x110 0x9'}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 2h
+        exp_samples:
+          - {labels: '{alertname="StarlingStaleReads",instance="bad"}', value: 1}
+          - {labels: '{alertname="StarlingSlowCommands",instance="bad"}', value: 1}
+          - {labels: '{alertname="StarlingHitRateDropped",instance="bad"}', value: 1}
+          - {labels: '{alertname="StarlingKeysDropped",instance="bad"}', value: 1}
+  - name: each shard needs a recent backup of one member
+    interval: 1m
+    input_series:
+      - {series: 'starling_info{instance="a",cluster="shop"}', values: '1x60'}
+      - {series: 'starling_info{instance="b",cluster="shop"}', values: '1x60'}
+      - {series: 'starling_info{instance="c",cluster="shop"}', values: '1x60'}
+      - {series: 'starling_last_backup_age_seconds{instance="a",shard="s1"}', values: '0+60x60'}
+      - {series: 'starling_last_backup_age_seconds{instance="b",shard="s1"}', values: '200000+60x60'}
+      - {series: 'starling_last_backup_age_seconds{instance="c",shard="s2"}', values: '200000+60x60'}
+    promql_expr_test:
+      - expr: count by (alertname, shard) (ALERTS{alertstate="firing"})
+        eval_time: 1h
+        exp_samples:
+          - {labels: '{alertname="StarlingBackupTooOld",shard="s2"}', value: 1}

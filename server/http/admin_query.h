@@ -4,29 +4,29 @@
 #include <cstdint>
 #include <expected>
 #include <functional>
-#include <optional>
 #include <string>
 #include <string_view>
-
-#include "server/http/page_access.h"
 
 namespace starling::http {
 
 struct AdminQuery {
-  enum class Kind : std::uint8_t { digests, conflicts, why };
+  enum class Kind : std::uint8_t { digests, conflicts, why, keys, slow_log };
   Kind kind = Kind::digests;
+  std::string user{};
   std::uint8_t db = 0;
-  std::string key{};
+  std::string key{};      // of `why`
+  std::string pattern{};  // of `keys`; empty: all
+  std::uint64_t cursor = 0;
 };
-
-// The query of a path; empty if the core has no part in it.
-[[nodiscard]] std::optional<AdminQuery::Kind> query_of(std::string_view path);
 
 // Decodes %XX and + in an argument of a URL. Wrong escapes stay as they are.
 [[nodiscard]] std::string unescape(std::string_view text);
 
-// JSON, or a sentence for the reader of the page.
-using CoreAnswer = std::expected<std::string, std::string>;
+struct CoreRefusal {
+  std::string text;           // for the reader of the page
+  bool is_forbidden = false;  // otherwise a later attempt may succeed
+};
+using CoreAnswer = std::expected<std::string, CoreRefusal>;  // JSON
 // Calls `done` on any thread. May be called from any thread.
 using AskCore = std::function<void(AdminQuery, std::function<void(CoreAnswer)> done)>;
 

@@ -7,13 +7,23 @@ void PageAccess::serve(Ask ask) {
   ask_ = std::move(ask);
 }
 
-PageAccess::Answer PageAccess::look(MHD_Connection* connection, const std::string& remote,
-                                    PagePermission wanted) {
-  if (wanted <= everybody_) {
-    return Answer::yes;
+void PageAccess::set_anonymous(PageUser user) {
+  const std::lock_guard lock(mutex_);
+  anonymous_ = std::move(user);
+}
+
+std::optional<PageUser> PageAccess::user_for(MHD_Connection* connection, const std::string& remote,
+                                             PagePermission wanted) {
+  const auto [ask, anonymous] = [&] {
+    const std::lock_guard lock(mutex_);
+    return std::pair(ask_, anonymous_);
+  }();
+  // The status is the same for all users, and must come even if the core is stuck.
+  if (wanted == &PageUser::status && anonymous.status) {
+    return anonymous;
   }
-  if (const PagePermission* permission = users_.find(connection)) {
-    return wanted <= *permission ? Answer::yes : Answer::no;
+  if (const PageUser* user = users_.find(connection)) {
+    return user->*wanted ? *user : anonymous;
   }
   char* password = nullptr;
   char* user = MHD_basic_auth_get_username_password(connection, &password);
@@ -21,15 +31,11 @@ PageAccess::Answer PageAccess::look(MHD_Connection* connection, const std::strin
   const std::string given_password = password == nullptr ? "" : password;
   MHD_free(user);
   MHD_free(password);
-  const Ask ask = [&] {
-    const std::lock_guard lock(mutex_);
-    return ask_;
-  }();
   if (given_user.empty() || !ask) {
-    return Answer::no;
+    return anonymous;
   }
   ask(remote, given_user, given_password, users_.suspend(connection));
-  return Answer::later;
+  return std::nullopt;
 }
 
 }  // namespace starling::http

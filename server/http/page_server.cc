@@ -1,41 +1,68 @@
 #include "server/http/page_server.h"
 
-#include <algorithm>
-#include <array>
 #include <charconv>
 #include <utility>
 
-#include "server/http/overview_page.h"
+#include "server/http/web_files.h"
+#include "wire/text/glob.h"
+#include "wire/text/json_writer.h"
+#include "wire/text/utf8.h"
 
 namespace starling::http {
 namespace {
 
 constexpr std::size_t max_queries = 16;  // to the core at a time
 constexpr std::chrono::seconds core_timeout{35};
+constexpr std::uint8_t last_database = 254;
 
-struct PathRule {
-  std::string_view path;
-  PagePermission permission;
-};
-constexpr std::array<PathRule, 9> paths{{
-    {"/", PagePermission::none},
-    {"/livez", PagePermission::none},
-    {"/readyz", PagePermission::none},
-    {"/health", PagePermission::status},
-    {"/metrics", PagePermission::status},
-    {"/faults", PagePermission::status},
-    {"/digests", PagePermission::status},
-    {"/conflicts", PagePermission::data},
-    {"/why", PagePermission::data},
-}};
-
-bool is_known(std::string_view path) {
-  return std::ranges::find(paths, path, &PathRule::path) != paths.end();
+// An argument of the URL; 0 if it is missing, and nullopt if it is no such number.
+template <typename Number>
+std::optional<Number> number_argument(const Request& request, const char* name) {
+  const std::string text = request.argument(name);
+  Number number = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+  const bool is_good = error == std::errc() && end == text.data() + text.size();
+  return text.empty() || is_good ? std::optional(number) : std::nullopt;
 }
 
-PagePermission right_for(std::string_view path) {
-  const auto found = std::ranges::find(paths, path, &PathRule::path);
-  return found == paths.end() ? PagePermission::none : found->permission;
+// Empty if the arguments of a page with data are valid.
+std::string argument_problem(const Request& request) {
+  if (const auto db = number_argument<std::uint8_t>(request, "db"); !db || *db > last_database) {
+    return "db is a number from 0 to 254";
+  }
+  if (!number_argument<std::uint64_t>(request, "cursor")) {
+    return "cursor is the number that the previous answer had";
+  }
+  if (request.argument("match").size() > max_pattern_bytes) {
+    return "match has at most " + std::to_string(max_pattern_bytes) + " bytes";
+  }
+  return {};
+}
+
+Page user_page(const PageUser& user) {
+  JsonWriter json;
+  json.begin_object();
+  json.key("name").value(is_utf8(user.name) ? user.name : "?");
+  json.key("status").value(user.status);
+  json.key("conflicts").value(user.conflicts);
+  json.key("why").value(user.why);
+  json.key("keys").value(user.keys);
+  json.key("slowlog").value(user.slow_log);
+  json.end_object();
+  return {.content_type = "application/json", .body = json.take() + "\n"};
+}
+
+Page page_of(const CoreAnswer* answer) {
+  if (answer == nullptr) {
+    return {.status = MHD_HTTP_SERVICE_UNAVAILABLE,
+            .body = "the node is starting or busy with such queries: try again\n"};
+  }
+  if (!*answer) {
+    const auto& [text, is_forbidden] = answer->error();
+    return {.status = is_forbidden ? unsigned{MHD_HTTP_FORBIDDEN} : MHD_HTTP_SERVICE_UNAVAILABLE,
+            .body = text + "\n"};
+  }
+  return {.content_type = "application/json", .body = **answer + "\n"};
 }
 
 MHD_Result send_page(const Request& request, Page page) {
@@ -48,11 +75,11 @@ MHD_Result send_page(const Request& request, Page page) {
                           std::string(page.content_type).c_str());
   MHD_add_response_header(response, MHD_HTTP_HEADER_CACHE_CONTROL, "no-store");
   MHD_add_response_header(response, "X-Content-Type-Options", "nosniff");
-  if (request.path ==
-      "/") {  // the page loads nothing from elsewhere, and no other page may frame it
+  // The page loads nothing from elsewhere, and no other page may frame it.
+  if (request.path == "/") {
     MHD_add_response_header(response, "Content-Security-Policy",
                             "default-src 'none'; connect-src 'self'; img-src data:; "
-                            "script-src 'unsafe-inline'; style-src 'unsafe-inline'; "
+                            "script-src 'self'; style-src 'self'; "
                             "base-uri 'none'; form-action 'self'; frame-ancestors 'none'");
   }
   if (page.status == MHD_HTTP_METHOD_NOT_ALLOWED) {
@@ -78,52 +105,40 @@ void PageServer::serve(AskCore ask) {
 }
 
 MHD_Result PageServer::answer(const Request& request) {
-  const PagePermission permission = right_for(request.path);
-  const auto access =
-      permission == PagePermission::none
-          ? PageAccess::Answer::yes
-          : access_.look(request.connection, remote_of(request.connection) + ":0", permission);
-  if (access == PageAccess::Answer::later) {
+  const Route* const route = find_route(request.path);
+  const std::optional<PageUser> user =
+      route == nullptr || route->permission == nullptr
+          ? PageUser()
+          : access_.user_for(request.connection, remote_of(request.connection) + ":0",
+                             route->permission);
+  if (!user) {
     return MHD_YES;
   }
-  if (auto refused = refusal(request, access == PageAccess::Answer::yes)) {
+  if (auto refused = refusal(request, route, *user)) {
     return send_page(request, std::move(*refused));
   }
-  const auto query = query_of(request.path);
-  if (query && queries_.find(request.connection) == nullptr && ask_core(request, *query)) {
+  if (!route->query) {
+    return send_page(request, page(request, *user));
+  }
+  const CoreAnswer* const answer = queries_.find(request.connection);
+  if (answer == nullptr && ask_core(request, *route->query, *user)) {
     return MHD_YES;
   }
-  return send_page(request, page(request));
+  return send_page(request, page_of(answer));
 }
 
-namespace {
-
-constexpr std::uint8_t last_database = 254;
-
-// The argument `db` of a query about a key; 0 if it is missing.
-std::optional<std::uint8_t> database_of(const Request& request) {
-  const std::string text = request.argument("db");
-  std::uint8_t db = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), db);
-  const bool is_good =
-      error == std::errc() && end == text.data() + text.size() && db <= last_database;
-  return text.empty() || is_good ? std::optional(db) : std::nullopt;
-}
-
-}  // namespace
-
-std::optional<Page> PageServer::refusal(const Request& request, bool has_right) {
+std::optional<Page> PageServer::refusal(const Request& request, const Route* route,
+                                        const PageUser& user) {
   const auto refuse = [&](Rejection reason, std::string_view detail, Page page) {
     parts_.rejections.note(Port::http, reason, remote_of(request.connection), detail);
     return page;
   };
-  const PagePermission permission = right_for(request.path);
   if (request.has_ambiguous_length()) {
     return refuse(
         Rejection::bad_request, "more than one length",
         {.status = MHD_HTTP_BAD_REQUEST, .body = "the length of this request is ambiguous\n"});
   }
-  if (!is_known(request.path)) {
+  if (route == nullptr) {
     return refuse(
         Rejection::unknown_path, {},
         {.status = MHD_HTTP_NOT_FOUND, .body = "try / /livez /readyz /health /metrics\n"});
@@ -132,35 +147,38 @@ std::optional<Page> PageServer::refusal(const Request& request, bool has_right) 
     return refuse(Rejection::bad_method, {},
                   {.status = MHD_HTTP_METHOD_NOT_ALLOWED, .body = "only GET and HEAD\n"});
   }
-  if (permission != PagePermission::none && !is_certified(request.connection, parts_.tls)) {
+  if (route->permission == nullptr) {
+    return std::nullopt;
+  }
+  if (!is_certified(request.connection, parts_.tls)) {
     return refuse(
         Rejection::tls, "the other end has shown no valid certificate",
         {.status = MHD_HTTP_FORBIDDEN,
          .body = "this page needs the certificate of a client; /livez and /readyz do not\n"});
   }
-  if (!has_right) {
+  if (!(user.*route->permission)) {
     return refuse(Rejection::login, "no user with permission for this page",
                   {.status = MHD_HTTP_UNAUTHORIZED,
-                   .body = permission == PagePermission::data
-                               ? "this page shows data and needs a user with the permissions "
-                                 "+crdt.status, +crdt.conflicts and allkeys (HTTP Basic)\n"
-                               : "this page needs a user with the permission +crdt.status (HTTP "
-                                 "Basic); /livez and /readyz do not\n"});
+                   .body = "this page needs " + std::string(route->needs) +
+                           " (HTTP Basic); /livez and /readyz do not\n"});
   }
-  if (permission == PagePermission::data && !database_of(request)) {
-    return refuse(Rejection::bad_request, "no such database",
-                  {.status = MHD_HTTP_BAD_REQUEST, .body = "db is a number from 0 to 254\n"});
+  if (!route->shows_data) {
+    return std::nullopt;
   }
-  if (permission == PagePermission::data && request.may_come_from_elsewhere()) {
+  if (const std::string problem = argument_problem(request); !problem.empty()) {
+    return refuse(Rejection::bad_request, problem,
+                  {.status = MHD_HTTP_BAD_REQUEST, .body = problem + "\n"});
+  }
+  if (!user.has_password && request.may_come_from_elsewhere()) {
     return refuse(Rejection::login, "data is asked for under a name, without a login",
                   {.status = MHD_HTTP_FORBIDDEN,
                    .body = "this page shows data: use the IP address of the node instead of its "
-                           "name, or log in\n"});
+                           "name, or log in with a password\n"});
   }
   return std::nullopt;
 }
 
-bool PageServer::ask_core(const Request& request, AdminQuery::Kind kind) {
+bool PageServer::ask_core(const Request& request, AdminQuery::Kind kind, const PageUser& user) {
   const AskCore ask = [&] {
     const std::lock_guard lock(mutex_);
     return core_;
@@ -168,26 +186,27 @@ bool PageServer::ask_core(const Request& request, AdminQuery::Kind kind) {
   if (!ask || queries_.suspended() >= max_queries) {
     return false;
   }
-  AdminQuery query{
-      .kind = kind, .db = database_of(request).value_or(0), .key = request.argument("key")};
+  AdminQuery query{.kind = kind,
+                   .user = user.name,
+                   .db = number_argument<std::uint8_t>(request, "db").value_or(0),
+                   .key = request.argument("key"),
+                   .pattern = request.argument("match"),
+                   .cursor = number_argument<std::uint64_t>(request, "cursor").value_or(0)};
   parts_.deadlines.set(request.connection, core_timeout);
   ask(std::move(query), queries_.suspend(request.connection));
   return true;
 }
 
-Page PageServer::page(const Request& request) {
+Page PageServer::page(const Request& request, const PageUser& user) {
   const std::string_view path = request.path;
-  if (path == "/") {
-    return {.content_type = "text/html; charset=utf-8", .body = overview_page};
+  if (const WebFile* file = find_web_file(path)) {
+    return {.content_type = file->content_type, .body = std::string(file->text)};
   }
-  if (query_of(path)) {
-    const CoreAnswer* answer = queries_.find(request.connection);
-    if (answer == nullptr) {
-      return {.status = MHD_HTTP_SERVICE_UNAVAILABLE,
-              .body = "the node is starting or busy with such queries: try again\n"};
-    }
-    return *answer ? Page{.content_type = "application/json", .body = **answer + "\n"}
-                   : Page{.status = MHD_HTTP_SERVICE_UNAVAILABLE, .body = answer->error() + "\n"};
+  if (path == "/user") {
+    return user_page(user);
+  }
+  if (path == "/history") {
+    return history(parts_.board.get());
   }
   if (path == "/faults") {
     return faults(parts_.board.get());

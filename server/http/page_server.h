@@ -15,6 +15,7 @@
 #include "server/http/page_access.h"
 #include "server/http/pages.h"
 #include "server/http/request.h"
+#include "server/http/routes.h"
 #include "server/http/waiting_connections.h"
 
 namespace starling::http {
@@ -49,10 +50,11 @@ class PageServer {
   void resume_all();
 
  private:
-  [[nodiscard]] std::optional<Page> refusal(const Request& request, bool has_right);
-  [[nodiscard]] Page page(const Request& request);
+  [[nodiscard]] std::optional<Page> refusal(const Request& request, const Route* route,
+                                            const PageUser& user);
+  [[nodiscard]] Page page(const Request& request, const PageUser& user);
   // Asks the core for the page. False if it is busy with such queries.
-  [[nodiscard]] bool ask_core(const Request& request, AdminQuery::Kind kind);
+  [[nodiscard]] bool ask_core(const Request& request, AdminQuery::Kind kind, const PageUser& user);
   [[nodiscard]] Facts facts() const;
 
   Parts parts_;

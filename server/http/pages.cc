@@ -1,8 +1,10 @@
 #include "server/http/pages.h"
 
 #include <algorithm>
+#include <numeric>
 
 #include "server/config/config.h"
+#include "server/http/cluster_json.h"
 #include "wire/text/json_writer.h"
 
 namespace starling::http {
@@ -43,28 +45,6 @@ std::vector<std::string> reasons_not_ready(const Answer& answer) {
   return reasons;
 }
 
-void write_peers(JsonWriter& json, const replica::View& view) {
-  json.key("peers").begin_array();
-  for (const replica::PeerView& peer : view.peers) {
-    json.begin_object();
-    json.key("name").value(peer.name);
-    json.key("node").value(std::to_string(peer.node));
-    json.key("address").value(peer.address);
-    json.key("connected").value(peer.connected);
-    json.key("cut").value(peer.cut);
-    json.key("breaker").value(replica::name(peer.breaker));
-    json.key("behind_ops").value(peer.behind_ops);
-    json.key("ahead_ops").value(peer.ahead_ops);
-    json.key("stalled_ms").value(peer.stall.longest_ms());
-    json.key("last_heard_ms");
-    peer.heard ? json.value(peer.heard->ms_ago) : json.null();
-    json.key("clock_skew_ms");
-    peer.heard ? json.value(peer.heard->clock_skew_ms) : json.null();
-    json.end_object();
-  }
-  json.end_array();
-}
-
 void write_load(JsonWriter& json, const Facts& facts) {
   const NodeStatus& snapshot = *facts.answer.snapshot;
   const ShellCounters& counters = snapshot.counters;
@@ -85,6 +65,18 @@ void write_load(JsonWriter& json, const Facts& facts) {
   json.key("disk_total_bytes").value(facts.disk.total_bytes);
   json.key("unsaved_records").value(snapshot.view.log_position - snapshot.view.state_position);
   json.end_object();
+}
+
+void write_data(JsonWriter& json, const NodeStatus& status) {
+  const Measurements& measured = status.measured;
+  const auto& backup_age_ms = status.view.backup_age_ms;
+  json.key("lag_seconds");
+  measured.lag_seconds ? json.value(*measured.lag_seconds) : json.null();
+  json.key("keys");
+  measured.keys.empty() ? json.null()
+                        : json.value(std::reduce(measured.keys.begin(), measured.keys.end()));
+  json.key("backup_age_seconds");
+  backup_age_ms ? json.value(*backup_age_ms / 1000) : json.null();
 }
 
 // Writes one sample for each peer. The label `node` is needed because a replaced member stays
@@ -155,6 +147,53 @@ void write_peer_metrics(MetricsText& text, const replica::View& view) {
   text.gauge("starling_peer_below_log",
              "1 if the log no longer reaches back to this member: it needs a state transfer.");
   per_peer(text, view, [](const PeerView& p) { return std::uint64_t{p.below_log ? 1u : 0u}; });
+}
+
+void write_lag_metrics(MetricsText& text, const NodeStatus& status) {
+  const Measurements& measured = status.measured;
+  text.gauge("starling_replication_lag_seconds",
+             "Age of the oldest write that a connected member has and this node lacks; absent "
+             "while it reaches none of its members.");
+  if (measured.lag_seconds) {
+    text.sample(*measured.lag_seconds);
+  }
+  text.gauge("starling_peer_lag_seconds",
+             "Age of the oldest write known here that this member lacks; absent while it is "
+             "unreachable.");
+  for (const replica::PeerView& peer : status.view.peers) {
+    if (const auto lag = measured.peer_lag_seconds.find(peer.node);
+        lag != measured.peer_lag_seconds.end()) {
+      text.sample(lag->second, {{"peer", peer.name}, {"node", std::to_string(peer.node)}});
+    }
+  }
+}
+
+void write_data_metrics(MetricsText& text, const NodeStatus& status) {
+  const Measurements& measured = status.measured;
+  text.gauge("starling_keys",
+             "Keys in database 0, and in each of the databases 1 to 15 that has any. New keys may "
+             "count only from the next checkpoint on.");
+  for (std::size_t db = 0; db < measured.keys.size(); ++db) {
+    if (db == 0 || measured.keys[db] > 0) {
+      text.sample(measured.keys[db], {{"db", std::to_string(db)}});
+    }
+  }
+  text.counter("starling_keyspace_hits_total", "Keys that reads of Redis commands have found.")
+      .sample(measured.hits);
+  text.counter("starling_keyspace_misses_total", "Keys that reads of Redis commands have missed.")
+      .sample(measured.misses);
+  text.histogram("starling_command_duration_seconds",
+                 "Time that commands of Redis clients took to run, as in LATENCY HISTOGRAM.");
+  for (const auto& [command, durations] : measured.command_durations) {
+    text.sample(durations, {"command", command});
+  }
+  text.gauge("starling_last_backup_age_seconds",
+             "Age of the data in the last complete `kvctl backup` of this node; absent if there "
+             "was none.");
+  if (const auto& age_ms = status.view.backup_age_ms) {
+    const std::string shard = status.view.shard ? status.view.shard->claim.name : "";
+    text.sample(*age_ms / 1000, {{"shard", shard}});
+  }
 }
 
 void write_strong_metrics(MetricsText& text, const replica::StrongView& strong) {
@@ -403,7 +442,9 @@ Page health(const Facts& facts) {
     json.key("node").value(std::to_string(snapshot->view.node));
     write_problems(json, snapshot->view);
     write_load(json, facts);
-    write_peers(json, snapshot->view);
+    write_peers(json, *snapshot);
+    write_data(json, *snapshot);
+    write_shards(json, *snapshot);
     if (snapshot->view.strong) {
       snapshot->view.strong->write(json.key("strong"));
     }
@@ -415,6 +456,13 @@ Page health(const Facts& facts) {
 Page faults(const Answer& answer) {
   return {.content_type = "application/json",
           .body = to_json(answer.snapshot ? answer.snapshot->faults : std::deque<Fault>{}) + "\n"};
+}
+
+Page history(const Answer& answer) {
+  const Measurements none;
+  const Measurements& measured = answer.snapshot ? answer.snapshot->measured : none;
+  return {.content_type = "application/json",
+          .body = measured.history.to_json(measured.monotonic_us) + "\n"};
 }
 
 Page metrics(const Facts& facts, const Rejections& rejections) {
@@ -440,6 +488,8 @@ Page metrics(const Facts& facts, const Rejections& rejections) {
       write_strong_metrics(text, *snapshot->view.strong);
     }
     write_peer_metrics(text, snapshot->view);
+    write_lag_metrics(text, *snapshot);
+    write_data_metrics(text, *snapshot);
     write_shell_metrics(text, snapshot->counters);
   }
   if (snapshot != nullptr && !snapshot->certificates.empty()) {

@@ -37,6 +37,8 @@ struct Facts {
 [[nodiscard]] Page health(const Facts& facts);
 // The faults since the start, in JSON.
 [[nodiscard]] Page faults(const StatusBoard::Answer& answer);
+// The figures of the last hour, in JSON.
+[[nodiscard]] Page history(const StatusBoard::Answer& answer);
 [[nodiscard]] Page metrics(const Facts& facts, const Rejections& rejections);
 
 }  // namespace starling::http

@@ -67,8 +67,8 @@ bool Request::may_come_from_elsewhere() const {
   const std::string_view name = host.substr(0, host.rfind(':'));
   const bool is_address =
       host.starts_with('[') || name.find_first_not_of("0123456789.") == std::string_view::npos;
-  return header(connection, MHD_HTTP_HEADER_AUTHORIZATION).empty() && !is_address &&
-         name != "localhost";
+  const auto* tls = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_GNUTLS_SESSION);
+  return !is_address && name != "localhost" && (tls == nullptr || tls->tls_session == nullptr);
 }
 
 }  // namespace starling::http

@@ -24,7 +24,7 @@ struct Request {
   [[nodiscard]] bool has_ambiguous_length() const;
   // A web page from elsewhere can let its own name point to this machine, and its scripts could
   // then read the answer in the browser of somebody who may use this listener. Such a request names
-  // that host and has no login.
+  // that host, and has no TLS, because the browser would refuse our certificate for it.
   [[nodiscard]] bool may_come_from_elsewhere() const;
 };
 

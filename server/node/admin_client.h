@@ -28,16 +28,19 @@ class AdminClient {
   [[nodiscard]] bool take(const replica::Reply& reply);
 
  private:
+  using Done = std::function<void(http::CoreAnswer)>;
+
   void log_in(const std::string& remote, const std::string& user, const std::string& password,
-              std::function<void(http::PagePermission)> done);
-  void ask(const http::AdminQuery& query, std::function<void(http::CoreAnswer)> done);
+              std::function<void(http::PageUser)> done);
+  void ask(const http::AdminQuery& query, Done done);
+  void request(wire::Command command, Done done);
 
   http::AdminServer* http_;
   net::Core& core_;
   resp::Server& redis_;
   std::optional<std::uint64_t> users_generation_;  // that the HTTP thread knows
   std::uint32_t last_ = 0;
-  std::unordered_map<replica::RequestId, std::function<void(http::CoreAnswer)>> open_;
+  std::unordered_map<replica::RequestId, Done> open_;
 };
 
 }  // namespace starling

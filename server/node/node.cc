@@ -13,10 +13,12 @@
 #include "server/node/idle_cleanup.h"
 #include "server/node/listeners.h"
 #include "server/node/load_sampler.h"
+#include "server/node/meters.h"
 #include "server/node/redis_backend.h"
 #include "server/node/resources.h"
 #include "server/node/shutdown.h"
 #include "server/node/startup.h"
+#include "server/replica/shards/shards.h"
 #include "server/runtime/freed_memory.h"
 #include "server/runtime/service_manager.h"
 #include "server/security/access_tools.h"
@@ -53,7 +55,7 @@ class Node::Impl final : public Outputs {
   void flush() override;
 
   void after_second();
-  void note_faults();
+  void note_faults(const replica::View& view);
   void publish_status();
   void stop_threads();
   [[noreturn]] void fatal(std::string_view doing, const StoreError& error);
@@ -87,6 +89,7 @@ class Node::Impl final : public Outputs {
   Startup startup_{node_, listeners_};
   Shutdown shutdown_{node_.events.context, listeners_, node_.log};
   AdminClient admin_{node_.http.get(), loop_, listeners_, listeners_.redis().server()};
+  Meters meters_{node_, listeners_.redis().server()};
   FaultLog faults_;
   FreedMemory freed_memory_{loop_, workers_.of_state()};
   IdleCleanup idle_cleanup_{*node_.store, workers_.checkpoints, node_.log};
@@ -124,8 +127,10 @@ void Node::Impl::after_second() {
   if (startup_.has_stored_users()) {
     user_files_.check(listeners_.redis().server().users());
   }
-  note_faults();
+  const replica::View view = node_.view();
+  note_faults(view);
   load_.sample(node_.counters);
+  meters_.after_second(view, load_.rates());
   const double headroom = static_cast<double>(config_.memory_bound()) -
                           static_cast<double>(process_usage().resident_bytes);
   freed_memory_.after_second(load_.rates().cpu_cores, load_.rates().traffic_bytes, headroom);
@@ -139,9 +144,9 @@ void Node::Impl::after_second() {
 }
 
 // Only wrong clocks are logged here. The parts that find the other faults log them themselves.
-void Node::Impl::note_faults() {
+void Node::Impl::note_faults(const replica::View& view) {
   const auto changes =
-      faults_.note(node_.view().problems(), static_cast<std::int64_t>(loop_.now().unix_ms));
+      faults_.note(view.problems(), static_cast<std::int64_t>(loop_.now().unix_ms));
   for (const replica::Problem& problem : changes.begun) {
     if (problem.code == replica::Problem::Code::clock_skew) {
       node_.log.warning(problem.text);
@@ -161,6 +166,9 @@ void Node::Impl::publish_status() {
   status->cluster = config_.cluster;
   status->stopping = shutdown_.has_begun();
   status->view = node_.view();
+  status->routes = node_.core->shards().routes();
+  status->reports = node_.core->shards().guests().reports();
+  status->measured = meters_.read(status->view);
   status->counters = node_.counters;
   status->counters.resp_clients_waiting = listeners_.redis().waiting();
   if (traces_) {

@@ -235,6 +235,7 @@ void Replica::Impl::collect_facts(Effects& effects) {
     }
     effects.facts.push_back({std::string(fact_ends), ends_.encode()});
   }
+  last_backup_.collect(effects);
   if (replicator_.fence_changed()) {
     effects.facts.push_back({std::string(fact_fence), replicator_.refused_for_good()});
   }
@@ -407,6 +408,9 @@ bool Replica::wants_tick() const { return impl_->wants_tick(); }
 bool Replica::tick_full() const { return impl_->tick_full(); }
 View Replica::view(Now now) const { return impl_->view(now); }
 std::string Replica::status_json(Now now) const { return impl_->status_json(now); }
+std::optional<std::uint64_t> Replica::key_estimate(std::uint8_t db) {
+  return impl_->key_estimate(db);
+}
 std::vector<std::string> Replica::client_addresses() const { return impl_->client_addresses(); }
 
 }  // namespace starling::replica

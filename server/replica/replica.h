@@ -89,6 +89,7 @@ struct View {
   Channels::Counts messages;         // published between nodes
   std::uint64_t state_syncs = 0;     // completed by this process
   std::uint64_t state_bytes_sent = 0;
+  std::optional<std::uint64_t> backup_age_ms;  // empty: no backup of this node is known
 
   // Both lists of problems, and the texts of each.
   [[nodiscard]] std::vector<Problem> problems() const;
@@ -244,6 +245,9 @@ class Replica {
 
   [[nodiscard]] View view(Now now) const;
   [[nodiscard]] std::string status_json(Now now) const;
+  // The number of keys of a database, with few reads. Keys whose creation only the disk can tell
+  // may count from the next checkpoint on. nullopt while the node serves no data.
+  [[nodiscard]] std::optional<std::uint64_t> key_estimate(std::uint8_t db);
   // The client addresses of all active members, that of this node first.
   [[nodiscard]] std::vector<std::string> client_addresses() const;
 

@@ -26,6 +26,7 @@
 #include "server/replica/snapshots/digest_rounds.h"
 #include "server/replica/snapshots/file_backups.h"
 #include "server/replica/snapshots/filter_walk.h"
+#include "server/replica/snapshots/last_backup.h"
 #include "server/replica/snapshots/preload.h"
 #include "server/replica/snapshots/snapshot_pages.h"
 #include "server/replica/snapshots/snapshot_queue.h"
@@ -121,6 +122,7 @@ class Replica::Impl {
   }
   [[nodiscard]] View view(Now now) const;
   [[nodiscard]] std::string status_json(Now now) const { return status(now, nullptr); }
+  [[nodiscard]] std::optional<std::uint64_t> key_estimate(std::uint8_t db);
   [[nodiscard]] std::vector<std::string> client_addresses() const;
   void request_checkpoint() {
     checkpoints_.request();
@@ -192,6 +194,7 @@ class Replica::Impl {
   SnapshotQueue snapshot_queue_;
   SnapshotPages pages_;
   FileBackups file_backups_;
+  LastBackup last_backup_{store_};
   FilterWalk filter_walk_;
   Preload preload_;
   DigestRounds digests_;

@@ -133,6 +133,8 @@ bool Replica::Impl::serve_special(const ClientRequest& request, Now now) {
     strong_.administer(request, now);
   } else if (code == CommandCode::backup && command.key == FileBackups::key) {
     file_backups_.serve(request, command, now);
+  } else if (code == CommandCode::backup && command.key == LastBackup::key) {
+    pending_.reply(request, last_backup_.note(command, now));
   } else if (code == CommandCode::backup || code == CommandCode::scan ||
              code == CommandCode::export_ || code == CommandCode::verify) {
     pages_.read(request, command, now);

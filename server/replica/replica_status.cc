@@ -229,6 +229,22 @@ std::vector<std::string> Replica::Impl::client_addresses() const {
   return addresses;
 }
 
+std::optional<std::uint64_t> Replica::Impl::key_estimate(std::uint8_t db) {
+  constexpr std::size_t few_reads = 64;
+  if (readiness_.cannot_serve()) {
+    return std::nullopt;
+  }
+  KeyCounts& counts = group_->memtable().key_counts();
+  const auto estimate = counts.estimate(db);
+  if (!estimate) {
+    return std::nullopt;
+  }
+  const bool can_be_exact = estimate->reads > 0 && estimate->reads <= few_reads;
+  const std::int64_t keys =
+      can_be_exact ? counts.exact(db).value_or(estimate->keys) : estimate->keys;
+  return static_cast<std::uint64_t>(std::max<std::int64_t>(keys, 0));
+}
+
 View Replica::Impl::view(Now now) const {
   View view = figures(now);
   view.serves_reads = !readiness_.cannot_serve() && !view.has_damaged_data;
@@ -301,6 +317,7 @@ View Replica::Impl::figures(Now now) const {
   view.state_sync = transfer_.progress();
   view.state_syncs = transfer_.completed();
   view.state_bytes_sent = snapshot_sender_.bytes_sent();
+  view.backup_age_ms = last_backup_.age_ms(now);
   view.peers = replicator_.views(now);
   for (PeerView& peer : view.peers) {
     const VersionVector& durable = replicator_.durable_at(peer.node);

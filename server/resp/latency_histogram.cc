@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <bit>
 #include <cmath>
+#include <functional>
 #include <numeric>
 
 namespace starling::resp {
@@ -19,6 +20,18 @@ std::size_t LatencyHistogram::bucket(std::uint64_t us) {
 std::uint64_t LatencyHistogram::largest(std::size_t bucket) {
   const std::size_t shift = bucket < 4 ? 0 : (bucket / 4) - 1;
   return (bucket - (shift * 4) + 1) << shift;
+}
+
+void LatencyHistogram::add(const LatencyHistogram& other) {
+  std::ranges::transform(counts_, other.counts_, counts_.begin(), std::plus());
+}
+
+LatencyHistogram LatencyHistogram::since(const LatencyHistogram& earlier) const {
+  LatencyHistogram later = *this;
+  if (std::ranges::equal(counts_, earlier.counts_, std::greater_equal())) {
+    std::ranges::transform(counts_, earlier.counts_, later.counts_.begin(), std::minus());
+  }
+  return later;
 }
 
 std::uint64_t LatencyHistogram::total() const {

@@ -11,6 +11,9 @@ namespace starling::resp {
 class LatencyHistogram {
  public:
   void note(std::uint64_t us) { ++counts_[bucket(us)]; }
+  void add(const LatencyHistogram& other);
+  // The calls that were noted after `earlier`, a copy of this histogram. All if it was reset since.
+  [[nodiscard]] LatencyHistogram since(const LatencyHistogram& earlier) const;
 
   [[nodiscard]] std::uint64_t total() const;
   // How many calls took at most 2^power microseconds.

@@ -13,6 +13,11 @@ std::int64_t steady_ms() {
       .count();
 }
 
+std::string shortest_text(double value) {
+  std::array<char, 32> buffer{};
+  return {buffer.data(), std::to_chars(buffer.data(), buffer.data() + buffer.size(), value).ptr};
+}
+
 void append_escaped(std::string& out, std::string_view text) {
   for (const char c : text) {
     if (c == '\\' || c == '"') {
@@ -75,6 +80,10 @@ MetricsText& MetricsText::gauge(std::string_view name, std::string_view help) {
   return family(name, help, "gauge");
 }
 
+MetricsText& MetricsText::histogram(std::string_view name, std::string_view help) {
+  return family(name, help, "histogram");
+}
+
 MetricsText& MetricsText::family(std::string_view name, std::string_view help,
                                  std::string_view type) {
   family_ = name;
@@ -84,17 +93,24 @@ MetricsText& MetricsText::family(std::string_view name, std::string_view help,
 }
 
 MetricsText& MetricsText::sample(std::uint64_t value, Labels labels) {
-  return line(std::to_string(value), labels);
+  return line("", std::to_string(value), labels);
 }
 
 MetricsText& MetricsText::sample(double value, Labels labels) {
-  char buffer[32];
-  const auto [end, error] = std::to_chars(buffer, buffer + sizeof buffer, value);
-  return line({buffer, end}, labels);
+  return line("", shortest_text(value), labels);
 }
 
-MetricsText& MetricsText::line(std::string_view value, Labels labels) {
-  out_ += family_;
+MetricsText& MetricsText::sample(const Durations& durations, Label label) {
+  for (const auto& [bound_seconds, count] : durations.buckets) {
+    line("_bucket", std::to_string(count), {label, {"le", shortest_text(bound_seconds)}});
+  }
+  line("_bucket", std::to_string(durations.count), {label, {"le", "+Inf"}});
+  line("_sum", shortest_text(durations.sum_seconds), {label});
+  return line("_count", std::to_string(durations.count), {label});
+}
+
+MetricsText& MetricsText::line(std::string_view suffix, std::string_view value, Labels labels) {
+  out_.append(family_).append(suffix);
   char before = '{';
   for (const Label& label : labels) {
     out_ += before;

@@ -8,6 +8,7 @@
 #include <mutex>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "server/telemetry/log.h"
 
@@ -105,7 +106,19 @@ class Rejections {
   std::array<Kind, port_count * rejection_count> kinds_;
 };
 
-// Writes the Prometheus text exposition format 0.0.4. `counter` and `gauge` begin a metric family.
+// Durations as a histogram of Prometheus.
+struct Durations {
+  struct Bucket {
+    double bound_seconds = 0;
+    std::uint64_t count = 0;  // of all durations up to the bound
+  };
+  std::vector<Bucket> buckets;
+  std::uint64_t count = 0;
+  double sum_seconds = 0;
+};
+
+// Writes the Prometheus text exposition format 0.0.4. `counter`, `gauge` and `histogram` begin a
+// metric family.
 class MetricsText {
  public:
   struct Label {
@@ -116,15 +129,17 @@ class MetricsText {
 
   MetricsText& counter(std::string_view name, std::string_view help);
   MetricsText& gauge(std::string_view name, std::string_view help);
+  MetricsText& histogram(std::string_view name, std::string_view help);
   // Adds a sample to the current family.
   MetricsText& sample(std::uint64_t value, Labels labels = {});
   MetricsText& sample(double value, Labels labels = {});
+  MetricsText& sample(const Durations& durations, Label label);
 
   [[nodiscard]] std::string take() { return std::move(out_); }
 
  private:
   MetricsText& family(std::string_view name, std::string_view help, std::string_view type);
-  MetricsText& line(std::string_view value, Labels labels);
+  MetricsText& line(std::string_view suffix, std::string_view value, Labels labels);
 
   std::string out_;
   std::string family_;

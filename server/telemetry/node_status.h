@@ -7,24 +7,44 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "server/replica/replica.h"
+#include "server/replica/shards/member_report.h"
 #include "server/telemetry/fault_log.h"
+#include "server/telemetry/history.h"
 #include "server/telemetry/metrics.h"
+#include "wire/shard/routes.h"
 
 namespace starling {
+
+// The figures that `Meters` derives from the core and the Redis listener.
+struct Measurements {
+  std::uint64_t monotonic_us = 0;                    // when they were taken
+  std::optional<double> lag_seconds;                 // of this node; empty: it hears no member
+  std::map<std::uint64_t, double> peer_lag_seconds;  // of connected members, by node
+  std::vector<std::uint64_t> keys;                   // by database; empty: unknown
+  std::uint64_t hits = 0;
+  std::uint64_t misses = 0;
+  std::map<std::string, Durations> command_durations;  // by name
+  History history;
+};
 
 struct NodeStatus {
   std::string name;
   std::string cluster;
   bool stopping = false;
   replica::View view;
+  shard::Routes routes;                                    // empty without shards
+  std::map<std::uint64_t, replica::MemberReport> reports;  // of the members of `routes`, by node
   ShellCounters counters;
+  Measurements measured;
   double requests_per_second = 0;
   struct CertificateFile {  // the earliest times among its certificates
     std::string path;

@@ -1,19 +1,17 @@
-"""The page for people at the admin door, in a browser, and `kvctl top`. With STARLING_PICTURES=DIR its screenshots stay there."""
+"""The web page in a browser, and `kvctl top`. With STARLING_PICTURES=DIR its screenshots stay there."""
 
+import contextlib
 import json
-import os
-import pathlib
 import shutil
 import signal
 
 from browser import ENTER, TAB, Browser
 from harness import check, check_contains, check_equal, eventually
+from resp_client import Connection
+from shards import ShardedCluster, ask
 from terminal import Terminal
 
-
-def keep(browser, name):
-    if "STARLING_PICTURES" in os.environ:
-        browser.picture(pathlib.Path(os.environ["STARLING_PICTURES"]) / f"{name}.png")
+MARKUP = "<img src=x onerror=alert(1)>"
 
 
 def focus_on(browser, selector):
@@ -25,49 +23,26 @@ def focus_on(browser, selector):
     check(False, f"the Tab key does not reach {selector}")
 
 
-def scenario_page(lab):
-    """the page tells a partition, its conflict and its end, by keyboard alone"""
-    a, b, c = lab.cluster("a", "b", "c", flags=["--allow-faults"])
-    a.ok("set", "greeting", "hello")
-    a.wait_converged()
-    with Browser() as browser:
-        def told(part):
-            eventually(lambda: part in browser.text("#state"), f"{part!r} in the state of the page")
+def links_in(browser):
+    return sorted(browser.run("return [...document.querySelectorAll('#map line')].map((one) => one.textContent)"))
 
-        browser.open(f"http://{a.doors['http']}/")
-        told("have the same writes")
-        check_equal(browser.run("return document.querySelectorAll('#rows tr').length"), 3, "members in the table")
-        keep(browser, "together")
 
-        focus_on(browser, "#compare")
-        browser.press(ENTER)
-        eventually(lambda: "have the same data" in browser.text("#compared"), "the digests are compared")
-        patterns = browser.run("return [...document.querySelectorAll('#rows .digest')].map((one) => one.title)")
-        check_equal((len(patterns), len(set(patterns))), (3, 1), "digests and different ones")
+def charts_in(browser):
+    return browser.run("""return Object.fromEntries([...document.querySelectorAll('canvas')].map((one) => {
+        const { data, scales: { x, y } } = Chart.getChart(one);
+        return [one.ariaLabel, { values: data.datasets[0].data.map((point) => point.y), minutes: (x.max - x.min) / 60e3,
+                                 ticks: Math.min(x.ticks.length, y.ticks.length) }]; }))""")
 
-        c.ok("partition", "b")  # else it hands the writes of one side to the other
-        a.ok("partition", "b")
-        told("does not reach b")
-        a.ok("set", "greeting", "from <b>a</b>")
-        b.ok("set", "greeting", "from b")
-        told("wait for it")
-        eventually(lambda: "not over" in browser.text("#events"), "the fault is on the page while it lasts")
-        keep(browser, "split")
-        browser.appearance(dark=True, width=390, height=2600)
-        keep(browser, "split_dark_phone")
-        check(browser.run("return document.documentElement.scrollWidth <= 390"), "the page fits a phone")
-        a.ok("heal", "b")
-        c.ok("heal", "b")
-        told("have the same writes")
-        eventually(lambda: "greeting" in browser.text("#lines"), "the conflict is on the page")
-        check_contains(browser.text("#lines"), "<b>a</b>", "a value is text, not markup")
-        check_contains(browser.text("#events"), "cut on purpose", "the log of faults")
 
-        focus_on(browser, "input[name=key]")
-        browser.press("greeting" + ENTER)
-        eventually(lambda: "greeting" in browser.text("#answer"), "the answer to why")
-        keep(browser, "after")
-        check_equal(browser.complaints(), [], "complaints of the browser")
+def check_on_phone(browser, name):
+    with browser.as_phone():
+        eventually(browser.fits_window, "the page fits a phone")
+        browser.keep(f"{name}_phone")
+
+
+def search(browser, text, db=0, button="find"):
+    browser.run("""const form = document.forms.search; form.elements.key.value = arguments[0]; form.elements.db.value = arguments[1];
+        form.requestSubmit(form.elements[arguments[2]])""", text, db, button)
 
 
 def answer_with(browser, path, change):
@@ -82,83 +57,188 @@ def answer_with(browser, path, change):
         }}""")
 
 
-def shows(browser, selector, part):
-    eventually(lambda: part in browser.text(selector), f"{part!r} in {selector} of the page")
-
-
-def scenario_page_tells_trouble(lab):
-    """the page shows a reason that names a member, and a node that hangs"""
-    a, _ = lab.cluster("a", "b")
-    with Browser() as browser:
-        browser.open(f"http://{a.doors['http']}/")
-        shows(browser, "#state", "All members are connected")
-        answer_with(browser, "/health", "json.problems.push({code: 'clock_skew', text: 'the clock of b is 3600 s ahead'})")
-        shows(browser, "#state", "the clock of b is 3600 s ahead")
-        a.process.send_signal(signal.SIGSTOP)
-        try:
-            shows(browser, "#state", "This node does not answer")
-        finally:
-            a.process.send_signal(signal.SIGCONT)
-        shows(browser, "#state", "This node serves clients")
-
-
-def scenario_page_compares(lab):
-    """the page tells writes on their way from different data, keeps its answer, and tells a replaced member from its successor"""
-    a, b = lab.cluster("a", "b")
-    b.kill()
-    shutil.rmtree(b.data)
-    b.start()
-    a.wait_converged(absent=["b"])
-    with Browser() as browser:
-        def compare(part):
-            browser.run("document.getElementById('compare').click()")
-            shows(browser, "#compared", part)
-
-        browser.open(f"http://{a.doors['http']}/")
-        shows(browser, "#rows", "not connected")
-        compare("have the same data")
-        rows = browser.run("""return [...document.querySelectorAll('#rows tr')]
-            .map((row) => [row.cells[1].innerText, row.querySelector('.digest') !== null])""")
-        check_equal(dict(rows), {"this node": True, "connected": True, "not connected": False}, "members with a digest")
-        differ = "json.converged = false; for (const one of json.members) if (one.digest) Object.assign(one, {converged: false, %s})"
-        answer_with(browser, "/digests", differ % "version_equal: true")
-        compare("The data differs at b")
-        answer_with(browser, "/digests", differ % "version_equal: false")
-        compare("b could not be compared")
-        answer_with(browser, "/health", "for (const peer of json.peers) peer.behind_ops = 777")
-        shows(browser, "#rows", "777")
-        check_contains(browser.text("#compared"), "could not be compared", "the answer after further writes")
-
-
-def scenario_page_with_long_texts(lab):
-    """the page tells long names apart, wraps a long key, and names the database of a conflict"""
-    a, b = lab.cluster("starling-0", "starling-1")
-    key = "L" * 500
-    b.ok("partition")
-    for node in (a, b):
-        node.ok("--db", "7", "set", key, node.name)
-    b.ok("heal")
+def scenario_page(lab):
+    """the page of one node tells a broken link between two others, a partition, its conflict and its end, by keyboard alone"""
+    a, b, c = lab.cluster("a", "b", "c")
+    a.ok("set", "greeting", "hello")
     a.wait_converged()
     with Browser() as browser:
         browser.open(f"http://{a.doors['http']}/")
-        shows(browser, "#lines", "(database 7)")
-        labels = browser.run("return [...document.querySelectorAll('#map .name')].map((one) => one.textContent)")
-        check_equal(sorted(labels), ["…arling-0", "…arling-1"], "names in the picture")
-        browser.run("const form = document.forms.ask; form.key.value = arguments[0]; form.db.value = 7; form.requestSubmit()", key)
-        shows(browser, "#answer", key[:20])
-        check(browser.run("return document.documentElement.scrollWidth <= innerWidth"), "the page fits the window")
+        browser.shows("#state", "All members are connected and have the same writes")
+        check_equal(links_in(browser), ["a – b: connected", "a – c: connected", "b – c: connected"], "the links")
+        focus_on(browser, "#compare")
+        browser.press(ENTER)
+        browser.shows("#compared", "have the same data")
+        digests = "return [...document.querySelectorAll('.digest')].map((one) => one.title)"
+        eventually(lambda: len(browser.run(digests)) == 3, "each member has a digest")
+        check_equal(len(set(browser.run(digests))), 1, "different digests")
+        browser.keep("healthy")
+
+        c.ok("partition", "b")
+        browser.shows("#state", "b and c are not connected to each other")
+        check_equal(links_in(browser), ["a – b: connected", "a – c: connected", "b – c: down"], "the links")
+        check_equal([row[2] for row in browser.rows("#members")], ["", "c", "b"], "the missing links of a, b and c")
+        check_equal(browser.run(digests), [], "digests from before the fault")
+        browser.keep("apart")
+
+        a.ok("partition", "b")
+        browser.shows("#state", "does not reach b")
+        a.ok("set", "greeting", MARKUP)
+        b.ok("set", "greeting", "from b")
+        browser.shows("#state", "It has not confirmed")
+        browser.shows("#faults", "not over")
+        a.ok("heal", "b")
+        c.ok("heal", "b")
+        browser.shows("#state", "have the same writes")
+        browser.shows("#conflicts", "greeting")
+        [[key, won, lost, _]] = [[cell.splitlines()[0] for cell in row] for row in browser.rows("#conflicts")]
+        check_equal((key, won, lost), ("greeting", "from b", MARKUP), "the conflict")
+        check_contains(browser.text("#faults"), "cut on purpose", "the faults")
+
+        focus_on(browser, "#conflicts button")
+        browser.press(ENTER)
+        browser.shows("#why", MARKUP)
+        check_equal(browser.run("return document.images.length"), 0, "elements that a value has made")
+        browser.keep("conflict")
+        check_on_phone(browser, "conflict")
+        check_equal(browser.complaints(), [], "complaints of the browser")
 
 
-def scenario_page_with_login(lab):
-    """the page takes a login from its address, and shows faults to a user who may not see conflicts"""
-    a = lab.node("a", "--max-clients", "100")  # else a low limit of open files is a fault on the page
-    a.ok("redis", "ACL", "SETUSER", "watcher", "on", ">p@ss", "+crdt.status")
-    a.ok("redis", "ACL", "SETUSER", "default", "resetpass", ">top")
-    eventually(lambda: a.http("/health")[0] == 401, "the pages want a login")
+def scenario_page_claims_only_what_it_knows(lab):
+    """the page promises nothing about a killed node, calls unknown links and lags so, and tells a node that hangs"""
+    a, b, c = lab.cluster("a", "b", "c")
     with Browser() as browser:
-        browser.open(f"http://watcher:p%40ss@{a.doors['http']}/")
-        shows(browser, "#state", "This node serves clients")
-        shows(browser, "#events", "None.")
+        browser.open(f"http://{a.doors['http']}/")
+        browser.shows("#state", "All members are connected")
+        answer_with(browser, "/health", "for (const peer of json.peers) peer.links = null")  # as of members with version 0.2.0
+        browser.shows("#state", "This node reaches all members")
+        check_contains(links_in(browser), "b – c: unknown", "the links")
+        answer_with(browser, "/health", "json.peers[0].lag_seconds = 42; json.problems.push({code: 'clock_skew', text: 'a wrong clock'})")
+        browser.shows("#state", "is 42 s behind")
+        browser.shows("#state", "a wrong clock")
+        answer_with(browser, "/health", "")
+
+        c.kill()
+        browser.shows("#state", "c is down or partitioned. It may have writes that no other member has")
+        eventually(lambda: [row[3] for row in browser.rows("#members")] == ["0 s", "0 s", "unknown"], "only the lag of c is unknown")
+        browser.keep("killed")
+        check_on_phone(browser, "killed")
+        b.kill()
+        browser.shows("#state", "does not reach b and c")
+        check_equal(links_in(browser), ["a – b: down", "a – c: down", "b – c: unknown"], "the links")
+        check_equal([row[3] for row in browser.rows("#members")], ["unknown"] * 3, "the lags")
+
+        a.process.send_signal(signal.SIGSTOP)
+        try:
+            browser.shows("#state", "The figures below are those of")
+            browser.keep("silent")
+        finally:
+            a.process.send_signal(signal.SIGCONT)
+        browser.shows("#state", "does not reach b and c")
+
+
+def scenario_page_compares(lab):
+    """the page tells writes on their way from different data, and tells members with long names or the same name apart"""
+    a, b = lab.cluster("starling-0", "starling-1")
+    b.kill()
+    shutil.rmtree(b.data)
+    b.start()
+    a.wait_converged(absent=[b.name])
+    with Browser() as browser:
+        def compare(part):
+            browser.click("#compare")
+            browser.shows("#compared", part)
+
+        browser.open(f"http://{a.doors['http']}/")
+        browser.shows("#members", "starling-1 (replaced)")
+        labels = browser.run("return [...document.querySelectorAll('#map .name')].map((one) => one.textContent)")
+        check_equal(labels, ["…arling-0", "…arling-1", "…arling-1"], "names in the picture")
+        compare("have the same data")
+        expected = {"starling-0": True, "starling-1": True, "starling-1 (replaced)": False}
+        eventually(lambda: {row[0].splitlines()[0]: bool(row[-1]) for row in browser.rows("#members")} == expected, "members with a digest")
+        differ = "json.converged = false; for (const one of json.members) if (one.digest) Object.assign(one, {converged: false, %s})"
+        answer_with(browser, "/digests", differ % "version_equal: true")
+        compare("The data differs at starling-1")
+        answer_with(browser, "/digests", differ % "version_equal: false")
+        compare("starling-1 could not be compared")
+
+
+def scenario_page_with_data(lab):
+    """the page finds and explains keys of any bytes, lists slow commands, and draws the time before it was opened"""
+    a = lab.node("a")
+    long_key = "L" * 500
+    with contextlib.closing(Connection(a.doors["resp"], 2)) as client:
+        client.ask(b"MSET", *(b"user:%d" % (i // 2) for i in range(700)), MARKUP.encode(), b"1", b"\xff\x00 +%", b"binary value")
+        client.ask(b"SET", b"brief", b"1", b"EX", b"7200")
+        client.ask(b"MGET", b"brief", b"user:1", b"user:2", b"missing")
+        client.ask(b"CONFIG", b"SET", b"slowlog-log-slower-than", b"0")
+        client.ask(b"ECHO", MARKUP.encode())
+        client.ask(b"AUTH", b"default", b"secret")
+    a.ok("--db", "7", "hset", long_key, "f", "v")
+    eventually(lambda: 354 in json.loads(a.http("/history")[1])["keys"], "the history has the keys")
+    with Browser() as browser:
+        browser.open(f"http://{a.doors['http']}/")
+        browser.shows("#figures", "354")
+        browser.shows("#charts", "354")
+        browser.run("const range = document.getElementById('range'); range.value = 60; range.dispatchEvent(new Event('change'))")
+        eventually(lambda: all(chart["minutes"] == 60 for chart in charts_in(browser).values()), "the charts show an hour")
+        charts = charts_in(browser)
+        check_contains(charts["Hit rate"]["values"], 0.75, "the hit rate")
+        check(any(charts["Command latency"]["values"]), "the chart of latencies has a value")
+        check(all(chart["ticks"] > 1 for chart in charts.values()), f"each chart has two axes: {charts}")
+
+        browser.shows("#slowlog", f'ECHO "{MARKUP}"')
+        check("secret" not in browser.text("#slowlog"), "a password is in the slow log")
+
+        search(browser, "user:*")
+        browser.shows("#found", "so far")
+        while "so far" in (found := eventually(lambda: "key" in (text := browser.text("#found")) and text, "the search pauses")):
+            browser.click("#more")
+        check_equal((found, len(browser.rows("#keys"))), ("350 keys.", 350), "the whole search")
+        for text, row, value in (("rie", ["brief", "string", "2 h"], '"1"'), ("<img", [MARKUP, "string", "none"], MARKUP),
+                                 (" +%", [r"\xff\x00 +%", "string", "none"], "binary value")):
+            search(browser, text)
+            eventually(lambda: browser.rows("#keys") == [row], f"the search for {text!r} finds {row}")
+            browser.click("#keys button")
+            browser.shows("#why", value)
+        check_equal(browser.run("return document.images.length"), 0, "elements that a key has made")
+        browser.keep("data")
+        search(browser, "", db=7)
+        browser.shows("#keys", long_key)
+        search(browser, long_key, db=7, button="explain")
+        browser.shows("#why", 'Field "f"')
+        check(browser.fits_window(), "the page fits the window")
+        check_on_phone(browser, "data")
+        check_equal(browser.complaints(), [], "complaints of the browser")
+
+
+def scenario_page_with_shards_and_strong_keys(lab):
+    """the page shows the leaders and keys of all shards, and a broken link and a dead member of another shard"""
+    cluster = ShardedCluster(lab, shards=2, members=2)
+    (a, b), (near, far) = (shard.nodes for shard in cluster.shards)
+    for node in a, near:
+        node.ok("strong", "add", "--prefix", "lock:", "--voters", node.name, "--wait")
+    ask(a, "SET", cluster.shards[0].key(), "1")
+    with Browser() as browser:
+        browser.open(f"http://{b.doors['http']}/")
+        browser.shows("#state", "All members of the other shards serve clients")
+        expected = [["s1", "0-8191", "s1a leads s1b serves", "all connected", "0 s", "1"],
+                    ["s2", "8192-16383", "s2a leads s2b serves", "all connected", "0 s", "0"]]
+        eventually(lambda: [[cell.splitlines()[0] for cell in row] for row in browser.rows("#shards")] == expected, "the table of shards")
+        eventually(lambda: ["leader" in row[1] for row in browser.rows("#members")] == [False, True], "the leader is marked")
+        search(browser, "")
+        browser.shows("#found", "1 key in shard s1.")
+        search(browser, cluster.shards[1].key(), button="explain")
+        browser.shows("#why", "slot")
+        browser.keep("shards")
+        far.ok("partition", near.name)
+        browser.shows("#state", "s2a and s2b of shard s2 are not connected to each other")
+        far.kill()
+        browser.shows("#state", "s2b of shard s2 serves no clients, or this node does not reach it")
+        a.kill()
+        browser.shows("#figures", "none heard")
+        browser.keep("shards_killed")
+        check_on_phone(browser, "shards_killed")
 
 
 def scenario_top(lab):

@@ -5,6 +5,7 @@
 #include <array>
 #include <utility>
 
+#include <openssl/pkcs12.h>
 #include <openssl/rand.h>
 #include <openssl/x509v3.h>
 #include <strings.h>
@@ -230,6 +231,24 @@ std::expected<Issued, std::string> issue(const Issued& authority, const Request&
     return failed();
   }
   return Issued{pem_of(certificate.get()), pem_of(key.get())};
+}
+
+std::expected<std::string, std::string> to_pkcs12(const Issued& issued, const std::string& name,
+                                                  const std::string& password) {
+  const std::vector<X509Owner> certificates = read_x509s(issued.certificate);
+  const KeyOwner key(
+      PEM_read_bio_PrivateKey(read_from(issued.key).get(), nullptr, nullptr, nullptr));
+  if (certificates.empty() || !key) {
+    return failed();
+  }
+  const std::unique_ptr<PKCS12, Freer<&PKCS12_free>> bundle(
+      PKCS12_create(password.c_str(), name.c_str(), key.get(), certificates.front().get(), nullptr,
+                    0, 0, 0, 0, 0));
+  const BioOwner bytes = new_text();
+  if (!bundle || i2d_PKCS12_bio(bytes.get(), bundle.get()) != 1) {
+    return failed();
+  }
+  return text_in(bytes);
 }
 
 }  // namespace starling::tls

@@ -49,4 +49,9 @@ struct Request {
 [[nodiscard]] std::expected<Issued, std::string> issue(const Issued& authority,
                                                        const Request& request);
 
+// A certificate with its key in the format that browsers import (PKCS #12), encrypted.
+[[nodiscard]] std::expected<std::string, std::string> to_pkcs12(const Issued& issued,
+                                                                const std::string& name,
+                                                                const std::string& password);
+
 }  // namespace starling::tls

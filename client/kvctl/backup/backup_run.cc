@@ -13,6 +13,7 @@
 #include "client/kvctl/base/json.h"
 #include "client/kvctl/base/shards.h"
 #include "client/kvctl/base/terminal.h"
+#include "crdt/varint.h"
 
 namespace starling::backup {
 namespace {
@@ -150,7 +151,17 @@ std::optional<cli::Failure> BackupRun::copy() {
     return index.error();
   }
   index_ = std::move(*index);
+  tell_node();
   return std::nullopt;
+}
+
+// For the age of the last backup in the node's metrics. The backup is valid whatever the answer,
+// and a node before 0.3.0 refuses the request.
+void BackupRun::tell_node() {
+  std::string time;
+  put_be(time, static_cast<std::uint64_t>(index_.time_ms));
+  const Command done{.code = CommandCode::backup, .key = "done", .args = {time}};
+  (void)node_.session.client().start({done}, {.deadline = std::chrono::seconds(10)}).get();
 }
 
 std::optional<cli::Failure> BackupRun::prune() {

@@ -52,6 +52,7 @@ class BackupRun {
   std::optional<cli::Failure> create_writer();
   [[nodiscard]] std::optional<BackupFile> last_backup() const;
   std::optional<cli::Failure> copy();
+  void tell_node();
   void warn_of_missing_writes() const;
   [[nodiscard]] std::optional<std::string> richer_backup() const;
 

@@ -129,6 +129,9 @@ std::expected<void, std::string> write_cluster(const std::filesystem::path& dire
   if (auto written = write_certificate(directory, client); !written) {
     return written;
   }
+  if (auto written = write_browser_file(directory / first_client); !written) {
+    return written;
+  }
   return write_password(directory / first_client / "password");
 }
 
@@ -153,12 +156,21 @@ int set_up_cluster(const Globals& globals, const std::string& directory, const s
   return print_paths(globals, paths);
 }
 
-int sign(const Globals& globals, const std::string& directory, const tls::Request& request) {
+int sign(const Globals& globals, const std::string& directory, const tls::Request& request,
+         bool for_browser) {
   if (const auto written = write_certificate(directory, request); !written) {
     return cert_failure(globals, exit_failed, written.error());
   }
   const std::string own = directory + "/" + request.name;
-  return print_paths(globals, {{own + "/tls.crt"}, {own + "/tls.key"}, {own + "/ca.crt"}});
+  if (!for_browser) {
+    return print_paths(globals, {{own + "/tls.crt"}, {own + "/tls.key"}, {own + "/ca.crt"}});
+  }
+  if (const auto written = write_browser_file(own); !written) {
+    return cert_failure(globals, exit_failed, written.error());
+  }
+  return print_paths(globals, {{own + "/browser.p12", "import it as your certificate"},
+                               {own + "/browser.password", "the import asks for this password"},
+                               {own + "/ca.crt", "import it as a CA for web sites"}});
 }
 
 }  // namespace
@@ -205,7 +217,7 @@ int run_cert(Session& session, const Invocation& call) {
   }
   tls::Request request{
       .name = rest.front(), .names = {rest.begin() + 1, rest.end()}, .life = days(*life)};
-  if (!call.has("--client")) {
+  if (!call.has("--client") && !call.has("--browser")) {
     if (request.names.empty() && !has_node(directory, request.name)) {
       print_note(
           globals, "cert",
@@ -223,7 +235,7 @@ int run_cert(Session& session, const Invocation& call) {
                         fmt::format("{}/{} has the certificate of a node", directory, request.name),
                         "choose another name for the client");
   }
-  return sign(globals, directory, request);
+  return sign(globals, directory, request, call.has("--browser"));
 }
 
 }  // namespace starling::cli

@@ -84,6 +84,26 @@ std::expected<void, std::string> write_certificate(const fs::path& directory,
   return replace_file(own / "tls.crt", issued->certificate, 0644);
 }
 
+std::expected<void, std::string> write_browser_file(const fs::path& directory) {
+  if (auto written = write_password(directory / "browser.password"); !written) {
+    return written;
+  }
+  const auto certificate = read_whole(directory / "tls.crt");
+  const auto key = read_whole(directory / "tls.key");
+  const auto password = read_whole(directory / "browser.password");
+  for (const auto* file : {&certificate, &key, &password}) {
+    if (!*file) {
+      return std::unexpected(file->error());
+    }
+  }
+  const auto bundle = tls::to_pkcs12({*certificate, *key}, directory.filename(),
+                                     password->substr(0, password->find('\n')));
+  if (!bundle) {
+    return std::unexpected(bundle.error());
+  }
+  return replace_file(directory / "browser.p12", *bundle, 0600);
+}
+
 std::expected<void, std::string> write_password(const fs::path& file) {
   constexpr std::size_t digits = 32;
   if (fs::exists(file)) {

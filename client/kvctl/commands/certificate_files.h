@@ -21,6 +21,10 @@ namespace starling::cli {
 [[nodiscard]] std::expected<void, std::string> write_certificate(
     const std::filesystem::path& directory, const tls::Request& request);
 
+// DIRECTORY/browser.p12 with tls.crt and tls.key, encrypted with DIRECTORY/browser.password.
+[[nodiscard]] std::expected<void, std::string> write_browser_file(
+    const std::filesystem::path& directory);
+
 // A random password in the first line of the file, unless the file is there already.
 [[nodiscard]] std::expected<void, std::string> write_password(const std::filesystem::path& file);
 

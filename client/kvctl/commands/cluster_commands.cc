@@ -246,6 +246,7 @@ std::vector<CommandSpec> cluster_commands() {
                     "the cluster of the nodes, as for kvd (that of `new`, or starling)"},
                    {"--client", "",
                     "sign for a client, which can read and write but cannot join as a node"},
+                   {"--browser", "", "as --client, and also write a file that browsers import"},
                    {"--days", "N", "validity in days (new 3650, sign and setup 365)"}},
        .details =
            "`new` makes a CA. `sign NAME [HOST...]` makes DIR/NAME/tls.crt, tls.key and ca.crt, "

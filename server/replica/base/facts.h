@@ -19,6 +19,7 @@ inline constexpr std::string_view fact_predecessors = "predecessors";  // node i
 inline constexpr std::string_view fact_format = "format";              // see DiskFormat
 inline constexpr std::string_view fact_shard = "shard";                // its id and epoch (R11.2)
 inline constexpr std::string_view fact_slot_map = "slots";             // see SlotMap
+inline constexpr std::string_view fact_backup = "backup";              // see LastBackup
 // Describes the damage of the state; empty if there is none.
 inline constexpr std::string_view fact_damage = "damage";
 

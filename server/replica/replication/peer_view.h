@@ -4,7 +4,9 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
+#include "crdt/version_vector.h"
 #include "server/replica/replication/peer_breaker.h"
 
 namespace starling::replica {
@@ -34,6 +36,9 @@ struct PeerView {
   std::string sign_of_life;           // if not connected: why it may run all the same
   std::uint64_t behind_ops = 0;       // ops that this node has and the member lacks
   std::uint64_t ahead_ops = 0;        // ops that the member has and this node lacks
+  VersionVector applied;              // if connected: its V, as last reported
+  // The nodes to which it is connected. Empty: unknown, because it is away or older than 0.3.0.
+  std::vector<std::uint64_t> linked;
   Stall stall;
   std::optional<Heard> heard;                  // the last message; empty: none since the start
   std::optional<std::uint64_t> round_trip_us;  // empty: no echo came on this connection

@@ -362,6 +362,8 @@ std::vector<PeerView> Replicator::views(Now now) const {
         view.breaker = link.breaker.state(now.monotonic_us);
         view.behind_ops = missing_ops(group_.applied(), link.applied);
         view.ahead_ops = missing_ops(link.applied, group_.applied());
+        view.applied = link.applied;
+        view.linked = link.linked;
         view.stall = {link.inbound_stall.stalled_ms(), link.outbound_stall.stalled_ms()};
         view.heard = {(now.monotonic_us - link.last_heard_us) / 1000, link.clock_skew_ms};
         view.bytes_sent += link.sent_bytes;

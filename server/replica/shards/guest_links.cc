@@ -132,6 +132,9 @@ bool GuestLinks::replaces(const Guest& guest, const GuestHello& hello, const Gue
 }
 
 void GuestLinks::on(Guest& guest, GuestHeartbeat heartbeat, Now) {
+  if (heartbeat.report) {
+    guest.report = std::exchange(heartbeat.report, std::nullopt);
+  }
   guest.heartbeat = heartbeat;
   if (heartbeat.heard != own_->revision) {
     say(guest, *own_);
@@ -254,7 +257,7 @@ void GuestLinks::send_heartbeats(Now now) {
   std::vector<Guest*> differing;
   for (auto& [connection, guest] : guests_) {
     if (guest.hello && is_due) {
-      say(guest, GuestHeartbeat{guest.hello->revision, hash});
+      say(guest, GuestHeartbeat{guest.hello->revision, hash, false, report_});
     }
     if (guest.heartbeat &&
         (guest.heartbeat->map_hash != hash || (!has_met_ && is_met(guest.hello->sender.node)))) {
@@ -289,6 +292,19 @@ std::vector<const GuestHello*> GuestLinks::hellos() const {
   std::vector<const GuestHello*> all;
   for (const auto& [node, connection] : greeted_) {
     all.push_back(&*guests_.at(connection).hello);
+  }
+  return all;
+}
+
+std::map<std::uint64_t, MemberReport> GuestLinks::reports() const {
+  std::map<std::uint64_t, MemberReport> all;
+  for (const auto& [node, connection] : greeted_) {
+    if (const auto& report = guests_.at(connection).report) {
+      all.emplace(node, *report);
+    }
+  }
+  if (own_ && report_) {
+    all.emplace(own_->sender.node, *report_);
   }
   return all;
 }

@@ -5,6 +5,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "server/replica/replication/replicator.h"
@@ -30,6 +31,7 @@ class GuestLinks {
   // -- the tick --
   // Dials, sends heartbeats, and tells changes of `hello`. Call it several times a second.
   void poll(GuestHello hello, Now now);
+  void set_report(MemberReport report) { report_ = std::move(report); }  // for the heartbeats
   void close_all(Now now);
   void collect(PeerEffects& effects);
 
@@ -38,6 +40,8 @@ class GuestLinks {
   [[nodiscard]] std::vector<const GuestHello*> hellos() const;
   // Grows when these change.
   [[nodiscard]] std::uint64_t revision() const { return revision_; }
+  // The latest ones of this node and the connected nodes, by node.
+  [[nodiscard]] std::map<std::uint64_t, MemberReport> reports() const;
   // Why no address of --meet has given its map yet. Empty if one has, or if there is none.
   [[nodiscard]] std::string meet_problem() const;
 
@@ -48,6 +52,7 @@ class GuestLinks {
     std::uint64_t heard_us = 0;
     std::optional<GuestHello> hello{};
     std::optional<GuestHeartbeat> heartbeat{};  // the latest
+    std::optional<MemberReport> report{};
     MessageReceiver messages{};
   };
   struct Address {
@@ -75,6 +80,7 @@ class GuestLinks {
   Replicator& replicator_;
   SlotMap& map_;
   std::optional<GuestHello> own_;
+  std::optional<MemberReport> report_;
   std::map<ConnectionId, Guest> guests_;
   std::map<std::uint64_t, ConnectionId> greeted_;  // by node
   std::map<std::string, Address> addresses_;

@@ -19,7 +19,10 @@ struct GuestFields : shard::RouteFields {
                     x.access);
   }
   static auto of(wire::Is<GuestHeartbeat> auto& x) {
-    return std::tie(x.heard, x.map_hash, x.wants_map);
+    return std::tie(x.heard, x.map_hash, x.wants_map, x.report);
+  }
+  static auto of(wire::Is<MemberReport> auto& x) {
+    return std::tie(x.linked, x.leads, x.lag_ms, x.keys);
   }
   static auto of(wire::Is<SlotMap::Entry> auto& x) { return std::tie(x.route, x.is_forgotten); }
 };

@@ -8,6 +8,7 @@
 #include <variant>
 #include <vector>
 
+#include "server/replica/shards/member_report.h"
 #include "server/replica/shards/slot_map.h"
 #include "wire/messages.h"
 
@@ -37,6 +38,7 @@ struct GuestHeartbeat {
   std::uint64_t heard = 0;  // the revision of the receiver's GuestHello
   std::uint64_t map_hash = 0;
   bool wants_map = false;
+  std::optional<MemberReport> report{};
 };
 
 using MapCopy = std::vector<SlotMap::Entry>;

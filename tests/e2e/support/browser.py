@@ -3,6 +3,8 @@
 import base64
 import contextlib
 import json
+import os
+import pathlib
 import subprocess
 import urllib.request
 
@@ -13,16 +15,34 @@ ENTER = "\ue007"
 TAB = "\ue004"
 
 
+def import_certificates(home, directory, with_own=True):
+    """Does for a browser in this home what a person does with the files of `kvctl cert sign --browser`."""
+    need_program("pk12util", "libnss3-tools")
+    (home / ".pki" / "nssdb").mkdir(parents=True)
+    store = ["-d", f"sql:{home}/.pki/nssdb"]
+    steps = [["certutil", "-N", "--empty-password"], ["certutil", "-A", "-n", "ca", "-t", "C,,", "-i", directory / "ca.crt"]]
+    steps += [["pk12util", "-i", directory / "browser.p12", "-w", directory / "browser.password"]] if with_own else []
+    for step in steps:
+        subprocess.run([*step, *store], check=True, capture_output=True, timeout=60)
+    return home
+
+
 class Browser:
-    def __init__(self, width=1200, height=1000):
+    """With a `home`, it has the certificates of that directory, and shows its own one without a question."""
+
+    def __init__(self, width=1300, height=1000, home=None):
         need_program("chromium", "chromium")
         need_program("chromedriver", "chromium-driver")
         self.address = free_address()
         self.driver = subprocess.Popen(["chromedriver", f"--port={self.address.rsplit(':', 1)[1]}"],
-                                       stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+                                       stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
+                                       env={**os.environ, "HOME": str(home)} if home else None)
         arguments = ["--headless=new", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage", "--disable-background-networking",
-                     "--host-resolver-rules=MAP * ~NOTFOUND , EXCLUDE 127.0.0.1", f"--window-size={width},{height}"]
-        capabilities = {"browserName": "chrome", "goog:chromeOptions": {"args": arguments}, "goog:loggingPrefs": {"browser": "ALL"}}
+                     "--hide-scrollbars", "--host-resolver-rules=MAP * ~NOTFOUND , EXCLUDE 127.0.0.1",
+                     f"--window-size={width},{height}"]
+        any_certificate = {"https://127.0.0.1:*,*": {"setting": {"filters": [{}]}}}
+        options = {"args": arguments, "prefs": {"profile.content_settings.exceptions.auto_select_certificate": any_certificate}}
+        capabilities = {"browserName": "chrome", "goog:chromeOptions": options, "goog:loggingPrefs": {"browser": "ALL"}}
         eventually(self._answers, "chromedriver answers")
         self.session = ""
         self.session = self._ask("/session", {"capabilities": {"alwaysMatch": capabilities}})["sessionId"]
@@ -55,22 +75,47 @@ class Browser:
         """The visible text of an element."""
         return self.run("return document.querySelector(arguments[0]).innerText", selector)
 
+    def shows(self, selector, part):
+        """Waits for this part in the visible text of an element."""
+        try:
+            eventually(lambda: part in self.text(selector), f"{part!r} in {selector} of the page", step=0.2)
+        except Failed as failure:
+            raise Failed(f"{failure}; it has {self.text(selector)!r}, and the console {self.complaints()}") from None
+
+    def rows(self, selector):
+        """The texts of the cells of a table, row by row."""
+        return self.run("""return [...document.querySelectorAll(arguments[0] + ' tbody tr')]
+            .map((row) => [...row.cells].map((cell) => cell.innerText.trim()))""", selector)
+
+    def click(self, selector):
+        self.run("document.querySelector(arguments[0]).click()", selector)
+
     def press(self, keys):
         """Types into the element that has the focus."""
         focus = self._request("GET", f"/session/{self.session}/element/active")["value"][ELEMENT]
         self._ask(f"/element/{focus}/value", {"text": keys})
 
-    def appearance(self, *, dark=False, width=None, height=1000):
-        """Asks for dark colours, or gives the window the size of a phone."""
-        self._ask("/goog/cdp/execute", {"cmd": "Emulation.setEmulatedMedia", "params": {
-            "features": [{"name": "prefers-color-scheme", "value": "dark" if dark else "light"}]}})
-        if width:
-            self._ask("/goog/cdp/execute", {"cmd": "Emulation.setDeviceMetricsOverride", "params": {
-                "width": width, "height": height, "deviceScaleFactor": 1, "mobile": True}})
+    def _devtools(self, command, **parameters):
+        return self._ask("/goog/cdp/execute", {"cmd": command, "params": parameters})
 
-    def picture(self, path):
-        shot = self._ask("/goog/cdp/execute", {"cmd": "Page.captureScreenshot", "params": {"captureBeyondViewport": True}})
-        path.write_bytes(base64.b64decode(shot["data"]))
+    @contextlib.contextmanager
+    def as_phone(self):
+        """A window of 390 pixels, with dark colours."""
+        self._devtools("Emulation.setEmulatedMedia", features=[{"name": "prefers-color-scheme", "value": "dark"}])
+        self._devtools("Emulation.setDeviceMetricsOverride", width=390, height=800, deviceScaleFactor=1, mobile=False)
+        yield
+        self._devtools("Emulation.setEmulatedMedia", features=[])
+        self._devtools("Emulation.clearDeviceMetricsOverride")
+
+    def fits_window(self):
+        return self.run("return document.documentElement.scrollWidth <= innerWidth")
+
+    def keep(self, name):
+        """With STARLING_PICTURES=DIR, saves a screenshot there."""
+        if "STARLING_PICTURES" in os.environ:
+            size = self._devtools("Page.getLayoutMetrics")["cssContentSize"]
+            shot = self._devtools("Page.captureScreenshot", captureBeyondViewport=True, clip={**size, "scale": 1})
+            (pathlib.Path(os.environ["STARLING_PICTURES"]) / f"{name}.png").write_bytes(base64.b64decode(shot["data"]))
 
     def complaints(self):
         """Errors and warnings of the page's console."""

@@ -94,7 +94,9 @@ TEST_CASE("the page for people comes whole, loads nothing from elsewhere and nee
   CHECK(page.contains("Content-Type: text/html"));
   CHECK(page.contains("default-src 'none'"));
   CHECK(page.ends_with("</html>\n"));
-  CHECK_FALSE(page.contains("src="));
+  CHECK(bench.get("/web/main.js").contains("Content-Type: text/javascript"));
+  CHECK(bench.get("/web/chart.min.js").contains("Chart.js"));
+  CHECK(bench.get("/web/other.js").starts_with("HTTP/1.1 404"));
 }
 
 TEST_CASE("the core answers questions of the page, and others are served meanwhile") {
@@ -105,7 +107,7 @@ TEST_CASE("the core answers questions of the page, and others are served meanwhi
     if (query.kind == AdminQuery::Kind::why) {
       done("{\"key\":\"" + query.key + "\",\"db\":" + std::to_string(query.db) + "}");
     } else if (query.kind == AdminQuery::Kind::conflicts) {
-      done(std::unexpected("no conflicts today"));
+      done(std::unexpected(CoreRefusal{"no conflicts today"}));
     } else {
       later = std::move(done);
     }
@@ -114,6 +116,8 @@ TEST_CASE("the core answers questions of the page, and others are served meanwhi
     CHECK(bench.get("/why?key=a&db=" + std::string(db)).starts_with("HTTP/1.1 400"));
     CHECK(bench.get("/livez?db=" + std::string(db)).starts_with("HTTP/1.1 200"));
   }
+  CHECK(bench.get("/keys?cursor=x").starts_with("HTTP/1.1 400"));
+  CHECK(bench.get("/keys?match=" + std::string(1025, '*')).starts_with("HTTP/1.1 400"));
   CHECK(bench.get("/why?key=a+b%2B%c3%A9%2&db=3").ends_with("{\"key\":\"a b+é%2\",\"db\":3}\n"));
   const std::string refused = bench.get("/conflicts");
   CHECK(refused.starts_with("HTTP/1.1 503"));
@@ -132,14 +136,15 @@ TEST_CASE("a page shows data only to those who may read it") {
   bench.serve(ready_status());
   bench.server->serve(
       [](const AdminQuery&, const std::function<void(CoreAnswer)>& done) { done("{}"); });
-  bench.server->access().set_open(PagePermission::status);
+  bench.server->access().set_anonymous({.is_admitted = true, .status = true});
   CHECK(bench.get("/health").starts_with("HTTP/1.1 200"));
   CHECK(bench.get("/digests").starts_with("HTTP/1.1 200"));
-  CHECK(bench.get("/why?key=a").starts_with("HTTP/1.1 401"));
-  CHECK(bench.get("/conflicts").starts_with("HTTP/1.1 401"));
+  for (const char* const path : {"/why?key=a", "/conflicts", "/keys", "/slowlog"}) {
+    CHECK_MESSAGE(bench.get(path).starts_with("HTTP/1.1 401"), path);
+  }
   bench.server->access().serve([](const std::string&, const std::string& user, const std::string&,
-                                  const std::function<void(PagePermission)>& done) {
-    done(user == "admin" ? PagePermission::data : PagePermission::status);
+                                  const std::function<void(PageUser)>& done) {
+    done({.name = user, .has_password = true, .status = true, .conflicts = user == "admin"});
   });
   const auto get_as = [&](const std::string& login) {
     return bench.ask(
@@ -165,6 +170,11 @@ TEST_CASE("a web page whose name points here reads no data") {
                    milliseconds(5000))
               .starts_with(std::string("HTTP/1.1 ") + status));
   }
+  CHECK(bench
+            .ask("GET /keys HTTP/1.1\r\nConnection: close\r\nHost: evil.example\r\n"
+                 "Authorization: Basic ZGVmYXVsdDp4\r\n\r\n",  // default:x, who has no password
+                 milliseconds(5000))
+            .starts_with("HTTP/1.1 403"));
 }
 
 TEST_CASE("a fault lasts while a problem has its code and subject, whatever the text") {

@@ -16,6 +16,16 @@ TEST_CASE("labels are escaped so that no name can forge a line") {
         "# HELP b_total Help.\n# TYPE b_total counter\nb_total 0.5\n");
 }
 
+TEST_CASE("a histogram has its buckets, one for all durations, the sum and the count") {
+  MetricsText text;
+  text.histogram("t", "Help.")
+      .sample(Durations{.buckets = {{0.5, 2}}, .count = 3, .sum_seconds = 1.25}, {"c", "get"});
+  CHECK(text.take() ==
+        "# HELP t Help.\n# TYPE t histogram\n"
+        "t_bucket{c=\"get\",le=\"0.5\"} 2\nt_bucket{c=\"get\",le=\"+Inf\"} 3\n"
+        "t_sum{c=\"get\"} 1.25\nt_count{c=\"get\"} 3\n");
+}
+
 TEST_CASE("every rejection is counted, one line per second and kind is logged") {
   test::ReadableLog log;
   Rejections rejections(log.log);

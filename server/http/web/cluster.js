@@ -1,0 +1,51 @@
+// The members and all their links, as far as /health of one node tells them.
+
+// 'up', 'down', 'cut' or 'unknown'. A connected member reports its links with each heartbeat.
+function linkState(one, other) {
+  if (one.isSelf) return other.cut ? 'cut' : other.connected ? 'up' : 'down';
+  const reports = [one.links?.includes(other.node), other.links?.includes(one.node)].filter((report) => report !== undefined);
+  if (reports.length === 0) return 'unknown';
+  return reports.every(Boolean) ? 'up' : 'down';
+}
+
+function toneOf(member) {
+  if (member.connected) return member.ready ? 'good' : 'warn';
+  return member.cut || member.heardBy.length ? 'warn' : 'bad';
+}
+
+const linksBetween = (members) =>
+  members.flatMap((one, at) => members.slice(at + 1).map((other) => ({ ends: [one, other], state: linkState(one, other) })));
+const byName = (one, other) => one.name.localeCompare(other.name, 'en', { numeric: true });
+
+// The members of all shards report their links, lag and keys to this node, as long as it reaches them.
+function shardOf(shard) {
+  const members = shard.members.toSorted(byName).map((member) => ({ ...member, label: member.name, connected: member.ready }));
+  return { ...shard, members, links: linksBetween(members) };
+}
+
+// `members` and `links` are those of this node's shard.
+export function clusterOf(health) {
+  const self = { name: health.name, node: health.node, isSelf: true, connected: true, ready: health.ready, lag_seconds: health.lag_seconds };
+  const peers = health.peers.toSorted(byName).map((peer) => ({ ...peer }));
+  const members = [self, ...peers];
+  for (const member of members) {
+    // A node that has lost its directory returns as a new member of the same name.
+    member.isReplaced = !member.connected && members.some((other) => other.connected && other.name === member.name);
+    member.label = member.isReplaced ? `${member.name} (replaced)` : member.name;
+    member.heardBy = peers.filter((peer) => peer.links?.includes(member.node));
+    member.isVoter = health.strong?.voters.some((voter) => voter.node === member.node) ?? false;
+    member.isLeader = member.isVoter && !member.isReplaced && health.strong.leader === member.name;
+    member.tone = toneOf(member);
+  }
+  const shards = (health.shards ?? []).map(shardOf);
+  return { peers, members, links: linksBetween(members), shards, otherShards: shards.filter(({ name }) => name !== health.shard) };
+}
+
+export const labelsOf = (members) => members.map((member) => member.label);
+export const isBroken = ({ ends, state }) => state === 'down' && ends.every((end) => end.connected);
+
+// null if no member knows its lag.
+export function greatestLag(members) {
+  const lags = members.map((member) => member.lag_seconds ?? null).filter((lag) => lag !== null);
+  return lags.length ? Math.max(...lags) : null;
+}

@@ -1,0 +1,37 @@
+// The table of the members.
+import { labelsOf } from './cluster.js';
+import { digestOf } from './digests.js';
+import { badge, make, showRows, small, soft } from './dom.js';
+import { count, duration, listed, plural } from './format.js';
+
+function stateOf(member) {
+  const role = member.isLeader ? badge('', 'leader') : member.isVoter && badge('', 'voter');
+  if (member.connected) return [badge(member.tone, member.ready ? 'serves' : 'not ready'), role];
+  const heard = member.heardBy.length ? `connected to ${listed(labelsOf(member.heardBy))}`
+    : member.last_heard_ms === null ? 'never heard' : `last heard ${duration(Math.round(member.last_heard_ms / 1e3))} ago`;
+  return [badge(member.tone, member.cut ? 'cut on purpose' : 'unreachable'), role, small(heard)];
+}
+
+function missingLinksOf(member, links) {
+  const others = (...states) => labelsOf(links.filter(({ ends, state }) => ends.includes(member) && states.includes(state))
+    .map(({ ends }) => ends.find((end) => end !== member)));
+  const unknown = others('unknown');
+  return [others('down', 'cut').join(', '), unknown.length > 0 && small(`unknown: ${unknown.join(', ')}`)];
+}
+
+function lagOf(member) {
+  if (member.lag_seconds === null) return soft('unknown');
+  return [duration(member.lag_seconds), member.behind_ops > 0 && small(plural(member.behind_ops, 'operation'))];
+}
+
+function roundTripAndClock(member) {
+  if (member.isSelf || !member.connected) return ['', ''];
+  return [member.round_trip_us === null ? '' : duration(member.round_trip_us / 1e6), `${member.clock_skew_ms > 0 ? '+' : ''}${count(member.clock_skew_ms)} ms`];
+}
+
+export function showMembers({ members, links }) {
+  showRows('#members', members.map((member) => [
+    [make('b', {}, member.label), small(member.isSelf ? 'this node' : member.address)],
+    stateOf(member), missingLinksOf(member, links), lagOf(member), ...roundTripAndClock(member), digestOf(member),
+  ]));
+}
