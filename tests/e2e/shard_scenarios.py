@@ -8,6 +8,8 @@ import native
 from certificates import Authority
 from format_scenarios import cluster_of_format_1, disk_format
 from harness import check_contains, check_equal, count_up, eventually, need_program
+from procedure_scenarios import run_once_possible
+from recovery_scenarios import empty_and_join
 from resp_client import OK, QUEUED
 from shards import ShardedCluster, key_in, problems_of, slot_of
 from strong_scenarios import Client, add_rule, ask, leader_first
@@ -221,6 +223,23 @@ def scenario_wiped_members(lab):
         check_contains(ask(node, "SET a 1"), "CLUSTERDOWN", "a write")
     nodes[0].ok("shard", "init", "s1", "--slots", "0-16383", "--wait")
     eventually(lambda: ask(nodes[1], "SET a 1") == OK, "the other member serves")
+
+
+def scenario_wiped_founder(lab):
+    """a founder that loses its disk and claims its --slots again gets no clients from the other shards, and can be forgotten"""
+    cluster = ShardedCluster(lab, members=2)
+    founder, member, two, _ = cluster.nodes
+    ask(member, "SET b kept")
+    for _ in range(20):  # ids are random, and a lower one must not win
+        claim = empty_and_join(founder).status()["shard"]["id"]
+        await_problem(two, "two claims conflict")
+        check_equal([ask(two, "GET b"), two.ok("get", "b")], [moved("b", member), "kept"], "a key of s1, asked at s2")
+        founder.stop()
+        run_once_possible(two, "kvctl shard forget s1")
+        eventually(lambda: not problems_of(two), "the conflict has ended")
+        if claim < member.status()["shard"]["id"]:
+            break
+    check_equal(ask(empty_and_join(founder, member), "GET b"), b"kept", "the key at the founder, with --join")
 
 
 def scenario_kvctl(lab):

@@ -1,6 +1,5 @@
 #include "server/replica/shards/guest_messages.h"
 
-#include <ranges>
 #include <tuple>
 #include <utility>
 
@@ -37,10 +36,7 @@ std::optional<GuestMessage> decode_guest_message(std::string_view bytes) {
   return wire::decode_fields<GuestFields, GuestMessage>(bytes);
 }
 
-std::string encode_map(const SlotMap& map) {
-  const auto entries = std::views::values(map.entries());
-  return encode_guest_message(MapCopy(entries.begin(), entries.end()));
-}
+std::string encode_map(const SlotMap& map) { return encode_guest_message(map.oldest_first()); }
 
 SlotMap decode_map(std::string_view bytes) {
   SlotMap map;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <ranges>
 #include <utility>
 
 #include "server/replica/base/splitmix.h"
@@ -37,7 +38,7 @@ void SlotMap::learn(Entry entry) {
       entry.route.claim.descends_from(id)) {
     return;
   }
-  ++revision_;
+  entry.learned = ++revision_;
   const Entry& added = entries_[id] = std::move(entry);
   for (const shard::ShardId ancestor : added.route.claim.ancestors) {
     if (const Entry* old = find(ancestor); old != nullptr && is_superseded(old->route.claim)) {
@@ -75,7 +76,8 @@ std::string SlotMap::clash_of(const shard::Claim& claim) const {
     }
     if (const shard::Slots both = claim.slots & other.slots; !both.empty()) {
       return "the slots " + both.text() + " of shard " + claim.name + " overlap with shard " +
-             other.name;
+             other.name +
+             (entry.route.members.empty() ? "" : " of " + entry.route.members.front().name);
     }
     if (claim.name == other.name) {
       return "another shard, with the slots " + other.slots.text() + ", is called " + claim.name;
@@ -84,11 +86,18 @@ std::string SlotMap::clash_of(const shard::Claim& claim) const {
   return {};
 }
 
+std::vector<SlotMap::Entry> SlotMap::oldest_first() const {
+  const auto entries = std::views::values(entries_);
+  std::vector<Entry> sorted(entries.begin(), entries.end());
+  std::ranges::sort(sorted, {}, &Entry::learned);
+  return sorted;
+}
+
 shard::Routes SlotMap::routes(shard::Routes own) const {
   shard::Routes others;
-  for (const auto& [id, entry] : entries_) {
+  for (Entry& entry : oldest_first()) {
     if (!entry.is_forgotten) {
-      others.push_back(entry.route);
+      others.push_back(std::move(entry.route));
     }
   }
   std::ranges::stable_sort(others, std::greater(),

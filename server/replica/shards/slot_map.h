@@ -18,6 +18,7 @@ class SlotMap {
   struct Entry {
     shard::Route route;
     bool is_forgotten = false;  // by the operator; it owns nothing any more
+    std::uint64_t learned = 0;  // the revision at which this node heard of it
   };
 
   // From the members of that shard. Replaces what was known of them.
@@ -30,7 +31,10 @@ class SlotMap {
   [[nodiscard]] const shard::Claim* descendant_of(shard::ShardId id) const;
   // Why this claim cannot stand beside the others, for people; empty if it can.
   [[nodiscard]] std::string clash_of(const shard::Claim& claim) const;
-  // Gives each slot that `own` leaves to the claim with the highest epoch.
+  // In the order in which this node has heard of them.
+  [[nodiscard]] std::vector<Entry> oldest_first() const;
+  // Gives each slot that `own` leaves to the claim with the highest epoch, and of these to the one
+  // that was known first. So a newcomer takes no clients from a running shard.
   [[nodiscard]] shard::Routes routes(shard::Routes own) const;
 
   // Equal for maps with the same claims.

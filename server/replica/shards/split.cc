@@ -17,7 +17,7 @@ void Split::poll(Now now) {
     progress_ = follow_parting(*settings);
   }
   if (progress_ && (!before || before->step != progress_->step)) {
-    pending_.report(Severity::info, "the split from shard " + progress_->other +
+    pending_.report(Severity::info, "the split with shard " + progress_->other +
                                         " is at the step " + std::string(progress_->step));
   }
   const bool may_sweep = progress_ && (progress_->step == "sweep" || mutant("sweep_before_part"));
