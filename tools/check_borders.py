@@ -127,7 +127,7 @@ HOMES = [
     ("RocksDB", r"rocksdb/", ["storage/rocksdb/", "tests/storage/"]),
     ("Cap'n Proto", r"capnp/|kj/|.*\.capnp\.h$", ["wire/", "tests/wire/"]),
     ("Asio", r"asio(/|\.hpp$)", ASIO_HOMES),
-    ("toml++", r"toml\+\+/", ["server/config/config_file"]),
+    ("toml++", r"toml\+\+/", ["server/config/config_file", "client/kvctl/commands/profiles"]),
     ("libedit", r"editline/", ["client/kvctl/base/line_editor"]),
     ("zlib and zstd", r"zlib\.h$|zstd\.h$", ["client/", "server/replica/checkpoint/", "tests/"]),
     ("libmicrohttpd", r"microhttpd\.h$", ["server/http/", "server/net/"]),

@@ -69,6 +69,7 @@ starling_library(starling_cli
     backup/verification.cc
     base/input.cc
     base/json.cc
+    base/key_press.cc
     base/line_editor.cc
     base/node_redis.cc
     base/output.cc
@@ -97,6 +98,8 @@ starling_library(starling_cli
     commands/member_comparison.cc
     commands/node_commands.cc
     commands/parse.cc
+    commands/profile_command.cc
+    commands/profiles.cc
     commands/redis_command.cc
     commands/requests.cc
     commands/run_command.cc
@@ -106,6 +109,7 @@ starling_library(starling_cli
     commands/strong_advice.cc
     commands/strong_command.cc
     commands/top.cc
+    commands/user_command.cc
     commands/value_commands.cc
     commands/verify.cc
     export/export_command.cc
@@ -150,7 +154,7 @@ starling_library(starling_cli
     load/key_loader.cc
     load/selection.cc
   DEPS starling_backup_files starling_client starling_migration starling_tls starling_trace_context
-    lib::cli11 lib::edit lib::json lib::fmt)
+    lib::cli11 lib::edit lib::json lib::fmt lib::toml)
 target_compile_definitions(starling_cli PRIVATE STARLING_VERSION="${PROJECT_VERSION}")
 target_compile_options(starling_cli PRIVATE $<$<CONFIG:Release>:-O1>)  # most of it runs once, and it is a fifth of the first build
 

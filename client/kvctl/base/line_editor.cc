@@ -24,17 +24,22 @@ namespace {
 constexpr int max_lines = 1000;  // in the history
 constexpr int ctrl_c = 3;
 
-// The words for completion. libedit calls plain functions, which find them here.
-std::vector<std::string>& words_to_complete() {
-  static std::vector<std::string> words;
-  return words;
+// libedit calls plain functions, which find their data here.
+struct Completion {
+  LineEditor::Words commands;
+  LineEditor::Arguments arguments;
+  LineEditor::Words candidates;  // for the word at the cursor
+};
+Completion& completion() {
+  static Completion state;
+  return state;
 }
 
 // Returns the next word that begins with `text`, in memory that libedit frees.
 char* next_word(const char* text, int state) {
   static std::size_t next = 0;
   next = state == 0 ? 0 : next;
-  const std::vector<std::string>& words = words_to_complete();
+  const std::vector<std::string>& words = completion().candidates;
   while (next < words.size()) {
     const std::string& word = words[next++];
     if (::strncasecmp(word.c_str(), text, std::strlen(text)) == 0) {
@@ -46,7 +51,9 @@ char* next_word(const char* text, int state) {
 
 char** complete(const char* text, int begin, int) {
   ::rl_attempted_completion_over = 1;  // no names of files
-  return begin == 0 ? ::rl_completion_matches(text, next_word) : nullptr;
+  Completion& state = completion();
+  state.candidates = begin == 0 ? state.commands : state.arguments(text);
+  return ::rl_completion_matches(text, next_word);
 }
 
 // libedit drops the bytes that are no characters of the locale, and the C locale has only ASCII.
@@ -87,14 +94,15 @@ std::optional<std::string> edit_line(const std::string& prompt) {
 
 }  // namespace
 
-LineEditor::LineEditor(const std::function<std::vector<std::string>()>& words, std::string history)
+LineEditor::LineEditor(const std::function<Words()>& words, Arguments arguments,
+                       std::string history)
     : is_terminal_(::isatty(STDIN_FILENO) == 1),
       edits_(is_terminal_ && choose_character_set()),
       history_(std::move(history)) {
   if (!edits_) {
     return;
   }
-  words_to_complete() = words();
+  completion() = {words(), std::move(arguments), {}};
   ::rl_readline_name = "kvctl";
   ::rl_initialize();
   (void)::rl_add_defun("drop-line", drop_line, ctrl_c);

@@ -12,9 +12,12 @@ namespace starling::cli {
 // No other file uses libedit, which has one state for the whole process.
 class LineEditor {
  public:
-  // Tab completes the first word of a line to one of `words`, which only a terminal asks for.
-  // `history` is the file that keeps lines; empty: none does.
-  LineEditor(const std::function<std::vector<std::string>()>& words, std::string history);
+  using Words = std::vector<std::string>;
+  using Arguments = std::function<Words(const std::string& prefix)>;
+
+  // Tab completes the first word of a line to one of `words`, which only a terminal asks for, and
+  // later ones by `arguments`. `history` is the file that keeps lines; empty: none does.
+  LineEditor(const std::function<Words()>& words, Arguments arguments, std::string history);
 
   // nullopt: the input has ended. Ctrl-C gives an empty line.
   [[nodiscard]] std::optional<std::string> read(const std::string& prompt);

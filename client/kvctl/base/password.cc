@@ -65,16 +65,23 @@ std::expected<std::string, std::string> read_password(const std::string& file,
   if (const char* given = std::getenv("KVCTL_PASSWORD")) {
     return given;
   }
+  if (auto typed = ask_for_password("Password of " + user + ": ")) {
+    return std::move(*typed);
+  }
+  return std::unexpected("the user " + user +
+                         " needs a password: name its file by --password-file, or set "
+                         "KVCTL_PASSWORD");
+}
+
+std::optional<std::string> ask_for_password(const std::string& prompt) {
   const int terminal = ::open("/dev/tty", O_RDWR | O_CLOEXEC);
   if (terminal < 0) {
-    return std::unexpected("the user " + user +
-                           " needs a password: name its file by --password-file, or set "
-                           "KVCTL_PASSWORD");
+    return std::nullopt;
   }
   std::string line;
   {
     const Silence silence(terminal);
-    say(terminal, "Password of " + user + ": ");
+    say(terminal, prompt);
     for (char c = 0; ::read(terminal, &c, 1) == 1 && c != '\n';) {
       line += c;
     }

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <expected>
+#include <optional>
 #include <string>
 
 namespace starling::cli {
@@ -11,6 +12,9 @@ namespace starling::cli {
 // terminal. The error is a sentence.
 [[nodiscard]] std::expected<std::string, std::string> read_password(const std::string& file,
                                                                     const std::string& user);
+
+// Reads a line from the terminal, without echo. nullopt without a terminal.
+[[nodiscard]] std::optional<std::string> ask_for_password(const std::string& prompt);
 
 // Tells the person at the terminal if every user of the machine can read a file with a secret.
 void warn_of_open_file(const std::string& file);

@@ -33,8 +33,9 @@ std::vector<CommandSpec> cluster_commands() {
        .options = {{"--every", "TIME", "refresh interval (1s)"},
                    {"--frames", "N",
                     "exit after N refreshes (0: never; 1 if the output is not a terminal)"}},
-       .details = "Queries every member, so each shows its own links. Ctrl-C exits. kvd serves the "
-                  "same view as a web page at its --http address.",
+       .details =
+           "Queries every member, so each shows its own links. q or Ctrl-C exits. kvd serves the "
+           "same view as a web page at its --http address.",
        .examples = "kvctl top\nkvctl top --frames 2 -o json",
        .run = run_top},
       {.name = "wait",
@@ -48,6 +49,37 @@ std::vector<CommandSpec> cluster_commands() {
        .examples = "kvctl wait converged --all --timeout 30s",
        .run = run_wait,
        .scope = Scope::shard},
+      {.name = "profile",
+       .group = "Cluster",
+       .summary = "save the options of a connection under a name",
+       .positionals = {{.name = "list|save|remove",
+                        .kind = ArgKind::word,
+                        .words = "list save remove"},
+                       {.name = "NAME", .optional = true}},
+       .options = {},
+       .details = "`save` stores --node, --tls-ca, --tls-cert, --tls-key, --user and "
+                  "--password-file of its command line in ~/.config/starling/profiles.toml. "
+                  "--profile NAME then stands for them. The profile `default` applies when no "
+                  "node and no other profile is named.",
+       .examples = "kvctl profile save prod -n db1:7001 --tls-ca ca.crt --user admin\n"
+                   "kvctl --profile prod status",
+       .run = run_profile},
+      {.name = "user",
+       .group = "Cluster",
+       .summary = "list, change and remove users",
+       .positionals = {{.name = "list|set|password|remove",
+                        .kind = ArgKind::word,
+                        .words = "list set password remove"},
+                       {.name = "NAME", .optional = true},
+                       {.name = "RULE", .optional = true, .repeated = true}},
+       .options = {},
+       .details = "Changes reach every shard, and each prints its reply. `set` takes the rules of "
+                  "ACL SETUSER. `password` replaces the passwords by one from the terminal, or "
+                  "from standard input. Options of kvctl stand before the word `user`.",
+       .examples = "kvctl user set app on '~app:*' +@all -@dangerous\nkvctl user password app",
+       .run = run_user,
+       .takes_all = true,
+       .scope = Scope::cluster},
       {.name = "strong",
        .group = "Cluster",
        .summary = "make keys linearizable, for locks, IDs and job queues",

@@ -5,15 +5,18 @@
 #include <limits>
 
 #include "client/kvctl/commands/command_lists.h"
+#include "crdt/nearest.h"
 
 namespace starling::cli {
 namespace {
 
-const std::array<OptionSpec, 13>& globals() {
-  static const std::array<OptionSpec, 13> table{{
+const std::array<OptionSpec, 14>& globals() {
+  static const std::array<OptionSpec, 14> table{{
       {"-n,--node", "ADDR[,ADDR]",
        "node to talk to, host:port (127.0.0.1:7001, or $KVCTL_NODE); "
        "the next one if it does not answer"},
+      {"--profile", "NAME",
+       "take the node, TLS files and login from this profile ($KVCTL_PROFILE)"},
       {"-o,--output", "text|json", "output format; json prints one document per line"},
       {"-t,--timeout", "TIME", "timeout, such as 10s or 500ms (5s)"},
       {"--db", "N", "database 0 to 255 (0)"},
@@ -65,6 +68,15 @@ std::vector<std::string> command_names() {
     }
   }
   return names;
+}
+
+// `ttl` and `hlen` are commands of Redis, not misspellings of `del` and `hdel`.
+std::string likely_command(const std::string& word) {
+  constexpr auto removing = std::to_array<std::string_view>({"del", "hdel", "set-rem", "forget"});
+  std::string near = nearest(word, command_names());
+  const bool is_evident =
+      word.starts_with(near) || near.starts_with(word) || std::ranges::is_permutation(word, near);
+  return is_evident || std::ranges::count(removing, near) == 0 ? near : "";
 }
 
 std::optional<std::string> check_arguments(const CommandSpec& command,

@@ -15,6 +15,8 @@ namespace starling::cli {
 [[nodiscard]] std::span<const OptionSpec> global_options();
 [[nodiscard]] const CommandSpec* find_command(std::string_view name);
 [[nodiscard]] std::vector<std::string> command_names();
+// The command that a mistyped word may mean; empty if there is none.
+[[nodiscard]] std::string likely_command(const std::string& word);
 
 // Returns an error sentence if the number of arguments is wrong.
 [[nodiscard]] std::optional<std::string> check_arguments(const CommandSpec& command,
@@ -31,6 +33,8 @@ int run_status(Session& session, const Invocation& call);
 int run_redis(Session& session, const Invocation& call);
 int run_shell(Session& session, const Invocation& call);
 int run_doctor(Session& session, const Invocation& call);
+int run_profile(Session& session, const Invocation& call);
+int run_user(Session& session, const Invocation& call);
 int run_top(Session& session, const Invocation& call);
 int run_wait(Session& session, const Invocation& call);
 int run_partition(Session& session, const Invocation& call);

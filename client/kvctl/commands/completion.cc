@@ -113,6 +113,7 @@ _kvctl_reply() {{
     case $word in
       -n | --node) node=(-n "${{words[i+1]}}"); ((i++)) ;;
       --node=*) node=(-n "${{word#*=}}") ;;
+      --profile) node+=(--profile "${{words[i+1]}}"); ((i++)) ;;
       -*) [[ $with_value == *" $word "* ]] && ((i++)) ;;
       *) if [[ -z $command ]]; then command=$word; else ((position++)); fi ;;
     esac

@@ -8,7 +8,6 @@
 #include "client/kvctl/base/output.h"
 #include "client/kvctl/base/terminal.h"
 #include "client/kvctl/commands/command_table.h"
-#include "crdt/nearest.h"
 
 namespace starling::cli {
 
@@ -127,10 +126,14 @@ int run_help(Session& session, const Invocation& call) {
   }
   const CommandSpec* command = find_command(call.args.front());
   if (command == nullptr) {
-    const std::string near = nearest(call.args.front(), command_names());
-    return fail(session.globals(),
-                usage_failure(fmt::format("there is no command '{}'", call.args.front()),
-                              near.empty() ? "`kvctl help` lists all" : "kvctl help " + near));
+    const std::string near = likely_command(call.args.front());
+    return fail(
+        session.globals(),
+        usage_failure(
+            fmt::format("there is no command '{}'", call.args.front()),
+            near.empty()
+                ? "`kvctl help` lists all; `help` in `kvctl shell` also explains Redis commands"
+                : "kvctl help " + near));
   }
   print(help_for(*command));
   return exit_ok;

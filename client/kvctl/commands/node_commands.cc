@@ -2,6 +2,7 @@
 // raise-format.
 #include <algorithm>
 #include <cstdio>
+#include <future>
 #include <thread>
 #include <utility>
 
@@ -52,6 +53,37 @@ std::string format_line(const StatusView& view) {
   return older.empty() ? line : fmt::format("{}, but older at {}", line, fmt::join(older, ", "));
 }
 
+void print_digest(const StatusView& view) {
+  if (!view.digest.empty()) {
+    print_line(fmt::format("digest  {}{}", escaped(view.digest),
+                           view.cells >= 0 ? fmt::format("  over {} cells", view.cells) : ""));
+  } else if (view.ready) {
+    print_line(
+        "digest  not ready in time, so equal versions are not proved to be equal data; --timeout "
+        "waits longer");
+  }
+}
+
+// The member's data beside that of the asked node.
+std::string data_of_member(const StatusView& view, const MemberView& member) {
+  return !member.reachable()                            ? "unknown"
+         : !member.self && !member.version_equal        ? "replicating"
+         : member.digest.empty() || view.digest.empty() ? "equal version"
+         : member.digest == view.digest                 ? "equal"
+                                                        : styled(Style::bad, "DIFFERENT");
+}
+
+// Follows a status that was printed without digests.
+void print_late_digests(const StatusView& view) {
+  print_line("");
+  print_digest(view);
+  for (const MemberView& member : view.members) {
+    if (!view.digest.empty() && !member.self && member.reachable()) {
+      print_line(fmt::format("  {}  {}", escaped(member.name), data_of_member(view, member)));
+    }
+  }
+}
+
 void print_status(const StatusView& view, bool wants_digests) {
   print_line(fmt::format(
       "cluster {}, asked {}: {}", styled(Style::bold, escaped(view.cluster)),
@@ -60,13 +92,8 @@ void print_status(const StatusView& view, bool wants_digests) {
   for (const std::string& reason : view.reasons) {
     print_line(fmt::format("  {}", escaped(reason)));
   }
-  if (!view.digest.empty()) {
-    print_line(fmt::format("digest  {}{}", escaped(view.digest),
-                           view.cells >= 0 ? fmt::format("  over {} cells", view.cells) : ""));
-  } else if (wants_digests && view.ready) {
-    print_line(
-        "digest  not ready in time, so equal versions are not proved to be equal data; --timeout "
-        "waits longer");
+  if (wants_digests) {
+    print_digest(view);
   }
   if (view.shard) {
     print_line(escaped(view.shard->text()));
@@ -98,18 +125,11 @@ void print_status(const StatusView& view, bool wants_digests) {
     const auto count = [&](std::int64_t ops) {
       return member.self || member.last_heard_ms >= 0 ? std::to_string(ops) : "?";
     };
-    const bool equal = member.self || member.version_equal;
-    const std::string data = !member.reachable()                            ? "unknown"
-                             : !equal                                       ? "replicating"
-                             : member.digest.empty() || view.digest.empty() ? "equal version"
-                             : member.digest == view.digest                 ? "equal"
-                                                                            : "DIFFERENT";
-    print_line(fmt::format("{}  {}  {}  {:>7}  {:>8}  {:<10}  {}",
-                           padded(escaped(member.name), name_width),
-                           padded(escaped(member.client), client_width),
-                           styled_state(member.self ? "this node" : member.state, 9),
-                           count(member.behind_ops), count(member.ahead_ops), last_heard,
-                           data == "DIFFERENT" ? styled(Style::bad, data) : data));
+    print_line(fmt::format(
+        "{}  {}  {}  {:>7}  {:>8}  {:<10}  {}", padded(escaped(member.name), name_width),
+        padded(escaped(member.client), client_width),
+        styled_state(member.self ? "this node" : member.state, 9), count(member.behind_ops),
+        count(member.ahead_ops), last_heard, data_of_member(view, member)));
   }
 }
 
@@ -232,17 +252,26 @@ int report_convergence(const Globals& globals, const Invocation& call, const Sta
 
 }  // namespace
 
+// A digest takes a read of all data, and a member that does not answer delays it. So people see the
+// members first.
 int run_status(Session& session, const Invocation& call) {
   const Globals& globals = session.globals();
   const bool digests = !call.has("--no-digest");
-  // A digest takes a read of all data, and a member that does not answer delays it. After a timeout
-  // the status is requested without digests.
-  auto answer = ask(session, {.code = CommandCode::status, .number = digests ? 1 : 0},
-                    {.deadline = globals.timeout_or(5s) * 4 / 5});
-  if (digests && !answer && answer.error().code == ErrorCode::timeout) {
-    answer =
-        ask(session, {.code = CommandCode::status},
-            {.deadline = std::max<std::chrono::milliseconds>(globals.timeout_or(5s) / 5, 1ms)});
+  auto answer = ask(session, {.code = CommandCode::status});
+  bool has_printed = false;
+  if (answer && digests) {
+    auto later = session.client().start({{.code = CommandCode::status, .number = 1}},
+                                        {.deadline = globals.timeout_or(5s) * 4 / 5});
+    const auto first = parse_status(*answer);
+    if (!globals.json && first && later.wait_for(300ms) == std::future_status::timeout) {
+      print_status(*first, false);
+      has_printed = flush_output();
+    }
+    if (auto reply = later.get()) {
+      answer = decode<std::string>(std::move(reply->values.front()));
+    } else if (reply.error().code != ErrorCode::timeout) {
+      answer = std::unexpected(reply.error());
+    }
   }
   if (!answer) {
     return fail(globals, session, "status", answer.error());
@@ -255,7 +284,7 @@ int run_status(Session& session, const Invocation& call) {
   if (!view) {
     return fail(globals, malformed_reply("status", view.error(), session.where()));
   }
-  print_status(*view, digests);
+  has_printed ? print_late_digests(*view) : print_status(*view, digests);
   return exit_ok;
 }
 

@@ -12,6 +12,7 @@
 #include "client/kvctl/base/password.h"
 #include "client/kvctl/base/trace.h"
 #include "client/kvctl/commands/command_table.h"
+#include "client/kvctl/commands/profiles.h"
 #include "crdt/nearest.h"
 
 namespace starling::cli {
@@ -93,10 +94,44 @@ std::optional<std::string> fill_tls(const Invocation& call, std::optional<Tls>& 
   return std::nullopt;
 }
 
+bool needs_no_node(const CommandSpec& command) {
+  constexpr auto local =
+      std::to_array<std::string_view>({"cert", "completion", "demo", "help", "profile", "version"});
+  return std::ranges::count(local, command.name) > 0;
+}
+
+// Adds the options that the command line lacks. The profile "default" stays away from a node that
+// the user names, which may be of another cluster.
+std::optional<std::string> add_profile(Invocation& call) {
+  const auto variable = [](const char* name) {
+    const char* const value = std::getenv(name);
+    return std::string(value == nullptr ? "" : value);
+  };
+  const std::string name = call.option("--profile", variable("KVCTL_PROFILE"));
+  const bool is_named = !name.empty() || call.has("--profile");
+  if (needs_no_node(*call.command) ||
+      (!is_named && (call.has("--node") || !variable("KVCTL_NODE").empty()))) {
+    return std::nullopt;
+  }
+  const auto profiles = read_profiles();
+  if (!profiles) {
+    return profiles.error();
+  }
+  if (const auto found = profiles->find(is_named ? name : "default"); found != profiles->end()) {
+    Profile profile = found->second;
+    if (call.has("--user") && call.option("--user") != profile["--user"]) {
+      profile.erase("--password-file");  // of another user
+    }
+    call.options.merge(profile);
+  } else if (is_named) {
+    return "there is no profile '" + name + "'; `kvctl profile list` shows all";
+  }
+  return std::nullopt;
+}
+
 std::optional<std::string> fill_user(const Invocation& call, Globals& globals) {
-  constexpr std::array<std::string_view, 5> local{"cert", "completion", "demo", "help", "version"};
-  if (std::ranges::find(local, call.command->name) != local.end()) {
-    return std::nullopt;  // these commands connect to no node
+  if (needs_no_node(*call.command)) {
+    return std::nullopt;
   }
   const auto given = [&](const char* option, const char* variable) {
     const char* from_environment = std::getenv(variable);
@@ -144,8 +179,8 @@ std::optional<std::string> fill_output(const Invocation& call, Globals& globals)
 // The options for a line of a shell.
 std::optional<std::string> fill_from_shell(const Invocation& call, const Globals& shell,
                                            Globals& globals) {
-  for (const char* option : {"--node", "--timeout", "--user", "--password-file", "--tls-ca",
-                             "--tls-cert", "--tls-key"}) {
+  for (const char* option : {"--node", "--profile", "--timeout", "--user", "--password-file",
+                             "--tls-ca", "--tls-cert", "--tls-key"}) {
     if (call.has(option)) {
       return std::string(option) +
              " must be given to `kvctl shell` itself, which keeps its connection";
@@ -272,7 +307,7 @@ std::optional<std::string> take_command(std::vector<std::string>& args, Invocati
     return unknown_option(args[*word - 1], nullptr);
   }
   if (call.command == nullptr) {
-    const std::string near = nearest(name, command_names());
+    const std::string near = likely_command(name);
     return "there is no command '" + name + "'; " +
            (near.empty() ? "" : "did you mean " + near + "? ") + "`kvctl redis " + name +
            " ...` sends a Redis command";
@@ -395,6 +430,9 @@ std::expected<Parsed, std::string> parse(std::vector<std::string> args,
   parsed.help = parsed.call.has("--help");
   if (parsed.help || command == nullptr) {
     return parsed;
+  }
+  if (auto wrong = shell ? std::nullopt : add_profile(parsed.call)) {
+    return std::unexpected(*wrong);
   }
   if (auto wrong = shell ? fill_from_shell(parsed.call, *shell, parsed.globals)
                          : fill_globals(parsed.call, parsed.globals)) {

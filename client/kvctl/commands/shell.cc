@@ -30,7 +30,8 @@ std::string history_file() {
 
 // Lines with passwords stay out of the history.
 bool may_have_secrets(const std::vector<std::string>& words) {
-  constexpr std::array<std::string_view, 5> names{"ACL", "AUTH", "CONFIG", "HELLO", "MIGRATE"};
+  constexpr std::array<std::string_view, 6> names{"ACL",   "AUTH",    "CONFIG",
+                                                  "HELLO", "MIGRATE", "USER"};
   const std::size_t name = !words.empty() && words.front() == "redis" ? 1 : 0;
   return words.size() > name &&
          std::ranges::find(names, migration::upper_case(words[name])) != names.end();
@@ -86,7 +87,9 @@ struct Transaction {
 class Shell {
  public:
   explicit Shell(Session& session)
-      : session_(session), editor_([this] { return names(); }, history_file()) {}
+      : session_(session),
+        editor_([this] { return names(); },
+                [this](const std::string& prefix) { return keys(prefix); }, history_file()) {}
 
   int run() {
     if (editor_.is_terminal()) {
@@ -148,6 +151,40 @@ class Shell {
     return names;
   }
 
+  // Only those that need no quotes, and none if there are many, whose common prefix would mislead.
+  std::vector<std::string> keys(const std::string& prefix) {
+    constexpr std::int64_t most = 200;
+    const auto page = session_.client().call<Page>({.code = CommandCode::scan,
+                                                    .db = session_.globals().db,
+                                                    .key = prefix,
+                                                    .args = {""},
+                                                    .number = most},
+                                                   {.deadline = std::chrono::seconds(1)});
+    std::vector<std::string> keys =
+        page && page->cursor.empty() ? page->items : std::vector<std::string>();
+    std::erase_if(keys, [](const std::string& key) {
+      return escaped(key) != key || key.find_first_of(" \"'\\") != std::string::npos;
+    });
+    return keys;
+  }
+
+  // False if the node does not know this Redis command.
+  bool explain_redis_command(const std::string& name) {
+    const auto redis = transaction_.has_begun ? std::unexpected(Failure()) : connection();
+    const auto docs = redis ? (*redis)->call({"COMMAND", "DOCS", name}) : std::unexpected("");
+    if (!docs || docs->parts.size() != 2) {
+      return false;
+    }
+    print_line(styled(Style::bold, escaped(migration::upper_case(name))) + ", a Redis command");
+    const std::vector<migration::RedisReply>& facts = docs->parts[1].parts;
+    for (std::size_t i = 0; i + 1 < facts.size(); i += 2) {
+      if (!facts[i + 1].text.empty()) {
+        print_line(fmt::format("  {:<12}{}", escaped(facts[i].text), escaped(facts[i + 1].text)));
+      }
+    }
+    return true;
+  }
+
   std::string prompt() const {
     const std::uint8_t db = session_.globals().db;
     return fmt::format("{}{}> ", session_.where(), db == 0 ? "" : fmt::format("[{}]", db));
@@ -178,11 +215,23 @@ class Shell {
       words.erase(words.begin());
       return ask(words);
     }
+    if (words == std::vector<std::string>{"clear"} && !transaction_.has_begun) {
+      print(stdout_is_terminal() ? "\x1b[H\x1b[2J" : "");
+      return exit_ok;
+    }
+    if (words.size() == 2 && words.front() == "help" && find_command(words[1]) == nullptr &&
+        explain_redis_command(words[1])) {
+      return exit_ok;
+    }
     if (is_for_redis(words)) {
       return ask(words);
     }
     const Globals usual = session_.globals();
     auto parsed = parse(words, usual);
+    if (!parsed && words.size() == 3 && words.front() == "set" && words[2].size() == 2 &&
+        parsed.error().starts_with("unknown option")) {
+      return ask(words);  // `set k -v`
+    }
     if (!parsed) {
       return usage(parsed.error(), asks_for_json(words).value_or(usual.json));
     }

@@ -1,11 +1,11 @@
 // The command top: the members of a cluster, their links and rates, again and again.
 #include <algorithm>
 #include <chrono>
+#include <csignal>
 #include <future>
 #include <iterator>
 #include <map>
 #include <optional>
-#include <thread>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -13,6 +13,7 @@
 
 #include "client/kvctl/base/input.h"
 #include "client/kvctl/base/json.h"
+#include "client/kvctl/base/key_press.h"
 #include "client/kvctl/base/output.h"
 #include "client/kvctl/base/status_view.h"
 #include "client/kvctl/base/terminal.h"
@@ -332,6 +333,7 @@ int run_top(Session& session, const Invocation& call) {
     return usage("--frames", "a number");
   }
   Members members(session);
+  std::optional<KeyPresses> keys(std::in_place, on_screen);
   for (std::int64_t frame = 1;; ++frame) {
     const auto begun = TopClock::now();
     const auto reports = members.ask();
@@ -351,7 +353,15 @@ int run_top(Session& session, const Invocation& call) {
     if (!flush_output() || frame == *frames) {
       return exit_ok;
     }
-    std::this_thread::sleep_until(begun + *interval);
+    while (const auto key = keys->next(begun + *interval)) {
+      if (*key == KeyPresses::ctrl_c) {
+        keys.reset();
+        std::raise(SIGINT);
+      }
+      if (*key == 'q' || !keys) {
+        return exit_ok;
+      }
+    }
   }
 }
 

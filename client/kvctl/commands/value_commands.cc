@@ -90,7 +90,8 @@ std::vector<CommandSpec> value_commands() {
        .options = {},
        .details = "One connection for all of them, so SELECT and MULTI work. A name that kvctl "
                   "does not have is sent to the node as a Redis command, and so is every line "
-                  "between MULTI and EXEC. Tab completes names; the lines stay in "
+                  "between MULTI and EXEC. Tab completes names and keys, and `help` explains both "
+                  "kinds of commands. The lines stay in "
                   "~/.kvctl_history, except for those that may have a password. Reads from a pipe, "
                   "too, and then ends with the exit code of the last command.",
        .examples = "kvctl shell\nkvctl -n 10.0.0.1:7001 shell",
