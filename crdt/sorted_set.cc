@@ -36,10 +36,30 @@ std::string format_score(double score) {
   if (std::isinf(score)) {
     return score > 0 ? "inf" : "-inf";
   }
-  std::array<char, 40> text{};
-  // As "%.17g", in a fraction of the time.
-  return {text.data(),
-          std::to_chars(text.begin(), text.end(), score, std::chars_format::general, 17).ptr};
+  if (std::abs(score) <= 0x1p62 && score == std::trunc(score)) {
+    return std::signbit(score) && score == 0 ? "-0"
+                                             : std::to_string(static_cast<std::int64_t>(score));
+  }
+  std::array<char, 40> room{};
+  const auto shortest = [&](std::chars_format format) {
+    return std::string(room.data(), std::to_chars(room.begin(), room.end(), score, format).ptr);
+  };
+  std::string text = shortest(std::chars_format::scientific);  // "-1.25e-07"
+  const std::size_t mark = text.find('e');
+  if (mark == std::string::npos) {
+    return text;  // NaN, which only a script can give
+  }
+  const int exponent = std::stoi(text.substr(mark + 1));
+  std::string digits = text.substr(0, mark);
+  std::erase(digits, '.');
+  const int zeros = exponent + 1 - static_cast<int>(digits.size()) + (score < 0 ? 1 : 0);
+  if (zeros >= 0 && zeros < 8) {
+    return digits.append(static_cast<std::size_t>(zeros), '0');
+  }
+  if (zeros < 0 && (zeros > -7 || std::abs(exponent) < 4)) {
+    return shortest(std::chars_format::fixed);
+  }
+  return text.erase(mark + 2) + std::to_string(std::abs(exponent));
 }
 
 std::optional<double> ScoreView::score() const {

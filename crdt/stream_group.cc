@@ -177,19 +177,25 @@ PendingEntry pending_entry(const DottedCell& cell) {
   return decode_pending_entry(latest == nullptr ? std::string_view() : latest->bytes.view());
 }
 
-std::string encode_consumer(std::uint64_t seen_ms, bool is_new) {
+std::string encode_consumer(const ConsumerTimes& times, bool is_new) {
   std::string payload;
-  put_varint(payload, seen_ms);
+  put_varint(payload, times.seen_ms);
+  if (times.active_ms != times.seen_ms) {
+    put_varint(payload, times.active_ms);
+  }
   put_u8(payload, is_new ? 1 : 0);
   return payload;
 }
 
-std::uint64_t consumer_seen_ms(const DottedCell& cell) {
-  std::uint64_t seen_ms = 0;
+ConsumerTimes consumer_times(const DottedCell& cell) {
+  ConsumerTimes latest;
   for (const Sibling& sibling : cell.siblings()) {
-    seen_ms = std::max(seen_ms, ByteReader(sibling.bytes).varint());
+    ByteReader in(sibling.bytes);
+    const std::uint64_t seen_ms = in.varint();
+    latest.seen_ms = std::max(latest.seen_ms, seen_ms);
+    latest.active_ms = std::max(latest.active_ms, in.remaining() > 1 ? in.varint() : seen_ms);
   }
-  return seen_ms;
+  return latest;
 }
 
 // ---------------------------------------------------------------- subkeys

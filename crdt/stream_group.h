@@ -90,9 +90,13 @@ struct PendingEntry {
 // possible.
 [[nodiscard]] PendingEntry pending_entry(const DottedCell& cell);
 
-// The time at which a consumer last got entries (Unix ms); the greatest of all siblings.
-[[nodiscard]] std::string encode_consumer(std::uint64_t seen_ms, bool is_new);
-[[nodiscard]] std::uint64_t consumer_seen_ms(const DottedCell& cell);
+// In Unix ms.
+struct ConsumerTimes {
+  std::uint64_t seen_ms = 0;    // it was created, got entries, or read its pending ones
+  std::uint64_t active_ms = 0;  // it got new or claimed entries; 0: never
+};
+[[nodiscard]] std::string encode_consumer(const ConsumerTimes& times, bool is_new);
+[[nodiscard]] ConsumerTimes consumer_times(const DottedCell& cell);  // the latest of all siblings
 
 // ---------------------------------------------------------------- subkeys
 

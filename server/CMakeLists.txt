@@ -256,6 +256,7 @@ starling_library(starling_resp
     resp/commands/dump.cc
     resp/commands/geo.cc
     resp/commands/group_claims.cc
+    resp/commands/group_deletes.cc
     resp/commands/group_info.cc
     resp/commands/group_reading.cc
     resp/commands/hash_deadlines.cc

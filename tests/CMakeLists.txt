@@ -317,6 +317,7 @@ add_test(NAME e2e_cluster COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run
   start_scenarios semantics_scenarios session_scenarios kvctl_scenarios cluster_scenarios expiry_scenarios away_scenarios
   ended_field_scenarios notification_scenarios queue_scenarios script_scenarios format_scenarios)
 add_test(NAME e2e_doors COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run
+  current_command_scenarios daily_use_scenarios
   bitmap_scenarios busy_scenarios door_scenarios overload_scenarios resp_scenarios config_scenarios bad_input_scenarios trace_scenarios)
 add_test(NAME e2e_operation COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run
   recovery_scenarios procedure_scenarios setup_procedure_scenarios
@@ -388,7 +389,12 @@ add_test(NAME e2e_redis_roaming_large
   COMMAND ${PROJECT_SOURCE_DIR}/tests/differential/differential.py --roaming --large --commands 3000 --seed 5)
 add_test(NAME e2e_redis_strong
   COMMAND ${PROJECT_SOURCE_DIR}/tests/differential/differential.py --strong --commands 5000 --seed 6)
-set(differential_tests e2e_redis e2e_redis_in_turns e2e_redis_scripts e2e_redis_roaming e2e_redis_roaming_large e2e_redis_strong)
+add_test(NAME e2e_redis_8_8
+  COMMAND ${PROJECT_SOURCE_DIR}/tests/differential/differential.py --current redis-server-8.8 --commands 15000 --seed 7)
+add_test(NAME e2e_valkey_9_1
+  COMMAND ${PROJECT_SOURCE_DIR}/tests/differential/differential.py --current valkey-server-9.1 --commands 5000 --seed 8)
+set_tests_properties(e2e_redis_8_8 e2e_valkey_9_1 PROPERTIES SKIP_RETURN_CODE 77)
+set(differential_tests e2e_redis_8_8 e2e_valkey_9_1 e2e_redis e2e_redis_in_turns e2e_redis_scripts e2e_redis_roaming e2e_redis_roaming_large e2e_redis_strong)
 set_tests_properties(${differential_tests} PROPERTIES LABELS e2e TIMEOUT 1500
   ENVIRONMENT STARLING_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 starling_test_target(${differential_tests} NEEDS command_table_json kvd kvctl)

@@ -23,8 +23,8 @@ bool equals_upper_case(std::string_view word, std::string_view upper) {
 // A wrong guess costs a redirection.
 const std::string* first_redis_key(const std::vector<std::string>& words) {
   constexpr auto with_key_in_third_word = std::to_array<std::string_view>(
-      {"BITOP", "LMPOP", "MEMORY", "OBJECT", "SINTERCARD", "XGROUP", "XINFO", "ZDIFF", "ZINTER",
-       "ZINTERCARD", "ZMPOP", "ZUNION"});
+      {"BITOP", "LMPOP", "MEMORY", "MSETEX", "OBJECT", "SINTERCARD", "XGROUP", "XINFO", "ZDIFF",
+       "ZINTER", "ZINTERCARD", "ZMPOP", "ZUNION"});
   const auto is = [&](std::string_view name) {
     return !words.empty() && equals_upper_case(words[0], name);
   };

@@ -30,6 +30,13 @@ constexpr std::array units{Unit{"", 1}, Unit{"K", std::uint64_t{1} << 10},
                            Unit{"M", std::uint64_t{1} << 20}, Unit{"G", std::uint64_t{1} << 30},
                            Unit{"T", std::uint64_t{1} << 40}};
 
+// " hours", for a flag whose number has that unit.
+std::string unit_of(std::string_view name) {
+  const auto flag = std::ranges::find(flags(), name, &Flag::name);
+  const std::string_view value = flag == flags().end() ? "" : flag->value;
+  return value == "HOURS" ? " hours" : value == "SECONDS" ? " seconds" : "";
+}
+
 // Keeps the first error: `--flag VALUE: sentence`.
 class Reader {
  public:
@@ -90,9 +97,9 @@ class Reader {
       const auto [end, error] = std::from_chars(text->data(), text->data() + text->size(), out);
       if (text->empty() || error != std::errc() || end != text->data() + text->size() ||
           out < least || out > most) {
-        complain(
-            flag, *text,
-            "is not allowed; allowed: " + std::to_string(least) + " to " + std::to_string(most));
+        complain(flag, *text,
+                 "is not allowed; allowed: " + std::to_string(least) + " to " +
+                     std::to_string(most) + unit_of(flag));
       }
     }
   }
@@ -156,6 +163,24 @@ void read_peers(Reader& reader, const char* flag, std::vector<std::string>& peer
   }
   if (peers.size() > max_join) {
     reader.complain(flag, *text, "names too many members; allowed: 1 to 64");
+  }
+}
+
+void read_unix_socket(Reader& reader, Config& config) {
+  constexpr std::size_t longest_path = 107;
+  config.unix_socket = reader.find_value("--unixsocket").value_or("");
+  const std::string& path = config.unix_socket;
+  if (!path.empty() &&
+      (!path.starts_with('/') || path.size() > longest_path || path.contains('\0'))) {
+    reader.complain("--unixsocket", path,
+                    "is not allowed; allowed: an absolute path of up to 107 bytes");
+  }
+  if (const auto text = reader.find_value("--unixsocketperm")) {
+    const char* const end = text->data() + text->size();
+    const auto read = std::from_chars(text->data(), end, config.unix_socket_mode, 8);
+    if (read.ec != std::errc() || read.ptr != end || config.unix_socket_mode > 0777) {
+      reader.complain("--unixsocketperm", *text, "is not allowed; allowed: octal, such as 660");
+    }
   }
 }
 
@@ -428,6 +453,7 @@ std::expected<Config, std::string> configure(GivenValues given, const Host& host
   reader.address("--advertise-resp", config.advertise_resp, false);
   read_peers(reader, "--join", config.join);
   read_shard(reader, config);
+  read_unix_socket(reader, config);
   read_tls(reader, config.tls);
   read_traces(reader, config);
   if (const auto mode = reader.find_value("--sync")) {

@@ -52,6 +52,8 @@ struct Config {
   std::string shard;
   shard::Slots slots;
   std::vector<std::string> meet;
+  std::string unix_socket;  // empty: none
+  unsigned unix_socket_mode = 0600;
   std::optional<TlsConfig> tls;
   std::optional<http::Url> traces;    // the collector; empty: no traces
   std::uint64_t trace_one_in = 1;     // of the requests without a trace; 0: none begins one

@@ -14,6 +14,8 @@ constexpr std::array table{
          "Listen address for kvctl and native clients; default: 127.0.0.1:7001"},
     Flag{"--peer", "ADDR", "Listen address for other nodes; default: 127.0.0.1:7002"},
     Flag{"--resp", "ADDR", "Listen address for Redis clients; default: 127.0.0.1:6380"},
+    Flag{"--unixsocket", "PATH", "A Unix socket for Redis clients, without TLS; default: none"},
+    Flag{"--unixsocketperm", "MODE", "Its permissions, in octal; default: 600"},
     Flag{"--http", "ADDR", "Listen address for health and metrics; default: 127.0.0.1:7080"},
     Flag{"--advertise", "ADDR",
          "Address that other nodes connect to; default: the address of --peer"},

@@ -23,6 +23,7 @@ bool is_hopeless_now(const std::error_code& error) {
          error.value() == ENOMEM;
 }
 
+// A Unix socket counts as IPv4: Asio only accepts from it, and never looks at its address.
 tcp protocol_of(int fd) {
   sockaddr_storage address{};
   socklen_t size = sizeof address;

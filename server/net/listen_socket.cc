@@ -5,6 +5,8 @@
 #include <memory>
 #include <netinet/in.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/un.h>
 #include <unistd.h>
 #include <utility>
 
@@ -28,6 +30,17 @@ std::string advice(int error) {
     default:
       return "choose another address";
   }
+}
+
+// A killed process leaves its socket behind.
+bool is_abandoned_socket(const sockaddr_un& address) {
+  struct stat file{};
+  if (::lstat(address.sun_path, &file) != 0 || !S_ISSOCK(file.st_mode)) {
+    return false;
+  }
+  const ListenSocket probe(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0), {});
+  return ::connect(probe.fd(), reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0 &&
+         errno == ECONNREFUSED;
 }
 
 }  // namespace
@@ -85,6 +98,26 @@ std::expected<ListenSocket, std::string> listen_on(const Address& address,
                                           : reinterpret_cast<const sockaddr_in&>(bound).sin_port);
   }
   return ListenSocket(listening.release(), std::move(actual));
+}
+
+std::expected<ListenSocket, std::string> listen_on_path(const std::string& path, unsigned mode) {
+  sockaddr_un address{.sun_family = AF_UNIX, .sun_path = {}};
+  path.copy(address.sun_path, sizeof address.sun_path - 1);
+  if (is_abandoned_socket(address)) {
+    (void)::unlink(path.c_str());
+  }
+  ListenSocket listening(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0),
+                         {path, 0});
+  // Nobody can connect before `listen`.
+  if (::bind(listening.fd(), reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0 ||
+      ::chmod(path.c_str(), mode) != 0 || ::listen(listening.fd(), SOMAXCONN) != 0) {
+    const int error = errno;
+    return std::unexpected("--unixsocket " + path + ": " + std::strerror(error) +
+                           (error == EADDRINUSE
+                                ? "; another process listens there, or it is no socket"
+                                : "; its directory must exist, and be writable for kvd"));
+  }
+  return listening;
 }
 
 }  // namespace starling::net

@@ -34,5 +34,8 @@ class ListenSocket {
 // likely cause.
 [[nodiscard]] std::expected<ListenSocket, std::string> listen_on(const Address& address,
                                                                  const std::string& flag);
+// Creates a Unix socket with these permissions. It replaces only a socket at which nobody listens.
+[[nodiscard]] std::expected<ListenSocket, std::string> listen_on_path(const std::string& path,
+                                                                      unsigned mode);
 
 }  // namespace starling::net

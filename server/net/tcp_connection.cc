@@ -6,6 +6,7 @@
 #include <optional>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
+#include <sys/un.h>
 #include <unistd.h>
 #include <utility>
 
@@ -33,16 +34,13 @@ std::string text_of(const tcp::endpoint& endpoint, const std::error_code& error)
   return error ? "unknown" : to_string(Address{endpoint.address().to_string(), endpoint.port()});
 }
 
-std::string remote_text(const tcp::socket& socket) {
-  std::error_code error;
-  const auto endpoint = socket.remote_endpoint(error);
-  return text_of(endpoint, error);
-}
-
-std::string local_text(const tcp::socket& socket) {
-  std::error_code error;
-  const auto endpoint = socket.local_endpoint(error);
-  return text_of(endpoint, error);
+// "/run/kvd.sock:0", as Redis names both ends of such a connection. nullopt for TCP.
+std::optional<std::string> unix_socket_text(tcp::socket& socket) {
+  sockaddr_un address{};
+  socklen_t size = sizeof address;
+  (void)::getsockname(socket.native_handle(), reinterpret_cast<sockaddr*>(&address), &size);
+  return address.sun_family == AF_UNIX ? std::optional(std::string(address.sun_path) + ":0")
+                                       : std::nullopt;
 }
 
 // For a socket with unread bytes whose other side has closed: true if these bytes have waited long
@@ -83,8 +81,11 @@ ssize_t send_front(int socket, const SendQueue& queue) {
 // server. Runs on: the thread of its set.
 class Stream final : public SocketSet::Member, public std::enable_shared_from_this<Stream> {
  public:
-  Stream(tcp::socket socket, SocketSet& sockets)
-      : sockets_(sockets), remote_(remote_text(socket)), local_(local_text(socket)) {
+  Stream(tcp::socket socket, SocketSet& sockets) : sockets_(sockets) {
+    std::error_code error;
+    const auto path = unix_socket_text(socket);
+    remote_ = path ? *path : text_of(socket.remote_endpoint(error), error);
+    local_ = path ? *path : text_of(socket.local_endpoint(error), error);
     std::error_code ignored;
     socket.non_blocking(true, ignored);
     socket_ = socket.release(ignored);  // otherwise Asio would wait for its events, too

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <unistd.h>
 
 #include "server/runtime/command_thread.h"
 
@@ -94,6 +95,7 @@ Listeners::Listeners(NodeResources& node, Driver& driver, resp::Backend& backend
   };
   attach(native_, native_acceptor_, node.sockets.client, node.events.io_threads);
   attach(redis_, redis_acceptor_, node.sockets.resp, node.events.io_threads);
+  attach(redis_, unix_acceptor_, node.sockets.unix_socket, node.events.io_threads);
   attach(peers_, peer_acceptor_, node.sockets.peer, no_threads_);
   apply_config();
   apply_certificates();
@@ -106,11 +108,10 @@ void Listeners::accept_peers() {
 }
 
 void Listeners::accept_clients() {
-  if (native_acceptor_) {
-    native_acceptor_->start();
-  }
-  if (redis_acceptor_) {
-    redis_acceptor_->start();
+  for (auto* acceptor : {&native_acceptor_, &redis_acceptor_, &unix_acceptor_}) {
+    if (*acceptor) {
+      (*acceptor)->start();
+    }
   }
 }
 
@@ -175,6 +176,10 @@ void Listeners::drain() {
   native_acceptor_.reset();
   peer_acceptor_.reset();
   redis_acceptor_.reset();
+  if (unix_acceptor_) {
+    (void)::unlink(node_.config.unix_socket.c_str());
+    unix_acceptor_.reset();
+  }
   driver_.step(replica::StopRequested{});
   native_.drain();
   redis_.drain();

@@ -65,6 +65,7 @@ class Listeners final : public net::Core {
   std::optional<net::Acceptor> native_acceptor_;
   std::optional<net::Acceptor> peer_acceptor_;
   std::optional<net::Acceptor> redis_acceptor_;
+  std::optional<net::Acceptor> unix_acceptor_;  // for Redis clients, always without TLS
   bool redis_goes_first_ = false;
   bool is_draining_ = false;
 };

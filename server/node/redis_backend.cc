@@ -1,6 +1,8 @@
 #include "server/node/redis_backend.h"
 
 #include <algorithm>
+#include <array>
+#include <charconv>
 #include <chrono>
 #include <filesystem>
 #include <unistd.h>
@@ -21,6 +23,7 @@ std::string absolute_path(const std::filesystem::path& path) {
 resp::Backend::NewOptions shown_options(const Config& config) {
   const std::string unsent = std::to_string(config.output_limit_bytes);
   const replica::RunningSettings running = running_settings(config);
+  std::array<char, 4> mode{};
   return {
       {"appendfsync", fsync_name(config.sync)},
       {"away-limit", std::to_string(config.away_limit_hours)},
@@ -32,6 +35,9 @@ resp::Backend::NewOptions shown_options(const Config& config) {
       {"max-clients", std::to_string(config.max_clients)},  // `maxclients` may be lower
       {"output-limit", unsent},
       {"overload", config.refuse_overload ? "refuse" : "wait"},
+      {"unixsocket", config.unix_socket},
+      {"unixsocketperm",
+       {mode.begin(), std::to_chars(mode.begin(), mode.end(), config.unix_socket_mode, 8).ptr}},
   };
 }
 

@@ -76,6 +76,13 @@ std::expected<Sockets, std::string> open_sockets(const Config& config) {
   if (auto opened = open(config.http, "--http", sockets.http); !opened) {
     return std::unexpected(opened.error());
   }
+  if (!config.unix_socket.empty()) {
+    auto socket = net::listen_on_path(config.unix_socket, config.unix_socket_mode);
+    if (!socket) {
+      return std::unexpected(socket.error());
+    }
+    sockets.unix_socket.emplace(std::move(*socket));
+  }
   return sockets;
 }
 

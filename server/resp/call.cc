@@ -10,6 +10,7 @@
 #include "crdt/string.h"
 #include "server/resp/server.h"
 #include "server/resp/session/session.h"
+#include "server/resp/table/refusals.h"
 #include "wire/text/glob.h"
 
 namespace starling::resp {
@@ -43,6 +44,18 @@ std::optional<replica::Object> Call::object(std::string_view key, ObjectType wan
     object.reset();
   }
   return object;
+}
+
+void Call::syntax_error() const {
+  reply.error(refusal_of_option(info.name, args.subspan(1)).value_or("ERR syntax error"));
+}
+
+bool Call::refuses_option(std::size_t i) const {
+  const auto refusal = refusal_of_option(info.name, args.subspan(i, 1));
+  if (refusal) {
+    reply.error(*refusal);
+  }
+  return refusal.has_value();
 }
 
 void Call::wrong_arity() const {

@@ -57,7 +57,9 @@ struct Call {
   void wrong_type() const {
     reply.error("WRONGTYPE Operation against a key holding the wrong kind of value");
   }
-  void syntax_error() const { reply.error("ERR syntax error"); }
+  void syntax_error() const;  // or the refusal of an option that later servers have
+  // Answers such a refusal, if it applies to this argument.
+  [[nodiscard]] bool refuses_option(std::size_t i) const;
   void not_an_integer() const { reply.error("ERR value is not an integer or out of range"); }
   void not_a_float() const { reply.error("ERR value is not a valid float"); }
   void wrong_arity() const;

@@ -56,7 +56,8 @@ std::vector<ClusterNode> nodes_of(const shard::Route& route, Server& server,
     if (!is_asked && (member.resp_address.empty() || (!member.is_ready && !nodes.empty()))) {
       continue;
     }
-    const bool has_own_address = !is_asked || session.proxy() != nullptr;
+    const bool has_own_address =
+        !is_asked || session.proxy() != nullptr || session.local().starts_with('/');
     const auto [host, port] = split_address(has_own_address ? member.resp_address
                                             : told.empty()  ? session.local()
                                                             : told);

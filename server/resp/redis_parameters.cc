@@ -158,7 +158,7 @@ constexpr auto fixed = std::to_array<FixedParameter>({
     {"cluster-announce-port", "", "0", advertised},
     {"cluster-announce-tls-port", "", "0", advertised},
     {"cluster-config-file", "", "", "nodes meet by kvd --join"},
-    {"cluster-enabled", "", "no", "nodes meet by kvd --join, and all of them hold all keys"},
+    {"cluster-enabled", "", "no", "kvd --shard and --redis-cluster set it"},
     {"cluster-port", "", "0", "kvd --peer sets the address for other nodes"},
     {"daemonize", "", "no", by_system},
     {"dbfilename", "", "", no_file},
@@ -223,8 +223,8 @@ constexpr auto fixed = std::to_array<FixedParameter>({
     {"tls-session-cache-size", "", "20480", by_tls_flags},
     {"tls-session-cache-timeout", "", "300", by_tls_flags},
     {"tls-session-caching", "", "yes", by_tls_flags},
-    {"unixsocket", "", "", "kvd --resp sets the address"},
-    {"unixsocketperm", "", "0", "kvd --resp sets the address"},
+    {"unixsocket", "", "", "kvd --unixsocket sets it"},
+    {"unixsocketperm", "", "0", "kvd --unixsocketperm sets it"},
 });
 
 template <typename Rows>

@@ -42,7 +42,7 @@ inline constexpr std::size_t max_element_bytes = 1u << 20;  // of a set element,
 
 // The Redis version whose commands, replies and error texts this server has. Clients choose their
 // features by it.
-inline constexpr std::string_view compatible_redis_version = "7.0.15";
+inline constexpr std::string_view compatible_redis_version = "7.4.0";
 
 struct Options {
   // A client may leave `unsent` bytes of replies unread.

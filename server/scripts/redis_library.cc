@@ -290,10 +290,10 @@ void set_log_and_version(lua_State* lua) {
       Number{"LOG_VERBOSE", 1},
       Number{"LOG_NOTICE", 2},
       Number{"LOG_WARNING", 3},
-      Number{"REDIS_VERSION_NUM", 0x0007000f},
+      Number{"REDIS_VERSION_NUM", 0x00070400},
   };
   set_numbers(lua, numbers);
-  lua_pushliteral(lua, "7.0.15");
+  lua_pushliteral(lua, "7.4.0");
   lua_setfield(lua, -2, "REDIS_VERSION");
 }
 

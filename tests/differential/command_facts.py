@@ -32,6 +32,20 @@ _NOT_COMPARED = {
 NEVER_COMPARED = {"swapdb", "object|refcount"}
 # Here they have the option WITHSCORE of Redis 7.2.
 _AS_IN_REDIS_7_0 = {name: {"arity": 3, "arguments": "key member"} for name in ("zrank", "zrevrank")}
+_AS_IN_REDIS_7_0 |= {"set": {"arguments": "key value [NX|XX] [GET] [EX s|PX ms|EXAT s|PXAT ms|KEEPTTL]"},
+                     "bitop": {"arguments": "AND|OR|XOR|NOT destkey key [key ...]"}}
+# Scripts may call them, as in Redis 7.2.
+_NOSCRIPT_IN_7_0 = {"blpop", "brpop", "blmove", "brpoplpush", "bzpopmin", "bzpopmax"}
+# A request for each option of a later server that is refused. The option replaces the "?".
+_WITH_OPTION = {
+    "xadd": "XADD k ? 1 1 * f v", "xtrim": "XTRIM k MAXLEN 1 ?", "xreadgroup": "XREADGROUP GROUP g c ? 1 STREAMS k >",
+    "zinter": "ZINTER 1 k AGGREGATE ?", "zunion": "ZUNION 1 k AGGREGATE ?", "zinterstore": "ZINTERSTORE k 1 k AGGREGATE ?",
+    "zunionstore": "ZUNIONSTORE k 1 k AGGREGATE ?", "zscan": "ZSCAN k 0 ?", "hsetex": "HSETEX k ? FIELDS 1 f v", "bgsave": "BGSAVE ?",
+    "shutdown": "SHUTDOWN ?", "geosearch": "GEOSEARCH k ? 3 0 0 0 1 1 1", "geosearchstore": "GEOSEARCHSTORE k k ? 3 0 0 0 1 1 1",
+    "client|kill": "CLIENT KILL ? none", "client|list": "CLIENT LIST ? none",
+}
+# These work, or are values of another option.
+_NO_OPTIONS = {"M", "KM", "FT", "MI", "YES", "NO", "SLAVE", "PRIMARY", "NOVALUES", "KEEPREF"}
 # Redis answers these with an error: its memory policy is not LFU, it has no users, no functions, no running scripts and no
 # cluster mode.
 ALWAYS_AN_ERROR = {"object|freq", "auth", "acl|load", "acl|save", "asking", "readonly", "readwrite", "script|kill", "function|kill"} | {
@@ -59,6 +73,22 @@ def _without_order(spec):
     return sorted(map(repr, spec))
 
 
+def _documented(flat):
+    """The names and the documentation of commands and their subcommands."""
+    for name, docs in zip(flat[::2], flat[1::2], strict=True):
+        docs = dict(zip(docs[::2], docs[1::2], strict=True))
+        yield name.decode(), docs
+        yield from _documented(docs.get(b"subcommands", []))
+
+
+def _tokens(docs):
+    for argument in docs.get(b"arguments", []):
+        argument = dict(zip(argument[::2], argument[1::2], strict=True))
+        if b"token" in argument:
+            yield argument[b"token"].decode().upper()
+        yield from _tokens(argument)
+
+
 def _is_newer(facts):
     """True for commands that Redis 7.0 does not have."""
     return facts["group"] == "starling" or facts["since"] >= "7.2"
@@ -67,9 +97,11 @@ def _is_newer(facts):
 class CommandTable:
     def __init__(self, program):
         printed = subprocess.run([program], capture_output=True, check=True, timeout=60).stdout
+        self.syntax = {}  # name -> the words of its arguments, later options included
         self.commands = {}  # "get", "object", "object|encoding" -> facts
         for facts in json.loads(printed):
             for item in [facts, *facts["subcommands"]]:
+                self.syntax[item["name"]] = set(re.findall(r"[\w*~=$-]+", item["arguments"].upper()))
                 self.commands[item["name"]] = item | _AS_IN_REDIS_7_0.get(item["name"], {})
         self.options = {name: self._options(facts) for name, facts in self.commands.items()}
 
@@ -89,6 +121,9 @@ class CommandTable:
             longer = f"{name}|{command[1].decode(errors='replace').lower()}"
             return longer if longer in self.commands else name
         return name
+
+    def is_newer(self, name):
+        return name in self.commands and _is_newer(self.commands[name])
 
     def options_in(self, name, command):
         options = self.options.get(name)
@@ -135,6 +170,18 @@ class CommandTable:
                       if s["name"] not in known and not _is_newer(s)]
         return lines
 
+    def unnamed_options(self, server, kvd):
+        """Options of a later server that kvd neither has nor refuses by their name, one line each."""
+        kvd.ask(b"ZADD", b"k", b"1", b"member")
+        lines = []
+        for name, docs in _documented(server.ask(b"COMMAND", b"DOCS")):
+            for option in set(_tokens(docs)) - self.syntax[name] - _NO_OPTIONS if name in self.syntax else ():
+                request = _WITH_OPTION.get(name, "PING").replace("?", option)
+                reply = kvd.ask(*request.encode().split())
+                if f"{option} is not supported" not in str(reply) and (name, option) != ("client|kill", "MAXAGE"):
+                    lines.append(f"{name} {option}: {request} gives {reply}")
+        return lines
+
     def wrong_key_specs(self, connections):
         """Differences between the key specifications of kvd and Redis, one line each."""
         lines = []
@@ -165,5 +212,7 @@ class CommandTable:
             "since": docs[b"since"].decode(),
             "group": docs[b"group"].decode(),
         }
+        if facts["name"] in _NOSCRIPT_IN_7_0:
+            expected["flags"].remove("noscript")
         return [f"{facts['name']}: {what} is {facts[what]}, of Redis {value}" for what, value in expected.items()
                 if facts[what] != value]

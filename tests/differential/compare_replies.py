@@ -7,6 +7,7 @@ import decimal
 import itertools
 import math
 
+from redis_7_4 import as_in_both_versions
 from resp_client import is_error, is_nil
 
 # Commands in whose replies any float may be 2 ulp off, beside those that the command table marks.
@@ -93,10 +94,11 @@ def same_but_times(one, other):
         return one == other
 
     def is_idle(i):  # also the third of [ID, consumer, idle, deliveries]
-        return type(one_parts[i]) is int and (one_parts[i - 1] == b"idle" or (i == 2 and len(one_parts) == 4 and type(one_parts[1]) is bytes))
+        return type(one_parts[i]) is int and one_parts[i] >= 0 and (
+            one_parts[i - 1] in (b"idle", b"inactive") or (i == 2 and len(one_parts) == 4 and type(one_parts[1]) is bytes))
 
     return len(one_parts) == len(other_parts) and all(
-        (is_idle(i) and type(b) is int and abs(a - b) < near_ms) or same_but_times(a, b) for i, (a, b) in enumerate(zip(one_parts, other_parts, strict=True)))
+        (is_idle(i) and type(b) is int and b >= 0 and abs(a - b) < near_ms) or same_but_times(a, b) for i, (a, b) in enumerate(zip(one_parts, other_parts, strict=True)))
 
 
 def with_lag_of_redis(one, other):
@@ -155,8 +157,9 @@ def is_fair(command, reply, pool):
 class Judge:
     """Knows the shape of each command's reply."""
 
-    def __init__(self, table):
-        self.table = table
+    def __init__(self, table, is_exact=False):
+        """is_exact: the other server is no Redis 7.0, so the changes since then are compared, too."""
+        self.table, self.is_exact = table, is_exact
 
     def alike(self, command, one, other, pools=None, queued=()):
         """pools: for each side, the elements that a random reply may contain. queued: the commands that EXEC ran."""
@@ -168,13 +171,20 @@ class Judge:
             return False
         if name == "exec" and type(one) is list:
             return len(one) == len(other) == len(queued) and all(map(self.alike, queued, one, other))
+        if self.is_exact and name == "zrange":
+            return False
+        if not self.is_exact:
+            one, other = (as_in_both_versions(name, reply) for reply in (one, other))
+            pools = pools and [as_in_both_versions(name, pool) for pool in pools]
+            if one == other and pools is None:
+                return True
         return self._alike_in_shape(name, facts["reply"], command, one, other, pools)
 
     def _alike_in_shape(self, name, shape, command, one, other, pools):
         if name == "acl|log":
             return same_denials(one, other)
         if name == "acl|cat":  # Redis lists the commands of a category in the order of a hash table
-            return sorted(one) == sorted(other)
+            return sorted(one) == sorted(word for word in other if not self.table.is_newer(word.decode()))
         if name == "acl|getuser":
             return without_order(one) == without_order(other)
         if shape == "random":
@@ -215,6 +225,8 @@ def same_scan(command, one, other):
     """Compares two finished iterations. An element may be returned more than once."""
     if command[0].lower() in (b"hscan", b"zscan"):
         one, other = pairs(one), pairs(other)
+    if command[0].lower() == b"zscan":
+        one, other = ([(member, as_in_both_versions("zscan", score)) for member, score in side] for side in (one, other))
     one, other = sorted(set(one)), sorted(set(other))
     if command[0].lower() != b"zscan":
         return one == other

@@ -106,11 +106,11 @@ class Wire:
 
 
 class ServerComparison:
-    def __init__(self, table, addresses, connect=None):
-        """connect(protocol) opens a connection to the second side, if it is no plain one."""
+    def __init__(self, table, addresses, connect=None, is_exact=False):
+        """connect(protocol) opens a connection to the second side, if it is no plain one. is_exact: the first side is no Redis 7.0."""
         self.table, self.addresses = table, addresses
         self.connect = connect or (lambda protocol: Connection(addresses[1], protocol))
-        self.judge = Judge(table)
+        self.judge = Judge(table, is_exact)
         self.wires = {}
         self.protocol = 2
 

@@ -23,16 +23,17 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "e2e" / "su
 
 from command_facts import ALWAYS_AN_ERROR, FAMILIES, NEVER_COMPARED, CommandTable, missing_in_page  # noqa: E402
 from command_mix import CommandMix  # noqa: E402
+from current_mix import OF_SERVER, CurrentMix  # noqa: E402
 from scenarios import SCENARIOS  # noqa: E402
 from compare_servers import ServerComparison  # noqa: E402
 from large_mix import LargeMix  # noqa: E402
 from planted_faults import FAULTS, FaultyConnection  # noqa: E402
 from resp_client import Closed, Connection, is_error, is_nil, kind_of  # noqa: E402
 from roaming import RoamingCluster, differs_in_a_cluster  # noqa: E402
-from servers import RunningServer, Kvd, Redis, harness  # noqa: E402
+from servers import RunningServer, Kvd, Redis, current_server, harness  # noqa: E402
 from several_clients import SeveralClients  # noqa: E402
 from shrink import as_report, shrink  # noqa: E402
-from side_effects import compare_side_effects  # noqa: E402
+from side_effects import compare_side_effects, mix_with_side_effects  # noqa: E402
 from strong_follower import StrongFollower  # noqa: E402
 
 ALL_COMMANDS = 340_000
@@ -104,7 +105,7 @@ class Run:
 
     def __init__(self, table, addresses, options, connect=None):
         self.table, self.options, self.addresses = table, options, addresses
-        self.comparison = ServerComparison(table, addresses, connect)
+        self.comparison = ServerComparison(table, addresses, connect, is_exact=bool(options.current))
         self.coverage = Coverage(table, options.families, options.without)
         self.mix = None
         self.directed = 0  # commands of the scenarios and of several clients, which do not count as covered
@@ -116,7 +117,8 @@ class Run:
 
     def random_part(self, commands):
         options = self.options
-        self.mix = mix = LargeMix(options.seed) if options.large else CommandMix(options.seed, options.families, options.without)
+        self.mix = mix = (CurrentMix(options.seed, options.current) if options.current else LargeMix(options.seed) if options.large
+                          else CommandMix(options.seed, options.families, options.without))
         turn = 0
         while self.coverage.total < commands and not self._had_enough():
             steps = [step for step in mix.episode() if not (options.roaming and differs_in_a_cluster(step.command))]
@@ -147,7 +149,9 @@ class Run:
                 print("\n" + "\n".join(clients.reports), flush=True)
 
     def side_effects(self, commands):
-        ran, reports = compare_side_effects(self.addresses, self.options.seed, commands, self.options.strong)
+        options = self.options
+        mix = CurrentMix(options.seed, options.current) if options.current else mix_with_side_effects(options.seed)
+        ran, reports = compare_side_effects(self.addresses, mix, commands, options)
         self.directed += ran
         for report in reports:
             self.kinds["side effects"] += 1
@@ -196,6 +200,9 @@ def main():
     if not program.exists():
         sys.exit(f"no {program}; `./dev build command_table_json` makes it, or set STARLING_BIN")
     table = CommandTable(program)
+    if options.current:
+        with Redis(program=current_server(options.current)) as server:
+            return compare_with_current(table, server, options)
     with Redis() as redis:
         wrong = table.wrong_facts(Connection(redis.address, 2)) + missing_in_page(Connection(redis.address, 2))
         if wrong:
@@ -238,6 +245,19 @@ def compare(table, redis, options):
     print(f"{run.coverage.telling():.0%} of the replies are neither errors nor nil; {seconds:.1f} s")
     print(f"{run.coverage.total + run.directed} commands, {run.kinds.total()} differences")
     return 1 if run.kinds or missing else 0
+
+
+def compare_with_current(table, server, options):
+    with other_side(options) as other:
+        run = Run(table, (server.address, other.address), options)
+        unnamed = table.unnamed_options(*(Connection(address, 2) for address in run.addresses))
+        run.side_effects(options.commands // 5)
+        run.random_part(options.commands)
+        run.comparison.close()
+    for line in unnamed:
+        print(line)
+    print(f"{run.coverage.total + run.directed} commands, {run.kinds.total() + len(unnamed)} differences")
+    return 1 if run.kinds or unnamed else 0
 
 
 def with_fault(server, fault):
@@ -292,6 +312,7 @@ def parse_options():
                         help="differences; 0: never (default: %(default)s)")
     parser.add_argument("--in-turns", action="store_true", help="what looks at more than two cells takes long in kvd")
     parser.add_argument("--large", action="store_true", help="a few large collections instead of the families")
+    parser.add_argument("--current", choices=list(OF_SERVER), help="the later commands, compared with this server")
     other = parser.add_mutually_exclusive_group()
     other.add_argument("--roaming", action="store_true", help="three nodes in turn, which restart and are cut off")
     other.add_argument("--strong", action="store_true", help="strong keys, at a follower of three voters")
@@ -323,5 +344,8 @@ if __name__ == "__main__":
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # the servers end with us
     try:
         sys.exit(main())
+    except harness.SkipAnywhere as missing:
+        print(missing)
+        sys.exit(harness.EXIT_SKIPPED)
     except harness.Skip as missing:
         sys.exit(str(missing))

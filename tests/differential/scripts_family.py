@@ -13,7 +13,7 @@ _JSON = ['[1,2,3]', '{"a":1}', '{"a":{"b":[true,false,null]}}', '"text"', '[]', 
 _ERRORS = ["error('boom')", "error({err='MY fault'})", "error(5)", "local t = nil; t.x = 1", "x = 1", "return nothing",
            "redis.call('NOSUCH')",
            "redis.call('GET')", "redis.call()", "redis.call('GET', {})", "redis.call('MULTI')",
-           "redis.call('BLPOP', 'x:1', 0)", "redis.call = 1",
+           "redis.call('SUBSCRIBE', 'x:1')", "redis.call = 1",
            "return 1 +", "assert(false, 'no')", "return redis.error_reply('ERR own')", "return {err='two words'}", "redis.setresp(4)",
            "rawset(_G, 'x', 1)", "return #nil", "return {} .. 'a'", "return 1 < 'a'", "string.rep()", "return ('x'):rep(-1, 2)", "if x"]
 _PROTECTED = ["return {{pcall(function() {error} end)}}", "return redis.pcall({call})", "local r = redis.pcall({call}); return type(r)",

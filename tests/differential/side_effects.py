@@ -46,27 +46,34 @@ class Observers:
         return Effects(is_nil(executed), invalidated, events)
 
 
-def alike(words, redis, other, is_strong):
+def alike(words, redis, other, options):
     name = words[0].upper()
+    if not options.current:  # Redis 7.0 creates a consumer later
+        redis, other = (side._replace(events=[one for one in side.events if not one[0].endswith(b"consumer")]) for side in (redis, other))
+    if name == b"MSETEX":  # Redis and Valkey disagree on the order
+        redis, other = (side._replace(events=sorted(side.events)) for side in (redis, other))
     has_expiry = any(event == b"expired" for event, _ in redis.events + other.events)  # each side chooses its moment
-    has_moment = name == b"SET" and any(word.upper() in (b"EXAT", b"PXAT") for word in words[3:])
+    has_moment = name in (b"SET", b"MSETEX") and any(word.upper() in (b"EXAT", b"PXAT") for word in words[3:])
     sets_expired_key = has_moment and other.events in ([], [(b"del", words[1])])
-    if is_strong:  # its events have the names of replicated writes
+    if options.strong:  # its events have the names of replicated writes
         redis, other = redis._replace(events=[]), other._replace(events=[])
     return (redis == other or has_expiry or sets_expired_key
             or (name in ONLY_REDIS_SIGNALS and other == NO_EFFECTS)
             or (name in ONLY_STARLING_NOTIFIES and redis == other._replace(events=[]) == NO_EFFECTS))
 
 
-def compare_side_effects(addresses, seed, commands, is_strong):
+def mix_with_side_effects(seed):
+    return CommandMix(seed, FAMILIES, LEFT_OUT)
+
+
+def compare_side_effects(addresses, mix, commands, options):
     """The number of commands that ran, and a report for each command name whose effects differ."""
-    mix = CommandMix(seed, FAMILIES, LEFT_OUT)
     sides = [Observers(address) for address in addresses]
     reports = {}
     while mix.made < commands:
         for words in [command("FLUSHALL"), *(step.command for step in mix.episode())]:
             redis, other = (side.effects_of(words) for side in sides)
-            if not alike(words, redis, other, is_strong):
+            if not alike(words, redis, other, options):
                 reports.setdefault(words[0].upper(), f"{as_cli(words)}\n  redis {redis}\n  other {other}")
     for side in sides:
         side.close()

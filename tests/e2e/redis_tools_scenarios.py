@@ -140,7 +140,7 @@ def scenario_looking_at_a_node(lab):
     check_contains(cli_ok(a, "--memkeys"), "Sampled 3003 keys in the keyspace!", "--memkeys")
 
     info = dict(line.split(":", 1) for line in cli_ok(a, "INFO").splitlines() if ":" in line)
-    check_equal((info["redis_version"], info["node_name"], info["role"]), ("7.0.15", "a", "master"), "INFO")
+    check_equal((info["redis_version"], info["node_name"], info["role"]), ("7.4.0", "a", "master"), "INFO")
     check_contains(info["db0"], "keys=3003", "INFO keyspace")
     check_equal(info["peers_connected"], "1", "INFO crdt")
     check_equal(cli_ok(a, "INFO", "nosuchsection"), "", "a section that is not there")

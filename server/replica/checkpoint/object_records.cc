@@ -220,7 +220,7 @@ void ObjectRecords::write_groups(const ObjectKey& object, const ForEachEntry& en
         const auto& dots = std::get<DottedCell>(content);
         items.push_back(prefix.substr(0, 1).append(part.subkey().substr(prefix.size())));
         items.push_back(is_pending ? encode_pending_entry(pending_entry(dots))
-                                   : encode_consumer(consumer_seen_ms(dots), true));
+                                   : encode_consumer(consumer_times(dots), true));
         // A restore writes the key and the name of the group again with each of these cells.
         bytes += object.key.size() + part.subkey().size() + items.back().size();
         pending += is_pending ? 1 : 0;

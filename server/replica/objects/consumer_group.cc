@@ -175,7 +175,10 @@ std::optional<std::int64_t> ConsumerGroup::lag() const {
 std::vector<ConsumerGroup::Consumer> ConsumerGroup::consumers() const {
   std::map<std::string, Consumer, std::less<>> found;
   for_each_cell(consumers_prefix(name_), [&](std::string_view name, const DottedCell& cell) {
-    found[std::string(name)].seen_ms = consumer_seen_ms(cell);
+    const ConsumerTimes times = consumer_times(cell);
+    Consumer& consumer = found[std::string(name)];
+    consumer.seen_ms = times.seen_ms;
+    consumer.active_ms = times.active_ms;
     return true;
   });
   if (const auto* const index = pending_by_consumer()) {
@@ -198,6 +201,7 @@ std::vector<ConsumerGroup::Consumer> ConsumerGroup::consumers() const {
     consumer.name = name;
     if (consumer.seen_ms == 0 && consumer.pending > 0) {
       consumer.seen_ms = pending(consumer.first_pending).value_or(PendingEntry()).delivered_ms;
+      consumer.active_ms = consumer.seen_ms;
     }
     consumers.push_back(std::move(consumer));
   }
@@ -208,9 +212,18 @@ bool ConsumerGroup::has_consumer(std::string_view consumer) const {
   return !tx_.dotted(cell(consumers_prefix(name_).append(consumer))).empty();
 }
 
-void ConsumerGroup::see_consumer(std::string_view consumer) {
-  tx_.assign(cell(consumers_prefix(name_).append(consumer)),
-             encode_consumer(hlc_unix_ms(tx_.hlc()), !has_consumer(consumer)));
+void ConsumerGroup::see_consumer(std::string_view consumer, bool got_entries) {
+  const CellKey key = cell(consumers_prefix(name_).append(consumer));
+  const std::uint64_t now_ms = hlc_unix_ms(tx_.hlc());
+  const auto& before = tx_.dotted(key);
+  tx_.assign(key, encode_consumer({now_ms, got_entries ? now_ms : consumer_times(before).active_ms},
+                                  before.empty()));
+}
+
+void ConsumerGroup::ensure_consumer(std::string_view consumer) {
+  if (!has_consumer(consumer)) {
+    see_consumer(consumer, false);
+  }
 }
 
 std::uint64_t ConsumerGroup::remove_consumer(std::string_view consumer) {
@@ -316,7 +329,7 @@ ConsumerGroup::Delivery ConsumerGroup::read(const Read& read, const Stream::Visi
   if (!tx_.alone() && (to_end || reached == progress.state.last)) {
     group_.entries_read = static_cast<std::int64_t>(progress.state.added);
   }
-  see_consumer(read.consumer);
+  see_consumer(read.consumer, true);
   group_.add(known(to_end ? std::max(reached, last) : reached));
   write(true);
   return {ids.size(), has_stopped};
@@ -384,6 +397,11 @@ void ConsumerGroup::for_each_pending_of(std::string_view consumer, const StreamI
   });
 }
 
+bool ConsumerGroup::needs(const StreamId& id) const {
+  const auto entry = Stream(object_).entry(id);
+  return (entry ? !group_.has_delivered(id, *entry) : id > last()) || pending(id);
+}
+
 std::optional<PendingEntry> ConsumerGroup::pending(const StreamId& id) const {
   const DottedCell& stored = tx_.dotted(cell(pending_subkey(name_, id)));
   return stored.empty() ? std::nullopt : std::optional(pending_entry(stored));
@@ -419,7 +437,8 @@ void ConsumerGroup::pass_over(const StreamId& upto) {
 }
 
 void ConsumerGroup::put_consumer(std::string_view consumer, std::uint64_t seen_ms) {
-  tx_.assign(cell(consumers_prefix(name_).append(consumer)), encode_consumer(seen_ms, true));
+  tx_.assign(cell(consumers_prefix(name_).append(consumer)),
+             encode_consumer({seen_ms, seen_ms}, true));
 }
 
 // The entries of the copy have new dots, so the copy has delivered everything before the first

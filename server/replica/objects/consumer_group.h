@@ -50,14 +50,19 @@ class ConsumerGroup {
   // -- consumers --
   struct Consumer {
     std::string name;
-    std::uint64_t seen_ms = 0;  // when it last got entries
+    std::uint64_t seen_ms = 0;  // both as in ConsumerTimes
+    std::uint64_t active_ms = 0;
     std::uint64_t pending = 0;
     StreamId first_pending;  // 0-0 if it has none
     StreamId last_pending;
   };
   [[nodiscard]] std::vector<Consumer> consumers() const;  // by name
   [[nodiscard]] bool has_consumer(std::string_view consumer) const;
-  void see_consumer(std::string_view consumer);  // creates it if it is new
+  // Both create a consumer that is new.
+  void see_consumer(std::string_view consumer, bool got_entries);
+  // For a read that finds nothing. A write for each would bring back a stream that another node
+  // deletes meanwhile.
+  void ensure_consumer(std::string_view consumer);
   // Returns the number of its pending entries, which are removed.
   std::uint64_t remove_consumer(std::string_view consumer);
 
@@ -88,6 +93,8 @@ class ConsumerGroup {
   [[nodiscard]] std::optional<PendingEntry> pending(const StreamId& id) const;
   void keep(const StreamId& id, const PendingEntry& entry);
   void acknowledge(const StreamId& id);
+  // True if the entry is pending, or not delivered yet.
+  [[nodiscard]] bool needs(const StreamId& id) const;
 
   // Writes the groups of `from` for the copy of a stream whose entries are written already.
   static void copy(Object& from, Object& to);

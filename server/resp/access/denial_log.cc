@@ -22,6 +22,8 @@ void DenialLog::note(Entry entry) {
            known.object == entry.object && known.user == entry.user &&
            entry.unix_ms - std::min(entry.unix_ms, known.unix_ms) <= same_event_ms;
   });
+  entry.first_ms = same != end ? same->first_ms : entry.unix_ms;
+  entry.id = same != end ? same->id : next_id_++;
   if (same != end) {
     entry.count += same->count;
     entries_.erase(same);

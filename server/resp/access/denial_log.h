@@ -18,8 +18,10 @@ class DenialLog {
     std::string_view context;  // "toplevel", "multi" or "lua"
     std::string object;        // the command, key or channel
     std::string user;
-    std::string client;  // as CLIENT INFO describes it
-    std::uint64_t unix_ms = 0;
+    std::string client;          // as CLIENT INFO describes it
+    std::uint64_t unix_ms = 0;   // of the latest denial
+    std::uint64_t first_ms = 0;  // `note` sets these two
+    std::uint64_t id = 0;
   };
 
   void note(Entry entry);
@@ -29,6 +31,7 @@ class DenialLog {
 
  private:
   std::deque<Entry> entries_;
+  std::uint64_t next_id_ = 0;
   std::size_t most_ = 128;
 };
 

@@ -20,7 +20,7 @@ inline constexpr CommandInfo bitmap_rows[] = {
      "key [GET encoding offset ...]"},
     {"bitop", -4, write | denyoom, 2, -1, 1, Group::bitmap, "2.6.0",
      "Combines strings bit by bit", ReplyShape::integer, {},
-     "AND|OR|XOR|NOT destkey key [key ...]"},
+     "AND|OR|XOR|NOT|DIFF|DIFF1|ANDOR|ONE destkey key [key ...]"},
     {"bitpos", -3, readonly, 1, 1, 1, Group::bitmap, "2.8.7",
      "The position of the first bit that is 0 or 1", ReplyShape::integer, {},
      "key bit [start [end [BYTE|BIT]]]"},

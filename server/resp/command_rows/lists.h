@@ -9,19 +9,19 @@ using namespace flag;
 
 // clang-format off
 inline constexpr CommandInfo list_rows[] = {
-    {"blmove", 6, write | denyoom | noscript | blocking, 1, 2, 1, Group::list, "6.2.0",
+    {"blmove", 6, write | denyoom | blocking, 1, 2, 1, Group::list, "6.2.0",
      "LMOVE that waits for an element", ReplyShape::bulk_or_nil, {},
      "source destination LEFT|RIGHT LEFT|RIGHT timeout"},
     {"blmpop", -5, write | blocking | movablekeys, 0, 0, 0, Group::list, "7.0.0",
      "LMPOP that waits for an element", ReplyShape::array, {},
      "timeout numkeys key [key ...] LEFT|RIGHT [COUNT count]"},
-    {"blpop", -3, write | noscript | blocking, 1, -2, 1, Group::list, "2.0.0",
+    {"blpop", -3, write | blocking, 1, -2, 1, Group::list, "2.0.0",
      "Removes the first element of the first list that is not empty, or waits for one", ReplyShape::array, {},
      "key [key ...] timeout"},
-    {"brpop", -3, write | noscript | blocking, 1, -2, 1, Group::list, "2.0.0",
+    {"brpop", -3, write | blocking, 1, -2, 1, Group::list, "2.0.0",
      "Removes the last element of the first list that is not empty, or waits for one", ReplyShape::array, {},
      "key [key ...] timeout"},
-    {"brpoplpush", 4, write | denyoom | noscript | blocking, 1, 2, 1, Group::list, "2.2.0",
+    {"brpoplpush", 4, write | denyoom | blocking, 1, 2, 1, Group::list, "2.2.0",
      "RPOPLPUSH that waits for an element", ReplyShape::bulk_or_nil, {},
      "source destination timeout"},
     {"lindex", 3, readonly, 1, 1, 1, Group::list, "1.0.0",

@@ -332,42 +332,104 @@ void combine_bits(std::string& result, std::string_view other, const Operation& 
   }
 }
 
-void bitop(Call& call) {
-  enum class Operation : std::uint8_t { all, any, odd, inverse };
-  constexpr std::array names{std::pair{"AND", Operation::all}, std::pair{"OR", Operation::any},
-                             std::pair{"XOR", Operation::odd},
-                             std::pair{"NOT", Operation::inverse}};
+// DIFF and the two behind it relate the first source to the union of the others.
+enum class BitOperation : std::uint8_t {
+  all,
+  any,
+  odd,
+  inverse,
+  one,
+  only_first,
+  only_others,
+  both
+};
+
+std::optional<BitOperation> bit_operation(const Call& call) {
+  using enum BitOperation;
+  constexpr auto names =
+      std::to_array<std::pair<const char*, BitOperation>>({{"AND", all},
+                                                           {"OR", any},
+                                                           {"XOR", odd},
+                                                           {"NOT", inverse},
+                                                           {"ONE", one},
+                                                           {"DIFF", only_first},
+                                                           {"DIFF1", only_others},
+                                                           {"ANDOR", both}});
   const auto* entry =
       std::ranges::find_if(names, [&](const auto& name) { return is_word(call[1], name.first); });
   if (entry == names.end()) {
     call.syntax_error();
-    return;
-  }
-  const Operation operation = entry->second;
-  if (operation == Operation::inverse && call.size() != 4) {
+  } else if (entry->second == inverse && call.size() != 4) {
     call.reply.error("ERR BITOP NOT must be called with a single source key.");
+  } else if (entry->second >= only_first && call.size() < 5) {
+    call.reply.error("ERR BITOP " + std::string(entry->first) +
+                     " must be called with at least two source keys.");
+  } else {
+    return entry->second;
+  }
+  return std::nullopt;
+}
+
+class BitCombination {
+ public:
+  BitCombination(BitOperation operation, std::string first)
+      : operation_(operation), result_(std::move(first)) {}
+
+  void add(std::string_view source) {
+    using enum BitOperation;
+    if (operation_ == one) {
+      std::string twice = result_;
+      combine_bits(twice, source, std::bit_and());
+      combine_bits(aside_, twice, std::bit_or());
+    }
+    if (operation_ == all) {
+      combine_bits(result_, source, std::bit_and());
+    } else if (operation_ == odd) {
+      combine_bits(result_, source, std::bit_xor());
+    } else {
+      combine_bits(operation_ >= only_first ? aside_ : result_, source, std::bit_or());
+    }
+  }
+
+  std::string finish() && {
+    using enum BitOperation;
+    if (operation_ == inverse) {
+      combine_bits(result_, {}, [](auto bits, auto) { return ~bits; });
+    } else if (operation_ == one || operation_ == only_first) {
+      combine_bits(result_, aside_, [](auto bits, auto others) { return bits & ~others; });
+    } else if (operation_ == only_others) {
+      combine_bits(result_, aside_, [](auto bits, auto others) { return ~bits & others; });
+    } else if (operation_ == both) {
+      combine_bits(result_, aside_, std::bit_and());
+    }
+    return std::move(result_);
+  }
+
+ private:
+  BitOperation operation_;
+  std::string result_;
+  std::string aside_;  // the union of the later sources; for ONE the bits that several have
+};
+
+void bitop(Call& call) {
+  const auto operation = bit_operation(call);
+  if (!operation) {
     return;
   }
-  std::string result;
+  std::optional<BitCombination> combination;
   for (std::size_t i = 3; i < call.size(); ++i) {
     const auto object = call.object(call[i], ObjectType::string);
     if (!object) {
       return;
     }
     const Bits source(*object);
-    if (i == 3) {
-      result = source.bytes();
-    } else if (operation == Operation::all) {
-      combine_bits(result, source.bytes(), std::bit_and());
-    } else if (operation == Operation::any) {
-      combine_bits(result, source.bytes(), std::bit_or());
+    if (combination) {
+      combination->add(source.bytes());
     } else {
-      combine_bits(result, source.bytes(), std::bit_xor());
+      combination.emplace(*operation, std::string(source.bytes()));
     }
   }
-  if (operation == Operation::inverse) {
-    combine_bits(result, {}, [](auto bits, auto) { return ~bits; });
-  }
+  const std::string result = combination ? std::move(*combination).finish() : std::string();
   const std::size_t longest = result.size();
   Object target = call.object(call[2]);
   if (longest == 0) {

@@ -156,6 +156,8 @@ void reply_cluster_info(Call& call) {
   call.reply.verbatim(lines);
 }
 
+void reply_shard_id(Call& call) { call.reply.bulk(cluster_id(call.server.shard().id())); }
+
 void reply_cluster_id(Call& call) {
   call.reply.bulk(cluster_id(call.server.backend().replica().node()));
 }
@@ -220,6 +222,7 @@ std::span<const Binding> cluster_commands() {
       Binding{"cluster|info", in_cluster<reply_cluster_info>},
       Binding{"cluster|keyslot", in_cluster<reply_key_slot>},
       Binding{"cluster|myid", in_cluster<reply_cluster_id>},
+      Binding{"cluster|myshardid", in_cluster<reply_shard_id>},
       Binding{"cluster|nodes", in_cluster<reply_nodes>},
       Binding{"cluster|shards", in_cluster<reply_shards>},
       Binding{"cluster|slots", in_cluster<reply_slots>},

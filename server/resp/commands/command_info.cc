@@ -111,7 +111,8 @@ void write_range_spec(ReplyWriter& reply, std::string_view flags, std::int64_t b
   write_key_spec(reply, flags, begin, [&] { write_range(reply, last, step); });
 }
 
-void write_counted_spec(ReplyWriter& reply, std::string_view flags, std::size_t count_place) {
+void write_counted_spec(ReplyWriter& reply, std::string_view flags, std::size_t count_place,
+                        std::size_t step) {
   write_key_spec(reply, flags, static_cast<std::int64_t>(count_place), [&] {
     reply.bulk("type");
     reply.bulk("keynum");
@@ -122,7 +123,7 @@ void write_counted_spec(ReplyWriter& reply, std::string_view flags, std::size_t 
     reply.bulk("firstkey");
     reply.integer(1);
     reply.bulk("keystep");
-    reply.integer(1);
+    reply.integer(static_cast<std::int64_t>(step));
   });
 }
 
@@ -197,7 +198,8 @@ void write_key_specs(ReplyWriter& reply, const CommandInfo& info) {
     write_range_spec(reply, flags.first, begin, last, split ? 1 : info.key_step);
   }
   if (count_place > 0) {
-    write_counted_spec(reply, split ? flags.others : flags.first, count_place);
+    write_counted_spec(reply, split ? flags.others : flags.first, count_place,
+                       counted_key_step(info));
   } else if (split) {
     const std::int64_t last = info.last_key < 0 ? info.last_key : info.last_key - begin - 1;
     write_range_spec(reply, flags.others, begin + 1, last, info.key_step);

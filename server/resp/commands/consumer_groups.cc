@@ -155,7 +155,7 @@ void xgroup_createconsumer(Call& call) {
   }
   const bool existed = managed.group.has_consumer(call[4]);
   if (!existed) {
-    managed.group.see_consumer(call[4]);
+    managed.group.see_consumer(call[4], false);
   }
   call.reply.integer(existed ? 0 : 1);
 }

@@ -240,7 +240,7 @@ void write_groups(Object& target, const std::vector<DumpedGroup>& groups) {
     replica::ConsumerGroup group(target, dumped.name);
     group.create(dumped.last, dumped.entries_read);
     for (const std::string& consumer : dumped.consumers) {
-      group.see_consumer(consumer);
+      group.see_consumer(consumer, true);
     }
     for (const auto& [id, entry] : dumped.pending) {
       group.keep(id, entry);

@@ -26,6 +26,7 @@ namespace starling::resp {
 [[nodiscard]] std::span<const Binding> consumer_group_commands();
 [[nodiscard]] std::span<const Binding> group_reading_commands();
 [[nodiscard]] std::span<const Binding> group_claim_commands();
+[[nodiscard]] std::span<const Binding> group_delete_commands();
 [[nodiscard]] std::span<const Binding> group_info_commands();
 [[nodiscard]] std::span<const Binding> sorted_set_commands();
 [[nodiscard]] std::span<const Binding> sorted_set_range_commands();

@@ -66,7 +66,9 @@ class Claim {
   }
   void finish(ReplyWriter& reply) {
     if (entries_.size() > 0) {
-      group_.see_consumer(consumer_);
+      group_.see_consumer(consumer_, true);
+    } else {
+      group_.ensure_consumer(consumer_);
     }
     entries_.write(reply);
   }

@@ -82,13 +82,15 @@ void xinfo_consumers(Call& call) {
   const auto consumers = group.consumers();
   call.reply.array(consumers.size());
   for (const ConsumerGroup::Consumer& consumer : consumers) {
-    call.reply.map(3);
+    call.reply.map(4);
     call.reply.bulk("name");
     call.reply.bulk(consumer.name);
     call.reply.bulk("pending");
     call.reply.integer(static_cast<std::int64_t>(consumer.pending));
     call.reply.bulk("idle");
     call.reply.integer(idle_ms(now_ms(call), consumer.seen_ms));
+    call.reply.bulk("inactive");
+    call.reply.integer(consumer.active_ms == 0 ? -1 : idle_ms(now_ms(call), consumer.active_ms));
   }
 }
 
@@ -139,11 +141,14 @@ void reply_group_in_full(Call& call, const ConsumerGroup& group, std::uint64_t c
   call.reply.bulk("consumers");
   call.reply.array(consumers.size());
   for (const ConsumerGroup::Consumer& consumer : consumers) {
-    call.reply.map(4);
+    call.reply.map(5);
     call.reply.bulk("name");
     call.reply.bulk(consumer.name);
     call.reply.bulk("seen-time");
     call.reply.integer(static_cast<std::int64_t>(consumer.seen_ms));
+    call.reply.bulk("active-time");
+    call.reply.integer(consumer.active_ms == 0 ? -1
+                                               : static_cast<std::int64_t>(consumer.active_ms));
     reply_pending(call, of_consumers[consumer.name], false);
   }
 }

@@ -46,7 +46,7 @@ void read_history(const Call& call, ConsumerGroup& group, const Stream& stream,
     ++pending.deliveries;
     group.keep(id, pending);
   }
-  group.see_consumer(call[options.consumer]);
+  group.see_consumer(call[options.consumer], false);
 }
 
 // The answer to a waiting client whose group or stream is gone.
@@ -180,6 +180,8 @@ void xreadgroup(Call& call) {
     is_unfinished = is_unfinished || delivery.has_stopped;
     if (delivery.entries > 0) {
       found.add(read.key, entries);
+    } else if (!has_waited) {
+      group.ensure_consumer(call[options->consumer]);
     }
   }
   if (!found.empty()) {

@@ -303,7 +303,9 @@ std::optional<HsetexOptions> hsetex_options(const Call& call) {
       }
       options.exist = is_word(call[i], "FXX");
     } else {
-      return refuse("unknown argument: " + std::string(call[i].substr(0, 128)));
+      return call.refuses_option(i)
+                 ? std::nullopt
+                 : refuse("unknown argument: " + std::string(call[i].substr(0, 128)));
     }
   }
   call.wrong_arity();

@@ -67,8 +67,12 @@ class AddOrTrimParser {
         }
       } else if (adds_ && is_word(call_[next_], "NOMKSTREAM")) {
         options_.only_if_there = true;
+      } else if (is_word(call_[next_], "KEEPREF")) {
+        // pending entries always stay
       } else if (adds_) {
-        options_.id = id_to_add(call_, next_);
+        const bool may_be_option = !call_[next_].empty() && call_[next_].front() > '9';
+        options_.id =
+            may_be_option && call_.refuses_option(next_) ? std::nullopt : id_to_add(call_, next_);
         if (!options_.id) {
           return std::nullopt;
         }

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "crdt/deadline.h"
+#include "crdt/origin_stream.h"
 #include "crdt/string.h"
 #include "server/replica/objects/bitmap.h"
 #include "server/replica/objects/counted_register.h"
@@ -15,7 +16,9 @@
 #include "server/resp/commands/families.h"
 #include "server/resp/protocol/text.h"
 #include "server/resp/server.h"
+#include "server/resp/table/value_test.h"
 #include "server/resp/values/expire_time.h"
+#include "wire/text/hex.h"
 
 namespace starling::resp {
 namespace {
@@ -135,26 +138,53 @@ void getrange(Call& call) {
             : call.reply.bulk(text.substr(first, count));
 }
 
+// XXH3 with the seed 0, in 16 digits.
+std::string digest_of_text(std::string_view text) { return to_hex(roll_hash(0, text)); }
+
+void digest(Call& call) {
+  if (const auto object = text_at(call, call[1])) {
+    std::string room;
+    object->exists() ? call.reply.bulk(digest_of_text(view_of(*object, room))) : call.reply.nil();
+  }
+}
+
+// Compares a string that exists with `operand`. nullopt after an error, which is answered.
+std::optional<bool> passes_test(const Call& call, const Object& object, ValueTest test,
+                                std::string_view operand) {
+  constexpr std::size_t digest_size = 16;
+  if (test.is_of_digest && operand.size() != digest_size) {
+    call.reply.error("ERR must be exactly 16 hexadecimal characters");
+    return std::nullopt;
+  }
+  std::string room;
+  const std::string_view text = view_of(object, room);
+  return test.wants_equal ==
+         (test.is_of_digest ? digest_of_text(text) == lower(operand) : text == operand);
+}
+
 // ---------------------------------------------------------------- writing
 
+// Of SET, or of MSETEX, which has no GET and no test.
 struct SetOptions {
   bool if_absent = false;
   bool if_present = false;
   bool get = false;
   bool keep_deadline = false;
   std::optional<ExpireUnit> unit;
-  std::size_t time = 0;  // argument
+  std::optional<ValueTest> test;
+  std::size_t time = 0;     // argument
+  std::size_t operand = 0;  // argument
 };
 
-std::optional<SetOptions> set_options(const Call& call) {
+std::optional<SetOptions> set_options(const Call& call, std::size_t first, bool is_single) {
   SetOptions options;
-  for (std::size_t i = 3; i < call.size(); ++i) {
+  for (std::size_t i = first; i < call.size(); ++i) {
     const std::string_view word = call[i];
-    if (is_word(word, "NX") && !options.if_present) {
+    if (is_word(word, "NX") && !options.if_present && !options.test) {
       options.if_absent = true;
-    } else if (is_word(word, "XX") && !options.if_absent) {
+    } else if (is_word(word, "XX") && !options.if_absent && !options.test) {
       options.if_present = true;
-    } else if (is_word(word, "GET")) {
+    } else if (is_word(word, "GET") && is_single) {
       options.get = true;
     } else if (is_word(word, "KEEPTTL") && !options.unit) {
       options.keep_deadline = true;
@@ -162,6 +192,11 @@ std::optional<SetOptions> set_options(const Call& call) {
                unit && !options.unit && !options.keep_deadline && i + 1 < call.size()) {
       options.unit = unit;
       options.time = ++i;
+    } else if (const auto test = value_test(word); test && is_single && !options.test &&
+                                                   !options.if_absent && !options.if_present &&
+                                                   i + 1 < call.size()) {
+      options.test = test;
+      options.operand = ++i;
     } else {
       call.syntax_error();
       return std::nullopt;
@@ -170,12 +205,34 @@ std::optional<SetOptions> set_options(const Call& call) {
   return options;
 }
 
+// nullopt after an error, which is answered.
+std::optional<bool> may_set(const Call& call, const Object& object, const SetOptions& options) {
+  if (!options.test) {
+    return !(options.if_absent && object.exists()) && !(options.if_present && !object.exists());
+  }
+  return object.exists() ? passes_test(call, object, *options.test, call[options.operand])
+                         : !options.test->wants_equal;
+}
+
+void store(const Call& call, Object& object, std::size_t key, const SetOptions& options,
+           std::optional<std::int64_t> deadline) {
+  if (deadline && *deadline <= call.tx->now_ms()) {
+    call.object(call[key]).erase();  // it has expired already
+    return;
+  }
+  replace(object, call[key + 1], options.keep_deadline || deadline);
+  if (deadline) {
+    object.expire_at(*deadline);
+  }
+}
+
 void set(Call& call) {
-  const auto options = set_options(call);
+  const auto options = set_options(call, 3, true);
   if (!options) {
     return;
   }
-  const bool reads = options->get || options->if_absent || options->if_present;
+  const bool reads_value = options->get || options->test;
+  const bool reads = reads_value || options->if_absent || options->if_present;
   Object object = reads ? call.object(call[1]) : to_overwrite(call, 1, 2);
   // Only now, because a long command may have paused for longer than the time to live.
   std::optional<std::int64_t> deadline;
@@ -185,29 +242,85 @@ void set(Call& call) {
       return;
     }
   }
-  if (options->get) {
-    if (!reads_as_string(object)) {
-      call.wrong_type();
-      return;
-    }
-    reply_text(call, object);
-  }
-  if ((options->if_absent && object.exists()) || (options->if_present && !object.exists())) {
-    if (!options->get) {
-      call.reply.nil();
-    }
+  if (reads_value && !reads_as_string(object)) {
+    call.wrong_type();
     return;
   }
-  if (deadline && *deadline <= call.tx->now_ms()) {
-    call.object(call[1]).erase();  // it has expired already
+  const auto sets = reads ? may_set(call, object, *options) : true;
+  if (!sets) {
+    return;
+  }
+  if (options->get) {
+    reply_text(call, object);
   } else {
-    replace(object, call[2], options->keep_deadline || deadline);
-    if (deadline) {
-      object.expire_at(*deadline);
+    *sets ? call.reply.ok() : call.reply.nil();
+  }
+  if (*sets) {
+    store(call, object, 1, *options, deadline);
+  }
+}
+
+void msetex(Call& call) {
+  const auto count = parse_integer(call[1]).value_or(0);
+  if (count < 1 || count > std::numeric_limits<std::int32_t>::max()) {
+    call.reply.error("ERR invalid numkeys value");
+    return;
+  }
+  const std::size_t end = 2 + 2 * static_cast<std::size_t>(count);
+  if (end > call.size()) {
+    call.reply.error("ERR wrong number of key-value pairs");
+    return;
+  }
+  const auto options = set_options(call, end, false);
+  const auto deadline = options && options->unit
+                            ? expire_time(call, options->time, *options->unit, true)
+                            : std::nullopt;
+  if (!options || (options->unit && !deadline)) {
+    return;
+  }
+  for (std::size_t i = 2; i < end && (options->if_absent || options->if_present); i += 2) {
+    if (call.object(call[i]).exists() == options->if_absent) {
+      call.reply.integer(0);
+      return;
     }
   }
-  if (!options->get) {
-    call.reply.ok();
+  for (std::size_t i = 2; i < end; i += 2) {
+    Object object = to_overwrite(call, i, i + 1);
+    store(call, object, i, *options, deadline);
+  }
+  call.reply.integer(1);
+}
+
+void erase_and_reply(const Call& call, Object& object, std::optional<bool> erases) {
+  if (erases) {
+    if (*erases) {
+      object.erase();
+    }
+    call.reply.integer(*erases ? 1 : 0);
+  }
+}
+
+void delex(Call& call) {
+  if (call.size() != 2 && call.size() != 4) {
+    call.wrong_arity();
+    return;
+  }
+  Object object = call.object(call[1]);
+  if (call.size() == 2 || !object.exists()) {
+    erase_and_reply(call, object, object.exists());
+  } else if (!reads_as_string(object)) {
+    call.reply.error("ERR Key should be of string type if conditions are specified");
+  } else if (const auto test = value_test(call[2])) {
+    erase_and_reply(call, object, passes_test(call, object, *test, call[3]));
+  } else {
+    call.reply.error("ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE");
+  }
+}
+
+void delifeq(Call& call) {
+  if (auto object = text_at(call, call[1])) {
+    erase_and_reply(call, *object,
+                    object->exists() ? passes_test(call, *object, {}, call[2]) : false);
   }
 }
 
@@ -451,6 +564,10 @@ std::span<const Binding> string_commands() {
       Binding{"mget", mget},
       Binding{"mset", mset},
       Binding{"msetnx", msetnx},
+      Binding{"msetex", msetex},
+      Binding{"delex", delex},
+      Binding{"delifeq", delifeq},
+      Binding{"digest", digest},
       Binding{"append", append},
       Binding{"strlen", strlen_},
       Binding{"getrange", getrange},

@@ -365,7 +365,7 @@ void show_denials(Call& call) {
   call.reply.array(count);
   for (std::size_t i = 0; i < count; ++i) {
     const DenialLog::Entry& entry = denials.entries()[i];
-    call.reply.map(7);
+    call.reply.map(10);
     call.reply.bulk("count");
     call.reply.integer(static_cast<std::int64_t>(entry.count));
     call.reply.bulk("reason");
@@ -380,6 +380,12 @@ void show_denials(Call& call) {
     call.reply.number(static_cast<double>(now_ms - std::min(now_ms, entry.unix_ms)) / 1000);
     call.reply.bulk("client-info");
     call.reply.bulk(entry.client);
+    for (const auto& [name, number] : {std::pair("entry-id", entry.id),
+                                       {"timestamp-created", entry.first_ms},
+                                       {"timestamp-last-updated", entry.unix_ms}}) {
+      call.reply.bulk(name);
+      call.reply.integer(static_cast<std::int64_t>(number));
+    }
   }
 }
 

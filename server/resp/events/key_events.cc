@@ -37,7 +37,7 @@ struct EventRule {
 
 constexpr std::string_view new_consumer = "xgroup-createconsumer";
 
-constexpr std::array<EventRule, 80> event_names{{
+constexpr std::array<EventRule, 85> event_names{{
     {"append", "append", '$'},
     {"bitfield", "setbit", '$'},
     {"bitop", "set", '$', Gone::only_del},
@@ -49,6 +49,8 @@ constexpr std::array<EventRule, 80> event_names{{
     {"decr", "incrby", '$'},
     {"decrby", "incrby", '$'},
     {"del", "del", 'g', Gone::is_meant},
+    {"delex", "del", 'g', Gone::is_meant},
+    {"delifeq", "del", 'g', Gone::is_meant},
     {"expire", "expire", 'g', Gone::only_del},
     {"expireat", "expire", 'g', Gone::only_del},
     {"geoadd", "zadd", 'z'},
@@ -75,6 +77,7 @@ constexpr std::array<EventRule, 80> event_names{{
     {"ltrim", "ltrim", 'l'},
     {"move", "move_from", 'g', Gone::is_meant, "move_to"},
     {"mset", "set", '$'},
+    {"msetex", "set", '$', Gone::only_del},
     {"msetnx", "set", '$'},
     {"persist", "persist", 'g'},
     {"pexpire", "expire", 'g', Gone::only_del},
@@ -103,10 +106,12 @@ constexpr std::array<EventRule, 80> event_names{{
     {"srem", "srem", 's'},
     {"sunionstore", "sunionstore", 's', Gone::only_del},
     {"unlink", "del", 'g', Gone::is_meant},
+    {"xackdel", "xdel", 't'},
     {"xadd", "xadd", 't'},
     {"xautoclaim", new_consumer, 't'},
     {"xclaim", new_consumer, 't'},
     {"xdel", "xdel", 't'},
+    {"xdelex", "xdel", 't'},
     {"xgroup|create", "xgroup-create", 't'},
     {"xgroup|createconsumer", new_consumer, 't'},
     {"xgroup|delconsumer", "xgroup-delconsumer", 't'},
@@ -213,8 +218,8 @@ void note_one(const Call& call, const EventRule& name, const KeysBefore::Key& be
     events.push_back({key, name.event, name.kind});
   }
   const std::string_view command = call.info.name;
-  if (name.event == "set" && now.deadline() && !says(call, "KEEPTTL") &&
-      !command.starts_with("mset")) {
+  if (name.event == "set" && now.deadline() && !says(call, "KEEPTTL") && command != "mset" &&
+      command != "msetnx") {
     events.push_back({key, "expire", 'g'});
   }
   // A hash goes with its last stored field, so expiry reports it if ended fields are left.
@@ -244,14 +249,13 @@ bool gives_deadline(const Call& call, const KeysBefore& before) {
   });
 }
 
-// XADD that removes old entries has two events.
-bool trims(const Call& call, const KeysBefore& before) {
+// XADD that removes old entries has two events, and XACKDEL that removes none has no event.
+bool removes_entries(const Call& call, const KeysBefore& before) {
   const auto ops = call.tx->ops();
-  return call.info.name == "xadd" &&
-         std::ranges::any_of(ops.subspan(std::min(before.ops, ops.size())), [](const Op& op) {
-           return std::holds_alternative<Remove>(op.change) &&
-                  op.key.cell.kind() == CellKind::stream_entry;
-         });
+  return std::ranges::any_of(ops.subspan(std::min(before.ops, ops.size())), [](const Op& op) {
+    return std::holds_alternative<Remove>(op.change) &&
+           op.key.cell.kind() == CellKind::stream_entry;
+  });
 }
 
 // Events of a command that moves data from one key to another. For lists the push is reported
@@ -423,14 +427,15 @@ void KeyEvents::note(const Call& call, const KeysBefore& before,
   add_misses(call, before, events);
   if (name->of_second.empty()) {
     for (const ObjectKey& key : written) {
-      if (name->event == new_consumer && !has_new_consumer(call, before, key)) {
+      if ((name->event == new_consumer && !has_new_consumer(call, before, key)) ||
+          (name->event == "xdel" && !removes_entries(call, before))) {
         continue;
       }
       note_one(call, *name, before.of(key), events);
       if (name->command == "hsetex" && gives_deadline(call, before)) {
         events.push_back({key, "hexpire", 'h'});
       }
-      if (trims(call, before)) {
+      if (name->command == "xadd" && removes_entries(call, before)) {
         events.push_back({key, "xtrim", 't'});
       }
     }

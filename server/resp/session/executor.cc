@@ -32,8 +32,7 @@ bool may_wait(const CommandInfo& info, Args args) {
 
 // True if the command stays one entry although it takes long, for example MSET.
 bool is_one_entry(const CommandInfo& info) {
-  return info.name == "mset" || info.name == "msetnx" ||
-         (info.has(flag::write) && !takes_keys(info));
+  return info.name.starts_with("mset") || (info.has(flag::write) && !takes_keys(info));
 }
 
 // True if the command writes a key that it also reads. If its writes were split, a crash between

@@ -58,7 +58,8 @@ std::optional<wire::Error> problem_of(const Command* command,
   if (!info.takes(args.size()) || command->run == nullptr) {
     return invalid(name + " has a wrong number of arguments");
   }
-  if (!command->on_data || !takes_keys(info) || info.has(flag::noscript)) {
+  const bool always_waits = info.has(flag::blocking) && !info.has(flag::movablekeys);
+  if (!command->on_data || !takes_keys(info) || info.has(flag::noscript) || always_waits) {
     return invalid(name +
                    " runs only for Redis clients; here are those that read or write named keys");
   }

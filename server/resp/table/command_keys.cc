@@ -136,13 +136,15 @@ std::optional<std::vector<std::size_t>> keys_of(const CommandInfo& info,
   }
   if (const std::size_t place = key_count_place(info); place > 0) {
     const std::int64_t count = place < args.size() ? leading_number(args[place]) : 0;
-    const auto left = words - 1 - static_cast<std::ptrdiff_t>(place);
+    const std::size_t step = counted_key_step(info);
+    const auto left =
+        (words - 1 - static_cast<std::ptrdiff_t>(place)) / static_cast<std::ptrdiff_t>(step);
     const bool may_be_none = info.has(flag::no_mandatory_keys);
     if (count < (may_be_none ? 0 : 1) || count > left) {
       return std::nullopt;
     }
-    for (std::ptrdiff_t i = 1; i <= count; ++i) {
-      places.push_back(place + static_cast<std::size_t>(i));
+    for (std::ptrdiff_t i = 0; i < count; ++i) {
+      places.push_back(place + 1 + static_cast<std::size_t>(i) * step);
     }
   }
   return places;

@@ -26,6 +26,11 @@ namespace starling::resp {
 // The index of the argument that counts the keys, as in ZUNION; 0 if the command has none.
 [[nodiscard]] std::size_t key_count_place(const CommandInfo& info);
 
+// The distance between these keys. In MSETEX a value follows each.
+[[nodiscard]] inline std::size_t counted_key_step(const CommandInfo& info) {
+  return info.name == "msetex" ? 2 : 1;
+}
+
 // True if an option can name the key for the result: STORE key, STOREDIST key.
 [[nodiscard]] inline bool names_stored_keys(const CommandInfo& info) {
   return info.arguments.ends_with("[STORE key|STOREDIST key]");

@@ -63,7 +63,7 @@ constexpr bool same_name(std::string_view lower_case, std::string_view any_case)
 
 // A hash table of indexes into `commands`, built at compile time, with open addressing.
 constexpr std::size_t slot_count = 1024;  // so sparse that most searches read one slot
-constexpr std::uint8_t free_slot = 0xff;
+constexpr std::uint16_t free_slot = 0xffff;
 static_assert(std::size(commands) < free_slot);
 
 // FNV-1a, 32 bits, without the bit that tells upper from lower case.
@@ -76,14 +76,14 @@ constexpr std::size_t home_slot(std::string_view name) {
 }
 
 constexpr auto slots = [] {
-  std::array<std::uint8_t, slot_count> table{};
+  std::array<std::uint16_t, slot_count> table{};
   table.fill(free_slot);
   for (std::size_t i = 0; i < std::size(commands); ++i) {
     std::size_t slot = home_slot(commands[i].name);
     while (table[slot] != free_slot) {
       slot = (slot + 1) % slot_count;
     }
-    table[slot] = static_cast<std::uint8_t>(i);
+    table[slot] = static_cast<std::uint16_t>(i);
   }
   return table;
 }();

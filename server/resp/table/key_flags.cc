@@ -4,6 +4,7 @@
 #include <array>
 
 #include "server/resp/call.h"
+#include "server/resp/table/value_test.h"
 
 namespace starling::resp {
 namespace {
@@ -15,13 +16,13 @@ struct Alike {
 
 // Taken from redis-server 7.0.15; the differential test compares. Later commands as their
 // documentation says.
-constexpr std::array<Alike, 19> groups{{
+constexpr std::array<Alike, 21> groups{{
     {{"RO", ""},
      " strlen exists type touch object|idletime object|freq object|encoding object|refcount "
      "hexists "
      "hlen hstrlen llen scard sismember zcard watch memory|usage xlen "},
     {{"OW insert", ""}, " setnx msetnx "},
-    {{"OW update", ""}, " restore restore-asking setex psetex mset "},
+    {{"OW update", ""}, " restore restore-asking setex psetex mset msetex "},
     {{"RW access", ""}, " pfcount pfdebug "},
     {{"RW access insert", "RO access"}, " pfmerge "},
     {{"RW access update", ""},
@@ -31,7 +32,7 @@ constexpr std::array<Alike, 19> groups{{
     {{"RW access update variable_flags", ""}, " set bitfield "},
     {{"RW access delete", ""},
      " getdel spop zmpop zpopmax zpopmin lpop rpop lmpop blpop brpop blmpop "
-     "bzpopmin bzpopmax bzmpop hgetdel "},
+     "bzpopmin bzpopmax bzmpop hgetdel delifeq "},
     {{"RW insert", ""},
      " pfadd append hsetnx sadd lpush rpush lpushx rpushx linsert "
      "xgroup|create xgroup|createconsumer "},
@@ -40,8 +41,10 @@ constexpr std::array<Alike, 19> groups{{
      "xack xclaim xgroup|setid hexpire hpexpire hexpireat hpexpireat hpersist hsetex "
      "crdt.promote "},
     {{"RW delete", ""},
-     " hdel srem lrem ltrim zrem zremrangebylex zremrangebyrank zremrangebyscore xdel xtrim "
+     " hdel srem lrem ltrim zrem zremrangebylex zremrangebyrank zremrangebyscore xdel xdelex xtrim "
      "xautoclaim xgroup|delconsumer xgroup|destroy "},
+    {{"RW update delete", ""}, " xackdel "},
+    {{"RW delete variable_flags", ""}, " delex "},
     {{"RM delete", ""}, " del unlink "},
     {{"RW access delete", "OW update"}, " rename "},
     {{"RW access delete", "OW insert"}, " renamenx "},
@@ -85,8 +88,13 @@ std::optional<std::string_view> key_flags_by_options(const CommandInfo& info,
                                                      std::span<const std::string_view> args) {
   if (info.name == "set") {
     const auto options = args.subspan(std::min<std::size_t>(args.size(), 3));
-    const auto is_get = [](std::string_view word) { return is_word(word, "GET"); };
-    return std::ranges::any_of(options, is_get) ? "RW access update" : "OW update";
+    const auto reads = [](std::string_view word) {
+      return is_word(word, "GET") || value_test(word).has_value();
+    };
+    return std::ranges::any_of(options, reads) ? "RW access update" : "OW update";
+  }
+  if (info.name == "delex") {
+    return args.size() > 2 ? "RW access delete" : "RM delete";
   }
   if (info.name == "bitfield") {
     return only_gets_fields(args) ? "RO access" : "RW access update";

@@ -33,7 +33,6 @@ constexpr auto refusals = std::to_array<Refusal>({
      "split assign slots"},
     {" cluster|replicas cluster|slaves ",
      "every node takes writes, so none is a replica of another; CLUSTER NODES lists them"},
-    {" cluster|myshardid ", "CLUSTER SHARDS and kvctl shard status describe the shards"},
     {" cluster|meet ",
      "start kvd with --join to make a node a member, or with --meet for a new shard"},
     {" cluster|forget cluster|reset ", "use kvctl forget for a member that will not return"},
@@ -51,12 +50,33 @@ constexpr auto refusals = std::to_array<Refusal>({
     {" arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen armget "
      "armset arnext arop arring arscan arseek arset ",
      "there are no arrays; use a hash with the index as its field, or a list"},
-    {" delex delifeq ", "compare and delete in a script; SET k v IFEQ does not exist either"},
-    {" digest ", "read the value, or compute its digest in a script by redis.sha1hex"},
-    {" msetex ", "send MSET and EXPIRE in one MULTI"},
-    {" xackdel xdelex ", "send XACK and XDEL in one MULTI"},
     {" vadd vcard vdim vemb vgetattr vinfo vismember vlinks vrandmember vrange vrem vsetattr vsim ",
      "there are no vector sets; keep vectors in strings or hashes, and search them elsewhere"},
+});
+
+// Options of Redis 8.8 and Valkey 9.1.
+struct OptionRefusal {
+  std::string_view commands;  // as in Refusal
+  std::string_view options;   // likewise, in lower case
+  std::string_view reason;
+};
+constexpr auto option_refusals = std::to_array<OptionRefusal>({
+    {" xadd xtrim ", " delref acked ", "trim without it, or remove entries with XDELEX"},
+    {" xadd ", " idmp idmpauto ",
+     "streams keep no IDs of producers; note the IDs in a set, in the script that adds the entry"},
+    {" xreadgroup ", " claim ", "send XAUTOCLAIM first"},
+    {" zinter zinterstore zunion zunionstore ", " count ", "AGGREGATE takes SUM, MIN or MAX"},
+    {" zscan ", " noscores ", "leave it out, and skip the scores"},
+    {" hsetex ", " nx xx ", "FNX and FXX test the fields; test the key in a script"},
+    {" geosearch geosearchstore ", " bypolygon ",
+     "search the box around it, and filter the result"},
+    {" bgsave ", " cancel ", "a checkpoint always runs to its end"},
+    {" shutdown ", " safe failover ", "every node takes writes, so nothing fails over"},
+    {" client|list ", " user addr laddr skipme maxage ", "filter the lines in the client"},
+    {" client|kill client|list ",
+     " primary name idle flags lib-name lib-ver db capa ip not-type not-id not-user not-addr "
+     "not-laddr not-name not-flags not-lib-name not-lib-ver not-db not-capa not-ip ",
+     "find the connections in CLIENT LIST, and name them by ID"},
 });
 
 // Modules that are part of Redis 8.
@@ -94,6 +114,25 @@ std::optional<std::string> refusal_of(std::span<const std::string_view> args) {
         std::string shown = wanted;
         std::ranges::replace(shown, '|', ' ');
         return "ERR " + answer(shown, refusal.reason);
+      }
+    }
+  }
+  return std::nullopt;
+}
+
+std::optional<std::string> refusal_of_option(std::string_view command,
+                                             std::span<const std::string_view> words) {
+  constexpr std::size_t longest = 16;
+  for (const OptionRefusal& refusal : option_refusals) {
+    if (!refusal.commands.contains(" " + std::string(command) + " ")) {
+      continue;
+    }
+    for (std::size_t i = 0; i < words.size(); ++i) {
+      const std::string word = lower(words[i].substr(0, longest));
+      const bool is_in_place = word != "count" || (i > 0 && is_word(words[i - 1], "AGGREGATE"));
+      if (is_in_place && !word.contains(' ') && refusal.options.contains(" " + word + " ")) {
+        return "ERR the option " + upper_case(word) +
+               " is not supported: " + std::string(refusal.reason);
       }
     }
   }

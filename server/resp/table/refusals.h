@@ -17,4 +17,9 @@ namespace starling::resp {
 // True for a category of Redis 8 that has only such commands: "json".
 [[nodiscard]] bool is_refused_category(std::string_view name);
 
+// The error for the first of `words` that only a later Redis or Valkey has as an option of this
+// command. Ask only about words that the command does not understand.
+[[nodiscard]] std::optional<std::string> refusal_of_option(std::string_view command,
+                                                           std::span<const std::string_view> words);
+
 }  // namespace starling::resp

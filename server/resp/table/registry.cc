@@ -26,6 +26,7 @@ std::vector<CommandFamily> command_families() {
       {consumer_group_commands(), true},
       {group_reading_commands(), true},
       {group_claim_commands(), true},
+      {group_delete_commands(), true},
       {group_info_commands(), true},
       {sorted_set_commands(), true},
       {sorted_set_range_commands(), true},

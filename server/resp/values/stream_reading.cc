@@ -18,10 +18,6 @@ std::optional<StreamReadOptions> stream_read_options(const Call& call) {
   for (std::size_t i = 1; i < call.size() && options.keys == 0; ++i) {
     const std::size_t left = call.size() - i - 1;
     if (left > 0 && is_word(call[i], "BLOCK")) {
-      if (call.session.executor().in_script()) {
-        return refuse(std::string(call[0]) +
-                      " command is not allowed with BLOCK option from scripts");
-      }
       options.timeout_ms = parse_integer(call[++i]);
       if (!options.timeout_ms || *options.timeout_ms < 0) {
         return refuse(options.timeout_ms ? "timeout is negative"

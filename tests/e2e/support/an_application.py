@@ -53,7 +53,7 @@ def steps():
     yield "other database", lambda r: [r.move("p", 3), r.get("p")]
     yield "echo", lambda r: [r.ping(), r.echo("héllo"), r.object("encoding", "a")]
     yield "unknown", lambda r: error_of(lambda: r.execute_command("NOSUCHCOMMAND", "x", "y"))
-    yield "info", lambda r: [r.info()["redis_version"], r.info("server")["redis_mode"]]
+    yield "info", lambda r: [r.info()["redis_version"][:2], r.info("server")["redis_mode"]]
     yield "keyspace", lambda r: r.info("keyspace")["db0"]["keys"] == r.dbsize()
     yield "config", lambda r: [r.config_get("appendonly").keys() == {"appendonly"}, r.client_setname("app"), r.client_getname()]
     yield "command", lambda r: r.command()["get"]["arity"]

@@ -44,10 +44,10 @@ TEST_CASE("each reply is in the protocol that holds when it is given") {
       redis, {{"CLIENT", "GETNAME"}, {"HELLO", "3"}, {"CLIENT", "GETNAME"}, {"HELLO", "2"}});
   REQUIRE(replies.size() == 4);
   CHECK(replies[1] ==
-        "{'server': 'redis', 'version': '7.0.15', 'proto': 3, 'id': 1, 'mode': "
+        "{'server': 'redis', 'version': '7.4.0', 'proto': 3, 'id': 1, 'mode': "
         "'standalone', 'role': 'master', 'modules': []}");
   CHECK(replies[3] ==
-        "['server', 'redis', 'version', '7.0.15', 'proto', 2, 'id', 1, 'mode', "
+        "['server', 'redis', 'version', '7.4.0', 'proto', 2, 'id', 1, 'mode', "
         "'standalone', 'role', 'master', 'modules', []]");
   CHECK(redis.raw({"CLIENT", "GETNAME"}) == "$-1\r\n");
   redis.ask("HELLO 3");

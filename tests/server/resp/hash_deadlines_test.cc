@@ -165,7 +165,7 @@ TEST_CASE("requests about fields are checked like in Redis") {
         "-ERR invalid expire time in 'hexpire' command");
   CHECK(redis.ask("HSETEX h EX 1 PX 1 FIELDS 1 a 1") ==
         "-ERR Only one of EX, PX, EXAT, PXAT or KEEPTTL arguments can be specified");
-  CHECK(redis.ask("HSETEX h NX FIELDS 1 a 1") == "-ERR unknown argument: NX");
+  CHECK(redis.ask("HSETEX h GT FIELDS 1 a 1") == "-ERR unknown argument: GT");
   CHECK(redis.ask("HSETEX h FIELDS 2 a 1 b") ==
         "-ERR wrong number of arguments for 'hsetex' command");
   CHECK(redis.ask("SET s x") == "OK");

@@ -69,7 +69,11 @@ TEST_CASE("types that RESP2 lacks fall back to simpler ones") {
 
 TEST_CASE("doubles are printed as Redis prints them") {
   CHECK(number_text(3) == "3");
-  CHECK(number_text(0.1) == "0.10000000000000001");
+  CHECK(number_text(0.1) == "0.1");
+  CHECK(number_text(-1.5e-7) == "-1.5e-7");
+  CHECK(number_text(1234567.1234567) == "1.2345671234567e+6");
+  CHECK(number_text(-123456789012345678901.0) == "-123456789012345680000");
+  CHECK(number_text(5e18) == "5e+18");
   CHECK(number_text(1e100) == "1e+100");
   CHECK(number_text(-0.0) == "-0");
   CHECK(number_text(std::numeric_limits<double>::infinity()) == "inf");

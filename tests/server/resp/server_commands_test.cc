@@ -30,7 +30,7 @@ std::map<std::string, std::string> info(TestServer& redis, const std::string& se
 
 TEST_CASE("INFO has Redis's sections, alone or together") {
   TestServer redis;
-  CHECK(info(redis, "server").at("redis_version") == "7.0.15");
+  CHECK(info(redis, "server").at("redis_version") == "7.4.0");
   CHECK(info(redis, "server").count("role") == 0);
   CHECK(info(redis, "replication").at("role") == "master");
   CHECK(info(redis, "Clients").at("connected_clients") == "1");
