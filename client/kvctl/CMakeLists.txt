@@ -92,6 +92,7 @@ starling_library(starling_cli
     commands/explain_commands.cc
     commands/help.cc
     commands/learning_commands.cc
+    commands/load_meter.cc
     commands/local_cluster.cc
     commands/lost_commands.cc
     commands/member_check.cc

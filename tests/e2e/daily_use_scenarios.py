@@ -6,7 +6,7 @@ import signal
 import stat
 
 from certificates import Authority
-from harness import check, check_contains, check_equal, run_kvctl, tls_environment
+from harness import check, check_contains, check_equal, cut_off, run_kvctl, tls_environment
 from resp_client import is_error
 from shards import ShardedCluster, ask
 from terminal import Terminal
@@ -79,6 +79,20 @@ def scenario_q_quits_top(lab):
         terminal.until(b"no other members")
         terminal.press(b"xq")
         check_equal(terminal.exit_status(), 0, "the exit status")
+
+
+def scenario_top_shows_load_and_binary_keys(lab):
+    """top shows the keys and the reads of its node, and names a binary key in a conflict"""
+    a, b = lab.cluster("a", "b")
+    with cut_off(b):
+        for node in (a, b):
+            ask(node, "SET", b"\xff\x00", node.name)
+    a.wait_converged()
+    with Terminal(a, "top", "--every", "200ms") as terminal:
+        terminal.until(b"at a: 1 keys, ")
+        terminal.until(b"0xff00")
+        ask(a, "GET", "k")
+        terminal.until(b" reads/s, ")
 
 
 def scenario_no_destructive_suggestions(lab):

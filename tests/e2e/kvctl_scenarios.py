@@ -347,7 +347,7 @@ def scenario_import_export(lab):
         {"db": 0, "key": "odd hash", "type": "hash", "value": [[{"b64": "/w=="}, "v"], ["f", {"b64": "/w=="}]]},
         {"db": 0, "key": "flag", "type": "flag", "value": True},
         {"db": 0, "key": "mv", "type": "mvreg", "value": ["one"]},
-        {"db": 0, "key": "zset", "type": "zset", "value": [["a", "0.10000000000000001"], ["b", "inf"], [{"b64": "/w=="}, "-2.5"]]},
+        {"db": 0, "key": "zset", "type": "zset", "value": [["a", "0.1"], ["b", "inf"], [{"b64": "/w=="}, "-2.5"]]},
         {"db": 0, "key": "long", "type": "set", "value": [f"element {i}" for i in range(10_000)]},
         {"db": 0, "key": "long", "type": "set", "value": [f"element {i}" for i in range(9_000, 20_000)]},
     ]

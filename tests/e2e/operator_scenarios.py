@@ -222,7 +222,7 @@ def scenario_mends(lab):
     }
     # Run by other scenarios, because they need another situation.
     elsewhere = {"backup", "restore", "import", "cert", "raise-format", "repair", "salvage", "strong", "top", "redis",
-                 "-n", "--user", "--tls-ca", "--timeout"}  # fmt: skip
+                 "shard", "--all-shards", "-n", "--user", "--tls-ca", "--timeout"}  # fmt: skip
     pages = "\n".join(page.read_text() for page in (SIZING, UPGRADE, TROUBLES, MESSAGES))
     shown = {re.sub(r"\s+", " ", found) for found in re.findall(r"`kvctl ([^`]+)`", pages)}
     unknown = {command for command in shown if command not in expected and command.split()[0] not in elsewhere}

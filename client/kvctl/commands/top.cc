@@ -18,6 +18,7 @@
 #include "client/kvctl/base/status_view.h"
 #include "client/kvctl/base/terminal.h"
 #include "client/kvctl/commands/command_table.h"
+#include "client/kvctl/commands/load_meter.h"
 
 namespace starling::cli {
 namespace {
@@ -39,6 +40,7 @@ struct Report {
   std::uint64_t log_bytes = 0;
   double writes_per_second = 0;
   bool is_replaced = false;
+  std::string load{};  // only of the addressed node
   [[nodiscard]] bool answered() const { return !json.empty(); }
 };
 
@@ -253,7 +255,7 @@ std::vector<std::string> frame_lines(const std::vector<Report>& reports,
   std::vector<std::string> lines{
       headline(reports), "",
       styled(Style::dim, fmt::format("{:<{}}  {:<9}  {:>8}  {:>8}  {:>8}  links", "member", width,
-                                     "", "writes/s", "memory", "log"))};
+                                     "", "writes/s", "memtable", "log"))};
   const bool is_short =
       screen && std::ranges::any_of(reports, [&](const Report& report) {
         return screen_rows(member_line(report, width, false), screen->columns).size() > 1;
@@ -264,6 +266,10 @@ std::vector<std::string> frame_lines(const std::vector<Report>& reports,
     for (const std::string& reason : report.status.reasons) {
       problems.push_back(fmt::format("{}: {}", escaped(report.status.name), escaped(reason)));
     }
+  }
+  if (const Report& asked = reports.front(); !asked.load.empty()) {
+    lines.emplace_back();
+    lines.push_back(fmt::format("at {}: {}", escaped(asked.status.name), asked.load));
   }
   if (!problems.empty()) {
     lines.emplace_back();
@@ -333,10 +339,11 @@ int run_top(Session& session, const Invocation& call) {
     return usage("--frames", "a number");
   }
   Members members(session);
+  LoadMeter load(session);
   std::optional<KeyPresses> keys(std::in_place, on_screen);
   for (std::int64_t frame = 1;; ++frame) {
     const auto begun = TopClock::now();
-    const auto reports = members.ask();
+    auto reports = members.ask();
     if (!reports) {
       return fail(globals, session, "top", reports.error());
     }
@@ -345,6 +352,7 @@ int run_top(Session& session, const Invocation& call) {
     } else {
       const auto conflicts =
           reports->front().answered() ? latest_conflicts(session) : std::vector<std::string>();
+      reports->front().load = reports->front().status.ready ? load.line() : "";
       if (on_screen) {
         print(clear_screen);
       }

@@ -5,6 +5,8 @@
 #include "crdt/stream.h"
 #include "server/replica/base/bytes_json.h"
 #include "server/replica/base/text_format.h"
+#include "wire/text/hex.h"
+#include "wire/text/utf8.h"
 
 namespace starling::replica {
 namespace {
@@ -95,7 +97,11 @@ std::string writer(const ConflictSide& side, const NodeName& name_of) {
 
 std::string told(const Conflict& conflict, const NodeName& name_of) {
   const std::string_view part = part_name(conflict);
-  std::string what = shown(conflict.cell.object.key);
+  const std::string_view key = conflict.cell.object.key;
+  constexpr std::size_t most_in_hex = 16;
+  std::string what = is_utf8(key) ? shown(key)
+                                  : "0x" + bytes_to_hex(key.substr(0, most_in_hex)) +
+                                        (key.size() > most_in_hex ? "…" : "");
   if (!part.empty()) {
     what = std::string(part) + " " + shown(part_text(conflict)) + " of " + what;
   } else if (conflict.cell.cell.kind() == CellKind::list_element) {

@@ -4,7 +4,7 @@
 #include <optional>
 #include <string_view>
 
-#include "server/resp/protocol/arguments.h"
+#include "server/resp/call.h"
 
 namespace starling::resp {
 
