@@ -93,6 +93,8 @@ struct Entry {
   // The context of its trace, which every node passes on as it is; empty if no trace is recorded.
   std::string trace;
   bool is_blocking_pop = false;  // written by BLPOP or the like (decision 0021)
+  // Not 0 if its kills evict keys: the sum of their sizes (R12.2).
+  std::uint64_t evicted_bytes = 0;
 
   [[nodiscard]] std::uint64_t last() const { return first + ops.size() - 1; }
   [[nodiscard]] Dot dot(std::size_t op) const { return {origin, first + op}; }

@@ -21,6 +21,8 @@ inline constexpr std::uint64_t expired_tag = 2;
 inline constexpr std::uint64_t trace_tag = 4;
 // An extension without bytes that marks the entry of a blocking pop.
 inline constexpr std::uint64_t blocking_pop_tag = 6;
+// An extension that marks an entry of evictions, with a varint of the evicted bytes.
+inline constexpr std::uint64_t eviction_tag = 8;
 
 // The low bits of an op's first byte; the high bits are flags.
 enum class EntryOpCode : std::uint8_t {

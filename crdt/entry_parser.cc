@@ -97,6 +97,7 @@ class EntryParser {
     }
     mark_expired(entry.ops);
     entry.is_blocking_pop = is_blocking_pop_;
+    entry.evicted_bytes = evicted_bytes_;
     entry.trace.clear();
     if (!trace_.empty()) {
       entry.trace = trace_;
@@ -216,6 +217,8 @@ class EntryParser {
         trace_ = bytes;
       } else if (tag == blocking_pop_tag) {
         is_blocking_pop_ = true;
+      } else if (tag == eviction_tag) {
+        evicted_bytes_ = ByteReader(bytes).varint();
       } else if ((tag & 1) != 0) {
         return false;
       }
@@ -360,6 +363,7 @@ class EntryParser {
   const OriginStream& stream_;
   std::vector<Origin> defined_;
   std::size_t used_ = 0;  // number of origins in `defined_` that were used so far
+  std::uint64_t evicted_bytes_ = 0;
   bool is_blocking_pop_ = false;
   bool unknown_op_ = false;
   bool grown_;

@@ -96,6 +96,7 @@ starling_library(starling_replica
     replica/objects/flush.cc
     replica/objects/hyperloglog.cc
     replica/objects/key_guard.cc
+    replica/objects/key_uses.cc
     replica/objects/keyspace.cc
     replica/objects/list.cc
     replica/objects/list_changes.cc
@@ -127,10 +128,13 @@ starling_library(starling_replica
     replica/replication/replicator_push.cc
     replica/replication/replicator_seals.cc
     replica/replication/replicator_shards.cc
+    replica/replication/replicator_usage.cc
     replica/replication/salvage.cc
     replica/replication/seal_promises.cc
     replica/replication/sealed_origins.cc
     replica/state_machine/disk_format.cc
+    replica/state_machine/data_size.cc
+    replica/state_machine/data_survey.cc
     replica/state_machine/expiry.cc
     replica/state_machine/group.cc
     replica/state_machine/group_admission.cc
@@ -138,6 +142,7 @@ starling_library(starling_replica
     replica/state_machine/group_checkpoints.cc
     replica/state_machine/group_conflicts.cc
     replica/state_machine/group_events.cc
+    replica/state_machine/group_evictions.cc
     replica/state_machine/group_recovery.cc
     replica/state_machine/group_shards.cc
     replica/state_machine/group_turns.cc
@@ -153,6 +158,7 @@ starling_library(starling_replica
     replica/state_machine/watched_keys.cc
     replica/checkpoint_scheduler.cc
     replica/command_runner.cc
+    replica/key_evictor.cc
     replica/snapshots/digest_rounds.cc
     replica/admin/explain.cc
     replica/admin/explain_cells.cc
@@ -274,6 +280,7 @@ starling_library(starling_resp
     resp/commands/pubsub.cc
     resp/commands/refused.cc
     resp/commands/scripting.cc
+    resp/commands/sentinel.cc
     resp/commands/server.cc
     resp/commands/sets.cc
     resp/commands/sort.cc
@@ -347,6 +354,7 @@ starling_library(starling_resp
     resp/latency_monitor.cc
     resp/load_shedder.cc
     resp/redis_parameters.cc
+    resp/sentinel.cc
     resp/server.cc
     resp/settings.cc
     resp/slow_log.cc

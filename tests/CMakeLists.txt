@@ -119,6 +119,7 @@ starling_test(test_replica LABEL unit OPTIMIZED
     server/replica/keyspace_history_test.cc
     server/replica/transfer_indexer_test.cc
     server/replica/key_count_test.cc
+    server/replica/key_uses_test.cc
     server/replica/keyspace_test.cc
     server/replica/linear_hash_map_test.cc
     server/replica/log_index_test.cc
@@ -315,7 +316,7 @@ add_test(NAME e2e_faults COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run fault_scena
 add_test(NAME e2e_faults_tls COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run fault_scenarios)  # the same with TLS between nodes
 add_test(NAME e2e_cluster COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run
   start_scenarios semantics_scenarios session_scenarios kvctl_scenarios cluster_scenarios expiry_scenarios away_scenarios
-  ended_field_scenarios notification_scenarios queue_scenarios script_scenarios format_scenarios)
+  ended_field_scenarios notification_scenarios queue_scenarios script_scenarios format_scenarios cache_scenarios)
 add_test(NAME e2e_doors COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run
   current_command_scenarios daily_use_scenarios
   bitmap_scenarios busy_scenarios door_scenarios overload_scenarios resp_scenarios config_scenarios bad_input_scenarios trace_scenarios)
@@ -333,7 +334,7 @@ add_test(NAME e2e_redis_clients COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run
   follow_scenarios follow_resume_scenarios redis_cluster_scenarios import_scenarios import_loss_scenarios source_scenarios
   current_server_scenarios other_source_scenarios switch_scenarios shard_client_scenarios)
 add_test(NAME e2e_shard_transfers COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run shard_transfer_scenarios)
-add_test(NAME e2e_failover COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run failover_scenarios helm_scenarios)
+add_test(NAME e2e_failover COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run failover_scenarios sentinel_scenarios helm_scenarios)
 add_test(NAME e2e_strong COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run strong_scenarios strong_procedure_scenarios)
 add_test(NAME e2e_strong_libraries COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run strong_library_scenarios)
 add_test(NAME e2e_strong_faults COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run strong_fault_scenarios)

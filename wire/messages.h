@@ -23,12 +23,14 @@ namespace starling::wire {
 // (docs/internals/peer-protocol.md, "Versions").
 inline constexpr std::uint32_t protocol_version = 1;
 // The features that this program knows: 1 adds the data of format 2 (storage/store.h), 2 marks the
-// entries of blocking pops, 3 adds strong keys, and 4 adds disk format 4 and shards.
+// entries of blocking pops, 3 adds strong keys, 4 adds disk format 4 and shards, and 5 the message
+// Usage.
 inline constexpr std::uint32_t format_2_feature = 1;
 inline constexpr std::uint32_t marked_pops_feature = 2;
 inline constexpr std::uint32_t strong_feature = 3;
 inline constexpr std::uint32_t key_row_feature = 4;
-inline constexpr std::uint32_t feature_level = key_row_feature;
+inline constexpr std::uint32_t usage_feature = 5;
+inline constexpr std::uint32_t feature_level = usage_feature;
 
 // ---------------------------------------------------------------- peers (R6)
 
@@ -277,6 +279,20 @@ struct Guest {
   friend bool operator==(const Guest&, const Guest&) = default;
 };
 
+// The sender's bound on the data, and the keys that its clients have used (R12).
+struct Usage {
+  struct Bound {
+    std::uint64_t max_bytes = 0;  // 0: the sender has no bound, as before its first Usage
+    std::uint8_t policy = 0;      // a replica::EvictionPolicy
+    std::uint64_t since_ms = 0;   // the Unix time since which this process has had a bound
+    friend bool operator==(const Bound&, const Bound&) = default;
+  };
+  Bound bound;
+  std::string uses;                  // (u16 frequency, u48 key hash)*, big endian
+  std::uint64_t received_bytes = 0;  // of `uses` in all messages on this connection
+  friend bool operator==(const Usage&, const Usage&) = default;
+};
+
 // The last message before the sender closes the connection for good.
 struct Goodbye {
   enum class Reason : std::uint8_t {
@@ -299,7 +315,7 @@ inline constexpr std::size_t goodbye_reasons = 9;
 
 using PeerMessage = std::variant<Hello, Push, Pull, PullNack, Ack, Heartbeat, MemberFacts,
                                  DigestRequest, DigestReply, Goodbye, StatePull, StateRows,
-                                 Interest, Messages, Closed, Strong, Guest>;
+                                 Interest, Messages, Closed, Strong, Guest, Usage>;
 
 // ---------------------------------------------------------------- clients
 

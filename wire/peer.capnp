@@ -44,6 +44,9 @@ struct PeerMessage {
     guest @19 :Data;
     # The first message of a guest link between shards, and its heartbeats
     # (server/replica/shards/guest_messages.h).
+
+    usage @20 :Usage;
+    # Only between nodes of feature level 5.
   }
 }
 
@@ -236,6 +239,15 @@ struct Closed {
   durable @3 :Bool;             # the sender has these entries on its disk
   promised @4 :Bool;            # the sender promises to accept no more of them (R8.1)
   asks @5 :Bool;                # the sender requests the same from the receiver
+}
+
+struct Usage {
+  # The sender's bound on the data, and the keys that its clients have used (R12).
+  maxBytes @0 :UInt64;       # 0: the sender has no bound, as before its first Usage
+  policy @1 :UInt8;          # server/replica/base/eviction_policy.h
+  sinceMs @2 :UInt64;        # the Unix time since which this process has had a bound
+  uses @3 :Data;             # (u16 frequency, u48 key hash)*, big endian
+  receivedBytes @4 :UInt64;  # of `uses` in all messages on this connection
 }
 
 struct Goodbye {

@@ -366,6 +366,18 @@ struct PeerEncoder {
                              [&](auto root) { root.setGuest(as_data(guest.bytes)); });
   }
 
+  std::string operator()(const Usage& usage) const {
+    const std::size_t words = capnp::sizeInWords<schema::Usage>() + words_of(usage.uses);
+    return build_frame<Root>(words, [&](auto root) {
+      auto out = root.initUsage();
+      out.setMaxBytes(usage.bound.max_bytes);
+      out.setPolicy(usage.bound.policy);
+      out.setSinceMs(usage.bound.since_ms);
+      out.setUses(as_data(usage.uses));
+      out.setReceivedBytes(usage.received_bytes);
+    });
+  }
+
   std::string operator()(const Goodbye& goodbye) const {
     const std::string detail = make_plain_text(goodbye.detail, max_sentence_size);
     const std::size_t words = capnp::sizeInWords<schema::Goodbye>() + words_of(detail);
@@ -423,6 +435,8 @@ class PeerDecoder {
         return Strong{checker_.bytes(in.getStrong())};
       case schema::PeerMessage::GUEST:
         return Guest{checker_.bytes(in.getGuest())};
+      case schema::PeerMessage::USAGE:
+        return usage(in.getUsage());
     }
     checker_.fail(CodecError::unknown_message);
     return {};
@@ -542,6 +556,12 @@ class PeerDecoder {
     out.linked = nodes(in.getLinked());
     out.open_write_us = in.getOpenWriteUs();
     return out;
+  }
+
+  Usage usage(schema::Usage::Reader in) {
+    return {{in.getMaxBytes(), in.getPolicy(), in.getSinceMs()},
+            checker_.bytes(in.getUses()),
+            in.getReceivedBytes()};
   }
 
   DigestReply digest_reply(schema::DigestReply::Reader in) {

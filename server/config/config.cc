@@ -308,6 +308,21 @@ void read_memory_limits(Reader& reader, const Host& host, Config& config) {
   reader.size("--command-memory", config.command_memory_bytes, min_bytes, max_bytes);
 }
 
+void read_data_bound(Reader& reader, replica::DataBound& bound) {
+  if (reader.find_value("--max-data") != "0") {
+    reader.size("--max-data", bound.max_bytes, replica::DataBound::least_bytes,
+                replica::DataBound::most_bytes);
+  }
+  if (const auto name = reader.find_value("--maxmemory-policy")) {
+    if (const auto policy = replica::find_policy(*name)) {
+      bound.policy = *policy;
+    } else {
+      reader.complain("--maxmemory-policy", *name,
+                      "is not a policy; allowed: " + replica::policy_list());
+    }
+  }
+}
+
 // Checks rules between several flags.
 void check_ports(Reader& reader, const Config& config) {
   const std::array<std::pair<const char*, const std::optional<net::Address>*>, 4> ports{
@@ -486,6 +501,7 @@ std::expected<Config, std::string> configure(GivenValues given, const Host& host
   }
   reader.number("--away-limit", config.away_limit_hours, 0, 100'000);
   reader.number("--expiry-wait", config.expiry_wait_seconds, 0, 10'000'000);
+  read_data_bound(reader, config.data_bound);
   read_redis_settings(reader, config.redis);
   reader.size("--checkpoint-bytes", config.checkpoint_bytes, 4096, std::uint64_t{1} << 40);
   reader.size("--state-file-bytes", config.state_file_bytes, 4096, std::uint64_t{1} << 40);

@@ -77,6 +77,7 @@ struct Config {
   std::optional<std::uint64_t> log_budget_bytes;  // empty: a tenth of the disk
   std::uint64_t away_limit_hours = 72;  // a member that is away for longer is forgotten; 0: never
   std::uint64_t expiry_wait_seconds = 300;  // for the writes of a member, before keys are deleted
+  replica::DataBound data_bound;
   std::chrono::milliseconds hello_timeout{10'000};
   bool redis_cluster = false;  // answers Redis clients as a Redis Cluster of one shard
   bool allow_faults = false;

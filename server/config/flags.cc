@@ -37,6 +37,13 @@ constexpr std::array table{
          Flag::Kind::while_running},
     Flag{"--memory", "SIZE",
          "Limit for the memtable and caches; default: half of the machine's or cgroup's memory"},
+    Flag{"--max-data", "SIZE",
+         "Bound on the size of all keys and values, as maxmemory of Redis; default: 0, none",
+         Flag::Kind::while_running},
+    Flag{"--maxmemory-policy", "POLICY",
+         "The keys to evict beyond --max-data, as in Redis, for example allkeys-lru; default: "
+         "noeviction, writes are refused",
+         Flag::Kind::while_running},
     Flag{"--no-preload", "", "After a start, read each key from the disk only when it is used"},
     Flag{"--command-memory", "SIZE", "Working memory of one command; default: follows --memory"},
     Flag{"--max-value", "SIZE", "Largest value; default: 8M"},

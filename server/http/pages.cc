@@ -246,6 +246,14 @@ void write_core_metrics(MetricsText& text, const NodeStatus& snapshot) {
       .sample(view.messages.dropped);
   text.counter("starling_expired_keys_total", "Expired keys that this node has deleted.")
       .sample(view.expired_keys);
+  text.counter("starling_evicted_keys_total",
+               "Keys that any member has evicted because of --max-data.")
+      .sample(view.data.evicted_keys);
+  text.gauge("starling_data_bytes", "Estimated size of the data; 0 without --max-data.")
+      .sample(view.data.bytes);
+  text.gauge("starling_max_data_bytes",
+             "The smallest --max-data of the connected members; 0: none.")
+      .sample(view.data.in_force.max_bytes);
   text.counter("starling_conflicts_total",
                "Values that lost to a write that had not seen them, by type; lines of the conflict "
                "journal.");

@@ -87,6 +87,7 @@ resp::NodeFacts RedisBackend::facts() const {
   facts.port = port_;
   facts.config_file = config.file;
   facts.memory_limit = config.memory_bytes;
+  facts.data_bound = config.data_bound;
   facts.io_threads = config.io_threads;
   facts.options = shown_options(config);
   facts.rewrites = state_rewrite_.facts();

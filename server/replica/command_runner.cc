@@ -189,6 +189,13 @@ Replica::ExecStatus CommandRunner::execute(const ClientRequest& request, Now now
       problem && !is_retry(asked, now)) {
     return refuse(std::move(*problem));
   }
+  if (!demand.frees && evictor_.is_full() && !is_retry(asked, now)) {
+    return refuse({wire::ErrorCode::no_space,
+                   "the data exceeds --max-data, and no key can be evicted: writes are refused"});
+  }
+  if (!demand.frees && evictor_.delays_writes()) {
+    return Replica::ExecStatus::wait;
+  }
   if (demand.writes && group_.full()) {
     stall(now);
     return Replica::ExecStatus::wait;
@@ -287,6 +294,10 @@ Replica::Outcome CommandRunner::run(const Replica::CommandFn& work,
   }
   if (demand.writes && group_.full()) {
     stall(now);
+    return {Replica::ExecStatus::wait, std::nullopt};
+  }
+  if (evictor_.delays_writes() && demand.writes && !demand.frees &&
+      demand.keys == Replica::Keys::ordinary) [[unlikely]] {
     return {Replica::ExecStatus::wait, std::nullopt};
   }
   pending_.want_tick();

@@ -9,6 +9,7 @@
 #include "server/replica/base/yielder.h"
 #include "server/replica/checkpoint_scheduler.h"
 #include "server/replica/effects.h"
+#include "server/replica/key_evictor.h"
 #include "server/replica/pending_effects.h"
 #include "server/replica/readiness.h"
 #include "server/replica/replica.h"
@@ -19,15 +20,17 @@ namespace starling::replica {
 
 // A command runs only while this node serves clients. A write also needs room on the disk and in
 // memory. While memory is full of data that is not on the disk yet, writes stall until a checkpoint
-// has ended (R5.2).
+// has ended (R5.2). Writes that add data also wait while eviction is behind (R12.5).
 // Runs on: main thread.
 class CommandRunner {
  public:
   CommandRunner(Group& group, Batches& batches, const Readiness& readiness,
-                CheckpointScheduler& checkpoints, PendingEffects& pending)
+                const KeyEvictor& evictor, CheckpointScheduler& checkpoints,
+                PendingEffects& pending)
       : group_(group),
         batches_(batches),
         readiness_(readiness),
+        evictor_(evictor),
         checkpoints_(checkpoints),
         pending_(pending) {}
 
@@ -67,6 +70,7 @@ class CommandRunner {
   Group& group_;
   Batches& batches_;
   const Readiness& readiness_;
+  const KeyEvictor& evictor_;
   CheckpointScheduler& checkpoints_;
   PendingEffects& pending_;
 

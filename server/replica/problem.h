@@ -30,6 +30,8 @@ struct Problem {
     slot_map,
     shard_unreachable,
     shards_differ,
+    data_full,
+    bounds_differ,
   };
 
   Code code = Code::expelled;
@@ -57,8 +59,10 @@ struct Problem {
                              "no_slots",
                              "slot_map",
                              "shard_unreachable",
-                             "shards_differ"};
-  static_assert(names.size() == static_cast<std::size_t>(Problem::Code::shards_differ) + 1);
+                             "shards_differ",
+                             "data_full",
+                             "bounds_differ"};
+  static_assert(names.size() == static_cast<std::size_t>(Problem::Code::bounds_differ) + 1);
   return names[static_cast<std::size_t>(code)];
 }
 

@@ -43,7 +43,8 @@ Replica::Impl::Impl(Store& store, Config config, RecoveredNode recovered)
       strong_links_(replicator_, group_->self()),
       consensus_(store_, *group_, replicator_, strong_links_, pending_, config_.random_seed),
       batches_(*group_, consensus_, strong_links_, pending_),
-      runner_(*group_, batches_, readiness_, checkpoints_, pending_),
+      evictor_(config_, *group_, replicator_, readiness_, pending_),
+      runner_(*group_, batches_, readiness_, evictor_, checkpoints_, pending_),
       waiting_(config_.most_waiting()),
       strong_({config_, *group_, replicator_, pending_, strong_links_, consensus_, batches_,
                runner_, expiry_}),
@@ -72,6 +73,7 @@ Effects Replica::Impl::end_tick(Now now) {
   checkpoints_.note_memory();
   replicator_.follow_members(transfer_.is_under_way(), now);
   expire(now);
+  evictor_.run(now);
   shards_.run(effects, now);
   if (!transfer_.is_under_way()) {
     replicator_.seal_ended(now);
@@ -313,7 +315,8 @@ std::uint64_t Replica::Impl::live_members() const {
 
 // ---------------------------------------------------------------- the public interface
 
-Replica::Replica(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
+Replica::Replica(std::unique_ptr<Impl> impl)
+    : impl_(std::move(impl)), key_uses_(impl_->group().key_uses()) {}
 Replica::~Replica() = default;
 
 std::expected<std::unique_ptr<Replica>, StoreError> Replica::open(Store& store, Config config,
@@ -369,6 +372,7 @@ CallQueue& Replica::strong_calls() { return impl_->strong().calls(); }
 Batches& Replica::batches() { return impl_->batches(); }
 const ShardState& Replica::shard_state() const { return impl_->group().shard(); }
 Shards& Replica::shards() { return impl_->shards(); }
+bool Replica::is_data_full() const { return impl_->evictor().is_full(); }
 std::uint64_t Replica::rank(const ObjectKey& key) const { return impl_->rank(key); }
 std::uint64_t Replica::live_members() const { return impl_->live_members(); }
 std::uint32_t Replica::feature_level(std::uint64_t node) const {

@@ -37,6 +37,14 @@
 
 namespace starling::replica {
 
+// The figures of key eviction (R12).
+struct DataView {
+  DataBound in_force;              // the settings of the connected member with the smallest bound
+  std::uint64_t bytes = 0;         // an estimate; 0 while no bound is in force
+  std::uint64_t evicted_keys = 0;  // by any member, since the start of this process
+  std::string evictor{};           // empty if no keys are evicted
+};
+
 // Figures for health, status and metrics.
 struct View {
   bool ready = false;
@@ -74,6 +82,7 @@ struct View {
   std::uint64_t conflict_lines = 0;          // in the journal
   std::uint64_t conflict_lines_dropped = 0;  // because the journal was full
   std::array<std::uint64_t, conflict_classes> conflicts{};  // found by this process, by class
+  DataView data;
   std::vector<PeerView> peers;
   // The progress of a state transfer from a peer (R7.1).
   struct StateSync {
@@ -198,6 +207,10 @@ class Replica {
   [[nodiscard]] Batches& batches();
   [[nodiscard]] const ShardState& shard_state() const;
   [[nodiscard]] Shards& shards();
+  // True if commands that add data must be refused, because of --max-data.
+  [[nodiscard]] bool is_data_full() const;
+  // Null unless the eviction policy ranks keys by their use.
+  [[nodiscard]] KeyUses* key_uses() { return key_uses_.is_on() ? &key_uses_ : nullptr; }
   // See MemTable::missing_rows.
   [[nodiscard]] std::optional<std::string> missing_rows(const ObjectKey& key) const;
   // The place of this node in an order of the live members that depends on the key. The first
@@ -255,6 +268,7 @@ class Replica {
   class Impl;
   explicit Replica(std::unique_ptr<Impl> impl);
   std::unique_ptr<Impl> impl_;
+  KeyUses& key_uses_;  // each command asks for it
 };
 
 }  // namespace starling::replica

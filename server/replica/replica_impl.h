@@ -14,6 +14,7 @@
 #include "server/replica/admin/salvage_session.h"
 #include "server/replica/checkpoint_scheduler.h"
 #include "server/replica/command_runner.h"
+#include "server/replica/key_evictor.h"
 #include "server/replica/log_truncation.h"
 #include "server/replica/pending_effects.h"
 #include "server/replica/readiness.h"
@@ -84,6 +85,7 @@ class Replica::Impl {
   [[nodiscard]] Channels& channels() { return replicator_.channels(); }
   [[nodiscard]] StrongKeys& strong() { return strong_; }
   [[nodiscard]] Shards& shards() { return shards_; }
+  [[nodiscard]] const KeyEvictor& evictor() const { return evictor_; }
   [[nodiscard]] Batches& batches() { return batches_; }
   [[nodiscard]] std::uint64_t node() const { return node_; }
   [[nodiscard]] std::uint64_t rank(const ObjectKey& key) const;
@@ -111,6 +113,7 @@ class Replica::Impl {
 
   void change(const RunningSettings& settings) {
     static_cast<RunningSettings&>(config_) = settings;
+    pending_.want_tick();
   }
 
   [[nodiscard]] bool wants_tick() const {
@@ -206,6 +209,7 @@ class Replica::Impl {
   StrongLinks strong_links_;
   Consensus consensus_;
   Batches batches_;
+  KeyEvictor evictor_;
   CommandRunner runner_;
   WaitingRequests waiting_;
   LockWait requests_wait_;

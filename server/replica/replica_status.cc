@@ -142,6 +142,16 @@ void write_progress(JsonWriter& json, const View& view) {
   json.key("ops").value(ops);
 }
 
+void write_data(JsonWriter& json, const DataView& data) {
+  json.begin_object();
+  json.key("bytes").value(data.bytes);
+  json.key("max_bytes").value(data.in_force.max_bytes);
+  json.key("policy").value(policy_name(data.in_force.policy));
+  json.key("evictor").value(data.evictor);
+  json.key("evicted_keys").value(data.evicted_keys);
+  json.end_object();
+}
+
 void write_shard(JsonWriter& json, const ShardView& shard) {
   json.begin_object();
   json.key("id").value(to_hex(shard.claim.id));
@@ -270,6 +280,7 @@ View Replica::Impl::view(Now now) const {
   }
   note_stalls(view);
   note_shard(view);
+  std::ranges::move(evictor_.problems(), std::back_inserter(view.degraded));
   view.strong = strong_.view(now);
   if (view.strong) {
     std::ranges::move(view.strong->problems(), std::back_inserter(view.degraded));
@@ -306,6 +317,7 @@ View Replica::Impl::figures(Now now) const {
   view.range_tombstones = group_->memtable().generations().tombstones().size();
   view.quarantined = checkpoints_.quarantined();
   view.expired_keys = expiry_.expired();
+  view.data = evictor_.view();
   view.conflict_lines = group_->conflicts().size();
   view.conflict_lines_dropped = group_->conflicts().dropped();
   for (std::size_t i = 0; i < conflict_classes; ++i) {
@@ -498,6 +510,9 @@ std::string Replica::Impl::status(Now now, const DigestRound* round) const {
   }
   if (view.shard) {
     write_shard(json.key("shard"), *view.shard);
+  }
+  if (view.data.in_force.max_bytes > 0) {
+    write_data(json.key("data"), view.data);
   }
   json.key("predecessors").begin_array();
   for (const std::uint64_t node : replicator_.predecessors()) {

@@ -36,6 +36,7 @@ struct NodeFacts {
   std::uint64_t memory_peak_bytes = 0;
   std::uint64_t memory_limit = 0;         // --memory
   std::uint64_t system_memory_bytes = 0;  // of the machine, or the limit of its cgroup
+  replica::DataBound data_bound;
   std::uint64_t user_cpu_us = 0;
   std::uint64_t system_cpu_us = 0;
   std::uint64_t main_user_cpu_us = 0;  // of the thread that runs commands
@@ -56,6 +57,11 @@ struct NodeFacts {
   double kib_received_per_second = 0;
   double kib_sent_per_second = 0;
   std::vector<std::pair<std::string, std::string>> options;  // as CONFIG GET answers
+
+  // A node without --max-data shows --memory.
+  [[nodiscard]] std::uint64_t maxmemory() const {
+    return data_bound.max_bytes > 0 ? data_bound.max_bytes : memory_limit;
+  }
 };
 
 // Runs on: main thread.

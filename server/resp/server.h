@@ -28,6 +28,7 @@
 #include "server/resp/scripting/functions.h"
 #include "server/resp/scripting/script_output.h"
 #include "server/resp/scripting/scripts.h"
+#include "server/resp/sentinel.h"
 #include "server/resp/session/waiters.h"
 #include "server/resp/slow_log.h"
 #include "server/resp/statistics.h"
@@ -56,8 +57,9 @@ struct Options {
   std::size_t max_reply_bytes = max_reply_of(64u << 20);
   std::size_t max_push_bytes = 64u << 20;  // of one tick (PushBudget)
   scripts::Interpreter::Limits lua = {};
-  bool allow_debug = false;           // DEBUG is for tests
-  bool as_cluster = false;            // answers as a Redis Cluster even without shards
+  bool allow_debug = false;  // DEBUG is for tests
+  bool as_cluster = false;   // answers as a Redis Cluster even without shards
+  std::string cluster_name = "starling";
   std::string member_address;         // under which the members name this node to clients
   std::string told_address;           // for clients; empty: the address that they have used
   std::size_t max_long_commands = 4;  // at a time; more of them wait
@@ -132,6 +134,7 @@ class Server {
 
   [[nodiscard]] Pause& pause() { return pause_; }
   [[nodiscard]] ClusterWatch& cluster_watch() { return cluster_watch_; }
+  [[nodiscard]] Sentinel& sentinel() { return sentinel_; }
   [[nodiscard]] LoadShedder& load_shedder() { return load_shedder_; }
   [[nodiscard]] PushBudget& push_budget() { return push_budget_; }
   [[nodiscard]] PubSub& pubsub() { return pubsub_; }
@@ -152,6 +155,8 @@ class Server {
   [[nodiscard]] RedisParameters& redis_parameters() { return redis_parameters_; }
   // Counts all requests since the start. CONFIG RESETSTAT does not reset it.
   std::uint64_t commands_processed = 0;
+  // CONFIG SET maxmemory has named the value of --memory, and has set no bound (settings.cc).
+  bool is_maxmemory_pending = false;
 
  private:
   void wake_long_blocked();
@@ -183,6 +188,7 @@ class Server {
   std::vector<Session*> long_blocked_;  // polled less often (Session::is_long_blocked)
   std::uint64_t next_round_us_ = 0;
   ClusterWatch cluster_watch_{*this};
+  Sentinel sentinel_{*this};
   std::uint64_t last_id_ = 0;
   std::size_t long_commands_ = 0;
   Proxies proxies_{*this};  // last, because its sessions use the other members

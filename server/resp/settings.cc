@@ -73,44 +73,60 @@ const NumberSetting* find_number_setting(std::string_view name) {
 
 // The node itself checks and changes these.
 bool belongs_to_node(std::string_view name) {
-  constexpr std::array<std::string_view, 8> names{"appendfsync",  "away-limit",  "expiry-wait",
-                                                  "log-budget",   "max-clients", "maxclients",
-                                                  "output-limit", "overload"};
+  constexpr std::array<std::string_view, 9> names{"appendfsync", "away-limit",   "expiry-wait",
+                                                  "log-budget",  "max-clients",  "maxclients",
+                                                  "max-data",    "output-limit", "overload"};
   return std::ranges::find(names, name) != names.end();
 }
 
-bool deletes_keys(std::string_view policy) {
-  constexpr std::array<std::string_view, 7> policies{
-      "volatile-lru", "volatile-lfu", "volatile-random", "volatile-ttl",
-      "allkeys-lru",  "allkeys-lfu",  "allkeys-random"};
-  return std::ranges::find(policies, policy) != policies.end();
-}
-
-std::expected<void, std::string> check_memory(std::string_view name, std::string_view value,
-                                              std::string_view now) {
+std::expected<void, std::string> check_memory(std::string_view name, std::string_view value) {
   const auto bytes = parse_memory(value);
   if (!bytes) {
     return std::unexpected(failed(name, "argument must be a memory value"));
   }
-  if (std::to_string(*bytes) != now) {
-    return std::unexpected(failed(name, "it is '" + std::string(now) +
-                                            "' (kvd --memory) as long as the node runs; no key is "
-                                            "deleted for it, data beyond it stays on disk"));
+  if (*bytes != 0 &&
+      (*bytes < replica::DataBound::least_bytes || *bytes > replica::DataBound::most_bytes)) {
+    return std::unexpected(failed(name, "argument must be 0, or between 1mb and 1073741824gb"));
   }
   return {};
 }
 
 std::expected<void, std::string> check_policy(std::string_view name, const std::string& policy) {
-  if (policy == "noeviction") {
-    return {};
-  }
-  if (deletes_keys(policy)) {
+  if (!replica::find_policy(policy)) {
     return std::unexpected(
-        failed(name, "'" + policy +
-                         "' deletes keys when memory is full; here data goes to disk instead, so "
-                         "that it must be noeviction"));
+        failed(name, "argument(s) must be one of the following: " + replica::policy_list()));
   }
-  return std::unexpected(failed(name, "argument(s) must be one of the following: noeviction"));
+  return {};
+}
+
+// `maxmemory` sets --max-data. But a node without that shows --memory, and a tool that writes back
+// what it has read must not make the node refuse writes. So that value waits for a policy that
+// evicts. Returns true if it waits after these settings.
+bool add_bound_options(Server& server, const NewSettings& wanted, Backend::NewOptions& options) {
+  const auto find = [&](std::string_view name) {
+    return std::ranges::find(wanted, name, &NewSetting::name);
+  };
+  const NodeFacts facts = server.backend().facts();
+  replica::DataBound bound = facts.data_bound;
+  if (const auto policy = find("maxmemory-policy"); policy != wanted.end()) {
+    options.emplace_back(policy->name, lower(policy->value));
+    bound.policy = replica::find_policy(options.back().second).value_or(bound.policy);
+  }
+  if (find("max-data") != wanted.end()) {
+    return false;
+  }
+  const std::uint64_t memory = facts.memory_limit;
+  const auto given = find("maxmemory");
+  const std::optional<std::uint64_t> bytes = given != wanted.end() ? parse_memory(given->value)
+                                             : server.is_maxmemory_pending && bound.max_bytes == 0
+                                                 ? std::optional(memory)
+                                                 : std::nullopt;
+  const bool waits = bytes == memory && bound.max_bytes == 0 &&
+                     bound.policy == replica::EvictionPolicy::noeviction;
+  if (bytes && !waits) {
+    options.emplace_back("max-data", std::to_string(*bytes));
+  }
+  return waits;
 }
 
 std::expected<void, std::string> check(std::string_view name, std::string_view value,
@@ -132,7 +148,7 @@ std::expected<void, std::string> check(std::string_view name, std::string_view v
                                     : std::unexpected(failed(name, KeyEvents::not_a_letter));
   }
   if (name == "maxmemory") {
-    return check_memory(name, value, now);
+    return check_memory(name, value);
   }
   if (name == "maxmemory-policy") {
     return check_policy(name, lower(value));
@@ -163,8 +179,9 @@ std::vector<std::pair<std::string, std::string>> settings(Server& server) {
   add("cluster-enabled", server.is_cluster() ? "yes" : "no");
   add("databases", std::to_string(server.options().databases));
   add("maxclients", std::to_string(server.options().max_clients));
-  add("maxmemory", std::to_string(facts.memory_limit));
-  add("maxmemory-policy", "noeviction");
+  add("max-data", std::to_string(facts.data_bound.max_bytes));
+  add("maxmemory", std::to_string(facts.maxmemory()));
+  add("maxmemory-policy", std::string(replica::policy_name(facts.data_bound.policy)));
   add("notify-keyspace-events", server.key_events().asked_for());
   add("requirepass", server.users().default_user()->needs_no_password ? "" : std::string(redacted));
   add("port", std::to_string(facts.port));
@@ -217,11 +234,13 @@ std::expected<void, std::string> change_settings(Server& server, const NewSettin
       of_node.emplace_back(name, value);
     }
   }
+  const bool is_maxmemory_pending = add_bound_options(server, wanted, of_node);
   if (!of_node.empty()) {
     if (auto changed = server.backend().change(of_node); !changed) {
       return std::unexpected("ERR CONFIG SET failed - " + changed.error());
     }
   }
+  server.is_maxmemory_pending = is_maxmemory_pending;
   for (const auto& [name, asked, value] : wanted) {
     if (const NumberSetting* const number = find_number_setting(name)) {
       number->set(server, *parse_integer(value));

@@ -285,6 +285,16 @@ TEST_CASE("the entry of a blocking pop has an extension that older nodes skip") 
   CHECK(decode_entry(bytes, self, fresh).value() == entry);
 }
 
+TEST_CASE("an entry of evictions has their bytes in an extension that older nodes skip") {
+  OriginStream stream;
+  Entry entry = entry_with(stream, Kill{ScopeLevel::key});
+  entry.evicted_bytes = 300;
+  const std::string bytes = encode_entry(entry, stream);
+  CHECK(bytes.substr(13, 5) == "\1\x08\2\xAC\2");
+  OriginStream fresh;
+  CHECK(decode_entry(bytes, self, fresh).value() == entry);
+}
+
 TEST_CASE("an entry carries the context of its trace, and one without a trace has no extension") {
   OriginStream stream;
   Entry entry = entry_with(stream, Assign{"v"});

@@ -40,6 +40,7 @@ starling_library(starling_simulator
     scenarios/keys.cc
     scenarios/conflicts.cc
     scenarios/copies.cc
+    scenarios/evictions.cc
     scenarios/expiry.cc
     scenarios/formats.cc
     scenarios/catching_up.cc

@@ -31,6 +31,12 @@ constexpr std::array all = {
     Mutant{"clock_unclamped", "a node follows any clock that is ahead", "clock_not_adopted", 0},
     Mutant{"clock_stands", "a write does not advance the clock of its node", "", 50,
            "R6.2 timestamps grow"},
+    // key eviction
+    Mutant{"every_member_evicts", "every member evicts the whole excess", "bound_is_halved", 0},
+    Mutant{"uses_not_reported", "a member does not tell which keys it reads",
+           "key_is_hot_elsewhere", 0},
+    Mutant{"evicts_keys_without_ttl", "a volatile policy evicts any key", "only_keys_with_ttl_go",
+           0},
     // sorted sets, deadlines, flushing
     Mutant{"raise_is_plain", "of concurrent ZADD GT the later score is read, not the greater one",
            "ZADD GT ‖ ZADD GT, LT ‖ LT", 0},

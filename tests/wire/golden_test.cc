@@ -114,6 +114,9 @@ std::vector<std::pair<std::string, PeerMessage>> peer_messages() {
                         .asks = true}},
       {"strong", Strong{"bytes of strong::Message"}},
       {"guest", Guest{"bytes of a GuestMessage"}},
+      {"usage", Usage{.bound = {.max_bytes = 1 << 20, .policy = 1, .since_ms = 1'790'000'000'000},
+                      .uses = "one use.",
+                      .received_bytes = 16}},
   };
 }
 

@@ -176,6 +176,9 @@ class RandomMessages {
   }
   wire::Strong fill(const wire::Strong&) { return {bytes()}; }
   wire::Guest fill(const wire::Guest&) { return {bytes()}; }
+  wire::Usage fill(const wire::Usage&) {
+    return {{number(), static_cast<std::uint8_t>(number()), number()}, bytes(), number()};
+  }
   wire::Closed fill(const wire::Closed&) {
     return {number(),
             static_cast<std::uint32_t>(number()),

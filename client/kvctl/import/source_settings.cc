@@ -67,7 +67,7 @@ void report_source_settings(RedisConnection& redis) {
       "users", source_users(redis), "",
       "users and passwords are not copied: give the output of ACL LIST to kvd --acl-file");
   report_setting("maxmemory-policy", source_eviction_policy(redis), "noeviction",
-                 "Starling evicts no keys: without TTLs a cache fills the disk");
+                 "it is not copied: start each kvd with --max-data and --maxmemory-policy");
   report_setting("notify-keyspace-events", source_config(redis, "notify-keyspace-events"), "off",
                  "it is not copied: start each kvd with --notify-keyspace-events");
 }

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "server/replica/base/eviction_policy.h"
 #include "wire/shard/slots.h"
 
 namespace starling::replica {
@@ -25,6 +26,7 @@ struct RunningSettings {
   std::chrono::seconds away_limit{0};
   // A node that lacks writes of a member delays the deletion of expired keys for so long (R4.4).
   std::chrono::seconds expiry_wait{300};
+  DataBound data_bound{};
   std::uint64_t certificate_ends_ms = 0;            // Unix time, for `status`; 0: the node has none
   std::vector<std::string> certificate_warnings{};  // for `status`
 };

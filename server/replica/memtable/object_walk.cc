@@ -54,6 +54,7 @@ void ObjectWalk::read_dirty() {
     for (const ObjectTable::Slot& object : objects) {
       ObjectEntry& entry = *object.entry();
       if ((entry.marks & generations.dirty_marks()) != 0 && !generations.drop_if_gone(entry)) {
+        prefetch_line(entry.cells.address());
         dirty_.push_back({object.key_hash(), entry.object()});
       }
     }

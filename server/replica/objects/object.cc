@@ -23,6 +23,9 @@ Object::Object(Transaction& transaction, ObjectKey key, Fields fields)
     : tx_(transaction), key_(std::move(key)) {
   tx_.touch(key_);
   look(fields);
+  if (exists()) {
+    tx_.note_use(key_);
+  }
 }
 
 Object::Object(Transaction& transaction, ObjectKey key, NewText text)

@@ -17,6 +17,7 @@
 #include "server/replica/memtable/memtable.h"
 #include "server/replica/objects/group_starts.h"
 #include "server/replica/objects/key_guard.h"
+#include "server/replica/objects/key_uses.h"
 #include "server/replica/objects/overlay.h"
 #include "server/replica/objects/pending_ops.h"
 #include "server/replica/objects/score_order.h"
@@ -150,6 +151,18 @@ class Transaction {
   [[nodiscard]] std::int64_t now_ms() const { return now_ms_; }
   [[nodiscard]] Hlc hlc() const { return hlc_; }
   [[nodiscard]] const Origin& origin() const { return origin_; }  // the writer
+
+  // -- key eviction --
+  // Null: the keys of the command do not count as used. `uses` must be on.
+  void note_uses_in(KeyUses* uses) { uses_ = uses; }
+  void note_use(const ObjectKey& key) {
+    if (uses_ != nullptr) [[unlikely]] {
+      uses_->note_use(hash_key(key));
+    }
+  }
+  // The kills of the entry are evictions, and one more has this size.
+  void count_evicted(std::uint64_t bytes) { evicted_bytes_ += bytes; }
+  [[nodiscard]] std::uint64_t evicted_bytes() const { return evicted_bytes_; }
 
   // -- strong keys (transaction_batch.cc) --
   // Null: any key may be read. The guard must outlive its request.
@@ -419,6 +432,8 @@ class Transaction {
   const FeatureRules* feature_rules_ = &no_feature_rules;
   GroupStarts* group_starts_ = nullptr;
   KeyGuard* guard_ = nullptr;
+  KeyUses* uses_ = nullptr;
+  std::uint64_t evicted_bytes_ = 0;
   std::size_t kept_ops_ = 0;  // of earlier requests in a batch
   std::size_t kept_bytes_ = 0;
   std::string_view trace_;

@@ -82,7 +82,8 @@ void Replicator::received(PeerReceived&& input, Now now) {
   const bool flows = std::holds_alternative<wire::Push>(input.message) ||
                      std::holds_alternative<wire::Ack>(input.message) ||
                      std::holds_alternative<wire::Heartbeat>(input.message) ||
-                     std::holds_alternative<wire::Strong>(input.message);
+                     std::holds_alternative<wire::Strong>(input.message) ||
+                     std::holds_alternative<wire::Usage>(input.message);
   look_around_us_ = flows ? look_around_us_ : 0;
   if (const auto* hello = std::get_if<wire::Hello>(&input.message)) {
     on(link, *hello, now);
@@ -110,6 +111,8 @@ void Replicator::received(PeerReceived&& input, Now now) {
     on(link, *facts, now);
   } else if (const auto* closed = std::get_if<wire::Closed>(&input.message)) {
     on(link, *closed, now);
+  } else if (const auto* usage = std::get_if<wire::Usage>(&input.message)) {
+    on(link, *usage);
   } else if (const auto* question = std::get_if<wire::DigestRequest>(&input.message)) {
     constexpr std::size_t max_questions = 1024;
     if (digest_questions_.size() < max_questions) {
@@ -290,6 +293,7 @@ void Replicator::on(Link& link, const wire::Heartbeat& message, Now now) {
   link.outbound_stall.update(group_.applied(), message.applied, sent_us);
   note_vectors(link, message.applied, message.durable);
   link.ready = message.ready;
+  link.has_heartbeat = true;
   link.shard = message.shard;
   note_key_rows(link, message.key_rows);
   consider_join_goal(message.ready, message.applied);

@@ -101,6 +101,18 @@ struct Link {
 
   MessageReceiver messages;  // published ones
 
+  // Key eviction. The peer tells its bound before its first heartbeat.
+  bool has_heartbeat = false;
+  wire::Usage::Bound bound;
+  wire::Usage::Bound told_bound;  // ours
+  struct UseBytes {
+    std::uint64_t sent = 0;
+    std::uint64_t acknowledged = 0;
+    std::uint64_t received = 0;
+    std::uint64_t told = 0;  // `received` in our last message
+  };
+  UseBytes use_bytes;
+
   struct SealQuestion {
     std::uint64_t asked_us = 0;
     std::uint64_t heard_us = 0;
@@ -128,8 +140,9 @@ template <typename Message>
 // cursor and no queue (R6.1, I8).
 // Files: replicator_links.cc has the connections, _hello.cc their first and last message, _push.cc
 // the outgoing and _pull.cc the incoming entries, _members.cc the member list, _seals.cc the ended
-// origins, _predecessors.cc the clusters of restored backups, _shards.cc the border of the shard.
-// replicator.cc has the parts that they share. Runs on: main thread.
+// origins, _predecessors.cc the clusters of restored backups, _shards.cc the border of the shard,
+// _usage.cc the messages for key eviction. replicator.cc has the parts that they share. Runs on:
+// main thread.
 class Replicator {
  public:
   // Stored facts from before this start.
@@ -283,6 +296,11 @@ class Replicator {
   // Gives up an accepted connection that has not sent a Hello. False if there is none.
   [[nodiscard]] bool release(ConnectionId connection);
 
+  // -- key eviction --
+  // Tells the peers the bound if it is new to them. Those with a bound get the report of KeyUses.
+  void share_usage(const wire::Usage::Bound& own, const std::string& uses);
+  [[nodiscard]] bool has_heard_bound() const { return has_heard_bound_; }  // since the start
+
   // -- features --
   // The rules for the present members. nullopt if they are as in the last call.
   [[nodiscard]] std::optional<FeatureRules> new_feature_rules();
@@ -406,6 +424,7 @@ class Replicator {
   void on(Link& link, const wire::MemberFacts& message, Now now);
   void on(Link& link, const wire::Goodbye& message, Now now);
   void on(Link& link, const wire::Closed& message, Now now);
+  void on(Link& link, const wire::Usage& message);
 
   [[nodiscard]] bool acceptable(Link& link, const wire::Hello& hello, Now now);
   [[nodiscard]] bool admits_shard(Link& link, const wire::Hello& hello, Now now);
@@ -538,6 +557,7 @@ class Replicator {
   NodeIds predecessors_;  // sorted; none of them is in `members_`
   bool predecessors_changed_ = false;
   bool told_full_ = false;
+  bool has_heard_bound_ = false;
   std::uint64_t shard_revision_ = 0;  // at the last `follow_shard`
   Links links_;                       // a greeted link never goes to a node that is cut
   std::map<std::string, DialState> dials_;

@@ -89,6 +89,7 @@ std::expected<Group::Executed, wire::Error> Group::run_request(Transaction& tran
       return repeat(request, **known, transaction);
     }
   }
+  transaction.note_uses_in(key_uses_.is_on() ? &key_uses_ : nullptr);
   Executed executed;
   std::size_t answer_bytes = 0;
   const std::span<const wire::Command> commands = request.commands;
@@ -207,7 +208,8 @@ std::expected<void, wire::Error> Group::write(Transaction& transaction,
     own_entry_.trace = transaction.trace();
   }
   own_entry_.is_blocking_pop = transaction.is_blocking_pop();
-  if (!tells) {
+  own_entry_.evicted_bytes = transaction.evicted_bytes();
+  if (!tells && own_entry_.evicted_bytes == 0) {
     append_own_entry(transaction.hlc());
     return {};
   }
@@ -239,6 +241,7 @@ void Group::append_own_entry(Hlc hlc) {
   entry.outcome.clear();
   entry.trace.clear();
   entry.is_blocking_pop = false;
+  entry.evicted_bytes = 0;
   constexpr std::size_t most_kept = 4096;
   if (entry.ops.capacity() > most_kept || entry.outcome.capacity() > most_kept) {
     free_buffer(entry);

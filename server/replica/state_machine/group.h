@@ -22,6 +22,7 @@
 #include "server/replica/memtable/memtable.h"
 #include "server/replica/objects/commands.h"
 #include "server/replica/state_machine/blocked_keys.h"
+#include "server/replica/state_machine/data_size.h"
 #include "server/replica/state_machine/disk_format.h"
 #include "server/replica/state_machine/hold_buffer.h"
 #include "server/replica/state_machine/key_locks.h"
@@ -123,6 +124,13 @@ class Group {
   [[nodiscard]] bool plan_awaits_batch() const;
   // True from the plan of a split until the half that moves has voters of its own (R11.8).
   [[nodiscard]] bool has_lost_voters() const;
+
+  // -- key eviction (group_evictions.cc) --
+  [[nodiscard]] DataSize& data_size() { return data_size_; }
+  [[nodiscard]] KeyUses& key_uses() { return key_uses_; }
+  // Since the start: the keys that any member has evicted, and such entries of other members.
+  [[nodiscard]] std::uint64_t evicted_keys() const { return evicted_keys_; }
+  [[nodiscard]] std::uint64_t peer_evictions() const { return peer_evictions_; }
 
   // -- the gate --
   enum class Admission : std::uint8_t {
@@ -289,11 +297,15 @@ class Group {
   [[nodiscard]] const Op* first_strong_op(std::span<const Op> ops, bool counts_pending) const;
   void read_strong_state(Hlc hlc);
   void read_shard_state();
+  // Call these before the entry is applied.
+  void note_evictions(const Entry& entry);
+  void note_sizes_and_uses(const Entry& entry);
   void apply_seal(const Entry& entry);
   void drop_sealed();
   // Reports the changes of an entry to KeyspaceEvents, before it is applied. Returns the keys that
   // it expires, for `tell_expired` after that.
   [[nodiscard]] std::vector<ObjectKey> tell(const Entry& entry, bool is_own);
+  void tell_evicted(const Entry& entry);
   // A key that another node has renewed meanwhile lives on.
   void tell_expired(const std::vector<ObjectKey>& keys);
   // Writes the ops of the transaction as the next entry of this origin.
@@ -375,6 +387,10 @@ class Group {
   std::vector<TracedEntry> traced_;
   std::uint64_t duplicates_ = 0;
   std::uint64_t entries_from_peers_ = 0;
+  DataSize data_size_;
+  KeyUses key_uses_;
+  std::uint64_t evicted_keys_ = 0;
+  std::uint64_t peer_evictions_ = 0;
 };
 
 }  // namespace starling::replica

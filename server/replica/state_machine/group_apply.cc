@@ -112,6 +112,11 @@ void Group::apply(Entry& entry) {
   if (memtable_.generations().any_undecided()) {
     note_conflicts_before(entry);
   }
+  if (entry.evicted_bytes > 0) [[unlikely]] {
+    note_evictions(entry);
+  } else if (data_size_.is_on()) [[unlikely]] {
+    note_sizes_and_uses(entry);
+  }
   const bool may_meet = entry.origin != self_ && is_concurrent(entry);
   if (entry.ops.size() == 1) {
     announce(entry, entry.ops.front());

@@ -122,6 +122,10 @@ std::vector<ObjectKey> Group::tell(const Entry& entry, bool is_own) {
       std::holds_alternative<Seal>(entry.ops.front().change)) {
     return gone;
   }
+  if (entry.evicted_bytes > 0) {
+    tell_evicted(entry);
+    return gone;
+  }
   const std::span<const Op> ops = entry.ops;
   const bool may_be_no_op = !is_own && is_concurrent(entry);
   const bool may_end_fields = std::ranges::any_of(ops, removes_field_deadline);
@@ -152,6 +156,15 @@ std::vector<ObjectKey> Group::tell(const Entry& entry, bool is_own) {
     }
   }
   return gone;
+}
+
+void Group::tell_evicted(const Entry& entry) {
+  for (const Op& op : entry.ops) {
+    if (std::holds_alternative<Kill>(op.change) &&
+        (!is_concurrent(entry) || memtable_.exists(op.key.object).value_or(true))) {
+      changes_.evicted(op.key.object);
+    }
+  }
 }
 
 void Group::tell_expired(const std::vector<ObjectKey>& keys) {

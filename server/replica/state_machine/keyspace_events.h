@@ -1,5 +1,5 @@
-// Keyspace notifications for changes by other nodes, by native clients and by expiry. The RESP
-// listener itself reports the changes of its own clients.
+// Keyspace notifications for changes by other nodes, by native clients, by expiry and by eviction.
+// The RESP listener itself reports the changes of its own clients.
 #pragma once
 
 #include <cstddef>
@@ -18,7 +18,7 @@ namespace starling::replica {
 // Runs on: main thread.
 class KeyspaceEvents {
  public:
-  enum class What : std::uint8_t { written, expired, field_expired };
+  enum class What : std::uint8_t { written, expired, field_expired, evicted };
   struct Changed {
     ObjectKey key;
     What what = What::written;
@@ -40,6 +40,7 @@ class KeyspaceEvents {
 
   void wrote(const Op& op);
   void expired(const ObjectKey& key) { add({key, What::expired}); }
+  void evicted(const ObjectKey& key) { add({key, What::evicted}); }
   void field_expired(const ObjectKey& key) {
     if (changed_.empty() || changed_.back().what != What::field_expired ||
         changed_.back().key != key) {

@@ -37,7 +37,7 @@ inline constexpr CommandInfo client_subcommands[] = {
      "Stored and shown, but without effect here", ReplyShape::ok, {},
      "ON|OFF"},
     {"client|no-touch", 3, noscript | loading | stale, 0, 0, 0, Group::connection, "7.2.0",
-     "Accepted, because reads never change what OBJECT IDLETIME shows", ReplyShape::ok, {},
+     "The reads of this client do not protect keys from eviction", ReplyShape::ok, {},
      "ON|OFF"},
     {"client|pause", -3, admin | noscript | loading | stale, 0, 0, 0, Group::connection, "2.9.50",
      "Pauses clients for some milliseconds", ReplyShape::ok, {},

@@ -13,7 +13,7 @@ inline constexpr CommandInfo object_subcommands[] = {
      "The encoding that Redis would use for a value", ReplyShape::bulk_or_nil, {},
      "key"},
     {"object|freq", 3, readonly, 2, 2, 1, Group::generic, "4.0.0",
-     "Refused here: accesses are not counted", ReplyShape::integer, {},
+     "Under an LFU policy, a logarithm of the number of uses of a key", ReplyShape::integer, {},
      "key"},
     {"object|help", 2, loading | stale, 0, 0, 0, Group::generic, "6.2.0",
      "Help on OBJECT", ReplyShape::array, {},

@@ -53,6 +53,7 @@ std::string flags_of(const Session& session) {
   flags += session.tracking && session.tracking->bcast ? "B" : "";
   flags += session.closing() ? "c" : "";
   flags += session.client.no_evict ? "e" : "";
+  flags += session.client.no_touch ? "T" : "";
   return flags.empty() ? "N" : flags;
 }
 
@@ -300,9 +301,13 @@ void no_evict(Call& call) {
   call.reply.ok();
 }
 
-// Nothing here depends on when a key was last read.
 void no_touch(Call& call) {
-  is_word(call[2], "ON") || is_word(call[2], "OFF") ? call.reply.ok() : call.syntax_error();
+  if (!is_word(call[2], "ON") && !is_word(call[2], "OFF")) {
+    call.syntax_error();
+    return;
+  }
+  call.session.client.no_touch = is_word(call[2], "ON");
+  call.reply.ok();
 }
 
 void setinfo(Call& call) {

@@ -86,6 +86,7 @@ void config_rewrite(Call& call) {
 void config_resetstat(Call& call) {
   Backend& backend = call.server.backend();
   const NodeFacts facts = backend.facts();
+  const replica::View view = backend.replica().view(backend.now());
   call.server.statistics() = {};
   call.server.statistics().before = {
       .bytes_received = facts.bytes_received,
@@ -94,7 +95,8 @@ void config_resetstat(Call& call) {
       .writes = facts.writes,
       .connections_rejected = facts.connections_rejected,
       .native_requests_shed = facts.native_requests_shed,
-      .expired_keys = backend.replica().view(backend.now()).expired_keys,
+      .expired_keys = view.expired_keys,
+      .evicted_keys = view.data.evicted_keys,
   };
   call.reply.ok();
 }

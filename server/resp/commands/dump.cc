@@ -110,7 +110,7 @@ struct RestoreOptions {
   bool absolute = false;
 };
 
-// IDLETIME and FREQ must be valid but have no effect, because nothing is evicted by its last use.
+// IDLETIME and FREQ must be valid but have no effect: the restored key counts as just used.
 std::optional<RestoreOptions> restore_options(const Call& call) {
   RestoreOptions options;
   bool idle = false;

@@ -50,6 +50,7 @@ namespace starling::resp {
 [[nodiscard]] std::span<const Binding> latency_commands();
 [[nodiscard]] std::span<const Binding> scripting_commands();
 [[nodiscard]] std::span<const Binding> cluster_commands();
+[[nodiscard]] std::span<const Binding> sentinel_commands();
 [[nodiscard]] std::span<const Binding> refused_commands();
 [[nodiscard]] std::span<const Binding> crdt_commands();
 

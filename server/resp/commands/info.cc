@@ -145,9 +145,14 @@ void memory_section(Report& out) {
   out.line("total_system_memory", out.facts.system_memory_bytes);
   out.line("total_system_memory_human", for_people(out.facts.system_memory_bytes));
   out.line("mem_clients_normal", clients);
-  out.line("maxmemory", out.facts.memory_limit);
-  out.line("maxmemory_human", for_people(out.facts.memory_limit));
-  out.line("maxmemory_policy", "noeviction");
+  out.line("maxmemory", out.facts.maxmemory());
+  out.line("maxmemory_human", for_people(out.facts.maxmemory()));
+  out.line("maxmemory_policy", replica::policy_name(out.facts.data_bound.policy));
+  if (const replica::DataView& data = out.view.data; data.in_force.max_bytes > 0) {
+    out.line("data_bytes", data.bytes);
+    out.line("max_data_bytes", data.in_force.max_bytes);
+    out.line("evictor", data.evictor);
+  }
   for (const std::string_view name :
        {"allocator_allocated", "allocator_active", "allocator_resident"}) {
     out.line(name, out.facts.memory_bytes);
@@ -228,6 +233,7 @@ void stats_section(Report& out) {
   out.line("rejected_native_requests",
            out.facts.native_requests_shed - before.native_requests_shed);
   out.line("expired_keys", out.view.expired_keys - before.expired_keys);
+  out.line("evicted_keys", out.view.data.evicted_keys - before.evicted_keys);
   zeros(out, {"expired_stale_perc",
               "expired_time_cap_reached_count",
               "total_net_repl_input_bytes",
@@ -237,7 +243,6 @@ void stats_section(Report& out) {
               "expire_cycle_cpu_milliseconds",
               "reply_buffer_shrinks",
               "reply_buffer_expands",
-              "evicted_keys",
               "evicted_clients",
               "sync_full",
               "sync_partial_ok",

@@ -69,8 +69,7 @@ void object_refcount(Call& call) {
   call.object(call[2]).exists() ? call.reply.integer(1) : call.reply.nil();
 }
 
-// The time since the last write, as far as it is known without reading the whole object. Reads
-// leave no trace.
+// The time since the last write, as far as it is known without reading the whole object.
 void object_idletime(Call& call) {
   const Object object = call.object(call[2]);
   if (!object.exists()) {
@@ -90,8 +89,14 @@ void object_idletime(Call& call) {
 }
 
 void object_freq(Call& call) {
-  if (!call.object(call[2]).exists()) {
+  const Object object = call.object(call[2]);
+  if (!object.exists()) {
     call.reply.nil();
+    return;
+  }
+  if (const replica::KeyUses* uses = call.server.backend().replica().key_uses();
+      uses != nullptr && uses->ranks_by_frequency()) {
+    call.reply.integer(uses->frequency(hash_key(object.key())));
     return;
   }
   call.reply.error(
@@ -103,7 +108,7 @@ void object_help(Call& call) {
   constexpr std::array<std::string_view, 5> lines{
       "OBJECT <subcommand> [<arg> ...]:",
       "ENCODING <key>: how Redis would encode the value.",
-      "FREQ <key>: refused, because accesses are not counted.",
+      "FREQ <key>: under an LFU policy, a logarithm of the number of uses.",
       "IDLETIME <key>: seconds since the last known write.",
       "REFCOUNT <key>: always 1.",
   };

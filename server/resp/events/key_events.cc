@@ -297,6 +297,9 @@ std::optional<KeyEvent> event_of(const replica::KeyspaceEvents::Changed& changed
   if (changed.what == replica::KeyspaceEvents::What::expired) {
     return KeyEvent{changed.key, "expired", 'x'};
   }
+  if (changed.what == replica::KeyspaceEvents::What::evicted) {
+    return KeyEvent{changed.key, "evicted", 'e'};
+  }
   if (changed.what == replica::KeyspaceEvents::What::field_expired) {
     return KeyEvent{changed.key, "hexpired", 'h'};
   }

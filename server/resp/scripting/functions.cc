@@ -214,7 +214,7 @@ void Functions::call(Call& call) {
   }
   const auto rest = call.args.subspan(3);
   const auto count = static_cast<std::size_t>(*keys);
-  ScriptHost host(call, server_.scripts().cooperative(), reply_, reads_only);
+  ScriptHost host(call, server_.scripts().cooperative(), reply_, function.flags);
   (void)interpreter_->run(
       {function.function, function.name, rest.first(count), rest.subspan(count)}, host, call.reply);
   constexpr std::size_t much = 64U << 20U;

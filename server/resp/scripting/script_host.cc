@@ -4,6 +4,8 @@
 
 #include "server/resp/session/permissions.h"
 #include "server/resp/session/session.h"
+#include "server/resp/table/request_problems.h"
+#include "server/scripts/shebang.h"
 
 namespace starling::resp {
 namespace {
@@ -14,11 +16,12 @@ constexpr std::uint64_t longest_run_us = 60'000'000;
 }  // namespace
 
 ScriptHost::ScriptHost(Call& call, std::optional<CooperativeScript>& cooperative,
-                       std::string& reply, bool reads_only)
+                       std::string& reply, std::uint8_t flags)
     : call_(call),
       cooperative_(cooperative),
       reply_(reply),
-      reads_only_(reads_only),
+      reads_only_((flags & scripts::script_flag::no_writes) != 0 || call.info.has(flag::readonly)),
+      ignores_bound_((flags & scripts::script_flag::allow_oom) != 0),
       callers_db_(call.session.db),
       writer_(reply),
       begun_us_(cooperative ? cooperative->since_us : call.session.executor().run_start_us()) {
@@ -39,8 +42,11 @@ const std::string* ScriptHost::call(scripts::Words args) {
         command != nullptr ? command->info : nullptr, problem);
     return &reply_;
   }
-  if (cooperative_ && command->info->has(flag::write)) {
-    cooperative_->wrote = true;
+  if (command->info->has(flag::write)) {
+    ignores_bound_ = true;  // as in Redis, a script that has begun to write may finish
+    if (cooperative_) {
+      cooperative_->wrote = true;
+    }
   }
   return call_.session.executor().run_in_script(call_, *command, args, writer_) ? &reply_ : nullptr;
 }
@@ -116,6 +122,10 @@ std::string_view ScriptHost::refusal(const Command* command, scripts::Words args
   }
   if (reads_only_ && writes_or_publishes(*command->info)) {
     return "ERR Write commands are not allowed from read-only scripts.";
+  }
+  if (!ignores_bound_ && command->info->has(flag::denyoom) &&
+      call_.server.backend().replica().is_data_full()) {
+    return oom_error;
   }
   return script_denial(call_.session, *command->info, args);
 }

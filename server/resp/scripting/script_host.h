@@ -30,9 +30,9 @@ struct CooperativeScript {
 // Runs on: main thread, like the script.
 class ScriptHost final : public scripts::Host {
  public:
-  // `reply` is the buffer for the replies to the script's commands.
+  // `reply` is the buffer for the replies to the script's commands. `flags`: those of the script.
   ScriptHost(Call& call, std::optional<CooperativeScript>& cooperative, std::string& reply,
-             bool reads_only);
+             std::uint8_t flags);
   ~ScriptHost() override;
   ScriptHost(const ScriptHost&) = delete;
   ScriptHost& operator=(const ScriptHost&) = delete;
@@ -63,6 +63,7 @@ class ScriptHost final : public scripts::Host {
   std::optional<CooperativeScript>& cooperative_;
   std::string& reply_;
   bool reads_only_;
+  bool ignores_bound_;  // --max-data
   std::uint8_t callers_db_;
   ReplyWriter writer_;
   std::uint64_t begun_us_;  // of the transaction: all its scripts share one limit

@@ -117,7 +117,7 @@ void Scripts::run(Call& call, BySha::value_type& script) {
   }
   const auto rest = call.args.subspan(3);
   const std::size_t count = count_of_keys(call).value_or(0);
-  ScriptHost host(call, cooperative_, reply_, says_reads || call.info.has(flag::readonly));
+  ScriptHost host(call, cooperative_, reply_, head.flags);
   (void)interpreter_->run(
       {script.second.function, script.first, rest.first(count), rest.subspan(count)}, host,
       call.reply);

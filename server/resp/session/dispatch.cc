@@ -161,6 +161,21 @@ bool passes_redirection(Session& session, const CommandInfo& info, Args args) {
   return error.empty();
 }
 
+bool passes_data_bound(Session& session, const CommandInfo& info) {
+  const auto adds_data = [](const QueuedCommand& queued) {
+    return queued.command->info->has(flag::denyoom);
+  };
+  const MultiState& multi = session.multi();
+  const bool adds = info.has(flag::denyoom) || (multi.is_open() && info.name == "exec" &&
+                                                std::ranges::any_of(multi.commands(), adds_data));
+  if (!adds || !session.server().backend().replica().is_data_full()) {
+    return true;
+  }
+  count_rejected(session, info);
+  reject_command(session, info, std::string(oom_error));
+  return false;
+}
+
 // Never sheds a transaction, because a part of it would be wrong, or a muted client, which would
 // not see the error. Scripts and blocking commands are served, too: their clients expect to wait.
 bool passes_load_shedding(Session& session, const Command& command) {
@@ -186,7 +201,8 @@ bool admit_command(Session& session, const Command& command, Args args) {
   const CommandInfo& info = *command.info;
   return passes_permissions(session, info, args) && passes_subscriber_mode(session, info) &&
          passes_pause(session, info, args) && passes_busy_script(session, info) &&
-         passes_redirection(session, info, args) && passes_load_shedding(session, command);
+         passes_redirection(session, info, args) && passes_data_bound(session, info) &&
+         passes_load_shedding(session, command);
 }
 
 }  // namespace

@@ -1,6 +1,7 @@
 #include "server/resp/session/executor.h"
 
 #include <algorithm>
+#include <array>
 #include <functional>
 #include <utility>
 
@@ -48,6 +49,16 @@ bool reads_its_target(const CommandInfo& info, Args args) {
 bool replies_while_writing(const CommandInfo& info) {
   return info.name == "xreadgroup" || info.name == "xclaim" || info.name == "xautoclaim" ||
          info.name == "hgetdel" || info.name == "hgetex";
+}
+
+// As in Redis, a look at the attributes of a key does not protect it from eviction.
+bool counts_as_use(const CommandInfo& info, const Session& session) {
+  constexpr std::array<std::string_view, 7> looks{
+      "exists", "type", "ttl", "pttl", "expiretime", "pexpiretime", "memory|usage"};
+  if (session.client.no_touch) {
+    return info.name == "touch";
+  }
+  return !info.name.starts_with("object|") && std::ranges::find(looks, info.name) == looks.end();
 }
 
 replica::Replica::ExecOptions demand_of(const CommandInfo& info, Args args) {
@@ -110,6 +121,9 @@ void Executor::invoke(Call& call, Handler handler) {
 void Executor::invoke_in(replica::Transaction& transaction, Call& call, Handler handler) {
   call.tx = transaction_ = &transaction;
   transaction.begin_command();
+  if (replica::KeyUses* const uses = core().key_uses()) [[unlikely]] {
+    transaction.note_uses_in(counts_as_use(call.info, session_) ? uses : nullptr);
+  }
   if (const TracedRequest* trace = session_.request().trace()) {
     transaction.belongs_to(trace->carried);
   }

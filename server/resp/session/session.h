@@ -30,6 +30,7 @@ struct ClientSettings {
   std::string library;  // CLIENT SETINFO
   std::string library_version;
   bool no_evict = false;
+  bool no_touch = false;
   bool awaits_shutdown = false;  // it has sent SHUTDOWN
   // After READONLY: Server::member_changes() when the client learned the nodes of the cluster.
   std::optional<std::uint64_t> known_member_changes;

@@ -51,8 +51,8 @@ constexpr std::array<std::string_view, 11> also_dangerous{
     "role",     "restore-asking", "sort", "sort_ro", "swapdb"};
 constexpr std::array<std::string_view, 5> also_keyspace{"dbsize", "flushall", "flushdb",
                                                         "restore-asking", "swapdb"};
-constexpr std::array<std::string_view, 6> also_connection{
-    "asking", "client|traceparent", "command", "readonly", "readwrite", "wait"};
+constexpr std::array<std::string_view, 7> also_connection{
+    "asking", "client|traceparent", "command", "readonly", "readwrite", "sentinel", "wait"};
 constexpr std::array<std::string_view, 2> of_collections{"sort", "sort_ro"};
 
 bool among(std::span<const std::string_view> names, std::string_view name) {

@@ -17,6 +17,7 @@
 #include "server/resp/command_rows/lists.h"
 #include "server/resp/command_rows/pubsub.h"
 #include "server/resp/command_rows/scripting.h"
+#include "server/resp/command_rows/sentinel.h"
 #include "server/resp/command_rows/server.h"
 #include "server/resp/command_rows/sets.h"
 #include "server/resp/command_rows/sorted_sets.h"
@@ -42,7 +43,7 @@ constexpr auto commands = [] {
   return joined(string_rows, key_rows, hash_rows, hash_deadline_rows, set_rows, list_rows,
                 sorted_set_rows, bitmap_rows, hyperloglog_rows, geo_rows, stream_rows,
                 transaction_rows, pubsub_rows, connection_rows, server_rows, scripting_rows,
-                cluster_rows, user_rows, crdt_rows);
+                cluster_rows, user_rows, crdt_rows, sentinel_rows);
 }();
 
 constexpr char lowered(char c) {
@@ -64,7 +65,7 @@ constexpr bool same_name(std::string_view lower_case, std::string_view any_case)
 // A hash table of indexes into `commands`, built at compile time, with open addressing.
 constexpr std::size_t slot_count = 1024;  // so sparse that most searches read one slot
 constexpr std::uint16_t free_slot = 0xffff;
-static_assert(std::size(commands) < free_slot);
+static_assert(std::size(commands) < slot_count / 2);
 
 // FNV-1a, 32 bits, without the bit that tells upper from lower case.
 constexpr std::size_t home_slot(std::string_view name) {

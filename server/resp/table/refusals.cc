@@ -17,6 +17,9 @@ constexpr auto refusals = std::to_array<Refusal>({
     {" sync psync replconf failover ",
      "nodes replicate by a protocol of their own: start kvd with --join to add a node, and read "
      "INFO or kvctl status to follow replication"},
+    {" sentinel|failover sentinel|monitor sentinel|remove sentinel|reset sentinel|set "
+     "sentinel|config sentinel|flushconfig sentinel|ckquorum ",
+     "the nodes choose the master themselves, and all of them take writes: see kvctl status"},
     {" migrate ", "use kvctl export and kvctl import, or DUMP here and RESTORE there"},
     {" pfselftest ", "there is no self-test in the server; PFCOUNT works"},
     {" lolwut ", "there is no art here"},

@@ -47,6 +47,7 @@ std::vector<CommandFamily> command_families() {
       {scripting_commands_on_data(), true},
       {cluster_commands(), false},
       {cluster_commands_on_data(), true},
+      {sentinel_commands(), false},
       {refused_commands(), false},
       {crdt_commands(), false},
       {crdt_commands_on_data(), true},

@@ -28,4 +28,8 @@ namespace starling::resp {
 [[nodiscard]] std::optional<std::string> overlong_key(const CommandInfo& info,
                                                       std::span<const std::string_view> args);
 
+// Redis's answer to a command that adds data, if no key can be evicted. Clients match its text.
+inline constexpr std::string_view oom_error =
+    "OOM command not allowed when used memory > 'maxmemory'.";
+
 }  // namespace starling::resp

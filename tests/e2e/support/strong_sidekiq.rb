@@ -15,10 +15,17 @@ class Job
   end
 end
 
+# With $SENTINELS, a list of addresses, the application and the worker ask these for the master.
+if ENV.key?('SENTINELS')
+  sentinels = ENV.fetch('SENTINELS').split(',').map { |address| %i[host port].zip(address.split(':')).to_h }
+  behind_sentinel = { url: 'redis://starling/1', sentinels: sentinels, role: :master }
+  Sidekiq.configure_server { |config| config.redis = behind_sentinel }
+end
+
 unless Sidekiq.server?
   _, address, phase, count = ARGV
   limit = count == 'Infinity' ? Float::INFINITY : Integer(count)
-  Sidekiq.configure_client { |config| config.redis = { url: "redis://#{address}/1", size: 6 } }
+  Sidekiq.configure_client { |config| config.redis = { url: "redis://#{address}/1", size: 6, **(behind_sentinel || {}) } }
   Thread.new do
     $stdin.read
     limit = 0

@@ -137,6 +137,8 @@ TEST_CASE("what is refused is refused with flag, value and what is allowed") {
   const std::vector<Refused> table{
       {{}, "--data \"\" is required"},
       {{"--data", ""}, "--data \"\" is required"},
+      {{"--data", "d", "--max-data", "100"}, "--max-data \"100\" is out of range; allowed: 1M"},
+      {{"--data", "d", "--maxmemory-policy", "lru"}, "is not a policy; allowed: noeviction, "},
       {{"--data", "d", "--nonsense"}, "--nonsense"},
       {{"--data", "d", "stray"}, "stray"},
       {{"--data", "d", "--data", "e"}, "--data"},

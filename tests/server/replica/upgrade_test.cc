@@ -56,6 +56,22 @@ TEST_CASE("a state transfer during an upgrade leaves the directory to the older 
   CHECK(cluster.refusal("b", new_entry()) == ErrorCode::refused);
 }
 
+TEST_CASE("an older member gets evictions as deletes, hears of no bound, and is reported") {
+  MixedCluster cluster(true);
+  for (const char* name : {"a", "b"}) {
+    cluster.at(name).replica->change({.data_bound = {4000, replica::EvictionPolicy::allkeys_lru}});
+  }
+  for (int i = 0; i < 100; ++i) {
+    cluster.ask("c", set("k" + std::to_string(i), std::string(100, 'x')));
+    cluster.run_ms(20);
+  }
+  REQUIRE(cluster.converge(60'000));
+  CHECK(cluster.view("c").data.evicted_keys > 60);
+  CHECK_FALSE(cluster.messages<wire::Usage>("a", "b").empty());
+  CHECK(cluster.messages<wire::Usage>("a", "c").empty());
+  CHECK(cluster.view("a").degraded_reasons().at(0).starts_with("c has no --max-data"));
+}
+
 TEST_CASE("a state with a stream raises the format of the node that takes it over") {
   MixedCluster cluster(false);
   cluster.kill("b");

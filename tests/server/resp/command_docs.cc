@@ -79,7 +79,7 @@ constexpr Remark remarks[] = {
     {"differs", "pfdebug", "`GETREG` only"},
     {"refused", "pfselftest", "there is no self-test in the server"},
     {"differs", "object|encoding", "the encoding that Redis would use by its default limits"},
-    {"refused", "object|freq", "accesses are not counted; as a Redis without an LFU policy"},
+    {"differs", "object|freq", "the counter goes up to 15"},
     {"differs", "object|idletime", "counts from the last write, not from the last read"},
     {"differs", "object|refcount", "always 1"},
     {"differs", "memory|usage", "names and values, with their causal metadata"},

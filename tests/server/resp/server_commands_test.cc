@@ -138,7 +138,7 @@ TEST_CASE("INFO never says that no key expires where one does") {
 TEST_CASE("exactly the commands that are always refused are documented as such") {
   TestServer redis;
   redis.ask("SET 1 x");
-  std::vector<std::string> names{"object|freq"};
+  std::vector<std::string> names;
   for (const resp::Binding& binding : resp::refused_commands()) {
     names.emplace_back(binding.name);
   }
@@ -233,23 +233,20 @@ TEST_CASE("CONFIG refuses with a reason what a user would rely on") {
   CHECK(redis.ask("CONFIG SET min-replicas-to-write 0") == "OK");
 }
 
-TEST_CASE("CONFIG takes maxmemory in Redis's units, and only as kvd was started with") {
+TEST_CASE("CONFIG takes maxmemory in Redis's units, and sets --max-data") {
+  using Options = resp::Backend::NewOptions;
   TestServer redis;
-  redis.backend.told.memory_limit = 256 << 20;
   const std::string failed = "-ERR CONFIG SET failed (possibly related to argument 'maxmemory') - ";
-  CHECK(redis.ask("CONFIG GET maxmemory") == "['maxmemory', '268435456']");
-  for (const char* same : {"268435456", "268435456b", "256mb", "256MB", "262144kb"}) {
-    CAPTURE(same);
-    CHECK(redis.ask({"CONFIG", "SET", "maxmemory", same}) == "OK");
+  for (const auto& [given, bytes] :
+       Options{{"256m", "256000000"}, {"1GB", "1073741824"}, {"0", "0"}}) {
+    redis.backend.told.memory_limit = 256 << 20;
+    CHECK(redis.ask({"CONFIG", "SET", "maxmemory", given}) == "OK");
+    CHECK(redis.backend.changed == Options{{"max-data", bytes}});
   }
-  for (const char* other :
-       {"256m", "1gb", "1g", "1k", "0", "", "18446744073709551616", "99999999999gb"}) {
-    CAPTURE(other);
-    CHECK(
-        redis.ask({"CONFIG", "SET", "maxmemory", other}) ==
-        failed +
-            "it is '268435456' (kvd --memory) as long as the node runs; no key is deleted for it, "
-            "data beyond it stays on disk");
+  for (const char* out_of_range : {"100", "1k", "18446744073709551616", "99999999999gb"}) {
+    CAPTURE(out_of_range);
+    CHECK(redis.ask({"CONFIG", "SET", "maxmemory", out_of_range}) ==
+          failed + "argument must be 0, or between 1mb and 1073741824gb");
   }
   for (const char* wrong : {"abc", "-1", "1.5gb", "5tb", "100 mb", "0x10", "mb100"}) {
     CAPTURE(wrong);
@@ -258,23 +255,20 @@ TEST_CASE("CONFIG takes maxmemory in Redis's units, and only as kvd was started 
   }
 }
 
-TEST_CASE("no policy deletes keys: CONFIG says where data goes when memory is full") {
+TEST_CASE("the value of --memory as maxmemory becomes a bound only with a policy that evicts") {
+  using Options = resp::Backend::NewOptions;
   TestServer redis;
-  const std::string failed =
-      "-ERR CONFIG SET failed (possibly related to argument 'maxmemory-policy') - ";
-  CHECK(redis.ask("CONFIG SET maxmemory-policy noeviction") == "OK");
-  CHECK(redis.ask("CONFIG SET maxmemory-policy NoEviction") == "OK");
-  for (const std::string policy :
-       {"volatile-lru", "volatile-lfu", "volatile-random", "volatile-ttl", "allkeys-lru",
-        "allkeys-lfu", "allkeys-random"}) {
-    CHECK(redis.ask({"CONFIG", "SET", "maxmemory-policy", policy}) ==
-          failed + "'" + policy +
-              "' deletes keys when memory is full; here data goes to disk instead, so that it must "
-              "be noeviction");
-  }
-  CHECK(redis.ask("CONFIG SET maxmemory-policy none") ==
-        failed + "argument(s) must be one of the following: noeviction");
-  CHECK(redis.ask("CONFIG GET maxmemory-policy") == "['maxmemory-policy', 'noeviction']");
+  redis.backend.told.memory_limit = 256 << 20;
+  CHECK(redis.ask("CONFIG GET maxmemory") == "['maxmemory', '268435456']");
+  CHECK(redis.ask("CONFIG SET maxmemory-policy AllKeys-LRU") == "OK");
+  CHECK(redis.backend.changed == Options{{"maxmemory-policy", "allkeys-lru"}});
+  CHECK(redis.ask("CONFIG SET maxmemory 256mb maxmemory-policy noeviction") == "OK");
+  CHECK(redis.backend.changed == Options{{"maxmemory-policy", "noeviction"}});
+  CHECK(redis.ask("CONFIG SET maxmemory-policy volatile-ttl") == "OK");
+  CHECK(redis.backend.changed ==
+        Options{{"maxmemory-policy", "volatile-ttl"}, {"max-data", "268435456"}});
+  CHECK(redis.ask("CONFIG SET maxmemory-policy none")
+            .contains("argument(s) must be one of the following: noeviction, allkeys-lru, "));
 }
 
 TEST_CASE("INFO memory tells what the process takes, of what, and what it is bound to") {

@@ -11,7 +11,7 @@ namespace {
 constexpr std::array message_names = {
     "Hello",       "Push",          "Pull",        "PullNack", "Ack",       "Heartbeat",
     "MemberFacts", "DigestRequest", "DigestReply", "Goodbye",  "StatePull", "StateRows",
-    "Interest",    "Messages",      "Closed",      "Strong",   "Guest"};
+    "Interest",    "Messages",      "Closed",      "Strong",   "Guest",     "Usage"};
 
 std::string short_text(const std::string& text) {
   constexpr std::size_t longest = 40;

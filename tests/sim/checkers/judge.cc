@@ -188,7 +188,7 @@ void Judge::answer_all(NodeHistory& node, const Tick& tick) {
   }
 }
 
-// Handles an entry without a request: a seal, or a deletion of expired keys.
+// Handles an entry without a request: a seal, or a deletion of expired or evicted keys.
 void Judge::expired(NodeHistory& node, Written& written, const Tick& tick) {
   if (std::holds_alternative<Seal>(written.entry.ops.front().change)) {
     history_.link(written, {});
@@ -216,7 +216,7 @@ void Judge::expired(NodeHistory& node, Written& written, const Tick& tick) {
                          " that belongs to no request");
     return;
   }
-  if (knows_all_) {
+  if (knows_all_ && written.entry.evicted_bytes == 0) {
     show([&](Checker& checker) { checker.expired(event); });
   }
   history_.link(written, {});

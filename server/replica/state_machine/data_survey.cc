@@ -1,0 +1,156 @@
+#include "server/replica/state_machine/data_survey.h"
+
+#include <utility>
+
+#include "crdt/internal_db.h"
+#include "crdt/mutants.h"
+#include "server/replica/memtable/object_walk.h"
+
+namespace starling::replica {
+namespace {
+
+// The unit of work is the read of one small cell.
+constexpr std::int64_t survey_step_work = 1024;
+constexpr std::int64_t survey_seek_work = 32;
+constexpr std::int64_t survey_bytes_per_work = 1024;
+// A step ends within an object only after so much more work.
+constexpr std::int64_t survey_overdraft = 256;
+
+}  // namespace
+
+bool is_evictable(const Group& group, EvictionPolicy policy, const ObjectKey& key,
+                  const std::optional<std::int64_t>& deadline) {
+  const strong::Settings* const rules = group.strong().rules();
+  return policy != EvictionPolicy::noeviction &&
+         (deadline || !is_volatile(policy) || mutant("evicts_keys_without_ttl")) &&
+         key.db != internal_db && group.shard().serves(key) &&
+         (rules == nullptr || rules->rule_of(key) == nullptr);
+}
+
+StoreResult<void> DataSurvey::step(EvictionPolicy policy, std::int64_t hot_bytes, Sample* sample) {
+  if (std::exchange(restarts_, size_.restarts()) != size_.restarts()) {
+    visit_.reset();
+  }
+  policy_ = policy;
+  sample_ = sample;
+  work_left_ = survey_step_work;
+  std::optional<std::size_t> hot = size_.hottest(hot_bytes);
+  std::optional<ObjectWalk> walk;
+  std::uint64_t walk_place = 0;
+  for (std::size_t moves = DataSize::segments; work_left_ > 0;) {
+    if (!visit_) {
+      hot ? begin_visit(*std::exchange(hot, std::nullopt), false) : advance_hand(moves);
+    }
+    if (!visit_) {
+      break;
+    }
+    if (visit_->large) {
+      walk.reset();
+    } else if (!walk || walk_place != visit_->place) {
+      walk.emplace(group_.memtable(), visit_->place);
+      work_left_ -= survey_seek_work;
+    }
+    walk_place = DataSize::first_hash(visit_->segment + 1);
+    if (auto read = walk ? read_keys(*walk) : read_large(); !read) {
+      return read;
+    }
+  }
+  return {};
+}
+
+void DataSurvey::begin_visit(std::size_t segment, bool is_in_turn) {
+  visit_ = Visit{segment, is_in_turn, size_.begin_visit(segment), DataSize::first_hash(segment)};
+}
+
+// A sample of the changed segments alone would prefer the newest keys.
+void DataSurvey::advance_hand(std::size_t& moves) {
+  for (; moves > 0 && !visit_; --moves) {
+    if (sample_ != nullptr) {
+      ++sample_->segments;
+    }
+    if (sample_ != nullptr || size_.is_stale(hand_)) {
+      begin_visit(hand_, true);
+    }
+    hand_ = (hand_ + 1) % DataSize::segments;
+  }
+}
+
+// Returns at the end of the segment, at the end of the step, or in a large object.
+StoreResult<void> DataSurvey::read_keys(ObjectWalk& walk) {
+  const std::uint64_t end = DataSize::first_hash(visit_->segment + 1);
+  for (; walk.valid() && walk.place() < end; walk.next()) {
+    if (work_left_-- <= 0) {
+      return {};
+    }
+    Reading reading{{walk.object(), walk.place()}};
+    const auto visit = [&](const CellName& name, const CellValue& value) {
+      return see(reading, name, value);
+    };
+    if (group_.shard().serves(walk.object())) {
+      if (auto seen = walk.cells(visit); !seen) {
+        return seen;
+      }
+    }
+    visit_->place = reading.key.hash + 1;
+    if (reading.rest) {
+      visit_->large = std::move(reading);
+      return {};
+    }
+    count(std::move(reading));
+  }
+  if (walk.status()) {
+    size_.end_visit(visit_->segment, visit_->before, visit_->found);
+    visit_.reset();
+  }
+  return walk.status();
+}
+
+StoreResult<void> DataSurvey::read_large() {
+  Reading reading = *visit_->large;
+  const CellName from = *std::exchange(reading.rest, std::nullopt);
+  auto seen = group_.memtable().for_each(
+      reading.key.key, from, CellKind{0xFF},
+      [&](const CellName& name, const CellValue& value) { return see(reading, name, value); });
+  if (seen && reading.rest) {
+    visit_->large = std::move(reading);
+  } else if (seen) {
+    visit_->large.reset();
+    count(std::move(reading));
+  }
+  return seen;
+}
+
+MemTable::Walk DataSurvey::see(Reading& reading, const CellName& name, const CellValue& value) {
+  if (work_left_ < -survey_overdraft) {
+    reading.rest = name;
+    return MemTable::Walk::stop;
+  }
+  if (name.kind() == CellKind::deadline) {
+    reading.key.deadline = deadline_of(std::get<DottedCell>(value), group_.memtable().offsets());
+  }
+  const std::int64_t bytes = cell_size(name, value);
+  reading.key.bytes += bytes;
+  reading.cells += bytes > 0 ? 1 : 0;
+  work_left_ -= 1 + bytes / survey_bytes_per_work;
+  return MemTable::Walk::on;
+}
+
+void DataSurvey::count(Reading&& reading) {
+  if (reading.cells == 0) {
+    return;
+  }
+  MeasuredKey& key = reading.key;
+  key.bytes += key_size(key.key);
+  DataSize::Tally& found = visit_->found;
+  found.bytes += key.bytes;
+  found.cells += reading.cells;
+  ++found.keys;
+  if (is_evictable(group_, policy_, key.key, key.deadline)) {
+    ++found.evictable_keys;
+    if (sample_ != nullptr && visit_->is_in_turn) {
+      sample_->keys.push_back(std::move(key));
+    }
+  }
+}
+
+}  // namespace starling::replica
