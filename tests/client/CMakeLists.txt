@@ -19,6 +19,7 @@ starling_test(test_client LABEL unit
     redis_url_test.cc
     replica_test.cc
     resume_point_test.cc
+    routing_test.cc
     selection_test.cc
     slot_imports_test.cc
     fake_server.cc
