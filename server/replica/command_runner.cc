@@ -40,11 +40,13 @@ bool runs_in_batch(Replica::Keys keys) {
   return keys == Replica::Keys::strong || keys == Replica::Keys::reserved;
 }
 
-// The records of a backup do not depend on each other.
+// The records of a backup do not depend on each other. With --replace, a delete precedes a record.
 bool is_restore(const wire::Request& request) {
-  return std::ranges::all_of(request.commands, [](const wire::Command& command) {
-    return command.code == wire::CommandCode::restore;
-  });
+  using enum wire::CommandCode;
+  return !request.commands.empty() && request.commands.back().code == restore &&
+         std::ranges::all_of(request.commands, [](const wire::Command& command) {
+           return command.code == restore || command.code == del;
+         });
 }
 
 Replica::Outcome objection_of(const KeyGuard& guard) {

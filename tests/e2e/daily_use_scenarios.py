@@ -37,6 +37,7 @@ def scenario_profiles(lab):
     path.write_text(path.read_text().replace("[prod]", "[default]"))
     check_equal(kvctl("get", "where"), "secure\n", "the default profile")
     kvctl("-n", plain.doors["client"], "get", "where", code=3)
+    kvctl("profile", "save", "other", "-n", "a:1", "--db", "3", code=2)
     kvctl("profile", "remove", "default")
     kvctl("profile", "remove", "default", code=3)
     for text, problem in (("[a]\npassword = 'x'\n", "password is not allowed"), ("\n[a\n", "profiles.toml:2")):
@@ -45,7 +46,7 @@ def scenario_profiles(lab):
 
 
 def scenario_users_of_all_shards(lab):
-    """kvctl user changes every shard, reads passwords from standard input, and changes none while a shard is down"""
+    """kvctl user changes every shard, reads passwords from standard input, and names a shard that it misses"""
     cluster = ShardedCluster(lab, 2)
     first, second = cluster.nodes
     first.ok("user", "set", "app", "on", "~app:*", "+@all", "-@dangerous")
@@ -54,9 +55,10 @@ def scenario_users_of_all_shards(lab):
     for node in cluster.nodes:
         check(not is_error(ask(node, "AUTH", "app", "two words")), f"the login at {node.name}")
     check_contains(second.ok("user", "list"), "user app on", "the list")
+    first.fails(3, "user", "password", "typo", stdin="new\n")
     second.kill()
-    first.fails(4, "user", "remove", "app")
-    check_contains(first.ok("user", "list"), "user app on", "the list after the failure")
+    check_contains(first.fails(4, "user", "remove", "app"), "shard s2 is left out", "a dead shard")
+    check_equal(ask(first, "ACL", "USERS"), [b"default"], "the users of the other shard")
 
 
 def scenario_members_before_digests(lab):

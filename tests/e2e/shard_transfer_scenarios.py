@@ -87,6 +87,12 @@ def scenario_manifests_are_complete(lab):
     check_equal(sorted(backups.glob("*.manifest")), manifests, "manifests after the failure")
     check_equal(run_kvctl("backup", "verify", backups).returncode, 0, "verification after the failure")
 
+    orphan = max((backups / "s1").glob("*.backup"))
+    whole = orphan.read_bytes()
+    orphan.write_bytes(whole[:-1])
+    check_equal(run_kvctl("backup", "verify", backups).returncode, 1, "verification of a file that no manifest names")
+    orphan.write_bytes(whole)
+
     plain = lab.node("plain")
     head, of_first, of_second = manifests[-1].read_text().splitlines()
     for lines, problem in (([of_first], "no backup of the slots 8192-16383"), ([of_first, of_first, of_second], "two backups of the slots"),
@@ -95,6 +101,41 @@ def scenario_manifests_are_complete(lab):
         check_contains(plain.fails(1, "restore", backups), problem, "a restore")
         check_equal(run_kvctl("backup", "verify", backups).returncode, 1, f"verification with {problem}")
     check_equal(plain.export(), {}, "keys after the refused restores")
+
+
+def scenario_restore_beside_users_and_strong_keys(lab):
+    """one shard with keys keeps the default user of all; --replace takes strong and ordinary keys together; --keep spares other clusters"""
+    (first, second), backups = ShardedCluster(lab, 2).nodes, lab.path / "backups"
+    first.ok("strong", "add", "--prefix", "{b}lock", "--voters", first.name, "--wait")
+    Door(first.doors["resp"]).ok("SET {b}lock old", "SET {b}plain old")
+    first.ok("backup", backups)
+    Door(first.doors["resp"]).ok("SET {b}lock new", "SET {b}plain new")
+    check_equal(last_json(second.ok("restore", backups, "--replace", "-o", "json"))["replaced"], 2, "replaced keys")
+    check_equal([ask(first, "GET", key) for key in ("{b}lock", "{b}plain")], [b"old", b"old"], "their values")
+
+    first.ok("user", "password", "default", stdin="secret\n")
+    first.ok("backup", backups, env={"KVCTL_USER": "default", "KVCTL_PASSWORD": "secret"})
+    target = ShardedCluster(lab, 2, flags=["--cluster", "other"], prefix="other-")
+    target.ask("SET", "a", "in use")
+    check(not last_json(target.nodes[0].ok("restore", backups, "-o", "json"))["needs_login"], "the restore has locked clients out")
+    check_equal(target.ask("GET", "{b}plain"), b"old", "a key of the shard that was empty")
+    target.nodes[0].ok("backup", backups, "--keep", "1")
+    check_equal(len(list(backups.glob("*.manifest"))), 3, "manifests after --keep of another cluster")
+
+
+def scenario_split_after_an_import(lab):
+    """the resume point of --follow does not prevent a split; a SORT by keys of other shards is read from the source"""
+    a = lab.node("a", "--shard", "s1", "--slots", "0-16383")
+    b = lab.node("b", join=[a])
+    with source() as redis:
+        follow = ("import", "--from-redis", redis.address, "--follow", "--until-caught-up")
+        Door(redis.address).ok("RPUSH ids 0 1 2", "MSET w_0 3 w_1 2 w_2 1")
+        a.ok(*follow)
+        a.ok("shard", "split", "s1", "--new", "s2", "--slots", "8192-16383", "--members", "b", "--yes")
+        a.ok(*follow)
+        Door(redis.address).ok(*(f"SORT ids BY w_*{suffix} STORE {{ids}}out{suffix}" for suffix in ("", "a", "b", "c")))
+        a.ok(*follow)
+        check_same(contents(a.doors["resp"], b.doors["resp"]), contents(redis.address), "after following")
 
 
 def scenario_foreign_rows_are_not_restored(lab):

@@ -106,7 +106,7 @@ std::expected<std::string, cli::Failure> complete_set(const BackupOrder& order,
     }
   }
   if (order.keep > 0) {
-    delete_old_manifests(*manifest, order.keep);
+    delete_old_manifests(order.target);
   }
   return *manifest;
 }

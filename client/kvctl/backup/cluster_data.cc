@@ -163,7 +163,7 @@ std::string ClusterData::try_library(std::string_view code) {
 Result<bool> ClusterData::admit_user(const std::string& name,
                                      const std::vector<std::string_view>& texts) {
   if (name == "default") {
-    const auto is_in_use = wants_default_user_ ? Result<bool>(false) : has_keys();
+    const auto is_in_use = wants_default_user_ ? Result<bool>(false) : has_keys_();
     if (!is_in_use) {
       return std::unexpected(is_in_use.error());
     }
@@ -182,14 +182,13 @@ Result<bool> ClusterData::admit_user(const std::string& name,
   return true;
 }
 
-// True, too, if this user may not scan: a cluster that has such a user is in use.
-Result<bool> ClusterData::has_keys() {
+Result<bool> has_keys(NodeQueries& node) {
   std::string cursor;
   for (unsigned db = 0; db <= internal_db;) {
-    const auto page = node_.ask_for<Page>({.code = CommandCode::scan,
-                                           .db = static_cast<std::uint8_t>(db),
-                                           .args = {cursor},
-                                           .number = 100});
+    const auto page = node.ask_for<Page>({.code = CommandCode::scan,
+                                          .db = static_cast<std::uint8_t>(db),
+                                          .args = {cursor},
+                                          .number = 100});
     if (!page && page.error().code != ErrorCode::refused) {
       return std::unexpected(page.error());
     }

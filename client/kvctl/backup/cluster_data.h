@@ -2,10 +2,12 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "client/kvctl/backup/node_queries.h"
@@ -25,13 +27,21 @@ struct ClusterChanges {
   std::vector<std::string> records;   // to restore
 };
 
+// True, too, if this user may not scan: a cluster that has such a user is in use.
+[[nodiscard]] Result<bool> has_keys(NodeQueries& node);
+
 // Two things stay away because they would harm a living cluster: a library with a function that
 // another library has now, and the user `default` if the cluster has keys. Writes nothing.
 class ClusterData {
  public:
+  using HasKeys = std::function<Result<bool>()>;  // asks all shards that are restored
+
   // `wants_default_user`: it comes back even if the cluster has keys.
-  ClusterData(cli::Session& session, NodeQueries& node, bool wants_default_user)
-      : session_(session), node_(node), wants_default_user_(wants_default_user) {}
+  ClusterData(cli::Session& session, NodeQueries& node, bool wants_default_user, HasKeys has_keys)
+      : session_(session),
+        node_(node),
+        wants_default_user_(wants_default_user),
+        has_keys_(std::move(has_keys)) {}
 
   // Call it once, before any key is restored.
   [[nodiscard]] Result<ClusterChanges> compare(const std::vector<std::string>& records);
@@ -45,11 +55,11 @@ class ClusterData {
   [[nodiscard]] Result<bool> admit_user(const std::string& name,
                                         const std::vector<std::string_view>& texts);
   [[nodiscard]] std::string try_library(std::string_view code);
-  [[nodiscard]] Result<bool> has_keys();
 
   cli::Session& session_;
   NodeQueries& node_;
   bool wants_default_user_;
+  HasKeys has_keys_;
   std::optional<migration::RedisConnection> node_redis_;
   ClusterChanges changes_;
 };

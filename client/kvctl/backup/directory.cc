@@ -7,6 +7,7 @@
 #include <ctime>
 #include <fcntl.h>
 #include <filesystem>
+#include <iterator>
 #include <map>
 #include <string_view>
 #include <sys/file.h>
@@ -123,6 +124,17 @@ std::vector<ListedBackup> backups_in(const std::string& directory) {
   return found;
 }
 
+std::vector<ListedBackup> backups_of_shards(const std::string& directory) {
+  std::vector<ListedBackup> found;
+  std::error_code error;
+  for (std::filesystem::directory_iterator entry(directory, error), end; !error && entry != end;
+       entry.increment(error)) {
+    std::ranges::move(backups_in(entry->path()), std::back_inserter(found));
+  }
+  std::ranges::sort(found, {}, &ListedBackup::path);
+  return found;
+}
+
 FileResult<std::string> newest_backup(const std::string& directory) {
   std::error_code error;
   if (std::filesystem::directory_iterator(directory, error); error) {
@@ -131,10 +143,13 @@ FileResult<std::string> newest_backup(const std::string& directory) {
   }
   const std::vector<ListedBackup> found = backups_in(directory);
   if (found.empty()) {
-    return std::unexpected(FileProblem{.what = "there is no backup in " + directory,
-                                       .where = directory,
-                                       .cause = {},
-                                       .advice = "`kvctl backup DIR` makes one"});
+    return std::unexpected(FileProblem{
+        .what = "there is no backup in " + directory,
+        .where = directory,
+        .cause = {},
+        .advice = backups_of_shards(directory).empty()
+                      ? "`kvctl backup DIR` makes one"
+                      : "no manifest covers all shards; restore the folder of each shard"});
   }
   if (const auto checked = check_one_cluster(directory, found); !checked) {
     return std::unexpected(checked.error());

@@ -36,6 +36,8 @@ struct ListedBackup {
 // The finished backups by the time in their index, the newest last. A file that cannot be read has
 // the time in its name, or else that of its last change.
 [[nodiscard]] std::vector<ListedBackup> backups_in(const std::string& directory);
+// Those in the folders of a directory, one of which each shard has.
+[[nodiscard]] std::vector<ListedBackup> backups_of_shards(const std::string& directory);
 // The path of the newest backup. Fails if the backups are of several clusters.
 [[nodiscard]] FileResult<std::string> newest_backup(const std::string& directory);
 // The path of a backup in the same directory that needs this file.

@@ -5,7 +5,6 @@
 #include <cstring>
 #include <filesystem>
 #include <fstream>
-#include <ranges>
 #include <string_view>
 #include <sys/stat.h>
 #include <system_error>
@@ -126,11 +125,9 @@ FileResult<std::vector<std::string>> read_manifest(const std::string& path) {
                          : manifest_problem(path, "has no backup of the slots " + missing.text());
 }
 
-void delete_old_manifests(const std::string& fresh, std::size_t keep) {
-  const std::vector<std::string> all = manifests_in(fs::path(fresh).parent_path());
-  std::size_t kept = 1;
-  for (const std::string& manifest : all | std::views::reverse) {
-    if (fs::path(manifest) != fresh && (names_deleted_backup(manifest) || ++kept > keep)) {
+void delete_old_manifests(const std::string& directory) {
+  for (const std::string& manifest : manifests_in(directory)) {
+    if (names_deleted_backup(manifest)) {
       std::error_code ignored;  // the next run tries again
       fs::remove(manifest, ignored);
     }

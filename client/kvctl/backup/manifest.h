@@ -1,7 +1,6 @@
 // The manifest names one backup of each shard ("Manifest" in docs/internals/backup-format.md).
 #pragma once
 
-#include <cstddef>
 #include <string>
 #include <vector>
 
@@ -21,8 +20,8 @@ namespace starling::backup {
                                                      const std::vector<std::string>& backups);
 // The paths of its backups. Fails unless they cover every slot once.
 [[nodiscard]] FileResult<std::vector<std::string>> read_manifest(const std::string& path);
-// Keeps `fresh` and the newest others, `keep` in all, but none whose backups are deleted.
-void delete_old_manifests(const std::string& fresh, std::size_t keep);
+// Deletes the manifests of which a backup is deleted.
+void delete_old_manifests(const std::string& directory);
 
 // `path`, unless it is a directory whose newest backup is a manifest.
 [[nodiscard]] std::string manifest_if_newest(const std::string& path);

@@ -53,26 +53,9 @@ class RestoreRun {
         concurrent_(session),
         loader_(session, [this](const KeyOutcome& key) { on_key(key); }) {}
 
-  std::optional<cli::Failure> restore_keys() {
-    std::optional<cli::Failure> failure;
-    for (const auto step : {&RestoreRun::check_cluster, &RestoreRun::begin,
-                            &RestoreRun::plan_replacements, &RestoreRun::send_keys}) {
-      failure = failure ? failure : (this->*step)();
-    }
-    return failure;
-  }
+  NodeQueries& node() { return loader_.node(); }
 
-  std::optional<cli::Failure> restore_cluster_data() {
-    report_.add(changes_);
-    return send_cluster_data();
-  }
-
- private:
-  void note(std::string_view sentence) const {
-    cli::print_note(session_.globals(), "restore", sentence);
-  }
-
-  std::optional<cli::Failure> check_cluster() {
+  std::optional<cli::Failure> check_cluster(const ClusterData::HasKeys& has_keys) {
     const auto facts = ask_facts(loader_.node());
     if (!facts) {
       return failure_of(facts.error(), "restore", session_, loader_.node().is_greeted());
@@ -88,7 +71,8 @@ class RestoreRun {
       records.insert(records.end(), source->cluster_records().begin(),
                      source->cluster_records().end());
     }
-    auto changes = ClusterData(session_, loader_.node(), wants_default_user_).compare(records);
+    auto changes =
+        ClusterData(session_, loader_.node(), wants_default_user_, has_keys).compare(records);
     if (!changes) {
       cli::Failure failure =
           failure_of(changes.error(), "restore", session_, loader_.node().is_greeted());
@@ -99,6 +83,25 @@ class RestoreRun {
     }
     changes_ = std::move(*changes);
     return std::nullopt;
+  }
+
+  std::optional<cli::Failure> restore_keys() {
+    std::optional<cli::Failure> failure;
+    for (const auto step :
+         {&RestoreRun::begin, &RestoreRun::plan_replacements, &RestoreRun::send_keys}) {
+      failure = failure ? failure : (this->*step)();
+    }
+    return failure;
+  }
+
+  std::optional<cli::Failure> restore_cluster_data() {
+    report_.add(changes_);
+    return send_cluster_data();
+  }
+
+ private:
+  void note(std::string_view sentence) const {
+    cli::print_note(session_.globals(), "restore", sentence);
   }
 
   // The node learns whose backup this is before the first write, so that even an interrupted
@@ -313,20 +316,27 @@ std::optional<cli::Failure> restore_shards(cli::Shards& shards, const cli::Invoc
         overlapping.push_back(&source);
       }
     }
-    if (overlapping.empty()) {
-      continue;
-    }
-    if (auto failure =
-            runs.emplace_back(shard.session, call, std::move(overlapping), report).restore_keys()) {
-      return failure;
+    if (!overlapping.empty()) {
+      runs.emplace_back(shard.session, call, std::move(overlapping), report);
     }
   }
+  const auto any_has_keys = [&] {
+    Result<bool> found = false;
+    for (auto run = runs.begin(); run != runs.end() && found == false; ++run) {
+      found = has_keys(run->node());
+    }
+    return found;
+  };
+  std::optional<cli::Failure> failure;
   for (RestoreRun& run : runs) {
-    if (auto failure = run.restore_cluster_data()) {
-      return failure;
+    failure = failure ? failure : run.check_cluster(any_has_keys);
+  }
+  for (const auto step : {&RestoreRun::restore_keys, &RestoreRun::restore_cluster_data}) {
+    for (RestoreRun& run : runs) {
+      failure = failure ? failure : (run.*step)();
     }
   }
-  return std::nullopt;
+  return failure;
 }
 
 }  // namespace

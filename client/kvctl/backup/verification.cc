@@ -1,4 +1,6 @@
 // kvctl backup verify
+#include <algorithm>
+#include <iterator>
 #include <optional>
 #include <set>
 #include <string>
@@ -85,18 +87,22 @@ void print_problem(const cli::Globals& globals, const std::string& path,
   }
 }
 
-// A manifest stands for its files, or for its problem.
+// A manifest that is not sound stands in the list with its problem.
 std::vector<FileResult<std::string>> files_to_verify(const std::string& target) {
   std::vector<FileResult<std::string>> files;
-  for (const ListedBackup& backup : backups_in(target)) {
+  const auto manifests = is_manifest(target) ? std::vector{target} : manifests_in(target);
+  std::vector<ListedBackup> backups = backups_in(target);
+  if (backups.empty() || !manifests.empty()) {
+    std::ranges::move(backups_of_shards(target), std::back_inserter(backups));
+  }
+  for (const ListedBackup& backup : backups) {
     files.emplace_back(backup.path);
   }
-  for (const std::string& manifest :
-       is_manifest(target) ? std::vector{target} : manifests_in(target)) {
-    if (const auto paths = read_manifest(manifest)) {
-      files.insert(files.end(), paths->begin(), paths->end());
-    } else {
+  for (const std::string& manifest : manifests) {
+    if (const auto paths = read_manifest(manifest); !paths) {
       files.emplace_back(std::unexpect, paths.error());
+    } else if (manifest == target) {
+      files.insert(files.end(), paths->begin(), paths->end());
     }
   }
   if (files.empty()) {

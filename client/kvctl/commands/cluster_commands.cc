@@ -73,7 +73,8 @@ std::vector<CommandSpec> cluster_commands() {
                        {.name = "NAME", .optional = true},
                        {.name = "RULE", .optional = true, .repeated = true}},
        .options = {},
-       .details = "Changes reach every shard, and each prints its reply. `set` takes the rules of "
+       .details = "Changes reach every shard; the command fails if it misses one. `set` takes the "
+                  "rules of "
                   "ACL SETUSER. `password` replaces the passwords by one from the terminal, or "
                   "from standard input. Options of kvctl stand before the word `user`.",
        .examples = "kvctl user set app on '~app:*' +@all -@dangerous\nkvctl user password app",

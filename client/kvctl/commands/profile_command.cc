@@ -1,4 +1,5 @@
 // The command profile: saves, lists and removes connection profiles.
+#include <algorithm>
 #include <filesystem>
 #include <utility>
 
@@ -64,6 +65,12 @@ int run_profile(Session& session, const Invocation& call) {
   const std::string& name = call.args.back();
   if (action == "save" && !call.has("--node")) {
     return refuse(exit_usage, "save requires --node, and the options of TLS and login");
+  }
+  for (const auto& [option, value] : call.options) {
+    if (action == "save" && option != "--output" &&
+        std::ranges::count(profile_options, option) == 0) {
+      return refuse(exit_usage, "a profile cannot hold " + option);
+    }
   }
   if (action == "save") {
     (*profiles)[name] = profile_of_call(call);

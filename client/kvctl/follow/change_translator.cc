@@ -145,6 +145,9 @@ bool ChangeTranslator::is_in_sync(std::uint32_t db, const KeyUse& use,
                   (*target >= databases_of_redis || target == context_.selection.target(db)))) {
     return false;  // MOVE and COPY cannot reach the key here
   }
+  if (use.is_pattern && !context_.selection.has_all_slots()) {
+    return false;  // its keys may be in any shard
+  }
   const auto* ahead = keys_.ahead.find(*target, key, sender_.change_end());
   return ahead == nullptr || (ahead->is_unknown() && !use.needs_value());
 }

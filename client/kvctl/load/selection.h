@@ -32,6 +32,7 @@ class Selection {
 
   // The part that goes to one shard. It has the same name.
   [[nodiscard]] Selection within(shard::Slots slots) const;
+  [[nodiscard]] bool has_all_slots() const { return !slots_; }
   [[nodiscard]] bool has_slot_of(std::string_view key) const {
     return !slots_ || slots_->has_key(key);
   }

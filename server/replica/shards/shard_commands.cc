@@ -46,8 +46,8 @@ ShardCommands::Done ShardCommands::run(const wire::Command& command, Now now) {
                 : found(new_name, *slots, now);
 }
 
-std::optional<unsigned> ShardCommands::database_with_keys(unsigned first) const {
-  for (unsigned db = first; db < internal_db; ++db) {
+std::optional<unsigned> ShardCommands::database_with_keys(unsigned first, unsigned end) const {
+  for (unsigned db = first; db < end; ++db) {
     if (group_.memtable().key_counts().exact(static_cast<std::uint8_t>(db)).value_or(1) > 0) {
       return db;
     }
@@ -69,7 +69,8 @@ ShardCommands::Done ShardCommands::found(const std::string& name, const shard::S
   }
   const shard::Claim claim{splitmix64(replicator_.members().all().front().node) | 1, name,
                            slots.empty() ? shard::Slots::all() : slots};
-  if (claim.slots != shard::Slots::all() && (!state.awaits_claim() || database_with_keys(0))) {
+  if (claim.slots != shard::Slots::all() &&
+      (!state.awaits_claim() || database_with_keys(0, internal_db))) {
     return shard_refusal(
         "this cluster may have keys of any slot; leave out --slots, and give slots away with "
         "`kvctl shard split`");
@@ -138,7 +139,9 @@ std::string ShardCommands::split_problem(const SplitRequest& request) const {
     return "shard " + claim.name + " has the slots " + claim.slots.text() +
            "; the new shard must get some of them, but not all";
   }
-  if (const auto db = database_with_keys(1); db && !mutant("split_with_databases")) {
+  constexpr unsigned redis_databases = 16;  // the library finds the shard of a key in any database
+  if (const auto db = database_with_keys(1, redis_databases);
+      db && !mutant("split_with_databases")) {
     return "database " + std::to_string(*db) +
            " has keys, and most cluster clients can select only database 0; move or delete them";
   }

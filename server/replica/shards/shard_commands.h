@@ -37,7 +37,7 @@ class ShardCommands {
   [[nodiscard]] Done assign(const std::string& name, Now now);
   [[nodiscard]] Done forget(const std::string& name);
   // The first database of clients from this one on that has keys.
-  [[nodiscard]] std::optional<unsigned> database_with_keys(unsigned first) const;
+  [[nodiscard]] std::optional<unsigned> database_with_keys(unsigned first, unsigned end) const;
 
   Group& group_;
   const Replicator& replicator_;

@@ -51,6 +51,7 @@ std::string flags_of(const Session& session) {
   flags += session.tracking ? "t" : "";
   flags += session.tracking && session.tracking->redirect_broken ? "R" : "";
   flags += session.tracking && session.tracking->bcast ? "B" : "";
+  flags += session.local().starts_with('/') ? "U" : "";
   flags += session.closing() ? "c" : "";
   flags += session.client.no_evict ? "e" : "";
   flags += session.client.no_touch ? "T" : "";
