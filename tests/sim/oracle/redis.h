@@ -5,7 +5,6 @@
 #include <array>
 #include <charconv>
 #include <cmath>
-#include <cstdio>
 #include <cstdlib>
 #include <span>
 #include <string>
@@ -42,9 +41,9 @@ class OracleCommand {
     if (std::isinf(score)) {
       return score > 0 ? "inf" : "-inf";
     }
-    std::array<char, 40> text{};
-    std::snprintf(text.data(), text.size(), "%.17g", score);
-    return text.data();
+    std::array<char, 400> text{};  // no score of a run is so far from 1 that it gets an exponent
+    return {text.data(),
+            std::to_chars(text.begin(), text.end(), score, std::chars_format::fixed).ptr};
   }
 
   static wire::Result text_or_nil(const std::optional<std::string>& text) {

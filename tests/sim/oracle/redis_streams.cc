@@ -188,6 +188,10 @@ class StreamCommand : public OracleCommand {
           }
         }
       }
+      const std::string consumer_subkey = consumers_prefix(group_name) + consumer;
+      if (!ids.empty() || !stream().cells.contains(consumer_subkey)) {
+        act_.leave_value(Act::Part::stream_state, ObjectType::stream, consumer_subkey, {});
+      }
       if (ids.empty()) {
         return wire::Nil{};
       }
@@ -195,8 +199,6 @@ class StreamCommand : public OracleCommand {
         act_.leave_value(Act::Part::stream_state, ObjectType::stream,
                          pending_subkey(group_name, id), consumer);
       }
-      act_.leave_value(Act::Part::stream_state, ObjectType::stream,
-                       consumers_prefix(group_name) + consumer, {});
       leave_group(std::move(delivered));
       return texts;
     });
