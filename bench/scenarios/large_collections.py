@@ -115,7 +115,7 @@ def stolen():
 
 def show(name, times, waits, idle, stolen_s):
     print(f"{name:20} {len(times):6} {percentile(times, 50):9.3f} {percentile(waits, 50):8.2f} "
-          f"{percentile(waits, 99):8.2f} {percentile(waits, 99.9):8.2f} {max(waits):8.2f} "
+          f"{percentile(waits, 99):8.2f} {percentile(waits, 99.9):8.2f} {percentile(waits, 100):8.2f} "
           f"{percentile(idle, 99):8.2f} {stolen_s:8.2f}", flush=True)
 
 

@@ -3,7 +3,7 @@
 import re
 
 LATER_FIELDS = {b"inactive", b"active-time", b"entry-id", b"timestamp-created", b"timestamp-last-updated"}
-FRACTION_OR_EXPONENT = re.compile(rb"-?\d+(\.\d+|(\.\d+)?e[+-]\d+|\d{17,})")
+FRACTION_OR_EXPONENT = re.compile(rb"-?\d+(\.\d*[1-9]|(\.\d+)?e[+-]\d+|\d{17,})")
 
 
 def _with_plain_floats(reply):

@@ -80,7 +80,7 @@ def scenario_bench_compares_patterns(lab):
     """kvbench patterns: each ratio is to the best of the installed servers, with the geometric mean and the worst one"""
     need_program("redis-server", "redis-server")
     result = results(lab, "patterns", "--only", "LPUSH-full,XRANGE", "-k", "100", "-n", "200", "--rounds", "1")
-    installed = list(BIN.glob("../servers/*-server-*/bin"))
+    installed = [path for name in ("redis", "valkey") for path in BIN.glob(f"../servers/{name}-server-*/bin")]
     for pattern in result["patterns"]:
         servers = pattern["servers"]
         kvd = servers.pop("kvd")

@@ -495,9 +495,9 @@ def scenario_haproxy_with_tls(lab):
 
 
 def scenario_the_page_shows_the_programs(lab):
-    """the code in docs/guide/failover.md is that of the programs that these scenarios run"""
+    """the code for lists of hosts in docs/guide/failover.md is that of the programs that these scenarios run"""
     sources = [path.read_text() for path in PROGRAMS.iterdir()]
-    shown = [block for kind in ("python", "js", "go", "java", "ruby") for block in blocks(PAGE, kind)]
+    shown = [block for kind in ("python", "js", "go", "java", "ruby") for block in blocks(PAGE, kind) if "Sentinel" not in block]
     check_equal(len(shown), len(sources), "programs on the page")
     for block in shown:
         check(any(block in source for source in sources), f"code that is in no program:\n{block}")

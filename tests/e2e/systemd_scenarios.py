@@ -21,14 +21,14 @@ def settings(unit):
 
 
 def scenario_units(lab):
-    """systemd accepts both units, and they differ only in their command and directory"""
+    """systemd accepts both units, and they differ only in their command and directories"""
     need_program("systemd-analyze", "systemd")
     for unit in ("kvd.service", "kvd@.service"):
         (lab.path / unit).write_text((UNITS / unit).read_text().replace("/usr/bin/kvd", str(BIN / "kvd")))
         done = subprocess.run(["systemd-analyze", "verify", "--man=no", lab.path / unit], capture_output=True, text=True, timeout=60)
         check_equal((done.returncode, [line for line in done.stderr.splitlines() if "kvd" in line]), (0, []), f"findings in {unit}")
     differences = {name for name, _ in set(settings("kvd.service")) ^ set(settings("kvd@.service"))}
-    check_equal(differences, {"Description", "ExecStart", "ExecReload", "StateDirectory"}, "settings that differ")
+    check_equal(differences, {"Description", "ExecStart", "ExecReload", "StateDirectory", "RuntimeDirectory"}, "settings that differ")
 
 
 class Instance(Node):
