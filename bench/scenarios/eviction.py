@@ -4,6 +4,7 @@
 Hit rate: clients read keys of a Zipf distribution, and write those that they miss. All servers replay the same requests, and
 have room for the same number of keys. The first third of the requests warms the cache and does not count.
 Size: redis-benchmark writes new keys at full speed, while DBSIZE is read at every node.
+CPU: the same writes at one node, with and without a bound.
 """
 
 import argparse
@@ -19,7 +20,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests" / "e2e" / "support"))
 
 from harness import Lab, Node, check, eventually  # noqa: E402
-from redis_tools import load_command  # noqa: E402
+from redis_tools import cpu_us_after_checkpoint, load, load_command  # noqa: E402
 from resp_client import OK, Connection  # noqa: E402
 from servers import Redis  # noqa: E402
 
@@ -107,6 +108,25 @@ def follow_size(options: argparse.Namespace, nodes: int) -> None:
         print(f"writers at {nodes} node(s)  {speed:9,.0f} new keys a second, at most {most / options.room:.3f} of the bound", flush=True)
 
 
+def compare_cpu(options: argparse.Namespace) -> None:
+    """The same new keys go to a node without a bound and to one that evicts."""
+    writes = options.turnovers * options.room
+
+    def cost(node: Node) -> float:
+        before = cpu_us_after_checkpoint(node)
+        load(node, writes, f"SET k:# {VALUE.decode()}", 16)
+        time.sleep(1)  # an eviction after BGSAVE would wait for the next periodic checkpoint
+        return cpu_us_after_checkpoint(node) - before
+
+    ratios = []
+    for _ in range(3):
+        with Lab() as lab:
+            unbounded = cost(lab.cluster("a")[0])
+        with Lab() as lab:
+            ratios.append(cost(start_cache(lab, 1, options.room, options.policy)[0]) / unbounded)
+    print(f"a SET takes {min(ratios):.1f} to {max(ratios):.1f} times the CPU of one without a bound", flush=True)
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--keys", type=int, default=1_000_000, help="that are requested")
@@ -120,6 +140,7 @@ def main() -> None:
     compare_hit_rates(options)
     for nodes in 1, 3:
         follow_size(options, nodes)
+    compare_cpu(options)
 
 
 if __name__ == "__main__":
