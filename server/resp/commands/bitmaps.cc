@@ -332,7 +332,7 @@ void combine_bits(std::string& result, std::string_view other, const Operation& 
   }
 }
 
-// DIFF and the two behind it relate the first source to the union of the others.
+// The last three (DIFF, DIFF1, ANDOR) relate the first source to the union of the others.
 enum class BitOperation : std::uint8_t {
   all,
   any,
