@@ -17,6 +17,15 @@ std::string request_of(const std::vector<std::string>& words) {
   return bytes;
 }
 
+// True if a member has not said that it knows users. While a cluster forms, a node often hears of a
+// member before it meets it.
+bool awaits_member(resp::Backend& backend) {
+  bool may_write = true;
+  (void)backend.replica().run([&](replica::Transaction& tx) { may_write = tx.may_write_format_2(); },
+                              {.is_internal = true}, backend.now());
+  return !may_write;
+}
+
 }  // namespace
 
 FirstUsers::FirstUsers(resp::Server& server, Log& log, std::string_view password, bool load)
@@ -39,10 +48,14 @@ std::expected<FirstUsers::State, std::string> FirstUsers::resume() {
   if (output.starts_with('-') || output.contains("\n-")) {
     const std::size_t begin = output.find('-') + 1;
     std::string error = output.substr(begin, output.find('\r', begin) - begin);
-    if (load_ && !users.are_stored()) {  // only one password can hold in memory
+    const bool lacks_file = load_ && !users.are_stored();  // only one password can hold in memory
+    if (lacks_file && !awaits_member(server_.backend())) {
       return std::unexpected(std::move(error));
     }
-    if (std::exchange(retry_at_us_, now_us + retry_us) == 0) {
+    const bool is_first = std::exchange(retry_at_us_, now_us + retry_us) == 0;
+    if (is_first && lacks_file) {
+      log_.warning("the users of --acl-file wait for a member", {{"error", error}});
+    } else if (is_first) {
       log_.warning("the password of the flag holds only at this node, until the node can write",
                    {{"error", error}});
     }
