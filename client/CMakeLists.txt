@@ -3,6 +3,7 @@
 starling_library(starling_client
   SOURCES
     src/async_client.cc
+    src/async_watch.cc
     src/client.cc
     src/command.cc
     src/convert.cc
@@ -10,10 +11,14 @@ starling_library(starling_client
     src/endpoints.cc
     src/engine.cc
     src/engine_connection.cc
+    src/feed_reader.cc
+    src/pipelines.cc
     src/redis_reply.cc
     src/router.cc
     src/routing.cc
     src/session_tokens.cc
+    src/subscriber.cc
+    src/watch.cc
   DEPS starling_wire starling_tls starling_crdt lib::asio)
 target_include_directories(starling_client PUBLIC
   $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include> $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)

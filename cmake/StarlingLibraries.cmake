@@ -79,6 +79,7 @@ function(starling_find_libraries)
   _starling_import(json "nlohmann JSON 3.11" HEADER nlohmann/json.hpp)
   _starling_import(microhttpd "libmicrohttpd 0.9.75" HEADER microhttpd.h ARCHIVES microhttpd DEPS lib::gnutls Threads::Threads)
   _starling_import(mimalloc "mimalloc 2.0.9" HEADER mimalloc.h VERSION MI_MALLOC_VERSION 209 SHARED mimalloc)  # replaces malloc
+  _starling_import(mosquitto "libmosquitto 2.0" HEADER mosquitto.h VERSION LIBMOSQUITTO_MAJOR 2 SHARED mosquitto)
   # Shared, like GnuTLS, so that the distribution's security updates reach the programs.
   _starling_import(openssl "OpenSSL 3.0" HEADER openssl/provider.h SHARED ssl crypto)
   _starling_import(rapidcheck "RapidCheck 2020" HEADER rapidcheck.h ARCHIVES rapidcheck)

@@ -146,6 +146,9 @@ struct ParsedEntry {
 [[nodiscard]] std::expected<Entry, EntryError> decode_past_entry(std::string_view bytes,
                                                                  const Origin& origin,
                                                                  OriginStream& before);
+// The ops of an entry without its stream, which is gone once the origin is sealed. The contexts of
+// removals and the origins in resets have no meaning then.
+[[nodiscard]] std::expected<std::vector<Op>, EntryError> decode_changes(std::string_view bytes);
 void advance_stream(OriginStream& stream, const ParsedEntry& parsed, std::string_view bytes);
 
 // The number of ops in an encoded entry. It needs no stream, so the gate can find the first and

@@ -41,10 +41,12 @@ std::expected<Header, EntryError> read_header(ByteReader& in) {
 // Decodes one entry with the stream just before it. The stream does not change.
 class EntryParser {
  public:
-  // `grown`: the dictionary of `stream` may be later than the entry.
+  // The dictionary of `stream` is that before the entry, a later one, or none of its origin.
+  enum class Dictionary : std::uint8_t { exact, grown, unknown };
+
   EntryParser(std::string_view bytes, const Origin& origin, const OriginStream& stream,
-              bool grown = false)
-      : in_(bytes), origin_(origin), stream_(stream), grown_(grown) {
+              Dictionary dictionary = Dictionary::exact)
+      : in_(bytes), origin_(origin), stream_(stream), dictionary_(dictionary) {
     if (stream.dictionary.empty()) {
       defined_.push_back(origin);
       used_ = 1;
@@ -91,7 +93,8 @@ class EntryParser {
     for (std::uint64_t i = 0; i < header->op_count && in_.ok(); ++i) {
       const Op* const previous = i == 0 ? nullptr : &entry.ops.back();
       read_op(previous, entry.ops.emplace_back());
-      if (!possible(entry, entry.ops.back().change, entry.dot(static_cast<std::size_t>(i)))) {
+      if (!possible(entry, entry.ops.back().change, entry.dot(static_cast<std::size_t>(i))) &&
+          dictionary_ != Dictionary::unknown) {
         in_.fail();
       }
     }
@@ -105,8 +108,8 @@ class EntryParser {
     if (unknown_op_) {
       return std::unexpected(EntryError::unknown_critical);
     }
-    const bool all_used =
-        used_ == defined_.size() || (header->flags & has_extensions) != 0 || grown_;
+    const bool all_used = used_ == defined_.size() || (header->flags & has_extensions) != 0 ||
+                          dictionary_ != Dictionary::exact;
     const bool seal_alone =
         header->op_count == 1 || !std::ranges::any_of(entry.ops, [](const Op& op) {
           return std::holds_alternative<Seal>(op.change);
@@ -129,7 +132,7 @@ class EntryParser {
         in_.fail();
       }
     }
-    if (!fresh.empty()) {
+    if (!fresh.empty() && dictionary_ != Dictionary::unknown) {
       // An entry depends on exactly the earlier ops of its own origin, so it does not list that
       // origin.
       if (fresh.covers({origin_, 1}) || !adds_to(stream_.deps, fresh)) {
@@ -146,6 +149,9 @@ class EntryParser {
     if (index < known) {
       return stream_.dictionary[static_cast<std::size_t>(index)];
     }
+    if (dictionary_ == Dictionary::unknown) {
+      return {};
+    }
     // New origins are defined in the order of their first use.
     if (index - known < defined_.size() && index - known <= used_) {
       used_ = std::max(used_, static_cast<std::size_t>(index - known) + 1);
@@ -158,7 +164,8 @@ class EntryParser {
   void read_dots(VersionVector& vector) {
     for (std::uint64_t i = in_.count(); i > 0 && in_.ok(); --i) {
       const Origin origin = indexed_origin();
-      if (!vector.append({origin, in_.varint()})) {
+      const std::uint64_t n = in_.varint();
+      if (dictionary_ != Dictionary::unknown && !vector.append({origin, n})) {
         in_.fail();
       }
     }
@@ -366,7 +373,7 @@ class EntryParser {
   std::uint64_t evicted_bytes_ = 0;
   bool is_blocking_pop_ = false;
   bool unknown_op_ = false;
-  bool grown_;
+  Dictionary dictionary_;
 };
 
 }  // namespace
@@ -406,13 +413,22 @@ std::expected<Entry, EntryError> decode_entry(std::string_view bytes, const Orig
 
 std::expected<Entry, EntryError> decode_past_entry(std::string_view bytes, const Origin& origin,
                                                    OriginStream& before) {
-  auto parsed = EntryParser(bytes, origin, before, true).parse();
+  auto parsed = EntryParser(bytes, origin, before, EntryParser::Dictionary::grown).parse();
   if (!parsed) {
     return std::unexpected(parsed.error());
   }
   parsed->defined.clear();
   advance_stream(before, *parsed, bytes);
   return std::move(parsed->entry);
+}
+
+std::expected<std::vector<Op>, EntryError> decode_changes(std::string_view bytes) {
+  const OriginStream none;
+  auto parsed = EntryParser(bytes, {}, none, EntryParser::Dictionary::unknown).parse();
+  if (!parsed) {
+    return std::unexpected(parsed.error());
+  }
+  return std::move(parsed->entry.ops);
 }
 
 std::expected<std::uint64_t, EntryError> entry_op_count(std::string_view bytes) {

@@ -165,6 +165,9 @@ starling_library(starling_replica
     replica/snapshots/file_backups.cc
     replica/snapshots/filter_walk.cc
     replica/snapshots/last_backup.cc
+    replica/feed.cc
+    replica/feed_cursor.cc
+    replica/state_machine/feed_waits.cc
     replica/log_truncation.cc
     replica/pending_effects.cc
     replica/snapshots/preload.cc
@@ -259,6 +262,8 @@ starling_library(starling_resp
     resp/commands/connection.cc
     resp/commands/consumer_groups.cc
     resp/commands/crdt.cc
+    resp/commands/feed.cc
+    resp/values/changes.cc
     resp/commands/dump.cc
     resp/commands/geo.cc
     resp/commands/group_claims.cc
@@ -410,6 +415,7 @@ starling_library(starling_node
     net/asio_loop.cc
     net/client_listener.cc
     net/client_session.cc
+    net/redis_tunnel.cc
     net/dialer.cc
     net/io_thread.cc
     net/listen_socket.cc

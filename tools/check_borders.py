@@ -64,9 +64,10 @@ def layers(parent, folders, outside):
 
 # The folders of kvctl, each with the folders below it that it may include.
 KVCTL_FOLDERS = {
-    "commands": ["backup", "export", "import", "base", "redis", "os"],
+    "commands": ["backup", "export", "feed", "import", "base", "redis", "os"],
     "backup": ["follow", "base", "redis", "os"],
     "export": ["import/text", "follow", "load", "base", "redis", "os"],
+    "feed": ["base", "os"],
     "import/text": ["follow", "load", "base", "redis", "os"],
     "import": ["follow", "load", "base", "redis", "os"],
     "follow": ["load", "base", "redis", "os"],
@@ -110,6 +111,7 @@ BORDERS = [
     ("client/", ["client/include/"]),
     ("bench/kvbench/", ["crdt/", "storage/", "wire/", "client/", "server/replica/", "bench/kvbench/"]),
     ("bench/", ["crdt/", "storage/", "wire/", "server/replica/", "server/resp/", "bench/"]),
+    ("tests/sim/scenarios/feeds.cc", ["tests/sim/", "client/kvctl/feed/echoes.h"]),
     *layers("tests/sim/", SIMULATOR, BELOW_THE_SIMULATOR),
     ("tests/sim/", [*BELOW_THE_SIMULATOR, "tests/sim/"]),
     ("tests/support/", ["crdt/", "storage/", "wire/", "server/replica/", "tests/support/"]),
@@ -129,6 +131,7 @@ HOMES = [
     ("Asio", r"asio(/|\.hpp$)", ASIO_HOMES),
     ("toml++", r"toml\+\+/", ["server/config/config_file", "client/kvctl/commands/profiles"]),
     ("libedit", r"editline/", ["client/kvctl/base/line_editor"]),
+    ("libmosquitto", r"mosquitto\.h$|mqtt_protocol\.h$", ["client/kvctl/feed/broker.cc"]),
     ("zlib and zstd", r"zlib\.h$|zstd\.h$", ["client/", "server/replica/checkpoint/", "tests/"]),
     ("libmicrohttpd", r"microhttpd\.h$", ["server/http/", "server/net/"]),
     ("OpenSSL", r"openssl/", ["wire/tls/", "wire/text/base64.cc", "server/scripts/sha1.cc", "tests/wire/tls/"]),

@@ -137,6 +137,7 @@ struct CommandCode {
   const shardRoutes :UInt16 = 120;  # -> bytes: the shards and their members
   const shard :UInt16 = 121;     # args = "init", name, slots ("" for all) | "split", name, new name, slots, members…
                                  # | "assign", name | "forget", name -> ok
+  const pipeline :UInt16 = 130;  # args[0] = Redis requests, number = their replies, key = one of their shard -> bytes: the replies
 }
 
 struct Response {
@@ -183,6 +184,7 @@ struct ErrorReason {
   const noSlots :UInt16 = 15;             # the node has no slots yet, or no shard owns a key
   const foreignToken :UInt16 = 16;        # the session token is that of another shard
   const splitting :UInt16 = 17;           # the request has to wait for the end of a split
+  const sessionEnded :UInt16 = 18;        # the node has ended the Redis session of `pipeline`
 }
 
 struct ErrorCode {

@@ -47,6 +47,7 @@ STARLING_REASON(cross_slot, CROSS_SLOT);
 STARLING_REASON(no_slots, NO_SLOTS);
 STARLING_REASON(foreign_token, FOREIGN_TOKEN);
 STARLING_REASON(splitting, SPLITTING);
+STARLING_REASON(session_ended, SESSION_ENDED);
 #undef STARLING_REASON
 
 // ---------------------------------------------------------------- writing
@@ -387,6 +388,7 @@ bool is_known(CommandCode code) {
     STARLING_COMMAND(strong, STRONG);
     STARLING_COMMAND(shard_routes, SHARD_ROUTES);
     STARLING_COMMAND(shard, SHARD);
+    STARLING_COMMAND(pipeline, PIPELINE);
 #undef STARLING_COMMAND
   }
   return false;

@@ -396,6 +396,9 @@ enum class CommandCode : std::uint16_t {
   // args = "init", name, slots ("" for all) | "split", name, new name, slots, members… |
   // "assign", name | "forget", name -> ok
   shard = 121,
+  // args[0] = Redis requests, number = their replies, key = one of their shard -> bytes: the
+  // replies
+  pipeline = 130,
 };
 
 [[nodiscard]] constexpr bool is_write(CommandCode code) {
@@ -491,6 +494,7 @@ enum class ErrorReason : std::uint16_t {
   no_slots = 15,              // the node has no slots yet, or no shard owns a key
   foreign_token = 16,         // the session token is that of another shard
   splitting = 17,             // the request has to wait for the end of a split
+  session_ended = 18,         // the node has ended the Redis session of `pipeline`
 };
 
 struct Error {

@@ -3,6 +3,7 @@
 #   commands/  the command table, the parser, the help, and the small commands
 #   backup/    backup and restore
 #   export/    export to a file or to a Redis
+#   feed/      follows the change feed: watch, the mirror of an edge, and the MQTT bridge
 #   import/    import from files and servers; text/ reads NDJSON, JSON and CSV
 #   follow/    applies the replication stream of a Redis, or an append-only file
 #   load/      shared by all imports: options, the journal, and writing keys to a node
@@ -50,6 +51,10 @@ starling_library(starling_backup_files
     backup/reading.cc
   DEPS starling_cli_os starling_crdt lib::fmt lib::xxhash lib::zstd)
 
+# The rule of the mirror that the simulator checks.
+starling_library(starling_echoes SOURCES feed/echoes.cc DEPS starling_crdt)
+target_include_directories(starling_echoes PUBLIC ${PROJECT_SOURCE_DIR}/client/include)
+
 # kvctl without main, for the tests.
 starling_library(starling_cli
   SOURCES
@@ -90,6 +95,7 @@ starling_library(starling_cli
     commands/demo.cc
     commands/doctor.cc
     commands/explain_commands.cc
+    commands/feed_commands.cc
     commands/help.cc
     commands/learning_commands.cc
     commands/load_meter.cc
@@ -118,6 +124,14 @@ starling_library(starling_cli
     export/export_pages.cc
     export/export_redis.cc
     export/redis_target.cc
+    feed/broker.cc
+    feed/key_copier.cc
+    feed/mirror_command.cc
+    feed/mqtt_bridge.cc
+    feed/mqtt_command.cc
+    feed/prefix_mirror.cc
+    feed/service.cc
+    feed/watch_command.cc
     follow/batch_sender.cc
     follow/change_applier.cc
     follow/change_effects.cc
@@ -154,8 +168,8 @@ starling_library(starling_cli
     load/import_options.cc
     load/key_loader.cc
     load/selection.cc
-  DEPS starling_backup_files starling_client starling_migration starling_tls starling_trace_context
-    lib::cli11 lib::edit lib::json lib::fmt lib::toml)
+  DEPS starling_backup_files starling_client starling_echoes starling_migration starling_tls starling_trace_context
+    lib::cli11 lib::edit lib::json lib::fmt lib::mosquitto lib::toml)
 target_compile_definitions(starling_cli PRIVATE STARLING_VERSION="${PROJECT_VERSION}")
 target_compile_options(starling_cli PRIVATE $<$<CONFIG:Release>:-O1>)  # most of it runs once, and it is a fifth of the first build
 

@@ -1,3 +1,6 @@
+#include <algorithm>
+#include <limits>
+
 #include <asio/associated_executor.hpp>
 #include <asio/async_result.hpp>
 #include <asio/post.hpp>
@@ -6,6 +9,7 @@
 #include <starling/async_client.h>
 
 #include "client/src/dispatcher.h"
+#include "client/src/pipelines.h"
 
 namespace starling {
 namespace {
@@ -50,6 +54,23 @@ asio::awaitable<Result<BatchReply>> run_on(std::weak_ptr<Dispatcher> dispatcher,
   co_return BatchReply(std::move(*reply));
 }
 
+asio::awaitable<Result<std::int64_t>> least_count_on(std::weak_ptr<Dispatcher> dispatcher,
+                                                     std::vector<Command> commands,
+                                                     CallOptions options) {
+  std::int64_t least = std::numeric_limits<std::int64_t>::max();
+  for (Command& command : commands) {
+    std::vector<Command> request(1, std::move(command));
+    const auto reply = co_await execute_on(dispatcher, std::move(request), options);
+    auto count = reply ? Decoder<FromRedis<std::int64_t>>::decode_value(reply->values.front())
+                       : std::unexpected(reply.error());
+    if (!count) {
+      co_return count;
+    }
+    least = std::min(least, *count);
+  }
+  co_return least;
+}
+
 }  // namespace
 
 AsyncClient::AsyncClient(const asio::any_io_executor& executor, Options options)
@@ -64,6 +85,17 @@ asio::awaitable<Result<Reply>> AsyncClient::execute(std::vector<Command> command
 
 asio::awaitable<Result<BatchReply>> AsyncClient::run(const Batch& batch, CallOptions options) {
   return run_on(dispatcher_, batch.commands(), options);
+}
+
+asio::awaitable<Result<std::int64_t>> AsyncClient::publish(std::string channel, std::string text) {
+  return call<FromRedis<std::int64_t>>(
+      pipeline_of({{"PUBLISH", std::move(channel), std::move(text)}}), {.retry_elsewhere = false});
+}
+
+asio::awaitable<Result<std::int64_t>> AsyncClient::wait_for_replicas(
+    std::size_t replicas, std::chrono::milliseconds timeout) {
+  return least_count_on(dispatcher_, replica_waits(*dispatcher_, replicas, timeout),
+                        waiting_call(*dispatcher_, timeout));
 }
 
 std::string AsyncClient::token() const { return dispatcher_->token(); }

@@ -84,6 +84,7 @@ SAME(cross_slot);
 SAME(no_slots);
 SAME(foreign_token);
 SAME(splitting);
+SAME(session_ended);
 #undef SAME
 
 struct ToValue {

@@ -68,16 +68,25 @@ CallOptions within_deadline_of(const Engine::Call& call) {
 
 std::shared_ptr<Dispatcher> Dispatcher::start(const asio::any_io_executor& executor,
                                               Options options) {
-  std::shared_ptr<Dispatcher> self(new Dispatcher(executor, std::move(options)));
+  std::shared_ptr<Dispatcher> self(
+      new Dispatcher(executor, std::move(options), std::make_shared<ClientState>()));
   self->seed_ = self->make_target({}, self->options_);
   return self;
 }
 
-Dispatcher::Dispatcher(const asio::any_io_executor& executor, Options options)
+std::shared_ptr<Dispatcher> Dispatcher::sibling(const asio::any_io_executor& executor) const {
+  std::shared_ptr<Dispatcher> self(new Dispatcher(executor, options_, state_));
+  self->seed_ = self->make_target({}, options_);
+  return self;
+}
+
+Dispatcher::Dispatcher(const asio::any_io_executor& executor, Options options,
+                       std::shared_ptr<ClientState> state)
     : options_(bounded(std::move(options))),
       strand_(asio::make_strand(executor)),
       tick_timer_(strand_),
-      has_valid_token_(state_->tokens.join(options_.token)) {}
+      state_(std::move(state)),
+      has_valid_token_(join_token(options_.token).has_value()) {}
 
 // ---------------------------------------------------------------- any thread
 
@@ -149,6 +158,16 @@ ClientStatus Dispatcher::status() const {
   return status;
 }
 
+std::vector<shard::Slot> Dispatcher::used_slots() const {
+  const std::lock_guard lock(state_->mutex);
+  std::vector<shard::Slot> slots;
+  slots.reserve(shards_.size());
+  for (const auto& [id, target] : shards_) {
+    slots.push_back(target->slot);
+  }
+  return slots;
+}
+
 // ---------------------------------------------------------------- a call
 
 void Dispatcher::dispatch(Call call) {
@@ -205,6 +224,7 @@ Result<Dispatcher::TargetPtr> Dispatcher::owner_of(shard::Slot slot) {
     return std::unexpected(unowned_slot_error(slot));
   }
   TargetPtr target = make_target(route->claim, std::move(options));
+  target->slot = slot;
   const std::lock_guard lock(state_->mutex);
   return shards_[route->claim.id] = std::move(target);
 }

@@ -24,6 +24,8 @@ namespace starling {
 class Dispatcher : public std::enable_shared_from_this<Dispatcher> {
  public:
   static std::shared_ptr<Dispatcher> start(const asio::any_io_executor& executor, Options options);
+  // A dispatcher with the same options and session, and with connections of its own.
+  [[nodiscard]] std::shared_ptr<Dispatcher> sibling(const asio::any_io_executor& executor) const;
 
   void submit(std::vector<Command> commands, const CallOptions& options, Engine::Handler handler);
   void close();
@@ -32,6 +34,10 @@ class Dispatcher : public std::enable_shared_from_this<Dispatcher> {
   Result<void> join_token(std::string_view bytes);
   [[nodiscard]] std::string connected_to() const;
   [[nodiscard]] ClientStatus status() const;
+  [[nodiscard]] const Options& options() const { return options_; }
+  [[nodiscard]] const Engine::Strand& strand() const { return strand_; }
+  // One for each shard to which calls have been routed.
+  [[nodiscard]] std::vector<shard::Slot> used_slots() const;
 
  private:
   using Clock = Engine::Clock;
@@ -44,11 +50,13 @@ class Dispatcher : public std::enable_shared_from_this<Dispatcher> {
     std::vector<Call> held;
     std::size_t held_bytes = 0;
     bool awaits_routes = false;
+    shard::Slot slot = 0;  // one of its shard
   };
   using TargetPtr = std::shared_ptr<Target>;
   using Then = std::move_only_function<void(Dispatcher&, Result<Reply>)>;
 
-  Dispatcher(const asio::any_io_executor& executor, Options options);
+  Dispatcher(const asio::any_io_executor& executor, Options options,
+             std::shared_ptr<ClientState> state);
 
   // A call.
   void dispatch(Call call);
@@ -80,7 +88,7 @@ class Dispatcher : public std::enable_shared_from_this<Dispatcher> {
   const Options options_;
   Engine::Strand strand_;
   asio::steady_timer tick_timer_;
-  std::shared_ptr<ClientState> state_ = std::make_shared<ClientState>();
+  std::shared_ptr<ClientState> state_;
   const bool has_valid_token_;  // false if Options::token is corrupt
 
   TargetPtr seed_;                              // Options::endpoints

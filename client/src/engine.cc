@@ -232,7 +232,7 @@ void Engine::answered(wire::Response response) {
   const auto call = calls_.find(response.id);
   const bool wanted = call != calls_.end() && call->second.sent;
   note_token(response, wanted ? &call->second : nullptr);
-  if (wanted) {
+  if (wanted && !call->second.is_pipeline()) {
     latency_ += (last_heard_ - call->second.sent_at - latency_) / 8;
   }
   for (wire::Result& result : response.results) {
@@ -275,7 +275,7 @@ std::vector<Engine::Call> Engine::release() {
   for (auto next = calls_.begin(); next != calls_.end();) {
     const auto here = next++;
     const Call& call = here->second;
-    if (!call.home && !(call.sent && call.writes)) {
+    if (!call.home && !(call.sent && call.writes) && !call.must_not_repeat()) {
       released.push_back(take(here));
     }
   }
@@ -291,7 +291,8 @@ Engine::Clock::duration Engine::latency(Clock::time_point now) const {
   if (!connected_) {
     return {};
   }
-  const auto oldest = std::ranges::find_if(calls_, [](const auto& one) { return one.second.sent; });
+  const auto oldest = std::ranges::find_if(
+      calls_, [](const auto& one) { return one.second.sent && !one.second.is_pipeline(); });
   return oldest == calls_.end() ? latency_ : std::max(latency_, now - oldest->second.sent_at);
 }
 
@@ -347,7 +348,8 @@ void Engine::refused(Calls::iterator call, Error error) {
 // Ends a call without the answer of a node.
 void Engine::fail(Calls::iterator call, Error error) {
   const Call& failed = call->second;
-  error.maybe_applied = (failed.sent && failed.writes) || failed.home.has_value();
+  error.maybe_applied =
+      (failed.sent && failed.writes) || failed.home.has_value() || failed.must_not_repeat();
   finish(call, std::unexpected(std::move(error)));
 }
 

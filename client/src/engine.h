@@ -86,6 +86,12 @@ class Engine : public std::enable_shared_from_this<Engine> {
     std::optional<shard::Slot> slot;    // of its keys, if a node has named it
     unsigned redirections = 0;
     bool is_internal = false;  // the library asks this very shard
+
+    // Its commands may wait at the node, and no op id keeps them from running twice.
+    [[nodiscard]] bool is_pipeline() const {
+      return request.commands.front().code == wire::CommandCode::pipeline;
+    }
+    [[nodiscard]] bool must_not_repeat() const { return sent && is_pipeline() && !retry_elsewhere; }
   };
 
   // `first`: the index of the endpoint to begin with.

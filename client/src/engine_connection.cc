@@ -357,6 +357,11 @@ void Engine::connection_lost(const Error& why) {
   ++connection_;
   connected_ = false;
   output_.clear();
+  for (auto next = calls_.begin(); next != calls_.end();) {
+    if (const auto call = next++; call->second.must_not_repeat()) {
+      fail(call, why);
+    }
+  }
   in_flight_ = 0;
   to_send_.clear();
   for (auto& [id, call] : calls_) {

@@ -3,10 +3,12 @@
 #include <cstddef>
 #include <string_view>
 #include <system_error>
+#include <tuple>
 #include <utility>
 
 #include <starling/redis_reply.h>
 
+#include "client/src/pipelines.h"
 #include "wire/resp/reply_token.h"
 
 namespace starling {
@@ -45,6 +47,29 @@ bool take_reply(std::string_view& input, RedisReply& out, int depth = 0) {
   }
 }
 
+// The first word of an error reply is a part of the Redis protocol.
+Error error_of_reply(std::string_view text) {
+  using enum ErrorCode;
+  constexpr std::tuple<std::string_view, ErrorCode, ErrorReason> known[] = {
+      {"BEHIND", behind, ErrorReason::none},
+      {"BUSY", busy, ErrorReason::none},
+      {"CLUSTERDOWN", not_ready, ErrorReason::none},
+      {"EXPIRED", behind, ErrorReason::cursor_expired},
+      {"FOREIGN", bad_request, ErrorReason::foreign_cursor},
+      {"LOADING", not_ready, ErrorReason::none},
+      {"MOVED", not_ready, ErrorReason::moved},
+      {"NOPERM", refused, ErrorReason::none},
+      {"OOM", no_space, ErrorReason::none},
+      {"TRYAGAIN", busy, ErrorReason::none},
+      {"WRONGTYPE", wrong_type, ErrorReason::none}};
+  for (const auto& [word, code, reason] : known) {
+    if (text.substr(0, text.find(' ')) == word) {
+      return {code, std::string(text), false, reason};
+    }
+  }
+  return {bad_request, std::string(text)};
+}
+
 template <typename T>
 Result<T> take(RedisReply& reply) {
   if (auto* found = std::get_if<T>(&reply.value)) {
@@ -73,16 +98,30 @@ std::string score_text(double value) {
   return {digits.data(), written.ptr};
 }
 
-Result<RedisReply> parse_redis_reply(const Value& value) {
-  const auto* bytes = std::get_if<std::string>(&value);
-  RedisReply reply;
-  if (bytes != nullptr) {
-    std::string_view input = *bytes;
-    if (take_reply(input, reply) && input.empty()) {
-      return reply;
+Result<RedisReplies> parse_redis_replies(const Value& value) {
+  const auto* const bytes = std::get_if<std::string>(&value);
+  if (bytes == nullptr) {
+    return std::unexpected(another_shape());
+  }
+  RedisReplies replies;
+  for (std::string_view input = *bytes; !input.empty();) {
+    const bool is_error = input.starts_with('-');
+    if (const auto error = is_error ? resp::take_token(input) : resp::ReplyToken();
+        error && is_error) {
+      replies.emplace_back(std::unexpected(error_of_reply(error->text)));
+    } else if (is_error || !take_reply(input, *replies.emplace_back())) {
+      return std::unexpected(another_shape());
     }
   }
-  return std::unexpected(another_shape());
+  return replies;
+}
+
+Result<RedisReply> parse_redis_reply(const Value& value) {
+  auto replies = parse_redis_replies(value);
+  if (!replies || replies->size() != 1) {
+    return std::unexpected(another_shape());
+  }
+  return std::move(replies->front());
 }
 
 template <>

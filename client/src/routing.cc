@@ -45,6 +45,8 @@ const std::string* routing_key(const wire::Command& command) {
       return command.key.empty() ? first_redis_key(command.args) : &command.key;
     case conflicts:
       return command.args.empty() ? nullptr : &command.args.front();
+    case pipeline:
+      return command.key.empty() ? nullptr : &command.key;
     case why:
     case explain:
       return &command.key;

@@ -104,6 +104,25 @@ class Reader {
     }
   }
 
+  // A number of seconds, or one with the unit s, m, h or d.
+  void seconds(const std::string& flag, std::uint64_t& out) {
+    constexpr std::array<std::pair<std::string_view, std::uint64_t>, 5> units{
+        {{"", 1}, {"s", 1}, {"m", 60}, {"h", 3600}, {"d", 86'400}}};
+    if (const auto text = find_value(flag)) {
+      std::uint64_t count = 0;
+      const auto [end, error] = std::from_chars(text->data(), text->data() + text->size(), count);
+      const auto* const unit =
+          std::ranges::find(units, std::string_view(end, text->data() + text->size()),
+                            [](const auto& one) { return one.first; });
+      if (error != std::errc() || unit == units.end() ||
+          count > 3650 * units.back().second / unit->second) {
+        complain(flag, *text, "is not a time; allowed: up to 3650d, such as 90s, 30m or 24h");
+        return;
+      }
+      out = count * unit->second;
+    }
+  }
+
   void milliseconds(const std::string& flag, std::chrono::milliseconds& out, std::uint64_t least,
                     std::uint64_t most) {
     auto value = static_cast<std::uint64_t>(out.count());
@@ -501,6 +520,7 @@ std::expected<Config, std::string> configure(GivenValues given, const Host& host
   }
   reader.number("--away-limit", config.away_limit_hours, 0, 100'000);
   reader.number("--expiry-wait", config.expiry_wait_seconds, 0, 10'000'000);
+  reader.seconds("--feed-retention", config.feed_retention_seconds);
   read_data_bound(reader, config.data_bound);
   read_redis_settings(reader, config.redis);
   reader.size("--checkpoint-bytes", config.checkpoint_bytes, 4096, std::uint64_t{1} << 40);

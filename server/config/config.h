@@ -76,6 +76,7 @@ struct Config {
   bool refuse_overload = true;                    // false: requests wait, however long
   std::optional<std::uint64_t> log_budget_bytes;  // empty: a tenth of the disk
   std::uint64_t away_limit_hours = 72;  // a member that is away for longer is forgotten; 0: never
+  std::uint64_t feed_retention_seconds = 0;
   std::uint64_t expiry_wait_seconds = 300;  // for the writes of a member, before keys are deleted
   replica::DataBound data_bound;
   std::chrono::milliseconds hello_timeout{10'000};

@@ -74,6 +74,10 @@ constexpr std::array table{
          "Expired keys are hidden but not deleted for so long while a member is unreachable, "
          "because it may have extended their TTL; default: 300",
          Flag::Kind::while_running},
+    Flag{"--feed-retention", "TIME",
+         "Keep the log for readers of the change feed for so long, within --log-budget: 90s, 30m, "
+         "24h; default: 0",
+         Flag::Kind::while_running},
     Flag{"--notify-keyspace-events", "LETTERS",
          "Keyspace notifications, as in Redis, for example Ex; default: none",
          Flag::Kind::while_running},

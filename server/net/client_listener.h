@@ -14,6 +14,7 @@
 namespace starling::net {
 
 class ClientSession;
+class RespListener;
 
 // Runs on: main thread.
 class ClientListener {
@@ -34,6 +35,8 @@ class ClientListener {
 
   // Clients log in as the users that the Redis listener has. Without this call they need no login.
   void use_users(resp::Server& server) { users_ = &server; }
+  // Without this call the command `pipeline` runs nothing.
+  void tunnel_to(RespListener& redis) { redis_ = &redis; }
   // Records requests for traces. Without this call none are.
   void record_in(resp::RequestTraces& traces) { traces_ = &traces; }
   void accept(std::unique_ptr<Connection> connection);
@@ -68,6 +71,7 @@ class ClientListener {
   ShellCounters& counters_;
   Rejections& rejections_;
   resp::Server* users_ = nullptr;
+  RespListener* redis_ = nullptr;
   resp::RequestTraces* traces_ = nullptr;
   std::uint64_t users_generation_ = 0;
   resp::LoadShedder load_shedder_;  // outlives the sessions

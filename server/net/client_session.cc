@@ -261,6 +261,13 @@ void ClientSession::on_request(wire::Request request, std::size_t bytes) {
   ++listener_.counters_.requests_in_flight;
   std::string trace = listener_.traces_ == nullptr ? std::string() : begin_trace(request);
   request.trace.reset();
+  if (request.commands.size() == 1 && request.commands[0].code == wire::CommandCode::pipeline &&
+      listener_.redis_ != nullptr) {
+    if (!tunnel_) {
+      tunnel_ = std::make_unique<RedisTunnel>(listener_.core_, *listener_.redis_, *connection_);
+    }
+    tunnel_->take(request_id(serial_, last_request_), request.commands[0]);
+  }
   listener_.core_.step(replica::ClientRequest{request_id(serial_, last_request_),
                                               std::move(request), std::move(trace)},
                        bytes);
@@ -358,6 +365,9 @@ bool ClientSession::is_too_late(const wire::Request& request) {
 }
 
 void ClientSession::reply(replica::RequestId id, wire::Response response) {
+  if (tunnel_ && !tunnel_->complete(id, response)) {
+    return;
+  }
   const auto number = static_cast<std::uint32_t>(id);
   const auto begin = in_flight_.begin() + static_cast<std::ptrdiff_t>(answered_);
   const auto at =
@@ -400,7 +410,14 @@ void ClientSession::flush(std::uint64_t now_us) {
   if (state_ == State::gone) {
     return;  // the write failed and ended the session
   }
+  resume_tunnel();
   go_on();
+}
+
+void ClientSession::resume_tunnel() {
+  if (tunnel_ && (state_ == State::open || state_ == State::draining)) {
+    tunnel_->resume(user_);
+  }
 }
 
 // Decodes the requests that had to wait, unless they have to wait on.
@@ -433,6 +450,10 @@ bool ClientSession::reads_nothing(std::uint64_t now_us) {
 
 // The client has closed its sending side. Its open requests are still answered.
 void ClientSession::ended() {
+  if (tunnel_) {  // its wait may never end
+    go();
+    return;
+  }
   if ((state_ == State::open || state_ == State::draining) && in_flight() > 0) {
     state_ = State::draining;
     return;
@@ -485,6 +506,7 @@ void ClientSession::cut_off(Rejection reason, std::string_view detail) {
 }
 
 void ClientSession::sweep(std::uint64_t now_us) {
+  resume_tunnel();
   if (state_ == State::greeting && now_us >= since_us_ + listener_.limits_.hello_us) {
     refuse(Rejection::no_hello, {wire::ErrorCode::timeout, "no ClientHello came in time"});
   } else if (state_ == State::leaving && now_us >= since_us_ + listener_.limits_.linger_us) {
@@ -495,6 +517,9 @@ void ClientSession::sweep(std::uint64_t now_us) {
 }
 
 void ClientSession::forget_requests() {
+  if (tunnel_) {
+    tunnel_->close();
+  }
   if (in_flight() == 0) {
     return;
   }

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "server/net/client_listener.h"
+#include "server/net/redis_tunnel.h"
 #include "server/resp/load_shedder.h"
 #include "wire/frame.h"
 
@@ -38,7 +39,9 @@ class ClientSession final : public ConnectionHandler {
   [[nodiscard]] bool gone() const { return state_ == State::gone; }
   [[nodiscard]] std::size_t in_flight() const { return in_flight_.size() - answered_; }
   // The size of the session's buffers. `held_noted` is the part that the listener's total includes.
-  [[nodiscard]] std::size_t held() const { return connection_->unsent() + reader_.buffered(); }
+  [[nodiscard]] std::size_t held() const {
+    return connection_->unsent() + reader_.buffered() + (tunnel_ ? tunnel_->bytes() : 0);
+  }
   std::size_t held_noted = 0;
 
   void received(std::string_view bytes) override;
@@ -61,6 +64,7 @@ class ClientSession final : public ConnectionHandler {
   void decode();
   void decode_all();
   void go_on();
+  void resume_tunnel();
   [[nodiscard]] bool has_much_unread() const;
   [[nodiscard]] bool reads_nothing(std::uint64_t now_us);
   void on_message(wire::ClientMessage message, std::size_t bytes);
@@ -109,6 +113,7 @@ class ClientSession final : public ConnectionHandler {
   };
   std::vector<Traced> traced_;
   resp::LoadShedder::Client load_;
+  std::unique_ptr<RedisTunnel> tunnel_;  // null before the first `pipeline`
 };
 
 }  // namespace starling::net

@@ -33,7 +33,12 @@ class RespConnection final : public ConnectionHandler, public ReadBatch::Client 
   std::size_t held_noted = 0;
   void trim_buffers() { session_.trim_buffers(); }
 
-  void start() { connection_->start(*this); }
+  void start(std::shared_ptr<const resp::User> user) {
+    if (user) {
+      session_.auth().log_in(std::move(user));
+    }
+    connection_->start(*this);
+  }
   [[nodiscard]] bool awaits_shutdown() const { return session_.client.awaits_shutdown; }
   [[nodiscard]] bool sends_last_replies() const {
     return awaits_shutdown() && connection_->unsent() > 0;
@@ -339,7 +344,8 @@ void RespListener::change_limits(std::size_t clients, std::size_t unsent) {
   most_unread_ = most_unread(unsent, server_.options().max_reply_bytes);
 }
 
-void RespListener::accept(std::unique_ptr<Connection> connection) {
+void RespListener::accept(std::unique_ptr<Connection> connection,
+                          std::shared_ptr<const resp::User> user) {
   ++counters_.resp_clients_accepted;
   const bool full = connections_.size() - lingering_ >= limits_.clients;
   if (draining_ || (full && lingering_ >= limits_.lingering)) {
@@ -353,7 +359,7 @@ void RespListener::accept(std::unique_ptr<Connection> connection) {
   RespConnection& accepted = *owned;
   connections_.emplace(accepted.id(), std::move(owned));
   counters_.resp_clients = connections_.size();
-  accepted.start();
+  accepted.start(std::move(user));
   if (full) {
     accepted.refuse(Rejection::too_many, "ERR max number of clients reached");
   }

@@ -35,7 +35,9 @@ class RespListener {
                ShellCounters& counters, Rejections& rejections);
   ~RespListener();
 
-  void accept(std::unique_ptr<Connection> connection);
+  // With `user` the client has logged in already.
+  void accept(std::unique_ptr<Connection> connection,
+              std::shared_ptr<const resp::User> user = nullptr);
   // Runs the requests that wait in the read batch. Call it before each tick ends.
   void run_batch();
   // Sends the replies of a tick after its commit, and resumes commands that waited for the tick.

@@ -81,6 +81,7 @@ Listeners::Listeners(NodeResources& node, Driver& driver, resp::Backend& backend
       redis_(backend, redis_options(node, access_tools, traces), redis_limits(native_limits(node)),
              node.counters, node.rejections) {
   native_.use_users(redis_.server());
+  native_.tunnel_to(redis_);
   if (traces != nullptr) {
     native_.record_in(*traces);
   }

@@ -88,6 +88,7 @@ void LiveConfig::adopt(Config wanted) {
   config_.log_budget_bytes = wanted.log_budget_bytes;
   config_.away_limit_hours = wanted.away_limit_hours;
   config_.expiry_wait_seconds = wanted.expiry_wait_seconds;
+  config_.feed_retention_seconds = wanted.feed_retention_seconds;
   config_.data_bound = wanted.data_bound;
   config_.redis = std::move(wanted.redis);
   apply_();

@@ -31,6 +31,7 @@ resp::Backend::NewOptions shown_options(const Config& config) {
        "normal " + unsent + " 0 0 slave 0 0 0 pubsub " + unsent + " 0 0"},
       {"dir", absolute_path(config.data)},
       {"expiry-wait", std::to_string(config.expiry_wait_seconds)},
+      {"feed-retention", std::to_string(config.feed_retention_seconds)},
       {"log-budget", std::to_string(running.log_budget_bytes)},
       {"max-clients", std::to_string(config.max_clients)},  // `maxclients` may be lower
       {"output-limit", unsent},

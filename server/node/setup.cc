@@ -96,6 +96,7 @@ replica::RunningSettings running_settings(const Config& config) {
   replica::RunningSettings out;
   out.sync = config.sync;
   out.away_limit = std::chrono::hours(config.away_limit_hours);
+  out.feed_retention = std::chrono::seconds(config.feed_retention_seconds);
   out.expiry_wait = std::chrono::seconds(config.expiry_wait_seconds);
   out.data_bound = config.data_bound;
   out.log_budget_bytes = config.log_budget_bytes.value_or(disk_usage(config.data).total_bytes / 10);

@@ -5,16 +5,18 @@
 namespace starling::replica {
 
 LogTruncation::LogTruncation(const Store& store, const Group& group, Replicator& replicator,
-                             const Config& config, CheckpointScheduler& checkpoints)
+                             const Config& config, CheckpointScheduler& checkpoints, Now now)
     : store_(store),
       group_(group),
       replicator_(replicator),
       config_(config),
       checkpoints_(checkpoints) {
-  points_.add(store.state_position(), group.durable());
+  points_.add(store.state_position(), group.durable(), now.monotonic_us);
 }
 
-void LogTruncation::add_point() { points_.add(group_.log_position(), group_.applied()); }
+void LogTruncation::add_point(Now now) {
+  points_.add(group_.log_position(), group_.applied(), now.monotonic_us);
+}
 
 bool LogTruncation::is_due(Now now) {
   constexpr std::uint64_t pause_us = 1'000'000;
@@ -25,7 +27,7 @@ bool LogTruncation::is_due(Now now) {
   return true;
 }
 
-void LogTruncation::run(std::uint64_t needed, Effects& effects) {
+void LogTruncation::run(std::uint64_t needed, Effects& effects, Now now) {
   const std::uint64_t end = std::min(store_.state_position(), needed);
   // Writes to a few keys fill the log and hardly any memory.
   const std::uint64_t replay_bytes = store_.log_bytes(store_.state_position());
@@ -33,7 +35,13 @@ void LogTruncation::run(std::uint64_t needed, Effects& effects) {
       (replay_bytes > config_.replay_bytes && !group_.checkpointing())) {
     checkpoints_.request();
   }
-  const TruncationPoints::Mark* mark = points_.covered(end, replicator_.durable_everywhere());
+  const bool has_readers = now.monotonic_us < reader_until_us_ || group_.feed_waits().any();
+  const std::uint64_t retention_us =
+      std::max(static_cast<std::uint64_t>(config_.feed_retention.count()) * second_us,
+               has_readers ? reader_retention_us : 0);
+  const TruncationPoints::Mark* mark =
+      points_.covered(std::min(end, points_.older_than(retention_us, now.monotonic_us)),
+                      replicator_.durable_everywhere());
   const auto bytes_behind = [this](std::uint64_t position) { return store_.log_bytes(position); };
   if (bytes_behind(mark != nullptr ? mark->position : 0) > config_.log_budget_bytes) {
     mark = points_.within(end, config_.log_budget_bytes, bytes_behind);

@@ -15,7 +15,7 @@ constexpr std::uint64_t thaw_again_us = 500;
 
 }  // namespace
 
-Replica::Impl::Impl(Store& store, Config config, RecoveredNode recovered)
+Replica::Impl::Impl(Store& store, Config config, RecoveredNode recovered, Now now)
     : store_(store),
       config_(std::move(config)),
       node_(recovered.node),
@@ -26,7 +26,7 @@ Replica::Impl::Impl(Store& store, Config config, RecoveredNode recovered)
       pending_(*group_),
       readiness_(*group_, replicator_, pending_, recovered.joined),
       checkpoints_(store_, *group_, replicator_, config_, pending_),
-      truncation_(store_, *group_, replicator_, config_, checkpoints_),
+      truncation_(store_, *group_, replicator_, config_, checkpoints_, now),
       snapshot_queue_(*group_, checkpoints_),
       pages_(store_, *group_, snapshot_queue_, pending_),
       file_backups_(store_, *group_, snapshot_queue_, pending_),
@@ -100,7 +100,7 @@ Effects Replica::Impl::end_tick(Now now) {
   group_->memtable().scan_cursors().expire(now.monotonic_us);
   checkpoints_.run(transfer_.blocks_checkpoints(), effects, now);
   if (effects.checkpoint != nullptr) {
-    truncation_.add_point();
+    truncation_.add_point(now);
     filter_walk_.renew_if_stale();
   }
   if (!transfer_.is_under_way()) {  // its end brings a new memtable
@@ -114,7 +114,7 @@ Effects Replica::Impl::end_tick(Now now) {
   if (truncation_.is_due(now)) {
     truncation_.run(std::min({transfer_.needed_position(), consensus_.needed_position(),
                               snapshot_sender_.needed_position(truncation_.most_bytes())}),
-                    effects);
+                    effects, now);
   }
   readiness_.update(effects, now);
   if (readiness_.joined()) {
@@ -326,7 +326,7 @@ std::expected<std::unique_ptr<Replica>, StoreError> Replica::open(Store& store, 
     return std::unexpected(recovered.error());
   }
   return std::unique_ptr<Replica>(
-      new Replica(std::make_unique<Impl>(store, std::move(config), std::move(*recovered))));
+      new Replica(std::make_unique<Impl>(store, std::move(config), std::move(*recovered), now)));
 }
 
 void Replica::serve_redis(RedisCommands& commands) { impl_->group().serve_redis(commands); }
@@ -365,6 +365,8 @@ TrackedKeys& Replica::tracked_keys() { return impl_->group().tracked_keys(); }
 BlockedKeys& Replica::blocked_keys() { return impl_->group().blocked_keys(); }
 StreamArrivals& Replica::stream_arrivals() { return impl_->group().stream_arrivals(); }
 KeyspaceEvents& Replica::keyspace_events() { return impl_->group().keyspace_events(); }
+Feed& Replica::feed() { return impl_->feed(); }
+FeedWaits& Replica::feed_waits() { return impl_->group().feed_waits(); }
 Channels& Replica::channels() { return impl_->channels(); }
 const StrongState& Replica::strong_state() const { return impl_->group().strong(); }
 Forwarder& Replica::forwarder() { return impl_->strong().forwarder(); }

@@ -26,6 +26,7 @@
 #include "server/replica/replication/peer_view.h"
 #include "server/replica/shards/shard_view.h"
 #include "server/replica/state_machine/blocked_keys.h"
+#include "server/replica/state_machine/feed_waits.h"
 #include "server/replica/state_machine/key_locks.h"
 #include "server/replica/state_machine/keyspace_events.h"
 #include "server/replica/state_machine/open_writes.h"
@@ -109,6 +110,7 @@ struct View {
 class RedisCommands;
 class Batches;
 class CallQueue;
+class Feed;
 class Forwarder;
 class Shards;
 class ShardState;
@@ -200,6 +202,8 @@ class Replica {
   [[nodiscard]] BlockedKeys& blocked_keys();
   [[nodiscard]] StreamArrivals& stream_arrivals();
   [[nodiscard]] KeyspaceEvents& keyspace_events();
+  [[nodiscard]] Feed& feed();
+  [[nodiscard]] FeedWaits& feed_waits();
   [[nodiscard]] Channels& channels();
   [[nodiscard]] const StrongState& strong_state() const;
   [[nodiscard]] Forwarder& forwarder();

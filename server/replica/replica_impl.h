@@ -14,6 +14,7 @@
 #include "server/replica/admin/salvage_session.h"
 #include "server/replica/checkpoint_scheduler.h"
 #include "server/replica/command_runner.h"
+#include "server/replica/feed.h"
 #include "server/replica/key_evictor.h"
 #include "server/replica/log_truncation.h"
 #include "server/replica/pending_effects.h"
@@ -47,7 +48,7 @@ namespace starling::replica {
 // Runs on: main thread.
 class Replica::Impl {
  public:
-  Impl(Store& store, Config config, RecoveredNode recovered);
+  Impl(Store& store, Config config, RecoveredNode recovered, Now now);
 
   void step(Input&& input, Now now) {
     pending_.want_tick();
@@ -84,6 +85,7 @@ class Replica::Impl {
   [[nodiscard]] Group& group() { return *group_; }
   [[nodiscard]] Channels& channels() { return replicator_.channels(); }
   [[nodiscard]] StrongKeys& strong() { return strong_; }
+  [[nodiscard]] Feed& feed() { return feed_; }
   [[nodiscard]] Shards& shards() { return shards_; }
   [[nodiscard]] const KeyEvictor& evictor() const { return evictor_; }
   [[nodiscard]] Batches& batches() { return batches_; }
@@ -194,6 +196,7 @@ class Replica::Impl {
   Readiness readiness_;
   CheckpointScheduler checkpoints_;
   LogTruncation truncation_;
+  Feed feed_{store_, *group_, replicator_, ends_, truncation_};
   SnapshotQueue snapshot_queue_;
   SnapshotPages pages_;
   FileBackups file_backups_;

@@ -155,6 +155,10 @@ wire::Result Replica::Impl::answer_at_once(const wire::Command& command, Now now
       return group_->shard().serves({command.db, command.key})
                  ? explain_key(explainer(), command)
                  : group_->shard().served()->refusal({command.db, command.key});
+    case CommandCode::pipeline:  // the shell runs it
+      return command.key.empty() || group_->shard().serves({0, command.key})
+                 ? wire::Result(wire::Ok{})
+                 : group_->shard().served()->refusal({0, command.key});
     case CommandCode::shard_routes:
       return shard::encode_routes(shards_.routes());
     case CommandCode::shard:

@@ -70,6 +70,19 @@ void Server::wake_long_blocked() {
   long_blocked_.clear();
 }
 
+void Server::wake_feed_readers() {
+  replica::Replica& replica = backend_.replica();
+  for (const std::uint64_t reader :
+       replica.feed_waits().take_ended(backend_.now().monotonic_us, replica.applied())) {
+    if (const auto found = sessions_.find(reader); found != sessions_.end()) {
+      waiting_.push_back(found->second);
+    }
+  }
+  if (replica.feed_waits().any()) {
+    backend_.wake_by(replica.feed_waits().next_timeout_us());
+  }
+}
+
 // Each waiting session tries again once, in order of arrival. A session that must go on waiting
 // enters itself again at the end. If the tick is full, the next tick continues with the remaining
 // sessions.
@@ -80,6 +93,7 @@ void Server::resume() {
   proxies_.drop_stale();
   waiters_.serve_all();
   wake_long_blocked();
+  wake_feed_readers();
   for (std::size_t left = waiting_.size(), i = 0; i < left && !backend_.tick_is_full(); ++i) {
     if (Session* session = std::exchange(waiting_[i], nullptr)) {
       session->resume();

@@ -160,6 +160,7 @@ class Server {
 
  private:
   void wake_long_blocked();
+  void wake_feed_readers();
 
   Backend& backend_;
   Options options_;

@@ -73,9 +73,9 @@ const NumberSetting* find_number_setting(std::string_view name) {
 
 // The node itself checks and changes these.
 bool belongs_to_node(std::string_view name) {
-  constexpr std::array<std::string_view, 9> names{"appendfsync", "away-limit",   "expiry-wait",
-                                                  "log-budget",  "max-clients",  "maxclients",
-                                                  "max-data",    "output-limit", "overload"};
+  constexpr std::array<std::string_view, 10> names{
+      "appendfsync", "away-limit", "expiry-wait", "feed-retention", "log-budget",
+      "max-clients", "maxclients", "max-data",    "output-limit",   "overload"};
   return std::ranges::find(names, name) != names.end();
 }
 

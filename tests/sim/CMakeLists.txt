@@ -17,6 +17,7 @@ starling_library(starling_simulator
     world/redis_port.cc
     world/faults.cc
     world/faulty_store.cc
+    world/feed_reader.cc
     world/fiber_command.cc
     checkers/final_checks.cc
     oracle/history.cc
@@ -42,6 +43,7 @@ starling_library(starling_simulator
     scenarios/copies.cc
     scenarios/evictions.cc
     scenarios/expiry.cc
+    scenarios/feeds.cc
     scenarios/formats.cc
     scenarios/catching_up.cc
     scenarios/clocks.cc
@@ -73,7 +75,7 @@ starling_library(starling_simulator
     split_seed.cc
     scenarios/shards.cc
     scenarios/splits.cc
-  DEPS starling_replica starling_resp starling_strong starling_wire starling_storage)
+  DEPS starling_echoes starling_replica starling_resp starling_strong starling_wire starling_storage)
 set_source_files_properties(scenarios/semantics_table.cc PROPERTIES
   COMPILE_DEFINITIONS STARLING_SEMANTICS="${PROJECT_SOURCE_DIR}/tests/semantics.txt")
 starling_executable(sim SOURCES sim_main.cc DEPS starling_simulator)
@@ -101,9 +103,11 @@ if(STARLING_MUTANTS)
   starling_executable(sim_mutants SOURCES sim_main.cc DEPS starling_simulator)
   set_target_properties(sim_mutants PROPERTIES EXCLUDE_FROM_ALL ON)
   add_mutants(starling_crdt)
+  add_mutants(starling_echoes)
   add_mutants(starling_replica)
   add_mutants(starling_strong)
-  add_mutants(starling_resp resp/session/multi_state.cc resp/session/take_or_wait.cc resp/session/waiters.cc)
+  add_mutants(starling_resp resp/session/multi_state.cc resp/session/take_or_wait.cc resp/session/waiters.cc
+    resp/values/changes.cc)
 endif()
 
 if(NOT STARLING_SANITIZE)  # as kvd

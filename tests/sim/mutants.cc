@@ -37,6 +37,16 @@ constexpr std::array all = {
            "key_is_hot_elsewhere", 0},
     Mutant{"evicts_keys_without_ttl", "a volatile policy evicts any key", "only_keys_with_ttl_go",
            0},
+    // the change feed
+    Mutant{"feed_delivers_ops", "the feed tells the value of an op, not that of its key",
+           "loser_arrives_last", 0},
+    Mutant{"feed_jumps_to_v", "a full page returns V as its position", "pages_of_two_nodes", 0},
+    Mutant{"feed_ignores_transfer", "the feed skips the changes that a state transfer has brought",
+           "reader_meets_state_transfer", 0},
+    Mutant{"feed_one_vector", "a cursor forgets the V at which its values were read",
+           "reader_saw_lost_write", 0},
+    Mutant{"mirror_follows_owner_only", "a mirror ignores the feed of its copy",
+           "upload_arrives_late", 0},
     // sorted sets, deadlines, flushing
     Mutant{"raise_is_plain", "of concurrent ZADD GT the later score is read, not the greater one",
            "ZADD GT ‖ ZADD GT, LT ‖ LT", 0},

@@ -10,6 +10,7 @@
 #include "tests/sim/world/blocked_clients.h"
 #include "tests/sim/world/clients.h"
 #include "tests/sim/world/faults.h"
+#include "tests/sim/world/feed_reader.h"
 #include "tests/sim/world/operator.h"
 
 namespace starling::sim {
@@ -97,6 +98,7 @@ class Seed {
     }
     check_at_the_end(cluster_);
     demand_a_whole_seed(healed_us);
+    check_reader();
     if (!cluster_.failed() && random_.chance(0.3)) {
       restart_all();
       check_at_the_end(cluster_);
@@ -178,6 +180,9 @@ class Seed {
     cluster_.run_for(4 * second);
     clients_->begin();
     blocked_clients_.begin();
+    if (has_reader()) {
+      reader_.roam(seed_ ^ 0xFEED, cluster_.now_us() + busy_us);
+    }
     faults_.schedule(busy_us - 5 * second);
     if (has_operator()) {
       operator_.schedule(busy_us - 30 * second);
@@ -198,6 +203,17 @@ class Seed {
   [[nodiscard]] bool has_operator() const {
     constexpr std::uint64_t seeds_for_an_operator = 3;  // one seed in three has an operator
     return seed_ % seeds_for_an_operator == 0;
+  }
+
+  [[nodiscard]] bool has_reader() const { return seed_ % 2 == 0; }
+
+  void check_reader() {
+    for (std::size_t node = 0; has_reader() && node < cluster_.size(); ++node) {
+      if (!cluster_.failed() && cluster_.up(node) && cluster_.view(node).ready) {
+        reader_.check_copy(node);
+        return;
+      }
+    }
   }
 
   // Describes the events of which the seed had too few.
@@ -287,6 +303,7 @@ class Seed {
   std::uint64_t faults_happened_ = 0;
   std::optional<Clients> clients_;  // clients of the nodes that belong to the seed
   BlockedClients blocked_clients_;
+  FeedReader reader_{cluster_};
 };
 
 }  // namespace

@@ -13,10 +13,54 @@
 #include <starling/handles.h>
 #include <starling/options.h>
 #include <starling/status.h>
+#include <starling/watch.h>
 
 namespace starling {
 
 class Dispatcher;
+
+// As Watch and Subscription in watch.h. Await one call at a time. The destructor ends an open call
+// with ErrorCode::closed.
+class AsyncWatch {
+ public:
+  AsyncWatch(AsyncWatch&&) noexcept = default;
+  AsyncWatch& operator=(AsyncWatch&& other) noexcept {
+    reader_.swap(other.reader_);
+    return *this;
+  }
+  ~AsyncWatch();
+
+  asio::awaitable<Result<std::vector<KeyChange>>> next(std::chrono::milliseconds timeout);
+  [[nodiscard]] std::string cursor() const;
+  [[nodiscard]] bool is_caught_up() const;
+  asio::awaitable<Result<RedisReplies>> run(std::vector<RedisCommand> commands);
+
+ private:
+  friend class AsyncClient;
+  explicit AsyncWatch(std::shared_ptr<FeedReader> reader) : reader_(std::move(reader)) {}
+
+  std::shared_ptr<FeedReader> reader_;
+};
+
+class AsyncSubscription {
+ public:
+  AsyncSubscription(AsyncSubscription&&) noexcept = default;
+  AsyncSubscription& operator=(AsyncSubscription&& other) noexcept {
+    subscriber_.swap(other.subscriber_);
+    return *this;
+  }
+  ~AsyncSubscription();
+
+  asio::awaitable<Result<std::vector<ChannelMessage>>> next(std::chrono::milliseconds timeout);
+
+ private:
+  friend class AsyncClient;
+  explicit AsyncSubscription(std::shared_ptr<Subscriber> subscriber)
+      : subscriber_(std::move(subscriber)) {}
+  static asio::awaitable<Result<AsyncSubscription>> begin(AsyncSubscription self);
+
+  std::shared_ptr<Subscriber> subscriber_;
+};
 
 // The client runs on the given executor, on a strand of its own. An awaited call resumes on the
 // executor of the awaiting coroutine. A call ends at its deadline at the latest; Asio's
@@ -44,6 +88,12 @@ class AsyncClient : public Verbs<AsyncClient> {
 
   asio::awaitable<Result<BatchReply>> run(const Batch& batch, CallOptions options = {});
   asio::awaitable<Result<Reply>> execute(std::vector<Command> commands, CallOptions options = {});
+
+  [[nodiscard]] AsyncWatch watch(WatchOptions options);
+  asio::awaitable<Result<std::int64_t>> publish(std::string channel, std::string text);
+  asio::awaitable<Result<AsyncSubscription>> subscribe(ChannelSet channels);
+  asio::awaitable<Result<std::int64_t>> wait_for_replicas(std::size_t replicas,
+                                                          std::chrono::milliseconds timeout);
 
   [[nodiscard]] std::string token() const;
   Result<void> join_token(std::string_view token);

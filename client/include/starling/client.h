@@ -15,6 +15,7 @@
 #include <starling/handles.h>
 #include <starling/options.h>
 #include <starling/status.h>
+#include <starling/watch.h>
 
 namespace starling {
 
@@ -49,6 +50,17 @@ class Client : public Verbs<Client> {
   std::future<Result<Reply>> start(std::vector<Command> commands, const CallOptions& options = {});
   Result<Reply> execute(std::vector<Command> commands, const CallOptions& options = {});
 
+  // Follows the keys of a prefix; see watch.h.
+  [[nodiscard]] Watch watch(WatchOptions options);
+  // Returns the number of subscribers. A message is sent once: see Error::maybe_applied.
+  Result<std::int64_t> publish(std::string channel, std::string text);
+  // Returns when the node has confirmed the subscriptions.
+  Result<Subscription> subscribe(ChannelSet channels);
+  // Waits until so many other members have all writes of this session, and returns how many have
+  // them. After `timeout` that may be fewer. With shards it is the least number, and the timeout is
+  // for each shard. `publish` waits behind this call.
+  Result<std::int64_t> wait_for_replicas(std::size_t replicas, std::chrono::milliseconds timeout);
+
   // The session token: opaque bytes that say which writes this session has seen. A client that
   // gets the token (by Options::token or join_token) sees at least the same writes.
   [[nodiscard]] std::string token() const;
@@ -63,8 +75,7 @@ class Client : public Verbs<Client> {
  private:
   static Options with_endpoint(std::string endpoint);
 
-  struct Thread;
-  std::unique_ptr<Thread> thread_;
+  std::unique_ptr<ClientThread> thread_;
 };
 
 }  // namespace starling

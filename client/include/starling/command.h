@@ -65,6 +65,7 @@ enum class CommandCode : std::uint16_t {
   strong = 110,
   shard_routes = 120,
   shard = 121,
+  pipeline = 130,
 };
 
 struct Command {

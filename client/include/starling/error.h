@@ -51,10 +51,13 @@ enum class ErrorReason : std::uint16_t {
   no_slots = 15,              // the node has no slots yet, or no shard owns a key
   foreign_token = 16,         // the session token is that of another shard
   splitting = 17,             // the request has to wait for the end of a split
+  session_ended = 18,         // the node has ended a watch or subscription, as by CLIENT KILL
   // From this library.
   tls_unsupported = 100,    // a TLS connection to a plaintext port
   tls_failed = 101,         // a certificate is unreadable or was rejected, or the handshake failed
   shard_unreachable = 102,  // no member of the shard that owns the key could be reached
+  foreign_cursor = 103,     // the cursor of a watch is of another cluster
+  cursor_expired = 104,     // Watch::run has failed, and Watch::next is going to reset
 };
 
 struct Error {

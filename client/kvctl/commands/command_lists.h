@@ -9,6 +9,7 @@ namespace starling::cli {
 
 [[nodiscard]] std::vector<CommandSpec> value_commands();
 [[nodiscard]] std::vector<CommandSpec> bulk_commands();
+[[nodiscard]] std::vector<CommandSpec> feed_commands();
 [[nodiscard]] std::vector<CommandSpec> backup_commands();
 [[nodiscard]] std::vector<CommandSpec> cluster_commands();
 [[nodiscard]] std::vector<CommandSpec> learning_commands();

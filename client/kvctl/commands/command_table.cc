@@ -41,7 +41,7 @@ const std::array<OptionSpec, 14>& globals() {
 const std::vector<CommandSpec>& table() {
   static const std::vector<CommandSpec> commands = [] {
     std::vector<CommandSpec> all;
-    for (const auto& list : {value_commands(), bulk_commands(), backup_commands(),
+    for (const auto& list : {value_commands(), bulk_commands(), feed_commands(), backup_commands(),
                              cluster_commands(), learning_commands()}) {
       all.insert(all.end(), list.begin(), list.end());
     }

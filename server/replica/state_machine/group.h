@@ -24,6 +24,7 @@
 #include "server/replica/state_machine/blocked_keys.h"
 #include "server/replica/state_machine/data_size.h"
 #include "server/replica/state_machine/disk_format.h"
+#include "server/replica/state_machine/feed_waits.h"
 #include "server/replica/state_machine/hold_buffer.h"
 #include "server/replica/state_machine/key_locks.h"
 #include "server/replica/state_machine/keyspace_events.h"
@@ -112,6 +113,7 @@ class Group {
     std::uint32_t before = 0;  // the node was already sealed up to this epoch
   };
   [[nodiscard]] std::vector<Ended> take_ended() { return std::exchange(ended_, {}); }
+  [[nodiscard]] bool has_new_ends() const { return !ended_.empty(); }
 
   // -- shards (group_shards.cc) --
   [[nodiscard]] ShardState& shard() { return shard_; }
@@ -188,6 +190,7 @@ class Group {
 
   // -- the tick --
   [[nodiscard]] bool has_record() const { return !record_.empty(); }
+  [[nodiscard]] const Record& open_record() const { return record_; }
   [[nodiscard]] std::size_t record_bytes() const { return record_.bytes(); }
   // True if the record of this tick can grow by `bytes` without using the free-space reserve of the
   // disk (R2.4).
@@ -251,6 +254,8 @@ class Group {
   [[nodiscard]] WatchedKeys& watched_keys() { return watched_keys_; }
   [[nodiscard]] TrackedKeys& tracked_keys() { return tracked_keys_; }
   [[nodiscard]] BlockedKeys& blocked_keys() { return blocked_keys_; }
+  [[nodiscard]] FeedWaits& feed_waits() { return feed_waits_; }
+  [[nodiscard]] const FeedWaits& feed_waits() const { return feed_waits_; }
   [[nodiscard]] StreamArrivals& stream_arrivals() { return stream_arrivals_; }
   [[nodiscard]] KeyspaceEvents& keyspace_events() { return changes_; }
   [[nodiscard]] KeyLocks& locks() { return locks_; }
@@ -366,6 +371,7 @@ class Group {
   WatchedKeys watched_keys_;
   TrackedKeys tracked_keys_;
   BlockedKeys blocked_keys_;
+  FeedWaits feed_waits_;
   StreamArrivals stream_arrivals_;
   GroupStarts group_starts_;
   ShardState shard_;

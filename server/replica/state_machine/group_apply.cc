@@ -42,6 +42,9 @@ Dot dot_of(const Entry& entry, std::size_t i) {
     track(entry, op);
   }
   blocked_keys_.wrote(entry, op);
+  if (feed_waits_.any()) [[unlikely]] {
+    feed_waits_.wrote(op, applied_);
+  }
   if (kill != nullptr) {
     stream_arrivals_.killed(op.key.object, kill->level);
   } else if (entry.origin != self_ && !is_strong(entry.origin)) {

@@ -113,6 +113,7 @@ StoreResult<void> Group::replay(std::uint64_t position, std::uint64_t unix_ms) {
 StoreResult<void> Group::reload(std::uint64_t unix_ms) {
   const Origin self = std::exchange(self_, {});
   const std::uint64_t from_peers = entries_from_peers_;
+  feed_waits_.wrote_everything(applied_);
   std::destroy_at(&memtable_);
   origins_ = {};
   std::construct_at(&memtable_, store_, origins_, limits_.memtable, &deadline_clocks_);

@@ -19,6 +19,7 @@ std::expected<void, wire::Error> Group::write_shard(const ShardSettings& setting
 }
 
 void Group::read_shard_state() {
+  feed_waits_.wrote_everything(applied_);
   const auto served = [this] {
     return shard_.served() != nullptr ? shard_.served()->slots : shard::Slots::all();
   };

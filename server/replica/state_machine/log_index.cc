@@ -64,6 +64,17 @@ StoreResult<std::optional<std::uint64_t>> LogIndex::position_of(const Dot& dot,
   return run == runs->second.end() ? std::nullopt : std::optional(run->position);
 }
 
+StoreResult<std::optional<std::uint64_t>> LogIndex::find(const Dot& dot) const {
+  // A reader of the feed is usually in the last runs, and a seek would cost more than its read.
+  if (const auto runs = recent_.find(dot.origin);
+      runs != recent_.end() && runs->second.front().last < dot.n) {
+    const auto run = std::ranges::lower_bound(runs->second, dot.n, {}, &Place::last);
+    return run == runs->second.end() ? std::nullopt : std::optional(run->position);
+  }
+  const auto snapshot = store_.snapshot();
+  return position_of(dot, *snapshot->scan(place_key(dot.origin, dot.n), places_end(dot.origin)));
+}
+
 StoreResult<LogIndex::Found> LogIndex::read(const Origin& origin, std::uint64_t after,
                                             std::uint64_t upto, std::size_t max_bytes) const {
   Found found;

@@ -40,6 +40,8 @@ class LogIndex {
   // `after`; the receiver drops duplicates.
   [[nodiscard]] StoreResult<Found> read(const Origin& origin, std::uint64_t after,
                                         std::uint64_t upto, std::size_t max_bytes) const;
+  // The log position of the run with this dot, or after a gap that of a later run of its origin.
+  [[nodiscard]] StoreResult<std::optional<std::uint64_t>> find(const Dot& dot) const;
 
  private:
   struct Place {

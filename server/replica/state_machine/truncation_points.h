@@ -21,16 +21,28 @@ class TruncationPoints {
   struct Mark {
     std::uint64_t position = 0;
     VersionVector applied;
+    std::uint64_t time_us = 0;  // monotonic; no record up to the position is younger
   };
 
-  void add(std::uint64_t position, VersionVector applied) {
+  void add(std::uint64_t position, VersionVector applied, std::uint64_t time_us = 0) {
     if (!marks_.empty() && marks_.back().position >= position) {
       return;  // nothing was written since
     }
-    marks_.push_back({position, std::move(applied)});
-    if (marks_.size() > most_marks) {
-      marks_.erase(marks_.begin() + 1);  // the next truncations then take larger steps
+    marks_.push_back({position, std::move(applied), time_us});
+    if (marks_.size() > most_marks) {  // truncations then take larger steps, of about equal times
+      const auto span = [](auto mark) { return mark[1].time_us - mark[-1].time_us; };
+      auto densest = marks_.begin() + 1;
+      for (auto mark = densest; mark + 1 != marks_.end(); ++mark) {
+        densest = span(mark) < span(densest) ? mark : densest;
+      }
+      marks_.erase(densest);
     }
+  }
+  // The last position whose records are all at least so old; 0 if there is none.
+  [[nodiscard]] std::uint64_t older_than(std::uint64_t age_us, std::uint64_t now_us) const {
+    const auto behind = std::ranges::partition_point(
+        marks_, [&](const Mark& mark) { return mark.time_us + age_us <= now_us; });
+    return behind == marks_.begin() ? 0 : std::prev(behind)->position;
   }
   void forget_below(std::uint64_t position) {
     while (!marks_.empty() && marks_.front().position < position) {

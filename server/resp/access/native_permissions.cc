@@ -100,6 +100,7 @@ NeededPermission permission_for(CommandCode code) {
     case CommandCode::salvage:
     case CommandCode::adopt:
       return {"replicaof", KeyUse{.reads = true, .writes = true}};
+    case CommandCode::pipeline:  // its session checks the commands
     case CommandCode::shard_routes:
       return {"hello"};  // every user may run it
     case CommandCode::redis:

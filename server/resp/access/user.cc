@@ -198,6 +198,15 @@ bool User::may_use_any_key(const CommandInfo& info, KeyUse use) const {
   });
 }
 
+bool User::may_read_key(const CommandInfo& info, std::string_view key) const {
+  const std::string_view name = info.name;
+  return std::ranges::any_of(selectors, [&](const Selector& selector) {
+    AccessRequest request(info, {&name, 1});
+    return selector.allows_key(key, {.reads = true}) &&
+           selector.check(request).denial == Denial::none;
+  });
+}
+
 bool User::allows_channel(std::string_view channel, bool is_pattern) const {
   return std::ranges::any_of(selectors, [&](const Selector& selector) {
     return selector.allows_channel(channel, is_pattern);

@@ -50,6 +50,8 @@ struct User {
   [[nodiscard]] bool may_read_any_key(const CommandInfo& info) const {
     return may_use_any_key(info, {.reads = true});
   }
+  // For a command that shows keys without naming them.
+  [[nodiscard]] bool may_read_key(const CommandInfo& info, std::string_view key) const;
   [[nodiscard]] bool allows_channel(std::string_view channel, bool is_pattern) const;
 
   [[nodiscard]] std::vector<std::string_view> flags() const;  // "on", "nopass"

@@ -52,6 +52,7 @@ namespace starling::resp {
 [[nodiscard]] std::span<const Binding> cluster_commands();
 [[nodiscard]] std::span<const Binding> sentinel_commands();
 [[nodiscard]] std::span<const Binding> refused_commands();
+[[nodiscard]] std::span<const Binding> feed_commands();
 [[nodiscard]] std::span<const Binding> crdt_commands();
 
 }  // namespace starling::resp

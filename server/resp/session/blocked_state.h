@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -29,6 +30,7 @@ enum class BlockReason : std::uint8_t {
   batch,          // a Proxy: the last batch of strong keys is not committed yet
   // Woken by an event.
   element,         // BLPOP and the like: Waiters offers an element
+  change,          // CRDT.CHANGES: Server::resume, when FeedWaits has ended the wait
   disk_read,       // Server::wake, when the rows are in the cache
   password_hash,   // Server::wake, when the hash is computed
   unread_replies,  // the listener ends its backpressure
@@ -49,7 +51,7 @@ class BlockedState {
   [[nodiscard]] bool is_open_ended() const {
     return reason_ == BlockReason::element || reason_ == BlockReason::replication ||
            reason_ == BlockReason::log_sync || reason_ == BlockReason::write_pause ||
-           reason_ == BlockReason::leader_element;
+           reason_ == BlockReason::leader_element || reason_ == BlockReason::change;
   }
   // For INFO and CLIENT LIST. A request that is on its way to the leader counts as running.
   [[nodiscard]] bool shows_as_blocked() const {
@@ -63,6 +65,7 @@ class BlockedState {
   void end_request() {
     interruption_.reset();
     awaited_version_.reset();
+    feed_wait_.reset();
   }
 
   // The client's place in the queue for KeyLocks.
@@ -77,6 +80,9 @@ class BlockedState {
     return awaited_version_ ? *awaited_version_ : awaited_version_.emplace(replica.applied());
   }
   [[nodiscard]] bool has_awaited_version() const { return awaited_version_.has_value(); }
+
+  // Null unless CRDT.CHANGES has blocked.
+  [[nodiscard]] std::unique_ptr<replica::FeedWaits::Wait>& feed_wait() { return feed_wait_; }
 
   // CLIENT UNBLOCK: ends a wait for replication at its next run. False for any other reason.
   bool interrupt(Waiters::End how) {
@@ -117,6 +123,7 @@ class BlockedState {
   std::vector<std::string> request_;
   replica::LockWait lock_wait_;
   std::optional<VersionVector> awaited_version_;
+  std::unique_ptr<replica::FeedWaits::Wait> feed_wait_;
 };
 
 }  // namespace starling::resp

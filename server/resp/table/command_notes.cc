@@ -509,6 +509,8 @@ constexpr CommandNotes all_notes[] = {
     {"crdt.lost", "O(N) for the cells of the value", ""},
     {"crdt.promote", "O(N) for the cells of the value",
      "Replaces only the values that this node has seen."},
+    {"crdt.changes", "O(N) for the changes of all keys since the cursor",
+     "Shows the writes of the other side when the partition heals."},
     {"crdt.horizon", "O(N) for the members",
      "Stays where it is until the partition heals."},
     {"crdt.status", "O(N) for all members", ""},

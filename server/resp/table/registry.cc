@@ -49,6 +49,7 @@ std::vector<CommandFamily> command_families() {
       {cluster_commands_on_data(), true},
       {sentinel_commands(), false},
       {refused_commands(), false},
+      {feed_commands(), true},
       {crdt_commands(), false},
       {crdt_commands_on_data(), true},
   };

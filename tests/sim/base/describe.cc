@@ -114,6 +114,8 @@ const char* name_of(wire::CommandCode code) {
       return "repair";
     case raise_format:
       return "raise-format";
+    case pipeline:
+      return "pipeline";
     case shard_routes:
       return "shard-routes";
     case shard:

@@ -474,6 +474,14 @@ replica::RequestId Cluster::request(std::size_t index, wire::Request request, On
   return id;
 }
 
+std::vector<resp::Reply> Cluster::ask_at_once(std::size_t node, const std::vector<Words>& reads) {
+  if (!up(node) || pause_left_us(node) > 0) {
+    return {};
+  }
+  schedule_tick(*nodes_[node]);
+  return nodes_[node]->door->ask_at_once(reads);
+}
+
 void Cluster::give_up(std::size_t index, replica::RequestId id) {
   if (waiting_.erase(id) > 0 && up(index)) {
     coverage_.hit("client gone");

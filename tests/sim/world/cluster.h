@@ -118,6 +118,9 @@ class Cluster final : private Endpoints {
   replica::RequestId request(std::size_t node, wire::Request request, OnResponse done);
   // True until the request is answered or given up, or its node crashes.
   [[nodiscard]] bool is_unanswered(replica::RequestId id) const { return waiting_.contains(id); }
+  // See RedisPort. Empty if the node does not run.
+  [[nodiscard]] std::vector<resp::Reply> ask_at_once(std::size_t node,
+                                                     const std::vector<Words>& reads);
   void give_up(std::size_t node, replica::RequestId id);
   // Names the node with the oldest request that is unanswered for longer than this; empty if there
   // is none.

@@ -320,6 +320,21 @@ RedisPort::~RedisPort() {
   kept_.clear();
 }
 
+std::vector<resp::Reply> RedisPort::ask_at_once(const std::vector<Words>& reads) {
+  resp::Session session(node_->server(), "reader", "node");
+  std::string requests;
+  for (const Words& words : reads) {
+    put_request(requests, words);
+  }
+  session.received(requests);
+  std::vector<resp::Reply> replies;
+  resp::ReplyParser parser;
+  for (std::string_view output = session.output(); auto reply = parser.parse(output);) {
+    replies.push_back(std::move(*reply));
+  }
+  return replies;
+}
+
 void RedisPort::ask(replica::RequestId id, const wire::Request& request) {
   bury();
   auto connection = request.id == 0 ? nullptr : kept_[request.id];

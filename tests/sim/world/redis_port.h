@@ -12,8 +12,10 @@
 
 #include "server/replica/replica.h"
 #include "tests/sim/base/random.h"
+#include "tests/sim/base/redis_command.h"
 #include "tests/sim/oracle/oracle.h"
 #include "wire/messages.h"
+#include "wire/resp/reply_parser.h"
 
 namespace starling::sim {
 
@@ -64,6 +66,8 @@ class RedisPort {
   RedisPort& operator=(const RedisPort&) = delete;
 
   void ask(replica::RequestId id, const wire::Request& request);
+  // The replies to reads, up to the first one that has to wait. The judge does not see them.
+  [[nodiscard]] std::vector<resp::Reply> ask_at_once(const std::vector<Words>& reads);
   void give_up(replica::RequestId id);
   // Resumes sessions that wait for memory or for their turn.
   void resume();

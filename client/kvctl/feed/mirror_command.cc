@@ -1,0 +1,108 @@
+// kvctl mirror: its options, and a thread for each prefix.
+#include <algorithm>
+#include <chrono>
+#include <expected>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include <fmt/format.h>
+
+#include "client/kvctl/base/input.h"
+#include "client/kvctl/base/password.h"
+#include "client/kvctl/feed/commands.h"
+#include "client/kvctl/feed/prefix_mirror.h"
+
+namespace starling::cli {
+namespace {
+
+std::expected<std::vector<MirrorPlan>, std::string> mirror_plans(const Invocation& call) {
+  const auto interval = parse_duration(call.option("--interval", "1s"));
+  if (!interval) {
+    return std::unexpected("--interval requires a time such as 1s or 100ms");
+  }
+  std::vector<MirrorPlan> plans;
+  for (const bool is_up : {false, true}) {
+    for (std::string& prefix : comma_list(call.option(is_up ? "--up" : "--down"))) {
+      const auto overlaps = [&](const MirrorPlan& other) {
+        return prefixes_overlap(prefix, other.prefix);
+      };
+      if (prefixes_overlap(prefix, mirror_state_prefix) || std::ranges::any_of(plans, overlaps)) {
+        return std::unexpected(
+            fmt::format("the prefix '{}' overlaps another one, or {} with the cursors", prefix,
+                        mirror_state_prefix));
+      }
+      plans.push_back({.prefix = std::move(prefix),
+                       .is_up = is_up,
+                       .adopts = call.has("--adopt"),
+                       .overwrites = call.has("--overwrite"),
+                       // A service with --overwrite would wipe the hub after the loss of a disk.
+                       .is_once = call.has("--once") || call.has("--overwrite"),
+                       .interval = *interval});
+    }
+  }
+  if (plans.empty()) {
+    return std::unexpected("name a prefix with --down or --up");
+  }
+  return plans;
+}
+
+std::expected<Globals, std::string> hub_globals(const Globals& edge, const Invocation& call) {
+  Globals hub;
+  hub.timeout = edge.timeout;
+  hub.nodes = comma_list(call.option("--hub"));
+  if (hub.nodes.empty() || std::ranges::count(hub.nodes, "") > 0) {
+    return std::unexpected("--hub requires the addresses of its nodes, as a:7001,b:7001");
+  }
+  const Tls tls{.authority = call.option("--hub-tls-ca"),
+                .certificate = call.option("--hub-tls-cert"),
+                .key = call.option("--hub-tls-key")};
+  if (tls.certificate.empty() != tls.key.empty()) {
+    return std::unexpected("--hub-tls-cert and --hub-tls-key must be given together");
+  }
+  if (!tls.authority.empty() || !tls.certificate.empty()) {
+    hub.tls = tls;
+  }
+  const std::string file = call.option("--hub-password-file");
+  if (file.empty() && call.has("--hub-user")) {
+    return std::unexpected("--hub-user requires --hub-password-file");
+  }
+  if (!file.empty()) {
+    hub.user = call.option("--hub-user", "default");
+    auto password = read_password(file, hub.user);
+    if (!password) {
+      return std::unexpected(std::move(password.error()));
+    }
+    hub.password = std::move(*password);
+  }
+  return hub;
+}
+
+// Each write of the mirror would be a new change of the owner.
+bool is_same_node(const Globals& edge, const Globals& hub) {
+  return std::ranges::find_first_of(edge.nodes, hub.nodes) != edge.nodes.end();
+}
+
+}  // namespace
+
+int run_mirror(Session& session, const Invocation& call) {
+  const Globals& globals = session.globals();
+  const auto plans = mirror_plans(call);
+  const auto of_hub = plans ? hub_globals(globals, call) : std::unexpected(plans.error());
+  if (!of_hub || is_same_node(globals, *of_hub)) {
+    const std::string problem = of_hub ? "--hub names the edge itself" : of_hub.error();
+    return fail(globals, usage_failure("mirror: " + problem, "kvctl help mirror"));
+  }
+  Session hub(*of_hub);
+  std::vector<std::jthread> threads;
+  for (const MirrorPlan& plan : *plans) {
+    threads.emplace_back([&globals, &edge = session.client(), &hub = hub.client(), plan] {
+      if (const auto failure = PrefixMirror(globals, edge, hub, plan).run()) {
+        exit_with(globals, *failure);
+      }
+    });
+  }
+  return exit_ok;
+}
+
+}  // namespace starling::cli

@@ -1,0 +1,263 @@
+#include "client/kvctl/feed/prefix_mirror.h"
+
+#include <algorithm>
+#include <iterator>
+#include <thread>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "client/kvctl/base/terminal.h"
+
+namespace starling::cli {
+namespace {
+
+using namespace std::chrono_literals;
+
+// Waits for a first change, and adds the pages that follow at once.
+Result<std::vector<KeyChange>> gather_changes(Watch& watch, std::chrono::milliseconds timeout) {
+  constexpr int most_pages = 64;
+  constexpr std::size_t enough = 1000;
+  constexpr std::size_t enough_bytes = 1u << 20;
+  std::vector<KeyChange> all;
+  std::size_t bytes = 0;
+  for (int page = 0; page < most_pages && all.size() < enough && bytes < enough_bytes; ++page) {
+    auto changes = watch.next(page == 0 ? timeout : 0ms);
+    if (!changes) {
+      return changes;
+    }
+    for (KeyChange& change : *changes) {
+      bytes += change.value.size();
+      for (const std::string& field : change.fields) {
+        bytes += field.size();
+      }
+      all.push_back(std::move(change));
+    }
+    if (watch.is_caught_up()) {
+      break;
+    }
+  }
+  return all;
+}
+
+// Removes the changes of this kind, and returns their number.
+int take_marks(std::vector<KeyChange>& changes, KeyChange::Kind kind) {
+  return static_cast<int>(
+      std::erase_if(changes, [&](const KeyChange& change) { return change.kind == kind; }));
+}
+
+Error lost_state() { return {ErrorCode::behind, "the edge has lost the cursors of the mirror"}; }
+
+}  // namespace
+
+PrefixMirror::PrefixMirror(const Globals& globals, Client& edge, Client& hub, MirrorPlan plan)
+    : globals_(globals),
+      plan_(std::move(plan)),
+      subject_(fmt::format("mirror --{} {}", plan_.is_up ? "up" : "down", escaped(plan_.prefix))),
+      state_key_(
+          fmt::format("{}{}:{}", mirror_state_prefix, plan_.is_up ? "up" : "down", plan_.prefix)),
+      edge_(edge),
+      owner_client_(plan_.is_up ? edge : hub),
+      copy_client_(plan_.is_up ? hub : edge) {}
+
+Watch PrefixMirror::watch(Client& side, std::string cursor) const {
+  return side.watch({.prefix = plan_.prefix, .db = globals_.db, .cursor = std::move(cursor)});
+}
+
+// After an error it goes back to the stored cursors, as after a kill.
+std::optional<Failure> PrefixMirror::run() {
+  for (;;) {
+    const auto followed = follow();
+    if (followed || refusal_) {
+      return refusal_;
+    }
+    const Error& error = followed.error();
+    if (error.reason == ErrorReason::foreign_cursor && !std::exchange(ignores_state_, true)) {
+      continue;
+    }
+    if (!may_pass(error) || (plan_.is_once && error.reason != ErrorReason::cursor_expired)) {
+      return describe(error, subject_, {});
+    }
+    outage_.failed(error.message);
+  }
+}
+
+Result<void> PrefixMirror::follow() {
+  auto state = resume();
+  for (is_idle_ = false; state && !(plan_.is_once && is_idle_);) {
+    state = round();
+    if (state) {
+      outage_.ended();
+    }
+  }
+  return state;
+}
+
+// ---------------------------------------------------------------- the beginning
+
+Result<void> PrefixMirror::resume() {
+  const auto stored = edge_.string(state_key_, globals_.db).get();
+  if (!stored) {
+    return std::unexpected(stored.error());
+  }
+  const std::size_t line_end = stored->value_or("").find('\n');
+  if (line_end == std::string::npos || ignores_state_) {
+    return begin();
+  }
+  owner_ = watch(owner_client_, (*stored)->substr(0, line_end));
+  copy_ = watch(copy_client_, (*stored)->substr(line_end + 1));
+  is_fresh_ = false;
+  scans_ = 0;
+  echoes_.clear();
+  return {};
+}
+
+// Without cursors the owner may be an edge with a new disk, or the wrong hub.
+Result<void> PrefixMirror::begin() {
+  const bool adopts = plan_.adopts && plan_.is_up;
+  if (adopts) {
+    if (auto adopted = adopt(); !adopted) {
+      return adopted;
+    }
+  }
+  const auto has_keys = adopts || plan_.overwrites ? false : copy_has_keys();
+  if (!has_keys) {
+    return std::unexpected(has_keys.error());
+  }
+  if (*has_keys) {
+    refusal_ = {
+        .exit = exit_refused,
+        .code = "refused",
+        .what = fmt::format("{}: the {} has keys with this prefix, which the mirror might delete",
+                            subject_, plan_.is_up ? "hub" : "edge"),
+        .where = {},
+        .cause =
+            "the edge has no cursors for this hub: one of the two is new, or has lost its data",
+        .advice = plan_.is_up ? "--adopt downloads them first; --overwrite replaces them"
+                              : "check --hub; --overwrite replaces them by those of the hub"};
+    return std::unexpected(lost_state());
+  }
+  compare_all();
+  auto stored = store_cursors({});
+  ignores_state_ = ignores_state_ && !stored;
+  return stored;
+}
+
+Result<bool> PrefixMirror::copy_has_keys() {
+  for (Watch keys = watch(copy_client_); !keys.is_caught_up();) {
+    auto changes = keys.next(0ms);
+    if (!changes) {
+      return std::unexpected(changes.error());
+    }
+    take_marks(*changes, KeyChange::Kind::reset);
+    take_marks(*changes, KeyChange::Kind::synced);
+    if (!changes->empty()) {
+      return true;
+    }
+  }
+  return false;
+}
+
+Result<void> PrefixMirror::adopt() {
+  Watch hub = watch(copy_client_);
+  Watch edge = watch(edge_);
+  KeyCopier copier({hub, edge, edge_, globals_.db, [] { return Result<void>(); }});
+  for (bool is_synced = false; !is_synced;) {
+    auto changes = hub.next(0ms);
+    if (!changes) {
+      return std::unexpected(changes.error());
+    }
+    take_marks(*changes, KeyChange::Kind::reset);
+    is_synced = take_marks(*changes, KeyChange::Kind::synced) > 0;
+    std::set<std::string> keys;
+    std::ranges::transform(*changes, std::inserter(keys, keys.end()), &KeyChange::key);
+    if (auto completed = copier.complete(keys); !completed) {
+      return completed;
+    }
+  }
+  return {};
+}
+
+// Each side names all of its keys, so the mirror needs no list of them.
+void PrefixMirror::compare_all() {
+  owner_ = watch(owner_client_);
+  copy_ = watch(copy_client_);
+  is_fresh_ = true;
+  scans_ = 2;
+  echoes_.clear();
+}
+
+// ---------------------------------------------------------------- a round
+
+Result<void> PrefixMirror::round() {
+  const bool may_wait = owner_.is_caught_up() && copy_.is_caught_up() && !plan_.is_once;
+  auto of_owner = gather_changes(owner_, may_wait ? 1000ms : 0ms);
+  auto of_copy = of_owner ? gather_changes(copy_, 0ms) : of_owner;
+  if (!of_copy) {
+    return std::unexpected(of_copy.error());
+  }
+  const int resets =
+      take_marks(*of_owner, KeyChange::Kind::reset) + take_marks(*of_copy, KeyChange::Kind::reset);
+  if (resets != (std::exchange(is_fresh_, false) ? 2 : 0)) {
+    print_note(globals_, subject_, "a feed has expired or was flushed; comparing all keys");
+    compare_all();
+    is_idle_ = false;
+    return {};
+  }
+  const int scans_ended = take_marks(*of_owner, KeyChange::Kind::synced) +
+                          take_marks(*of_copy, KeyChange::Kind::synced);
+  const bool has_changes = !of_owner->empty() || !of_copy->empty();
+  const bool is_caught_up = owner_.is_caught_up() && copy_.is_caught_up();
+  is_idle_ = is_caught_up && !has_changes;
+  const bool pauses = is_caught_up && !of_owner->empty() && !plan_.is_once;
+  auto done = settle(std::move(*of_owner), *of_copy);
+  if (done && (has_changes || scans_ended > 0 || plan_.is_once ||
+               std::chrono::steady_clock::now() > stored_at_ + 10s)) {
+    done = store_cursors("XX");
+  }
+  if (done && scans_ > 0 && (scans_ -= scans_ended) == 0) {
+    print_note(globals_, subject_, "all keys are compared");
+  }
+  std::this_thread::sleep_for(done && pauses ? plan_.interval : 0ms);
+  return done;
+}
+
+Result<void> PrefixMirror::settle(Changes of_owner, const Changes& of_copy) {
+  std::set<std::string> unsettled = echoes_.other_keys(of_copy);
+  if (copy_.is_caught_up()) {
+    echoes_.clear();
+  }
+  for (KeyChange& change : of_owner) {
+    using enum KeyChange::Kind;
+    change.kind = scans_ > 0 && change.kind == set ? read : change.kind;  // it may be equal
+  }
+  echoes_.expect(of_owner);
+  KeyCopier copier({owner_, copy_, copy_client_, globals_.db, [this] { return check_state(); }});
+  const auto applied = copier.apply(of_owner, unsettled);
+  return applied ? copier.equalize(unsettled) : applied;
+}
+
+// ---------------------------------------------------------------- the cursors
+
+Result<void> PrefixMirror::store_cursors(std::string condition) {
+  RedisCommand set{"SET", state_key_, owner_.cursor() + "\n" + copy_.cursor(),
+                   std::move(condition)};
+  std::erase(set, "");
+  const auto reply = edge_.command(std::move(set), globals_.db);
+  stored_at_ = std::chrono::steady_clock::now();
+  if (!reply || reply->is_nil()) {
+    return std::unexpected(reply ? lost_state() : reply.error());
+  }
+  return {};
+}
+
+// A flush of the edge removes the cursors, too. It must not reach the hub.
+Result<void> PrefixMirror::check_state() const {
+  const auto exists = plan_.is_up ? edge_.exists(state_key_, globals_.db) : true;
+  if (!exists || !*exists) {
+    return std::unexpected(exists ? lost_state() : exists.error());
+  }
+  return {};
+}
+
+}  // namespace starling::cli

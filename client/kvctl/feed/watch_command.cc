@@ -1,0 +1,163 @@
+// kvctl watch
+#include <cerrno>
+#include <chrono>
+#include <filesystem>
+#include <string>
+#include <vector>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include "client/kvctl/base/input.h"
+#include "client/kvctl/base/json.h"
+#include "client/kvctl/base/terminal.h"
+#include "client/kvctl/feed/commands.h"
+#include "client/kvctl/feed/service.h"
+#include "wire/file/atomic_file.h"
+
+namespace starling::cli {
+namespace {
+
+using ChangeKind = KeyChange::Kind;
+
+bool has_key(const KeyChange& change) {
+  return change.kind != ChangeKind::reset && change.kind != ChangeKind::synced;
+}
+bool has_element(const KeyChange& change) {
+  return change.kind == ChangeKind::put || change.kind == ChangeKind::remove;
+}
+bool has_value(const KeyChange& change) {
+  return change.kind == ChangeKind::set ||
+         (change.kind == ChangeKind::put && change.type != "set" && change.type != "stream");
+}
+
+// As `kvctl batch` reads a word.
+std::string change_word(std::string_view bytes) {
+  std::string text;
+  for (const char byte : bytes) {
+    text += byte == '"' || byte == '\\' ? std::string{'\\', byte} : std::string{byte};
+  }
+  text = escaped(text);
+  return text.empty() || text != bytes || text.find_first_of(" '#") != std::string::npos
+             ? '"' + text + '"'
+             : text;
+}
+
+// put cart:2 tea 1
+std::string change_line(const KeyChange& change) {
+  std::string line(name(change.kind));
+  line += has_key(change) ? " " + change_word(change.key) : "";
+  line += change.kind == ChangeKind::read ? " " + change_word(change.type) : "";
+  line += has_element(change) ? " " + change_word(change.element) : "";
+  line += has_value(change) ? " " + change_word(change.value) : "";
+  for (const std::string& field : change.fields) {
+    line += " " + change_word(field);
+  }
+  return change.expires_at_ms ? fmt::format("{} expires-at {}", line, *change.expires_at_ms) : line;
+}
+
+std::string change_json(const KeyChange& change) {
+  std::string json = fmt::format(R"({{"change":"{}")", name(change.kind));
+  if (has_key(change)) {
+    json += fmt::format(R"(,"key":{},"type":{})", json_bytes(change.key), json_bytes(change.type));
+  }
+  json += has_element(change) ? R"(,"element":)" + json_bytes(change.element) : "";
+  json += has_value(change) ? R"(,"value":)" + json_bytes(change.value) : "";
+  if (!change.fields.empty()) {
+    std::vector<std::string> fields;
+    std::ranges::transform(change.fields, std::back_inserter(fields), json_bytes);
+    json += fmt::format(R"(,"fields":[{}])", fmt::join(fields, ","));
+  }
+  if (change.expires_at_ms) {
+    json += fmt::format(R"(,"expires_at_ms":{})", *change.expires_at_ms);
+  }
+  return json + "}";
+}
+
+// A write syncs the disk, so a busy watch stores its cursor only once a second.
+class CursorFile {
+ public:
+  explicit CursorFile(std::string path) : path_(std::move(path)) {}
+
+  // Empty if there is no file yet.
+  [[nodiscard]] std::expected<std::string, std::string> read() const {
+    std::error_code unknown;
+    if (path_.empty() || (!std::filesystem::exists(path_, unknown) && !unknown)) {
+      return "";
+    }
+    const auto text = read_whole(path_);
+    return text ? text->substr(0, text->find_first_of("\r\n")) : text;
+  }
+
+  [[nodiscard]] FileResult store(const std::string& cursor, bool is_last) {
+    const auto now = std::chrono::steady_clock::now();
+    if (path_.empty() || cursor == stored_ || (now < next_write_ && !is_last)) {
+      return {};
+    }
+    stored_ = cursor;
+    next_write_ = now + std::chrono::seconds(1);
+    return write_file_atomically(path_, cursor + "\n", 0644);
+  }
+
+ private:
+  std::string path_;
+  std::string stored_;
+  std::chrono::steady_clock::time_point next_write_;
+};
+
+Failure cursor_failure(const Session& session, const std::string& path, const Error& error) {
+  return {.exit = exit_refused,
+          .code = "refused",
+          .what = fmt::format("watch: the cursor in {} cannot be used", escaped(path)),
+          .where = session.where(),
+          .cause = error.message,
+          .advice = "check --node, --prefix and --db; remove the file to begin with all keys"};
+}
+
+}  // namespace
+
+int run_watch(Session& session, const Invocation& call) {
+  using namespace std::chrono_literals;
+  const Globals& globals = session.globals();
+  const std::string path = call.option("--cursor-file");
+  CursorFile file(path);
+  const auto cursor = file.read();
+  if (!cursor) {
+    return fail(globals, usage_failure("watch: " + cursor.error(), "check --cursor-file"));
+  }
+  Watch watch = session.client().watch({.prefix = call.option("--prefix"),
+                                        .db = globals.db,
+                                        .cursor = *cursor,
+                                        .from_now = call.has("--now")});
+  const bool is_once = call.has("--once");
+  Outage outage(globals, "watch");
+  for (bool has_begun = false;; has_begun = true) {
+    const auto changes = watch.next(is_once || !has_begun ? 0s : 1s);
+    if (!changes && changes.error().code == ErrorCode::bad_request && !cursor->empty()) {
+      return fail(globals, cursor_failure(session, path, changes.error()));
+    }
+    if (!changes && (is_once || !has_begun || !may_pass(changes.error()))) {
+      return fail(globals, session, "watch", changes.error());
+    }
+    if (!changes) {
+      outage.failed(changes.error().message);
+      continue;
+    }
+    outage.ended();
+    for (const KeyChange& change : *changes) {
+      print_line(globals.json ? change_json(change) : change_line(change));
+    }
+    if (!flush_output()) {
+      return errno == EPIPE ? exit_ok : exit_failed;
+    }
+    const bool is_last = is_once && watch.is_caught_up();
+    if (const auto stored = file.store(watch.cursor(), is_last); !stored) {
+      return fail(globals, file_failure("watch", "write", path, stored.error().message()));
+    }
+    if (is_last) {
+      return exit_ok;
+    }
+  }
+}
+
+}  // namespace starling::cli

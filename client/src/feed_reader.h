@@ -1,0 +1,67 @@
+// Reads the change feeds of all shards, behind Watch and AsyncWatch.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "client/src/pipelines.h"
+
+namespace starling {
+
+// It begins with one part for all slots. The answer of a shard tells its slots, and the others
+// become a new part. If one part expires, all begin again, so a program never has to know slots.
+// Strand: that of the dispatcher. Answers change no part before `next` or `run` takes them, so the
+// caller of these may also call the const functions.
+class FeedReader {
+ public:
+  FeedReader(std::shared_ptr<Dispatcher> dispatcher, WatchOptions options);
+
+  [[nodiscard]] Dispatcher& dispatcher() const { return pipelines_.dispatcher(); }
+  asio::awaitable<Result<std::vector<KeyChange>>> next(std::chrono::milliseconds timeout);
+  asio::awaitable<Result<RedisReplies>> run(std::vector<RedisCommand> commands);
+  // For example "following;5f1d…;0-8191=4a07…;8192-16383=ALL". The hash is that of the scope.
+  [[nodiscard]] std::string cursor() const;
+  [[nodiscard]] bool is_caught_up() const;
+
+ private:
+  using Clock = Pipelines::Clock;
+  enum class Phase : std::uint8_t { resetting, syncing, following };
+  enum class Progress : std::uint8_t { scan, more, end };
+  struct Part {
+    Part(const shard::Slots& slots, std::string cursor);
+    [[nodiscard]] bool has_begun() const { return cursor != "ALL" && cursor != "NOW"; }
+
+    shard::Slots slots;
+    std::string key;  // in one of them
+    std::string cursor;
+    Progress progress = Progress::scan;
+    Pipelines::Answer poll;
+    Clock::time_point poll_ends;  // the end of its BLOCK
+  };
+
+  [[nodiscard]] std::string scope_hash() const;
+  [[nodiscard]] bool resume(std::string_view cursor);
+  void restart();
+  [[nodiscard]] RedisCommand request(const Part& part, std::string option,
+                                     std::int64_t value) const;
+  [[nodiscard]] Pipelines::Answer send(const Part& part, std::vector<RedisCommand> commands);
+  void poll(Part& part, Clock::time_point until);
+  // Returns the replies without that of SELECT, if the first and last one are pages.
+  [[nodiscard]] Result<RedisReplies> checked(Result<RedisReplies> replies) const;
+  [[nodiscard]] Result<std::vector<KeyChange>> take_answers();
+  [[nodiscard]] Result<void> take_page(std::size_t part, RedisReply page,
+                                       std::vector<KeyChange>& changes);
+
+  Pipelines pipelines_;
+  WatchOptions options_;
+  std::optional<Error> bad_cursor_;
+  Phase phase_ = Phase::following;
+  std::vector<Part> parts_;
+};
+
+}  // namespace starling

@@ -1,0 +1,86 @@
+// The blocking forms of a watch and a subscription.
+#include <utility>
+
+#include <asio/co_spawn.hpp>
+#include <asio/use_future.hpp>
+#include <starling/client.h>
+
+#include "client/src/client_thread.h"
+#include "client/src/feed_reader.h"
+#include "client/src/subscriber.h"
+
+namespace starling {
+namespace {
+
+template <typename T>
+Result<T> run_and_wait(const ClientThread& thread, asio::awaitable<Result<T>> work) {
+  if (thread.is_inherited()) {
+    return std::unexpected(ClientThread::inherited_error());
+  }
+  return asio::co_spawn(thread.dispatcher()->strand(), std::move(work), asio::use_future).get();
+}
+
+std::unique_ptr<ClientThread> thread_beside(const ClientThread& client) {
+  return std::make_unique<ClientThread>(
+      [&](const auto& executor) { return client.dispatcher()->sibling(executor); });
+}
+
+}  // namespace
+
+Watch Client::watch(WatchOptions options) { return {thread_beside(*thread_), std::move(options)}; }
+
+Watch::Watch(std::unique_ptr<ClientThread> thread, WatchOptions options)
+    : thread_(std::move(thread)),
+      reader_(std::make_shared<FeedReader>(thread_->dispatcher(), std::move(options))) {}
+
+Watch::Watch(Watch&&) noexcept = default;
+
+// `other` destroys the reader before its thread.
+Watch& Watch::operator=(Watch&& other) noexcept {
+  thread_.swap(other.thread_);
+  reader_.swap(other.reader_);
+  return *this;
+}
+
+Watch::~Watch() { ClientThread::abandon_if_inherited(thread_); }
+
+Result<std::vector<KeyChange>> Watch::next(std::chrono::milliseconds timeout) {
+  return run_and_wait(*thread_, reader_->next(timeout));
+}
+
+Result<RedisReplies> Watch::run(std::vector<RedisCommand> commands) {
+  return run_and_wait(*thread_, reader_->run(std::move(commands)));
+}
+
+std::string Watch::cursor() const { return reader_->cursor(); }
+
+bool Watch::is_caught_up() const { return reader_->is_caught_up(); }
+
+Result<Subscription> Client::subscribe(ChannelSet channels) {
+  Subscription subscription(thread_beside(*thread_), std::move(channels));
+  const auto done = run_and_wait(*subscription.thread_, subscription.subscriber_->subscribe());
+  if (!done) {
+    return std::unexpected(done.error());
+  }
+  return subscription;
+}
+
+Subscription::Subscription(std::unique_ptr<ClientThread> thread, ChannelSet channels)
+    : thread_(std::move(thread)),
+      subscriber_(std::make_shared<Subscriber>(thread_->dispatcher(), std::move(channels))) {}
+
+Subscription::Subscription(Subscription&&) noexcept = default;
+
+Subscription& Subscription::operator=(Subscription&& other) noexcept {
+  thread_.swap(other.thread_);
+  subscriber_.swap(other.subscriber_);
+  return *this;
+}
+
+Subscription::~Subscription() { ClientThread::abandon_if_inherited(thread_); }
+
+Result<std::vector<ChannelMessage>> Subscription::next(std::chrono::milliseconds timeout) {
+  return run_and_wait(*thread_, subscriber_->next(timeout));
+}
+
+}  // namespace starling

@@ -1,0 +1,213 @@
+#include "server/replica/feed.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "crdt/mutants.h"
+
+namespace starling::replica {
+namespace {
+
+using FeedRefusal = Feed::Refusal;
+
+FeedRefusal feed_expired(std::string why) { return {FeedRefusal::Kind::expired, std::move(why)}; }
+
+FeedRefusal feed_gap() {
+  return feed_expired("the log of this node lacks changes behind the cursor (--feed-retention)");
+}
+
+FeedRefusal feed_behind() {
+  return {FeedRefusal::Kind::behind, "this node lacks writes that the reader has seen"};
+}
+
+// False if the position lacks ops of the sealed origins.
+bool pass_seal(const Seal& seal, VersionVector& position) {
+  const bool has_all = std::ranges::all_of(
+      seal.ends, [&](const End& end) { return position.covers({end.origin, end.n}); });
+  position.seal(seal.node, seal.epoch);
+  return has_all;
+}
+
+// The result is false if the visitor has ended the read.
+std::expected<bool, FeedRefusal> read_feed_run(const Run& run, VersionVector& position,
+                                               const FeedScope& scope, const Feed::Visit& visit) {
+  if (position.covers({run.origin, run.last})) {
+    return true;
+  }
+  if (run.first > position.at(run.origin) + 1 && !mutant("feed_ignores_transfer")) {
+    return std::unexpected(feed_gap());
+  }
+  for (RunReader entries(run); !entries.done();) {
+    const bool is_whole = entries.next();
+    if (is_whole && position.covers({run.origin, entries.last()})) {
+      continue;
+    }
+    const auto ops = decode_changes(entries.bytes());
+    if (!is_whole || !ops) {
+      return std::unexpected(feed_expired("an entry in the log of this node is corrupt"));
+    }
+    for (std::uint64_t n = std::max(entries.first(), position.at(run.origin) + 1);
+         n <= entries.last(); ++n) {
+      const Op& op = (*ops)[n - entries.first()];
+      position.advance({run.origin, n});
+      if (const auto* seal = std::get_if<Seal>(&op.change);
+          seal != nullptr && !pass_seal(*seal, position)) {
+        return std::unexpected(feed_gap());
+      }
+      if (scope.has(op) && !visit(op)) {
+        return false;
+      }
+    }
+  }
+  return true;
+}
+
+}  // namespace
+
+// From the plan of a split on, a node serves only the slots of its half (R11.5).
+const shard::Claim* Feed::claim() const {
+  const ShardState& state = group_.shard();
+  return state.half() != nullptr       ? &state.half()->claim
+         : state.settings() != nullptr ? &state.settings()->claim
+                                       : nullptr;
+}
+
+FeedCursor Feed::end(Now now) {
+  truncation_.note_reader(now);
+  return {group_.self().node, claim() != nullptr ? claim()->id : 0, group_.applied(),
+          group_.applied()};
+}
+
+bool Feed::knows_writers(const FeedCursor& cursor) const {
+  const auto knows = [&](std::uint64_t node) {
+    return replicator_.members().find(node) != nullptr || group_.shard().has_departed(node);
+  };
+  return knows(cursor.issuer) ||
+         std::ranges::any_of(cursor.seen.seals(), knows, &VersionVector::Seal::node) ||
+         std::ranges::any_of(cursor.seen.components(),
+                             [&](const auto& one) { return knows(one.origin.node); });
+}
+
+std::optional<FeedRefusal> Feed::check_shard(const FeedCursor& cursor) const {
+  const shard::Claim* const own = claim();
+  const bool is_own = cursor.shard == (own != nullptr ? own->id : 0);
+  if (is_own && (own != nullptr || knows_writers(cursor))) {
+    return std::nullopt;
+  }
+  if (own != nullptr &&
+      (cursor.shard == 0 ? knows_writers(cursor) : own->descends_from(cursor.shard))) {
+    return feed_expired("the shard has changed since this cursor");
+  }
+  if (const SplitPlan* const plan = group_.shard().plan();
+      plan == nullptr && replicator_.members().find(cursor.issuer) != nullptr) {
+    return feed_behind();  // the issuer has a later claim or plan
+  }
+  return FeedRefusal{FeedRefusal::Kind::foreign, "this cursor is of another cluster or shard"};
+}
+
+// A seal covers all ops of an origin, even those that a power cut has destroyed.
+std::optional<FeedRefusal> Feed::check_seen(const VersionVector& seen) const {
+  const VersionVector& applied = group_.applied();
+  if (!seen.leq(applied) || group_.has_new_ends()) {
+    return feed_behind();
+  }
+  for (const auto& [origin, n] : seen.components()) {
+    if (applied.sealed(origin) && ends_.of(origin).value_or(0) < n) {
+      return feed_expired("the reader may have seen writes that the cluster has lost");
+    }
+  }
+  return std::nullopt;
+}
+
+std::expected<void, FeedRefusal> Feed::adopt(FeedCursor& cursor, Now now) {
+  auto refusal = check_shard(cursor);
+  if (!refusal) {
+    refusal = check_seen(mutant("feed_one_vector") ? cursor.position : cursor.seen);
+  }
+  if (refusal) {
+    return std::unexpected(std::move(*refusal));
+  }
+  truncation_.note_reader(now);
+  cursor.issuer = group_.self().node;
+  cursor.seen = group_.applied();
+  return {};
+}
+
+// The record of the current tick follows the log. Dots that the index lacks are in that record, or
+// else they are a gap.
+StoreResult<std::uint64_t> Feed::first_record(const VersionVector& position) const {
+  VersionVector written = ends_.all();
+  for (const auto& [origin, n] : group_.applied().components()) {
+    written.advance({origin, n});
+  }
+  std::uint64_t first = group_.log_position() + 1;
+  for (const auto& [origin, n] : written.components()) {
+    if (group_.applied().covers({origin, n}) && !position.covers({origin, n})) {
+      const auto found = group_.log().find({origin, position.at(origin) + 1});
+      if (!found) {
+        return std::unexpected(found.error());
+      }
+      first = std::min(first, found->value_or(first));
+    }
+  }
+  return first;
+}
+
+StoreResult<std::optional<Record>> Feed::record_at(std::uint64_t position) const {
+  if (position > group_.log_position()) {
+    return group_.open_record();
+  }
+  const auto bytes = store_.read_record(position);
+  if (!bytes) {
+    return std::unexpected(bytes.error());
+  }
+  return *bytes ? Record::decode(**bytes) : std::nullopt;
+}
+
+std::expected<void, FeedRefusal> Feed::read(FeedCursor& cursor, const FeedScope& scope,
+                                            const Visit& visit) const {
+  constexpr std::size_t most_bytes = 256u << 10;  // a few milliseconds
+  const auto unreadable = [](const StoreError& error) {
+    return std::unexpected(FeedRefusal{FeedRefusal::Kind::storage, error.message});
+  };
+  if (cursor.position == cursor.seen) {
+    return {};
+  }
+  const auto first = first_record(cursor.position);
+  if (!first) {
+    return unreadable(first.error());
+  }
+  const VersionVector before = cursor.position;
+  std::size_t bytes = 0;
+  for (std::uint64_t at = *first; at <= group_.log_position() + 1; ++at) {
+    const auto record = record_at(at);
+    if (!record) {
+      return unreadable(record.error());
+    }
+    if (!*record) {
+      return std::unexpected(feed_gap());
+    }
+    for (const Run& run : (*record)->runs()) {
+      const auto goes_on = read_feed_run(run, cursor.position, scope, visit);
+      if (!goes_on) {
+        return std::unexpected(goes_on.error());
+      }
+      if (!*goes_on) {
+        cursor.position = mutant("feed_jumps_to_v") ? cursor.seen : cursor.position;
+        return {};
+      }
+    }
+    bytes += (*record)->bytes();
+    if (bytes > most_bytes && cursor.position != before) {
+      return {};
+    }
+  }
+  if (mutant("feed_ignores_transfer")) {
+    cursor.position = cursor.seen;
+  }
+  // The rest has come with a state transfer.
+  return cursor.position == cursor.seen ? std::expected<void, FeedRefusal>()
+                                        : std::unexpected(feed_gap());
+}
+
+}  // namespace starling::replica

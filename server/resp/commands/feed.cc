@@ -1,0 +1,194 @@
+// CRDT.CHANGES: the change feed (R13).
+#include "server/replica/feed.h"
+
+#include <algorithm>
+#include <array>
+#include <limits>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "server/replica/objects/keyspace.h"
+#include "server/resp/commands/families.h"
+#include "server/resp/session/session.h"
+#include "server/resp/values/changes.h"
+
+namespace starling::resp {
+namespace {
+
+using replica::Feed;
+using replica::FeedCursor;
+
+struct FeedRequest {
+  replica::FeedScope scope;
+  std::size_t count = 1000;
+  std::optional<std::uint64_t> until_us{};  // of BLOCK
+};
+
+// After wrong arguments, answers the error and returns nullopt.
+std::optional<FeedRequest> parse_feed_request(const Call& call) {
+  constexpr std::int64_t most_changes = 10'000;
+  constexpr std::int64_t longest_block_ms = std::int64_t{1} << 40;
+  FeedRequest request{.scope = {call.db}};
+  for (std::size_t i = 2; i < call.size(); i += 2) {
+    const bool is_count = is_word(call[i], "COUNT");
+    const bool is_prefix = is_word(call[i], "PREFIX");
+    if (i + 1 == call.size() || !(is_count || is_prefix || is_word(call[i], "BLOCK"))) {
+      call.syntax_error();
+      return std::nullopt;
+    }
+    const auto number = is_prefix ? std::optional<std::int64_t>(0) : call.integer(i + 1);
+    if (!number) {
+      return std::nullopt;
+    }
+    if (*number < 0) {
+      call.reply.error("ERR " + upper_case(call[i]) + " must not be negative");
+      return std::nullopt;
+    }
+    if (is_prefix) {
+      request.scope.prefix = call[i + 1];
+    } else if (is_count) {
+      request.count = static_cast<std::size_t>(std::min(*number, most_changes));
+    } else {
+      const std::int64_t ms = *number == 0 ? longest_block_ms : std::min(*number, longest_block_ms);
+      request.until_us =
+          call.session.request().arrived_us() + static_cast<std::uint64_t>(ms) * 1000;
+    }
+  }
+  return request;
+}
+
+void refuse_cursor(const Call& call, const Feed::Refusal& refusal) {
+  using enum Feed::Refusal::Kind;
+  constexpr std::uint64_t timeout_us = 5'000'000;  // as for SESSION
+  const std::uint64_t deadline_us = call.session.request().arrived_us() + timeout_us;
+  if (refusal.kind == behind && call.session.request().now_us() < deadline_us) {
+    call.server.backend().wake_by(deadline_us);
+    call.session.block(BlockReason::session_token);
+    return;
+  }
+  call.reply.error(
+      refusal.kind == behind    ? "BEHIND " + refusal.message + "; try again, or ask another node"
+      : refusal.kind == expired ? "EXPIRED " + refusal.message + "; begin again with ALL"
+      : refusal.kind == foreign ? "FOREIGN " + refusal.message + "; check the address, or use ALL"
+                                : "ERR " + refusal.message);
+}
+
+// Reads one page. Strong keys are read from the state of this node, as by SCAN.
+class FeedPage {
+ public:
+  FeedPage(Call& call, const FeedRequest& request)
+      : call_(call), request_(request), changes_(*call.tx, call.reply.protocol()) {
+    call.tx->set_guard(nullptr);
+    call.tx->note_uses_in(nullptr);
+  }
+
+  [[nodiscard]] std::expected<void, Feed::Refusal> fill(const Feed& feed, FeedCursor& cursor) {
+    if (!has_room()) {
+      return {};
+    }
+    auto read = feed.read(cursor, request_.scope, [&](const Op& op) {
+      const auto* const kill = std::get_if<Kill>(&op.change);
+      if ((kill != nullptr && kill->level != ScopeLevel::key) || shows(op.key.object)) {
+        changes_.add(op);
+      }
+      return has_room();
+    });
+    if (read && cursor.scan) {  // beside the log, which may be truncated during a long scan
+      scan(cursor);
+    }
+    return read;
+  }
+
+  [[nodiscard]] bool empty() const { return changes_.size() == 0; }
+
+  void write(const FeedCursor& cursor) const {
+    const replica::ServedSlots* const served = call_.server.shard().served();
+    call_.reply.array(4);
+    call_.reply.bulk(cursor.text());
+    changes_.write(call_.reply);
+    call_.reply.bulk(cursor.scan ? "scan" : cursor.position != cursor.seen ? "more" : "end");
+    call_.reply.bulk((served != nullptr ? served->slots : shard::Slots::all()).text());
+  }
+
+ private:
+  static constexpr std::size_t most_bytes = 1u << 20;  // and one more value
+
+  [[nodiscard]] bool has_room() const {
+    return changes_.size() < request_.count && changes_.bytes() < most_bytes && !call_.tx->error();
+  }
+
+  [[nodiscard]] bool shows(const ObjectKey& key) const {
+    const AuthState& auth = call_.session.auth();
+    return call_.server.shard().serves(key) &&
+           (auth.is_unrestricted() || auth.user()->may_read_key(call_.info, key.key.view()));
+  }
+
+  // A page ends only between two key hashes, and has at least one key.
+  void scan(FeedCursor& cursor) {
+    const replica::KeyPage page = replica::scan(*call_.tx, call_.db, *cursor.scan, request_.count);
+    std::optional<std::uint64_t> last;
+    for (const replica::ListedKey& listed : page.keys) {
+      const ObjectKey key{call_.db, listed.key};
+      if (last && !has_room() && hash_key(key) != *last) {
+        cursor.scan = hash_key(key);
+        return;
+      }
+      last = hash_key(key);
+      if (listed.key.starts_with(request_.scope.prefix) && shows(key)) {
+        changes_.add_key(key);
+      }
+    }
+    cursor.scan = page.next != 0 ? std::optional(page.next) : std::nullopt;
+  }
+
+  Call& call_;
+  const FeedRequest& request_;
+  ChangeList changes_;
+};
+
+void follow_changes(Call& call) {
+  const auto request = parse_feed_request(call);
+  if (!request) {
+    return;
+  }
+  Feed& feed = call.server.backend().replica().feed();
+  const replica::Now now = call.session.request().now();
+  const bool is_all = is_word(call[1], "ALL");
+  const bool is_new = is_all || is_word(call[1], "NOW");
+  auto cursor = is_new ? feed.end(now) : FeedCursor::parse(call[1]);
+  if (!cursor) {
+    call.reply.error("ERR this is no cursor of CRDT.CHANGES; NOW or ALL gives one");
+    return;
+  }
+  cursor->scan = is_all ? 0 : cursor->scan;
+  auto outcome = is_new ? std::expected<void, Feed::Refusal>() : feed.adopt(*cursor, now);
+  auto& wait = call.session.blocked().feed_wait();
+  if (const auto ended = std::exchange(wait, nullptr); ended && outcome) {
+    cursor->position = ended->quiet_until().value_or(cursor->seen);
+    cursor->scan.reset();
+  }
+  FeedPage page(call, *request);
+  if (outcome) {
+    outcome = page.fill(feed, *cursor);
+  }
+  if (!outcome) {
+    refuse_cursor(call, outcome.error());
+  } else if (!is_new && page.empty() && !cursor->scan && cursor->position == cursor->seen &&
+             now.monotonic_us < request->until_us.value_or(0) && !call.tx->error()) {
+    wait = std::make_unique<replica::FeedWaits::Wait>(feed.waits(), call.session.id(),
+                                                      request->scope, *request->until_us);
+    call.session.block(BlockReason::change);
+  } else {
+    page.write(*cursor);
+  }
+}
+
+}  // namespace
+
+std::span<const Binding> feed_commands() {
+  static constexpr std::array bindings{Binding{"crdt.changes", follow_changes}};
+  return bindings;
+}
+
+}  // namespace starling::resp

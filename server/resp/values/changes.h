@@ -1,0 +1,53 @@
+// Tells a reader of the change feed the present value of a key or an element (R13.3).
+#pragma once
+
+#include <cstddef>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <tuple>
+
+#include "server/replica/objects/object.h"
+#include "server/resp/protocol/reply_writer.h"
+
+namespace starling::resp {
+
+// One page of the feed. A change is [kind, key, type, element, value, expiry time]:
+//
+//   set     cart:1  string  nil    "3"     nil
+//   put     cart:2  hash    "tea"  "1"     1798761600000
+//   remove  cart:2  hash    "jam"  nil     nil
+//
+// docs/reference/feed.md has all kinds. A page names a key or an element once.
+class ChangeList {
+ public:
+  ChangeList(replica::Transaction& transaction, Protocol protocol);
+  ChangeList(const ChangeList&) = delete;
+  ChangeList& operator=(const ChangeList&) = delete;
+  ~ChangeList() = default;
+
+  void add(const Op& op);
+  void add_key(const ObjectKey& key);
+
+  [[nodiscard]] std::size_t size() const { return size_; }
+  [[nodiscard]] std::size_t bytes() const { return bytes_.size(); }
+  void write(ReplyWriter& reply) const;
+
+ private:
+  void add_whole(const replica::Object& object);
+  void add_element(replica::Object& object, std::string_view name);
+  void add_entries(replica::Object& object, const StreamId& id);
+  void begin(std::string_view kind, const replica::Object& object,
+             std::optional<std::string_view> element = std::nullopt);
+  void end(std::optional<std::int64_t> deadline);
+
+  replica::Transaction& tx_;
+  std::string bytes_;
+  ReplyWriter writer_{bytes_};
+  std::size_t size_ = 0;
+  std::set<ObjectKey> whole_keys_;
+  std::set<std::pair<ObjectKey, std::string>> elements_;
+};
+
+}  // namespace starling::resp
