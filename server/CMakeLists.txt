@@ -263,7 +263,7 @@ starling_library(starling_resp
     resp/commands/consumer_groups.cc
     resp/commands/crdt.cc
     resp/commands/feed.cc
-    resp/values/changes.cc
+    resp/commands/change_list.cc
     resp/commands/dump.cc
     resp/commands/geo.cc
     resp/commands/group_claims.cc
@@ -367,7 +367,7 @@ starling_library(starling_resp
     resp/users_file.cc
   DEPS starling_crdt starling_text starling_replica starling_replies starling_scripts starling_rdb starling_trace_context lib::json)
 # sim_mutants replaces these objects of the library (tests/sim/CMakeLists.txt).
-set_source_files_properties(resp/session/multi_state.cc resp/session/take_or_wait.cc resp/session/waiters.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+set_source_files_properties(resp/commands/change_list.cc resp/session/multi_state.cc resp/session/take_or_wait.cc resp/session/waiters.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 # The threads of long commands.
 starling_library(starling_turns

@@ -17,7 +17,7 @@ MESSAGE = re.compile(r"MESSAGE: (.*)")
 SCENARIO = re.compile(r"(ok  |SKIP|LATE) +[\d.]+ s  (.*)")
 TOTALS = re.compile(r"\d+ commands, \d+ differences")
 # Lines that tell why a test failed.
-TELLING = re.compile(r"ERROR: |FAIL|Failed: |Traceback|runtime error|Sanitizer")
+TELLING = re.compile(r"ERROR: |FAIL|Failed: |^  [\w.]+(Error|Expired|Closed)\b|runtime error|Sanitizer")
 DOCTEST = re.compile(r"test cases:\s*\d+\s*\|\s*(\d+) passed\s*\|\s*(\d+) failed\s*\|\s*(\d+) skipped")
 OWN_COUNTS = re.compile(r"^(\d+) skipped, (\d+) repeated\n(\d+) passed, (\d+) failed$", re.MULTILINE)
 
@@ -51,7 +51,7 @@ def failure(case):
     yield f"FAILED {case.get('name')} after {float(case.get('time') or 0):.0f} s"
     lines = output_of(case).splitlines()
     telling = [i for i, line in enumerate(lines) if TELLING.search(line)]
-    shown = {j for i in telling[:5] for j in range(i - 2, i + 6)} | set(range(len(lines) - 10, len(lines)))
+    shown = {j for i in telling[:5] for j in range(i - 2, i + 4)} | set(range(len(lines) - 4, len(lines)))
     for i in sorted(shown & set(range(len(lines)))):
         yield f"  {lines[i][:300]}"
 

@@ -35,6 +35,10 @@ set_tests_properties(e2e_client PROPERTIES LABELS e2e TIMEOUT 600
   ENVIRONMENT STARLING_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 starling_test_target(e2e_client NEEDS kvd kvctl example_counter example_cart example_leaderboard example_async)
 
+# tests/e2e/feed_scenarios.py runs it beside real nodes.
+starling_executable(live_library_test SOURCES live_library_test.cc DEPS starling_client lib::doctest)
+target_compile_options(live_library_test PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-mismatched-new-delete>)
+
 # Another project that uses the installed library.
 add_test(NAME client_consumer
   COMMAND ${PROJECT_SOURCE_DIR}/tests/consumer/run.sh ${PROJECT_BINARY_DIR} ${CMAKE_CXX_COMPILER})

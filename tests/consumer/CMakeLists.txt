@@ -6,7 +6,7 @@ find_package(starling CONFIG REQUIRED)
 
 add_executable(consumer main.cc)
 target_link_libraries(consumer PRIVATE starling::client)
-foreach(example counter cart leaderboard async)
+foreach(example counter cart leaderboard async local_copy)
   add_executable(${example} ${EXAMPLES}/${example}.cc)
   target_link_libraries(${example} PRIVATE starling::client)
 endforeach()

@@ -1,5 +1,7 @@
 // Decodes any bytes as a run, a version vector, a stream and an entry. They must be refused, or
 // keep their meaning when they are encoded and decoded again.
+#include <algorithm>
+
 #include "crdt/entry.h"
 #include "crdt/run.h"
 #include "tests/fuzz/fuzz.h"
@@ -26,10 +28,12 @@ void check_entry(std::string_view bytes, const OriginStream& before) {
   const auto entry = decode_entry(bytes, self, after);
   const auto ops = entry_op_count(bytes);
   const auto target = entry_target(bytes);
+  const auto changes = decode_changes(bytes);
   if (!entry) {
     require(after == before);
     return;
   }
+  require(changes && std::ranges::equal(*changes, entry->ops, {}, &Op::key, &Op::key));
   require(!target || target->key == entry->ops.front().key.object.key.view());
   require(ops && *ops == entry->ops.size() && after.n == before.n + *ops);
   OriginStream written = before;

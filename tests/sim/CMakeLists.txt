@@ -107,7 +107,7 @@ if(STARLING_MUTANTS)
   add_mutants(starling_replica)
   add_mutants(starling_strong)
   add_mutants(starling_resp resp/session/multi_state.cc resp/session/take_or_wait.cc resp/session/waiters.cc
-    resp/values/changes.cc)
+    resp/commands/change_list.cc)
 endif()
 
 if(NOT STARLING_SANITIZE)  # as kvd

@@ -4,7 +4,7 @@
 //   starling::Watch watch = client.watch({.prefix = "cart:"});
 //   for (;;) {
 //     const auto changes = watch.next(std::chrono::seconds(1));   // Result<std::vector<KeyChange>>
-//     ...
+//     if (changes) { std::cout << changes->size() << " changes\n"; }
 //   }
 #pragma once
 

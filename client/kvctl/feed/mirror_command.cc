@@ -87,17 +87,18 @@ bool is_same_node(const Globals& edge, const Globals& hub) {
 
 int run_mirror(Session& session, const Invocation& call) {
   const Globals& globals = session.globals();
-  const auto plans = mirror_plans(call);
+  auto plans = mirror_plans(call);
   const auto of_hub = plans ? hub_globals(globals, call) : std::unexpected(plans.error());
   if (!of_hub || is_same_node(globals, *of_hub)) {
     const std::string problem = of_hub ? "--hub names the edge itself" : of_hub.error();
     return fail(globals, usage_failure("mirror: " + problem, "kvctl help mirror"));
   }
-  Session hub(*of_hub);
   std::vector<std::jthread> threads;
-  for (const MirrorPlan& plan : *plans) {
-    threads.emplace_back([&globals, &edge = session.client(), &hub = hub.client(), plan] {
-      if (const auto failure = PrefixMirror(globals, edge, hub, plan).run()) {
+  for (MirrorPlan& plan : *plans) {
+    plan.edge = session.client_options();
+    plan.hub = Session(*of_hub).client_options();
+    threads.emplace_back([&globals, &plan] {
+      if (const auto failure = mirror_prefix(globals, plan)) {
         exit_with(globals, *failure);
       }
     });

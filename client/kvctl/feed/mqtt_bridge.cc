@@ -47,8 +47,7 @@ void broker_failed(const Globals& globals, Outage& outage, const BrokerSettings&
 
 class MessageStore {
  public:
-  MessageStore(const Globals& globals, Client& node, const BridgePlan& plan)
-      : globals_(globals), node_(node), plan_(plan) {}
+  MessageStore(const Globals& globals, const BridgePlan& plan) : globals_(globals), plan_(plan) {}
 
   // Returns when the message is stored, or can never be.
   void store(const Broker::Received& message) {
@@ -56,7 +55,7 @@ class MessageStore {
     const CallOptions once{.operation = OperationId{session_, ++sequence_},
                            .retry_elsewhere = true};
     while (!words.empty()) {
-      const auto done = node_.execute({{CommandCode::redis, globals_.db, {}, words}}, once);
+      const auto done = node_->execute({{CommandCode::redis, globals_.db, {}, words}}, once);
       if (done) {
         break;
       }
@@ -69,6 +68,9 @@ class MessageStore {
         break;
       }
       node_failed(globals_, outage_, done.error());
+      if (code == ErrorCode::behind) {  // the node may have lost its disk
+        node_.emplace(plan_.node);
+      }
     }
     outage_.ended();
   }
@@ -99,8 +101,8 @@ class MessageStore {
   }
 
   const Globals& globals_;
-  Client& node_;
   const BridgePlan& plan_;
+  std::optional<Client> node_{plan_.node};
   Outage outage_{globals_, "mqtt"};
   std::uint64_t session_ = read_hex<std::uint64_t>(random_hex_id()).value_or(0);
   std::uint64_t sequence_ = 0;
@@ -112,10 +114,8 @@ class MessageStore {
 // name the keys that may be gone since.
 class ChangePublisher {
  public:
-  ChangePublisher(const Globals& globals, Client& node, const BridgePlan& plan)
-      : globals_(globals),
-        plan_(plan),
-        watch_(node.watch({.prefix = plan.published_prefix, .db = globals.db})) {}
+  ChangePublisher(const Globals& globals, const BridgePlan& plan)
+      : globals_(globals), plan_(plan) {}
 
   [[nodiscard]] BrokerError run(const BrokerSettings& settings, Outage& of_broker) {
     BrokerResult state = broker_.connect(settings, Broker::SessionKind::clean);
@@ -124,12 +124,20 @@ class ChangePublisher {
       auto done = take_changes();
       done = done ? read_keys() : done;
       done ? outage_.ended() : node_failed(globals_, outage_, done.error());
+      if (!done && (done.error().code == ErrorCode::behind ||
+                    done.error().reason == ErrorReason::foreign_cursor)) {
+        watch_ = new_watch();  // the node may have lost its disk
+      }
       state = publish();
     }
     return state.error();
   }
 
  private:
+  [[nodiscard]] Watch new_watch() const {
+    return Client(plan_.node).watch({.prefix = plan_.published_prefix, .db = globals_.db});
+  }
+
   // A topic cannot have wildcards or control characters.
   [[nodiscard]] std::string topic_of(std::string_view key) const {
     std::string topic = plan_.topic_prefix;
@@ -237,7 +245,7 @@ class ChangePublisher {
 
   const Globals& globals_;
   const BridgePlan& plan_;
-  Watch watch_;
+  Watch watch_ = new_watch();
   Outage outage_{globals_, "mqtt"};
   Broker broker_{[this](const Broker::Received& message) { note_retained(message); }};
   bool lists_retained_ = false;
@@ -248,10 +256,10 @@ class ChangePublisher {
 
 }  // namespace
 
-void store_messages(const Globals& globals, Client& node, const BridgePlan& plan) {
+void store_messages(const Globals& globals, const BridgePlan& plan) {
   BrokerSettings settings = plan.broker;
   settings.client_id += "-in";
-  MessageStore store(globals, node, plan);
+  MessageStore store(globals, plan);
   for (Outage outage(globals, "mqtt");;) {
     Broker broker([&](const Broker::Received& message) { store.store(message); });
     BrokerResult state = broker.connect(settings, Broker::SessionKind::persistent);
@@ -273,11 +281,11 @@ void store_messages(const Globals& globals, Client& node, const BridgePlan& plan
   }
 }
 
-void publish_changes(const Globals& globals, Client& node, const BridgePlan& plan) {
+void publish_changes(const Globals& globals, const BridgePlan& plan) {
   BrokerSettings settings = plan.broker;
   settings.client_id += "-out";
   for (Outage outage(globals, "mqtt");;) {
-    const BrokerError error = ChangePublisher(globals, node, plan).run(settings, outage);
+    const BrokerError error = ChangePublisher(globals, plan).run(settings, outage);
     broker_failed(globals, outage, settings, error);
   }
 }

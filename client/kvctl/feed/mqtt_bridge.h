@@ -12,6 +12,7 @@
 namespace starling::cli {
 
 struct BridgePlan {
+  Options node;
   BrokerSettings broker;
   // From the broker. The key is `key_prefix` and the topic.
   std::vector<std::string> key_filters{};
@@ -24,7 +25,7 @@ struct BridgePlan {
   std::string topic_prefix{};
 };
 
-[[noreturn]] void store_messages(const Globals& globals, Client& node, const BridgePlan& plan);
-[[noreturn]] void publish_changes(const Globals& globals, Client& node, const BridgePlan& plan);
+[[noreturn]] void store_messages(const Globals& globals, const BridgePlan& plan);
+[[noreturn]] void publish_changes(const Globals& globals, const BridgePlan& plan);
 
 }  // namespace starling::cli

@@ -72,7 +72,8 @@ std::string problem_of(const BridgePlan& plan, const Invocation& call) {
 int run_mqtt(Session& session, const Invocation& call) {
   const Globals& globals = session.globals();
   const auto broker = broker_settings(call);
-  const BridgePlan plan{.broker = broker.value_or(BrokerSettings()),
+  const BridgePlan plan{.node = session.client_options(),
+                        .broker = broker.value_or(BrokerSettings()),
                         .key_filters = comma_list(call.option("--keys")),
                         .stream_filters = comma_list(call.option("--streams")),
                         .key_prefix = call.option("--key-prefix"),
@@ -83,13 +84,12 @@ int run_mqtt(Session& session, const Invocation& call) {
       !problem.empty()) {
     return fail(globals, usage_failure("mqtt: " + problem, "kvctl help mqtt"));
   }
-  Client& node = session.client();
   std::jthread publisher;
   if (call.has("--publish")) {
-    publisher = std::jthread([&] { publish_changes(globals, node, plan); });
+    publisher = std::jthread([&] { publish_changes(globals, plan); });
   }
   if (!plan.key_filters.empty() || !plan.stream_filters.empty()) {
-    store_messages(globals, node, plan);
+    store_messages(globals, plan);
   }
   return exit_ok;
 }

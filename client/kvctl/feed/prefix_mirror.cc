@@ -48,43 +48,47 @@ int take_marks(std::vector<KeyChange>& changes, KeyChange::Kind kind) {
 
 Error lost_state() { return {ErrorCode::behind, "the edge has lost the cursors of the mirror"}; }
 
+std::string mirror_subject(const MirrorPlan& plan) {
+  return fmt::format("mirror --{} '{}'", plan.is_up ? "up" : "down", escaped(plan.prefix));
+}
+
 }  // namespace
 
-PrefixMirror::PrefixMirror(const Globals& globals, Client& edge, Client& hub, MirrorPlan plan)
+std::optional<Failure> mirror_prefix(const Globals& globals, const MirrorPlan& plan) {
+  Outage outage(globals, mirror_subject(plan));
+  for (bool is_new = false;;) {
+    PrefixMirror mirror(globals, plan, outage);
+    const auto followed = mirror.follow(is_new);
+    if (followed || mirror.refusal()) {
+      return mirror.refusal();
+    }
+    const Error& error = followed.error();
+    is_new = is_new && !mirror.has_begun();
+    if (error.reason == ErrorReason::foreign_cursor && !std::exchange(is_new, true)) {
+      continue;
+    }
+    if (!may_pass(error) || (plan.is_once && error.reason != ErrorReason::cursor_expired)) {
+      return describe(error, mirror_subject(plan), {});
+    }
+    outage.failed(error.message);
+  }
+}
+
+PrefixMirror::PrefixMirror(const Globals& globals, const MirrorPlan& plan, Outage& outage)
     : globals_(globals),
-      plan_(std::move(plan)),
-      subject_(fmt::format("mirror --{} {}", plan_.is_up ? "up" : "down", escaped(plan_.prefix))),
+      plan_(plan),
+      outage_(outage),
+      subject_(mirror_subject(plan)),
       state_key_(
-          fmt::format("{}{}:{}", mirror_state_prefix, plan_.is_up ? "up" : "down", plan_.prefix)),
-      edge_(edge),
-      owner_client_(plan_.is_up ? edge : hub),
-      copy_client_(plan_.is_up ? hub : edge) {}
+          fmt::format("{}{}:{}", mirror_state_prefix, plan.is_up ? "up" : "down", plan.prefix)) {}
 
 Watch PrefixMirror::watch(Client& side, std::string cursor) const {
   return side.watch({.prefix = plan_.prefix, .db = globals_.db, .cursor = std::move(cursor)});
 }
 
-// After an error it goes back to the stored cursors, as after a kill.
-std::optional<Failure> PrefixMirror::run() {
-  for (;;) {
-    const auto followed = follow();
-    if (followed || refusal_) {
-      return refusal_;
-    }
-    const Error& error = followed.error();
-    if (error.reason == ErrorReason::foreign_cursor && !std::exchange(ignores_state_, true)) {
-      continue;
-    }
-    if (!may_pass(error) || (plan_.is_once && error.reason != ErrorReason::cursor_expired)) {
-      return describe(error, subject_, {});
-    }
-    outage_.failed(error.message);
-  }
-}
-
-Result<void> PrefixMirror::follow() {
-  auto state = resume();
-  for (is_idle_ = false; state && !(plan_.is_once && is_idle_);) {
+Result<void> PrefixMirror::follow(bool is_new) {
+  auto state = is_new ? begin() : resume();
+  while (state && !(plan_.is_once && is_idle_)) {
     state = round();
     if (state) {
       outage_.ended();
@@ -101,14 +105,11 @@ Result<void> PrefixMirror::resume() {
     return std::unexpected(stored.error());
   }
   const std::size_t line_end = stored->value_or("").find('\n');
-  if (line_end == std::string::npos || ignores_state_) {
+  if (line_end == std::string::npos) {
     return begin();
   }
   owner_ = watch(owner_client_, (*stored)->substr(0, line_end));
   copy_ = watch(copy_client_, (*stored)->substr(line_end + 1));
-  is_fresh_ = false;
-  scans_ = 0;
-  echoes_.clear();
   return {};
 }
 
@@ -139,7 +140,7 @@ Result<void> PrefixMirror::begin() {
   }
   compare_all();
   auto stored = store_cursors({});
-  ignores_state_ = ignores_state_ && !stored;
+  has_begun_ = stored.has_value();
   return stored;
 }
 
@@ -252,7 +253,7 @@ Result<void> PrefixMirror::store_cursors(std::string condition) {
 }
 
 // A flush of the edge removes the cursors, too. It must not reach the hub.
-Result<void> PrefixMirror::check_state() const {
+Result<void> PrefixMirror::check_state() {
   const auto exists = plan_.is_up ? edge_.exists(state_key_, globals_.db) : true;
   if (!exists || !*exists) {
     return std::unexpected(exists ? lost_state() : exists.error());

@@ -24,22 +24,31 @@ struct MirrorPlan {
   bool overwrites = false;
   bool is_once = false;
   std::chrono::milliseconds interval{};
+  Options edge{};
+  Options hub{};
 };
+
+// Returns only with `is_once`, or after a failure that no retry removes.
+[[nodiscard]] std::optional<Failure> mirror_prefix(const Globals& globals, const MirrorPlan& plan);
 
 // Follows the feeds of both sides. That of the copy shows writes of others, and late writes of an
 // earlier mirror. The cursors are stored together, after the writes.
+// After an error, a new one continues from the stored cursors, as after a kill. It also needs new
+// sessions: no node would ever cover the token of a side that has lost its disk.
 // Runs on: a thread of its own.
 class PrefixMirror {
  public:
-  PrefixMirror(const Globals& globals, Client& edge, Client& hub, MirrorPlan plan);
+  PrefixMirror(const Globals& globals, const MirrorPlan& plan, Outage& outage);
 
-  // Returns only with `is_once`, or after a failure that no retry removes.
-  [[nodiscard]] std::optional<Failure> run();
+  // With `is_new` the stored cursors are ignored.
+  [[nodiscard]] Result<void> follow(bool is_new);
+  // The reason of an error of `follow`, if the mirror must not begin.
+  [[nodiscard]] const std::optional<Failure>& refusal() const { return refusal_; }
+  [[nodiscard]] bool has_begun() const { return has_begun_; }
 
  private:
   using Changes = std::vector<KeyChange>;
 
-  [[nodiscard]] Result<void> follow();
   [[nodiscard]] Result<void> resume();
   [[nodiscard]] Result<void> begin();
   [[nodiscard]] Result<bool> copy_has_keys();
@@ -48,23 +57,24 @@ class PrefixMirror {
   [[nodiscard]] Result<void> round();
   [[nodiscard]] Result<void> settle(Changes of_owner, const Changes& of_copy);
   [[nodiscard]] Result<void> store_cursors(std::string condition);
-  [[nodiscard]] Result<void> check_state() const;
+  [[nodiscard]] Result<void> check_state();
   [[nodiscard]] Watch watch(Client& side, std::string cursor = {}) const;
 
   const Globals& globals_;
-  const MirrorPlan plan_;
+  const MirrorPlan& plan_;
+  Outage& outage_;
   const std::string subject_;  // for messages
   const std::string state_key_;
-  Client& edge_;
-  Client& owner_client_;
-  Client& copy_client_;
+  Client edge_{plan_.edge};
+  Client hub_{plan_.hub};
+  Client& owner_client_ = plan_.is_up ? edge_ : hub_;
+  Client& copy_client_ = plan_.is_up ? hub_ : edge_;
   Watch owner_ = watch(owner_client_);
   Watch copy_ = watch(copy_client_);
-  Outage outage_{globals_, subject_};
   std::optional<Failure> refusal_;
-  bool ignores_state_ = false;  // its cursors are of another hub or edge
-  bool is_fresh_ = false;       // both watches are going to reset
-  int scans_ = 0;               // that have not ended
+  bool has_begun_ = false;  // it has stored cursors
+  bool is_fresh_ = false;   // both watches are going to reset
+  int scans_ = 0;           // that have not ended
   bool is_idle_ = false;
   std::chrono::steady_clock::time_point stored_at_;
   Echoes echoes_;

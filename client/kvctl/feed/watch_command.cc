@@ -105,13 +105,14 @@ class CursorFile {
   std::chrono::steady_clock::time_point next_write_;
 };
 
-Failure cursor_failure(const Session& session, const std::string& path, const Error& error) {
-  return {.exit = exit_refused,
-          .code = "refused",
-          .what = fmt::format("watch: the cursor in {} cannot be used", escaped(path)),
-          .where = session.where(),
-          .cause = error.message,
-          .advice = "check --node, --prefix and --db; remove the file to begin with all keys"};
+Failure cursor_failure(const Session& session, const Error& error) {
+  return {
+      .exit = exit_refused,
+      .code = "refused",
+      .what = "watch: the cursor cannot be used",
+      .where = session.where(),
+      .cause = error.message,
+      .advice = "check --node, --prefix and --db; remove the --cursor-file to begin with all keys"};
 }
 
 }  // namespace
@@ -125,22 +126,28 @@ int run_watch(Session& session, const Invocation& call) {
   if (!cursor) {
     return fail(globals, usage_failure("watch: " + cursor.error(), "check --cursor-file"));
   }
-  Watch watch = session.client().watch({.prefix = call.option("--prefix"),
-                                        .db = globals.db,
-                                        .cursor = *cursor,
-                                        .from_now = call.has("--now")});
+  // A new session has no token, which a cluster that has lost its disks would never cover.
+  const auto watch_from = [&](std::string place) {
+    return Client(session.client_options())
+        .watch({call.option("--prefix"), globals.db, std::move(place), call.has("--now")});
+  };
+  Watch watch = watch_from(*cursor);
   const bool is_once = call.has("--once");
   Outage outage(globals, "watch");
   for (bool has_begun = false;; has_begun = true) {
     const auto changes = watch.next(is_once || !has_begun ? 0s : 1s);
-    if (!changes && changes.error().code == ErrorCode::bad_request && !cursor->empty()) {
-      return fail(globals, cursor_failure(session, path, changes.error()));
+    if (!changes && changes.error().code == ErrorCode::bad_request &&
+        (has_begun || !cursor->empty())) {
+      return fail(globals, cursor_failure(session, changes.error()));
     }
-    if (!changes && (is_once || !has_begun || !may_pass(changes.error()))) {
+    if (!changes && (is_once || (!has_begun && cursor->empty()) || !may_pass(changes.error()))) {
       return fail(globals, session, "watch", changes.error());
     }
     if (!changes) {
       outage.failed(changes.error().message);
+      if (changes.error().code == ErrorCode::behind) {
+        watch = watch_from(watch.cursor());
+      }
       continue;
     }
     outage.ended();

@@ -9,9 +9,9 @@
 #include <string>
 
 #include "server/replica/objects/keyspace.h"
+#include "server/resp/commands/change_list.h"
 #include "server/resp/commands/families.h"
 #include "server/resp/session/session.h"
-#include "server/resp/values/changes.h"
 
 namespace starling::resp {
 namespace {

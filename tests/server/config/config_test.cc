@@ -98,6 +98,8 @@ TEST_CASE("every flag arrives") {
                              "300",
                              "--away-limit",
                              "24",
+                             "--feed-retention",
+                             "24h",
                              "--expiry-wait",
                              "60",
                              "--log-budget",
@@ -129,6 +131,7 @@ TEST_CASE("every flag arrives") {
   CHECK(config->log_budget_bytes == std::uint64_t{3} << 30);
   CHECK(config->away_limit_hours == 24);
   CHECK(config->expiry_wait_seconds == 60);
+  CHECK(config->feed_retention_seconds == 86'400);
   CHECK(config->traces == http::Url{false, {"collector", 4318}, "/v1/traces"});
   CHECK(config->trace_one_in == 100);
 }

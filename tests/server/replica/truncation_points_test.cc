@@ -50,5 +50,15 @@ TEST_CASE("marks are bounded, and the first one stays") {
   CHECK(marks.covered(2000, up_to(900))->position == 900);
 }
 
+TEST_CASE("a retention that spans more checkpoints than there are marks still ends (R13.5)") {
+  TruncationPoints marks;
+  for (std::uint64_t minute = 1; minute <= 3000; ++minute) {
+    marks.add(minute, up_to(minute), minute);
+    marks.forget_below(marks.older_than(1440, minute));
+  }
+  CHECK(marks.older_than(1440, 3000) <= 1560);
+  CHECK(marks.older_than(1440, 3000) > 1540);
+}
+
 }  // namespace
 }  // namespace starling::replica

@@ -76,8 +76,8 @@ void reader_saw_lost_write(Stage& stage) {
   FeedReader reader = begin_reading(stage, 2);
   stage.set(0, "k", "kept");
   stage.settle();
-  stage.run(3 * second);
   stage.isolate(0);
+  stage.run(10 * second);
   stage.hold_syncs(0);
   stage.set(0, "k", "lost");
   (void)reader.poll(0, 1);  // the first write, with the value of the second

@@ -1,4 +1,4 @@
-#include "server/resp/values/changes.h"
+#include "server/resp/commands/change_list.h"
 
 #include "crdt/mutants.h"
 #include "server/replica/objects/counted_register.h"

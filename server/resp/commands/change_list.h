@@ -6,7 +6,7 @@
 #include <set>
 #include <string>
 #include <string_view>
-#include <tuple>
+#include <utility>
 
 #include "server/replica/objects/object.h"
 #include "server/resp/protocol/reply_writer.h"
