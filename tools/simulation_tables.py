@@ -11,7 +11,7 @@ import sys
 ROOT = pathlib.Path(__file__).resolve().parents[1]
 PAGE = ROOT / "docs/internals/simulation.md"
 SIMULATOR = ROOT / "tests" / "sim"
-SHIPPED = ("crdt", "storage", "wire", "server")  # folders in which mutants are planted
+SHIPPED = ("crdt", "storage", "wire", "server", "client")  # folders in which mutants are planted
 TEXT = r'((?:"(?:[^"\\]|\\.)*"\s*)+)'  # a C++ string, perhaps in several parts
 
 

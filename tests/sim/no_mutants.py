@@ -10,7 +10,7 @@ import pathlib
 import re
 import sys
 
-SHIPPING = ("crdt", "storage", "wire", "server")
+SHIPPING = ("crdt", "storage", "wire", "server", "client")
 
 
 def planted(root, suffix=".cc"):
