@@ -1,6 +1,7 @@
 """import --follow ends at a bad moment, or another import comes between two runs. Each change must count once."""
 
 import shutil
+import os
 import signal
 import threading
 
@@ -201,6 +202,7 @@ def scenario_a_run_that_has_stood_still(lab):
         follower = Follower(lab, a, redis.address)
         follower.await_line("caught up")
         follower.process.send_signal(signal.SIGSTOP)
+        os.waitid(os.P_PID, follower.process.pid, os.WSTOPPED)  # until then it could still apply the next change
         there.incrby("n", 5)
         for key in a.ok("scan", "--db", "254").splitlines():
             if key.startswith("follow now"):
