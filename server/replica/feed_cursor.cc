@@ -28,6 +28,7 @@ std::string FeedCursor::text() const {
   if (seen != position) {
     put_version_vector(bytes, seen);
   }
+  put_varint(bytes, permissions);
   if (scan) {
     put_varint(bytes, *scan);
   }
@@ -44,6 +45,7 @@ std::optional<FeedCursor> FeedCursor::parse(std::string_view text) {
   const std::uint8_t flags = in.u8();
   FeedCursor cursor{in.be<std::uint64_t>(), in.varint(), read_version_vector(in)};
   cursor.seen = (flags & cursor_has_seen) != 0 ? read_version_vector(in) : cursor.position;
+  cursor.permissions = static_cast<std::uint32_t>(in.varint());
   if ((flags & cursor_has_scan) != 0) {
     cursor.scan = in.varint();
   }

@@ -17,6 +17,7 @@ struct FeedCursor {
   std::uint64_t shard = 0;
   VersionVector position{};             // the ops that were delivered
   VersionVector seen{};                 // V of the node when it read the values
+  std::uint32_t permissions = 0;        // a hash of the keys that the reader may see; 0: all
   std::optional<std::uint64_t> scan{};  // while the reader gets all keys: the next key hash
 
   // docs/internals/client-protocol.md has the format.

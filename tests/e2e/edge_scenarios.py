@@ -103,7 +103,7 @@ def scenario_offline_beyond_the_retention(lab):
         eventually(lambda: run_all(owner, ("SET", "filler", "x" * 5000)) and ask(owner, "CRDT.CHANGES", cursor)[0] == b"-",
                    "the cursor expires", step=0.2)  # fmt: skip
     done = edge.kvctl(*once)
-    check_equal((done.returncode, done.stderr.count("comparing all keys")), (0, 2), f"exit code and comparisons: {done.stderr}")
+    check_equal((done.returncode, done.stderr.count("all keys are compared")), (0, 2), f"exit code and comparisons: {done.stderr}")
     check_equal(contents([edge], "catalog:"), contents([hub], "catalog:"), "the catalog")
     check_equal(contents([hub], "shop:"), contents([edge], "shop:"), "the keys of the shop")
 
@@ -193,10 +193,30 @@ def scenario_wrong_options(lab):
     edge = lab.node("edge")
     hub = "--hub", free_address()
     for options, reason in [(hub, "--down or --up"), (("--up", "a:"), "--hub requires"), ((*hub, "--up", "a", "--down", "ab"), "overlaps"),
-                            ((*hub, "--up", "starling"), "overlaps"), (("--hub", addresses(edge), "--up", "a"), "edge itself"),
+                            ((*hub, "--up", "starling"), "overlaps"),
                             ((*hub, "--up", "a", "--hub-user", "u"), "--hub-password-file")]:  # fmt: skip
         check_contains(edge.fails(2, "mirror", *options), reason, str(options))
     check_contains(edge.fails(4, "mirror", *hub, "--up", "a", "--once"), hub[1], "an unreachable hub")
+    itself = addresses(edge).replace("127.0.0.1", "localhost")
+    check_contains(edge.fails(7, "mirror", "--hub", itself, "--up", "a"), "member of the hub", "a mirror to itself")
+    run_all(edge, "CONFIG SET maxmemory-policy allkeys-lru maxmemory 10mb")
+    check_contains(edge.fails(7, "mirror", *hub, "--up", "a"), "evicts", "an edge that evicts")
+
+
+def scenario_flush_with_adopt_and_large_values(lab):
+    """with --adopt the mirror goes on after a flush of the edge; the largest string, and a new TTL of a larger hash, pass"""
+    hub, edge = lab.node("hub", "--max-value", "64K"), lab.node("edge", "--max-value", "64K")
+    run_all(hub, ("SET", "catalog:max", "v" * 65536))
+    run_all(edge, "SET shop:1 a")
+    with mirror(lab, edge, addresses(hub), "--adopt") as service:
+        service.await_note("all keys are compared", 2)
+        run_all(edge, "FLUSHALL")
+        service.await_note("all keys are compared", 4)
+        check_equal(run_all(edge, "STRLEN catalog:max", "GET shop:1"), [65536, b"a"], "keys after the flush")
+        run_all(hub, *(("HSET", "catalog:h", field, "v" * 60_000) for field in "abc"))
+        eventually(lambda: ask(edge, "HLEN", "catalog:h") == 3, "the hash arrives")
+        run_all(hub, "EXPIRE catalog:h 1000")
+        eventually(lambda: ask(edge, "TTL", "catalog:h") > 0, "its TTL arrives")
 
 
 def scenario_the_unit_with_tls_and_a_user(lab):

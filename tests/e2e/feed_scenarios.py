@@ -134,6 +134,8 @@ def scenario_permissions(lab):
         run_all(node, "MSET yours:2 d write:2 e", "DEL yours:1", "SET mine:2 f")
         eventually(lambda: "set mine:2 f" in watch.lines(), "the change arrives")
         check_equal(watch.lines(), ["reset", "set mine:1 a", "synced", "set mine:2 f"], "lines")
+        run_all(node, "ACL SETUSER app ~yours:*")
+        eventually(lambda: "set yours:2 d" in watch.lines(), "new permissions bring their keys")
 
 
 def scenario_pages_are_bounded(lab):

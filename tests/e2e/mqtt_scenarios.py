@@ -7,7 +7,7 @@ import time
 from certificates import Authority
 from failover_scenarios import connects
 from feeds import Service, addresses, run_all
-from harness import PATIENCE, check_contains, check_equal, eventually, free_address, need_program
+from harness import PATIENCE, check, check_contains, check_equal, eventually, free_address, need_program
 from shards import ask
 
 INBOUND = "--keys", "sensors/#", "--streams", "alerts/+", "--key-prefix", "in:"
@@ -107,11 +107,26 @@ def scenario_changes_are_published(lab):
             broker.await_retained(expected)
 
 
+def scenario_odd_and_many_keys(lab):
+    """keys that the broker cannot take are reported and stop no other; a flush removes thousands of retained messages"""
+    node, many = lab.node("a"), {f"prices/{number}": "1" for number in range(2500)}
+    run_all(node, f"SET out:deep{'/' * 201} 1", f"SET out:large {'v' * 3000}", f"SET out:huge {'v' * 9000}",
+            *(f"SET out:{number} 1" for number in range(len(many))))  # fmt: skip
+    with Broker(lab, "allow_anonymous true", "message_size_limit 2000", "max_packet_size 5000") as broker:
+        with broker.bridge(node, *OUTBOUND) as bridge:
+            bridge.await_note("is not published", 3)
+            broker.await_retained(many)
+            run_all(node, "FLUSHALL")
+            broker.await_retained({})
+            check("trying again" not in bridge.notes(), "the bridge has lost its connection")
+
+
 def scenario_no_loops(lab):
     """a bridge does not store what it publishes, and a loop through a second bridge ends"""
     node = lab.node("a")
     check_contains(node.fails(2, "mqtt", "--keys", "#", "--key-prefix", "out:x", *OUTBOUND), "overlap", "one prefix for both directions")
     check_contains(node.fails(2, "mqtt", "--keys", "a/#/b"), "topic filters", "a wrong filter")
+    check_contains(node.fails(2, "mqtt", "--keys", "+/fire", "--streams", "alerts/#"), "twice", "filters that overlap")
     with Broker(lab) as broker, broker.bridge(node, "--keys", "#", "--key-prefix", "in:", "--publish", "out:prices/", "--topic-prefix",
                                               "prices/") as first:  # fmt: skip
         with broker.bridge(node, "--client-id", "second", "--keys", "prices/#", "--key-prefix", "out:") as second:

@@ -36,7 +36,7 @@ std::vector<CommandSpec> feed_commands() {
                    {"--adopt", "",
                     "without cursors: first download the keys of --up that the hub has"},
                    {"--overwrite", "",
-                    "without cursors: replace the keys of the copies; implies --once"},
+                    "compare all keys and replace those of the copies; implies --once"},
                    {"--hub-tls-ca", "FILE", "ca.crt of the hub; turns TLS on"},
                    {"--hub-tls-cert", "FILE", "client certificate for the hub"},
                    {"--hub-tls-key", "FILE", "its private key"},

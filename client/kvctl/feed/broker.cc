@@ -1,5 +1,6 @@
 #include "client/kvctl/feed/broker.h"
 
+#include <algorithm>
 #include <cerrno>
 #include <cstdint>
 #include <system_error>
@@ -22,6 +23,21 @@ bool is_topic_filter(const std::string& filter) {
   return !filter.empty() && mosquitto_sub_topic_check(filter.c_str()) == MOSQ_ERR_SUCCESS &&
          mosquitto_validate_utf8(filter.data(), static_cast<int>(filter.size())) ==
              MOSQ_ERR_SUCCESS;
+}
+
+bool filters_overlap(std::string_view one, std::string_view other) {
+  const auto level = [](std::string_view filter) { return filter.substr(0, filter.find('/')); };
+  const std::string_view a = level(one);
+  const std::string_view b = level(other);
+  if (a == "#" || b == "#" || (a != b && a != "+" && b != "+")) {
+    return a == "#" || b == "#";
+  }
+  one.remove_prefix(a.size());
+  other.remove_prefix(b.size());
+  if (one.empty() || other.empty()) {
+    return one == other || one == "/#" || other == "/#";
+  }
+  return filters_overlap(one.substr(1), other.substr(1));
 }
 
 bool topic_matches(const std::string& filter, const std::string& topic) {
@@ -58,6 +74,16 @@ void Broker::answered(int reason, std::string_view request) {
   }
 }
 
+void Broker::published(int id, int reason) {
+  const auto topic = topics_.extract(id);
+  const bool is_dropped =
+      reason == MQTT_RC_PACKET_TOO_LARGE || reason == MQTT_RC_TOPIC_NAME_INVALID;
+  if (is_dropped && topic) {
+    dropped_.emplace_back(topic.mapped(), mosquitto_reason_string(reason));
+  }
+  answered(is_dropped ? MQTT_RC_SUCCESS : reason, "a message");
+}
+
 BrokerResult Broker::connect(const BrokerSettings& settings, SessionKind kind) {
   client_ = mosquitto_new(settings.client_id.c_str(), kind == SessionKind::clean, this);
   if (client_ == nullptr) {
@@ -74,15 +100,19 @@ BrokerResult Broker::connect(const BrokerSettings& settings, SessionKind kind) {
     return std::unexpected(BrokerError{"a file of --broker-tls-… cannot be read", true});
   }
   mosquitto_connect_v5_callback_set(
-      client_, [](mosquitto*, void* self, int reason, int, const mosquitto_property*) {
-        static_cast<Broker*>(self)->answered(reason, "the connection");
+      client_, [](mosquitto*, void* self, int reason, int, const mosquitto_property* told) {
+        auto& broker = *static_cast<Broker*>(self);
+        std::uint8_t retains = 1;
+        mosquitto_property_read_byte(told, MQTT_PROP_RETAIN_AVAILABLE, &retains, false);
+        broker.can_retain_ = retains != 0;
+        broker.answered(reason, "the connection");
       });
   mosquitto_subscribe_callback_set(client_, [](mosquitto*, void* self, int, int, const int* qos) {
     static_cast<Broker*>(self)->answered(*qos, "a subscription");
   });
   mosquitto_publish_v5_callback_set(
-      client_, [](mosquitto*, void* self, int, int reason, const mosquitto_property*) {
-        static_cast<Broker*>(self)->answered(reason, "a message");
+      client_, [](mosquitto*, void* self, int id, int reason, const mosquitto_property*) {
+        static_cast<Broker*>(self)->published(id, reason);
       });
   mosquitto_message_callback_set(client_, [](mosquitto*, void* self, const mosquitto_message* got) {
     auto& broker = *static_cast<Broker*>(self);
@@ -109,15 +139,32 @@ BrokerResult Broker::subscribe(const std::string& filter, Retained retained) {
                        : retained == Retained::if_new ? MQTT_SUB_OPT_SEND_RETAIN_NEW
                                                       : MQTT_SUB_OPT_SEND_RETAIN_NEVER;
   ++unanswered_;
-  return checked(mosquitto_subscribe_v5(client_, nullptr, filter.c_str(), at_least_once,
+  return checked(mosquitto_subscribe_v5(client_, nullptr, filter.c_str(),
+                                        retained == Retained::always ? 0 : at_least_once,
                                         MQTT_SUB_OPT_NO_LOCAL | handling, nullptr));
 }
 
 BrokerResult Broker::publish_retained(const std::string& topic, std::string_view payload) {
+  constexpr std::ptrdiff_t most_levels = 200;  // Mosquitto closes the connection beyond it
+  if (!can_retain_) {
+    return std::unexpected(BrokerError{"the broker keeps no retained messages", true});
+  }
+  int id = 0;
+  const int code =
+      std::ranges::count(topic, '/') >= most_levels
+          ? MOSQ_ERR_INVAL
+          : mosquitto_publish(client_, &id, topic.c_str(), static_cast<int>(payload.size()),
+                              payload.data(), at_least_once, true);
+  if (code == MOSQ_ERR_INVAL || code == MOSQ_ERR_MALFORMED_UTF8 ||
+      code == MOSQ_ERR_OVERSIZE_PACKET) {
+    dropped_.emplace_back(topic, code == MOSQ_ERR_OVERSIZE_PACKET
+                                     ? "it is too large for the broker"
+                                     : "the topic is too long or deep");
+    return {};
+  }
   ++unanswered_;
-  return checked(mosquitto_publish(client_, nullptr, topic.c_str(),
-                                   static_cast<int>(payload.size()), payload.data(), at_least_once,
-                                   true));
+  topics_[id] = topic;
+  return checked(code);
 }
 
 BrokerResult Broker::step(std::chrono::milliseconds timeout) {

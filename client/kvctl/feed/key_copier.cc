@@ -176,7 +176,7 @@ Result<std::vector<KeyCopier::KeyState>> KeyCopier::read_states(Watch& side,
     states.push_back({(*facts)[2 * i].text().value_or("none"),
                       expiry < 0 ? std::nullopt : std::optional(expiry)});
     if (states[i].type != "stream" && states[i].type != "none") {
-      commands.push_back({"DUMP", keys[i]});
+      commands.push_back({states[i].type == "string" ? "GET" : "DUMP", keys[i]});
       dumped.push_back(i);
     }
   }
@@ -199,25 +199,54 @@ Result<void> KeyCopier::copy_some(std::span<const std::string> keys, Mode mode) 
   std::vector<RedisCommand> writes;
   for (std::size_t i = 0; i < keys.size(); ++i) {
     KeyState& source = (*sources)[i];
-    const KeyState& target = (*targets)[i];
+    KeyState target = (*targets)[i];
     const bool keeps_target = mode == Mode::complete && target.type != "none";
+    if (keeps_target && source.type != target.type) {
+      continue;
+    }
     Result<void> done;
-    if (source.type == "stream" && (!keeps_target || target.type == "stream")) {
-      done = copy_stream(keys[i], source, target, mode);
+    if (source.type == "stream") {
+      done = copy_stream(keys[i], target.type != "stream", mode);
+      target = target.type == "stream" ? target : KeyState{"stream", {}};
     } else if (keeps_target) {
-      done = source.type == target.type ? add_elements(keys[i], source.type) : done;
-    } else if (!source.dump && target.type != "none") {
-      writes.push_back({"DEL", keys[i]});
-    } else if (source.dump && (source.dump != target.dump ||
-                               !is_same_expiry(source.expires_at_ms, target.expires_at_ms))) {
-      writes.push_back({"RESTORE", keys[i], std::to_string(source.expires_at_ms.value_or(0)),
-                        std::move(*source.dump), "ABSTTL", "REPLACE"});
+      done = add_elements(keys[i], source.type);
     }
     if (!done) {
       return done;
     }
+    if (auto command = write_for(keys[i], std::move(source), target, mode)) {
+      writes.push_back(std::move(*command));
+    }
   }
   return write(std::move(writes));
+}
+
+// Requires that the entries of a stream are copied.
+std::optional<RedisCommand> KeyCopier::write_for(const std::string& key, KeyState source,
+                                                 const KeyState& target, Mode mode) {
+  const std::string expiry = std::to_string(source.expires_at_ms.value_or(0));
+  if (mode == Mode::complete && target.type != "none") {
+    const bool lacks_expiry = source.expires_at_ms && source.type != "string";
+    return lacks_expiry ? std::optional(RedisCommand{"PEXPIREAT", key, expiry, "NX"})
+                        : std::nullopt;
+  }
+  if (source.type == target.type && source.dump == target.dump) {
+    if (is_same_expiry(source.expires_at_ms, target.expires_at_ms)) {
+      return std::nullopt;
+    }
+    return source.expires_at_ms ? RedisCommand{"PEXPIREAT", key, expiry}
+                                : RedisCommand{"PERSIST", key};
+  }
+  if (!source.dump) {
+    return RedisCommand{"DEL", key};
+  }
+  if (source.type == "string") {
+    return commands_for({.key = key,
+                         .value = std::move(*source.dump),
+                         .expires_at_ms = source.expires_at_ms})
+        .front();
+  }
+  return RedisCommand{"RESTORE", key, expiry, std::move(*source.dump), "ABSTTL", "REPLACE"};
 }
 
 Result<void> KeyCopier::add_elements(const std::string& key, const std::string& type) {
@@ -244,21 +273,10 @@ Result<void> KeyCopier::add_elements(const std::string& key, const std::string& 
 // ---------------------------------------------------------------- streams
 
 // By entries, because RESTORE would remove the consumer groups of the target.
-Result<void> KeyCopier::copy_stream(const std::string& key, const KeyState& source,
-                                    const KeyState& target, Mode mode) {
-  const bool is_new = target.type != "stream";
-  auto done = is_new ? write({{"DEL", key}, {"XADD", key, "MAXLEN", "0", "0-1", "-", "-"}})
-                     : Result<void>();
-  done = done ? copy_entries(key, mode) : done;
-  const bool has_expiry =
-      is_new ? !source.expires_at_ms
-             : mode == Mode::complete || is_same_expiry(source.expires_at_ms, target.expires_at_ms);
-  if (!done || has_expiry) {
-    return done;
-  }
-  return write({source.expires_at_ms
-                    ? RedisCommand{"PEXPIREAT", key, std::to_string(*source.expires_at_ms)}
-                    : RedisCommand{"PERSIST", key}});
+Result<void> KeyCopier::copy_stream(const std::string& key, bool is_new, Mode mode) {
+  const auto made = is_new ? write({{"DEL", key}, {"XADD", key, "MAXLEN", "0", "0-1", "-", "-"}})
+                           : Result<void>();
+  return made ? copy_entries(key, mode) : made;
 }
 
 Result<void> KeyCopier::copy_entries(const std::string& key, Mode mode) {

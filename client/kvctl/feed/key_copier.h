@@ -42,16 +42,17 @@ class KeyCopier {
   struct KeyState {
     std::string type;
     std::optional<std::int64_t> expires_at_ms;
-    std::optional<std::string> dump{};  // never of a stream
+    std::optional<std::string> dump{};  // or the text of a string; nothing for a stream
   };
-  using Replies = std::vector<starling::RedisReply>;
 
   [[nodiscard]] Result<void> copy(const std::set<std::string>& keys, Mode mode);
   [[nodiscard]] Result<void> copy_some(std::span<const std::string> keys, Mode mode);
   [[nodiscard]] static Result<std::vector<KeyState>> read_states(Watch& side,
                                                                  std::span<const std::string> keys);
-  [[nodiscard]] Result<void> copy_stream(const std::string& key, const KeyState& source,
-                                         const KeyState& target, Mode mode);
+  [[nodiscard]] static std::optional<RedisCommand> write_for(const std::string& key,
+                                                             KeyState source,
+                                                             const KeyState& target, Mode mode);
+  [[nodiscard]] Result<void> copy_stream(const std::string& key, bool is_new, Mode mode);
   [[nodiscard]] Result<void> copy_entries(const std::string& key, Mode mode);
   [[nodiscard]] Result<void> add_entries(std::vector<RedisCommand> adds);
   [[nodiscard]] Result<void> add_elements(const std::string& key, const std::string& type);

@@ -78,20 +78,14 @@ std::expected<Globals, std::string> hub_globals(const Globals& edge, const Invoc
   return hub;
 }
 
-// Each write of the mirror would be a new change of the owner.
-bool is_same_node(const Globals& edge, const Globals& hub) {
-  return std::ranges::find_first_of(edge.nodes, hub.nodes) != edge.nodes.end();
-}
-
 }  // namespace
 
 int run_mirror(Session& session, const Invocation& call) {
   const Globals& globals = session.globals();
   auto plans = mirror_plans(call);
   const auto of_hub = plans ? hub_globals(globals, call) : std::unexpected(plans.error());
-  if (!of_hub || is_same_node(globals, *of_hub)) {
-    const std::string problem = of_hub ? "--hub names the edge itself" : of_hub.error();
-    return fail(globals, usage_failure("mirror: " + problem, "kvctl help mirror"));
+  if (!of_hub) {
+    return fail(globals, usage_failure("mirror: " + of_hub.error(), "kvctl help mirror"));
   }
   std::vector<std::jthread> threads;
   for (MirrorPlan& plan : *plans) {

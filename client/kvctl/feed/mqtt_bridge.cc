@@ -33,12 +33,14 @@ void node_failed(const Globals& globals, Outage& outage, const Error& error) {
 void broker_failed(const Globals& globals, Outage& outage, const BrokerSettings& broker,
                    const BrokerError& error) {
   if (error.is_refusal) {
-    exit_with(globals, {.exit = exit_refused,
-                        .code = "refused",
-                        .what = "mqtt: " + error.message,
-                        .where = fmt::format("{}:{}", broker.host, broker.port),
-                        .cause = {},
-                        .advice = "check --broker-user, its password and its permissions there"});
+    exit_with(
+        globals,
+        {.exit = exit_refused,
+         .code = "refused",
+         .what = "mqtt: " + error.message,
+         .where = fmt::format("{}:{}", broker.host, broker.port),
+         .cause = {},
+         .advice = "check the settings of the broker, and --broker-user with its permissions"});
   }
   outage.failed(error.message);
 }
@@ -202,6 +204,7 @@ class ChangePublisher {
       }
       if (reply && reply->number().value_or(0) == 0) {
         payloads_[reads[i][1]] = payload_of(reads[i][0], *reply);
+        has_removed_ = has_removed_ || reads[i][0] == "EXISTS";
       }
     }
     retained_.clear();
@@ -228,19 +231,21 @@ class ChangePublisher {
   }
 
   [[nodiscard]] BrokerResult publish() {
-    constexpr std::size_t longest_topic = 65'535;
     BrokerResult state;
-    if (std::exchange(lists_retained_, false)) {
+    // A broker may cut a long list, so it is asked until it names no key that is gone.
+    const bool lists_again = payloads_.empty() && std::exchange(has_removed_, false);
+    if (std::exchange(lists_retained_, false) || lists_again) {
       state = broker_.subscribe(plan_.topic_prefix + "#", Broker::Retained::always);
     }
     for (const auto& [key, payload] : std::exchange(payloads_, {})) {
-      if (const std::string topic = topic_of(key); topic.size() > longest_topic) {
-        print_note(globals_, "mqtt", escaped_key(key) + " is too long for a topic");
-      } else if (state) {
-        state = broker_.publish_retained(topic, payload);
-      }
+      state = state ? broker_.publish_retained(topic_of(key), payload) : state;
     }
-    return state ? broker_.drain() : state;
+    state = state ? broker_.drain() : state;
+    for (const auto& [topic, reason] : broker_.take_dropped()) {
+      print_note(globals_, "mqtt",
+                 fmt::format("{} is not published: {}", escaped_key(topic), reason));
+    }
+    return state;
   }
 
   const Globals& globals_;
@@ -249,6 +254,7 @@ class ChangePublisher {
   Outage outage_{globals_, "mqtt"};
   Broker broker_{[this](const Broker::Received& message) { note_retained(message); }};
   bool lists_retained_ = false;
+  bool has_removed_ = false;                     // a message of the last list
   std::set<std::string> retained_;               // keys that may be gone
   std::map<std::string, std::string> unread_;    // the types of changed keys
   std::map<std::string, std::string> payloads_;  // by key

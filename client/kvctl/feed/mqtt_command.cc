@@ -3,6 +3,7 @@
 #include <expected>
 #include <string>
 #include <thread>
+#include <vector>
 
 #include "client/kvctl/base/input.h"
 #include "client/kvctl/base/password.h"
@@ -45,10 +46,18 @@ std::expected<BrokerSettings, std::string> broker_settings(const Invocation& cal
 
 // Empty if there is none.
 std::string problem_of(const BridgePlan& plan, const Invocation& call) {
-  const bool stores = !plan.key_filters.empty() || !plan.stream_filters.empty();
-  if (!std::ranges::all_of(plan.key_filters, is_topic_filter) ||
-      !std::ranges::all_of(plan.stream_filters, is_topic_filter)) {
-    return "--keys and --streams require topic filters, such as sensors/# or alerts/+";
+  std::vector<std::string> filters = plan.key_filters;
+  filters.insert(filters.end(), plan.stream_filters.begin(), plan.stream_filters.end());
+  const bool stores = !filters.empty();
+  for (auto one = filters.begin(); one != filters.end(); ++one) {
+    if (!is_topic_filter(*one)) {
+      return "--keys and --streams require topic filters, such as sensors/# or alerts/+";
+    }
+    const auto other = std::find_if(filters.begin(), one,
+                                    [&](const auto& each) { return filters_overlap(each, *one); });
+    if (other != one) {
+      return *other + " and " + *one + " overlap, so the broker would deliver messages twice";
+    }
   }
   if (plan.max_entries < 0) {
     return "--max-entries requires a number";

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include <fmt/format.h>
+#include <nlohmann/json.hpp>
 
 #include "client/kvctl/base/terminal.h"
 
@@ -56,7 +57,7 @@ std::string mirror_subject(const MirrorPlan& plan) {
 
 std::optional<Failure> mirror_prefix(const Globals& globals, const MirrorPlan& plan) {
   Outage outage(globals, mirror_subject(plan));
-  for (bool is_new = false;;) {
+  for (bool is_new = plan.overwrites;;) {
     PrefixMirror mirror(globals, plan, outage);
     const auto followed = mirror.follow(is_new);
     if (followed || mirror.refusal()) {
@@ -68,7 +69,10 @@ std::optional<Failure> mirror_prefix(const Globals& globals, const MirrorPlan& p
       continue;
     }
     if (!may_pass(error) || (plan.is_once && error.reason != ErrorReason::cursor_expired)) {
-      return describe(error, mirror_subject(plan), {});
+      Failure failure = describe(error, mirror_subject(plan), {});
+      failure.cause.clear();
+      failure.advice = "--hub and the --hub-… options are for the hub, all others for the edge";
+      return failure;
     }
     outage.failed(error.message);
   }
@@ -87,12 +91,12 @@ Watch PrefixMirror::watch(Client& side, std::string cursor) const {
 }
 
 Result<void> PrefixMirror::follow(bool is_new) {
-  auto state = is_new ? begin() : resume();
+  auto state = check_edge();
+  if (state) {
+    state = is_new ? begin() : resume();
+  }
   while (state && !(plan_.is_once && is_idle_)) {
     state = round();
-    if (state) {
-      outage_.ended();
-    }
   }
   return state;
 }
@@ -110,38 +114,71 @@ Result<void> PrefixMirror::resume() {
   }
   owner_ = watch(owner_client_, (*stored)->substr(0, line_end));
   copy_ = watch(copy_client_, (*stored)->substr(line_end + 1));
+  has_begun_ = true;
+  return {};
+}
+
+Result<void> PrefixMirror::refuse(std::string what, std::string cause, std::string advice) {
+  refusal_ = {exit_refused, "refused",        subject_ + ": " + what,
+              {},           std::move(cause), std::move(advice)};
+  return std::unexpected(Error{ErrorCode::refused, std::move(what)});
+}
+
+// A user without the permission for the status is not checked.
+Result<void> PrefixMirror::check_edge() {
+  const auto status = edge_.call<std::string>({.code = CommandCode::status});
+  const auto json = nlohmann::json::parse(status.value_or("{}"), nullptr, false);
+  if (json.is_object() && json.value("/data/max_bytes"_json_pointer, std::uint64_t{0}) > 0 &&
+      json.value("/data/policy"_json_pointer, "") != "noeviction") {
+    return refuse("the edge evicts keys",
+                  "the mirror would delete them at the hub, or download them again and again",
+                  "start the edge without --max-data, or with --maxmemory-policy noeviction");
+  }
+  return status || status.error().code == ErrorCode::refused ? Result<void>()
+                                                             : std::unexpected(status.error());
+}
+
+Result<void> PrefixMirror::check_hub() {
+  Watch of_edge = watch(edge_);
+  const auto begun = of_edge.run({{"EXISTS", plan_.prefix}});
+  const auto page =
+      begun ? watch(hub_, of_edge.cursor()).next(0ms) : std::unexpected(begun.error());
+  if (page) {
+    return refuse("the edge is a member of the hub", "each write would be a new change",
+                  "check -n and --hub");
+  }
+  if (page.error().reason != ErrorReason::foreign_cursor) {
+    return std::unexpected(page.error());
+  }
+  // To a user without the permission, the feed would show an empty prefix.
+  const auto allowed = watch(hub_).run({{"EXISTS", plan_.prefix}});
+  if (!allowed || !allowed->front()) {
+    return std::unexpected(allowed ? allowed->front().error() : allowed.error());
+  }
   return {};
 }
 
 // Without cursors the owner may be an edge with a new disk, or the wrong hub.
 Result<void> PrefixMirror::begin() {
   const bool adopts = plan_.adopts && plan_.is_up;
-  if (adopts) {
-    if (auto adopted = adopt(); !adopted) {
-      return adopted;
-    }
+  auto done = check_hub();
+  done = done && adopts ? adopt() : done;
+  if (!done) {
+    return done;
   }
   const auto has_keys = adopts || plan_.overwrites ? false : copy_has_keys();
   if (!has_keys) {
     return std::unexpected(has_keys.error());
   }
   if (*has_keys) {
-    refusal_ = {
-        .exit = exit_refused,
-        .code = "refused",
-        .what = fmt::format("{}: the {} has keys with this prefix, which the mirror might delete",
-                            subject_, plan_.is_up ? "hub" : "edge"),
-        .where = {},
-        .cause =
-            "the edge has no cursors for this hub: one of the two is new, or has lost its data",
-        .advice = plan_.is_up ? "--adopt downloads them first; --overwrite replaces them"
-                              : "check --hub; --overwrite replaces them by those of the hub"};
-    return std::unexpected(lost_state());
+    return refuse(
+        fmt::format("the {} has keys with this prefix, which the mirror might delete",
+                    plan_.is_up ? "hub" : "edge"),
+        "the edge has no cursors for this hub: one of the two is new, or has lost its data",
+        plan_.is_up ? "--adopt downloads them first; --overwrite replaces them"
+                    : "check --hub; --overwrite replaces them by those of the hub");
   }
-  compare_all();
-  auto stored = store_cursors({});
-  has_begun_ = stored.has_value();
-  return stored;
+  return compare_all();
 }
 
 Result<bool> PrefixMirror::copy_has_keys() {
@@ -180,12 +217,11 @@ Result<void> PrefixMirror::adopt() {
 }
 
 // Each side names all of its keys, so the mirror needs no list of them.
-void PrefixMirror::compare_all() {
+Result<void> PrefixMirror::compare_all() {
   owner_ = watch(owner_client_);
   copy_ = watch(copy_client_);
-  is_fresh_ = true;
-  scans_ = 2;
-  echoes_.clear();
+  is_idle_ = false;
+  return store_cursors();
 }
 
 // ---------------------------------------------------------------- a round
@@ -197,13 +233,14 @@ Result<void> PrefixMirror::round() {
   if (!of_copy) {
     return std::unexpected(of_copy.error());
   }
-  const int resets =
-      take_marks(*of_owner, KeyChange::Kind::reset) + take_marks(*of_copy, KeyChange::Kind::reset);
-  if (resets != (std::exchange(is_fresh_, false) ? 2 : 0)) {
+  const bool has_reset = take_marks(*of_owner, KeyChange::Kind::reset) > 0;
+  if (has_reset != (take_marks(*of_copy, KeyChange::Kind::reset) > 0)) {
     print_note(globals_, subject_, "a feed has expired or was flushed; comparing all keys");
-    compare_all();
-    is_idle_ = false;
-    return {};
+    return compare_all();
+  }
+  if (has_reset) {
+    scans_ = 2;
+    echoes_.clear();
   }
   const int scans_ended = take_marks(*of_owner, KeyChange::Kind::synced) +
                           take_marks(*of_copy, KeyChange::Kind::synced);
@@ -214,7 +251,10 @@ Result<void> PrefixMirror::round() {
   auto done = settle(std::move(*of_owner), *of_copy);
   if (done && (has_changes || scans_ended > 0 || plan_.is_once ||
                std::chrono::steady_clock::now() > stored_at_ + 10s)) {
-    done = store_cursors("XX");
+    done = store_cursors();
+  }
+  if (done) {
+    outage_.ended();
   }
   if (done && scans_ > 0 && (scans_ -= scans_ended) == 0) {
     print_note(globals_, subject_, "all keys are compared");
@@ -240,15 +280,18 @@ Result<void> PrefixMirror::settle(Changes of_owner, const Changes& of_copy) {
 
 // ---------------------------------------------------------------- the cursors
 
-Result<void> PrefixMirror::store_cursors(std::string condition) {
-  RedisCommand set{"SET", state_key_, owner_.cursor() + "\n" + copy_.cursor(),
-                   std::move(condition)};
-  std::erase(set, "");
+// Cursors of --up that are gone must stay so, or the next start would delete the keys of the hub.
+Result<void> PrefixMirror::store_cursors() {
+  RedisCommand set{"SET", state_key_, owner_.cursor() + "\n" + copy_.cursor()};
+  if (plan_.is_up && has_begun_) {
+    set.emplace_back("XX");
+  }
   const auto reply = edge_.command(std::move(set), globals_.db);
   stored_at_ = std::chrono::steady_clock::now();
   if (!reply || reply->is_nil()) {
     return std::unexpected(reply ? lost_state() : reply.error());
   }
+  has_begun_ = true;
   return {};
 }
 

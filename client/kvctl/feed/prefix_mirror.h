@@ -51,12 +51,15 @@ class PrefixMirror {
 
   [[nodiscard]] Result<void> resume();
   [[nodiscard]] Result<void> begin();
+  [[nodiscard]] Result<void> check_edge();
+  [[nodiscard]] Result<void> check_hub();
+  [[nodiscard]] Result<void> refuse(std::string what, std::string cause, std::string advice);
   [[nodiscard]] Result<bool> copy_has_keys();
   [[nodiscard]] Result<void> adopt();
-  void compare_all();
+  [[nodiscard]] Result<void> compare_all();
   [[nodiscard]] Result<void> round();
   [[nodiscard]] Result<void> settle(Changes of_owner, const Changes& of_copy);
-  [[nodiscard]] Result<void> store_cursors(std::string condition);
+  [[nodiscard]] Result<void> store_cursors();
   [[nodiscard]] Result<void> check_state();
   [[nodiscard]] Watch watch(Client& side, std::string cursor = {}) const;
 
@@ -73,7 +76,6 @@ class PrefixMirror {
   Watch copy_ = watch(copy_client_);
   std::optional<Failure> refusal_;
   bool has_begun_ = false;  // it has stored cursors
-  bool is_fresh_ = false;   // both watches are going to reset
   int scans_ = 0;           // that have not ended
   bool is_idle_ = false;
   std::chrono::steady_clock::time_point stored_at_;

@@ -74,6 +74,22 @@ void refuse_cursor(const Call& call, const Feed::Refusal& refusal) {
                                 : "ERR " + refusal.message);
 }
 
+// Only the patterns of keys count, so a new password resets no reader.
+std::uint32_t hash_of_permissions(const Call& call) {
+  const User& user = *call.session.auth().user();
+  if (call.session.auth().is_unrestricted() || user.may_read_any_key(call.info)) {
+    return 0;
+  }
+  std::uint64_t hash = 0;
+  for (const Selector& selector : user.selectors) {
+    AccessRequest request(call.info, call.args);
+    if (selector.check(request).denial == Denial::none) {
+      hash = roll_hash(hash, selector.describe_keys());
+    }
+  }
+  return static_cast<std::uint32_t>(hash) | 1U;
+}
+
 // Reads one page. Strong keys are read from the state of this node, as by SCAN.
 class FeedPage {
  public:
@@ -163,6 +179,11 @@ void follow_changes(Call& call) {
   }
   cursor->scan = is_all ? 0 : cursor->scan;
   auto outcome = is_new ? std::expected<void, Feed::Refusal>() : feed.adopt(*cursor, now);
+  const std::uint32_t permissions = hash_of_permissions(call);
+  if (std::exchange(cursor->permissions, permissions) != permissions && !is_new && outcome) {
+    outcome = std::unexpected(Feed::Refusal{Feed::Refusal::Kind::expired,
+                                            "the user may read other keys than at this cursor"});
+  }
   auto& wait = call.session.blocked().feed_wait();
   if (const auto ended = std::exchange(wait, nullptr); ended && outcome) {
     cursor->position = ended->quiet_until().value_or(cursor->seen);

@@ -17,7 +17,7 @@ std::string feed_text(const resp::Reply& value) {
 Words read_command(const std::string& type, const std::string& key) {
   return type == "hash"     ? Words{"HGETALL", key}
          : type == "set"    ? Words{"SMEMBERS", key}
-         : type == "zset"   ? Words{"ZRANGE", key, "0", "-1", "WITHSCORES"}
+         : type == "zset"   ? Words{"ZSCAN", key, "0", "COUNT", "100000"}  // needs no index
          : type == "stream" ? Words{"XRANGE", key, "-", "+"}
                             : Words{"DUMP", key};
 }
@@ -90,11 +90,14 @@ bool FeedReader::read_again(std::size_t node, const std::string& key, Copy& copy
   const auto replies =
       cluster_.ask_at_once(node, {renew, {"MULTI"}, read_command(copy.type, key), {"EXEC"}});
   if (replies.size() != 4 || replies[0].is_error() || replies[3].is_error()) {
+    last_error_ =
+        copy.type + " " + key + ": " + (replies.size() == 4 ? replies[3].text : "no answer");
     return false;
   }
   cursor_ = replies[0].parts[0].text;
   const resp::Reply& value = replies[3].parts.front();
-  const std::vector<resp::Reply>& parts = value.parts;
+  const std::vector<resp::Reply>& parts =
+      copy.type == "zset" && !value.is_error() ? value.parts[1].parts : value.parts;
   const bool has_pairs = copy.type == "hash" || copy.type == "zset";
   copy.elements.clear();
   for (std::size_t i = 0; i < parts.size(); i += has_pairs ? 2 : 1) {
@@ -133,7 +136,8 @@ void FeedReader::check_copy(std::size_t node) {
   FeedReader fresh(cluster_);
   if (!catch_up(node) || !fresh.catch_up(node)) {
     cluster_.judge().complain("I12", "a reader does not reach the end of the feed at " +
-                                         cluster_.name(node) + ": " + last_error_);
+                                         cluster_.name(node) + ": " + last_error_ +
+                                         fresh.last_error_);
     return;
   }
   std::map<std::string, Copy> all = keys_;
