@@ -95,6 +95,12 @@ std::string_view type_name(ObjectType type) {
       return "stream";
     case ObjectType::bitmap:
       return "bitmap";
+    case ObjectType::rw_set:
+      return "rwset";
+    case ObjectType::dw_flag:
+      return "dwflag";
+    case ObjectType::json:
+      return "json";
   }
   return "none";
 }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <compare>
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -49,7 +50,13 @@ enum class ObjectType : std::uint8_t {
   hyperloglog = 8,
   stream = 9,
   bitmap = 10,
+  rw_set = 12,   // a remove-wins set. 11 is left out, because RecordKind uses it
+  dw_flag = 13,  // a disable-wins flag
+  json = 14,
 };
+inline constexpr std::size_t object_type_limit = 15;  // above the number of every type
+// True for the types that only nodes of feature level 6 know (R6.2).
+[[nodiscard]] constexpr bool needs_level_6(ObjectType type) { return type >= ObjectType::rw_set; }
 // A bitmap is a form of a string, and clients see it as one.
 [[nodiscard]] constexpr ObjectType client_type(ObjectType type) {
   return type == ObjectType::bitmap ? ObjectType::string : type;

@@ -229,7 +229,10 @@ void ObjectLines::write(const ObjectKey& object, ObjectType type, std::int64_t n
       return add_arrays(
           entries_of(rows), [](const Entry& entry) { return entry.fields.size(); },
           [](JsonWriter& json, const Entry& entry) { write_entry(json, entry.id, entry.fields); });
+    case ObjectType::rw_set:
+    case ObjectType::dw_flag:
     case ObjectType::none:
+    case ObjectType::json:
       return;
   }
 }

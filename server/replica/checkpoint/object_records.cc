@@ -108,7 +108,10 @@ std::vector<std::string> ObjectRecords::items(const ObjectKey& object, ObjectTyp
       break;
     }
     case ObjectType::flag:
+    case ObjectType::rw_set:
+    case ObjectType::dw_flag:
     case ObjectType::none:
+    case ObjectType::json:
       break;
   }
   return items;

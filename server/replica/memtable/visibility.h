@@ -45,7 +45,7 @@ class VisibleType {
   [[nodiscard]] const DeadlineOffsets* offsets() const { return offsets_; }
 
  private:
-  static constexpr std::size_t type_count = static_cast<std::size_t>(ObjectType::bitmap) + 1;
+  static constexpr std::size_t type_count = object_type_limit;
   std::array<std::optional<Creation>, type_count> noted_;   // from the headers
   std::array<std::optional<Creation>, type_count> oldest_;  // from the first visible cell
   std::optional<Creation> string_written_;                  // the latest write of the string

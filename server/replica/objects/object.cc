@@ -14,7 +14,8 @@ namespace {
 bool is_collection(ObjectType type) {
   return type == ObjectType::set || type == ObjectType::hash || type == ObjectType::sorted_set ||
          type == ObjectType::list || type == ObjectType::hyperloglog ||
-         type == ObjectType::stream || type == ObjectType::bitmap;
+         type == ObjectType::stream || type == ObjectType::bitmap || type == ObjectType::rw_set ||
+         type == ObjectType::json;
 }
 
 }  // namespace
@@ -160,6 +161,9 @@ void Object::create(ObjectType type) {
   if (!holds(type)) {
     if (type == ObjectType::hash && has_field_deadlines()) {
       clear_field_deadlines();
+    }
+    if (needs_level_6(type)) {
+      tx_.may_write_level_6();
     }
     show(type);
     if (type != ObjectType::string) {

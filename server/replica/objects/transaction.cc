@@ -193,6 +193,13 @@ bool Transaction::may_write_format_2() {
   return feature_rules_->problem.empty();
 }
 
+bool Transaction::may_write_level_6() {
+  if (!feature_rules_->level_6_problem.empty()) {
+    fail({StoreError::Code::refused, feature_rules_->level_6_problem});
+  }
+  return feature_rules_->level_6_problem.empty();
+}
+
 // ---------------------------------------------------------------- long commands
 
 bool Transaction::spend(std::size_t steps) {

@@ -48,9 +48,10 @@ class LongRun : public Yielder {
 
 // How this node writes the data of format 2, which older members do not know (decision 0047).
 struct FeatureRules {
-  StreamTag tag = 1;            // of the stream IDs that it makes beside other members
-  std::string problem;          // why it may not write such data, for people; empty if it may
-  bool allows_format_4 = true;  // the cluster has that format, and every member knows it
+  StreamTag tag = 1;              // of the stream IDs that it makes beside other members
+  std::string problem;            // why it may not write such data, for people; empty if it may
+  bool allows_format_4 = true;    // the cluster has that format, and every member knows it
+  std::string level_6_problem{};  // like `problem`, for the types of feature level 6
 };
 
 // A transaction collects ops, and keeps the changed cells in an overlay over the memtable. Each op
@@ -143,6 +144,8 @@ class Transaction {
   [[nodiscard]] StreamTag stream_tag() const { return alone() ? 0 : feature_rules_->tag; }
   // False if a member does not know the data of format 2 yet. The transaction then has an error.
   [[nodiscard]] bool may_write_format_2();
+  // The same for the types of feature level 6. `Object::create` calls it.
+  bool may_write_level_6();
   [[nodiscard]] bool may_write_format_4() const { return feature_rules_->allows_format_4; }
   // Where reads of consumer groups start; null: at the first entry. It must outlive the
   // transaction.

@@ -412,6 +412,8 @@ class Replicator {
   void note_key_rows(Link& link, wire::KeyRows theirs);
   [[nodiscard]] std::optional<wire::Member> member_below(std::uint32_t level) const;
   [[nodiscard]] bool allows_format_4() const;
+  [[nodiscard]] std::string level_6_problem() const;
+  [[nodiscard]] std::string must_know(std::string_view features, const wire::Member& member) const;
   void note_horizon(const Link& link, Hlc hlc);
   [[nodiscard]] Hlc promised_time(Now now);
   void note_vectors(Link& link, const VersionVector& applied, const VersionVector& durable);

@@ -106,6 +106,29 @@ bool Replicator::allows_format_4() const {
           std::ranges::none_of(links(), [](const Link* link) { return link->key_rows == off; }));
 }
 
+std::string Replicator::must_know(std::string_view features, const wire::Member& member) const {
+  return std::string(features) + " work once every member knows them, and " + member.name +
+         (features_.contains(member.node)
+              ? " has not said so: upgrade it"
+              : " has not met this node: start it, or write at a node that has met it") +
+         "; see `kvctl status`";
+}
+
+// The first object of these types makes format 4 required. From then on the programs of older
+// formats are refused, so a member that this node has not met is no reason to wait.
+std::string Replicator::level_6_problem() const {
+  const bool refuses_older = group_.disk_format().key_rows() == wire::KeyRows::required;
+  for (const wire::Member& member : members_.all()) {
+    const auto known = features_.find(member.node);
+    const std::uint32_t level = known == features_.end() ? 0 : known->second;
+    if (member.node != node_ && member.state == wire::MemberState::active &&
+        level < wire::json_feature && (level >= wire::key_row_feature || !refuses_older)) {
+      return must_know("JSON documents, remove-wins sets and disable-wins flags", member);
+    }
+  }
+  return {};
+}
+
 // An older node would refuse an entry of format 2, and all later ones of its writer (R6.2).
 std::optional<FeatureRules> Replicator::new_feature_rules() {
   const wire::KeyRows key_rows = group_.disk_format().key_rows();
@@ -116,16 +139,9 @@ std::optional<FeatureRules> Replicator::new_feature_rules() {
   features_are_new_ = false;
   members_with_rules_ = members_.hash();
   key_rows_with_rules_ = key_rows;
-  FeatureRules rules{members_.stream_tag(node_), {}, allows_format_4()};
+  FeatureRules rules{members_.stream_tag(node_), {}, allows_format_4(), level_6_problem()};
   if (const auto member = member_below(wire::format_2_feature)) {
-    rules.problem =
-        "streams, users, functions and TTLs of hash fields work once every member knows them, "
-        "and " +
-        member->name +
-        (features_.contains(member->node)
-             ? " has not said so: upgrade it"
-             : " has not met this node: start it, or write at a node that has met it") +
-        "; see `kvctl status`";
+    rules.problem = must_know("streams, users, functions and TTLs of hash fields", *member);
   }
   return rules;
 }

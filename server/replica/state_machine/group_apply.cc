@@ -22,6 +22,15 @@ bool needs_format_2(const Op& op, bool is_own) {
           std::holds_alternative<Assign>(op.change));
 }
 
+// Programs from before format 4 know neither bitmaps nor the types of feature level 6. The first op
+// on any object of these types writes its header.
+bool needs_format_4(const CellName& cell) {
+  if (cell.kind() != CellKind::header) {
+    return cell.kind() == CellKind::bitmap_root || cell.kind() == CellKind::bitmap_chunk;
+  }
+  return !cell.subkey().empty() && needs_level_6(static_cast<ObjectType>(cell.subkey()[0]));
+}
+
 Dot dot_of(const Entry& entry, std::size_t i) {
   return entry.dot(mutant("entry_single_dot") ? 0 : i);
 }
@@ -51,8 +60,7 @@ Dot dot_of(const Entry& entry, std::size_t i) {
   if (!has_format_2_ && needs_format_2(op, entry.origin == self_ && !recovering_)) {
     note_format_2();
   }
-  if (const CellKind kind = op.key.cell.kind();
-      kind == CellKind::bitmap_root || kind == CellKind::bitmap_chunk) {
+  if (needs_format_4(op.key.cell)) {
     require_format_4();
   }
 }

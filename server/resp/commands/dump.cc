@@ -74,7 +74,10 @@ std::string dump_of(Object object) {
       break;
     }
     case ObjectType::flag:
+    case ObjectType::rw_set:
+    case ObjectType::dw_flag:
     case ObjectType::none:
+    case ObjectType::json:
       add({});
       break;
     case ObjectType::set:
@@ -199,7 +202,10 @@ void write_dumped(Object& target, const Dumped& dumped) {
       break;
     case ObjectType::bitmap:
     case ObjectType::hyperloglog:
+    case ObjectType::rw_set:
+    case ObjectType::dw_flag:
     case ObjectType::none:
+    case ObjectType::json:
       break;
   }
 }

@@ -134,7 +134,10 @@ void write_copy(const Object& from, Object& to) {
       tx.assign(to.cell(CellKind::mv_register), values.empty() ? std::string() : values.back());
       break;
     }
+    case ObjectType::rw_set:
+    case ObjectType::dw_flag:
     case ObjectType::none:
+    case ObjectType::json:
       break;
   }
   if (deadline) {

@@ -33,7 +33,10 @@ std::size_t parts_of_element(ObjectType type) {
       return 2;
     case ObjectType::hyperloglog:  // dumped as the string that it is in Redis
     case ObjectType::bitmap:
+    case ObjectType::rw_set:
+    case ObjectType::dw_flag:
     case ObjectType::none:
+    case ObjectType::json:
       break;
   }
   return 0;

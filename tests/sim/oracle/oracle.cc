@@ -108,7 +108,10 @@ bool Oracle::Object::has(ObjectType type) const {
       return registers.has_value();
     case ObjectType::stream:
       return !stream.cells.empty() || !stream.entries.empty();
+    case ObjectType::rw_set:
+    case ObjectType::dw_flag:
     case ObjectType::none:
+    case ObjectType::json:
       break;
   }
   return false;
