@@ -14,6 +14,8 @@ bool is_known_kind(std::uint8_t kind) {
     case CellKind::header:
     case CellKind::deadline:
     case CellKind::field_deadline:
+    case CellKind::rw_removal:
+    case CellKind::dw_disable:
     case CellKind::string_register:
     case CellKind::string_totals:
     case CellKind::hyperloglog_root:
@@ -22,7 +24,9 @@ bool is_known_kind(std::uint8_t kind) {
     case CellKind::bitmap_chunk:
     case CellKind::mv_register:
     case CellKind::flag:
+    case CellKind::dw_flag:
     case CellKind::set_element:
+    case CellKind::rw_element:
     case CellKind::hash_field:
     case CellKind::hash_totals:
     case CellKind::scored_member:
@@ -52,6 +56,12 @@ ObjectType object_type(CellKind kind) {
       return ObjectType::flag;
     case CellKind::set_element:
       return ObjectType::set;
+    case CellKind::rw_element:
+    case CellKind::rw_removal:
+      return ObjectType::rw_set;
+    case CellKind::dw_flag:
+    case CellKind::dw_disable:
+      return ObjectType::dw_flag;
     case CellKind::hash_field:
     case CellKind::hash_totals:
       return ObjectType::hash;

@@ -18,6 +18,8 @@ enum class CellKind : std::uint8_t {
   header = 0x08,             // class D, subkey = object type; payload HLC = creation time
   deadline = 0x09,           // class D, when the key expires; the latest live sibling applies
   field_deadline = 0x0A,     // class D, subkey = field of the hash; like `deadline`
+  rw_removal = 0x0B,         // class D, subkey = element; tombstones that mask its `rw_element`
+  dw_disable = 0x0C,         // class D, tombstones that mask `dw_flag`
   string_register = 0x10,    // class D, the base of a string or counter
   string_totals = 0x11,      // class L, its increments
   hyperloglog_root = 0x18,   // class D, all siblings are read: hyperloglog.h
@@ -26,7 +28,9 @@ enum class CellKind : std::uint8_t {
   bitmap_chunk = 0x1B,       // class D, subkey = number of the chunk, value of its bits
   mv_register = 0x20,        // class D, all live siblings are read
   flag = 0x28,               // class D, on iff live
+  dw_flag = 0x29,            // class D, the enables of a disable-wins flag
   set_element = 0x30,        // class D, subkey = element, no payload
+  rw_element = 0x31,         // class D, subkey = element of a remove-wins set; its adds
   hash_field = 0x38,         // class D, subkey = field
   hash_totals = 0x39,        // class L, subkey = field
   scored_member = 0x40,      // class D, subkey = member of a sorted set; payload = score
@@ -67,6 +71,14 @@ inline constexpr std::size_t object_type_limit = 15;  // above the number of eve
 [[nodiscard]] constexpr bool is_deadline(CellKind kind) {
   return kind == CellKind::deadline || kind == CellKind::field_deadline;
 }
+// True for the tombstones of a remove-wins set or a disable-wins flag.
+[[nodiscard]] constexpr bool is_removal(CellKind kind) {
+  return kind == CellKind::rw_removal || kind == CellKind::dw_disable;
+}
+// The kind of the cell that such a tombstone masks. Both have the same subkey.
+[[nodiscard]] constexpr CellKind masked_kind(CellKind removal) {
+  return removal == CellKind::rw_removal ? CellKind::rw_element : CellKind::dw_flag;
+}
 // True for the cells of collections: one per element, field, member or entry. These kinds come
 // last.
 [[nodiscard]] constexpr bool is_element(CellKind kind) { return kind >= CellKind::set_element; }
@@ -87,7 +99,8 @@ inline constexpr std::size_t object_type_limit = 15;  // above the number of eve
 }
 // True if the siblings of this kind carry bytes and an HLC. Siblings of other kinds are only dots.
 [[nodiscard]] constexpr bool has_payload(CellKind kind) {
-  return !is_totals(kind) && kind != CellKind::flag && kind != CellKind::set_element;
+  return !is_totals(kind) && kind != CellKind::flag && kind != CellKind::set_element &&
+         kind != CellKind::dw_flag && kind != CellKind::rw_element && !is_removal(kind);
 }
 [[nodiscard]] ObjectType object_type(CellKind kind);  // none for headers and deadlines
 // The kind of the element cells of a collection. nullopt for types with only a few cells.
@@ -95,6 +108,8 @@ inline constexpr std::size_t object_type_limit = 15;  // above the number of eve
   switch (type) {
     case ObjectType::set:
       return CellKind::set_element;
+    case ObjectType::rw_set:
+      return CellKind::rw_element;
     case ObjectType::hash:
       return CellKind::hash_field;
     case ObjectType::sorted_set:

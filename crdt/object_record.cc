@@ -34,8 +34,10 @@ bool fits(const ObjectRecord& record) {
     case RecordKind::stream_state:
       return items.size() == 1;
     case RecordKind::flag:
+    case RecordKind::dw_flag:
       return items.empty();
     case RecordKind::set:
+    case RecordKind::rw_set:
     case RecordKind::mv_register:
       return !items.empty();
     case RecordKind::list:
@@ -62,8 +64,9 @@ bool fits(const ObjectRecord& record) {
 }  // namespace
 
 ObjectType object_type(RecordKind kind) {
-  return kind >= RecordKind::stream ? ObjectType::stream
-                                    : static_cast<ObjectType>(static_cast<std::uint8_t>(kind));
+  return kind == RecordKind::stream_state || kind == RecordKind::stream_group
+             ? ObjectType::stream
+             : static_cast<ObjectType>(static_cast<std::uint8_t>(kind));
 }
 
 void append_record(std::string& out, const ObjectRecord& record) {

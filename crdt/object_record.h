@@ -13,7 +13,7 @@
 namespace starling {
 
 // The kind of a record, and the meaning of its items. The numbers are part of the format of
-// backups: never change one. Those up to 9 are the numbers of ObjectType.
+// backups: never change one. All but 10 and 11 are the numbers of ObjectType.
 enum class RecordKind : std::uint8_t {
   string = 1,         // the text
   hash = 2,           // field, value, deadline (u64, Unix ms; empty: none), …
@@ -27,6 +27,8 @@ enum class RecordKind : std::uint8_t {
   stream_state = 10,  // the state, as in a cell; follows the entries
   stream_group = 11,  // name, ID up to which all was delivered, entries read (signed varint); then
                       // 'c' name, consumer as in a cell, …; 'p' ID, pending entry as in a cell, …
+  rw_set = 12,        // elements
+  dw_flag = 13,       // nothing: the flag is on
 };
 [[nodiscard]] ObjectType object_type(RecordKind kind);
 

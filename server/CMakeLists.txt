@@ -106,6 +106,7 @@ starling_library(starling_replica
     replica/objects/overlay.cc
     replica/objects/pending_ops.cc
     replica/objects/record_comparison.cc
+    replica/objects/remove_wins.cc
     replica/objects/restore.cc
     replica/objects/score_order.cc
     replica/objects/set_elements.cc
@@ -150,6 +151,7 @@ starling_library(starling_replica
     replica/state_machine/key_locks.cc
     replica/state_machine/log_index.cc
     replica/state_machine/record.cc
+    replica/state_machine/removal_collector.cc
     replica/state_machine/retry_answers.cc
     replica/state_machine/shard_settings.cc
     replica/state_machine/shard_state.cc
@@ -279,6 +281,7 @@ starling_library(starling_resp
     resp/commands/named_group.cc
     resp/commands/pubsub.cc
     resp/commands/refused.cc
+    resp/commands/remove_wins.cc
     resp/commands/scripting.cc
     resp/commands/sentinel.cc
     resp/commands/server.cc

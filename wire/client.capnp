@@ -87,6 +87,12 @@ struct CommandCode {
   const setHas :UInt16 = 22;      # args[0] = element -> integer: 0 or 1
   const setMembers :UInt16 = 23;  # -> list, sorted
   const setSize :UInt16 = 24;     # -> integer: number of elements; 0 if the key does not exist
+  # Remove-wins sets.
+  const rwSetAdd :UInt16 = 25;      # args = elements -> integer: number of new elements
+  const rwSetRemove :UInt16 = 26;   # args = elements -> integer: number of elements that existed
+  const rwSetHas :UInt16 = 27;      # args[0] = element -> integer: 0 or 1
+  const rwSetMembers :UInt16 = 28;  # -> list, sorted
+  const rwSetSize :UInt16 = 29;     # -> integer: number of elements
   # Hashes.
   const hashSet :UInt16 = 30;     # args = field, value, ... -> integer: number of new fields
   const hashGet :UInt16 = 31;     # args[0] = field -> bytes, or nil
@@ -100,6 +106,10 @@ struct CommandCode {
   const flagGet :UInt16 = 42;      # -> integer: 0 or 1
   const mvSet :UInt16 = 50;        # args[0] = value -> ok
   const mvGet :UInt16 = 51;        # -> list of concurrent values
+  # Disable-wins flags.
+  const dwFlagEnable :UInt16 = 43;   # -> ok
+  const dwFlagDisable :UInt16 = 44;  # -> ok
+  const dwFlagGet :UInt16 = 45;      # -> integer: 0 or 1
   # Sorted sets.
   const zsetAdd :UInt16 = 55;  # args = member, score as text, ... -> integer: number of new members
   # Lists.

@@ -353,6 +353,11 @@ bool is_known(CommandCode code) {
     STARLING_COMMAND(set_has, SET_HAS);
     STARLING_COMMAND(set_members, SET_MEMBERS);
     STARLING_COMMAND(set_size, SET_SIZE);
+    STARLING_COMMAND(rw_set_add, RW_SET_ADD);
+    STARLING_COMMAND(rw_set_remove, RW_SET_REMOVE);
+    STARLING_COMMAND(rw_set_has, RW_SET_HAS);
+    STARLING_COMMAND(rw_set_members, RW_SET_MEMBERS);
+    STARLING_COMMAND(rw_set_size, RW_SET_SIZE);
     STARLING_COMMAND(hash_set, HASH_SET);
     STARLING_COMMAND(hash_get, HASH_GET);
     STARLING_COMMAND(hash_del, HASH_DEL);
@@ -362,6 +367,9 @@ bool is_known(CommandCode code) {
     STARLING_COMMAND(flag_enable, FLAG_ENABLE);
     STARLING_COMMAND(flag_disable, FLAG_DISABLE);
     STARLING_COMMAND(flag_get, FLAG_GET);
+    STARLING_COMMAND(dw_flag_enable, DW_FLAG_ENABLE);
+    STARLING_COMMAND(dw_flag_disable, DW_FLAG_DISABLE);
+    STARLING_COMMAND(dw_flag_get, DW_FLAG_GET);
     STARLING_COMMAND(mv_set, MV_SET);
     STARLING_COMMAND(mv_get, MV_GET);
     STARLING_COMMAND(zset_add, ZSET_ADD);

@@ -340,6 +340,12 @@ enum class CommandCode : std::uint16_t {
   set_has = 22,      // args[0] -> integer 0 | 1
   set_members = 23,  // -> list, sorted
   set_size = 24,     // -> integer: number of elements; 0 if the key does not exist
+  // remove-wins sets
+  rw_set_add = 25,      // args = elements -> integer: number of new elements
+  rw_set_remove = 26,   // args = elements -> integer: number of elements that existed
+  rw_set_has = 27,      // args[0] = element -> integer: 0 or 1
+  rw_set_members = 28,  // -> list, sorted
+  rw_set_size = 29,     // -> integer: number of elements
   // hashes
   hash_set = 30,      // args = field, value, … -> integer: number of new fields
   hash_get = 31,      // args[0] = field -> bytes | nil
@@ -353,6 +359,10 @@ enum class CommandCode : std::uint16_t {
   flag_get = 42,      // -> integer 0 | 1
   mv_set = 50,        // args[0] = value -> ok
   mv_get = 51,        // -> list of concurrent values
+  // disable-wins flags
+  dw_flag_enable = 43,   // -> ok
+  dw_flag_disable = 44,  // -> ok
+  dw_flag_get = 45,      // -> integer: 0 or 1
   // sorted sets
   zset_add = 55,  // args = member, score as text, … -> integer: number of new members
   // lists
@@ -409,11 +419,15 @@ enum class CommandCode : std::uint16_t {
     case CommandCode::restore:
     case CommandCode::set_add:
     case CommandCode::set_remove:
+    case CommandCode::rw_set_add:
+    case CommandCode::rw_set_remove:
     case CommandCode::hash_set:
     case CommandCode::hash_del:
     case CommandCode::hash_incr:
     case CommandCode::flag_enable:
     case CommandCode::flag_disable:
+    case CommandCode::dw_flag_enable:
+    case CommandCode::dw_flag_disable:
     case CommandCode::mv_set:
     case CommandCode::zset_add:
     case CommandCode::list_push:

@@ -27,6 +27,8 @@ bool frees_room(const wire::Command& command, const RedisCommands* redis) {
     case wire::CommandCode::del:
     case wire::CommandCode::expire:
     case wire::CommandCode::set_remove:
+    case wire::CommandCode::rw_set_remove:
+    case wire::CommandCode::dw_flag_disable:
     case wire::CommandCode::hash_del:
       return true;
     case wire::CommandCode::redis:

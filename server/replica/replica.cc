@@ -47,7 +47,7 @@ Replica::Impl::Impl(Store& store, Config config, RecoveredNode recovered)
       runner_(*group_, batches_, readiness_, evictor_, checkpoints_, pending_),
       waiting_(config_.most_waiting()),
       strong_({config_, *group_, replicator_, pending_, strong_links_, consensus_, batches_,
-               runner_, expiry_}),
+               runner_, expiry_, removals_}),
       shards_(store_, config_, *group_, replicator_, readiness_, pending_) {
   group_->be_alone(is_alone());
   group_->set_feature_rules(*replicator_.new_feature_rules());
@@ -257,6 +257,9 @@ void Replica::Impl::on(StopRequested, Now now) {
 
 void Replica::Impl::on(const CheckpointDone& done, Now now) {
   checkpoints_.done(done, now);
+  if (!done.error) {
+    removals_.begin(done.removals);
+  }
   group_->admit_held(group_->stamp_ms(now));
 }
 
@@ -280,14 +283,26 @@ void Replica::Impl::expire(Now now) {
   const std::int64_t now_ms = expiry_ms(now);
   const std::int64_t lag_ms =
       mutant("expires_at_once") ? 0 : replicator_.catch_up().expiry_lag_ms();
-  const auto stepped = expiry_.step(*group_, [&](const ObjectKey& key) { return rank(key); },
-                                    {now, now_ms, now_ms - lag_ms, strong_.leads()});
+  const Expiry::Time time{now, now_ms, now_ms - lag_ms, strong_.leads()};
+  const auto stepped = expiry_.step(*group_, [&](const ObjectKey& key) { return rank(key); }, time);
   expiry_wait_.set_blocked(group_->locks(),
                            stepped && expiry_.is_blocked() && !mutant("expiry_starves"));
   if (!stepped) {
     pending_.report(Severity::error, "keys could not be expired: " + stepped.error().message);
   }
   pending_.wake_at(std::max(expiry_.due_us(), now.monotonic_us + 1));
+  if (removals_.has_work()) {
+    collect_removals(time);
+  }
+}
+
+void Replica::Impl::collect_removals(const Expiry::Time& time) {
+  constexpr std::uint64_t step_us = 2'000;
+  if (const auto stepped = removals_.step(*group_, time); !stepped) {
+    pending_.report(Severity::error, "tombstones could not be deleted: " + stepped.error().message);
+    removals_.begin({});
+  }
+  pending_.wake_at(time.now.monotonic_us + step_us);
 }
 
 // Rendezvous hashing (Thaler, Ravishankar 1998): every node computes the same order of the live

@@ -36,6 +36,7 @@
 #include "server/replica/state_damage.h"
 #include "server/replica/state_machine/expiry.h"
 #include "server/replica/state_machine/group.h"
+#include "server/replica/state_machine/removal_collector.h"
 #include "server/replica/strong/strong_keys.h"
 #include "server/replica/traced_writes.h"
 #include "server/replica/waiting_requests.h"
@@ -167,6 +168,7 @@ class Replica::Impl {
 
   // -- the end of a tick --
   void expire(Now now);
+  void collect_removals(const Expiry::Time& time);
   void release_state(Now now);
   void transfer_state(Effects& effects, Now now);
   void thaw(Now now);
@@ -215,6 +217,7 @@ class Replica::Impl {
   LockWait requests_wait_;
   Expiry expiry_;
   LockWait expiry_wait_;
+  RemovalCollector removals_;
   StrongKeys strong_;
   Shards shards_;
   std::uint64_t lock_releases_ = 0;  // at the last tick

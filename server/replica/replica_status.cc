@@ -29,9 +29,8 @@ std::string cost_of(const PeerView& away, const std::string& advice) {
          (away.below_log
               ? "the log no longer reaches back to it, so it needs a state transfer when it returns"
               : size_text(away.log_bytes) + " of log are kept for it") +
-         (away.tombstone_bytes > 0
-              ? ", and " + size_text(away.tombstone_bytes) + " of deleted counters"
-              : "") +
+         (away.tombstone_bytes > 0 ? ", and " + size_text(away.tombstone_bytes) + " of tombstones"
+                                   : "") +
          "; " + advice;
 }
 

@@ -47,6 +47,29 @@ TEST_CASE("every handle sends its command and gives its answer as a type") {
         wire::Command{wire::CommandCode::hash_set, 0, "h", {"f", "v"}, 0});
 }
 
+TEST_CASE("the handles of remove-wins sets and disable-wins flags send their own commands") {
+  FakeServer server;
+  Client client(server.address());
+  const auto admins = client.remove_wins_set("admins");
+  CHECK(admins.add("ada", "bob") == 1);
+  CHECK(admins.remove("bob") == 1);
+  CHECK(admins.has("ada") == true);
+  CHECK(admins.members() == std::vector<std::string>{"one", "two"});
+  CHECK(admins.size() == 1);
+  const auto active = client.disable_wins_flag("active");
+  CHECK(active.enable().has_value());
+  CHECK(active.disable().has_value());
+  CHECK(active.get() == true);
+
+  std::vector<wire::CommandCode> sent;
+  for (const wire::Request& request : server.requests()) {
+    sent.push_back(request.commands.front().code);
+  }
+  using enum wire::CommandCode;
+  CHECK(sent == std::vector{rw_set_add, rw_set_remove, rw_set_has, rw_set_members, rw_set_size,
+                            dw_flag_enable, dw_flag_disable, dw_flag_get});
+}
+
 TEST_CASE("a braced list of options makes a client, and so does an address") {
   FakeServer server;
   const std::string address = server.address();

@@ -165,6 +165,8 @@ wire::Response FakeServer::plain(const wire::Request& request) {
       case wire::CommandCode::set:
       case wire::CommandCode::flag_enable:
       case wire::CommandCode::flag_disable:
+      case wire::CommandCode::dw_flag_enable:
+      case wire::CommandCode::dw_flag_disable:
       case wire::CommandCode::mv_set:
         response.results.emplace_back(wire::Ok{});
         break;
@@ -176,6 +178,7 @@ wire::Response FakeServer::plain(const wire::Request& request) {
         response.results.emplace_back(std::string("string"));
         break;
       case wire::CommandCode::set_members:
+      case wire::CommandCode::rw_set_members:
       case wire::CommandCode::hash_get_all:
       case wire::CommandCode::mv_get:
         response.results.emplace_back(std::vector<std::string>{"one", "two"});

@@ -200,6 +200,25 @@ def scenario_format_4_after_upgrade(lab):
         eventually(lambda: "which has disk format 4; upgrade it" in late.log(), "an old node learns why it cannot join")
 
 
+def scenario_types_of_level_6_after_upgrade(lab):
+    """the new types are refused beside an old member; after the first one, the old kvd is refused"""
+    a = new_node(lab, "a", OLD)
+    if disk_format(a) >= 4:
+        raise SkipAnywhere("the older version has format 4")
+    b = new_node(lab, "b", NEW, a)
+    writes = [("rwset-add", "s", "x"), ("rwset-rem", "s", "y"), ("dwflag", "f", "on")]
+    for write in writes:
+        check_contains(b.fails(7, *write), "a has not said so: upgrade it", f"{write[0]} beside an old member")
+    a.kill()
+    start(a, NEW)
+    eventually(lambda: all(b.kvctl(*write).returncode == 0 for write in writes), "the writes work after the upgrade")
+    b.wait_converged()
+    check_equal([a.ok("get", "s"), a.ok("get", "f")], ["x", "on"], "the values at the upgraded member")
+    a.stop()
+    a.program = OLD / "kvd"
+    check_contains(a.refuses_to_start(1), "newer Starling", "the old kvd")
+
+
 def scenario_going_back(lab):
     """the old kvd reads the tables and the log of the new one, also after BGREWRITEAOF and a kill -9"""
     with Redis() as redis:

@@ -504,6 +504,15 @@ std::string key_picture(Auditor& auditor, const std::string& key) {
     value = hash_picture(auditor, key);
   } else if (type == "set") {
     value = set_picture(auditor, key);
+  } else if (type == "rwset") {
+    const Words members = auditor.list({"CRDT.RWMEMBERS", key});
+    auditor.agree(auditor.number({"CRDT.RWCARD", key}) == size_of(members),
+                  "CRDT.RWCARD fits CRDT.RWMEMBERS");
+    for (const std::string& member : members) {
+      value += member + " ";
+    }
+  } else if (type == "dwflag") {
+    auditor.agree(auditor.number({"CRDT.DWGET", key}) == 1, "a flag that exists is on");
   } else if (type == "list") {
     value = list_picture(auditor, key);
   } else if (type == "zset") {

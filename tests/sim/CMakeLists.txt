@@ -36,6 +36,7 @@ starling_library(starling_simulator
     oracle/redis_streams.cc
     oracle/redis_sorted_sets.cc
     oracle/reference_state.cc
+    oracle/remove_wins.cc
     scenarios/scenarios.cc
     scenarios/keys.cc
     scenarios/conflicts.cc

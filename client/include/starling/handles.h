@@ -160,6 +160,37 @@ class SetHandle : public BasicHandle<Face, SetHandle> {
   auto size() const { return this->template call<std::int64_t>(CommandCode::set_size); }
 };
 
+// A set for permissions and other things that get revoked. If one node adds an element while
+// another one removes it, the remove wins. So does `del`, for the elements that its node has seen.
+template <typename Face>
+class RemoveWinsSetHandle : public BasicHandle<Face, RemoveWinsSetHandle> {
+ public:
+  using BasicHandle<Face, RemoveWinsSetHandle>::BasicHandle;
+  // Returns the number of new elements.
+  auto add(std::vector<std::string> elements) const {
+    return this->template call<std::int64_t>(CommandCode::rw_set_add, std::move(elements));
+  }
+  template <Text... Elements>
+  auto add(const Elements&... elements) const {
+    return add(texts(elements...));
+  }
+  // Returns the number of elements that existed. It also wins over adds that have not arrived yet.
+  auto remove(std::vector<std::string> elements) const {
+    return this->template call<std::int64_t>(CommandCode::rw_set_remove, std::move(elements));
+  }
+  template <Text... Elements>
+  auto remove(const Elements&... elements) const {
+    return remove(texts(elements...));
+  }
+  auto has(std::string element) const {
+    return this->template call<bool>(CommandCode::rw_set_has, {std::move(element)});
+  }
+  auto members() const {
+    return this->template call<std::vector<std::string>>(CommandCode::rw_set_members);
+  }
+  auto size() const { return this->template call<std::int64_t>(CommandCode::rw_set_size); }
+};
+
 // A hash: a map from fields to values. Each field is merged by itself, as a string or a counter.
 template <typename Face>
 class HashHandle : public BasicHandle<Face, HashHandle> {
@@ -294,6 +325,16 @@ class FlagHandle : public BasicHandle<Face, FlagHandle> {
   auto get() const { return this->template call<bool>(CommandCode::flag_get); }
 };
 
+// A boolean. If one node enables the flag while another one disables it, the disable wins.
+template <typename Face>
+class DisableWinsFlagHandle : public BasicHandle<Face, DisableWinsFlagHandle> {
+ public:
+  using BasicHandle<Face, DisableWinsFlagHandle>::BasicHandle;
+  auto enable() const { return this->template call<void>(CommandCode::dw_flag_enable); }
+  auto disable() const { return this->template call<void>(CommandCode::dw_flag_disable); }
+  auto get() const { return this->template call<bool>(CommandCode::dw_flag_get); }
+};
+
 // A multi-value register. It keeps all concurrent values, and the reader merges them. A write
 // replaces the values that its node has seen.
 template <typename Face>
@@ -319,11 +360,17 @@ class Verbs {
   auto set(std::string key, std::uint8_t db = 0) {
     return SetHandle<Face>(self(), std::move(key), db);
   }
+  auto remove_wins_set(std::string key, std::uint8_t db = 0) {
+    return RemoveWinsSetHandle<Face>(self(), std::move(key), db);
+  }
   auto hash(std::string key, std::uint8_t db = 0) {
     return HashHandle<Face>(self(), std::move(key), db);
   }
   auto flag(std::string key, std::uint8_t db = 0) {
     return FlagHandle<Face>(self(), std::move(key), db);
+  }
+  auto disable_wins_flag(std::string key, std::uint8_t db = 0) {
+    return DisableWinsFlagHandle<Face>(self(), std::move(key), db);
   }
   auto mv_register(std::string key, std::uint8_t db = 0) {
     return MvRegisterHandle<Face>(self(), std::move(key), db);

@@ -158,8 +158,10 @@ std::optional<int> get_other_type(Session& session, const std::string& key) {
   if (!type) {
     return fail(globals, session, "get", type.error());
   }
-  for (const auto& [name, command] : {std::pair{"set", "set-members"}, std::pair{"hash", "hgetall"},
-                                      std::pair{"flag", "flag"}, std::pair{"mvreg", "mv"}}) {
+  for (const auto& [name, command] :
+       {std::pair{"set", "set-members"}, std::pair{"hash", "hgetall"}, std::pair{"flag", "flag"},
+        std::pair{"mvreg", "mv"}, std::pair{"rwset", "rwset-members"},
+        std::pair{"dwflag", "dwflag"}}) {
     if (*type == name) {
       return run_data_command(session, {find_command(command), {key}, {}});
     }

@@ -85,7 +85,7 @@ std::string overview() {
       text += fmt::format("\n{}\n", styled(Style::bold, group));
     }
     // Pad before styling, because escape sequences count as characters.
-    text += fmt::format("  {}{}\n", styled(Style::accent, fmt::format("{:<13}", command.name)),
+    text += fmt::format("  {}{}\n", styled(Style::accent, fmt::format("{:<14}", command.name)),
                         command.summary);
   }
   text += fmt::format("\n{}\n{}", styled(Style::bold, "Options of every command"),

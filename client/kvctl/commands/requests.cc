@@ -37,6 +37,17 @@ Commands increment(const Args& args, std::uint8_t db, bool negative) {
   return one(CommandCode::incr, db, args[0], {}, negative ? -*by : *by);
 }
 
+Commands flag_command(const Args& a, std::uint8_t db, CommandCode read, CommandCode on,
+                      CommandCode off) {
+  if (a.size() < 2) {
+    return one(read, db, a[0]);
+  }
+  if (a[1] != "on" && a[1] != "off") {
+    return std::unexpected("a flag is 'on' or 'off', not '" + a[1] + "'");
+  }
+  return one(a[1] == "on" ? on : off, db, a[0]);
+}
+
 }  // namespace
 
 Commands build_get(const Args& a, std::uint8_t db) { return one(CommandCode::get, db, a[0]); }
@@ -68,6 +79,21 @@ Commands build_set_members(const Args& a, std::uint8_t db) {
 Commands build_set_size(const Args& a, std::uint8_t db) {
   return one(CommandCode::set_size, db, a[0]);
 }
+Commands build_rwset_add(const Args& a, std::uint8_t db) {
+  return one(CommandCode::rw_set_add, db, a[0], rest(a, 1));
+}
+Commands build_rwset_rem(const Args& a, std::uint8_t db) {
+  return one(CommandCode::rw_set_remove, db, a[0], rest(a, 1));
+}
+Commands build_rwset_has(const Args& a, std::uint8_t db) {
+  return one(CommandCode::rw_set_has, db, a[0], {a[1]});
+}
+Commands build_rwset_members(const Args& a, std::uint8_t db) {
+  return one(CommandCode::rw_set_members, db, a[0]);
+}
+Commands build_rwset_size(const Args& a, std::uint8_t db) {
+  return one(CommandCode::rw_set_size, db, a[0]);
+}
 Commands build_hset(const Args& a, std::uint8_t db) {
   if (a.size() % 2 == 0) {
     return std::unexpected("field '" + a.back() + "' has no value");
@@ -94,13 +120,12 @@ Commands build_hash_size(const Args& a, std::uint8_t db) {
   return one(CommandCode::hash_size, db, a[0]);
 }
 Commands build_flag(const Args& a, std::uint8_t db) {
-  if (a.size() < 2) {
-    return one(CommandCode::flag_get, db, a[0]);
-  }
-  if (a[1] != "on" && a[1] != "off") {
-    return std::unexpected("a flag is 'on' or 'off', not '" + a[1] + "'");
-  }
-  return one(a[1] == "on" ? CommandCode::flag_enable : CommandCode::flag_disable, db, a[0]);
+  using enum CommandCode;
+  return flag_command(a, db, flag_get, flag_enable, flag_disable);
+}
+Commands build_dwflag(const Args& a, std::uint8_t db) {
+  using enum CommandCode;
+  return flag_command(a, db, dw_flag_get, dw_flag_enable, dw_flag_disable);
 }
 Commands build_mv(const Args& a, std::uint8_t db) {
   return a.size() < 2 ? one(CommandCode::mv_get, db, a[0])

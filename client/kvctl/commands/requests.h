@@ -25,6 +25,11 @@ Commands build_set_rem(const Args& args, std::uint8_t db);
 Commands build_set_has(const Args& args, std::uint8_t db);
 Commands build_set_members(const Args& args, std::uint8_t db);
 Commands build_set_size(const Args& args, std::uint8_t db);
+Commands build_rwset_add(const Args& args, std::uint8_t db);
+Commands build_rwset_rem(const Args& args, std::uint8_t db);
+Commands build_rwset_has(const Args& args, std::uint8_t db);
+Commands build_rwset_members(const Args& args, std::uint8_t db);
+Commands build_rwset_size(const Args& args, std::uint8_t db);
 Commands build_hset(const Args& args, std::uint8_t db);
 Commands build_hget(const Args& args, std::uint8_t db);
 Commands build_hdel(const Args& args, std::uint8_t db);
@@ -32,6 +37,7 @@ Commands build_hgetall(const Args& args, std::uint8_t db);
 Commands build_hincr(const Args& args, std::uint8_t db);
 Commands build_hash_size(const Args& args, std::uint8_t db);
 Commands build_flag(const Args& args, std::uint8_t db);
+Commands build_dwflag(const Args& args, std::uint8_t db);
 Commands build_mv(const Args& args, std::uint8_t db);
 
 }  // namespace starling::cli

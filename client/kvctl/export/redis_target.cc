@@ -26,6 +26,7 @@ std::string_view redis_command(CommandCode code) {
     case CommandCode::set:
       return "SET";
     case CommandCode::set_add:
+    case CommandCode::rw_set_add:  // one Redis has no concurrent writes
       return "SADD";
     case CommandCode::hash_set:
       return "HSET";

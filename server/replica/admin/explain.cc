@@ -292,6 +292,37 @@ void Explainer::deadline_sentences(const std::string& what, const DottedCell& ce
   }
 }
 
+std::string Explainer::operation_phrase(const Dot& dot) const {
+  return node_name(dot.origin.node) + " (its operation " + std::to_string(dot.n) + "), " +
+         seen_phrase(dot);
+}
+
+void Explainer::removal_sentences(const Cell& cell, std::vector<std::string>& out) const {
+  const bool is_flag = cell.name.kind() == CellKind::dw_disable;
+  for (const Sibling& sibling : std::get<DottedCell>(cell.value).siblings()) {
+    out.push_back(
+        (is_flag ? "The flag is off: disabled" : shown(cell.name.subkey()) + " is out: removed") +
+        " by " + operation_phrase(sibling.dot) + "; that wins over every " +
+        (is_flag ? "enable" : "add") + " that has not seen it.");
+  }
+}
+
+void Explainer::add_sentences(const std::string& hidden, const std::vector<Cell>& cells,
+                              const Cell& cell, std::vector<std::string>& out) const {
+  const bool is_flag = cell.name.kind() == CellKind::dw_flag;
+  const bool is_masked = std::ranges::any_of(cells, [&](const Cell& other) {
+    return is_removal(other.name.kind()) && masked_kind(other.name.kind()) == cell.name.kind() &&
+           other.name.subkey() == cell.name.subkey() && is_present(other.value);
+  });
+  const std::string subject = hidden + (is_flag ? "The flag" : shown(cell.name.subkey()));
+  for (const Sibling& sibling : std::get<DottedCell>(cell.value).siblings()) {
+    const std::string write =
+        (is_flag ? "enabled by " : "added by ") + operation_phrase(sibling.dot);
+    out.push_back(is_masked ? subject + " was " + write + "; that was concurrent, and has lost."
+                            : subject + (is_flag ? " is on: " : " is in: ") + write + ".");
+  }
+}
+
 void Explainer::sentences_of(const ObjectKey& key, const std::vector<Cell>& cells,
                              ObjectType visible, std::vector<std::string>& out) const {
   std::size_t number = 0;  // index of the next list element
@@ -361,14 +392,21 @@ void Explainer::sentences_of(const ObjectKey& key, const std::vector<Cell>& cell
       case CellKind::field_deadline:
         deadline_sentences("Field " + subkey, std::get<DottedCell>(cell.value), out);
         break;
+      case CellKind::rw_removal:
+      case CellKind::dw_disable:
+        removal_sentences(cell, out);
+        break;
+      case CellKind::rw_element:
+      case CellKind::dw_flag:
+        add_sentences(hidden, cells, cell, out);
+        break;
       case CellKind::flag:
       case CellKind::set_element:
         for (const Sibling& sibling : std::get<DottedCell>(cell.value).siblings()) {
           const std::string subject = cell.name.kind() == CellKind::flag ? "The flag is on: enabled"
                                                                          : subkey + " is in: added";
-          out.push_back(hidden + subject + " by " + node_name(sibling.dot.origin.node) +
-                        " (its operation " + std::to_string(sibling.dot.n) + "), " +
-                        seen_phrase(sibling.dot) + "; no remove has seen that.");
+          out.push_back(hidden + subject + " by " + operation_phrase(sibling.dot) +
+                        "; no remove has seen that.");
         }
         break;
       case CellKind::header:

@@ -49,6 +49,11 @@ class Explainer {
   [[nodiscard]] std::string node_name(std::uint64_t node) const;
   [[nodiscard]] std::vector<std::string> seen_by(const Dot& dot) const;
   [[nodiscard]] std::string seen_phrase(const Dot& dot) const;
+  [[nodiscard]] std::string operation_phrase(const Dot& dot) const;
+  // For remove-wins sets and disable-wins flags.
+  void removal_sentences(const Cell& cell, std::vector<std::string>& out) const;
+  void add_sentences(const std::string& hidden, const std::vector<Cell>& cells, const Cell& cell,
+                     std::vector<std::string>& out) const;
   void sentences_of(const ObjectKey& key, const std::vector<Cell>& cells, ObjectType visible,
                     std::vector<std::string>& out) const;
   void journal_sentences(const ObjectKey& key, const Found& found,

@@ -34,6 +34,14 @@ std::string_view kind_name(CellKind kind) {
       return "flag";
     case CellKind::set_element:
       return "element";
+    case CellKind::rw_element:
+      return "add";
+    case CellKind::rw_removal:
+      return "remove";
+    case CellKind::dw_flag:
+      return "enable";
+    case CellKind::dw_disable:
+      return "disable";
     case CellKind::hash_field:
       return "field";
     case CellKind::hash_totals:

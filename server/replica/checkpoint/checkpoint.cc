@@ -78,6 +78,7 @@ class CheckpointRun {
     done_.bytes = objects_.bytes();
     done_.has_tombstones = gc_.any_left();
     done_.gc_next = gc_.next_from();
+    done_.removals = {gc_.take_removals(), meta_.row.stable};
     return write_meta();
   }
 

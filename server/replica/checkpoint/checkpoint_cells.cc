@@ -93,9 +93,13 @@ void CheckpointCells::collect_cells_below(std::string_view bound) {
   }
 }
 
-// The bytes of the cell without the tombstones that can go. nullopt if it has no tombstones.
+// The bytes of the cell without the tombstones that can go. nullopt if it has no counter
+// tombstones.
 std::optional<std::string> CheckpointCells::collected(std::string_view prefix,
                                                       const StoredCell& cell) {
+  if (is_removal(cell.kind) && !cell.stored.empty()) {
+    gc_.note(std::string(prefix).append(writer_.name_of(cell)));
+  }
   if (!is_totals(cell.kind) || cell.stored.empty() || plain_totals(cell.stored, {}, origins_)) {
     return std::nullopt;
   }

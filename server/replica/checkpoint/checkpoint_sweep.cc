@@ -4,6 +4,7 @@
 
 #include "crdt/mutants.h"
 #include "server/replica/base/row_keys.h"
+#include "server/replica/checkpoint/counter_tombstones.h"
 
 namespace starling::replica {
 
@@ -44,8 +45,7 @@ StoreResult<void> CheckpointSweep::sweep(const ObjectKey& object, const std::str
                           encode_stored(kind, *value, base_.origins()) != *cell.stored
                     : !is_empty(*value)) {
       cells_.write(*cell.name, *value, cell.stored ? *cell.stored : std::string_view());
-    } else if (const auto* totals = std::get_if<OriginTotals>(&*value);
-               totals != nullptr && totals->has_tombstones()) {
+    } else if (needs_tombstone_row(kind, *value)) {
       gc_.note(cell.row);
     }
     exists = exists || (is_value(kind) && is_present(*value));

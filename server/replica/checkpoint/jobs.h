@@ -30,6 +30,12 @@ class FrozenMemTable;  // immutable, shared with the core until the checkpoint i
 // The rows of a checkpoint besides its cells (checkpoint.h, R5.2).
 struct CheckpointMeta;
 
+// Cells with tombstones of remove-wins sets or disable-wins flags, all of which `stable` covers.
+struct StableRemovals {
+  std::vector<CellKey> cells;
+  VersionVector stable;
+};
+
 struct CheckpointDone {
   std::uint64_t number = 0;
   std::optional<StoreError> error;  // set: the state is unchanged, and the core tries again later
@@ -40,8 +46,9 @@ struct CheckpointDone {
   std::uint64_t conflicts_dropped = 0;  // conflicts for which the journal has no room
   Hlc conflicts_dropped_up_to = 0;      // the time of the latest of them
   std::uint64_t quarantined = 0;        // stored cells that do not decode; they stay on disk
-  bool has_tombstones = false;          // counter tombstones are left (counter_tombstones.h)
+  bool has_tombstones = false;          // tombstones are left (counter_tombstones.h)
   std::string gc_next;  // the cell key where the next checkpoint continues the search
+  StableRemovals removals{};
 };
 
 // Writes the frozen cells as one sorted file. The job joins partial cells with their rows (R4.2)

@@ -108,7 +108,7 @@ std::vector<std::string_view> ObjectLines::elements_of(ObjectType type, const Ro
     elements.push_back(type == ObjectType::list ? list_value(std::get<DottedCell>(row.value))
                                                 : row.name.subkey());
   }
-  if (type == ObjectType::set) {
+  if (type != ObjectType::list) {
     std::ranges::sort(elements);
   }
   return elements;
@@ -212,11 +212,13 @@ void ObjectLines::write(const ObjectKey& object, ObjectType type, std::int64_t n
     case ObjectType::hyperloglog:  // exported as the string that it is in Redis
       return add_text(registers(rows));
     case ObjectType::flag:
+    case ObjectType::dw_flag:
       return lines.push_back(
           object_line(object, type, left, [](JsonWriter& json) { json.value(true); }));
     case ObjectType::mv_register:
       return add_array(mv_values(std::get<DottedCell>(rows.front().value)), write_bytes);
     case ObjectType::set:
+    case ObjectType::rw_set:
     case ObjectType::list:
       return add_arrays(elements_of(type, rows), std::ranges::size, write_bytes);
     case ObjectType::hash:
@@ -229,8 +231,6 @@ void ObjectLines::write(const ObjectKey& object, ObjectType type, std::int64_t n
       return add_arrays(
           entries_of(rows), [](const Entry& entry) { return entry.fields.size(); },
           [](JsonWriter& json, const Entry& entry) { write_entry(json, entry.id, entry.fields); });
-    case ObjectType::rw_set:
-    case ObjectType::dw_flag:
     case ObjectType::none:
     case ObjectType::json:
       return;

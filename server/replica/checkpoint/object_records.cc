@@ -76,6 +76,7 @@ std::vector<std::string> ObjectRecords::items(const ObjectKey& object, ObjectTyp
       items = mv_values(std::get<DottedCell>(cells.front().value));
       break;
     case ObjectType::set:
+    case ObjectType::rw_set:
       for (const Row& cell : cells) {
         items.emplace_back(cell.name.subkey());
       }
@@ -108,7 +109,6 @@ std::vector<std::string> ObjectRecords::items(const ObjectKey& object, ObjectTyp
       break;
     }
     case ObjectType::flag:
-    case ObjectType::rw_set:
     case ObjectType::dw_flag:
     case ObjectType::none:
     case ObjectType::json:
@@ -139,7 +139,7 @@ std::uint64_t ObjectRecords::write(const ObjectKey& object, ObjectType type, std
     return 0;
   }
   std::vector<std::string> items = this->items(object, type, now_ms);
-  if (items.empty() && type != ObjectType::flag) {
+  if (items.empty() && type != ObjectType::flag && type != ObjectType::dw_flag) {
     return 0;  // a stream without entries, or a hash whose fields have ended
   }
   if (type == ObjectType::list) {

@@ -12,8 +12,11 @@ void ObjectRows::add(const CellKey& key, const CellValue& value) {
     field_deadlines_->emplace(key.cell.subkey(), std::get<DottedCell>(value));
     return;
   }
+  if (is_removal(key.cell.kind()) && is_present(value)) {
+    masked_->emplace(masked_kind(key.cell.kind()), key.cell.subkey());
+  }
   (void)look_at(key, value);
-  if (is_value(key.cell.kind()) && is_present(value)) {
+  if (is_value(key.cell.kind()) && is_present(value) && !masked_->contains(key.cell)) {
     rows_[object_type(key.cell.kind())].push_back({key.cell, value});
   }
 }

@@ -5,6 +5,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -19,11 +20,14 @@ namespace starling::replica {
 class ObjectRows {
  public:
   explicit ObjectRows(const VisibleType& shown)
-      : shown_(shown), field_deadlines_(std::make_shared<FieldDeadlineCells>()) {}
+      : shown_(shown),
+        field_deadlines_(std::make_shared<FieldDeadlineCells>()),
+        masked_(std::make_shared<std::set<CellName>>()) {}
   // For a part of a large object, of which this one has seen the other rows.
   [[nodiscard]] ObjectRows for_a_part() const {
     ObjectRows part(shown_);
     part.field_deadlines_ = field_deadlines_;
+    part.masked_ = masked_;
     part.last_id_ = last_id_;
     return part;
   }
@@ -60,6 +64,7 @@ class ObjectRows {
   std::map<ObjectType, Rows> rows_;
   VisibleType shown_;
   std::shared_ptr<FieldDeadlineCells> field_deadlines_;
+  std::shared_ptr<std::set<CellName>> masked_;  // by tombstones; these cells get no row
   StreamId last_id_;  // as the state of a stream has it; an entry may have a greater one
 };
 

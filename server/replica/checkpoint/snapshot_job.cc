@@ -116,7 +116,8 @@ std::string digest_page(const SnapshotJob::Params& params, SnapshotReader& reade
     const Digest digest = digest_of(row->key, row->value);
     done.digest += digest;
     done.cells += digest == Digest() ? 0 : 1;
-    if (digest == Digest() && std::holds_alternative<OriginTotals>(row->value)) {
+    if ((digest == Digest() && std::holds_alternative<OriginTotals>(row->value)) ||
+        is_removal(row->key.cell.kind())) {
       done.tombstone_bytes += row->stored_bytes + tombstone_row(row->stored_key).size();
     }
     if (rows == params.limit) {

@@ -1,5 +1,6 @@
 #include "server/replica/checkpoint/tombstone_gc.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "server/replica/checkpoint/counter_tombstones.h"
@@ -8,12 +9,15 @@ namespace starling::replica {
 
 StoreResult<void> TombstoneGc::find(const std::string& from) {
   constexpr std::size_t most_cells = 200'000;
+  constexpr std::size_t most_listed_bytes = 16u << 20;
+  std::size_t listed_bytes = 0;
   const auto rows = base_.snapshot().scan(tombstone_row(from), tombstone_rows_end());
   for (std::size_t i = 0; rows->valid(); ++i, rows->next()) {
     const std::string key(cell_of_tombstone_row(rows->key()));
-    if (stable_.empty() || i == most_cells) {
+    const bool is_full = i == most_cells || listed_bytes > most_listed_bytes;
+    if (is_full || stable_.empty()) {
       any_left_ = true;
-      next_from_ = i == most_cells ? key : "";
+      next_from_ = is_full ? key : "";
       break;
     }
     const auto cell = decode_cell_key(key);
@@ -21,9 +25,18 @@ StoreResult<void> TombstoneGc::find(const std::string& from) {
     if (!value) {
       return std::unexpected(value.error());
     }
-    auto* totals = std::get_if<OriginTotals>(&*value);
-    if (totals == nullptr || !totals->has_tombstones()) {
+    if (!cell || !needs_tombstone_row(cell->cell.kind(), *value)) {
       rows_.erase(rows->key());
+      continue;
+    }
+    auto* totals = std::get_if<OriginTotals>(&*value);
+    if (totals == nullptr) {
+      any_left_ = true;  // until an entry has deleted it
+      if (std::ranges::all_of(std::get<DottedCell>(*value).siblings(),
+                              [&](const Sibling& remove) { return stable_.covers(remove.dot); })) {
+        removals_.push_back(*cell);
+        listed_bytes += sizeof(CellKey) + key.size();
+      }
       continue;
     }
     const std::size_t before = totals->parts().size();

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "crdt/cell.h"
@@ -15,6 +16,7 @@ namespace starling::replica {
 
 // Finds counter tombstones that no member needs any more, and removes them from the cells that the
 // checkpoint writes. It also updates the rows that say where tombstones are (counter_tombstones.h).
+// Stable tombstones of remove-wins sets are only listed, for the RemovalCollector.
 // Runs on: checkpoint thread.
 class TombstoneGc {
  public:
@@ -44,6 +46,7 @@ class TombstoneGc {
   // Records that a cell has tombstones.
   void note(std::string_view key);
 
+  [[nodiscard]] std::vector<CellKey> take_removals() { return std::move(removals_); }
   [[nodiscard]] bool any_left() const { return any_left_; }
   // Where the next checkpoint continues.
   [[nodiscard]] const std::string& next_from() const { return next_from_; }
@@ -54,6 +57,7 @@ class TombstoneGc {
   RowSorter& rows_;
   std::vector<Cell> found_;  // by key
   std::size_t next_ = 0;
+  std::vector<CellKey> removals_;
   bool any_left_ = false;
   std::string next_from_;
 };

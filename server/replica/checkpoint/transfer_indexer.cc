@@ -61,8 +61,7 @@ StoreResult<void> TransferIndexer::write(std::string_view row, const CellKey& ke
                                          std::string_view stored) {
   move_to(row, key.object);
   const CellKind kind = key.cell.kind();
-  if (const auto* totals = std::get_if<OriginTotals>(&now);
-      totals != nullptr && totals->has_tombstones()) {
+  if (needs_tombstone_row(kind, now)) {
     rows_.put(tombstone_row(row), {});
   }
   writer_.write(row.substr(object_.prefix.size()), stored, last_read_);

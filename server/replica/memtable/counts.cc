@@ -7,6 +7,7 @@ namespace starling::replica {
 
 Counts& Counts::operator+=(const Counts& other) {
   elements += other.elements;
+  rw_elements += other.rw_elements;
   fields += other.fields;
   field_totals += other.field_totals;
   members += other.members;
@@ -21,6 +22,8 @@ std::int64_t Counts::of(ObjectType type) const {
   switch (type) {
     case ObjectType::set:
       return elements;
+    case ObjectType::rw_set:
+      return rw_elements;
     case ObjectType::hash:
       return fields;
     case ObjectType::sorted_set:
@@ -72,9 +75,12 @@ std::string encode_counts(const Counts& counts) {
                                    counts.members, counts.member_totals, counts.list_elements}) {
     put_varint(out, static_cast<std::uint64_t>(count));
   }
-  if (counts.stream_entries != 0 || counts.stream_states != 0) {
+  if (counts.stream_entries != 0 || counts.stream_states != 0 || counts.rw_elements != 0) {
     put_varint(out, static_cast<std::uint64_t>(counts.stream_entries));
     put_varint(out, static_cast<std::uint64_t>(counts.stream_states));
+  }
+  if (counts.rw_elements != 0) {
+    put_varint(out, static_cast<std::uint64_t>(counts.rw_elements));
   }
   return out;
 }
@@ -89,6 +95,9 @@ std::optional<Counts> decode_counts(std::string_view bytes) {
   if (!in.at_end()) {
     counts.stream_entries = static_cast<std::int64_t>(in.varint());
     counts.stream_states = static_cast<std::int64_t>(in.varint());
+  }
+  if (!in.at_end()) {
+    counts.rw_elements = static_cast<std::int64_t>(in.varint());
   }
   return in.complete() ? std::optional(counts) : std::nullopt;
 }

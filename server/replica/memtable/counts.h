@@ -34,6 +34,7 @@ enum class Presence : std::uint8_t { unknown, absent, present };
 // type holds differences, so every number may be negative.
 struct Counts {
   std::int64_t elements = 0;       // of the set
+  std::int64_t rw_elements = 0;    // of the remove-wins set, masked ones included
   std::int64_t fields = 0;         // of the hash: those with a register, with totals, or with both
   std::int64_t field_totals = 0;   // fields with totals: they survive a kill of all registers
   std::int64_t members = 0;        // of the sorted set, counted like `fields`
@@ -58,13 +59,11 @@ struct Counts {
   friend bool operator==(const Counts&, const Counts&) = default;
 };
 
-// A key exists while it has a visible cell of such a kind.
-[[nodiscard]] inline bool is_value(CellKind kind) {
-  return kind != CellKind::header && kind != CellKind::deadline && kind != CellKind::field_deadline;
-}
+// A key exists while it has a visible cell of such a kind: no header, deadline or tombstone.
+[[nodiscard]] inline bool is_value(CellKind kind) { return kind >= CellKind::string_register; }
 // Fields and members have two halves: a register and totals.
 [[nodiscard]] inline bool has_twin(CellKind kind) {
-  return has_place(kind) && kind != CellKind::set_element;
+  return has_place(kind) && kind >= CellKind::hash_field;
 }
 // The kind of the register, for either half of an item.
 [[nodiscard]] CellKind item_kind(CellKind kind);
@@ -77,6 +76,9 @@ inline void Counts::add(CellKind kind, std::int64_t cells, bool beside_twin) {
   switch (kind) {
     case CellKind::set_element:
       elements += cells;
+      break;
+    case CellKind::rw_element:
+      rw_elements += cells;
       break;
     case CellKind::hash_totals:
       field_totals += cells;

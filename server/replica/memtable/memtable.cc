@@ -137,8 +137,9 @@ std::uint16_t MemTable::types_with_items(const Counts& counts) {
     return items > 0 ? bit_of(type) : std::uint16_t{0};
   };
   return static_cast<std::uint16_t>(
-      bit(counts.elements, ObjectType::set) | bit(counts.fields, ObjectType::hash) |
-      bit(counts.members, ObjectType::sorted_set) | bit(counts.list_elements, ObjectType::list) |
+      bit(counts.elements, ObjectType::set) | bit(counts.rw_elements, ObjectType::rw_set) |
+      bit(counts.fields, ObjectType::hash) | bit(counts.members, ObjectType::sorted_set) |
+      bit(counts.list_elements, ObjectType::list) |
       bit(counts.stream_entries + counts.stream_states, ObjectType::stream));
 }
 
@@ -148,7 +149,7 @@ bool MemTable::look_at_single_cells(const Cells& cells, Look& look) const {
   cells.note_use(at);
   while (!cells.is_end(at) && !is_element(cells.kind(at))) {
     const CellKind kind = cells.kind(at);
-    if (kind == CellKind::field_deadline || is_chunk(kind)) {
+    if (kind == CellKind::field_deadline || is_removal(kind) || is_chunk(kind)) {
       if (kind == CellKind::field_deadline && cells.is_complete()) {
         look.first_field_ends = never_expires;  // deleted fields may have left theirs
       }
@@ -177,9 +178,10 @@ StoreResult<MemTable::Look> MemTable::look(const ObjectKey& object) {
   ObjectEntry& entry = **loaded;
   const bool is_complete = entry.cells.is_complete();
   if (!is_complete) {
-    for (const CellKind kind : {CellKind::deadline, CellKind::string_register,
-                                CellKind::string_totals, CellKind::hyperloglog_root,
-                                CellKind::bitmap_root, CellKind::mv_register, CellKind::flag}) {
+    for (const CellKind kind :
+         {CellKind::deadline, CellKind::string_register, CellKind::string_totals,
+          CellKind::hyperloglog_root, CellKind::bitmap_root, CellKind::mv_register, CellKind::flag,
+          CellKind::dw_flag}) {
       if (const auto whole = cell(entry, {kind, {}}); !whole) {
         return std::unexpected(whole.error());
       }

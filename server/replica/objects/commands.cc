@@ -14,6 +14,7 @@
 #include "server/replica/objects/counter.h"
 #include "server/replica/objects/list.h"
 #include "server/replica/objects/object.h"
+#include "server/replica/objects/remove_wins.h"
 #include "server/replica/objects/restore.h"
 #include "server/replica/objects/set_elements.h"
 #include "server/replica/objects/stream.h"
@@ -61,6 +62,13 @@ Needs needs_of(CommandCode code) {
     case CommandCode::set_remove:
     case CommandCode::set_has:
       return {.type = ObjectType::set, .args = 1};
+    case CommandCode::rw_set_members:
+    case CommandCode::rw_set_size:
+      return {.type = ObjectType::rw_set};
+    case CommandCode::rw_set_add:
+    case CommandCode::rw_set_remove:
+    case CommandCode::rw_set_has:
+      return {.type = ObjectType::rw_set, .args = 1};
     case CommandCode::hash_get_all:
     case CommandCode::hash_size:
       return {.type = ObjectType::hash};
@@ -74,6 +82,10 @@ Needs needs_of(CommandCode code) {
     case CommandCode::flag_disable:
     case CommandCode::flag_get:
       return {.type = ObjectType::flag};
+    case CommandCode::dw_flag_enable:
+    case CommandCode::dw_flag_disable:
+    case CommandCode::dw_flag_get:
+      return {.type = ObjectType::dw_flag};
     case CommandCode::mv_get:
       return {.type = ObjectType::mv_register};
     case CommandCode::mv_set:
@@ -175,6 +187,16 @@ class Execution {
         return set_members();
       case CommandCode::set_size:
         return object_.size(ObjectType::set);
+      case CommandCode::rw_set_add:
+        return rw_set_add();
+      case CommandCode::rw_set_remove:
+        return rw_set_remove();
+      case CommandCode::rw_set_has:
+        return std::int64_t{rw_set().contains(command_.args[0]) ? 1 : 0};
+      case CommandCode::rw_set_members:
+        return rw_set().members();
+      case CommandCode::rw_set_size:
+        return rw_set().size();
       case CommandCode::hash_set:
         return hash_set();
       case CommandCode::hash_get:
@@ -193,6 +215,13 @@ class Execution {
         return flag_disable();
       case CommandCode::flag_get:
         return flag_get();
+      case CommandCode::dw_flag_enable:
+        dw_flag().add();
+        return Ok{};
+      case CommandCode::dw_flag_disable:
+        return dw_flag_disable();
+      case CommandCode::dw_flag_get:
+        return std::int64_t{dw_flag().contains() ? 1 : 0};
       case CommandCode::mv_set:
         return mv_set();
       case CommandCode::mv_get:
@@ -311,6 +340,27 @@ class Execution {
     return members;
   }
 
+  RemoveWins rw_set() { return {object_, ObjectType::rw_set}; }
+
+  Result rw_set_add() {
+    RemoveWins set = rw_set();
+    std::int64_t added = 0;
+    for (const std::string& element : command_.args) {
+      added += set.add(element) ? 1 : 0;
+    }
+    return added;
+  }
+
+  Result rw_set_remove() {
+    RemoveWins set = rw_set();
+    std::int64_t removed = 0;
+    for (const std::string& element : command_.args) {
+      removed += set.remove(element) ? 1 : 0;
+    }
+    set.settle();
+    return removed;
+  }
+
   Result hash_set() {
     object_.create(ObjectType::hash);
     std::int64_t added = 0;
@@ -380,6 +430,15 @@ class Execution {
   Result flag_get() {
     return std::int64_t{
         object_.exists() && flag_is_on(tx_.dotted(object_.cell(CellKind::flag))) ? 1 : 0};
+  }
+
+  RemoveWins dw_flag() { return {object_, ObjectType::dw_flag}; }
+
+  Result dw_flag_disable() {
+    RemoveWins flag = dw_flag();
+    flag.remove();
+    flag.settle();
+    return Ok{};
   }
 
   Result mv_set() {

@@ -10,6 +10,7 @@
 #include "server/replica/objects/counted_register.h"
 #include "server/replica/objects/hyperloglog.h"
 #include "server/replica/objects/list.h"
+#include "server/replica/objects/remove_wins.h"
 
 namespace starling::replica {
 namespace {
@@ -132,6 +133,11 @@ std::vector<std::string> texts_of_cell(Object& object, const CellName& name) {
       return {subkey, format_score(register_at(object, name).score().value_or(0))};
     case CellKind::set_element:
       return {subkey};
+    case CellKind::rw_element:
+      return RemoveWins(object, ObjectType::rw_set).contains(subkey) ? std::vector{subkey}
+                                                                     : std::vector<std::string>();
+    case CellKind::dw_flag:
+      return {RemoveWins(object, ObjectType::dw_flag).contains() ? "on" : "off"};
     case CellKind::list_element:
       return {List(object).value(subkey)};
     case CellKind::stream_entry:

@@ -6,6 +6,7 @@
 
 #include "crdt/deadline.h"
 #include "crdt/mutants.h"
+#include "server/replica/objects/remove_wins.h"
 
 namespace starling::replica {
 namespace {
@@ -191,7 +192,10 @@ void Object::settle_list(std::size_t removed) {
 }
 
 void Object::erase() {
-  if (exists() || expired_ || tx_.has_hidden(key_)) {
+  if ((holds_only(ObjectType::rw_set) || holds_only(ObjectType::dw_flag)) &&
+      !mutant("delete_forgets_removes")) {
+    RemoveWins(*this, visible_).remove_all();
+  } else if (exists() || expired_ || tx_.has_hidden(key_)) {
     tx_.kill(key_, expired_);
     first_field_ends_.reset();
     hides_by_name_ = false;

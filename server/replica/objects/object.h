@@ -78,7 +78,7 @@ class Object {
   // shows that elements are left, and nothing is read.
   void settle_list(std::size_t removed);
   // DEL: removes every object under the key, and its deadline. It does so even if they are hidden,
-  // because another node may have renewed them.
+  // because another node may have renewed them. A remove-wins set loses its elements one by one.
   void erase();
   // Removes the old objects under the key before a write that replaces the whole value (SET,
   // …STORE). The deadline is removed, too, unless `keep_deadline`.

@@ -11,6 +11,7 @@
 #include "server/replica/objects/counted_register.h"
 #include "server/replica/objects/hyperloglog.h"
 #include "server/replica/objects/list.h"
+#include "server/replica/objects/remove_wins.h"
 #include "server/replica/objects/set_elements.h"
 #include "server/replica/objects/stream.h"
 
@@ -48,6 +49,9 @@ class RecordComparer {
   }
 
   std::int64_t size() {
+    if (object_.type() == ObjectType::rw_set) {
+      return RemoveWins(object_, ObjectType::rw_set).size();
+    }
     std::int64_t size = kind_of_elements(object_.type()) ? object_.size(object_.type()) : 1;
     if (object_.type() == ObjectType::stream) {
       for (const std::string& name : ConsumerGroup::names(object_)) {
@@ -79,6 +83,14 @@ class RecordComparer {
         for (const std::string_view element : items_) {
           count(contains(object_, element), true);
         }
+        break;
+      case RecordKind::rw_set:
+        for (const std::string_view element : items_) {
+          count(RemoveWins(object_, ObjectType::rw_set).contains(element), true);
+        }
+        break;
+      case RecordKind::dw_flag:
+        count(RemoveWins(object_, ObjectType::dw_flag).contains(), true);
         break;
       case RecordKind::hash:
         fields();

@@ -22,6 +22,7 @@
 #include "server/replica/objects/hyperloglog.h"
 #include "server/replica/objects/list.h"
 #include "server/replica/objects/record_comparison.h"
+#include "server/replica/objects/remove_wins.h"
 #include "server/replica/objects/set_elements.h"
 #include "server/replica/objects/stream.h"
 
@@ -75,6 +76,10 @@ class Restore {
     switch (record_.kind) {
       case RecordKind::set:
         return elements();
+      case RecordKind::rw_set:
+        return remove_wins_elements(items_);
+      case RecordKind::dw_flag:
+        return remove_wins_elements({std::string_view()});
       case RecordKind::hash:
         return fields();
       case RecordKind::sorted_set:
@@ -124,6 +129,20 @@ class Restore {
       if (writes_) {
         object_.create(type_);
         (void)add(object_, element);
+      }
+    }
+    return restored;
+  }
+
+  std::int64_t remove_wins_elements(const std::vector<std::string_view>& elements) {
+    RemoveWins set(object_, type_);
+    std::int64_t restored = 0;
+    for (const std::string_view element : elements) {
+      if (!set.contains(element)) {
+        ++restored;
+        if (writes_) {
+          set.add(element);
+        }
       }
     }
     return restored;

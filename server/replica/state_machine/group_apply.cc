@@ -23,10 +23,11 @@ bool needs_format_2(const Op& op, bool is_own) {
 }
 
 // Programs from before format 4 know neither bitmaps nor the types of feature level 6. The first op
-// on any object of these types writes its header.
+// on any object of these types writes its header, or a tombstone.
 bool needs_format_4(const CellName& cell) {
   if (cell.kind() != CellKind::header) {
-    return cell.kind() == CellKind::bitmap_root || cell.kind() == CellKind::bitmap_chunk;
+    return cell.kind() == CellKind::bitmap_root || cell.kind() == CellKind::bitmap_chunk ||
+           is_removal(cell.kind());
   }
   return !cell.subkey().empty() && needs_level_6(static_cast<ObjectType>(cell.subkey()[0]));
 }

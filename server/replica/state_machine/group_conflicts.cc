@@ -20,7 +20,7 @@ struct Kinds {
   bool several_types = false;  // some of them may be empty
 
   explicit Kinds(const Cells& cells) {
-    if (const auto first = cells.lower_bound(CellName::behind(CellKind::field_deadline));
+    if (const auto first = cells.lower_bound(CellName::first_at(CellKind::string_register));
         !cells.is_end(first)) {
       const CellKind last = cells.last_kind();
       several_types = object_type(cells.kind(first)) != object_type(last);

@@ -114,6 +114,17 @@ bool removes_ended_field(MemTable& memtable, const Op& op, Hlc written) {
                    static_cast<std::int64_t>(hlc_unix_ms(written)) + DeadlineClocks::agree_ms;
 }
 
+// True if the op writes a tombstone for an element that this node has. The tombstone removes it,
+// even if its writer had seen no add.
+bool masks_element(MemTable& memtable, const Op& op) {
+  if (!std::holds_alternative<Assign>(op.change)) {
+    return false;
+  }
+  const auto adds =
+      memtable.read(op.key.object, {masked_kind(op.key.cell.kind()), op.key.cell.subkey()});
+  return !adds || is_present(**adds);
+}
+
 }  // namespace
 
 std::vector<ObjectKey> Group::tell(const Entry& entry, bool is_own) {
@@ -148,7 +159,11 @@ std::vector<ObjectKey> Group::tell(const Entry& entry, bool is_own) {
       if (may_be_no_op && filter.is_no_op(ops.subspan(i))) {
         continue;
       }
-      if (may_end_fields && removes_ended_field(memtable_, op, entry.hlc)) {
+      if (const CellKind kind = op.key.cell.kind(); is_removal(kind)) {
+        if (masks_element(memtable_, op)) {
+          changes_.wrote({{op.key.object, {masked_kind(kind), {}}}, Remove{}});
+        }
+      } else if (may_end_fields && removes_ended_field(memtable_, op, entry.hlc)) {
         changes_.field_expired(op.key.object);
       } else {
         changes_.wrote(op);

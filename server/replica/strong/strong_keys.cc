@@ -28,6 +28,7 @@ StrongKeys::StrongKeys(const Parts& parts)
       batches_(parts.batches),
       runner_(parts.runner),
       expiry_(parts.expiry),
+      removals_(parts.removals),
       forwarder_(group_, links_, pending_, config_.window()),
       calls_(group_, batches_, links_),
       administration_(group_, replicator_, batches_, config_.random_seed) {}
@@ -183,6 +184,9 @@ void StrongKeys::run_own_requests(Now now) {
   }
   while (expiry_.has_strong_due() && batches_.can_run()) {
     (void)batches_.run([&](Transaction& transaction) { expiry_.expire_strong(transaction); }, now);
+  }
+  while (removals_.has_strong_work() && batches_.can_run()) {
+    (void)batches_.run([&](Transaction& batch) { removals_.collect_strong(batch); }, now);
   }
   auto& calls = calls_.of_native();
   for (std::size_t left = std::min(calls.size(), native_calls_per_batch);

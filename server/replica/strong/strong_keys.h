@@ -6,6 +6,7 @@
 
 #include "server/replica/command_runner.h"
 #include "server/replica/state_machine/expiry.h"
+#include "server/replica/state_machine/removal_collector.h"
 #include "server/replica/strong/administration.h"
 #include "server/replica/strong/call_queue.h"
 #include "server/replica/strong/consensus.h"
@@ -32,6 +33,7 @@ class StrongKeys {
     Batches& batches;
     CommandRunner& runner;
     Expiry& expiry;
+    RemovalCollector& removals;
   };
   explicit StrongKeys(const Parts& parts);
 
@@ -77,6 +79,7 @@ class StrongKeys {
   Batches& batches_;
   CommandRunner& runner_;
   Expiry& expiry_;
+  RemovalCollector& removals_;
   Forwarder forwarder_;
   CallQueue calls_;
   Administration administration_;

@@ -52,6 +52,22 @@ NeededPermission permission_for(CommandCode code) {
       return {"smembers"};
     case CommandCode::set_size:
       return {"scard"};
+    case CommandCode::rw_set_add:
+      return {"crdt.rwadd"};
+    case CommandCode::rw_set_remove:
+      return {"crdt.rwrem"};
+    case CommandCode::rw_set_has:
+      return {"crdt.rwismember"};
+    case CommandCode::rw_set_members:
+      return {"crdt.rwmembers"};
+    case CommandCode::rw_set_size:
+      return {"crdt.rwcard"};
+    case CommandCode::dw_flag_enable:
+      return {"crdt.dwenable"};
+    case CommandCode::dw_flag_disable:
+      return {"crdt.dwdisable"};
+    case CommandCode::dw_flag_get:
+      return {"crdt.dwget"};
     case CommandCode::hash_set:
       return {"hset"};
     case CommandCode::hash_get:

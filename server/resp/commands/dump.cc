@@ -16,6 +16,7 @@
 #include "server/replica/objects/consumer_group.h"
 #include "server/replica/objects/counted_register.h"
 #include "server/replica/objects/list.h"
+#include "server/replica/objects/remove_wins.h"
 #include "server/replica/objects/stream.h"
 #include "server/resp/commands/families.h"
 #include "server/resp/protocol/text.h"
@@ -73,9 +74,11 @@ std::string dump_of(Object object) {
       add(values.empty() ? std::string() : values.back());  // the sibling that COPY takes
       break;
     }
-    case ObjectType::flag:
     case ObjectType::rw_set:
     case ObjectType::dw_flag:
+      std::ranges::for_each(replica::RemoveWins(object, type).members(), add);
+      break;
+    case ObjectType::flag:
     case ObjectType::none:
     case ObjectType::json:
       add({});
@@ -147,6 +150,10 @@ std::optional<RestoreOptions> restore_options(const Call& call) {
 }
 
 void write_dumped(Object& target, const Dumped& dumped) {
+  if (dumped.parts.empty()) {
+    target.erase();  // every element was masked
+    return;
+  }
   target.clear_for(dumped.type);
   replica::Transaction& tx = target.transaction();
   const auto write = [&](CellKind kind, std::string_view name, Payload bytes) {
@@ -194,6 +201,12 @@ void write_dumped(Object& target, const Dumped& dumped) {
       }
       break;
     }
+    case ObjectType::rw_set:
+    case ObjectType::dw_flag:
+      for (const std::string_view element : parts) {
+        replica::RemoveWins(target, dumped.type).add(element);
+      }
+      break;
     case ObjectType::flag:
       tx.assign(target.cell(CellKind::flag), {});
       break;
@@ -202,8 +215,6 @@ void write_dumped(Object& target, const Dumped& dumped) {
       break;
     case ObjectType::bitmap:
     case ObjectType::hyperloglog:
-    case ObjectType::rw_set:
-    case ObjectType::dw_flag:
     case ObjectType::none:
     case ObjectType::json:
       break;
@@ -215,6 +226,7 @@ bool part_fits(const Call& call, const Dumped& dumped, std::size_t i) {
   const std::string_view part = dumped.parts[i];
   switch (dumped.type) {
     case ObjectType::set:
+    case ObjectType::rw_set:
     case ObjectType::sorted_set:
       return call.element_fits(part);
     case ObjectType::hash:
@@ -295,7 +307,7 @@ void restore(Call& call) {
   } else {
     write_dumped(target, *dumped);
     write_groups(target, dumped->groups);
-    if (*ttl > 0) {
+    if (*ttl > 0 && target.exists()) {
       target.expire_at(deadline);
     }
   }

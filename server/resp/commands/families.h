@@ -16,6 +16,7 @@ namespace starling::resp {
 [[nodiscard]] std::span<const Binding> hash_commands();
 [[nodiscard]] std::span<const Binding> hash_deadline_commands();
 [[nodiscard]] std::span<const Binding> set_commands();
+[[nodiscard]] std::span<const Binding> remove_wins_commands();
 [[nodiscard]] std::span<const Binding> bitmap_commands();
 [[nodiscard]] std::span<const Binding> hyperloglog_commands();
 [[nodiscard]] std::span<const Binding> geo_commands();

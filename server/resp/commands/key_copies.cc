@@ -10,6 +10,7 @@
 #include "server/replica/objects/counted_register.h"
 #include "server/replica/objects/hyperloglog.h"
 #include "server/replica/objects/list.h"
+#include "server/replica/objects/remove_wins.h"
 #include "server/replica/objects/stream.h"
 #include "server/resp/commands/families.h"
 #include "server/resp/server.h"
@@ -51,6 +52,16 @@ void copy_list(Object from, Object& to) {
   to.clear_for(ObjectType::list);
   replica::List(to).push(ListEnd::right, values);
   from.transaction().discard(std::move(elements), values.size());
+}
+
+void copy_remove_wins(Object from, Object& to) {
+  std::vector<std::string> members = replica::RemoveWins(from, from.type()).members();
+  to.erase();
+  replica::RemoveWins target(to, from.type());
+  for (const std::string& member : members) {
+    target.add(member);
+  }
+  from.transaction().discard(std::move(members), members.size());
 }
 
 // The copy of a group holds its pending entries in memory. By then a long command has written a
@@ -108,6 +119,10 @@ void write_copy(const Object& from, Object& to) {
     case ObjectType::set:
       write_elements(from, to, CellKind::set_element, [](const Element&) { return std::string(); });
       break;
+    case ObjectType::rw_set:
+    case ObjectType::dw_flag:
+      copy_remove_wins(from, to);
+      break;
     case ObjectType::sorted_set:
       write_elements(from, to, CellKind::scored_member,
                      [](const Element& member) { return encode_score({member.score()}); });
@@ -134,13 +149,11 @@ void write_copy(const Object& from, Object& to) {
       tx.assign(to.cell(CellKind::mv_register), values.empty() ? std::string() : values.back());
       break;
     }
-    case ObjectType::rw_set:
-    case ObjectType::dw_flag:
     case ObjectType::none:
     case ObjectType::json:
       break;
   }
-  if (deadline) {
+  if (deadline && to.exists()) {  // a set of masked elements leaves no copy
     to.expire_at(*deadline);
   }
 }

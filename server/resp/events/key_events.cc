@@ -37,7 +37,7 @@ struct EventRule {
 
 constexpr std::string_view new_consumer = "xgroup-createconsumer";
 
-constexpr std::array<EventRule, 85> event_names{{
+constexpr std::array<EventRule, 89> event_names{{
     {"append", "append", '$'},
     {"bitfield", "setbit", '$'},
     {"bitop", "set", '$', Gone::only_del},
@@ -46,6 +46,10 @@ constexpr std::array<EventRule, 85> event_names{{
     {"bzpopmax", "zpopmax", 'z'},
     {"bzpopmin", "zpopmin", 'z'},
     {"copy", "copy_to", 'g', Gone::only_del, "copy_to"},
+    {"crdt.dwdisable", "dwdisable", '$'},
+    {"crdt.dwenable", "dwenable", '$'},
+    {"crdt.rwadd", "rwadd", 's'},
+    {"crdt.rwrem", "rwrem", 's'},
     {"decr", "incrby", '$'},
     {"decrby", "incrby", '$'},
     {"del", "del", 'g', Gone::is_meant},
@@ -316,6 +320,10 @@ std::optional<KeyEvent> event_of(const replica::KeyspaceEvents::Changed& changed
       return event("pfadd", "pfadd", '$');
     case CellKind::set_element:
       return event("sadd", "srem", 's');
+    case CellKind::rw_element:
+      return event("rwadd", "rwrem", 's');
+    case CellKind::dw_flag:
+      return event("dwenable", "dwdisable", '$');
     case CellKind::field_deadline:
       return event("hexpire", "hpersist", 'h');
     case CellKind::hash_field:

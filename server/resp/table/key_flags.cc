@@ -20,7 +20,8 @@ constexpr std::array<Alike, 21> groups{{
     {{"RO", ""},
      " strlen exists type touch object|idletime object|freq object|encoding object|refcount "
      "hexists "
-     "hlen hstrlen llen scard sismember zcard watch memory|usage xlen "},
+     "hlen hstrlen llen scard sismember zcard watch memory|usage xlen "
+     "crdt.rwismember crdt.rwcard "},
     {{"OW insert", ""}, " setnx msetnx "},
     {{"OW update", ""}, " restore restore-asking setex psetex mset msetex "},
     {{"RW access", ""}, " pfcount pfdebug "},
@@ -35,14 +36,14 @@ constexpr std::array<Alike, 21> groups{{
      "bzpopmin bzpopmax bzmpop hgetdel delifeq "},
     {{"RW insert", ""},
      " pfadd append hsetnx sadd lpush rpush lpushx rpushx linsert "
-     "xgroup|create xgroup|createconsumer "},
+     "xgroup|create xgroup|createconsumer crdt.rwadd crdt.dwenable "},
     {{"RW update", ""},
      " geoadd setrange expire pexpire expireat pexpireat persist hmset hset zadd lset xadd xsetid "
      "xack xclaim xgroup|setid hexpire hpexpire hexpireat hpexpireat hpersist hsetex "
      "crdt.promote "},
     {{"RW delete", ""},
      " hdel srem lrem ltrim zrem zremrangebylex zremrangebyrank zremrangebyscore xdel xdelex xtrim "
-     "xautoclaim xgroup|delconsumer xgroup|destroy "},
+     "xautoclaim xgroup|delconsumer xgroup|destroy crdt.rwrem crdt.dwdisable "},
     {{"RW update delete", ""}, " xackdel "},
     {{"RW delete variable_flags", ""}, " delex "},
     {{"RM delete", ""}, " del unlink "},

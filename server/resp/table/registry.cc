@@ -16,6 +16,7 @@ std::vector<CommandFamily> command_families() {
       {hash_commands(), true},
       {hash_deadline_commands(), true},
       {set_commands(), true},
+      {remove_wins_commands(), true},
       {bitmap_commands(), true},
       {hyperloglog_commands(), true},
       {geo_commands(), true},

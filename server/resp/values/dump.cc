@@ -23,9 +23,11 @@ std::size_t parts_of_element(ObjectType type) {
   switch (type) {
     case ObjectType::string:
     case ObjectType::flag:
+    case ObjectType::dw_flag:
     case ObjectType::mv_register:
     case ObjectType::list:
     case ObjectType::set:
+    case ObjectType::rw_set:
       return 1;
     case ObjectType::hash:
     case ObjectType::sorted_set:
@@ -33,8 +35,6 @@ std::size_t parts_of_element(ObjectType type) {
       return 2;
     case ObjectType::hyperloglog:  // dumped as the string that it is in Redis
     case ObjectType::bitmap:
-    case ObjectType::rw_set:
-    case ObjectType::dw_flag:
     case ObjectType::none:
     case ObjectType::json:
       break;
@@ -124,13 +124,16 @@ std::optional<Dumped> read_own_dump(std::string_view bytes) {
   const std::size_t step = parts_of_element(dumped.type) + (dumped.has_deadlines ? 1 : 0);
   const bool single = dumped.type == ObjectType::string || dumped.type == ObjectType::flag ||
                       dumped.type == ObjectType::mv_register;
-  if (!in.ok() || version != dump_version || step == 0 || dumped.parts.empty() ||
+  const bool may_be_empty = dumped.type == ObjectType::rw_set || dumped.type == ObjectType::dw_flag;
+  if (!in.ok() || version != dump_version || step == 0 || (dumped.parts.empty() && !may_be_empty) ||
       dumped.parts.size() % step != 0 || (single && dumped.parts.size() != 1)) {
     return std::nullopt;
   }
   const bool by_hash =
       !single && !(dumped.type == ObjectType::list || dumped.type == ObjectType::stream);
+  const auto has_name = [](std::string_view part) { return !part.empty(); };
   if ((by_hash && !are_unique(dumped, step)) ||
+      (dumped.type == ObjectType::dw_flag && std::ranges::any_of(dumped.parts, has_name)) ||
       (dumped.type == ObjectType::stream && !is_stream(dumped))) {
     return std::nullopt;
   }

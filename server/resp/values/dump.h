@@ -19,6 +19,7 @@ namespace starling::resp {
 // elements. A stream has an empty part and its state, then the ID and the payload of each entry.
 // Sets, hashes and sorted sets have their elements in the order of their hashes, each followed
 // by its value or score. If fields of a hash have deadlines, each value is followed by one.
+// A remove-wins set has its sorted elements, and a disable-wins flag one empty part if it is on.
 struct Dumped {
   ObjectType type = ObjectType::none;
   bool has_deadlines = false;           // of the fields of a hash

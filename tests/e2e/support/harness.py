@@ -370,7 +370,7 @@ def read_ndjson(lines):
         item = json.loads(line)
         key = (item["db"], plain(item["key"]))
         type_, value = item["type"], item["value"]
-        if type_ == "set":
+        if type_ in ("set", "rwset"):
             value = set(map(plain, value)) | objects.get(key, (type_, set()))[1]
         elif type_ == "zset":
             value = {**objects.get(key, (type_, {}))[1], **{plain(m): str(score) for m, score in value}}

@@ -164,7 +164,7 @@ TEST_CASE("status says what a member costs that is unreachable, and what to do a
     return std::ranges::any_of(reasons, [&](const auto& one) { return one.contains(text); });
   };
   CHECK(costs("KiB of log are kept for it, and "));
-  CHECK(costs("bytes of deleted counters; if it will not return, run `kvctl forget b`"));
+  CHECK(costs("bytes of tombstones; if it will not return, run `kvctl forget b`"));
   CHECK(cluster.view("a").peers.front().tombstone_bytes > 0);
   CHECK(cluster.view("a").peers.front().tombstone_bytes < 200);
   cluster.start("b");

@@ -181,6 +181,26 @@ TEST_CASE("format 4 waits for the last upgrade, reaches a member that was down, 
   }
 }
 
+TEST_CASE("the types of level 6 wait for the last upgrade, and then not for an unknown member") {
+  MixedCluster cluster(true);
+  const wire::Command revoke = command(CommandCode::rw_set_remove, "s", {"x"});
+  for (const wire::Command& write : {revoke, command(CommandCode::dw_flag_enable, "f")}) {
+    CHECK(std::get<wire::Error>(cluster.ask("a", write)).message.contains("c has not said so"));
+  }
+  cluster.c_is_old = false;
+  cluster.restart("c");
+  cluster.run_ms(1000);
+  CHECK(cluster.at("a").store->format() == 1);
+  REQUIRE_FALSE(cluster.refusal("a", revoke));
+  REQUIRE(cluster.converge());
+  CHECK(cluster.at("b").store->format() == key_row_format);
+
+  cluster.kill("c");
+  cluster.add("d", {"a"});
+  cluster.run_ms(3000);
+  CHECK_FALSE(cluster.refusal("d", revoke));
+}
+
 TEST_CASE("a new cluster has format 4") {
   TestCluster cluster;
   SUBCASE("with a first node") { cluster.add("a"); }

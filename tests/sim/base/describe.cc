@@ -47,6 +47,22 @@ const char* name_of(wire::CommandCode code) {
       return "set-members";
     case set_size:
       return "set-size";
+    case rw_set_add:
+      return "rw-set-add";
+    case rw_set_remove:
+      return "rw-set-remove";
+    case rw_set_has:
+      return "rw-set-has";
+    case rw_set_members:
+      return "rw-set-members";
+    case rw_set_size:
+      return "rw-set-size";
+    case dw_flag_enable:
+      return "dw-flag-enable";
+    case dw_flag_disable:
+      return "dw-flag-disable";
+    case dw_flag_get:
+      return "dw-flag-get";
     case hash_set:
       return "hash-set";
     case hash_get:

@@ -40,6 +40,7 @@ constexpr const char* wanted[] = {
     "branch key expired", "branch expired key hidden",
     "branch write takes the expired key away first", "branch deadline of no key",
     "branch later of concurrent deadlines", "branch concurrent raises or lowerings",
+    "branch add masked by a concurrent remove", "branch tombstone of a remove deleted",
     // bounds
     "branch held entries fill most of their bound", "branch push fills most of the credit",
     "branch answer to a pull fills most of its bound", "branch more under way than the credit",

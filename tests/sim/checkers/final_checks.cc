@@ -279,6 +279,11 @@ class FinalChecks {
       redis("HLEN");
     } else if (type == wire::Result("flag")) {
       native(CommandCode::flag_get);
+    } else if (type == wire::Result("rwset")) {
+      native(CommandCode::rw_set_members);
+      redis("CRDT.RWCARD");
+    } else if (type == wire::Result("dwflag")) {
+      native(CommandCode::dw_flag_get);
     } else if (type == wire::Result("zset")) {
       redis("ZCARD");
       door.push_back(

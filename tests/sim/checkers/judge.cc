@@ -188,12 +188,17 @@ void Judge::answer_all(NodeHistory& node, const Tick& tick) {
   }
 }
 
-// Handles an entry without a request: a seal, or a deletion of expired or evicted keys.
+// Handles an entry without a request: a seal, or a deletion of tombstones or of expired or evicted
+// keys.
 void Judge::expired(NodeHistory& node, Written& written, const Tick& tick) {
   if (std::holds_alternative<Seal>(written.entry.ops.front().change)) {
     history_.link(written, {});
     node.answered = written.last().n;
     coverage_.hit("branch ended origins sealed");
+    return;
+  }
+  if (is_removal(written.entry.ops.front().key.cell.kind())) {
+    collected(node, written);
     return;
   }
   const replica::View view = tick.view();
@@ -224,6 +229,28 @@ void Judge::expired(NodeHistory& node, Written& written, const Tick& tick) {
   history_.oracle().expire(event.keys, event.left_over, written.entry.deps, written.id);
   coverage_.hit("branch key expired", event.keys.size());
   coverage_.hit("branch deadline of no key removed", event.left_over.size());
+}
+
+// The entry deletes tombstones of remove-wins sets. That must change no read.
+void Judge::collected(NodeHistory& node, Written& written) {
+  const Entry& entry = written.entry;
+  history_.link(written, {});
+  node.answered = written.last().n;
+  Oracle& oracle = history_.oracle();
+  oracle.apply(entry, written.id);
+  VersionVector after = entry.deps;
+  after.advance(written.last());
+  for (const auto& [key, change] : entry.ops) {
+    const ObjectType type = object_type(key.cell.kind());
+    if (!std::holds_alternative<Remove>(change) || (knows_all_ && is_removal(key.cell.kind()) &&
+                                                    oracle.unmasked(key.object, type, entry.deps) !=
+                                                        oracle.unmasked(key.object, type, after))) {
+      complain("R9.4", node.name + " changes the value of \"" + std::string(key.object.key) +
+                           "\" when it deletes a tombstone");
+      return;
+    }
+  }
+  coverage_.hit("branch tombstone of a remove deleted");
 }
 
 // Reads the entries that the node itself has written in this tick.

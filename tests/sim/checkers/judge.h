@@ -111,6 +111,7 @@ class Judge {
   [[nodiscard]] static bool has_met_other_type(const Ran& ran);
   void count(const Ran& ran, const Oracle::Answer& wanted);
   void expired(NodeHistory& node, Written& written, const Tick& tick);
+  void collected(NodeHistory& node, Written& written);
   [[nodiscard]] std::vector<const OracleEntry*> applied_before(NodeHistory& node,
                                                                const wire::Request& request,
                                                                const VersionVector& seen);

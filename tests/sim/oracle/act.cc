@@ -36,6 +36,9 @@ void Act::note() {
     }
   };
   hit(object_.expired, "branch expired key hidden");
+  hit(std::ranges::any_of(object_.adds,
+                          [&](const auto& add) { return object_.removes.contains(add); }),
+      "branch add masked by a concurrent remove");
   hit(object_.deadlines > 1, "branch later of concurrent deadlines");
   hit(!exists() && !object_.expired && object_.deadline.has_value(), "branch deadline of no key");
   hit(std::ranges::any_of(object_.members, [](const auto& one) { return one.second.disputed(); }),
@@ -78,13 +81,13 @@ void Act::clear_for(ObjectType type, bool keep_deadline) {
   make_way();
   bool others = false;
   for (const ObjectType other :
-       {ObjectType::string, ObjectType::hash, ObjectType::set, ObjectType::flag,
-        ObjectType::mv_register, ObjectType::sorted_set, ObjectType::list, ObjectType::hyperloglog,
-        ObjectType::stream, ObjectType::bitmap}) {
-    const bool collection = other == ObjectType::hash || other == ObjectType::set ||
-                            other == ObjectType::sorted_set || other == ObjectType::list ||
-                            other == ObjectType::hyperloglog || other == ObjectType::stream ||
-                            other == ObjectType::bitmap;
+       {ObjectType::rw_set, ObjectType::dw_flag, ObjectType::string, ObjectType::hash,
+        ObjectType::set, ObjectType::flag, ObjectType::mv_register, ObjectType::sorted_set,
+        ObjectType::list, ObjectType::hyperloglog, ObjectType::stream, ObjectType::bitmap}) {
+    const bool collection = other == ObjectType::rw_set || other == ObjectType::hash ||
+                            other == ObjectType::set || other == ObjectType::sorted_set ||
+                            other == ObjectType::list || other == ObjectType::hyperloglog ||
+                            other == ObjectType::stream || other == ObjectType::bitmap;
     others = others || (object_.has(other) && (other != type || collection));
   }
   if (others) {
@@ -102,6 +105,14 @@ void Act::clear_for(ObjectType type, bool keep_deadline) {
 }
 
 void Act::erase() {
+  if (!object_.adds.empty() && object_.type_count() == 1) {
+    std::vector<std::string> elements;
+    for (const auto& add : object_.adds) {
+      elements.push_back(add.second);
+    }
+    remove_and_win(type(), elements);
+    return;
+  }
   oracle_.take(key_, view_, [](const Oracle::Atom&) { return true; });
   object_ = {};
   ++answer_.kills;

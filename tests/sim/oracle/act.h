@@ -63,6 +63,9 @@ class Act {
   bool set_bit(std::uint64_t offset, bool value);  // returns the old bit
   std::int64_t add_elements(std::span<const std::string> elements);
   std::int64_t remove_elements(std::span<const std::string> elements);
+  // `type`: a remove-wins set, or a disable-wins flag, whose element has no name.
+  std::int64_t add_unless_removed(ObjectType type, std::span<const std::string> elements);
+  std::int64_t remove_and_win(ObjectType type, std::span<const std::string> elements);
   std::int64_t set_fields(std::span<const std::string> pairs);
   std::int64_t remove_fields(std::span<const std::string> fields);
   wire::Result add_to_field(const std::string& field, std::int64_t delta);
@@ -87,6 +90,7 @@ class Act {
  private:
   [[nodiscard]] std::string placed_between(const std::string& before, const std::string& after);
   void leave_flips(const Oracle::Flips& flips, std::uint64_t chunk, bool value);
+  void take_writes(ObjectType type, const std::string& element);
   void make_way();
   void note();  // counts branches for the coverage
 
@@ -100,6 +104,11 @@ class Act {
 [[nodiscard]] wire::Result act(Oracle& oracle, const wire::Command& command,
                                const Oracle::View& view, Oracle::Answer& answer);
 [[nodiscard]] wire::Result act_natively(Act& act, const wire::Command& command);
+// nullopt for the commands of other types. `words`: those of a Redis command.
+[[nodiscard]] std::optional<wire::Result> act_on_remove_wins(Act& act, wire::CommandCode code,
+                                                             std::span<const std::string> args);
+[[nodiscard]] std::optional<wire::Result> act_on_remove_wins(Act& act,
+                                                             std::span<const std::string> words);
 // nullopt if the specification does not know this command.
 [[nodiscard]] std::optional<wire::Result> act_as_redis(Act& act, const wire::Command& command);
 

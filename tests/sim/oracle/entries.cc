@@ -58,6 +58,12 @@ std::optional<Oracle::Part> Oracle::part_of(CellKind kind) {
       return Part::flag;
     case CellKind::set_element:
       return Part::element;
+    case CellKind::rw_element:
+    case CellKind::dw_flag:
+      return Part::add;
+    case CellKind::rw_removal:
+    case CellKind::dw_disable:
+      return Part::remove;
     case CellKind::hash_field:
       return Part::field_value;
     case CellKind::hash_totals:
@@ -127,9 +133,11 @@ void Oracle::apply(const Op& op, const View& view) {
   } else {
     atom.sub = op.key.cell.subkey();
   }
+  const bool is_shared =  // by several types
+      atom.part == Part::header || atom.part == Part::add || atom.part == Part::remove;
   const auto same_cell = [&](const Atom& other) {
     return other.part == atom.part && other.sub == atom.sub &&
-           (atom.part != Part::header || other.type == atom.type);
+           (!is_shared || other.type == atom.type);
   };
   if (const auto* increment = std::get_if<Increment>(&op.change)) {
     atom.delta = static_cast<std::int64_t>(increment->delta.units);
@@ -180,6 +188,12 @@ std::string Oracle::shown(const ObjectKey& key, const View& view) const {
   }
   for (const auto& [element, in] : object.elements) {
     text += " element " + element;
+  }
+  for (const auto& [type, element] : object.adds) {
+    text += " add " + element;
+  }
+  for (const auto& [type, element] : object.removes) {
+    text += " tombstone " + element;
   }
   for (const auto& [bytes, hlc] : object.mv) {
     text += " sibling " + bytes;

@@ -50,6 +50,9 @@ Result text_of(const std::optional<std::string>& text) { return text ? Result(*t
 }  // namespace
 
 Result act_natively(Act& act, const Command& command) {
+  if (auto result = act_on_remove_wins(act, command.code, command.args)) {
+    return *result;
+  }
   const Act::Object& object = act.object();
   if (const ObjectType wanted = type_of(command.code);
       wanted != ObjectType::none && act.wrong(wanted)) {

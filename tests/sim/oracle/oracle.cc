@@ -17,10 +17,10 @@ namespace {
 using wire::Command;
 using wire::Result;
 
-constexpr std::array all_types{ObjectType::string, ObjectType::hash,        ObjectType::set,
-                               ObjectType::flag,   ObjectType::mv_register, ObjectType::sorted_set,
-                               ObjectType::list,   ObjectType::hyperloglog, ObjectType::stream,
-                               ObjectType::bitmap};
+constexpr std::array all_types{ObjectType::rw_set,      ObjectType::dw_flag,    ObjectType::string,
+                               ObjectType::hash,        ObjectType::set,        ObjectType::flag,
+                               ObjectType::mv_register, ObjectType::sorted_set, ObjectType::list,
+                               ObjectType::hyperloglog, ObjectType::stream,     ObjectType::bitmap};
 constexpr std::int64_t never = std::numeric_limits<std::int64_t>::max();
 
 std::optional<std::int64_t> as_integer(const std::string& text) {
@@ -96,6 +96,9 @@ bool Oracle::Object::has(ObjectType type) const {
       return !elements.empty();
     case ObjectType::flag:
       return flag;
+    case ObjectType::rw_set:
+    case ObjectType::dw_flag:
+      return std::ranges::any_of(adds, [&](const auto& add) { return add.first == type; });
     case ObjectType::mv_register:
       return !mv.empty();
     case ObjectType::sorted_set:
@@ -108,8 +111,6 @@ bool Oracle::Object::has(ObjectType type) const {
       return registers.has_value();
     case ObjectType::stream:
       return !stream.cells.empty() || !stream.entries.empty();
-    case ObjectType::rw_set:
-    case ObjectType::dw_flag:
     case ObjectType::none:
     case ObjectType::json:
       break;
@@ -236,6 +237,10 @@ void Oracle::show(Object& object, const Atom& atom, const ExpiryTime& time) cons
       return increment(object.fields[atom.sub]);
     case Part::flag:
       object.flag = true;
+      return;
+    case Part::add:
+    case Part::remove:
+      (atom.part == Part::add ? object.adds : object.removes).emplace(atom.type, atom.sub);
       return;
     case Part::mv_value: {
       const auto [it, fresh] = object.mv.try_emplace(atom.bytes, hlc);

@@ -110,6 +110,9 @@ class Oracle {
   [[nodiscard]] std::string shown(const ObjectKey& key, const VersionVector& seen) const {
     return shown(key, View{&seen});
   }
+  // The elements of a remove-wins set or a disable-wins flag, even if the key has expired.
+  [[nodiscard]] std::vector<std::string> unmasked(const ObjectKey& key, ObjectType type,
+                                                  const VersionVector& seen) const;
   // The visible keys of this database, those included that have expired.
   [[nodiscard]] std::vector<std::string> keys(std::uint8_t db, const VersionVector& seen) const;
   // All deadlines that are in the future, or have passed without a deletion.
@@ -137,6 +140,8 @@ class Oracle {
     field_value,
     field_increment,
     flag,
+    add,  // of a remove-wins set or a disable-wins flag
+    remove,
     mv_value,
     score,
     score_increment,
@@ -234,6 +239,8 @@ class Oracle {
     std::map<std::string, Number> fields;
     std::map<std::string, bool> elements;
     bool flag = false;
+    std::set<std::pair<ObjectType, std::string>> adds;
+    std::set<std::pair<ObjectType, std::string>> removes;
     std::map<std::string, Hlc> mv;
     std::map<std::string, Member> members;
     std::map<std::string, ListElement> list;  // by position
@@ -250,6 +257,7 @@ class Oracle {
     bool outlived = false;  // it was created after its deadline, which counts as PERSIST
     bool expired = false;   // the key has expired, but has data
     [[nodiscard]] bool has(ObjectType type) const;
+    [[nodiscard]] std::vector<std::string> unmasked(ObjectType type) const;
     [[nodiscard]] bool has_any() const;
     [[nodiscard]] std::ptrdiff_t type_count() const;
     [[nodiscard]] ObjectType visible() const;

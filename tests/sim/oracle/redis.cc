@@ -261,6 +261,9 @@ class OtherCommand : public OracleCommand {
 }  // namespace
 
 std::optional<Result> act_as_redis(Act& act, const wire::Command& command) {
+  if (auto result = act_on_remove_wins(act, command.args)) {
+    return result;
+  }
   if (auto result = act_on_list(act, command)) {
     return result;
   }

@@ -1,6 +1,7 @@
-// Tombstones of deleted counters: they are dropped when no node can increment the counter any more,
-// and not before (R9).
+// Tombstones of deleted counters and of remove-wins sets: they are dropped when no concurrent write
+// can arrive any more, and not before (R9).
 #include <array>
+#include <chrono>
 #include <string>
 #include <variant>
 #include <vector>
@@ -160,6 +161,81 @@ void deleted_before_the_backup(Stage& stage) {
                "n2 was healed by a log: this scenario proves nothing");
 }
 
+// ---------------------------------------------------------------- remove-wins sets
+
+bool has_tombstone(Stage& stage, NodeIndex node) {
+  const wire::Result cells = stage.ask(node, {explain, 0, "s", {}, 0});
+  return std::holds_alternative<std::string>(cells) &&
+         std::get<std::string>(cells).contains("\"remove\"");
+}
+
+void collect(Stage& stage, NodeIndex node) {
+  let_go(stage, node);
+  stage.run(100 * ms);
+  stage.expect(!has_tombstone(stage, node), "R9.4", "a stable tombstone stays");
+}
+
+void expect_members_everywhere(Stage& stage, const std::vector<std::string>& members) {
+  stage.cluster().network.drop({});
+  stage.heal();
+  stage.settle();
+  for (NodeIndex node = 0; node < stage.cluster().size(); ++node) {
+    stage.expect_redis(node, "CRDT.RWMEMBERS s", members);
+  }
+}
+
+// n0 has deleted the tombstone and adds the element again, while n1 and n2 still have it.
+void added_after_collection(Stage& stage) {
+  const NodeIndex n0 =
+      stage.node([](replica::Config& config) { config.checkpoint_age = std::chrono::seconds(1); });
+  const NodeIndex n1 = stage.node();
+  const NodeIndex n2 = stage.node();
+  stage.settle();
+  must(stage, n0, {rw_set_add, 0, "s", {"x"}, 0});
+  stage.settle();
+  stage.cluster().network.drop(
+      [=](std::size_t from, std::size_t, const wire::PeerMessage& message) {
+        return from == n0 && std::holds_alternative<wire::Push>(message);
+      });
+  must(stage, n1, {rw_set_remove, 0, "s", {"x"}, 0});
+  stage.run(8 * second);
+  stage.expect(!has_tombstone(stage, n0), "R9.4", "a stable tombstone stays");
+  stage.expect(has_tombstone(stage, n1) && has_tombstone(stage, n2), "sim",
+               "the other nodes have no tombstone: this scenario proves nothing");
+  must(stage, n0, {rw_set_add, 0, "s", {"x"}, 0});
+  expect_members_everywhere(stage, {"x"});
+}
+
+// n1 acknowledges the remove. Its earlier add has not reached n0 yet.
+void overtaken_add(Stage& stage) {
+  const NodeIndex n0 = stage.node();
+  const NodeIndex n1 = stage.node();
+  (void)stage.node();
+  stage.settle();
+  hide(stage, stage.view(n1).origin);
+  must(stage, n1, {rw_set_add, 0, "s", {"x", "y"}, 0});
+  must(stage, n0, {rw_set_remove, 0, "s", {"x"}, 0});
+  let_go(stage, n0);
+  restart(stage, n0);
+  expect_members_everywhere(stage, {"y"});
+}
+
+// The masked add goes with the tombstone, and the key with its last add.
+void masked_add_is_collected(Stage& stage) {
+  const NodeIndex n0 = stage.node();
+  const NodeIndex n1 = stage.node();
+  stage.settle();
+  stage.isolate(n1);
+  must(stage, n1, {rw_set_add, 0, "s", {"x"}, 0});
+  must(stage, n0, {rw_set_remove, 0, "s", {"x"}, 0});
+  let_go(stage, n0);
+  expect_members_everywhere(stage, {});
+  collect(stage, n0);
+  expect_members_everywhere(stage, {});
+  stage.expect_redis(n1, "EXISTS s", std::int64_t{0});
+  stage.expect(!has_tombstone(stage, n1), "R9.4", "the tombstone stays at the other node");
+}
+
 constexpr std::array of_tombstones = {
     Scenario{"adds_to_what_was_deleted",
              "DEL || INCR of a node that is unreachable: the new increment survives",
@@ -174,6 +250,13 @@ constexpr std::array of_tombstones = {
              increment_of_the_dead},
     Scenario{"deleted_before_the_backup", "a deleted counter does not come back from an old disk",
              deleted_before_the_backup},
+    Scenario{"added_after_collection",
+             "an add counts also at nodes that still have a tombstone which its node has deleted",
+             added_after_collection},
+    Scenario{"overtaken_add",
+             "the tombstone of a remove stays while a concurrent add is on its way", overtaken_add},
+    Scenario{"masked_add_is_collected", "a stable tombstone goes with the adds that it masks",
+             masked_add_is_collected},
 };
 
 }  // namespace

@@ -48,6 +48,10 @@ ObjectType type_made_by(const wire::Command& command) {
       return ObjectType::hash;
     case CommandCode::flag_enable:
       return ObjectType::flag;
+    case CommandCode::rw_set_add:
+      return ObjectType::rw_set;
+    case CommandCode::dw_flag_enable:
+      return ObjectType::dw_flag;
     case CommandCode::mv_set:
       return ObjectType::mv_register;
     default:
@@ -61,7 +65,9 @@ Clients::Clients(Cluster& cluster, Random& random)
     : cluster_(cluster),
       random_(random),
       pace_us_(random.between(120 * ms, 330 * ms)),
-      commands_(random, {.large_values = random.chance(0.15), .board = random.chance(0.12)}) {}
+      commands_(random, {.large_values = random.chance(0.15),
+                         .board = random.chance(0.12),
+                         .remove_wins = Random(Random(random).next()).chance(0.25)}) {}
 
 void Clients::begin() {
   for (std::size_t i = 0; i < sessions; ++i) {

@@ -42,7 +42,24 @@ std::int64_t CommandMix::delta() {
   return static_cast<std::int64_t>(random_.below(30)) - 10;
 }
 
-Command CommandMix::write() {
+Command CommandMix::to_taste(Command command) const {
+  using enum CommandCode;
+  for (const auto& [add_wins, remove_wins] : {std::pair{set_add, rw_set_add},
+                                              {set_remove, rw_set_remove},
+                                              {set_has, rw_set_has},
+                                              {set_members, rw_set_members},
+                                              {set_size, rw_set_size},
+                                              {flag_enable, dw_flag_enable},
+                                              {flag_disable, dw_flag_disable},
+                                              {flag_get, dw_flag_get}}) {
+    if (taste_.remove_wins && command.code == add_wins) {
+      command.code = remove_wins;
+    }
+  }
+  return command;
+}
+
+Command CommandMix::any_write() {
   const std::uint64_t dice = random_.below(100);
   if (dice < 12) {
     return {CommandCode::set, 0, key_for(ObjectType::string), {word()}, 0};
@@ -85,7 +102,7 @@ Command CommandMix::write() {
   return {CommandCode::mv_set, 0, key_for(ObjectType::mv_register), {word()}, 0};
 }
 
-Command CommandMix::read() {
+Command CommandMix::any_read() {
   switch (random_.below(12)) {
     case 0:
     case 1:

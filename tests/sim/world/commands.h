@@ -15,13 +15,14 @@ class CommandMix {
  public:
   struct Taste {
     bool large_values = false;
-    bool board = false;  // a sorted set large enough for a score index
+    bool board = false;        // a sorted set large enough for a score index
+    bool remove_wins = false;  // native commands on sets and flags use the remove-wins types
   };
   CommandMix(Random& random, Taste taste) : random_(random), taste_(taste) {}
 
   // -- the native door --
-  [[nodiscard]] wire::Command write();
-  [[nodiscard]] wire::Command read();
+  [[nodiscard]] wire::Command write() { return to_taste(any_write()); }
+  [[nodiscard]] wire::Command read() { return to_taste(any_read()); }
   [[nodiscard]] wire::Command special();  // must be the only command of its request
   // -- the Redis door --
   [[nodiscard]] wire::Command door_write();
@@ -35,6 +36,9 @@ class CommandMix {
   static constexpr std::size_t keys_of_second = 4;
 
  private:
+  [[nodiscard]] wire::Command any_write();
+  [[nodiscard]] wire::Command any_read();
+  [[nodiscard]] wire::Command to_taste(wire::Command command) const;
   [[nodiscard]] std::string any_key() { return key(random_.below(keys)); }
   [[nodiscard]] std::string key_for(ObjectType type);
   [[nodiscard]] std::string word();

@@ -204,6 +204,9 @@ ParsedAs<ImportLine> commands_for(std::string_view type, const Document& value, 
   if (type == "set") {
     return with_args(CommandCode::set_add, list(value, "set"));
   }
+  if (type == "rwset") {
+    return with_args(CommandCode::rw_set_add, list(value, "rwset"));
+  }
   if (type == "hash") {
     return with_args(CommandCode::hash_set, fields(value));
   }
@@ -216,11 +219,14 @@ ParsedAs<ImportLine> commands_for(std::string_view type, const Document& value, 
   if (type == "stream") {
     return entries(value, base);
   }
-  if (type == "flag") {
+  if (type == "flag" || type == "dwflag") {
     if (!value.is_boolean()) {
       return std::unexpected("the value of a flag must be true or false");
     }
-    base.code = value.get<bool>() ? CommandCode::flag_enable : CommandCode::flag_disable;
+    const auto [on, off] =
+        type == "flag" ? std::pair(CommandCode::flag_enable, CommandCode::flag_disable)
+                       : std::pair(CommandCode::dw_flag_enable, CommandCode::dw_flag_disable);
+    base.code = value.get<bool>() ? on : off;
     line.commands.push_back(std::move(base));
     return line;
   }
@@ -233,8 +239,8 @@ ParsedAs<ImportLine> commands_for(std::string_view type, const Document& value, 
     return with_args(CommandCode::mv_set, std::move(values));
   }
   return std::unexpected(fmt::format(
-      "there is no type '{}'; there are string, counter, set, hash, zset, list, stream, flag and "
-      "mvreg",
+      "there is no type '{}'; there are string, counter, set, hash, zset, list, stream, flag, "
+      "mvreg, rwset and dwflag",
       type));
 }
 
