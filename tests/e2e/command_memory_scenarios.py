@@ -14,7 +14,7 @@ REPLY_MIB = 48
 COUNT, SIZE = 1500, 100_000  # each collection is larger than the bound
 
 # `k*` stands for k0 k1 ..., `v^` for v repeated, and N for their number. The keys are those of `fill`.
-# Commands that destroy a value come last.
+# Commands that destroy a value come last, and so do those whose tombstones the node deletes with an entry of its own.
 COMMANDS = """
 GET v; GETEX v; STRLEN v; GETRANGE v 0 -1; SUBSTR v 0 -1; MGET k*; MGET v^; EXISTS k*; TOUCH k*; WATCH k*; LCS k0 k1
 BITCOUNT v; BITPOS v 0; GETBIT v 9; BITFIELD_RO v GET u8 0; BITOP OR t k*; BITFIELD k0 SET u8 0 1; SETBIT v 9 1
@@ -36,8 +36,7 @@ HTTL h FIELDS N f*; HPTTL h FIELDS 1 f1; HEXPIRETIME h FIELDS 1 f1; HPEXPIRETIME
 SCARD s; SMEMBERS s; SISMEMBER s x; SMISMEMBER s f*; SSCAN s 0 COUNT N; SRANDMEMBER s N; SRANDMEMBER s -9999; SPOP s 1400
 SADD s x y; SMOVE s moved x; SREM s y; SINTER s s; SINTERCARD 2 s s; SUNION s moved; SDIFF s moved; SINTERSTORE t s s
 SUNIONSTORE s s moved; SDIFFSTORE t s moved
-CRDT.RWCARD r; CRDT.RWMEMBERS r; CRDT.RWISMEMBER r x; CRDT.RWADD r x y; CRDT.RWREM r y
-CRDT.DWENABLE d; CRDT.DWGET d; CRDT.DWDISABLE d
+CRDT.RWCARD r; CRDT.RWMEMBERS r; CRDT.RWISMEMBER r x; CRDT.RWADD r x y; CRDT.DWENABLE d; CRDT.DWGET d
 ZCARD z; ZSCORE z x; ZMSCORE z f*; ZADD z 1 x; ZINCRBY z 1 x; ZRANK z x; ZREVRANK z x; ZCOUNT z 0 1; ZLEXCOUNT z - +; ZREM z x
 ZRANGE z 0 -1; ZREVRANGE z 0 -1; ZRANGEBYSCORE z 0 1; ZREVRANGEBYSCORE z 1 0; ZRANGEBYLEX z - +; ZREVRANGEBYLEX z + -
 ZRANGESTORE t z 0 -1; ZSCAN z 0 COUNT N; ZRANDMEMBER z N; ZUNION 2 z s; ZINTER 2 z s; ZDIFF 2 z s; ZINTERCARD 2 z s
@@ -51,7 +50,8 @@ XREADGROUP GROUP g c STREAMS x >; XREADGROUP GROUP g c BLOCK 1 STREAMS x >; XCLA
 XREADGROUP GROUP g c STREAMS x 0; XAUTOCLAIM x g d 0 0 COUNT N; XPENDING x g - + N; XACK x g 1-*; XSETID x 2-0; XADD x 3-0 f v
 XGROUP CREATE x late 0; XCLAIM x g c 0 1-* FORCE JUSTID; XACKDEL x g ACKED IDS N 1-*; XDELEX x ACKED IDS N 1-*
 EVAL reads 0; EVAL_RO keeps 0; EVAL copies 0; EVAL grows 0
-LTRIM l 0 0; XTRIM x MAXLEN 700; XDEL x 1-*; HSETEX h FIELDS 1 f1 x; HMSET h f1 x; HSET h f*; HDEL h f*; UNLINK s z; DEL r; MSET k0 x; DEL k*
+LTRIM l 0 0; XTRIM x MAXLEN 700; XDEL x 1-*; HSETEX h FIELDS 1 f1 x; HMSET h f1 x; HSET h f*; HDEL h f*; UNLINK s z; MSET k0 x; DEL k*
+CRDT.RWREM r y; CRDT.DWDISABLE d
 """
 SCRIPTS = {
     "reads": f"for i = 0, {COUNT} do redis.call('GET', 'k' .. i) end",

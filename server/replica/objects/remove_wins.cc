@@ -20,17 +20,18 @@ bool RemoveWins::has(CellKind kind, std::string_view element) const {
 
 void RemoveWins::for_each_name(CellKind kind,
                                const std::function<void(std::string_view)>& visit) const {
-  constexpr std::size_t batch_size = 256;
+  constexpr std::size_t batch_bytes = 16u << 10;
   std::optional<CellName> next = CellName::first_at(kind);
   while (next && tx_.step()) {
     std::vector<std::string> names;
+    std::size_t bytes = 0;
     tx_.for_each(object_.key(), *std::exchange(next, std::nullopt), kind,
                  [&](const CellName& name, const CellValue&) {
-                   if (names.size() == batch_size) {
+                   if (bytes >= batch_bytes) {
                      next = name;
                      return MemTable::Walk::stop;
                    }
-                   names.emplace_back(name.subkey());
+                   bytes += sizeof(std::string) + names.emplace_back(name.subkey()).size();
                    return MemTable::Walk::on;
                  });
     std::ranges::for_each(names, visit);

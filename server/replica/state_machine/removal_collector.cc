@@ -16,9 +16,11 @@ void RemovalCollector::begin(StableRemovals found) {
 
 std::expected<void, wire::Error> RemovalCollector::step(Group& group, const Expiry::Time& time) {
   constexpr std::size_t cells_per_step = 100;
+  constexpr std::size_t bytes_per_step = 256u << 10;
   const strong::Settings* const rules = group.strong().rules();
   const auto collect_some = [&](Transaction& transaction) {
-    for (std::size_t i = 0; i < cells_per_step && has_work(); ++i) {
+    for (std::size_t i = 0;
+         i < cells_per_step && transaction.bytes() < bytes_per_step && has_work(); ++i) {
       CellKey tombstone = std::move(found_.cells.back());
       found_.cells.pop_back();
       const ObjectKey& key = tombstone.object;
